@@ -189,12 +189,8 @@ func (n *Node) openReplica(id int, first []group.Seat) error {
 func (n *Node) attach(r *replica.Replica) {
 	rows := n.rows(r, n.peers.attach(r))
 	owned := n.owners.attach(r, rows)
-	if sinks := n.o.Parts.Sinks; sinks != nil {
-		r.Lead(func(ctx context.Context) {
-			if sinks.Await(ctx) {
-				rows.Run(ctx, owned)
-			}
-		})
+	if n.o.Parts.Sinks != nil {
+		r.Lead(func(ctx context.Context) { rows.Run(ctx, owned) })
 	}
 }
 

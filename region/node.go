@@ -19,6 +19,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/checkpoint/objects"
@@ -66,7 +67,7 @@ type Parts struct {
 	// the node.
 	Run []func(ctx context.Context, env *Env) error
 	// Sinks is what rows are sent by; nil for a node that sends none.
-	Sinks Sinks
+	Sinks emit.Opener
 }
 
 // Listeners are ports that are open already, for tests; a nil one is opened as configured. The node owns them.

@@ -43,7 +43,7 @@ var may = map[string][]string{
 	"processor/conformance": {"proto"},
 	"processor/sdk/go":      {"proto"},
 
-	"region":                    {"crdt", "crdt/table", "failover/ownership", "keyspace", "proto", "processor/job", "region/..."},
+	"region":                    {"crdt", "crdt/table", "failover/ownership", "keyspace", "proto", "processor/emit", "processor/job", "region/..."},
 	"region/config":             {"crdt", "strict", "region/checkpoint/objects"},
 	"region/checkpoint":         {"region/checkpoint/objects"},
 	"region/checkpoint/objects": {},
@@ -68,7 +68,7 @@ var may = map[string][]string{
 	"region/peer/peertest":   {"crdt", "processor/job", "proto", "region/group", "region/limit", "region/peer", "region/replica", "region/registry", "region/shard"},
 	"region/metrics":         {"crdt", "failover/ownership", "keyspace", "region/owner", "region/peer", "region/replica", "region/router", "region/shard", "region/tables"},
 	"region/upkeep":          {"crdt", "crdt/table", "region/peer", "region/registry", "region/shard", "region/tables"},
-	"region/emission":        {"crdt", "failover/ownership", "keyspace", "processor/job", "region/outbox", "region/shard"},
+	"region/emission":        {"crdt", "failover/ownership", "keyspace", "processor/emit", "processor/job", "region/outbox", "region/shard"},
 	"region/coordinator":     {"crdt", "keyspace", "keyspace/table", "log", "processor/job", "proto", "region/registry", "region/shard"},
 	"region/workflow": {"crdt", "failover/owned", "failover/ownership", "keyspace", "keyspace/table", "processor/job", "proto", "region/config",
 		"region/carrier", "region/coordinator", "region/owner", "region/peer", "region/replica", "region/router", "region/ownedlog", "region/registry", "region/shard"},
@@ -90,7 +90,7 @@ var may = map[string][]string{
 	"cmd/watershed/internal/link": {"crdt", "keyspace", "log", "processor/job", "processor/worker", "proto", "region/group", "region/router",
 		"region/shard"},
 	"cmd/watershed/internal/parts": {"crdt", "keyspace", "log", "processor/emit", "processor/job", "processor/remote", "processor/worker", "region",
-		"region/config", "region/coordinator", "region/emission", "region/router", "cmd/watershed/internal/link"},
+		"region/config", "region/coordinator", "region/router", "cmd/watershed/internal/link"},
 
 	"deploy": {},
 

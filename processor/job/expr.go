@@ -63,6 +63,7 @@ type Program struct {
 	eval   evalFn
 	uses   []string // functions, sorted
 	bare   int      // the slot where the expression is one field alone, else -1
+	gives  RowType
 	// texts says how numbers are written in the texts that the expression gives, where all of them come from columns without a
 	// type; else it is nil.
 	texts *crdt.Notation
@@ -175,7 +176,7 @@ func (c *compiler) program(tree ast.Node, source string, want typeSet) (*Program
 	if c.wrong {
 		return nil, anyType
 	}
-	prog := &Program{source: source, canon: out.canon, eval: out.eval, bare: -1, texts: out.texts}
+	prog := &Program{source: source, canon: out.canon, eval: out.eval, bare: -1, texts: out.texts, gives: c.rowType(tree, out.typ)}
 	if path, ok := pathOf(tree); ok {
 		prog.bare, _, _ = c.s.field(path)
 		prog.eval = c.s.bareField(prog.bare, path)

@@ -152,11 +152,6 @@ type Emit struct {
 	Sinks        []Sink
 }
 
-// Sink is where rows go.
-type Sink struct {
-	KafkaTopic string
-}
-
 // SideOutputs are topics for what is not counted; an empty one drops the records after counting them.
 type SideOutputs struct {
 	Late, Implausible, Invalid string

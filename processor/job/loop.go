@@ -10,7 +10,7 @@ import (
 func (j *Job) Loop() string {
 	for i := range j.Inputs {
 		in := &j.Inputs[i]
-		if slices.Contains(j.Emit.Sinks, Sink{KafkaTopic: in.Topic}) && j.counts(in) {
+		if slices.Contains(j.Emit.Topics(), in.Topic) && j.counts(in) {
 			return fmt.Sprintf("emit.sinks writes rows to topic %s, which is a source of the job: each row counts again and gives another; name another topic",
 				in.Topic)
 		}
@@ -40,7 +40,7 @@ func (j *Job) counts(in *Input) bool {
 // returning lists what comes back to a job by topics that it both reads and writes.
 func (j *Job) returning() (out []string) {
 	for _, in := range j.Inputs {
-		if slices.Contains(j.Emit.Sinks, Sink{KafkaTopic: in.Topic}) && !j.counts(&in) {
+		if slices.Contains(j.Emit.Topics(), in.Topic) && !j.counts(&in) {
 			out = append(out, fmt.Sprintf("emit.sinks writes rows to topic %s, which is a source of the job: it reads each of them as a record", in.Topic))
 		}
 		for _, side := range [...]struct{ name, topic string }{{"late", j.SideOutputs.Late}, {"implausible", j.SideOutputs.Implausible},

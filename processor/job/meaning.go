@@ -55,7 +55,7 @@ func (j *Job) items() []item {
 	inPlace("max_session", "%d", j.MaxSession)
 	inPlace("emit.from", "%t", j.Emit.EveryRegion)
 	inPlace("emit.unreachable", "%t %d", j.Emit.Partial, j.Emit.PartialAfter)
-	inPlace("emit.sinks", "%q", j.Emit.Sinks)
+	inPlace("emit.sinks", "%s", describeSinks(j.Emit.Sinks))
 	inPlace("side_outputs", "%q", j.SideOutputs)
 	return out
 }

@@ -339,30 +339,6 @@ func (p *parser) emit(n *yaml.Node) {
 	}
 }
 
-func (p *parser) sink(n *yaml.Node, what string) {
-	m := p.Fields(n, what, "kafka", "postgres")
-	if len(m) != 1 && n.Kind == yaml.MappingNode && len(n.Content) != 2 {
-		p.Fail(n, "one of kafka, postgres", "%s has %d kinds", what, len(m))
-	}
-	if k := m["kafka"]; k.Given() {
-		km := p.Fields(k.Value, what+".kafka", "topic")
-		if topic, ok := p.Need(k.Value, km, what+".kafka", "topic", "a topic"); ok {
-			if s, ok := p.topic(topic, what+".kafka.topic"); ok {
-				p.job.Emit.Sinks = append(p.job.Emit.Sinks, Sink{KafkaTopic: s})
-			}
-		}
-	}
-	if g := m["postgres"]; g.Given() {
-		gm := p.Fields(g.Value, what+".postgres", "dsn", "table")
-		for _, name := range []string{"dsn", "table"} {
-			if v, ok := p.Need(g.Value, gm, what+".postgres", name, "a text"); ok {
-				p.Text(v, what+".postgres."+name, "a text")
-			}
-		}
-		p.Later(g.Key, what+".postgres", "kafka: {topic: ...}")
-	}
-}
-
 func (p *parser) topic(n *yaml.Node, what string) (string, bool) {
 	const expected = "a topic of letters, digits, dots, underscores and dashes, at most 249"
 	s, ok := p.Text(n, what, expected)

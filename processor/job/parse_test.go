@@ -63,7 +63,7 @@ func TestSample(t *testing.T) {
 		j.Window != (keyspace.Window{Kind: keyspace.Tumbling, Size: 30_000}) {
 		t.Errorf("%+v", j)
 	}
-	if !reflect.DeepEqual(j.Emit, Emit{EveryRegion: true, Partial: true, PartialAfter: 5000, Sinks: []Sink{{"surge"}}}) {
+	if !reflect.DeepEqual(j.Emit, Emit{EveryRegion: true, Partial: true, PartialAfter: 5000, Sinks: []Sink{KafkaSink{Topic: "surge"}}}) {
 		t.Errorf("emit: %+v", j.Emit)
 	}
 	if j.SideOutputs != (SideOutputs{"surge-late", "surge-implausible", "surge-invalid"}) {

@@ -53,6 +53,14 @@ func (j *Job) AppendRetraction(b []byte, r *Row) []byte {
 	return append(b, `,"retracted":true}`...)
 }
 
+// AppendSent appends r as sinks get it: with its revision, and as a retraction if it is Hidden.
+func (j *Job) AppendSent(b []byte, r *Row) []byte {
+	if r.Hidden {
+		return j.AppendRetraction(b, r)
+	}
+	return j.AppendRow(b, r, true)
+}
+
 // AppendKey appends a row's key as a JSON object: its members in declared order.
 func (j *Job) AppendKey(b []byte, key []crdt.Value) []byte {
 	b = append(b, '{')

@@ -97,7 +97,13 @@ func versionsOf(pins []Pinned) versions {
 }
 
 // Announced returns the versions that this build has of everything a job may pin, sorted by name.
-func Announced() []Pinned { return sortedPins(newestVersions.pins()) }
+func Announced() []Pinned {
+	all := newestVersions.pins()
+	for _, name := range sinkPins() {
+		all[name] = 1
+	}
+	return sortedPins(all)
+}
 
 // Released returns the first versions of everything, sorted by name: what every build has that can run a job at all.
 func Released() []Pinned { return sortedPins(firstVersions.pins()) }
@@ -144,6 +150,9 @@ func (j *Job) Builtins() []Pinned {
 		program(d.Program)
 	}
 	program(j.Having)
+	for _, p := range j.SinkPins() {
+		used[p.Name] = p.Version
+	}
 	return sortedPins(used)
 }
 

@@ -12,8 +12,8 @@ import (
 type output struct{ topic, what, waits string }
 
 func outputsOf(j *job.Job) (list []output) {
-	for _, s := range j.Emit.Sinks {
-		list = append(list, output{s.KafkaTopic, "emit.sinks", "rows that are to be sent from here wait"})
+	for _, topic := range j.Emit.Topics() {
+		list = append(list, output{topic, "emit.sinks", "rows that are to be sent from here wait"})
 	}
 	side := func(topic, what string) {
 		if topic != "" {

@@ -17,33 +17,9 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/ownership"
 	"github.com/watershed-db/watershed/keyspace/clock"
-	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/outbox"
+	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/region/shard"
 )
-
-// Outlet writes the rows of one generation and shard in transactions, each with a cursor. After an error of Write or Commit
-// nobody knows whether the transaction stands: the outlet is closed, and the cursor of the next one says it.
-type Outlet interface {
-	// Cursors returns what the last transactions have left, "" for a cursor that an operator has set back.
-	Cursors(ctx context.Context) ([]string, error)
-	// Write adds rows to the transaction, for one of the job's sinks. It must not keep them. Rows with equal Key keep their
-	// order.
-	Write(ctx context.Context, to job.Sink, rows []job.Output) error
-	// Commit ends the transaction, or one without rows; the cursor stands beside the sink given. It returns nil when both stand.
-	Commit(ctx context.Context, to job.Sink, cursor string) error
-	// Wanted is told when another outlet waits for the place of this one.
-	Wanted() <-chan struct{}
-	Close()
-}
-
-// Sinks opens the outlets of one shard.
-type Sinks interface {
-	// Open makes the only outlet of a generation: when it has returned, no other one can write any more.
-	Open(ctx context.Context, id crdt.GenerationID) (Outlet, error)
-	// Fenced says whether an outlet's error means that another outlet of its name was opened.
-	Fenced(err error) bool
-}
 
 // Owner is the owned log of the shard; *owner.Shard is one.
 type Owner interface {
@@ -66,8 +42,8 @@ type Replica interface {
 // Config describes an Emission.
 type Config struct {
 	Replica Replica
-	Sinks   Sinks
-	Others  Others // nil: there are none
+	Sinks   emit.Opener // completes the specs with Deployment and Tag
+	Others  Others      // nil: there are none
 	// Tell is told why rows of a generation wait, "" where they don't. Nil: nobody asks.
 	Tell    func(id crdt.GenerationID, why string)
 	Logger  hclog.Logger
@@ -181,25 +157,4 @@ func rest(ctx context.Context, changed <-chan struct{}) bool {
 	case <-changed:
 	}
 	return clock.Sleep(ctx, restEvery)
-}
-
-// next decides what to send: the plan to propose, or that something is to be done before there can be one. It is a pure function of
-// the state.
-func next(g *shard.Generation) (plan *outbox.Plan, open bool) {
-	o := &g.Outbox
-	if o.Open != nil || o.From != "" {
-		return nil, true
-	}
-	plan = &outbox.Plan{Generation: g.ID, N: o.Last + 1}
-	switch end := lastEnd(g.Job, g.Watermark); {
-	case end > o.Full:
-		plan.To = end
-	case lastEnd(g.Job, g.Partial) > max(o.Full, o.Partial):
-		plan.To, plan.Partial = lastEnd(g.Job, g.Partial), true
-	case o.Pending > 0:
-		plan.To = o.Full
-	default:
-		return nil, false
-	}
-	return plan, false
 }

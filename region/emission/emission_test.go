@@ -285,7 +285,7 @@ func TestNothingIsSentWhileItIsHeld(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := writer.Commit(t.Context(), job.Sink{}, "late"); !errors.Is(err, errGone) {
+	if err := writer.Commit(t.Context(), "late"); !errors.Is(err, errGone) {
 		t.Errorf("what was on its way when it was held can still be committed: %v", err)
 	}
 	m.advance("b", "x", 7, 26)

@@ -48,14 +48,15 @@ func (e *Emission) keep(ctx context.Context, st *shard.State, running map[crdt.G
 	var mu sync.Mutex
 	var first error
 	for id, r := range running {
-		if g := st.Generation(id); g != nil && g.Job.Emit.EveryRegion {
+		g := st.Generation(id)
+		if g == nil || len(g.Job.Emit.Sinks) == 0 || g.Job.Emit.EveryRegion {
 			continue
 		}
 		delete(running, id)
 		ending.Go(func() {
 			r.stop()
 			// Whoever opens the outlet ends what is left of a transaction, and takes the right to write from everyone else.
-			o, err := e.c.Sinks.Open(h.ctx, id)
+			o, err := e.c.Sinks.Open(h.ctx, e.spec(g, 0))
 			if err == nil {
 				o.Close()
 			}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -124,7 +125,7 @@ type sink struct {
 	mu      sync.Mutex
 	values  []string // committed
 	epochs  []uint64 // of each
-	rows    []job.Output
+	rows    []emit.Sent
 	cursors []string // the last one, if any
 	owner   *outlet
 	fail    error
@@ -137,19 +138,25 @@ type sink struct {
 
 type outlet struct {
 	s      *sink
+	spec   emit.Spec
 	values []string
 	epochs []uint64
-	rows   []job.Output
+	rows   []emit.Sent
 }
 
 var errGone = errors.New("another outlet was opened, or this one has died")
 
-func (s *sink) Fenced(err error) bool { return s.tells && errors.Is(err, errGone) }
+func (s *sink) gone() error {
+	if s.tells {
+		return emit.ErrFenced
+	}
+	return errGone
+}
 
-func (s *sink) Open(context.Context, crdt.GenerationID) (Outlet, error) {
+func (s *sink) Open(_ context.Context, spec emit.Spec) (emit.Outlet, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.owner = &outlet{s: s}
+	s.owner = &outlet{s: s, spec: spec}
 	return s.owner, nil
 }
 
@@ -159,26 +166,24 @@ func (o *outlet) Cursors(context.Context) ([]string, error) {
 	return slices.Clone(o.s.cursors), nil
 }
 
-func (o *outlet) Wanted() <-chan struct{} { return nil }
-
 func (o *outlet) Close() {}
 
-func (o *outlet) Commit(_ context.Context, _ job.Sink, cursor string) error {
+func (o *outlet) Commit(_ context.Context, cursor string) error {
 	o.s.mu.Lock()
 	defer o.s.mu.Unlock()
 	if o.s.owner != o || o.s.die != nil && o.s.die(true) {
-		return errGone
+		return o.s.gone()
 	}
 	o.s.values, o.s.cursors, o.values = append(o.s.values, o.values...), []string{cursor}, nil
 	o.s.epochs, o.epochs = append(o.s.epochs, o.epochs...), nil
 	o.s.rows, o.rows = append(o.s.rows, o.rows...), nil
 	if o.s.die != nil && o.s.die(false) {
-		return errGone
+		return o.s.gone()
 	}
 	return nil
 }
 
-func (o *outlet) Write(ctx context.Context, to job.Sink, rows []job.Output) error {
+func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 	s := o.s
 	if s.wrote != nil {
 		s.wrote <- struct{}{}
@@ -196,14 +201,14 @@ func (o *outlet) Write(ctx context.Context, to job.Sink, rows []job.Output) erro
 		return s.fail
 	}
 	for _, r := range rows {
-		o.values, o.epochs = append(o.values, short(r.Value)), append(o.epochs, r.Epoch)
-		r.Key, r.Value = slices.Clone(r.Key), slices.Clone(r.Value)
-		o.rows = append(o.rows, r)
+		o.values, o.epochs = append(o.values, short(o.spec.Job.AppendSent(nil, &r))), append(o.epochs, o.spec.Epoch)
+		o.rows = append(o.rows, emit.Sent{Start: r.Start, End: r.End, Key: o.spec.Job.AppendKey(nil, r.KeyValues), Epoch: o.spec.Epoch,
+			Revision: r.Revision, Final: r.Complete || r.Hidden})
 	}
 	return nil
 }
 
-func (o *outlet) Rows(_ context.Context, _ job.Sink, see func(job.Output)) error {
+func (o *outlet) Sent(_ context.Context, see func(emit.Sent)) error {
 	o.s.mu.Lock()
 	defer o.s.mu.Unlock()
 	for _, r := range o.s.rows {

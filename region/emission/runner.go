@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/failover/ownership"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/region/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -26,17 +27,18 @@ type runner struct {
 	done       chan struct{}
 	complained time.Time
 
-	outlet    Outlet    // nil: not claimed, and cursor says nothing
-	cursor    cursor    // the last batch that the sinks have
-	there     *there    // what they have, where the state does not know it
-	committed time.Time // when the cursor was last written or read
-	planned   time.Time // when the last plan was made
-	own       sent      // when that was most: a state join has everything sent again, but for what was settled
-	back      back      // what retractHidden has come to
-	ended     bool      // the region does not emit the job, and nothing of it is on its way
-	held      []string  // labels under which the metric says that nothing can be sent
-	fenced    int       // how often the right to write was taken from a leader that led on
-	fencedAt  time.Time // the last time
+	outlet    emit.Outlet // nil: not claimed, and cursor says nothing
+	spec      emit.Spec   // that it was opened with
+	cursor    cursor      // the last batch that the sinks have
+	there     *there      // what they have, where the state does not know it
+	committed time.Time   // when the cursor was last written or read
+	planned   time.Time   // when the last plan was made
+	own       sent        // when that was most: a state join has everything sent again, but for what was settled
+	back      back        // what retractHidden has come to
+	ended     bool        // the region does not emit the job, and nothing of it is on its way
+	held      []string    // labels under which the metric says that nothing can be sent
+	fenced    int         // how often the right to write was taken from a leader that led on
+	fencedAt  time.Time   // the last time
 }
 
 // sent is the window end up to which the region has sent everything under an epoch, and where the shard stood then. It is void under a
@@ -103,7 +105,7 @@ func (r *runner) run(ctx context.Context) {
 			continue
 		}
 		if ctx.Err() == nil {
-			if r.e.c.Sinks.Fenced(err) && r.e.c.Replica.Linearizable(ctx) == nil {
+			if errors.Is(err, emit.ErrFenced) && r.e.c.Replica.Linearizable(ctx) == nil {
 				r.fenced, r.fencedAt = r.fenced+1, time.Now()
 			}
 			err = r.stranger(err)
@@ -133,7 +135,7 @@ func (r *runner) stranger(err error) error {
 // write, and finds out whether the last batch was written.
 func (r *runner) end(ctx context.Context, g *shard.Generation) bool {
 	for wait := firstPause; !r.ended && g != nil; wait = min(2*wait, maxPause) {
-		err := r.finish(ctx)
+		err := r.finish(ctx, g)
 		if err == nil {
 			break
 		}
@@ -149,10 +151,9 @@ func (r *runner) end(ctx context.Context, g *shard.Generation) bool {
 
 // finish closes the batch that was open when the region lost the shard, as sent or as never sent. The sinks say which, once nobody can
 // write any more.
-func (r *runner) finish(ctx context.Context) error {
+func (r *runner) finish(ctx context.Context, g *shard.Generation) error {
 	if r.outlet == nil {
-		var err error
-		if r.outlet, err = r.e.c.Sinks.Open(ctx, r.id); err != nil {
+		if err := r.open(ctx, g, 0); err != nil {
 			return err
 		}
 		r.cursor = cursor{}
@@ -161,7 +162,7 @@ func (r *runner) finish(ctx context.Context) error {
 		return err
 	}
 	st := r.e.c.Replica.State()
-	g := st.Generation(r.id)
+	g = st.Generation(r.id)
 	if g == nil || st.Emits(g) || g.Outbox.Open == nil {
 		return nil
 	}
@@ -191,17 +192,13 @@ func (r *runner) old() bool { return !r.committed.IsZero() && time.Since(r.commi
 
 // idle waits for a change, while another outlet may take the place of this one.
 func (r *runner) idle(ctx context.Context, changed <-chan struct{}) bool {
-	var wanted <-chan struct{}
-	if r.outlet != nil {
-		wanted = r.outlet.Wanted()
-	}
 	look := time.NewTimer(lookEvery)
 	defer look.Stop()
 	select {
 	case <-ctx.Done():
 		return false
 	case <-look.C:
-	case <-wanted:
+	case <-r.wanted():
 		r.release()
 	case <-changed:
 	}
@@ -216,14 +213,14 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.Generation,
 	case !g.Job.Emit.EveryRegion && !st.Known():
 		return r.awaitQuorum(ctx, g)
 	case r.outlet == nil:
-		return r.claim(ctx)
+		return r.claim(ctx, st, g)
 	case r.wide(g) && g.Outbox.Pending < r.e.back/2: // else those that wait go first
 		return r.retractHidden(ctx, st, r.e.c.Others.Shown(g))
 	case r.old():
-		return r.write(ctx, g, r.cursor)
+		return r.write(ctx, r.cursor)
 	case g.Outbox.Open != nil && r.cursor.N == g.Outbox.Last:
 		return r.close(ctx)
-	case r.cursor.Epoch != uint64(st.Epoch()):
+	case r.cursor.Epoch != uint64(st.Epoch()) || r.stale(st, g):
 		r.release() // the next claim raises the epoch in the sink first
 		return nil
 	}
@@ -231,12 +228,12 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.Generation,
 		return r.batch(ctx)
 	}
 	select {
-	case <-r.outlet.Wanted():
+	case <-r.wanted():
 		r.release()
 		return nil
 	default:
 	}
-	if left := time.Until(r.planned.Add(gather)); left > 0 {
+	if left := time.Until(r.planned.Add(r.gather())); left > 0 {
 		clock.Sleep(ctx, left)
 		return nil // more may have come meanwhile
 	}
@@ -260,12 +257,10 @@ func (r *runner) awaitQuorum(ctx context.Context, g *shard.Generation) error {
 }
 
 // claim takes the outlet from everyone else, and finds out what the sinks have.
-func (r *runner) claim(ctx context.Context) error {
-	outlet, err := r.e.c.Sinks.Open(ctx, r.id)
-	if err != nil {
+func (r *runner) claim(ctx context.Context, st *shard.State, g *shard.Generation) error {
+	if err := r.open(ctx, g, st.Epoch()); err != nil {
 		return err
 	}
-	r.outlet = outlet
 	if err := r.begin(ctx); err != nil {
 		r.release()
 		return err
@@ -308,7 +303,7 @@ func (r *runner) begin(ctx context.Context) error {
 		}
 	}
 	if begin {
-		return r.write(ctx, g, c)
+		return r.write(ctx, c)
 	}
 	if r.cursor = c; r.committed.IsZero() { // nobody says how old it is
 		r.committed = time.Now().Add(time.Hour - renewEvery)
@@ -318,8 +313,8 @@ func (r *runner) begin(ctx context.Context) error {
 
 // write writes a cursor without rows to the sinks. For that the outlet may take the right to write anew, even from the next leader: so a
 // leader that was deposed meanwhile must not go on.
-func (r *runner) write(ctx context.Context, g *shard.Generation, c cursor) error {
-	err := r.commit(ctx, g, c)
+func (r *runner) write(ctx context.Context, c cursor) error {
+	err := r.commit(ctx, c)
 	if err == nil {
 		if err = r.e.c.Replica.Linearizable(ctx); err != nil {
 			r.release()
@@ -329,21 +324,13 @@ func (r *runner) write(ctx context.Context, g *shard.Generation, c cursor) error
 }
 
 // commit commits what was written to the sinks, together with the cursor.
-func (r *runner) commit(ctx context.Context, g *shard.Generation, c cursor) error {
-	if err := r.outlet.Commit(ctx, g.Job.Emit.Sinks[0], c.String()); err != nil {
+func (r *runner) commit(ctx context.Context, c cursor) error {
+	if err := r.outlet.Commit(ctx, c.String()); err != nil {
 		r.release()
 		return err
 	}
 	r.cursor, r.committed = c, time.Now()
 	return nil
-}
-
-// release closes the outlet.
-func (r *runner) release() {
-	if r.outlet != nil {
-		r.outlet.Close()
-		r.outlet = nil
-	}
 }
 
 // hold notes, for the metric and for `job show`, why the job's rows wait; nil: they don't.

@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -103,7 +104,7 @@ func (r *runner) batch(ctx context.Context) error {
 				return err
 			}
 		}
-		if err := r.commit(ctx, g, next); err != nil {
+		if err := r.commit(ctx, next); err != nil {
 			return err
 		}
 		end := int64(0)
@@ -173,17 +174,18 @@ func firstMarks(snap *shard.Snapshot, g *shard.Generation) (marks []outbox.Mark,
 	return marks, len(marks) < markBatch, err
 }
 
-// writer gathers the rows of a batch and writes them to every sink of a job.
+// writer gathers the rows of a batch and writes them to an outlet.
 type writer struct {
 	ctx    context.Context // of one batch
-	outlet Outlet
+	outlet emit.Outlet
 	g      *shard.Generation
 	epoch  uint64 // of this region where it owns the shard, else the highest it knows
 	// settled is the window end up to which everything was sent for good under the present epoch, as this leader knows.
 	settled int64
 	there   *there
-	rows    []job.Output
-	buf     []byte // what rows point into
+	rows    []job.Row
+	keys    []byte       // what rows point into
+	values  []crdt.Value // the same
 	sent    int
 }
 
@@ -213,7 +215,7 @@ func (w *writer) send(snap *shard.Snapshot) (last *outbox.Mark, err error) {
 			case row.Hidden && (row.End <= marked || row.End > o.Shown):
 				return w.takeBack(row)
 			case row.Hidden:
-				return w.put(row, w.g.Job.AppendRetraction)
+				return w.retract(row)
 			case row.Complete && row.End > full:
 				return nil
 			}
@@ -250,7 +252,7 @@ func (w *writer) mark(snap *shard.Snapshot, m outbox.Mark, scanned bool, full in
 		case row.End != m.End:
 			return nil
 		case row.Hidden:
-			return w.put(row, w.g.Job.AppendRetraction)
+			return w.retract(row)
 		case scanned || row.Complete && row.End > full:
 			return nil
 		}
@@ -261,47 +263,51 @@ func (w *writer) mark(snap *shard.Snapshot, m outbox.Mark, scanned bool, full in
 	})
 }
 
-func (w *writer) add(row *job.Row) error {
-	return w.put(row, func(b []byte, row *job.Row) []byte { return w.g.Job.AppendRow(b, row, true) })
-}
+// add sends a row.
+func (w *writer) add(row *job.Row) error { return w.put(*row, false) }
+
+// retract sends the retraction of a row.
+func (w *writer) retract(row *job.Row) error { return w.put(*row, true) }
 
 // takeBack retracts a hidden row that the sink was found to hold, though the state does not know that it was sent.
 func (w *writer) takeBack(row *job.Row) error {
 	if w.there == nil || !w.there.knows(rowID{row.End, hashKey(w.g.Job.AppendKey(nil, row.KeyValues))}) {
 		return nil
 	}
-	return w.put(row, w.g.Job.AppendRetraction)
+	return w.retract(row)
 }
 
-func (w *writer) put(row *job.Row, render func([]byte, *job.Row) []byte) error {
-	at := len(w.buf)
-	w.buf = w.g.Job.AppendKey(w.buf, row.KeyValues)
-	key := len(w.buf)
-	if w.there != nil && w.there.has(rowID{row.End, hashKey(w.buf[at:])}, rankOf(w.epoch, row.Revision, row.Complete || row.Hidden)) {
-		w.buf = w.buf[:at]
+// put gathers a copy of a row, unless the sink is known to have it.
+func (w *writer) put(row job.Row, retracted bool) error {
+	row.Hidden = retracted
+	if w.there != nil && w.there.has(rowID{row.End, hashKey(w.g.Job.AppendKey(nil, row.KeyValues))},
+		rankOf(w.epoch, row.Revision, row.Complete || row.Hidden)) {
 		return nil
 	}
-	w.buf = render(w.buf, row)
-	w.rows = append(w.rows, job.Output{Job: w.g.Name, Generation: w.g.ID, Epoch: w.epoch,
-		Key: w.buf[at:key:key], Value: w.buf[key:len(w.buf):len(w.buf)]})
-	if len(w.rows) >= batchRows {
+	row.Key, row.KeyValues, row.Values = keep(&w.keys, row.Key), keep(&w.values, row.KeyValues), keep(&w.values, row.Values)
+	if w.rows = append(w.rows, row); len(w.rows) >= batchRows {
 		return w.write()
 	}
 	return nil
 }
 
-// write sends what was gathered to every sink of the job.
+// keep appends a list to a buffer, and returns the copy.
+func keep[T any](buffer *[]T, list []T) []T {
+	*buffer = append(*buffer, list...)
+	end := len(*buffer)
+	return (*buffer)[end-len(list) : end : end]
+}
+
+// write hands what was gathered to the outlet.
 func (w *writer) write() error {
 	if len(w.rows) == 0 {
 		return nil
 	}
-	for _, to := range w.g.Job.Emit.Sinks {
-		if err := w.outlet.Write(w.ctx, to, w.rows); err != nil {
-			return fmt.Errorf("sink: %w", err)
-		}
+	if err := w.outlet.Write(w.ctx, w.rows); err != nil {
+		return fmt.Errorf("sink: %w", err)
 	}
 	w.sent += len(w.rows)
-	w.rows, w.buf = w.rows[:0], nil
+	w.rows, w.keys, w.values = w.rows[:0], w.keys[:0], w.values[:0]
 	return nil
 }
 

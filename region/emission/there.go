@@ -6,24 +6,16 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/mutant"
-	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/region/shard"
 )
-
-// Reader is an Outlet whose sinks can be read.
-type Reader interface {
-	// Rows calls see with each row that a sink holds, oldest first. It must not keep them.
-	Rows(ctx context.Context, from job.Sink, see func(job.Output)) error
-}
 
 // maxThere bounds the rows that are remembered of a sink.
 const maxThere = 1 << 20
@@ -117,34 +109,17 @@ func elsewhere(c *shard.Config, object []byte) bool {
 }
 
 // read returns what the sinks hold of a shard's rows of a generation.
-func read(ctx context.Context, outlet Outlet, c *shard.Config, g *shard.Generation) (*there, error) {
-	sink, ok := outlet.(Reader)
+func read(ctx context.Context, outlet emit.Outlet, c *shard.Config, g *shard.Generation) (*there, error) {
+	sink, ok := outlet.(emit.Reader)
 	if !ok || mutant.On("forgets-what-it-sent") {
 		return nil, nil
 	}
 	t := &there{rows: map[rowID]rank{}, most: maxThere, after: g.Horizon, last: g.Horizon} // up to there the shard has nothing that it could send
-	var bad error
-	err := sink.Rows(ctx, g.Job.Emit.Sinks[0], func(o job.Output) {
-		if o.Generation != g.ID {
-			return
+	err := sink.Sent(ctx, func(row emit.Sent) {
+		if row.End > t.after && !elsewhere(c, row.Key) {
+			t.see(rowID{row.End, hashKey(row.Key)}, rankOf(row.Epoch, row.Revision, row.Final))
 		}
-		var row struct {
-			End                 time.Time `json:"window_end"`
-			Revision            uint64
-			Complete, Retracted bool
-		}
-		if err := json.Unmarshal(o.Value, &row); err != nil {
-			bad = fmt.Errorf("a row of the sink: %w", err)
-			return
-		}
-		if row.End.UnixMilli() <= t.after || elsewhere(c, o.Key) {
-			return
-		}
-		t.see(rowID{row.End.UnixMilli(), hashKey(o.Key)}, rankOf(o.Epoch, row.Revision, row.Complete || row.Retracted))
 	})
-	if err == nil {
-		err = bad
-	}
 	if err == nil && t.after > g.Horizon {
 		err = errTooMany
 	}

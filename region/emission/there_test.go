@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -109,9 +110,9 @@ func TestTheRowsOfOtherShardsAreLeftOut(t *testing.T) {
 			}
 		}
 	})
-	s := &sink{rows: []job.Output{}}
+	s := &sink{}
 	for i := range 100 {
-		s.rows = append(s.rows, job.Output{Generation: m.id, Key: fmt.Appendf(nil, `{"k":%d}`, i), Value: []byte(`{"window_end":"1970-01-01T00:00:00.010Z"}`)})
+		s.rows = append(s.rows, emit.Sent{Key: fmt.Appendf(nil, `{"k":%d}`, i), End: 10})
 	}
 	sum := 0
 	for i := range keyspace.ShardID(shards) {

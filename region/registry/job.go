@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"slices"
+	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
@@ -48,18 +49,39 @@ func Builtins(format uint32) []job.Pinned {
 	if format < 2 {
 		return job.Released()
 	}
-	return slices.DeleteFunc(job.Announced(), func(p job.Pinned) bool { return brought[p] > format })
+	return slices.DeleteFunc(job.Announced(), func(p job.Pinned) bool { return broughtBy(p) > format })
 }
 
 // brought has the format of what came later than the second one.
 var brought = map[job.Pinned]uint32{{Name: "max_past", Version: 1}: 3, {Name: "process", Version: 1}: 4}
+
+func broughtBy(p job.Pinned) uint32 {
+	if isSinkPin(p) {
+		return 5
+	}
+	return brought[p]
+}
+
+func isSinkPin(p job.Pinned) bool { return strings.HasPrefix(p.Name, job.SinkPin) }
+
+// Updated returns the pins of a running job that is given another file: its own, and those that the file's sinks need.
+func Updated(live, file []job.Pinned) []job.Pinned {
+	pins := slices.Clone(live)
+	for _, p := range file {
+		if isSinkPin(p) && !slices.ContainsFunc(live, func(l job.Pinned) bool { return l.Name == p.Name }) {
+			pins = append(pins, p)
+		}
+	}
+	slices.SortFunc(pins, func(a, b job.Pinned) int { return strings.Compare(a.Name, b.Name) })
+	return pins
+}
 
 // FormatOf returns the first format whose builds all have the versions.
 func FormatOf(pins []job.Pinned) uint32 {
 	format := uint32(1)
 	for _, p := range pins {
 		if !released[p] {
-			format = max(format, 2, brought[p])
+			format = max(format, 2, broughtBy(p))
 		}
 	}
 	return format

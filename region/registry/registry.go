@@ -56,6 +56,9 @@ func GenerationOf(epoch, position uint64) (id crdt.GenerationID) {
 // versions refuses the entry, and does not run the job with another meaning.
 const pinsNewer, pinsThird, pinsFourth = 0x40, 0x20, 0x10
 
+// pinsFifth is the mark of format 5. No bit is left for it, and no older build takes these two together.
+const pinsFifth = pinsThird | pinsFourth
+
 func markOf(pins []job.Pinned) byte {
 	switch format := FormatOf(pins); {
 	case format < 2:
@@ -64,8 +67,10 @@ func markOf(pins []job.Pinned) byte {
 		return pinsNewer
 	case format == 3:
 		return pinsThird
+	case format == 4:
+		return pinsFourth
 	}
-	return pinsFourth
+	return pinsFifth
 }
 
 // AppendTo appends the entry's encoding.

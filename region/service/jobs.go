@@ -62,7 +62,11 @@ func (s *Server) check(ctx context.Context, name string, file []byte) (j *job.Jo
 // pin parses a checked job file again with the versions of built-ins that the job will run with. A running job keeps the
 // versions that it has pinned; a new one gets the newest that every node of every region has.
 func (s *Server) pin(ctx context.Context, name string, j *job.Job) (*job.Job, error) {
-	pins, why := registry.Builtins(s.Workflows.CommonFormat(ctx)), "not every region has the newest format in force (watershed upgrade), and"
+	format := s.Workflows.CommonFormat(ctx)
+	if needs := registry.FormatOf(j.SinkPins()); needs > max(format, 1) {
+		return nil, fmt.Errorf("%s: emit.sinks needs format %d, which is not in force in every region: run watershed upgrade", name, needs)
+	}
+	pins, why := registry.Builtins(format), "not every region has the newest format in force (watershed upgrade), and"
 	if live, ok := s.o.Router.State(0).Registry().Job(j.Name); ok {
 		pins, why = live.Pinned, "the job runs with older versions of what it uses (another name begins with the newest), and"
 	}

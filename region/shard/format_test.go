@@ -148,7 +148,7 @@ func TestPinsOfAFormat(t *testing.T) {
 		t.Error("a format has the versions of another one")
 	}
 	for format := uint32(1); format <= newest; format++ {
-		if f := registry.FormatOf(registry.Builtins(format)); f != min(format, 4) { // the later ones bring no versions
+		if f := registry.FormatOf(registry.Builtins(format)); f != format {
 			t.Errorf("a new job of format %d needs %d", format, f)
 		}
 	}

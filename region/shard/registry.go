@@ -101,7 +101,7 @@ func (a *applier) jobApply(c *JobApply, tag registry.Tag) {
 			a.end(Duplicate, "")
 			return
 		}
-		e.Op, e.Generation, e.Pinned = registry.JobUpdated, live.Generation, live.Pinned
+		e.Op, e.Generation, e.Pinned = registry.JobUpdated, live.Generation, registry.Updated(live.Pinned, c.Pinned)
 		if !mutant.On("tag-changes-with-the-file") {
 			e.Tag = live.Tag
 		}

@@ -132,7 +132,7 @@ func TestJobFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if j.Name != jobName || j.Lateness != lateness || len(j.Inputs) != 2 || j.Emit.Sinks[0].KafkaTopic != sinkTopic {
+	if j.Name != jobName || j.Lateness != lateness || len(j.Inputs) != 2 || j.Emit.Topics()[0] != sinkTopic {
 		t.Errorf("%+v", j)
 	}
 	for i, in := range j.Inputs {

@@ -55,9 +55,7 @@ func topics(jobs []jobFile) []string {
 		for _, in := range f.job.Inputs {
 			out = append(out, in.Topic)
 		}
-		for _, s := range f.job.Emit.Sinks {
-			out = append(out, s.KafkaTopic)
-		}
+		out = append(out, f.job.Emit.Topics()...)
 		out = append(out, f.job.SideOutputs.Late, f.job.SideOutputs.Implausible, f.job.SideOutputs.Invalid)
 	}
 	slices.Sort(out)

@@ -27,7 +27,7 @@ func (n *Node) keepCursorsApart(ctx context.Context, env *region.Env) error {
 }
 
 func (k *cluster) keepCursorsApart(ctx context.Context, format func() uint32, every time.Duration) {
-	ok := k.Await(ctx)
+	ok := k.await(ctx)
 	for told := false; ok; {
 		pause := every
 		if format() >= cursorFormat || mutant.On("cursors-apart-too-early") {

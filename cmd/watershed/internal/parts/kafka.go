@@ -11,16 +11,14 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/embedded"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/emit/topic"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/coordinator"
-	"github.com/watershed-db/watershed/region/emission"
 )
 
 // errUnconnected says that no broker has accepted this node since it started.
@@ -31,15 +29,14 @@ const loginEvery = 5 * time.Second
 
 // cluster is the region's Kafka. It may not be available when the node starts.
 type cluster struct {
-	config     kafka.Config
-	deployment string
-	logger     hclog.Logger
-	every      time.Duration // pause between refused logins; 0 means loginEvery
-	up         chan struct{} // closed when client and outlets are set
+	config kafka.Config
+	logger hclog.Logger
+	every  time.Duration // pause between refused logins; 0 means loginEvery
+	up     chan struct{} // closed when client and outlets are set
 
 	mu      sync.Mutex
 	client  *kafka.Client
-	outlets *emit.Kafka
+	outlets *topic.Opener
 	trouble error // error of the last login or request; nil if it succeeded
 }
 
@@ -70,7 +67,7 @@ func (k *cluster) connect(ctx context.Context) error {
 		k.mu.Lock()
 		k.trouble = err
 		if err == nil {
-			k.client, k.outlets = client, emit.NewKafka(client, k.deployment, k.logger)
+			k.client, k.outlets = client, topic.NewOpener(client, k.logger)
 		}
 		k.mu.Unlock()
 		if err == nil {
@@ -98,8 +95,8 @@ func (k *cluster) Held() []string {
 	return []string{"this node reads and sends nothing: " + strings.ReplaceAll(err.Error(), "\n", "; ")}
 }
 
-// Await implements region.Sinks.
-func (k *cluster) Await(ctx context.Context) bool {
+// await returns true when the cluster has accepted this node for the first time, false when ctx has ended.
+func (k *cluster) await(ctx context.Context) bool {
 	select {
 	case <-k.up:
 		return true
@@ -108,17 +105,16 @@ func (k *cluster) Await(ctx context.Context) bool {
 	}
 }
 
-// Open implements region.Sinks.
-func (k *cluster) Open(ctx context.Context, id crdt.GenerationID, suffix string, shard keyspace.ShardID) (emission.Outlet, error) {
-	o, err := k.outlets.Open(ctx, id, suffix, uint32(shard))
-	if err != nil {
-		return nil, err // not an interface that holds a nil pointer
+// Open implements emit.Opener. A node that has just started gets a moment to log in.
+func (k *cluster) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
+	moment, cancel := context.WithTimeout(ctx, loginEvery)
+	defer cancel()
+	k.await(moment)
+	if _, err := k.now(); err != nil {
+		return nil, err
 	}
-	return o, nil
+	return k.outlets.Open(ctx, spec)
 }
-
-// Fenced implements region.Sinks.
-func (k *cluster) Fenced(err error) bool { return errors.Is(err, kafka.ErrFenced) }
 
 func (k *cluster) close() {
 	k.mu.Lock()

@@ -22,14 +22,17 @@ import (
 type Node struct {
 	config     config.Config
 	kafka      *cluster
+	sinks      sinks
 	processors remote.Set
 	router     atomic.Pointer[router.Router] // set when the node runs
 }
 
 // New returns the parts of a node. They are not connected yet; its processors start.
 func New(c config.Config, logger hclog.Logger) *Node {
-	return &Node{config: c, processors: startProcessors(c.Processors, logger.Named("processor")),
-		kafka: &cluster{config: KafkaConfig(c.Kafka), deployment: c.Deployment, logger: logger.Named("kafka"), up: make(chan struct{})}}
+	n := &Node{config: c, processors: startProcessors(c.Processors, logger.Named("processor")),
+		kafka: &cluster{config: KafkaConfig(c.Kafka), logger: logger.Named("kafka"), up: make(chan struct{})}}
+	n.sinks = openers(c, n.kafka, logger.Named("sink"))
+	return n
 }
 
 // Parts returns the parts in the form that a node needs. A witness region has none.
@@ -39,12 +42,13 @@ func (n *Node) Parts() region.Parts {
 	}
 	return region.Parts{
 		Logs: n.kafka, Prove: n.prove, Functions: n.processors.Check, Held: n.kafka.Held,
-		Run: []func(context.Context, *region.Env) error{n.work, n.watch, n.keepCursorsApart}, Sinks: n.kafka,
+		Run: []func(context.Context, *region.Env) error{n.work, n.watch, n.keepCursorsApart}, Sinks: n.sinks,
 	}
 }
 
 // Close closes the connections to the Kafka cluster and ends the processors. Call it when the node has ended.
 func (n *Node) Close() {
+	n.sinks.close()
 	n.kafka.close()
 	n.processors.Close()
 }

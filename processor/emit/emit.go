@@ -1,0 +1,104 @@
+// Package emit says what an outlet is: the writer of one shard's rows to a sink. Each kind of sink has a package below this one, and
+// emittest holds the contract that they all keep.
+package emit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// Spec says what an outlet writes, and where to.
+type Spec struct {
+	Deployment, Region string
+	Job                *job.Job
+	Generation         crdt.GenerationID
+	// Tag tells the generation from that of another deployment of the same name: a dash and random digits. The oldest jobs have none.
+	Tag   string
+	Shard uint32
+	// Epoch is the one that rows are sent under. With 0 the outlet writes nothing: it only ends the region's earlier outlet and reads
+	// the cursor, whichever region owns the shard by now.
+	Epoch uint64
+	// Sinks are the job's sinks that share the outlet: one, or all Kafka topics.
+	Sinks []job.Sink
+}
+
+// ID names what a shard writes of a generation. It is the same in all regions.
+func (s Spec) ID() string {
+	return fmt.Sprintf("watershed-%s-%x%s-%d", s.Deployment, s.Generation[:], s.Tag, s.Shard)
+}
+
+// Opener opens a node's outlets to one kind of sink. It is safe for concurrent use.
+type Opener interface {
+	// Open returns the only outlet of an ID, region and target: when it has returned, no earlier one can commit. Each of them has a
+	// cursor of its own.
+	//
+	// A target that regions can share also keeps the highest epoch of each ID, unless the job emits from every region. Open raises
+	// it. Open and Commit fail with an EpochError under a lower epoch.
+	//
+	// Open fails with ErrShape if the target can't take the job's rows.
+	Open(ctx context.Context, spec Spec) (Outlet, error)
+}
+
+// Outlet writes the rows of one generation and shard in transactions, each with a cursor. After an error nobody knows whether the
+// transaction stands: the caller closes the outlet, and the cursor of the next one says it. It is not safe for concurrent use.
+//
+// Rows of one identity (window and key) rank by generation, epoch, revision, and whether they are complete or retracted. A row may
+// come again with a rank that the sink has, or a lower one, when the region has forgotten what it sent: see Reader.
+type Outlet interface {
+	// Cursors returns what the last transactions have left: nothing before the first one, "" for a cursor that an operator has set
+	// back. A sink that can't keep a cursor always returns one "", and gets the open batch again after each failure.
+	Cursors(ctx context.Context) ([]string, error)
+	// Write adds rows to the transaction. A Hidden row is a retraction. Rows of one identity keep their order. Write must not keep
+	// the rows.
+	Write(ctx context.Context, rows []job.Row) error
+	// Commit ends the transaction, or one without rows. It returns nil when rows and cursor stand.
+	Commit(ctx context.Context, cursor string) error
+	// Close takes back what is not committed. It can be called twice.
+	Close()
+}
+
+// Paced is an Outlet whose sink wants few, large batches.
+type Paced interface {
+	// Gather returns the least time between two batches.
+	Gather() time.Duration
+}
+
+// Yielder is an Outlet of which a node has a bounded number, see Places.
+type Yielder interface {
+	// Wanted is told when another outlet waits for the place of this one.
+	Wanted() <-chan struct{}
+}
+
+// Reader is an Outlet that can read its rows back. A region that was started from an old copy of its disks asks it, and leaves out
+// what the sink has. Any other outlet gets those rows again, and passes over them or repeats them.
+type Reader interface {
+	// Sent calls see with each version of a row of the generation that the sink holds, those of other shards too.
+	Sent(ctx context.Context, see func(Sent)) error
+}
+
+// Sent is a version of a row that a sink holds.
+type Sent struct {
+	Start, End      int64
+	Key             []byte // as job.Job.AppendKey writes it; valid during the call
+	Epoch, Revision uint64
+	Final           bool // complete or retracted
+}
+
+var (
+	// ErrFenced says that a later outlet of the same ID, region and target was opened.
+	ErrFenced = errors.New("another writer has taken over")
+	// ErrShape says that the target can't take the job's rows until someone changes one of the two.
+	ErrShape = errors.New("the target does not fit the job's rows")
+)
+
+// EpochError says that an outlet with a higher epoch was opened on the target.
+type EpochError struct{ Epoch uint64 }
+
+func (e *EpochError) Error() string {
+	return fmt.Sprintf("the sink is written under epoch %d", e.Epoch)
+}

@@ -1,0 +1,72 @@
+package topic
+
+import (
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// messages makes a record of each row for each topic. Its key is the JSON of the row's key and chooses the partition, so the rows of
+// one identity keep their order. Its value is the row, its headers are job, generation (hexadecimal) and epoch.
+func (o *outlet) messages(rows []job.Row) []kafka.Message {
+	j := o.spec.Job
+	headers := []crdt.Header{
+		{Key: "job", Value: []byte(j.Name)},
+		{Key: "generation", Value: hex.AppendEncode(nil, o.spec.Generation[:])},
+		{Key: "epoch", Value: strconv.AppendUint(nil, o.spec.Epoch, 10)},
+	}
+	messages := make([]kafka.Message, 0, len(rows)*len(o.sinks))
+	var b []byte
+	for i := range rows {
+		at := len(b)
+		b = j.AppendKey(b, rows[i].KeyValues)
+		key := len(b)
+		b = j.AppendSent(b, &rows[i])
+		for _, to := range o.sinks {
+			messages = append(messages, kafka.Message{Topic: to.Topic, Partition: kafka.AnyPartition, Key: b[at:key:key],
+				Value: b[key:len(b):len(b)], Headers: headers})
+		}
+	}
+	return messages
+}
+
+// sentOf reads a record back. It is not ours if it is no row, or one of another generation.
+func (o *outlet) sentOf(r *log.Record) (row emit.Sent, ours bool, err error) {
+	for _, h := range r.Headers {
+		switch h.Key {
+		case "generation":
+			ours = string(h.Value) == hex.EncodeToString(o.spec.Generation[:])
+		case "epoch":
+			if row.Epoch, err = strconv.ParseUint(string(h.Value), 10, 64); err != nil {
+				return row, false, nil
+			}
+		}
+	}
+	if !ours {
+		return row, false, nil
+	}
+	var value struct {
+		Start     *time.Time `json:"window_start"`
+		End       *time.Time `json:"window_end"`
+		Revision  uint64     `json:"revision"`
+		Complete  bool       `json:"complete"`
+		Retracted bool       `json:"retracted"`
+	}
+	if err := json.Unmarshal(r.Value, &value); err != nil {
+		return row, false, fmt.Errorf("a row of the sink: %w", err)
+	}
+	row.Start, row.End = crdt.MinTime, crdt.MaxTime
+	if value.Start != nil && value.End != nil {
+		row.Start, row.End = value.Start.UnixMilli(), value.End.UnixMilli()
+	}
+	row.Key, row.Revision, row.Final = r.Key, value.Revision, value.Complete || value.Retracted
+	return row, true, nil
+}

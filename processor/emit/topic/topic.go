@@ -1,0 +1,148 @@
+// Package topic is the outlet to Kafka: it writes rows to all topics of a job in one transaction with the cursor.
+package topic
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// MaxOutlets is how many outlets of a node are open at once.
+const MaxOutlets = 64
+
+// Opener opens outlets to topics of the region's cluster. No other region writes there, so it keeps no epoch beside the cursor.
+type Opener struct {
+	client *kafka.Client
+	logger hclog.Logger
+	places *emit.Places
+}
+
+// NewOpener returns the opener of a node.
+func NewOpener(client *kafka.Client, logger hclog.Logger) *Opener {
+	return &Opener{client: client, logger: logger, places: emit.NewPlaces(MaxOutlets)}
+}
+
+// outlet writes under the spec's ID, which is its transactional id and the consumer group of its cursor.
+type outlet struct {
+	opener *Opener
+	spec   emit.Spec
+	sinks  []job.KafkaSink
+	t      *kafka.Transactor
+	close  sync.Once
+}
+
+// Open implements emit.Opener.
+func (k *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
+	o := &outlet{opener: k, spec: spec}
+	for _, s := range spec.Sinks {
+		sink, ok := s.(job.KafkaSink)
+		if !ok {
+			return nil, fmt.Errorf("a %s sink is no Kafka topic", s.Kind())
+		}
+		o.sinks = append(o.sinks, sink)
+	}
+	err := k.places.Take(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if o.t, err = kafka.NewTransactor(ctx, k.client, spec.ID(), k.logger); err != nil {
+		k.places.Free()
+		return nil, fenced(err)
+	}
+	if spec.Epoch > 0 {
+		if err := o.check(ctx); err != nil {
+			o.Close()
+			return nil, err
+		}
+	}
+	return o, nil
+}
+
+// check refuses a topic that does not exist. Any other trouble is left to the first write, whose error says more.
+func (o *outlet) check(ctx context.Context) error {
+	for _, s := range o.sinks {
+		found, err := o.opener.client.Describe(ctx, s.Topic)
+		if t := found[s.Topic]; err == nil && t.Refused == nil && t.Partitions == 0 {
+			return fmt.Errorf("%w: topic %s does not exist: create it", emit.ErrShape, s.Topic)
+		}
+	}
+	return nil
+}
+
+// fencedError is an error of the transactor that also is emit.ErrFenced.
+type fencedError struct{ error }
+
+func (e fencedError) Unwrap() []error { return []error{e.error, emit.ErrFenced} }
+
+func fenced(err error) error {
+	if errors.Is(err, kafka.ErrFenced) {
+		return fencedError{err}
+	}
+	return err
+}
+
+// Wanted implements emit.Yielder.
+func (o *outlet) Wanted() <-chan struct{} { return o.opener.places.Wanted() }
+
+// Cursors implements emit.Outlet.
+func (o *outlet) Cursors(ctx context.Context) ([]string, error) {
+	found, err := o.t.Cursors(ctx)
+	return slices.Sorted(maps.Values(found)), err
+}
+
+// Write implements emit.Outlet.
+func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
+	return fenced(o.t.Produce(ctx, o.messages(rows)))
+}
+
+// Commit implements emit.Outlet.
+func (o *outlet) Commit(ctx context.Context, cursor string) error {
+	return fenced(o.t.Commit(ctx, o.sinks[0].Topic, cursor))
+}
+
+// Sent implements emit.Reader. It reads the first topic: the others have the same rows.
+func (o *outlet) Sent(ctx context.Context, see func(emit.Sent)) error {
+	client := o.opener.client
+	spans, err := client.Spans(ctx, o.sinks[0].Topic)
+	if err != nil {
+		return err
+	}
+	for p, span := range spans {
+		for at := span.Start; at < span.End; {
+			records, next, err := client.FetchMany(ctx, p, at)
+			if err != nil {
+				return fmt.Errorf("read %s at %d: %w", p, at, err)
+			}
+			if next <= at {
+				break // the rest is not committed
+			}
+			for i := range records {
+				switch row, ours, err := o.sentOf(&records[i]); {
+				case err != nil:
+					return fmt.Errorf("read %s at %d: %w", p, records[i].Offset, err)
+				case ours:
+					see(row)
+				}
+			}
+			at = next
+		}
+	}
+	return nil
+}
+
+// Close implements emit.Outlet.
+func (o *outlet) Close() {
+	o.close.Do(func() {
+		o.t.Close()
+		o.opener.places.Free()
+	})
+}

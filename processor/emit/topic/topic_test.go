@@ -1,0 +1,153 @@
+package topic
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"go.uber.org/goleak"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/embedded"
+	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func newKafka(t *testing.T) (*Opener, []string) {
+	t.Helper()
+	b, err := embedded.Start(embedded.Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(b.Close)
+	client, err := kafka.Dial(t.Context(), kafka.Config{Brokers: b.Addrs()}, hclog.NewNullLogger())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(client.Close)
+	if _, err := client.CreateTopic(t.Context(), "out", 1, 1, nil); err != nil {
+		t.Fatal(err)
+	}
+	return NewOpener(client, hclog.NewNullLogger()), b.Addrs()
+}
+
+func spec(t *testing.T, topics ...string) emit.Spec {
+	t.Helper()
+	j, err := job.Parse("job", []byte(`{name: surge, window: {tumbling: 1s},
+  sources: [{topic: in, format: json, time: ts, key: [k], aggregates: {n: count()}}]}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := emit.Spec{Deployment: "test", Job: j, Generation: crdt.GenerationID{15: 7}, Shard: 3, Epoch: 65537}
+	for _, topic := range topics {
+		s.Sinks = append(s.Sinks, job.KafkaSink{Topic: topic})
+	}
+	return s
+}
+
+func open(t *testing.T, k *Opener, s emit.Spec) emit.Outlet {
+	t.Helper()
+	o, err := k.Open(t.Context(), s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(o.Close)
+	return o
+}
+
+func row(k int) []job.Row {
+	return []job.Row{{End: 1000, KeyValues: []crdt.Value{crdt.Int(int64(k))}, Values: []crdt.Value{crdt.Int(2)}, Revision: 2, Complete: true}}
+}
+
+// Records and transactional ids are those of the first release.
+func TestRowsBecomeRecords(t *testing.T) {
+	k, addrs := newKafka(t)
+	s := spec(t, "out")
+	if s.Tag = "-0a"; s.ID() != "watershed-test-00000000000000000000000000000007-0a-3" {
+		t.Errorf("the transactional id is %s", s.ID())
+	}
+	o := open(t, k, s)
+	if err := errors.Join(o.Write(t.Context(), row(1)), o.Commit(t.Context(), "cursor")); err != nil {
+		t.Fatal(err)
+	}
+	cl, err := kgo.NewClient(kgo.SeedBrokers(addrs...), kgo.ConsumeTopics("out"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	fetched := cl.PollFetches(t.Context())
+	if err := fetched.Err(); err != nil {
+		t.Fatal(err)
+	}
+	m := fetched.Records()[0]
+	got := fmt.Sprintf("%s %s %s", m.Topic, m.Key, m.Value)
+	for _, h := range m.Headers {
+		got += fmt.Sprintf(" %s=%s", h.Key, h.Value)
+	}
+	const want = `out {"k":1} {"window_start":"1970-01-01T00:00:00Z","window_end":"1970-01-01T00:00:01Z","key":{"k":1},"n":2,` +
+		`"revision":2,"complete":true} job=surge generation=00000000000000000000000000000007 epoch=65537`
+	if got != want {
+		t.Errorf("the record is\n%s\nwant\n%s", got, want)
+	}
+}
+
+// A region whose state is an old copy reads what its sinks have: the rows of all transactions that stand, not one by one.
+func TestRowsAreReadBack(t *testing.T) {
+	k, _ := newKafka(t)
+	s := spec(t, "out")
+	const rows = 50
+	for i := range rows + 1 {
+		s.Shard = uint32(i % 2)
+		o := open(t, k, s)
+		err := o.Write(t.Context(), row(i))
+		if err == nil && i != rows/2 { // that one is taken back
+			err = o.Commit(t.Context(), "cursor")
+		}
+		if o.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	found := map[string]int{}
+	if err := open(t, k, s).(emit.Reader).Sent(t.Context(), func(row emit.Sent) {
+		if row.End == 1000 && row.Epoch == 65537 && row.Revision == 2 && row.Final {
+			found[strings.Trim(string(row.Key), `{"k:}`)]++
+		}
+	}); err != nil {
+		t.Fatal(err)
+	}
+	if len(found) != rows || found["0"] != 1 || found[fmt.Sprint(rows/2)] != 0 || found[fmt.Sprint(rows)] != 1 {
+		t.Errorf("%d rows are found, want %d: %v", len(found), rows, found)
+	}
+	records, next, err := k.client.FetchMany(t.Context(), log.Partition{Topic: "out"}, 0)
+	if err != nil || len(records) != rows || next < 2*rows {
+		t.Errorf("one question brings %d rows up to offset %d, %v", len(records), next, err)
+	}
+}
+
+// More outlets than there may be: the last one waits until it is given a place.
+func TestOutletsAreBounded(t *testing.T) {
+	k, _ := newKafka(t)
+	k.places = emit.NewPlaces(1)
+	s := spec(t, "out")
+	idle := open(t, k, s)
+	s.Shard++
+	short, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+	defer cancel()
+	if _, err := k.Open(short, s); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("one too many is opened: %v", err)
+	}
+	go func() {
+		<-idle.(emit.Yielder).Wanted()
+		idle.Close()
+	}()
+	open(t, k, s)
+}

@@ -1,0 +1,111 @@
+package job
+
+import (
+	"github.com/expr-lang/expr/ast"
+
+	"github.com/watershed-db/watershed/crdt"
+)
+
+// RowType is what the job file tells of the values in a column of rows. Every column may also hold null.
+type RowType uint8
+
+// The types of the columns of rows.
+const (
+	RowAny    RowType = iota // any value: a field without a declared type is passed through
+	RowBool                  // crdt.KindBool
+	RowInt                   // crdt.KindInt
+	RowFloat                 // crdt.KindFloat, or crdt.KindInt for a whole number
+	RowNumber                // crdt.KindInt, crdt.KindFloat, or crdt.KindBig for a sum beyond 64 bits
+	RowText                  // crdt.KindText
+)
+
+// String returns the type's name for messages.
+func (t RowType) String() string {
+	return [...]string{"any", "bool", "int", "float", "number", "text"}[t]
+}
+
+// RowColumn is a column of a job's rows.
+type RowColumn struct {
+	Name string
+	Type RowType
+}
+
+// KeyColumns describes Row.KeyValues.
+func (j *Job) KeyColumns() []RowColumn {
+	columns := make([]RowColumn, len(j.KeyNames))
+	for i, name := range j.KeyNames {
+		columns[i] = RowColumn{name, j.Inputs[0].Key[i].gives}
+		for _, in := range j.Inputs[1:] {
+			columns[i].Type = columns[i].Type.or(in.Key[i].gives)
+		}
+	}
+	return columns
+}
+
+// ValueColumns describes Row.Values.
+func (j *Job) ValueColumns() []RowColumn {
+	var columns []RowColumn
+	for _, a := range j.Aggregates {
+		columns = append(columns, RowColumn{a.Name, a.rowType()})
+	}
+	for _, d := range j.Derived {
+		columns = append(columns, RowColumn{d.Name, d.Program.gives})
+	}
+	return columns
+}
+
+func (a Aggregate) rowType() RowType {
+	switch a.Op {
+	case crdt.OpRecords, crdt.OpCount, crdt.OpDistinct:
+		return RowInt
+	case crdt.OpAvg, crdt.OpStddev:
+		return RowFloat
+	case crdt.OpSum:
+		return RowNumber
+	case crdt.OpMin, crdt.OpMax, crdt.OpFirst, crdt.OpLast:
+		return a.Arg.gives
+	}
+	return RowAny
+}
+
+func (t RowType) numeric() bool { return t == RowInt || t == RowFloat || t == RowNumber }
+
+// or returns the narrowest type that holds the values of both.
+func (t RowType) or(o RowType) RowType {
+	switch {
+	case t == o:
+		return t
+	case t.numeric() && o.numeric():
+		return RowNumber
+	}
+	return RowAny
+}
+
+// rowType returns the type of an expression's values. It tells integers from floats only for a declared column, and for a call
+// of int or float.
+func (c *compiler) rowType(tree ast.Node, t typeSet) RowType {
+	switch t &^ nullType {
+	case boolType:
+		return RowBool
+	case textType:
+		return RowText
+	case numberType:
+	default:
+		return RowAny
+	}
+	name := ""
+	if path, ok := pathOf(tree); ok && len(path) == 1 {
+		name = c.s.columns[path[0]].String()
+	} else if call, ok := tree.(*ast.CallNode); ok {
+		if id, ok := call.Callee.(*ast.IdentifierNode); ok {
+			name = id.Value
+		}
+	}
+	switch name {
+	case "int":
+		return RowInt
+	case "float":
+		return RowFloat
+	}
+	return RowNumber
+}

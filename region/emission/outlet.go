@@ -1,0 +1,56 @@
+package emission
+
+import (
+	"context"
+	"time"
+
+	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// spec describes an outlet of a generation under an epoch, or under 0 one that writes nothing.
+func (e *Emission) spec(g *shard.Generation, epoch ownership.Epoch) emit.Spec {
+	c := e.c.Replica.Config()
+	return emit.Spec{Region: string(c.Self), Job: g.Job, Generation: g.ID, Shard: uint32(c.Shard), Epoch: uint64(epoch),
+		Sinks: g.Job.Emit.SinksOf(g.Job.Emit.Outlets()[0])}
+}
+
+// open opens the outlet, and so takes the right to write from everyone else.
+func (r *runner) open(ctx context.Context, g *shard.Generation, epoch ownership.Epoch) error {
+	spec := r.e.spec(g, epoch)
+	outlet, err := r.e.c.Sinks.Open(ctx, spec)
+	if err == nil {
+		r.outlet, r.spec = outlet, spec
+	}
+	return err
+}
+
+// stale reports whether the epoch or the job's file has changed since it was opened.
+func (r *runner) stale(st *shard.State, g *shard.Generation) bool {
+	return r.spec.Epoch != uint64(st.Epoch()) || r.spec.Job != g.Job
+}
+
+// release closes the outlet.
+func (r *runner) release() {
+	if r.outlet != nil {
+		r.outlet.Close()
+		r.outlet = nil
+	}
+}
+
+// wanted is told when another outlet waits for the place of this one.
+func (r *runner) wanted() <-chan struct{} {
+	if y, ok := r.outlet.(emit.Yielder); ok {
+		return y.Wanted()
+	}
+	return nil
+}
+
+// gather returns the least time between two batches.
+func (r *runner) gather() time.Duration {
+	if p, ok := r.outlet.(emit.Paced); ok {
+		return p.Gather()
+	}
+	return gather
+}
