@@ -3,6 +3,7 @@ package keyspace
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace/mutant"
@@ -17,6 +18,8 @@ const (
 	Hopping  WindowKind = 2 // [k*Every, k*Every+Size), stored as slices [k*Every, (k+1)*Every)
 	Session  WindowKind = 3 // runs of events closer than Size, stored as cells [k*Size, (k+1)*Size)
 	Global   WindowKind = 4 // all of time
+	// [k*Size, k*Size+i*Every) for i up to Size/Every, stored as slices, which differ in their class alone
+	Cumulative WindowKind = 5
 )
 
 // String returns the kind's name in a job file.
@@ -30,19 +33,25 @@ func (k WindowKind) String() string {
 		return "session"
 	case Global:
 		return "global"
+	case Cumulative:
+		return "cumulative"
 	}
 	return fmt.Sprintf("WindowKind(%d)", uint8(k))
 }
 
-// MaxSlices is the greatest number of slices of a hopping window.
-const MaxSlices = 1000
+// MaxSlices is the greatest number of windows that hold one instant: the minutes of a day.
+const MaxSlices = 1440
 
-// Window is how a job divides event time. Windows begin at whole multiples of their step from 1970-01-01 UTC, also
+// Window is how a job divides event time. Windows begin at whole multiples of their step from 1970-01-01, plus Offset, also
 // before it. A window or slice that reaches past crdt.MaxTime ends there.
 type Window struct {
 	Kind  WindowKind
-	Size  int64 // ms: the length; of a session the gap; 0 for Global
-	Every int64 // ms: the step of Hopping, a divisor of Size; 0 for the others
+	Size  int64 // ms: the length, of Cumulative the greatest; of a session the gap; 0 for Global
+	Every int64 // ms: the step of Hopping, at most Size, and of Cumulative, a divisor of Size; 0 for the others
+	// Offset, in ms, is below the distance of window starts and not negative. 0 for Session and Global.
+	Offset int64
+	// Zone is the time zone whose clocks Size, Every and Offset are measured by; nil for UTC, and for Session and Global.
+	Zone *time.Location
 }
 
 // ErrWindow marks a Window that breaks a rule of its kind.
@@ -55,12 +64,12 @@ func (w Window) Validate() error {
 		if w.Size <= 0 || w.Every != 0 {
 			return fmt.Errorf("%w: %s of size %d ms, every %d ms: only a positive size", ErrWindow, w.Kind, w.Size, w.Every)
 		}
-	case Hopping:
-		if w.Size <= 0 || w.Every <= 0 || w.Size%w.Every != 0 {
-			return fmt.Errorf("%w: hopping of size %d ms is no multiple of every %d ms", ErrWindow, w.Size, w.Every)
+	case Hopping, Cumulative:
+		if w.Every <= 0 || w.Size < w.Every || w.Kind == Cumulative && w.Size%w.Every != 0 {
+			return fmt.Errorf("%w: %s of size %d ms does not fit every %d ms", ErrWindow, w.Kind, w.Size, w.Every)
 		}
-		if w.Size/w.Every > MaxSlices {
-			return fmt.Errorf("%w: hopping of %d slices, at most %d", ErrWindow, w.Size/w.Every, MaxSlices)
+		if w.slices() > MaxSlices {
+			return fmt.Errorf("%w: %s of %d slices, at most %d", ErrWindow, w.Kind, w.slices(), MaxSlices)
 		}
 	case Global:
 		if w.Size != 0 || w.Every != 0 {
@@ -69,7 +78,29 @@ func (w Window) Validate() error {
 	default:
 		return fmt.Errorf("%w: %s", ErrWindow, w.Kind)
 	}
+	if w.Offset < 0 || w.Offset > 0 && w.Offset >= w.Period() {
+		return fmt.Errorf("%w: %s with an offset of %d ms", ErrWindow, w.Kind, w.Offset)
+	}
+	if w.Zone != nil && (w.Period() == 0 || w.Period()%Day != 0 || w.Size%Day != 0) {
+		return fmt.Errorf("%w: %s with a zone is not of whole days", ErrWindow, w.Kind)
+	}
 	return nil
+}
+
+// Period returns the distance of neighbouring window starts in ms, by the zone's clocks: 0 for Session and Global.
+func (w Window) Period() int64 {
+	switch w.Kind {
+	case Tumbling, Cumulative:
+		return w.Size
+	case Hopping:
+		return w.Every
+	}
+	return 0
+}
+
+// Plain reports whether w has no offset and no zone, is not cumulative, and has slices of one length.
+func (w Window) Plain() bool {
+	return w.Offset == 0 && w.Zone == nil && w.Kind != Cumulative && (w.Kind != Hopping || w.Size%w.Every == 0)
 }
 
 // Place says into which slot a record at event time et goes, and ok = false when it is late for all its windows: a
@@ -77,6 +108,9 @@ func (w Window) Validate() error {
 // session is judged on its own [et, et + gap), one of a global window is never late. The results are the slot's Time
 // and Class.
 func (w Window) Place(et, watermark, lateness int64) (time int64, class uint16, ok bool) {
+	if !w.Plain() {
+		return w.placeOnGrid(et, watermark, lateness)
+	}
 	switch w.Kind {
 	case Tumbling:
 		end := addTime(et, w.Size-floorMod(et, w.Size))
@@ -103,46 +137,46 @@ func (w Window) Place(et, watermark, lateness int64) (time int64, class uint16, 
 	return addTime(et, w.Size-rest), uint16(min(closed, n-1)), closed < n
 }
 
-// SlotStart returns where the window, slice or cell of a slot at time begins; crdt.MinTime for Global.
+// SlotStart returns where the cell of a slot at time begins, or the last window that the slot serves; crdt.MinTime for Global.
 func (w Window) SlotStart(time int64) int64 {
-	switch w.Kind {
-	case Session:
+	if w.Kind == Session {
 		return subTime(subTime(time, w.Size), w.Size)
-	case Global:
-		return crdt.MinTime
 	}
-	return subTime(time, w.Size)
+	return w.Start(time)
 }
 
 // NextSlot returns the least time above a slot's that another one can have; the same time where there is none.
 func (w Window) NextSlot(time int64) int64 {
-	switch w.Kind {
-	case Hopping:
-		return addTime(time, w.Every)
-	case Global:
-		return time
+	if w.Kind == Cumulative {
+		return w.EndOfLast(time)
 	}
-	return addTime(time, w.Size)
+	return w.NextEnd(time)
 }
 
-// Windows returns the ends of the first and the last window that a slot serves: one each step between them, both
-// included. A session's windows are not known from a slot: for a cell both are its slot's time, above every end that a
-// session whose last event lies in it can have.
+// Sliced reports whether a slot can serve several windows. Only then do slots have classes.
+func (w Window) Sliced() bool { return w.Every > 0 }
+
+// Windows returns the ends of the first and the last window that a slot serves; it serves every window between them too. A session's
+// windows are not known from a slot: for a cell both are its slot's time, above every end that a session whose last event lies in it
+// can have.
 func (w Window) Windows(time int64, class uint16) (firstEnd, lastEnd int64) {
-	if w.Kind != Hopping {
+	if !w.Sliced() {
 		return time, time
 	}
-	return subTime(time, w.Size-(int64(class)+1)*w.Every), time
+	if w.Zone == nil {
+		return subTime(time, (w.slices()-1-int64(class))*w.Every), time
+	}
+	return w.instant(addTime(w.firstEnd(time), int64(class)*w.Every)), time
 }
 
 // SlotRange returns the least and the greatest time of the slots that the window ending at end reads. Not every slot
-// of a hopping window's range serves it: Serves tells by the class. For a session that ends at end, last event + gap,
+// in the range serves it: Serves tells by the class. For a session that ends at end, last event + gap,
 // the range begins at crdt.MinTime, since nothing bounds where the session began.
 func (w Window) SlotRange(end int64) (from, to int64) {
-	switch w.Kind {
-	case Hopping:
-		return end, addTime(end, w.Size-w.Every)
-	case Session:
+	switch {
+	case w.Sliced():
+		return end, max(end, w.EndOfLast(subTime(w.LastEnd(end), 1)))
+	case w.Kind == Session:
 		to, _, _ = w.Place(subTime(end, w.Size), crdt.MinTime, 0)
 		return crdt.MinTime, to
 	}
@@ -156,30 +190,21 @@ func (w Window) Serves(time int64, class uint16, end int64) bool {
 		return time <= to
 	}
 	first, last := w.Windows(time, class)
-	if end < first || end > last {
-		return false
-	}
-	return w.Kind != Hopping || uint64(last-end)%uint64(w.Every) == 0
+	return first <= end && end <= last && (!w.Sliced() || w.LastEnd(end) == end)
 }
 
 // Start returns where the window that ends at end begins: crdt.MinTime for Global. It means nothing for Session, whose
 // rows carry their own bounds.
 func (w Window) Start(end int64) int64 {
-	if w.Kind == Global {
+	switch {
+	case w.Kind == Global:
 		return crdt.MinTime
+	case w.Kind == Cumulative:
+		return w.instant(w.lastStart(subTime(end, 1)))
+	case w.Zone != nil:
+		return w.instant(subTime(w.endAfter(subTime(end, 1)), w.Size))
 	}
 	return subTime(end, w.Size)
-}
-
-// Step returns the distance of neighbouring window ends in ms: 0 for Session and Global.
-func (w Window) Step() int64 {
-	switch w.Kind {
-	case Tumbling:
-		return w.Size
-	case Hopping:
-		return w.Every
-	}
-	return 0
 }
 
 // FinalAt returns the watermark from which on, when every source has reached it, nothing can change the window ending

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math/big"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -37,7 +38,7 @@ func definition(w Window, et int64) (all []span) {
 	case Session:
 		return []span{{et, et + w.Size}}
 	}
-	step := w.Step()
+	step := w.step()
 	for start := et - w.Size; start <= et; start++ {
 		if floorDiv(start, step)*step == start && et < start+w.Size {
 			all = append(all, span{start, start + w.Size})
@@ -244,7 +245,11 @@ func TestValidate(t *testing.T) {
 		"tumbling with every": {Kind: Tumbling, Size: 2, Every: 1},
 		"session of nothing":  {Kind: Session, Size: -1},
 		"hopping no every":    {Kind: Hopping, Size: 2},
-		"hopping no multiple": {Kind: Hopping, Size: 5, Every: 2},
+		"hopping with gaps":   {Kind: Hopping, Size: 2, Every: 5},
+		"cumulative, uneven":  {Kind: Cumulative, Size: 5, Every: 2},
+		"offset of a period":  {Kind: Hopping, Size: 4, Every: 2, Offset: 2},
+		"session with offset": {Kind: Session, Size: 4, Offset: 2},
+		"hours of a zone":     {Kind: Tumbling, Size: Day / 24, Zone: time.Local},
 		"hopping too fine":    {Kind: Hopping, Size: MaxSlices + 1, Every: 1},
 		"global with size":    {Kind: Global, Size: 1},
 	} {

@@ -54,7 +54,7 @@ type Case struct {
 // All returns every case, those on real data included.
 func All() []Case {
 	var all []Case
-	for _, group := range [][]Case{rides(), wiki(), pickups()} {
+	for _, group := range [][]Case{rides(), sales(), wiki(), pickups()} {
 		all = append(all, group...)
 	}
 	return all

@@ -10,7 +10,7 @@ import (
 func rides() []Case {
 	at := time.Date(2026, 3, 1, 12, 30, 0, 0, time.UTC)
 	hash := map[string]oracle.Expr{"geohash(lat, lon, 6)": cell("lat", "lon", 6)}
-	return []Case{
+	return append(poisonedRides(at), []Case{
 		{
 			Name:       "rides-surge",
 			Shows:      "two topics of several partitions on one key, derive and having, records out of order",
@@ -35,22 +35,6 @@ func rides() []Case {
 			inputs:     generated(rideRequests(3, 2, 1500, clean), driverPings(4, 1, 300, clean)),
 		},
 		{
-			Name:       "rides-poisoned",
-			Shows:      "late, future and invalid records in hopping windows",
-			RecordTime: at,
-			exprs: map[string]oracle.Expr{
-				"geohash(lat, lon, 6)": hash["geohash(lat, lon, 6)"],
-				"fare > 0":             test(func(x []float64) bool { return x[0] > 0 }, "fare"),
-			},
-			inputs: generated(rideRequests(5, 3, 3000, poisoned)),
-		},
-		{
-			Name:       "rides-poisoned-sessions",
-			Shows:      "late, future and invalid records in sessions",
-			RecordTime: at,
-			inputs:     generated(rideRequests(6, 2, 4000, poisoned)),
-		},
-		{
 			Name:   "rides-sessions-edges",
 			Shows:  "sessions whose records lie a gap, a millisecond less and a millisecond more apart",
 			inputs: generated(sessionEdges),
@@ -71,6 +55,43 @@ func rides() []Case {
 			RecordTime: at,
 			dressed:    true,
 			inputs:     generated(fareLines(9, 2, 800)),
+		},
+	}...)
+}
+
+// poisonedRides lists the cases in which some records are late, from the future or invalid. at is their log timestamp.
+func poisonedRides(at time.Time) []Case {
+	paying := map[string]oracle.Expr{
+		"geohash(lat, lon, 6)": cell("lat", "lon", 6),
+		"fare > 0":             test(func(x []float64) bool { return x[0] > 0 }, "fare"),
+	}
+	return []Case{
+		{
+			Name:       "rides-poisoned",
+			Shows:      "late, future and invalid records in hopping windows",
+			RecordTime: at,
+			exprs:      paying,
+			inputs:     generated(rideRequests(5, 3, 3000, poisoned)),
+		},
+		{
+			Name:       "rides-cumulative",
+			Shows:      "cumulative windows with an offset, records that are late for some of them",
+			RecordTime: at,
+			exprs:      paying,
+			inputs:     generated(rideRequests(10, 2, 2000, poisoned)),
+		},
+		{
+			Name:       "rides-uneven-hops",
+			Shows:      "hops that do not divide the windows' length, and a negative offset",
+			RecordTime: at,
+			exprs:      paying,
+			inputs:     generated(rideRequests(11, 2, 2000, poisoned)),
+		},
+		{
+			Name:       "rides-poisoned-sessions",
+			Shows:      "late, future and invalid records in sessions",
+			RecordTime: at,
+			inputs:     generated(rideRequests(6, 2, 4000, poisoned)),
 		},
 	}
 }

@@ -177,17 +177,24 @@ func (r *reader) aggregate(name, text string) aggregate {
 }
 
 func (r *reader) window(w map[string]string) window {
-	switch {
-	case w["tumbling"] != "":
-		return window{kind: tumbling, size: r.millis(w["tumbling"], "")}
-	case w["hopping"] != "":
-		return window{kind: hopping, size: r.millis(w["hopping"], ""), every: r.millis(w["every"], "")}
-	case w["session"] != "":
-		return window{kind: session, size: r.millis(w["session"], "")}
-	case w["global"] == "true":
+	out := window{every: r.millis(w["every"], "0s"), offset: r.millis(w["offset"], "0s")}
+	if w["zone"] != "" {
+		zone, err := time.LoadLocation(w["zone"])
+		if err != nil {
+			r.fail("window: %w", err)
+		}
+		out.clocks = &clocks{zone: zone}
+	}
+	if w["global"] == "true" {
 		return window{kind: global}
 	}
-	r.fail("window: none of tumbling, hopping, session, global")
+	for name, kind := range map[string]windowKind{"tumbling": tumbling, "hopping": hopping, "cumulative": cumulative, "session": session} {
+		if w[name] != "" {
+			out.kind, out.size = kind, r.millis(w[name], "")
+			return out
+		}
+	}
+	r.fail("window: none of tumbling, hopping, cumulative, session, global")
 	return window{}
 }
 

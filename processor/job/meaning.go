@@ -41,6 +41,7 @@ func (j *Job) items() []item {
 	}
 	meaning("the order of aggregates", "%q", names)
 	meaning("window", "%s %d %d", j.Window.Kind, j.Window.Size, j.Window.Every)
+	j.windowItems(meaning)
 	meaning("allowed_lateness", "%d", j.Lateness)
 	names = nil
 	for _, d := range j.Derived {

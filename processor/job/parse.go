@@ -113,49 +113,6 @@ func (p *parser) checkStart(s strict.Pair) {
 	}
 }
 
-const windowExpected = "one of {tumbling: 30s}, {hopping: 1m, every: 10s}, {session: 5m}, {global: true}"
-
-func (p *parser) window(n *yaml.Node) bool {
-	before := len(p.Errs)
-	m := p.Fields(n, "window", "tumbling", "hopping", "every", "session", "global")
-	if n.Kind != yaml.MappingNode {
-		return false
-	}
-	w := &p.job.Window
-	var kinds []string
-	for _, k := range []string{"tumbling", "hopping", "session", "global"} {
-		if m[k].Given() {
-			kinds = append(kinds, k)
-		}
-	}
-	if len(kinds) != 1 {
-		if len(p.Errs) == before {
-			p.Fail(n, windowExpected, "window has %d kinds%s", len(kinds), listed(kinds))
-		}
-		return false
-	}
-	kind := m[kinds[0]].Value
-	if every := m["every"]; every.Given() && kinds[0] != "hopping" {
-		p.Fail(every.Key, "every with hopping only", "a %s window has no \"every\"", kinds[0])
-	}
-	switch kinds[0] {
-	case "tumbling":
-		w.Kind = keyspace.Tumbling
-		w.Size, _ = p.Duration(kind, "window.tumbling", 1)
-	case "session":
-		w.Kind = keyspace.Session
-		w.Size, _ = p.Duration(kind, "window.session", 1)
-	case "global":
-		w.Kind = keyspace.Global
-		if kind.Kind != yaml.ScalarNode || kind.ShortTag() != "!!bool" || !isTrue(kind) {
-			p.Fail(kind, "true", "window.global is %s", strict.KindOf(kind))
-		}
-	case "hopping":
-		p.hopping(n, kind, m["every"])
-	}
-	return len(p.Errs) == before
-}
-
 func isTrue(n *yaml.Node) bool {
 	var b bool
 	return n.Decode(&b) == nil && b
@@ -166,26 +123,6 @@ func listed(names []string) string {
 		return ""
 	}
 	return ": " + strings.Join(names, ", ")
-}
-
-func (p *parser) hopping(n, size *yaml.Node, every strict.Pair) {
-	w := &p.job.Window
-	w.Kind = keyspace.Hopping
-	var ok, ok2 bool
-	w.Size, ok = p.Duration(size, "window.hopping", 1)
-	if !every.Given() {
-		p.Fail(n, "such as {hopping: 1m, every: 10s}", "a hopping window lacks \"every\"")
-		return
-	}
-	w.Every, ok2 = p.Duration(every.Value, "window.every", 1)
-	switch {
-	case !ok || !ok2:
-	case w.Size%w.Every != 0:
-		p.Fail(every.Value, "a divisor of "+strict.FormatDuration(w.Size), "window.hopping %s is no multiple of every %s",
-			strict.FormatDuration(w.Size), strict.FormatDuration(w.Every))
-	case w.Size/w.Every > keyspace.MaxSlices:
-		p.Fail(every.Value, fmt.Sprintf("at most %d slices", keyspace.MaxSlices), "a hopping window of %d slices", w.Size/w.Every)
-	}
 }
 
 // horizons reads the durations that say how long state lives, and what they must keep among themselves.

@@ -85,7 +85,7 @@ func (j *Job) SlotTimes(s Span) (from, to int64) {
 
 // Rows walks s and calls emit for every row of span, by window end, window start, key. The walk must cover SlotTimes;
 // what lies outside is skipped. It keeps no more than the windows that are open at one slot: for tumbling and global
-// windows a single row, for hopping ones the keys of a window's length, for sessions those of two cells. emit must not
+// windows a single row, for hopping and cumulative ones the keys of a window's length, for sessions those of two cells. emit must not
 // keep the row. An error of emit ends the walk and is returned as it is.
 //
 // The walk may be of some keys alone: rows of others are not missed.
@@ -97,6 +97,8 @@ func (j *Job) Rows(span Span, s Stream, emit func(*Row) error) error {
 	switch j.Window.Kind {
 	case keyspace.Hopping:
 		b = &hops{maker: m}
+	case keyspace.Cumulative:
+		b = &growing{maker: m}
 	case keyspace.Session:
 		b = &sessions{maker: m, older: map[string]*run{}, newer: map[string]*run{}}
 	default:

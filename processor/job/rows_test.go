@@ -40,7 +40,7 @@ func (s *slots) Err() error      { return nil }
 
 var testSource = crdt.Source{Region: "r", Topic: "t"}
 
-// store folds events into slots, a stream for each origin. classes gives the class of an event's slice.
+// store folds events into slots, a stream for each origin. classes says for how many of its windows an event is late.
 func store(t testing.TB, j *Job, events []event, origins int, classes func(i int) uint16) []Stream {
 	t.Helper()
 	out := make([]Stream, origins)
@@ -56,7 +56,7 @@ func store(t testing.TB, j *Job, events []event, origins int, classes func(i int
 				t.Fatal("late without a watermark")
 			}
 			if classes != nil {
-				class = classes(i)
+				class += classes(i)
 			}
 			slot := crdt.Slot{Time: time, Class: class, Key: e.who.AppendKey(nil)}
 			id := fmt.Sprint(slot)
@@ -261,13 +261,18 @@ func naive(w keyspace.Window, events []event, late func(i int) uint16) []oneRow 
 			put(starts[key], end+w.Size, e)
 		}
 	} else {
-		step := cmp.Or(w.Every, w.Size)
+		step, shortest := w.Period(), w.Size
+		if w.Kind == keyspace.Cumulative {
+			shortest = w.Every
+		}
 		for i, e := range events {
 			skip := int64(late(i))
-			for start := (e.at/step - w.Size/step - 2) * step; start <= e.at; start += step {
-				if e.at < start+w.Size {
-					if skip--; skip < 0 {
-						put(start, start+w.Size, e)
+			for start := (e.at/step-w.Size/step-3)*step + w.Offset; start <= e.at; start += step {
+				for end := start + shortest; end <= start+w.Size; end += shortest {
+					if e.at < end {
+						if skip--; skip < 0 {
+							put(start, end, e)
+						}
 					}
 				}
 			}
@@ -303,19 +308,17 @@ func collect(t testing.TB, j *Job, span Span, s Stream) []oneRow {
 // and above a horizon.
 func TestRowsAsDefined(t *testing.T) {
 	jobs := []*Job{rowsJob(t, "{tumbling: 10ms}", ""), rowsJob(t, "{hopping: 50ms, every: 10ms}", ""),
-		rowsJob(t, "{hopping: 10ms, every: 10ms}", ""), rowsJob(t, "{session: 10ms}", "")}
+		rowsJob(t, "{hopping: 10ms, every: 10ms}", ""), rowsJob(t, "{session: 10ms}", ""), rowsJob(t, "{tumbling: 10ms, offset: 3ms}", ""),
+		rowsJob(t, "{hopping: 25ms, every: 10ms, offset: 1ms}", ""), rowsJob(t, "{cumulative: 40ms, every: 10ms, offset: 15ms}", "")}
 	rapid.Check(t, func(rt *rapid.T) {
 		j := rapid.SampledFrom(jobs).Draw(rt, "job")
 		var events []event
 		var late []uint16
-		slices10 := uint16(1)
-		if j.Window.Kind == keyspace.Hopping {
-			slices10 = uint16(j.Window.Size / j.Window.Every)
-		}
 		for range rapid.IntRange(0, 40).Draw(rt, "events") {
 			events = append(events, event{rapid.Int64Range(-60, 200).Draw(rt, "at"), crdt.Int(rapid.Int64Range(0, 3).Draw(rt, "key")),
 				rapid.Int64Range(-5, 5).Draw(rt, "v"), rapid.IntRange(0, 2).Draw(rt, "origin")})
-			late = append(late, uint16(rapid.IntRange(0, int(slices10)-1).Draw(rt, "late")))
+			windows := len(naive(j.Window, events[len(events)-1:], func(int) uint16 { return 0 }))
+			late = append(late, uint16(rapid.IntRange(0, windows-1).Draw(rt, "late")))
 		}
 		lateOf := func(i int) uint16 { return late[i] }
 		all := naive(j.Window, events, lateOf)

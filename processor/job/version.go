@@ -11,7 +11,7 @@ import (
 
 // Pinned is a version of something that a job's results depend on.
 type Pinned struct {
-	Name    string // expression, time, zones, max_past, process, function.NAME, aggregate.NAME or format.NAME
+	Name    string // expression, time, zones, max_past, process, window, function.NAME, aggregate.NAME or format.NAME
 	Version uint16
 }
 
@@ -30,10 +30,12 @@ type versions struct {
 	past uint16
 	// process is 1 where a source may have a function.
 	process uint16
+	// window is 1 where a window may be cumulative, have an offset or a zone, or hop by what does not divide its length.
+	window uint16
 }
 
 var (
-	newestVersions = versions{expression: 2, time: 2, csv: 2, extremes: 2, past: 1, process: 1}
+	newestVersions = versions{expression: 2, time: 2, csv: 2, extremes: 2, past: 1, process: 1, window: 1}
 	firstVersions  = versions{expression: 1, time: 1, csv: 1, extremes: 1}
 )
 
@@ -54,6 +56,9 @@ func (v versions) pins() map[string]uint16 {
 	}
 	if v.process > 0 {
 		all["process"] = v.process
+	}
+	if v.window > 0 {
+		all["window"] = v.window
 	}
 	for _, name := range functionNames {
 		all["function."+name] = functionVersion(name)
@@ -89,6 +94,8 @@ func versionsOf(pins []Pinned) versions {
 			v.extremes = p.Version
 		case "max_past":
 			v.past = p.Version
+		case "window":
+			v.window = p.Version
 		case "process":
 			v.process = p.Version
 		}
@@ -122,6 +129,7 @@ func (j *Job) Builtins() []Pinned {
 		}
 	}
 	use("expression")
+	j.windowPins(use)
 	for _, in := range j.Inputs {
 		use("format." + in.Format.String())
 		use("time")

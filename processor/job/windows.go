@@ -1,6 +1,7 @@
 package job
 
 import (
+	"bytes"
 	"cmp"
 	"maps"
 	"slices"
@@ -23,15 +24,13 @@ type hop struct {
 
 func (b *hops) add(slot crdt.Slot, cell []byte) error {
 	w := b.job.Window
-	// A window reads slices up to its last one, whose slot time is this much above its end.
-	reach := w.Size - w.Every
-	for len(b.open) > 0 && b.open[0].end < slot.Time-reach {
+	for least, _ := w.Windows(slot.Time, 0); len(b.open) > 0 && b.open[0].end < least; {
 		if err := b.shut(); err != nil {
 			return err
 		}
 	}
 	first, last := w.Windows(slot.Time, slot.Class)
-	for end := first; end <= last; end += w.Every {
+	for end := first; end <= min(last, b.span.To); end = w.NextEnd(end) {
 		if !b.wanted(end) {
 			continue
 		}
@@ -75,6 +74,74 @@ func (b *hops) close() error {
 	for len(b.open) > 0 {
 		if err := b.shut(); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// growing puts cumulative windows together from slices. All slices of windows with one start have one time, and come by key and class.
+type growing struct {
+	*maker
+	time int64
+	keys []*grown // in order
+}
+
+// grown is the slices of one key.
+type grown struct {
+	key    []byte
+	sum    *crdt.Cell // of the slices that the next wanted window reads
+	slices []slice    // the others, in order
+}
+
+// slice is an encoded cell, with the end of the first window that reads it.
+type slice struct {
+	first int64
+	cell  []byte
+}
+
+func (b *growing) add(slot crdt.Slot, cell []byte) error {
+	if slot.Time != b.time {
+		if err := b.close(); err != nil {
+			return err
+		}
+		b.time = slot.Time
+	}
+	first, last := b.job.Window.Windows(slot.Time, slot.Class)
+	if first > b.span.To || last <= b.span.From {
+		return nil
+	}
+	if n := len(b.keys); n == 0 || !bytes.Equal(b.keys[n-1].key, slot.Key) {
+		b.keys = append(b.keys, &grown{key: bytes.Clone(slot.Key), sum: crdt.NewCell(b.schema)})
+	}
+	k := b.keys[len(b.keys)-1]
+	if first <= b.span.From {
+		return b.fold(k.sum, cell)
+	}
+	k.slices = append(k.slices, slice{first, bytes.Clone(cell)})
+	return nil
+}
+
+// close makes the rows of the windows whose slices have come.
+func (b *growing) close() error {
+	keys := b.keys
+	if b.keys = nil; keys == nil {
+		return nil
+	}
+	w := b.job.Window
+	start := w.Start(b.time)
+	for end := w.NextEnd(max(start, b.span.From)); end <= min(b.time, b.span.To); end = w.NextEnd(end) {
+		for _, k := range keys {
+			for ; len(k.slices) > 0 && k.slices[0].first <= end; k.slices = k.slices[1:] {
+				if err := b.fold(k.sum, k.slices[0].cell); err != nil {
+					return err
+				}
+			}
+			if k.sum.Records == 0 {
+				continue
+			}
+			if err := b.make(start, end, k.key, k.sum); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -57,7 +57,7 @@ func (t *task) begin(ctx context.Context, list []Source) error {
 			return err
 		}
 		p, _ := t.feed.Point(s.ID)
-		x := &source{Source: s, reader: r, watch: t.window(p.Watermark)}
+		x := &source{Source: s, reader: r, watch: t.f.job.Window.LastEnd(p.Watermark)}
 		x.after = time.Duration(t.f.job.Inputs[s.ID.Input].IdleAfter) * time.Millisecond
 		x.end = log.End{Committed: -1, Written: log.UnknownEnd}
 		x.heard = t.f.heard(now, s.ID, p.Offset)

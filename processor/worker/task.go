@@ -38,7 +38,6 @@ type task struct {
 	inputs  map[key]*source
 	waiting []crdt.Source // left out for now: another region is ahead in them
 	targets []*target     // by shard
-	step    int64         // time between window ends; 0 if there are none
 	side    side
 	batch   int       // bytes that a shard's batch may grow to
 	rest    *fetched  // the rest of a poll that filled a batch; nil for none
@@ -76,7 +75,7 @@ type source struct {
 	open     bool       // its log is being read
 	shut     string     // why its log can't be opened
 	trouble  string     // why its log could not be read on, until records come again
-	watch    int64      // the window its watermark was in when a flush was last considered
+	watch    int64      // the last window end that its watermark had passed when a flush was last considered
 	silence
 	state rest // as of task.judged
 }
@@ -107,12 +106,6 @@ func newTask(f *feeder, only int) *task {
 		fetched: make(chan fetched), replies: make(chan reply, 4*f.w.config.Shards),
 		ends: make(chan ends), opened: make(chan opened),
 		tolds: make(chan told), failed: make(chan error, 1)}
-	switch w := f.job.Window; {
-	case w.Every > 0:
-		t.step = w.Every
-	case w.Size > 0:
-		t.step = w.Size
-	}
 	return t
 }
 
@@ -162,18 +155,6 @@ func (t *task) fail(err error) {
 		default:
 		}
 	}
-}
-
-// window returns the number of the window that a watermark is in.
-func (t *task) window(watermark int64) int64 {
-	if t.step == 0 || watermark == crdt.MinTime {
-		return 0
-	}
-	w := watermark / t.step
-	if watermark%t.step < 0 {
-		w--
-	}
-	return w
 }
 
 // loop handles everything that the task's other goroutines send. While the worker's memory is full, it takes nothing from the
@@ -362,7 +343,7 @@ func (t *task) moved(s *source, now time.Time) {
 	for _, to := range t.targets {
 		delete(to.flags, s.ID) // the next Advance removes the flag
 	}
-	if w := t.window(p.Watermark); w != s.watch {
+	if w := t.f.job.Window.LastEnd(p.Watermark); w != s.watch {
 		s.watch = w
 		t.hurry()
 	}

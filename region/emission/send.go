@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -42,9 +41,8 @@ func (r *runner) plan(ctx context.Context, plan *outbox.Plan) error {
 
 // cut takes windows from the end of a plan of several until about batchSlots are left.
 func cut(snap *shard.Snapshot, g *shard.Generation, plan *outbox.Plan) error {
-	step := g.Job.Window.Step()
 	from, to := g.Job.SlotTimes(job.Span{From: begin(g, plan.Partial), To: plan.To, Horizon: g.Horizon})
-	if step <= 0 || from > to {
+	if from > to {
 		return nil
 	}
 	for _, region := range g.Origins() {
@@ -56,7 +54,7 @@ func cut(snap *shard.Snapshot, g *shard.Generation, plan *outbox.Plan) error {
 			if slots < batchSlots {
 				return true
 			}
-			plan.To = min(plan.To, max(lastEnd(g.Job, slot.Time-1), lastEnd(g.Job, first+step-1)))
+			plan.To = min(plan.To, max(lastEnd(g.Job, slot.Time-1), first))
 			return false
 		})
 		if err != nil {
@@ -246,8 +244,7 @@ func (w *writer) send(snap *shard.Snapshot) (last *outbox.Mark, err error) {
 // mark sends the present row of a mark, or retracts the row if it is gone. In windows that a scan has just sent only retractions are
 // left to do.
 func (w *writer) mark(snap *shard.Snapshot, m outbox.Mark, scanned bool, full int64) error {
-	step := w.g.Job.Window.Step()
-	return snap.RowsOf(w.g, m.Key, job.Span{From: m.End - max(step, 1), To: m.End, Hidden: true}, func(row *job.Row) error {
+	return snap.RowsOf(w.g, m.Key, job.Span{From: m.End - 1, To: m.End, Hidden: true}, func(row *job.Row) error {
 		switch {
 		case row.End != m.End:
 			return nil
@@ -313,13 +310,8 @@ func (w *writer) write() error {
 
 // lastEnd returns the greatest window end at or below a watermark; crdt.MinTime where there is none.
 func lastEnd(j *job.Job, watermark int64) int64 {
-	step := j.Window.Step()
-	if watermark == crdt.MinTime || watermark == crdt.MaxTime || j.Window.Kind == keyspace.Global || step <= 0 {
+	if watermark == crdt.MaxTime {
 		return crdt.MinTime
 	}
-	end := watermark - watermark%step
-	if end > watermark {
-		end -= step
-	}
-	return end
+	return j.Window.LastEnd(watermark)
 }

@@ -49,12 +49,11 @@ func (s *Step) Touch(of keyspace.Window, slot crdt.Slot) {
 	if s.Open != nil {
 		planned = max(planned, s.Open.To)
 	}
-	end, last := of.Windows(slot.Time, slot.Class)
-	for step := of.Step(); end <= planned; end += step {
+	for end, last := of.Windows(slot.Time, slot.Class); end <= planned; end = of.NextEnd(end) {
 		if end > s.Horizon {
 			s.mark(window{end, string(slot.Key)})
 		}
-		if step == 0 || end > last-step {
+		if end >= last {
 			return
 		}
 	}

@@ -53,7 +53,11 @@ func Builtins(format uint32) []job.Pinned {
 }
 
 // brought has the format of what came later than the second one.
-var brought = map[job.Pinned]uint32{{Name: "max_past", Version: 1}: 3, {Name: "process", Version: 1}: 4}
+var brought = map[job.Pinned]uint32{
+	{Name: "max_past", Version: 1}: 3,
+	{Name: "process", Version: 1}:  4,
+	{Name: "window", Version: 1}:   5,
+}
 
 func broughtBy(p job.Pinned) uint32 {
 	if isSinkPin(p) {

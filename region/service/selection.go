@@ -128,8 +128,8 @@ func (s *selection) shards(of int) []keyspace.ShardID {
 func (s *selection) span(g *shard.Generation) job.Span {
 	span := job.Everything()
 	switch w := s.job.Window; w.Kind {
-	case keyspace.Tumbling, keyspace.Hopping:
-		span.From, span.To = later(s.from, w.Size-1), later(s.to, w.Size-1)
+	case keyspace.Tumbling, keyspace.Hopping, keyspace.Cumulative:
+		span.From, span.To = lastBefore(w, s.from), lastBefore(w, s.to)
 	case keyspace.Session:
 		span.From = s.from
 	}
@@ -139,12 +139,12 @@ func (s *selection) span(g *shard.Generation) job.Span {
 	return span
 }
 
-// later returns t + d. Infinite times stay infinite.
-func later(t, d int64) int64 {
-	if t == crdt.MinTime || t > crdt.MaxTime-d {
+// lastBefore returns the end of the last window that starts before t. Infinite times stay infinite.
+func lastBefore(w keyspace.Window, t int64) int64 {
+	if t == crdt.MinTime || t == crdt.MaxTime {
 		return t
 	}
-	return t + d
+	return w.EndOfLast(t - 1)
 }
 
 // wants reports whether a row inside the selection's span matches the selection.

@@ -70,7 +70,7 @@ func (k *keyStream) Next() bool {
 		case order < 0: // at a later time than was looked for
 			k.next = crdt.Slot{Time: at.Time, Key: k.key}
 			continue
-		case order == 0 && k.window.Kind == keyspace.Hopping && at.Class < 1<<16-1:
+		case order == 0 && k.window.Sliced() && at.Class < 1<<16-1:
 			k.next = crdt.Slot{Time: at.Time, Key: k.key, Class: at.Class + 1}
 		default:
 			k.next = crdt.Slot{Time: k.window.NextSlot(at.Time), Key: k.key}

@@ -1,0 +1,44 @@
+package job
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// A build that does not know a window must not run its job, so such windows pin a version; those that it knows don't.
+func TestWindowsArePinned(t *testing.T) {
+	pin := Pinned{"window", 1}
+	without := slices.DeleteFunc(Announced(), func(p Pinned) bool { return p == pin })
+	for window, pinned := range map[string]bool{
+		"{tumbling: 1d}": false, "{tumbling: 1d, zone: UTC, offset: 0s}": false, "{hopping: 1000s, every: 1s}": false,
+		"{hopping: 1001s, every: 1s}": true, "{hopping: 1m, every: 7s}": true, "{cumulative: 1d, every: 1m}": true,
+		"{tumbling: 1d, offset: 1h}": true, "{tumbling: 1d, zone: Asia/Tokyo}": true,
+	} {
+		j := rowsJob(t, window, "")
+		if slices.Contains(j.Builtins(), pin) != pinned || slices.Contains(j.Builtins(), Pinned{"zones", 1}) != strings.Contains(window, "Tokyo") {
+			t.Errorf("%s pins %v", window, j.Builtins())
+		}
+		if _, err := ParsePinned("job.yaml", j.File, without); (err != nil) != pinned {
+			t.Errorf("%s where the version is not pinned: %v", window, err)
+		}
+		if again, err := ParsePinned("job.yaml", j.File, j.Builtins()); err != nil || again.Meaning() != j.Meaning() {
+			t.Errorf("%s with its own pins: %v", window, err)
+		}
+	}
+}
+
+func TestOffsetAndZoneAreMeaning(t *testing.T) {
+	for _, c := range []struct{ a, b, differs string }{
+		{"{tumbling: 1d}", "{tumbling: 1d, offset: 0s, zone: UTC}", ""},
+		{"{tumbling: 1d, offset: -8h}", "{tumbling: 1d, offset: 16h}", ""},
+		{"{tumbling: 1d}", "{tumbling: 1d, offset: 1h}", "window.offset"},
+		{"{tumbling: 1d, zone: Europe/London}", "{tumbling: 1d, zone: Europe/Zurich}", "window.zone"},
+		{"{hopping: 1d, every: 1h}", "{cumulative: 1d, every: 1h}", "window"},
+	} {
+		a, b := rowsJob(t, c.a, ""), rowsJob(t, c.b, "")
+		if meaning, _ := a.Diff(b); strings.Join(meaning, ",") != c.differs || (a.Meaning() == b.Meaning()) != (c.differs == "") {
+			t.Errorf("%s and %s differ in %q", c.a, c.b, meaning)
+		}
+	}
+}
