@@ -25,6 +25,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
+	"github.com/watershed-db/watershed/region/seals"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -563,7 +564,7 @@ func TestAStoppedSourceGoesOn(t *testing.T) {
 	w.awaitSources(t, 0)
 	f.propose(&shard.Raise{Format: resumeFormat})
 	w.awaitSources(t, 2)
-	f.propose(&shard.HoldLog{Log: source(2)})
+	f.propose(&seals.Hold{Log: source(2)})
 	w.awaitSources(t, 1)
 	reads := func(p int32) *regionv1.SourceReport {
 		return &regionv1.SourceReport{Generation: id[:], Source: crdt.AppendSource(nil, source(p)), LogEnd: 500, Reads: true}

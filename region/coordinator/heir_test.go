@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/seals"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -103,7 +104,7 @@ func TestAHeldLogHasNoHeir(t *testing.T) {
 	if at := orphans(f.shards.State(0), nil); len(at) != 2 {
 		t.Fatalf("orphans: %v", at)
 	}
-	f.propose(&shard.HoldLog{Log: held})
+	f.propose(&seals.Hold{Log: held})
 	if at := orphans(f.shards.State(0), nil); len(at) != 1 || at[Task{id, other}] != 0 {
 		t.Errorf("orphans when one log is held: %v", at)
 	}

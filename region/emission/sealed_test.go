@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/seals"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -20,7 +21,7 @@ func TestWhatASealTookBackIsSentAgain(t *testing.T) {
 	sealed, _ := m.State().Generation(m.id).SourceState(b)
 	m.advance("b", "y", 7, 25)
 	await(t, "all is sent", func() bool { return m.settled(20) })
-	m.must(&shard.TellSeals{At: registry.GenerationOf(1, 9), Seals: []registry.Seal{{Log: b, TopicID: "another",
+	m.must(&seals.Tell{At: registry.GenerationOf(1, 9), Seals: []registry.Seal{{Log: b, TopicID: "another",
 		Ends: []registry.SealedAt{{Generation: m.id, SourcePoint: crdt.SourcePoint{Source: b, Point: sealed.Point}}}}}})
 	m.install("b", sealed.Point, m.delta("b", "y", 6))
 	await(t, "what counts is sent", func() bool {

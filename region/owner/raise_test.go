@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/region/members"
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -28,7 +29,7 @@ func TestOnlyTheLastRegionRaisesItsEpoch(t *testing.T) {
 		awaitThat(t, "leaving "+string(other)+" out", func() bool { return a.Leave(t.Context(), other) == nil })
 	}
 	refused("with two that were left out")
-	told := &shard.TellRegions{At: registry.GenerationOf(1<<16, 1), Regions: []registry.RegionStage{{Region: "b", Stage: registry.Removed}, {Region: "c", Stage: registry.Removed}}}
+	told := &members.Tell{At: registry.GenerationOf(1<<16, 1), Regions: []registry.RegionStage{{Region: "b", Stage: registry.Removed}, {Region: "c", Stage: registry.Removed}}}
 	if _, err := w.replica["a"].Submit(t.Context(), told, shard.Encode(told))(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
+	"github.com/watershed-db/watershed/region/members"
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -39,7 +40,7 @@ const removed = "removed"
 // tell adds to a refusal the registry's entry by which the caller's region was removed: that region may have been away, and believe that
 // it still owns what it owned.
 func (id *Identity) tell(refusal error) error {
-	full, err := status.Convert(refusal).WithDetails(&peerv1.Removed{Regions: shard.Encode(shard.NewTellRegions(id.Registry()))})
+	full, err := status.Convert(refusal).WithDetails(&peerv1.Removed{Regions: shard.Encode(members.NewTell(id.Registry()))})
 	if err != nil {
 		return refusal
 	}
@@ -47,14 +48,14 @@ func (id *Identity) tell(refusal error) error {
 }
 
 // told returns that entry from another region's refusal, nil if the refusal has another reason.
-func (id *Identity) told(refusal error) *shard.TellRegions {
+func (id *Identity) told(refusal error) *members.Tell {
 	for _, d := range status.Convert(refusal).Details() {
 		r, ok := d.(*peerv1.Removed)
 		if !ok {
 			continue
 		}
 		c, err := shard.Decode(r.GetRegions())
-		if tell, ok := c.(*shard.TellRegions); ok && err == nil && slices.Contains(tell.Regions, registry.RegionStage{Region: id.Self, Stage: registry.Removed}) {
+		if tell, ok := c.(*members.Tell); ok && err == nil && slices.Contains(tell.Regions, registry.RegionStage{Region: id.Self, Stage: registry.Removed}) {
 			return tell
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/region/members"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/peer/peertest"
 	"github.com/watershed-db/watershed/region/registry"
@@ -41,7 +42,7 @@ func TestARemovedRegionHearsOfIt(t *testing.T) {
 				r.Must(&shard.RegistryCopy{Entries: []registry.Entry{
 					{Epoch: epoch, Position: 1, Op: registry.RegionRemoved, Name: other, Generation: registry.GenerationOf(epoch, 1)},
 				}})
-				r.Must(shard.NewTellRegions(r.Replica.State().Registry()))
+				r.Must(members.NewTell(r.Replica.State().Registry()))
 			}
 			remove("b", "a", 2, 2)
 			if test.own > 0 {
@@ -84,7 +85,7 @@ func TestWhatARemovedRegionHad(t *testing.T) {
 	for _, name := range []string{"a", "b"} {
 		r := w.Region(name)
 		w.Await("region "+name+" to know that it is removed", func() bool { return r.ID.Removed("c") })
-		r.Must(shard.NewTellRegions(r.Replica.State().Registry()))
+		r.Must(members.NewTell(r.Replica.State().Registry()))
 	}
 	for _, other := range []string{"a", "b"} {
 		w.Between("c", other, (*peertest.Proxy).Heal)
@@ -122,7 +123,7 @@ func TestTheNextLeaderOfWhatARemovedRegionHad(t *testing.T) {
 	ra.Must(&shard.RegistryCopy{Entries: []registry.Entry{
 		{Epoch: epoch, Position: 1, Op: registry.RegionRemoved, Name: "b", Generation: registry.GenerationOf(epoch, 1)},
 	}})
-	ra.Must(shard.NewTellRegions(ra.Replica.State().Registry()))
+	ra.Must(members.NewTell(ra.Replica.State().Registry()))
 	lead := func(warnings late) (end func()) {
 		id, links := ra.ID, peer.NewLinks()
 		id.Members = slices.Clone(id.Members)

@@ -52,6 +52,9 @@ func GenerationOf(epoch, position uint64) (id crdt.GenerationID) {
 	return id
 }
 
+// Earlier reports whether the entry with the id a comes before that with the id b.
+func Earlier(a, b [16]byte) bool { return bytes.Compare(a[:], b[:]) < 0 }
+
 // pinsNewer, pinsThird and pinsFourth are set in the encoded Op of an entry whose pins are of format 2, 3 and 4: a build that does not have these
 // versions refuses the entry, and does not run the job with another meaning.
 const pinsNewer, pinsThird, pinsFourth = 0x40, 0x20, 0x10

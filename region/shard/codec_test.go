@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/failover/ownership"
 	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/members"
 	"github.com/watershed-db/watershed/region/outbox"
 	"github.com/watershed-db/watershed/region/ownedlog"
 	"github.com/watershed-db/watershed/region/registry"
@@ -66,7 +67,7 @@ func examples(tb testing.TB) []Command {
 		&UnregisterTable{1 << 16, "drivers"},
 		&tables.Tell{At: table.IDOf(1<<16, 9), Live: []tables.Live{drivers, {ID: table.IDOf(1<<16, 9), Def: table.Def{Name: "set", Type: table.Set, MaxBytes: 1}}}},
 	}, append(append(append(exampleOwn(), tableExamples()...), &ChangeRegion{1 << 16, "c", registry.Leaving},
-		&TellRegions{id, []registry.RegionStage{{Region: "b", Stage: registry.Removed}, {Region: "c", Stage: registry.Member}}}), append(sealExamples(),
+		&members.Tell{At: id, Regions: []registry.RegionStage{{Region: "b", Stage: registry.Removed}, {Region: "c", Stage: registry.Member}}}), append(sealExamples(),
 		&outbox.Inherit{Generation: id, Epoch: 2<<16 | 1, Step: outbox.InheritMarks, Since: 9, Full: 20, Partial: 30, Shown: 40, At: points, Marks: []outbox.Mark{{End: 20, Key: keyOf("k")}}}, &outbox.Unsent{Generation: id, N: 4}, &SourceResumed{id, s}, &tables.Sweep{Floor: 1300},
 		&JobApplyTagged{JobApply{1 << 16, "count", []byte("file"), [32]byte{4}, j.Builtins()}, registry.Tag{7}})...)...)
 }

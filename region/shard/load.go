@@ -8,9 +8,11 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/members"
 	"github.com/watershed-db/watershed/region/outbox"
 	"github.com/watershed-db/watershed/region/ownedlog"
 	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/seals"
 	"github.com/watershed-db/watershed/region/tables"
 )
 
@@ -65,10 +67,8 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	l.scan(nameDecided, l.decided)
 	l.scan(nameStopped, l.stopped)
 	l.scan(nameNote, l.note)
-	l.scan(nameRegions, l.tellRegion)
-	l.scan(nameSeals, l.tellSeal)
-	l.scan(nameHeld, l.hold)
-	st.removed = st.regions.removes(cfg.Self)
+	st.regions, st.seals = members.Load(l.scanName), seals.Load(l.scanName)
+	st.removed = st.regions.Removed(cfg.Self)
 	st.tables = tables.Load(l.scanName)
 	for _, g := range st.generations {
 		g.Outbox.Note()

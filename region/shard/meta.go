@@ -27,9 +27,8 @@ import (
 //	't' generation source                     why the source was stopped
 //	'b' ..., 'w' ...                          of region/tables
 //	'o' ...                                   of region/ownedlog
-//	'e'                                       what the shard was told of regions
-//	's'                                       seals that the shard was told of
-//	'x' log                                   a log of which no more is taken until it is sealed
+//	'e'                                       of region/members
+//	's', 'x' ...                              of region/seals
 //
 // Integers in names are big-endian; window ends have their sign bit inverted.
 const (
@@ -45,9 +44,6 @@ const (
 	nameEntry      = 'r'
 	nameDecided    = 'c'
 	nameStopped    = 't'
-	nameRegions    = 'e'
-	nameSeals      = 's'
-	nameHeld       = 'x'
 )
 
 // KeptMarks is how many of the marks that a source stood at are kept. They prove that another region's lower point lies on

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/ownership"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/members"
 	"github.com/watershed-db/watershed/region/ownedlog"
 	"github.com/watershed-db/watershed/region/registry"
 )
@@ -87,9 +88,9 @@ func TestARemovedRegionHoldsNothing(t *testing.T) {
 	for _, stage := range []registry.Stage{registry.Leaving, registry.Removed} {
 		w.do(Applied, &ChangeRegion{1 << 16, "b", stage})
 		w.do(Duplicate, &ChangeRegion{1 << 16, "b", stage})
-		w.do(Applied, NewTellRegions(w.m.State().Registry()))
+		w.do(Applied, members.NewTell(w.m.State().Registry()))
 	}
-	w.do(Duplicate, NewTellRegions(w.m.State().Registry()))
+	w.do(Duplicate, members.NewTell(w.m.State().Registry()))
 	w.do(Refused, &ChangeRegion{1 << 16, "b", registry.Member})
 	w.do(Refused, &ChangeRegion{1 << 16, "a", registry.Leaving}) // it owns the registry
 	closeMachine(t, w.m)
@@ -113,10 +114,10 @@ func TestALeavingRegionTakesNothing(t *testing.T) {
 	w := newRegionWorld(t, cfg, vfs.NewMem())
 	defer func() { closeMachine(t, w.m) }()
 	w.move(Applied, "b", 0, 5, 100)
-	w.do(Applied, &TellRegions{registry.GenerationOf(1<<16, 2), []registry.RegionStage{{Region: "b", Stage: registry.Leaving}}})
+	w.do(Applied, &members.Tell{At: registry.GenerationOf(1<<16, 2), Regions: []registry.RegionStage{{Region: "b", Stage: registry.Leaving}}})
 	w.move(Refused, "b", 5, 6, 100)
 	w.move(Applied, "a", 0, 5, 100)
-	w.do(Applied, &TellRegions{registry.GenerationOf(1<<16, 3), []registry.RegionStage{{Region: "b", Stage: registry.Member}}})
+	w.do(Applied, &members.Tell{At: registry.GenerationOf(1<<16, 3), Regions: []registry.RegionStage{{Region: "b", Stage: registry.Member}}})
 	w.move(Applied, "b", 5, 6, 100)
 }
 
@@ -135,10 +136,10 @@ func TestARemovedRegionOwnsNothing(t *testing.T) {
 		t.Fatal("it owns nothing from the start")
 	}
 	by := uint64(ownership.EpochOf(2, 2))
-	out := &TellRegions{registry.GenerationOf(by, 9), []registry.RegionStage{{Region: "a", Stage: registry.Removed}}}
+	out := &members.Tell{At: registry.GenerationOf(by, 9), Regions: []registry.RegionStage{{Region: "a", Stage: registry.Removed}}}
 	w.do(Applied, out)
 	for range 2 {
-		w.do(Duplicate, &TellRegions{registry.GenerationOf(uint64(e), 99), []registry.RegionStage{{Region: "b", Stage: registry.Removed}}})
+		w.do(Duplicate, &members.Tell{At: registry.GenerationOf(uint64(e), 99), Regions: []registry.RegionStage{{Region: "b", Stage: registry.Removed}}})
 		if st := w.m.State(); st.Owns() || emits() || !st.Removed() {
 			t.Errorf("owns %t, emits %t, removed %t", st.Owns(), emits(), st.Removed())
 		}
@@ -162,7 +163,7 @@ func TestARemovedRegionOwnsNothing(t *testing.T) {
 		closeMachine(t, w.m)
 		w.m = openMachine(t, cfg, fs)
 	}
-	w.do(Applied, &TellRegions{registry.GenerationOf(by, 10), []registry.RegionStage{{Region: "a", Stage: registry.Leaving}}})
+	w.do(Applied, &members.Tell{At: registry.GenerationOf(by, 10), Regions: []registry.RegionStage{{Region: "a", Stage: registry.Leaving}}})
 	if !emits() || w.m.State().Removed() {
 		t.Error("it is removed for ever by a word that was taken back")
 	}
@@ -188,7 +189,7 @@ func TestARemovedRegionWritesNothing(t *testing.T) {
 		w.do(want, c)
 	}
 	put(Applied, ownership.EpochOf(1, 1))
-	w.do(Applied, &TellRegions{registry.GenerationOf(uint64(ownership.EpochOf(2, 2)), 9), []registry.RegionStage{{Region: "a", Stage: registry.Removed}}})
+	w.do(Applied, &members.Tell{At: registry.GenerationOf(uint64(ownership.EpochOf(2, 2)), 9), Regions: []registry.RegionStage{{Region: "a", Stage: registry.Removed}}})
 	put(Refused, ownership.EpochOf(1, 1))
 	put(Applied, ownership.EpochOf(2, 2))
 }
@@ -201,7 +202,7 @@ func TestAnAddedRegionCounts(t *testing.T) {
 	add := &AddSources{w.id, "c", []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 0)}}}
 	w.do(Malformed, add)
 	w.do(Applied, &ChangeRegion{1 << 16, "c", registry.Member})
-	w.do(Applied, NewTellRegions(w.m.State().Registry()))
+	w.do(Applied, members.NewTell(w.m.State().Registry()))
 	w.move(Applied, "a", 0, 5, 1000)
 	w.move(Applied, "b", 0, 5, 1000)
 	if g := w.m.State().Generation(w.id); g.Watermark != crdt.MinTime {
@@ -222,7 +223,7 @@ func TestALeavingWitnessHoldsNothing(t *testing.T) {
 	defer func() { closeMachine(t, w.m) }()
 	for _, stage := range []registry.Stage{registry.Leaving, registry.Member} {
 		w.do(Applied, &ChangeRegion{1 << 16, "tie", stage})
-		w.do(Applied, NewTellRegions(w.m.State().Registry()))
+		w.do(Applied, members.NewTell(w.m.State().Registry()))
 	}
 	w.move(Applied, "a", 0, 5, 1000)
 	w.move(Applied, "b", 0, 5, 1000)
@@ -242,11 +243,11 @@ func TestALeavingThatIsTakenBack(t *testing.T) {
 		w := newRegionWorld(t, cfg, vfs.NewMem())
 		next := uint64(len(before)) + 1
 		w.do(Applied, &RegistryCopy{append(slices.Clip(before), entry(1<<16|1, next, registry.RegionLeaves, "b"))})
-		w.do(Applied, NewTellRegions(w.m.State().Registry()))
+		w.do(Applied, members.NewTell(w.m.State().Registry()))
 		w.move(Refused, "b", 0, 5, 100)
 		w.do(Applied, &RegistryCopy{append(slices.Clip(before), entry(2<<16|2, next, registry.JobAdded, "two"))})
 		if r := w.m.State().Registry(); w.m.State().Regions().Before(r.RegionAt()) {
-			w.do(Applied, NewTellRegions(r))
+			w.do(Applied, members.NewTell(r))
 		}
 		w.move(Applied, "b", 0, 5, 100)
 		closeMachine(t, w.m)

@@ -8,7 +8,9 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/keyspace/table"
+	"github.com/watershed-db/watershed/region/members"
 	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/seals"
 	"github.com/watershed-db/watershed/region/tables"
 )
 
@@ -235,20 +237,17 @@ func (a *applier) tableDrop(c *UnregisterTable) {
 // Untold lists the commands that tell the shard what a registry says of tables, regions and seals, where that has changed since the
 // shard was told.
 func (s *State) Untold(r *registry.Registry) (list []Command) {
-	if below(s.tables.Told.At(), r.TableAt()) {
+	if registry.Earlier(s.tables.Told.At(), r.TableAt()) {
 		list = append(list, tables.NewTell(r))
 	}
-	if below(s.regions.at, r.RegionAt()) {
-		list = append(list, NewTellRegions(r))
+	if s.regions.Before(r.RegionAt()) {
+		list = append(list, members.NewTell(r))
 	}
-	if below(s.seals.at, r.SealAt()) {
-		list = append(list, &TellSeals{r.SealAt(), r.Seals()})
+	if s.seals.Before(r.SealAt()) {
+		list = append(list, seals.NewTell(r))
 	}
 	return list
 }
 
 // TellAll lists the commands that tell a shard all that a registry says of tables, regions and seals.
 func TellAll(r *registry.Registry) []Command { return newState().Untold(r) }
-
-// below compares ids of registry entries.
-func below(a, b [16]byte) bool { return bytes.Compare(a[:], b[:]) < 0 }

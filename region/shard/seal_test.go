@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/seals"
 )
 
 func sealExamples() []Command {
@@ -16,7 +17,7 @@ func sealExamples() []Command {
 	seal := registry.Seal{Log: s, First: 7, TopicID: "topic", Whole: 2, Silent: []crdt.RegionID{"b", "c"}, Ends: []registry.SealedAt{{Generation: registry.GenerationOf(1, 1), SourcePoint: crdt.SourcePoint{Source: s, Point: pointOf(s, "", 3, 99)}}}}
 	other := seal
 	other.Log.Partition, other.Ends, other.Silent, other.First = 1, nil, nil, registry.Undecided
-	return []Command{&SealLog{1 << 16, seal}, &HoldLog{s}, &TellSeals{registry.GenerationOf(1, 9), []registry.Seal{seal, other}}}
+	return []Command{&SealLog{1 << 16, seal}, &seals.Hold{Log: s}, &seals.Tell{At: registry.GenerationOf(1, 9), Seals: []registry.Seal{seal, other}}}
 }
 
 // sealCommand reads the line of a command on seals; nil for another one:
@@ -27,11 +28,11 @@ func sealExamples() []Command {
 func sealCommand(verb string, a *args) Command {
 	switch verb {
 	case "hold":
-		return &HoldLog{a.source(a.next(), a.next())}
+		return &seals.Hold{Log: a.source(a.next(), a.next())}
 	case "seal":
 		return &SealLog{Epoch: 1, Seal: a.seal()}
 	case "tell-seals":
-		return &TellSeals{At: registry.GenerationOf(1, uint64(a.int(a.next()))), Seals: []registry.Seal{a.seal()}}
+		return &seals.Tell{At: registry.GenerationOf(1, uint64(a.int(a.next()))), Seals: []registry.Seal{a.seal()}}
 	}
 	return nil
 }
@@ -77,12 +78,12 @@ func TestWhatIsSettledAfterASeal(t *testing.T) {
 
 // Replicas that are told of many seals at once write the same in the same order: their chains are compared.
 func TestSealsAreTakenInOrder(t *testing.T) {
-	told := &TellSeals{At: registry.GenerationOf(1, 9)}
+	told := &seals.Tell{At: registry.GenerationOf(1, 9)}
 	play := func() string {
 		m := openMachine(t, twoRegions(), vfs.NewMem())
 		defer closeMachine(t, m)
 		for i := range told.Seals {
-			m.Apply(uint64(i)+1, Encode(&HoldLog{told.Seals[i].Log}))
+			m.Apply(uint64(i)+1, Encode(&seals.Hold{Log: told.Seals[i].Log}))
 		}
 		m.Apply(m.AppliedIndex()+1, Encode(told))
 		return image(t, m)

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/seals"
 )
 
 var sealSeeds = flag.String("sim.seal.seeds", "0:150", "first and one past the last seed of TestSealSimulation")
@@ -247,7 +248,7 @@ func (s *simSeals) ask(b *simBallot, y int) {
 	var answer []registry.Stand
 	least := slices.Clone(b.least)
 	for i, sh := range w.shards[y] {
-		sh.submit(&HoldLog{b.log})
+		sh.submit(&seals.Hold{Log: b.log})
 		if st, ok := sh.generation().SourceState(b.log); ok {
 			answer = append(answer, registry.Stand{Shard: keyspace.ShardID(i), Generation: w.gen, SourcePoint: crdt.SourcePoint{Source: b.log, Point: st.Point}})
 			least[i] = max(least[i], st.Point.Offset)

@@ -7,9 +7,11 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/members"
 	"github.com/watershed-db/watershed/region/outbox"
 	"github.com/watershed-db/watershed/region/ownedlog"
 	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/seals"
 	"github.com/watershed-db/watershed/region/tables"
 )
 
@@ -26,8 +28,8 @@ type State struct {
 	removed     bool // the shard was told that its own region is
 	generations map[crdt.GenerationID]*Generation
 	registry    *registry.Registry
-	regions     *ToldRegions
-	seals       *Seals
+	regions     *members.State
+	seals       *seals.State
 	notes       map[string]KeptNote // replaced, never changed
 	tables      *tables.State       // never nil
 }
@@ -78,8 +80,8 @@ type SourceState struct {
 func (s *SourceState) Unread() bool { return s.First != nil && s.Point == *s.First }
 
 func newState() *State {
-	return &State{Format: 1, generations: map[crdt.GenerationID]*Generation{}, registry: registry.New(), regions: &ToldRegions{},
-		seals:  &Seals{},
+	return &State{Format: 1, generations: map[crdt.GenerationID]*Generation{}, registry: registry.New(), regions: &members.State{},
+		seals:  &seals.State{},
 		tables: tables.New()}
 }
 

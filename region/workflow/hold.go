@@ -19,6 +19,7 @@ import (
 	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/seals"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -99,7 +100,7 @@ func (w *Runner) HoldLog(ctx context.Context, log crdt.Source, in *peerv1.HoldLo
 
 // holdShard makes a shard take no more of a log, and returns where the shard stands in it.
 func (w *Runner) holdShard(ctx context.Context, id keyspace.ShardID, log crdt.Source) ([]registry.Stand, error) {
-	result, err := w.Router.Propose(ctx, id, &shard.HoldLog{Log: log})
+	result, err := w.Router.Propose(ctx, id, &seals.Hold{Log: log})
 	if err == nil && result.Outcome != shard.Applied && result.Outcome != shard.Duplicate {
 		err = fmt.Errorf("shard %d: %v %s", id, result.Outcome, result.Reason)
 	}
