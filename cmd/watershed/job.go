@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/proto/client"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
 func newJob() *cobra.Command {
@@ -22,44 +23,75 @@ func newJob() *cobra.Command {
 	}, newJobValidate(), newJobApply(), newJobList(), newJobShow(), newJobDelete())
 }
 
+// registered is what the commands for jobs and for pipes differ in.
+type registered struct {
+	noun     string
+	parse    func(name string, file []byte) (*job.Job, error)
+	validate func(c *client.Client, ctx context.Context, name string, file []byte) (*watershedv1.ValidateJobResponse, error)
+	apply    func(c *client.Client, ctx context.Context, name string, file []byte) (*watershedv1.ApplyJobResponse, error)
+	remove   func(c *client.Client, ctx context.Context, name string) (*watershedv1.DeleteJobResponse, error)
+}
+
+var ofJobs = registered{"job", job.Parse, (*client.Client).ValidateJob, (*client.Client).ApplyJob, (*client.Client).DeleteJob}
+
+// named returns a name as the value of the member "job" or "pipe" of the output.
+func (k registered) named(name string) named {
+	if k.noun == "pipe" {
+		return named{Pipe: name}
+	}
+	return named{Job: name}
+}
+
+// named is the name of a job or of a pipe.
+type named struct {
+	Job  string `json:"job,omitempty"`
+	Pipe string `json:"pipe,omitempty"`
+}
+
+func (n named) name() string { return n.Job + n.Pipe }
+
 // validation is the result for one job file.
 type validation struct {
-	File     string   `json:"file"`
-	Job      string   `json:"job,omitempty"`
+	File string `json:"file"`
+	named
 	Valid    bool     `json:"valid"`
 	Problems []string `json:"problems"` // file:line:column: what; expected ...
 	Warnings []string `json:"warnings"`
 }
 
 func newJobValidate() *cobra.Command {
-	var o connection
-	cmd := &cobra.Command{
+	return ofJobs.validates(&cobra.Command{
 		Use:   "validate FILE...",
 		Short: "Check job files, without starting anything",
 		Long: "Check job files, and print each problem with file, line and column. With an endpoint, the node there checks the\n" +
 			"files, and also looks at the topics. Without one, the command needs nothing but the files.",
 		Example: "  watershed job validate surge.yaml",
-		Args:    someArgs,
-		RunE: func(cmd *cobra.Command, files []string) error {
-			texts, err := readFiles("job", files)
-			if err != nil {
-				return err
-			}
-			if len(o.addresses()) > 0 {
-				return o.with(cmd, func(ctx context.Context, c *client.Client, f output.Format) error {
-					found, err := validateThere(ctx, c, files, texts)
-					if err != nil {
-						return err
-					}
-					return printValidations(cmd, f, found)
-				})
-			}
-			f, err := o.format(cmd)
-			if err != nil {
-				return err
-			}
-			return printValidations(cmd, f, validateHere(files, texts))
-		},
+	})
+}
+
+// validates makes cmd check files.
+func (k registered) validates(cmd *cobra.Command) *cobra.Command {
+	var o connection
+	cmd.Args = someArgs
+	cmd.RunE = func(cmd *cobra.Command, files []string) error {
+		texts, err := readFiles(k.noun, files)
+		if err != nil {
+			return err
+		}
+		if len(o.addresses()) > 0 {
+			return o.with(cmd, func(ctx context.Context, c *client.Client, f output.Format) error {
+				found, err := k.validateThere(ctx, c, files, texts)
+				if err != nil {
+					return err
+				}
+				return printValidations(cmd, f, found)
+			})
+		}
+		f, err := o.format(cmd)
+		if err != nil {
+			return err
+		}
+		return printValidations(cmd, f, k.validateHere(files, texts))
 	}
 	o.flags(cmd, 10*time.Second, "how long to try")
 	return cmd
@@ -85,13 +117,13 @@ func readFiles(what string, files []string) ([][]byte, error) {
 	return texts, nil
 }
 
-func validateHere(files []string, texts [][]byte) []validation {
+func (k registered) validateHere(files []string, texts [][]byte) []validation {
 	out := make([]validation, len(files))
 	for i, name := range files {
 		v := validation{File: name, Problems: []string{}, Warnings: []string{}}
-		j, err := job.Parse(name, texts[i])
+		j, err := k.parse(name, texts[i])
 		if err == nil {
-			v.Job, err = j.Name, j.RequireTopics(name)
+			v.named, err = k.named(j.Name), j.RequireTopics(name)
 		}
 		if err != nil {
 			v.Problems = strings.Split(err.Error(), "\n")
@@ -104,15 +136,15 @@ func validateHere(files []string, texts [][]byte) []validation {
 	return out
 }
 
-func validateThere(ctx context.Context, c *client.Client, files []string, texts [][]byte) ([]validation, error) {
+func (k registered) validateThere(ctx context.Context, c *client.Client, files []string, texts [][]byte) ([]validation, error) {
 	out := make([]validation, len(files))
 	for i, name := range files {
-		answer, err := c.ValidateJob(ctx, name, texts[i])
+		answer, err := k.validate(c, ctx, name, texts[i])
 		if err != nil {
 			return nil, fmt.Errorf("validate %s: %w", name, err)
 		}
 		out[i] = validation{
-			File: name, Job: answer.GetName(), Valid: len(answer.GetProblems()) == 0,
+			File: name, named: k.named(answer.GetName()), Valid: len(answer.GetProblems()) == 0,
 			Problems: append([]string{}, answer.GetProblems()...), Warnings: append([]string{}, answer.GetWarnings()...),
 		}
 	}
@@ -173,7 +205,7 @@ func printValidations(cmd *cobra.Command, f output.Format, found []validation) e
 
 // application is the result of applying one job.
 type application struct {
-	Job        string   `json:"job"`
+	named
 	Generation string   `json:"generation"`
 	Changed    bool     `json:"changed"`
 	Regions    []string `json:"regions"` // regions that run it
@@ -182,31 +214,35 @@ type application struct {
 }
 
 func newJobApply() *cobra.Command {
-	var o connection
-	cmd := &cobra.Command{
+	return ofJobs.applies(&cobra.Command{
 		Use:   "apply FILE...",
 		Short: "Start jobs in every region",
 		Long: "Apply job files. When the command returns, each job runs in every region that can be reached. The other regions\n" +
 			"are listed, and learn of it later. Applying the same file again changes nothing. A file that changes what a\n" +
 			"running job means is refused. If any file has a problem, none is applied.",
 		Example: "  watershed job apply surge.yaml --endpoint 127.0.0.1:7001",
-		Args:    someArgs,
-		RunE: func(cmd *cobra.Command, files []string) error {
-			texts, err := readFiles("job", files)
-			if err != nil {
-				return err
-			}
-			return o.with(cmd, func(ctx context.Context, c *client.Client, f output.Format) error {
-				return apply(ctx, cmd, c, f, files, texts)
-			})
-		},
+	})
+}
+
+// applies makes cmd apply files.
+func (k registered) applies(cmd *cobra.Command) *cobra.Command {
+	var o connection
+	cmd.Args = someArgs
+	cmd.RunE = func(cmd *cobra.Command, files []string) error {
+		texts, err := readFiles(k.noun, files)
+		if err != nil {
+			return err
+		}
+		return o.with(cmd, func(ctx context.Context, c *client.Client, f output.Format) error {
+			return k.applyAll(ctx, cmd, c, f, files, texts)
+		})
 	}
 	o.flags(cmd, time.Minute, "how long to try, for each file")
 	return cmd
 }
 
-func apply(ctx context.Context, cmd *cobra.Command, c *client.Client, f output.Format, files []string, texts [][]byte) error {
-	found, err := validateThere(ctx, c, files, texts)
+func (k registered) applyAll(ctx context.Context, cmd *cobra.Command, c *client.Client, f output.Format, files []string, texts [][]byte) error {
+	found, err := k.validateThere(ctx, c, files, texts)
 	if err != nil {
 		return err
 	}
@@ -215,68 +251,72 @@ func apply(ctx context.Context, cmd *cobra.Command, c *client.Client, f output.F
 	}
 	var done []application
 	for i, name := range files {
-		answer, e := c.ApplyJob(ctx, name, texts[i])
+		answer, e := k.apply(c, ctx, name, texts[i])
 		if e != nil {
 			err = fmt.Errorf("apply %s: %w", name, e)
 			break
 		}
 		a := application{
-			Job: answer.GetJob().GetName(), Generation: generationText(answer.GetJob().GetGeneration()), Changed: answer.GetChanged(),
+			named: k.named(answer.GetJob().GetName()), Generation: generationText(answer.GetJob().GetGeneration()), Changed: answer.GetChanged(),
 			Regions: append([]string{}, answer.GetRegions()...), Missing: append([]string{}, answer.GetMissing()...),
 			Warnings: append([]string{}, answer.GetWarnings()...),
 		}
 		if f == output.Table {
-			warn(cmd, a.Job, a.Warnings)
+			warn(cmd, a.name(), a.Warnings)
 		}
 		done = append(done, a)
 	}
-	return errors.Join(printApplications(cmd, f, done), err)
+	return errors.Join(k.printApplications(cmd, f, done), err)
 }
 
-func printApplications(cmd *cobra.Command, f output.Format, done []application) error {
+func (k registered) printApplications(cmd *cobra.Command, f output.Format, done []application) error {
 	if f != output.Table {
 		return output.Objects(cmd.OutOrStdout(), f, done)
 	}
 	if len(done) == 0 {
 		return nil
 	}
-	t := output.NewTable(cmd.OutOrStdout(), "JOB", "RESULT", "RUNS IN", "NOT YET IN")
+	t := output.NewTable(cmd.OutOrStdout(), strings.ToUpper(k.noun), "RESULT", "RUNS IN", "NOT YET IN")
 	for _, a := range done {
 		result := "unchanged"
 		if a.Changed {
 			result = "applied"
 		}
-		t.Add(a.Job, result, listed(a.Regions), listed(a.Missing))
+		t.Add(a.name(), result, listed(a.Regions), listed(a.Missing))
 	}
 	return t.Flush()
 }
 
 func newJobDelete() *cobra.Command {
 	var o connection
-	cmd := &cobra.Command{
+	return ofJobs.deletes(&o, &cobra.Command{
 		Use:               "delete NAME",
 		Short:             "End a job and drop its state in every region",
 		Long:              "End a job and drop its state in every region. Regions that can't be reached are listed, and follow later.",
 		Example:           "  watershed job delete surge --endpoint 127.0.0.1:7001",
 		Args:              exactArgs(1),
 		ValidArgsFunction: completeJobs(&o),
-	}
+	})
+}
+
+// deletes makes cmd delete what its argument names.
+func (k registered) deletes(o *connection, cmd *cobra.Command) *cobra.Command {
 	return o.calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
-		answer, err := c.DeleteJob(ctx, args[0])
+		answer, err := k.remove(c, ctx, args[0])
 		if err != nil {
 			return fmt.Errorf("delete %s: %w", args[0], err)
 		}
 		if !answer.GetExisted() {
-			return fmt.Errorf("there is no job %q", args[0])
+			return fmt.Errorf("there is no %s %q", k.noun, args[0])
 		}
 		if f != output.Table {
 			return output.Object(cmd.OutOrStdout(), f, struct {
-				Job     string   `json:"job"`
+				named
 				Deleted bool     `json:"deleted"`
 				Missing []string `json:"missing"`
-			}{args[0], true, append([]string{}, answer.GetMissing()...)})
+			}{k.named(args[0]), true, append([]string{}, answer.GetMissing()...)})
 		}
-		t := output.NewTable(cmd.OutOrStdout(), "JOB", "RESULT", "NOT YET IN")
+		t := output.NewTable(cmd.OutOrStdout(), strings.ToUpper(k.noun), "RESULT", "NOT YET IN")
 		t.Add(args[0], "deleted", listed(answer.GetMissing()))
 		return t.Flush()
 	})

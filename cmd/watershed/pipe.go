@@ -1,11 +1,181 @@
 package main
 
 import (
-	"os"
-	"os/signal"
-	"syscall"
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/proto/client"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// outliveOutput makes the process continue when nobody reads its output any more, for example because a log shipper died.
-// Writes then fail instead of ending the process. Commands that only print should end. Child processes are not affected.
-func outliveOutput() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
+var ofPipes = registered{"pipe", job.ParsePipe, (*client.Client).ValidatePipe, (*client.Client).ApplyPipe, (*client.Client).DeletePipe}
+
+func newPipe() *cobra.Command {
+	var o connection
+	return group(&cobra.Command{
+		Use:   "pipe",
+		Short: "Check, apply, list, show and delete pipes",
+		Long: "A pipe calls a function of yours for each record of one topic, and writes the answers to another topic, once. Its\n" +
+			"function may ask a model, a service or a clock.",
+		Example: "  watershed pipe apply scores.yaml --endpoint 127.0.0.1:7001",
+	}, ofPipes.validates(&cobra.Command{
+		Use:   "validate FILE...",
+		Short: "Check pipe files, without starting anything",
+		Long: "Check pipe files, and print each problem with file, line and column. With an endpoint, the node there checks the\n" +
+			"files, and also looks at the topics and the function.",
+		Example: "  watershed pipe validate scores.yaml",
+	}), ofPipes.applies(&cobra.Command{
+		Use:   "apply FILE...",
+		Short: "Start or change pipes in every region",
+		Long: "Apply pipe files. Each region runs the pipe over its own topics. A running pipe takes a changed file, such as one\n" +
+			"with a new version of its function, and goes on where it is; only its topics and format can't change.",
+		Example: "  watershed pipe apply scores.yaml --endpoint 127.0.0.1:7001",
+	}), newPipeList(), newPipeShow(), ofPipes.deletes(&o, &cobra.Command{
+		Use:   "delete NAME",
+		Short: "End a pipe in every region",
+		Long: "End a pipe in every region. What it has written stays. A pipe that is applied again after that is a new one: it\n" +
+			"begins at the start of its topic, and writes everything again.",
+		Example:           "  watershed pipe delete scores --endpoint 127.0.0.1:7001",
+		Args:              exactArgs(1),
+		ValidArgsFunction: completeNames(&o, (*client.Client).ListPipes),
+	}))
+}
+
+// pipeJSON is a pipe in the output.
+type pipeJSON struct {
+	Pipe       string           `json:"pipe"`
+	Generation string           `json:"generation"`
+	From       string           `json:"from"`
+	To         string           `json:"to"`
+	Function   string           `json:"function"`
+	Version    uint16           `json:"version"`
+	Sources    []pipeSourceJSON `json:"sources"`
+	Warnings   []string         `json:"warnings"`
+	File       string           `json:"file,omitempty"`
+}
+
+// pipeSourceJSON is how far a pipe has come in a source. Only the source's own region knows Behind, Worker and State.
+type pipeSourceJSON struct {
+	Source   string `json:"source"`
+	Offset   int64  `json:"offset"`
+	Behind   *int64 `json:"behind"`
+	Written  uint64 `json:"written"` // records that gave rows
+	Filtered uint64 `json:"filtered"`
+	Invalid  uint64 `json:"invalid"`
+	Worker   string `json:"worker"`
+	State    string `json:"state"` // running, idle, waiting, stopped, sealed or elsewhere
+	Why      string `json:"why"`   // it waits or is stopped
+}
+
+func newPipeJSON(j *watershedv1.Job) pipeJSON {
+	as := newJobJSON(j)
+	out := pipeJSON{Pipe: as.Job, Generation: as.Generation, Sources: []pipeSourceJSON{}, Warnings: as.Warnings}
+	if p, err := job.ParsePipe(as.Job, j.GetFile()); err == nil { // a newer build may have applied it
+		in := p.Inputs[0]
+		out.From, out.To, out.Function, out.Version = in.Topic, p.Pipe.To, in.Process.Call(), in.Process.Version
+	}
+	var all, invalid uint64
+	for i, s := range as.Sources {
+		src := pipeSourceJSON{Source: s.name(), Offset: s.Offset, Behind: s.Behind, Written: s.Counted, Filtered: s.Filtered, Invalid: s.Invalid,
+			Worker: s.Worker, State: s.state()}
+		switch {
+		case s.Stopped != "":
+			src.State, src.Why = "stopped", s.Stopped
+		case s.Sealed:
+		case j.GetSources()[i].GetTroubled():
+			src.State, src.Why = "waiting", s.Waits
+		case s.Worker == "":
+			src.State = "elsewhere"
+		}
+		all, invalid = all+s.Counted+s.Filtered+s.Invalid, invalid+s.Invalid
+		out.Sources = append(out.Sources, src)
+	}
+	if invalid > 0 && invalid == all {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("all %d records are invalid: the headers in a topic at side_outputs.invalid say why", all))
+	}
+	return out
+}
+
+func newPipeList() *cobra.Command {
+	var o connection
+	cmd := &cobra.Command{
+		Use:     "list",
+		Short:   "List the pipes",
+		Long:    "List the pipes by name, and how far the answering region has come with them.",
+		Example: "  watershed pipe list --endpoint 127.0.0.1:7001",
+	}
+	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
+		pipes, err := c.ListPipes(ctx)
+		if err != nil {
+			return fmt.Errorf("list pipes: %w", err)
+		}
+		list := make([]pipeJSON, len(pipes))
+		for i, p := range pipes {
+			list[i] = newPipeJSON(p)
+		}
+		if f != output.Table {
+			return output.Objects(cmd.OutOrStdout(), f, list)
+		}
+		t := output.NewTable(cmd.OutOrStdout(), "PIPE", "FROM", "TO", "FUNCTION", "VERSION", "SOURCES", "HELD", "BEHIND")
+		for i, p := range list {
+			held, behind := 0, ""
+			for _, s := range p.Sources {
+				if s.Why != "" {
+					held++
+				}
+			}
+			if n, ok := newJobJSON(pipes[i]).behind(); ok {
+				behind = strconv.FormatInt(n, 10)
+			}
+			t.Add(p.Pipe, p.From, p.To, p.Function, strconv.Itoa(int(p.Version)), strconv.Itoa(len(p.Sources)), strconv.Itoa(held), behind)
+			warn(cmd, p.Pipe, p.Warnings)
+		}
+		return t.Flush()
+	})
+}
+
+func newPipeShow() *cobra.Command {
+	var o connection
+	cmd := &cobra.Command{
+		Use:   "show NAME",
+		Short: "Show a pipe: its sources, counts and file",
+		Long: "Show how far a pipe has written each source, what became of the records, and what a source waits for. Each region\n" +
+			"knows the last of these for its own sources only. With --output json or jsonl, also the pipe's file.",
+		Example:           "  watershed pipe show scores --endpoint 127.0.0.1:7001",
+		Args:              exactArgs(1),
+		ValidArgsFunction: completeNames(&o, (*client.Client).ListPipes),
+	}
+	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
+		answer, err := c.ShowPipe(ctx, args[0])
+		if err != nil {
+			return fmt.Errorf("show %s: %w", args[0], err)
+		}
+		p := newPipeJSON(answer)
+		if p.File = string(answer.GetFile()); f != output.Table {
+			return output.Object(cmd.OutOrStdout(), f, p)
+		}
+		warn(cmd, p.Pipe, p.Warnings)
+		if err := printLines(cmd, []string{fmt.Sprintf("pipe %s writes from %s to %s, through %s version %d", p.Pipe, p.From, p.To, p.Function,
+			p.Version), ""}); err != nil {
+			return err
+		}
+		t := output.NewTable(cmd.OutOrStdout(), "SOURCE", "OFFSET", "BEHIND", "WRITTEN", "FILTERED", "INVALID", "WORKER", "STATE")
+		for _, s := range p.Sources {
+			behind := ""
+			if s.Behind != nil {
+				behind = strconv.FormatInt(*s.Behind, 10)
+			}
+			if s.Why != "" {
+				s.State += ": " + s.Why
+			}
+			t.Add(s.Source, fmt.Sprint(s.Offset), behind, fmt.Sprint(s.Written), fmt.Sprint(s.Filtered), fmt.Sprint(s.Invalid), s.Worker, s.State)
+		}
+		return t.Flush()
+	})
+}

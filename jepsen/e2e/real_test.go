@@ -14,6 +14,12 @@ import (
 // realKafka starts a real broker for each of two regions, or skips the test. It returns them, and the flags of dev that name them.
 func realKafka(ctx context.Context, t *testing.T) (brokers map[string]*kafka.Broker, flags []string) {
 	t.Helper()
+	return realKafkaOf(ctx, t, east, west)
+}
+
+// realKafkaOf is realKafka for any regions.
+func realKafkaOf(ctx context.Context, t *testing.T, regions ...string) (brokers map[string]*kafka.Broker, flags []string) {
+	t.Helper()
 	switch {
 	case os.Getenv("CI_SHORT") == "1":
 		t.Skip("real Kafka is left out: CI_SHORT=1")
@@ -24,7 +30,7 @@ func realKafka(ctx context.Context, t *testing.T) (brokers map[string]*kafka.Bro
 		t.Skipf("real Kafka is left out: %s", reason)
 	}
 	brokers = map[string]*kafka.Broker{}
-	for _, region := range []string{east, west} {
+	for _, region := range regions {
 		b, err := kafka.Start(ctx, kafka.Options{DataDir: filepath.Join(t.TempDir(), region),
 			Properties: map[string]string{"log.retention.ms": "-1"}}) // the events are old, and a broker looks half a minute after its start
 		if err != nil {

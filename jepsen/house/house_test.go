@@ -36,7 +36,8 @@ var may = map[string][]string{
 	"processor/decode":  {"crdt", "processor/zone"},
 	"processor/zone":    {},
 	"processor/bounded": {"crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "strict"},
-	"processor/worker":  {"crdt", "log", "processor", "processor/job", "processor/sheet"},
+	"processor/pipe":    {"crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet"},
+	"processor/worker":  {"crdt", "log", "processor", "processor/job", "processor/pipe", "processor/sheet"},
 	"processor/emit":    {"crdt", "log", "processor/job"},
 
 	"processor/remote":      {"crdt", "processor", "processor/job", "processor/sheet", "proto"},

@@ -45,6 +45,8 @@ type Job struct {
 	Emit        Emit
 	SideOutputs SideOutputs
 
+	Pipe *Pipe // nil, unless the file is that of a pipe
+
 	labels   labels
 	versions versions
 }

@@ -19,6 +19,9 @@ type item struct {
 // items returns everything that a job says, except its name. To change the form of an item would change every job's meaning: only
 // add new ones.
 func (j *Job) items() []item {
+	if j.Pipe != nil {
+		return j.pipeItems()
+	}
 	var out []item
 	meaning := func(name, format string, args ...any) {
 		out = append(out, item{name: name, value: fmt.Sprintf(format, args...)})

@@ -27,21 +27,25 @@ var (
 
 // Parse reads and checks a job file with the newest version of everything. filename stands in front of every message and means
 // nothing else. The error is a strict.ErrorList: everything that is wrong, each with its line and column. src is kept.
-func Parse(filename string, src []byte) (*Job, error) { return parse(filename, src, newestVersions) }
-
-// ParsePinned is Parse with the versions that a job has pinned; what pins does not name is of version 1.
-func ParsePinned(filename string, src []byte, pins []Pinned) (*Job, error) {
-	return parse(filename, src, versionsOf(pins))
+func Parse(filename string, src []byte) (*Job, error) {
+	return parseAs(filename, src, newestVersions, "job", jobMembers, (*parser).jobAlone)
 }
 
-func parse(filename string, src []byte, v versions) (*Job, error) {
+// ParsePinned is Parse with the versions that a job has pinned; what pins does not name is of version 1. It reads pipes too.
+func ParsePinned(filename string, src []byte, pins []Pinned) (*Job, error) {
+	return parseAs(filename, src, versionsOf(pins), "job", jobMembers, (*parser).jobOrPipe)
+}
+
+const jobMembers = "name, sources and window"
+
+func parseAs(filename string, src []byte, v versions, what, members string, read func(*parser, *yaml.Node)) (*Job, error) {
 	p := &parser{Reader: strict.Reader{File: filename}, job: &Job{File: src, versions: v}}
 	if len(src) > MaxFileBytes {
 		p.FailAt(1, 1, fmt.Sprintf("at most %d bytes", MaxFileBytes), "the file has %d bytes", len(src))
 		return nil, p.Errs
 	}
-	if root := p.Document(bytes.TrimPrefix(src, []byte("\ufeff")), "job", "name, sources and window"); root != nil {
-		p.root(root)
+	if root := p.Document(bytes.TrimPrefix(src, []byte("\ufeff")), what, members); root != nil {
+		read(p, root)
 	}
 	if len(p.Errs) > 0 {
 		p.withoutCuts()
@@ -59,6 +63,7 @@ type parser struct {
 	start strict.Pair
 	names map[string]taken // of key members, aggregates and derived values
 	wrong []string         // names of aggregates that could not be read
+	ids   []*yaml.Node     // names of the parameters that get a record's id
 	cut   []span           // values that YAML has ended too early
 }
 

@@ -38,6 +38,15 @@ type Taken struct {
 // Call returns processor.function.
 func (p *Process) Call() string { return p.Processor + "." + p.Function }
 
+// Signature returns all that a processor must agree with to have the function: names, version, and the fields with their types.
+func (p *Process) Signature() string {
+	takes := make([]Column, len(p.Takes))
+	for i, t := range p.Takes {
+		takes[i] = t.Column
+	}
+	return fmt.Sprint(p.Call(), " ", p.Version, " ", takes, " ", p.Gives)
+}
+
 var (
 	processorName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_-]{0,62}$`)
 	argumentName  = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]{0,62}$`)
@@ -138,6 +147,9 @@ func (p *parser) typed(n *yaml.Node, what, expected string) []declared {
 
 // argument compiles what a function's parameter gets: an expression, or the field of its name, as the declared type.
 func (p *parser) argument(c declared, expression strict.Pair, what string, s *scope) *Program {
+	if slices.Contains(p.ids, c.at.Key) {
+		return idProgram
+	}
 	var prog *Program
 	if expression.Given() {
 		want := anyType

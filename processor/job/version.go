@@ -32,10 +32,12 @@ type versions struct {
 	process uint16
 	// window is 1 where a window may be cumulative, have an offset or a zone, or hop by what does not divide its length.
 	window uint16
+	// pipe is 1 where a file may be that of a pipe.
+	pipe uint16
 }
 
 var (
-	newestVersions = versions{expression: 2, time: 2, csv: 2, extremes: 2, past: 1, process: 1, window: 1}
+	newestVersions = versions{expression: 2, time: 2, csv: 2, extremes: 2, past: 1, process: 1, window: 1, pipe: 1}
 	firstVersions  = versions{expression: 1, time: 1, csv: 1, extremes: 1}
 )
 
@@ -59,6 +61,9 @@ func (v versions) pins() map[string]uint16 {
 	}
 	if v.window > 0 {
 		all["window"] = v.window
+	}
+	if v.pipe > 0 {
+		all["pipe"] = v.pipe
 	}
 	for _, name := range functionNames {
 		all["function."+name] = functionVersion(name)
@@ -96,6 +101,8 @@ func versionsOf(pins []Pinned) versions {
 			v.past = p.Version
 		case "window":
 			v.window = p.Version
+		case "pipe":
+			v.pipe = p.Version
 		case "process":
 			v.process = p.Version
 		}
@@ -130,6 +137,9 @@ func (j *Job) Builtins() []Pinned {
 	}
 	use("expression")
 	j.windowPins(use)
+	if j.Pipe != nil {
+		use("pipe")
+	}
 	for _, in := range j.Inputs {
 		use("format." + in.Format.String())
 		use("time")

@@ -83,26 +83,17 @@ func (a *asker) look(ctx context.Context, batches []log.Batch) (*processor.Looke
 		return looked, nil
 	}
 	for pause := firstPause; ; pause = min(2*pause, maxAskPause) {
-		err := errNoFunctions
-		if a.functions != nil {
-			began := time.Now()
-			answer, e := a.functions.Call(ctx, a.process, asked)
-			a.metrics.asking.WithLabelValues(a.process.Call()).Add(time.Since(began).Seconds())
-			if e == nil {
-				a.metrics.answered.WithLabelValues(a.process.Call()).Add(float64(asked.Rows))
-				a.metrics.waiting.WithLabelValues(a.process.Call()).Set(0)
-				a.trouble.Store(nil)
-				a.learn(answer)
-				a.scout.Answer(looked, answer)
-				return looked, nil
-			}
-			err = named(e, looked, batches)
+		answer, err := call(ctx, a.functions, a.process, asked, a.metrics)
+		if err == nil {
+			a.trouble.Store(nil)
+			a.learn(answer)
+			a.scout.Answer(looked, answer)
+			return looked, nil
 		}
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		a.metrics.unanswered.WithLabelValues(a.process.Call()).Inc()
-		a.metrics.waiting.WithLabelValues(a.process.Call()).Set(1)
+		err = named(err, looked, batches)
 		why := fmt.Sprintf("its function has not answered: %v", err)
 		if was := a.trouble.Swap(&why); was == nil || *was != why {
 			a.logger.Warn("a function does not answer; its sources wait", "error", err)
@@ -111,6 +102,24 @@ func (a *asker) look(ctx context.Context, batches []log.Batch) (*processor.Looke
 			return nil, ctx.Err()
 		}
 	}
+}
+
+// call asks a function once, and counts what came of it. functions may be nil.
+func call(ctx context.Context, functions processor.Functions, process *job.Process, asked *sheet.Sheet, m *Metrics) (answer *sheet.Answer, err error) {
+	name, began := process.Call(), time.Now()
+	if err = errNoFunctions; functions != nil {
+		answer, err = functions.Call(ctx, process, asked)
+	}
+	m.asking.WithLabelValues(name).Add(time.Since(began).Seconds())
+	switch {
+	case err == nil:
+		m.answered.WithLabelValues(name).Add(float64(asked.Rows))
+		m.waiting.WithLabelValues(name).Set(0)
+	case ctx.Err() == nil:
+		m.unanswered.WithLabelValues(name).Inc()
+		m.waiting.WithLabelValues(name).Set(1)
+	}
+	return answer, err
 }
 
 // most returns how many records to read at once: a function may make many large rows of each.
@@ -122,13 +131,16 @@ func (a *asker) most() int {
 }
 
 // learn has the next poll bring as many records as are likely to be answered within bounds.
-func (a *asker) learn(answer *sheet.Answer) {
+func (a *asker) learn(answer *sheet.Answer) { a.limit = nextPoll(a.limit, answer) }
+
+// nextPoll returns the limit of the poll after one that had a limit and got an answer.
+func nextPoll(limit int, answer *sheet.Answer) int {
 	bytes, rows := answer.Size()
 	fits := maxAnswered * answer.Records() / max(1, bytes+rowBytes*rows)
 	if mutant.On("polls-whatever-it-gives") {
 		fits = pollLimit
 	}
-	a.limit = max(1, min(fits, 4*a.limit, pollLimit))
+	return max(1, min(fits, 4*limit, pollLimit))
 }
 
 // named adds to an error that is about one record which one that is.

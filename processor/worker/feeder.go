@@ -49,6 +49,8 @@ type feeder struct {
 		holds   holds
 		left    map[uint16]leftOut // by input
 		expired map[crdt.Source]expiry
+
+		upstream map[crdt.Source][]Upstream // see Assigned
 	}
 }
 
@@ -87,7 +89,7 @@ func newFeeder(w *Worker, j *job.Job, a Assigned) *feeder {
 	f.mu.batch = maxBatch
 	f.mu.parked = make(map[int]bool)
 	f.mu.at, f.mu.reads, f.mu.stopped = make(map[crdt.Source]stood), make(map[crdt.Source]bool), make(map[crdt.Source]string)
-	f.mu.sources, f.mu.read = bySource(a.Sources), a.Read
+	f.mu.sources, f.mu.read, f.mu.upstream = bySource(a.Sources), a.Read, a.Upstream
 	return f
 }
 
@@ -121,7 +123,7 @@ func (f *feeder) assign(a Assigned) bool {
 		f.mu.sources = sources
 		f.againLocked()
 	}
-	f.mu.read = a.Read
+	f.mu.read, f.mu.upstream = a.Read, a.Upstream
 	return true
 }
 
@@ -177,6 +179,10 @@ func (f *feeder) run(ctx context.Context) {
 	defer cancel()
 	if c, ok := f.log.(checker); ok && !f.copied() {
 		f.tasks.Go(func() { f.lookAgain(ctx, c) })
+	}
+	if f.job.Pipe != nil {
+		f.runPipe(ctx)
+		return
 	}
 	f.repeat(ctx, func() error { return newTask(f, -1).run(ctx) })
 }

@@ -26,7 +26,8 @@ const (
 type ends struct {
 	asked    time.Time
 	of       map[log.Partition]log.End
-	horizons map[int]int64 // of shards that this node has no copy of, if the job needs them
+	upstream map[crdt.Source][]Upstream // as it was known before they were asked
+	horizons map[int]int64              // of shards that this node has no copy of, if the job needs them
 }
 
 // watchEnds asks for the ends of the logs until ctx ends, and sometimes commits the lag.
@@ -43,16 +44,19 @@ func (t *task) watchEnds(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if n%5 == 4 {
-			t.commitLag(ctx)
+		if n%5 == 4 && t.only < 0 {
+			t.f.commitLag(ctx)
 		}
 	}
 }
 
 func (t *task) askEnds(ctx context.Context) ends {
-	partitions := make([]log.Partition, len(t.sources))
-	for i, s := range t.sources {
-		partitions[i] = partition(s.ID)
+	partitions, upstream := make([]log.Partition, 0, len(t.sources)), t.f.upstream()
+	for _, s := range t.sources {
+		partitions = append(partitions, partition(s.ID))
+		for _, u := range upstream[s.ID] {
+			partitions = append(partitions, u.Partition)
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, endsWithin)
 	defer cancel()
@@ -62,7 +66,7 @@ func (t *task) askEnds(ctx context.Context) ends {
 		t.logger.Debug("the logs' ends are not known", "error", err)
 		of = nil
 	}
-	return ends{asked: asked, of: of}
+	return ends{asked: asked, of: of, upstream: upstream}
 }
 
 // askHorizons returns the horizons of shards that this node has no copy of. Records below them are counted as expired.
@@ -99,6 +103,7 @@ func (t *task) ended(e ends) {
 	for _, s := range t.sources {
 		end, ok := e.of[partition(s.ID)]
 		s.answer(e.asked, end, ok)
+		s.awaits = awaited(e.upstream[s.ID], e.of)
 	}
 	t.judge(time.Now())
 }

@@ -21,6 +21,10 @@ type Metrics struct {
 	// By function.
 	answered, asking, unanswered *prometheus.CounterVec
 	waiting                      *prometheus.GaugeVec
+
+	// By pipe.
+	piped     *prometheus.CounterVec
+	pipeWaits *prometheus.GaugeVec
 }
 
 // NewMetrics returns a worker's metrics, registered with r unless it is nil.
@@ -50,6 +54,10 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 			Help: "Polls for which a user's function had no answer, and that wait until it has."}, []string{"function"}),
 		waiting: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_function_waits",
 			Help: "1 while sources wait for a user's function that does not answer."}, []string{"function"}),
+		piped: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_pipe_rows_total",
+			Help: "Rows and invalid records that a pipe has committed to its topics."}, []string{"pipe"}),
+		pipeWaits: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_pipe_waiting_sources",
+			Help: "Sources of a pipe that wait for their function, their topics or their cursor."}, []string{"pipe"}),
 	}
 	records := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_worker_records_total",
 		Help: "Records judged, by outcome; those read again after a resumption are counted again."}, []string{"outcome"})
@@ -58,7 +66,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	}
 	if r != nil {
 		r.MustRegister(records, m.flushes, m.refused, m.throttled, m.resumed, m.parked, m.stopped, m.aside, m.memory,
-			m.answered, m.asking, m.unanswered, m.waiting)
+			m.answered, m.asking, m.unanswered, m.waiting, m.piped, m.pipeWaits)
 	}
 	return m
 }

@@ -38,6 +38,8 @@ type silence struct {
 	end   log.End   // as of the last answer
 	was   int64     // end.Written as of the answer before
 	least int64     // the least end of a log that is still the same: taken, as of the answer before
+
+	awaits string // the pipe that may have more to write to the log, as of the last answer
 }
 
 // take notes that everything below next was taken.
@@ -62,7 +64,8 @@ func (s *silence) answer(asked time.Time, end log.End, known bool) {
 // rest returns the source's state at a moment.
 func (s *silence) rest(now time.Time) rest {
 	switch {
-	case since(s.asked, now) > freshFor && !mutant.On("idle-by-an-old-answer"),
+	case s.awaits != "",
+		since(s.asked, now) > freshFor && !mutant.On("idle-by-an-old-answer"),
 		s.taken < s.end.Committed && !mutant.On("unread-is-idle"),
 		s.end.Committed != s.end.Written && !mutant.On("idle-in-a-transaction"):
 		return awake
@@ -90,6 +93,8 @@ func (s *silence) waits(now time.Time) string {
 		return fmt.Sprintf("a transaction is open in its log from offset %d on", s.end.Committed)
 	case s.taken < s.end.Written:
 		return fmt.Sprintf("its log has more, up to offset %d", s.end.Written)
+	case s.awaits != "":
+		return s.awaits
 	}
 	return fmt.Sprintf("it is read to its end, and counts as idle when nothing has come for %v", s.after)
 }

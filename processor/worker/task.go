@@ -431,22 +431,22 @@ func unreadable(why string) string {
 }
 
 // commitLag commits offsets, so that standard Kafka tools show how far the job has read.
-func (t *task) commitLag(ctx context.Context) {
-	if t.only >= 0 || t.f.w.config.Group == "" || t.f.copied() {
+func (f *feeder) commitLag(ctx context.Context) {
+	if f.w.config.Group == "" || f.copied() {
 		return
 	}
-	t.f.mu.Lock()
+	f.mu.Lock()
 	least := make(map[log.Partition]int64)
-	for s, at := range t.f.mu.at {
+	for s, at := range f.mu.at {
 		off := at.read.Beyond(at.offset)
 		if now, ok := least[partition(s)]; !ok || off < now {
 			least[partition(s)] = off
 		}
 	}
-	t.f.mu.Unlock()
+	f.mu.Unlock()
 	trying, cancel := context.WithTimeout(ctx, besideWithin)
 	defer cancel()
-	if err := t.f.w.config.Kafka.CommitLag(trying, t.f.w.config.Group+"-"+t.f.job.Name+t.f.suffix, least); err != nil && ctx.Err() == nil {
-		t.logger.Debug("the lag could not be committed", "error", err)
+	if err := f.w.config.Kafka.CommitLag(trying, f.w.config.Group+"-"+f.job.Name+f.suffix, least); err != nil && ctx.Err() == nil {
+		f.logger.Debug("the lag could not be committed", "error", err)
 	}
 }

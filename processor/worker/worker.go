@@ -80,6 +80,8 @@ type Assigned struct {
 	Pinned     []job.Pinned // versions of built-ins that the file is read with
 	Sources    []Source
 	Read       map[crdt.Source]Reading // how far logs were read before, if that is known
+	// Upstream has the logs whose records come to a source through pipes.
+	Upstream map[crdt.Source][]Upstream
 	// Suffix ends the names of the job's consumer groups and transactions, after the job's name or the generation. Old jobs
 	// have none.
 	Suffix string

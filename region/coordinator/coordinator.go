@@ -72,6 +72,7 @@ type Coordinator struct {
 		revision uint64
 		registry *registry.Registry // the registry that the assignment is based on
 		reported map[Task]SourceStatus
+		upstream map[Task][]upstream // as the assignment tells it
 		heir     *heir
 	}
 }

@@ -104,6 +104,9 @@ func orphans(state *shard.State, unfinished []crdt.Source) map[Task]int64 {
 		return at
 	}
 	for _, g := range state.Generations() {
+		if g.Job.Pipe != nil {
+			continue // its cursor lies in its own region: two regions would write two answers to one record
+		}
 		for _, region := range g.Origins() {
 			away := slices.Contains(state.Unreachable, region)
 			for _, st := range g.SourceStates(region) {

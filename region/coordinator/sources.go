@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -95,6 +96,9 @@ func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
 
 // problems returns warnings about what keeps a job's topics from being read, and about what its author should know.
 func problems(j *job.Job, known map[string]Topic, decided []registry.Decided, region crdt.RegionID) []string {
+	if j.Pipe != nil {
+		return pipeProblems(j, known, decided, region)
+	}
 	var out []string
 	tell := func(format string, args ...any) {
 		if s := fmt.Sprintf(format, args...); !slices.Contains(out, s) {
@@ -229,6 +233,11 @@ func begin(reg *registry.Registry, id crdt.GenerationID, s crdt.Source, t Topic,
 // Check checks the topics of a job that is about to be applied. It fails if one of them can never be a source. Otherwise it
 // returns warnings for the job's author, also if the region's log does not answer.
 func (c *Coordinator) Check(ctx context.Context, j *job.Job) (warnings []string, err error) {
+	if j.Pipe != nil {
+		if way := circle(j, pipesOf(c.o.Shards.State(0))); way != nil {
+			return nil, fmt.Errorf("its rows would come back to topic %s without end, through the pipes %s", j.Inputs[0].Topic, strings.Join(way, ", "))
+		}
+	}
 	if why := j.Loop(); why != "" {
 		if _, runs := c.registry().Job(j.Name); !runs { // a running job gets a warning instead
 			return nil, errors.New(why)

@@ -312,10 +312,11 @@ func (c *Coordinator) assign() {
 			delete(c.mu.reported, t)
 		}
 	}
-	if reg == c.mu.registry && maps.Equal(next, c.mu.assigned) {
+	fed := upstreams(pipesOf(state), tasks, c.mu.reported)
+	if reg == c.mu.registry && maps.Equal(next, c.mu.assigned) && maps.EqualFunc(fed, c.mu.upstream, slices.Equal) {
 		return
 	}
-	c.mu.registry, c.mu.assigned = reg, next
+	c.mu.registry, c.mu.assigned, c.mu.upstream = reg, next, fed
 	c.mu.revision++
 	for _, w := range c.mu.members {
 		w.session.wake()
@@ -366,6 +367,9 @@ func (c *Coordinator) assignment(name string, s *session) (*regionv1.Assignment,
 				}
 				if i, ok := slices.BinarySearchFunc(read, registry.LogOf(sp.Source), compareReading); ok {
 					s.ReadFrom, s.ReadTo = read[i].from, read[i].to
+				}
+				for _, u := range c.mu.upstream[Task{e.Generation, sp.Source}] {
+					s.Upstream = append(s.Upstream, u.proto())
 				}
 				part.Sources = append(part.Sources, s)
 			}

@@ -39,6 +39,9 @@ type standings map[string]standing
 // add takes up another shard.
 func (all standings) add(st *shard.State) {
 	for _, g := range st.Generations() {
+		if g.Job.Pipe != nil {
+			continue // it has no windows
+		}
 		s, known := all[g.Name]
 		if !known {
 			s = standing{watermark: crdt.MaxTime, horizon: crdt.MinTime}
@@ -99,7 +102,7 @@ func slowest(out chan<- prometheus.Metric, c *shard.Config, st *shard.State) {
 	told := map[string]bool{}
 	for _, g := range st.Generations() {
 		source, at, ok := st.Slowest(c, g)
-		if !ok || at == crdt.MaxTime || told[g.Name] { // one of a name is on its way out
+		if !ok || g.Job.Pipe != nil || at == crdt.MaxTime || told[g.Name] { // one of a name is on its way out
 			continue
 		}
 		told[g.Name] = true

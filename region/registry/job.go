@@ -56,6 +56,7 @@ func Builtins(format uint32) []job.Pinned {
 var brought = map[job.Pinned]uint32{
 	{Name: "max_past", Version: 1}: 3,
 	{Name: "process", Version: 1}:  4,
+	{Name: "pipe", Version: 1}:     5,
 	{Name: "window", Version: 1}:   5,
 }
 

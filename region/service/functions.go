@@ -34,10 +34,20 @@ func (s *Server) lacking(ctx context.Context, j *job.Job) (problems []string) {
 	return problems
 }
 
+// callsAlready reports whether a job runs with the functions of a file. Only a pipe can get other ones.
+func (s *Server) callsAlready(j *job.Job) bool {
+	state := s.o.Router.State(0)
+	live, runs := state.Registry().Job(j.Name)
+	if !runs || j.Pipe == nil {
+		return runs
+	}
+	g := state.Generation(live.Generation)
+	return g != nil && g.Job.Pipe != nil && g.Job.Inputs[0].Process.Signature() == j.Inputs[0].Process.Signature()
+}
+
 // lackingElsewhere asks a node of each other region whether it can call a job's functions: a region that can't would hold the windows of all.
-func (s *Server) lackingElsewhere(ctx context.Context, name string, j *job.Job) (problems []string) {
-	if _, runs := s.o.Router.State(0).Registry().Job(j.Name); runs ||
-		!slices.ContainsFunc(j.Inputs, func(in job.Input) bool { return in.Process != nil }) {
+func (s jobService) lackingElsewhere(ctx context.Context, name string, j *job.Job) (problems []string) {
+	if s.callsAlready(j) || !slices.ContainsFunc(j.Inputs, func(in job.Input) bool { return in.Process != nil }) {
 		return nil
 	}
 	var others []string
@@ -49,7 +59,7 @@ func (s *Server) lackingElsewhere(ctx context.Context, name string, j *job.Job) 
 	in := &watershedv1.ValidateJobRequest{FileName: name, File: j.File}
 	for i, answer := range workflow.Each(others, workflow.All, func(region string) (out *watershedv1.ValidateJobResponse, err error) {
 		err = s.AtRegion(ctx, region, func(ctx context.Context, there grpc.ClientConnInterface) error {
-			out, err = watershedv1.NewJobServiceClient(there).Validate(ctx, in)
+			out, err = s.client(there).Validate(ctx, in)
 			return err
 		})
 		return out, err

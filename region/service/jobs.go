@@ -22,10 +22,12 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// jobService serves the registry of jobs.
+// jobService serves the registry of jobs: its jobs, or its pipes.
 type jobService struct {
 	watershedv1.UnsafeJobServiceServer
+	watershedv1.UnsafePipeServiceServer
 	*Server
+	pipes bool
 }
 
 // forwarded marks a call that a node of this region has forwarded to the leader of shard 0. The node that receives it answers
@@ -33,11 +35,11 @@ type jobService struct {
 const forwarded = "watershed-forwarded"
 
 // check parses a job file and asks the log about its topics.
-func (s *Server) check(ctx context.Context, name string, file []byte) (j *job.Job, problems, warnings []string) {
+func (s jobService) check(ctx context.Context, name string, file []byte) (j *job.Job, problems, warnings []string) {
 	if name == "" {
-		name = "job.yaml"
+		name = s.kind() + ".yaml"
 	}
-	j, err := job.Parse(name, file)
+	j, err := s.parse(name, file)
 	if err == nil {
 		err = j.RequireTopics(name)
 	}
@@ -48,7 +50,7 @@ func (s *Server) check(ctx context.Context, name string, file []byte) (j *job.Jo
 		return nil, strings.Split(err.Error(), "\n"), nil
 	}
 	lacking := s.lacking(ctx, j)
-	if _, runs := s.o.Router.State(0).Registry().Job(j.Name); lacking != nil && !runs {
+	if lacking != nil && !s.callsAlready(j) {
 		return nil, lacking, nil
 	}
 	warnings, err = s.o.Coordinator.Check(ctx, j)
@@ -69,6 +71,9 @@ func (s *Server) pin(ctx context.Context, name string, j *job.Job) (*job.Job, er
 	pins, why := registry.Builtins(format), "not every region has the newest format in force (watershed upgrade), and"
 	if live, ok := s.o.Router.State(0).Registry().Job(j.Name); ok {
 		pins, why = live.Pinned, "the job runs with older versions of what it uses (another name begins with the newest), and"
+	}
+	if j.Pipe != nil && !job.PinsAPipe(pins) {
+		return nil, fmt.Errorf("%s: pipes need the newest format in force in every region (watershed upgrade)", name)
 	}
 	pinned, err := job.ParsePinned(name, j.File, pins)
 	if err != nil {
@@ -121,7 +126,7 @@ func (s jobService) Apply(ctx context.Context, in *watershedv1.ApplyJobRequest) 
 		return e.Position
 	})
 	out.Job = &watershedv1.Job{
-		Name: j.Name, Generation: result.Generation[:], State: "running", File: j.File, Warnings: warnings,
+		Name: j.Name, Generation: result.Generation[:], State: "running", File: j.File, Warnings: warnings, Pipe: s.pipes,
 	}
 	return out, nil
 }
@@ -138,11 +143,14 @@ func (s *Server) refused(j *job.Job, result shard.Result) error {
 	}
 	meaning, _ := old.Diff(j)
 	return status.Errorf(codes.FailedPrecondition,
-		"job %s runs with another meaning: %s changed; apply it under another name to run both", j.Name, strings.Join(meaning, ", "))
+		"%s %s runs with another meaning: %s changed; apply it under another name to run both", j.Kind(), j.Name, strings.Join(meaning, ", "))
 }
 
 // Delete implements the service.
 func (s jobService) Delete(ctx context.Context, in *watershedv1.DeleteJobRequest) (*watershedv1.DeleteJobResponse, error) {
+	if err := s.mayDelete(ctx, in.GetName()); err != nil {
+		return nil, err
+	}
 	existed, missing, err := s.Workflows.Delete(ctx, &shard.JobDelete{Name: in.GetName()}, registry.JobDeleted)
 	return &watershedv1.DeleteJobResponse{Existed: existed, Missing: missing}, err
 }
@@ -154,12 +162,15 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 			out, err = there.List(ctx, in)
 			return err
 		}
-		if err := s.knowsAll(ctx, "which jobs there are"); err != nil {
+		if err := s.knowsAll(ctx, "which "+s.kind()+"s there are"); err != nil {
 			return err
 		}
 		out = &watershedv1.ListJobsResponse{}
 		states := s.states()
 		for _, e := range states[0].Registry().Jobs() {
+			if !s.serves(e) && (s.pipes || !in.GetWithPipes()) {
+				continue
+			}
 			stands, _ := s.elsewhere(ctx, e.Generation)
 			out.Jobs = append(out.Jobs, s.describe(e, states, stands))
 		}
@@ -193,10 +204,13 @@ func (s jobService) Show(ctx context.Context, in *watershedv1.ShowJobRequest) (o
 			return err
 		}
 		var e registry.Entry
-		err := s.find(ctx, "job", in.GetName(), func(st *shard.State) (ok bool) {
+		err := s.find(ctx, s.kind(), in.GetName(), func(st *shard.State) (ok bool) {
 			e, ok = st.Registry().Job(in.GetName())
 			return ok
 		})
+		if err == nil && !s.serves(e) {
+			err = status.Error(codes.NotFound, otherKind(e, "show"))
+		}
 		if err != nil {
 			return err
 		}
@@ -224,7 +238,7 @@ func (s jobService) Show(ctx context.Context, in *watershedv1.ShowJobRequest) (o
 
 // atCoordinator calls call with the node that coordinates the region and knows about the work on sources, or with nil if that
 // is this node. If no such node answers, this node answers with what it knows.
-func (s *Server) atCoordinator(ctx context.Context, call func(ctx context.Context, there watershedv1.JobServiceClient) error) error {
+func (s jobService) atCoordinator(ctx context.Context, call func(ctx context.Context, there watershedv1.JobServiceClient) error) error {
 	incoming, _ := metadata.FromIncomingContext(ctx)
 	leader, known := s.o.Router.Leader(0)
 	if s.o.Coordinator.Leading() || !known || leader.ID == s.o.Node || len(incoming.Get(forwarded)) > 0 {
@@ -236,7 +250,7 @@ func (s *Server) atCoordinator(ctx context.Context, call func(ctx context.Contex
 	}
 	try, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(ctx, forwarded, s.o.Node), 2*time.Second)
 	defer cancel()
-	if err := call(try, watershedv1.NewJobServiceClient(conn)); !router.Temporary(err) {
+	if err := call(try, s.client(conn)); !router.Temporary(err) {
 		return err
 	}
 	return call(ctx, nil)
@@ -245,7 +259,7 @@ func (s *Server) atCoordinator(ctx context.Context, call func(ctx context.Contex
 // describe returns everything this node knows about a job, from its own replicas and from the leaders of other shards.
 func (s *Server) describe(e registry.Entry, states []*shard.State, stands map[keyspace.ShardID]*regionv1.StandResponse) *watershedv1.Job {
 	out := &watershedv1.Job{
-		Name: e.Name, Generation: e.Generation[:], State: "running", File: e.File,
+		Name: e.Name, Generation: e.Generation[:], State: "running", File: e.File, Pipe: job.PinsAPipe(e.Pinned),
 		Warnings: s.o.Coordinator.Warnings(e.Generation),
 	}
 	if g := states[0].Generation(e.Generation); g != nil {
@@ -263,8 +277,9 @@ func (s *Server) describe(e registry.Entry, states []*shard.State, stands map[ke
 		}
 		work := s.o.Coordinator.Status(coordinator.Task{Generation: e.Generation, Source: at.Source})
 		src.Worker, src.LogEnd, src.Waits, src.Stopped, src.Copied = work.Worker, work.LogEnd, work.Waits, work.Stopped, work.Copied
-		src.Expired = work.Expired
-		if src.Read = src.Point.GetOffset(); src.Read >= work.Offset { // transaction markers may follow the last record read
+		src.Troubled = !work.Reads && work.Waits != ""
+		src.Expired, src.Idle = work.Expired, src.Idle || out.Pipe && work.Idle // the shards keep no idle flags of a pipe
+		if src.Read = src.Point.GetOffset(); src.Read >= work.Offset {          // transaction markers may follow the last record read
 			src.Read = max(src.Read, work.Read)
 		}
 		for _, x := range stopped {

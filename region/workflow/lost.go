@@ -130,7 +130,7 @@ func lacks(x *watershedv1.Region, of string, within time.Duration) []string {
 func (w *Runner) unread(ctx context.Context, region string) []string {
 	var jobs *watershedv1.ListJobsResponse
 	err := w.Calls.AtRegion(ctx, region, func(ctx context.Context, there grpc.ClientConnInterface) (err error) {
-		jobs, err = watershedv1.NewJobServiceClient(there).List(ctx, &watershedv1.ListJobsRequest{})
+		jobs, err = watershedv1.NewJobServiceClient(there).List(ctx, &watershedv1.ListJobsRequest{WithPipes: true})
 		return err
 	})
 	if err != nil {

@@ -269,6 +269,7 @@ type Job struct {
 	File          []byte                 `protobuf:"bytes,4,opt,name=file,proto3" json:"file,omitempty"`
 	Sources       []*JobSource           `protobuf:"bytes,5,rep,name=sources,proto3" json:"sources,omitempty"`
 	Warnings      []string               `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"` // e.g. a topic that does not exist
+	Pipe          bool                   `protobuf:"varint,7,opt,name=pipe,proto3" json:"pipe,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -345,18 +346,26 @@ func (x *Job) GetWarnings() []string {
 	return nil
 }
 
+func (x *Job) GetPipe() bool {
+	if x != nil {
+		return x.Pipe
+	}
+	return false
+}
+
 type JobSource struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Point         *SourcePoint           `protobuf:"bytes,1,opt,name=point,proto3" json:"point,omitempty"`                  // the least over the shards of the answering region
 	Worker        string                 `protobuf:"bytes,2,opt,name=worker,proto3" json:"worker,omitempty"`                // node that works it, "" if none or another region's
 	LogEnd        int64                  `protobuf:"varint,3,opt,name=log_end,json=logEnd,proto3" json:"log_end,omitempty"` // -1: unknown
 	Idle          bool                   `protobuf:"varint,4,opt,name=idle,proto3" json:"idle,omitempty"`
-	Stopped       string                 `protobuf:"bytes,5,opt,name=stopped,proto3" json:"stopped,omitempty"`   // why it was stopped, "" if it runs
-	Sealed        bool                   `protobuf:"varint,7,opt,name=sealed,proto3" json:"sealed,omitempty"`    // its log goes on as the next incarnation
-	Copied        bool                   `protobuf:"varint,6,opt,name=copied,proto3" json:"copied,omitempty"`    // another region's, worked in its place from the copy of its log
-	Read          int64                  `protobuf:"varint,8,opt,name=read,proto3" json:"read,omitempty"`        // how far the log was taken, markers of transactions included; 0: no further than the point
-	Waits         string                 `protobuf:"bytes,9,opt,name=waits,proto3" json:"waits,omitempty"`       // why time waits for it though it may bring nothing; "" if it is idle, or where that is not known here
-	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"` // of the counted records, those whose windows retention had removed: as its present worker has seen
+	Stopped       string                 `protobuf:"bytes,5,opt,name=stopped,proto3" json:"stopped,omitempty"`     // why it was stopped, "" if it runs
+	Sealed        bool                   `protobuf:"varint,7,opt,name=sealed,proto3" json:"sealed,omitempty"`      // its log goes on as the next incarnation
+	Copied        bool                   `protobuf:"varint,6,opt,name=copied,proto3" json:"copied,omitempty"`      // another region's, worked in its place from the copy of its log
+	Read          int64                  `protobuf:"varint,8,opt,name=read,proto3" json:"read,omitempty"`          // how far the log was taken, markers of transactions included; 0: no further than the point
+	Waits         string                 `protobuf:"bytes,9,opt,name=waits,proto3" json:"waits,omitempty"`         // why time waits for it though it may bring nothing; "" if it is idle, or where that is not known here
+	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`   // of the counted records, those whose windows retention had removed: as its present worker has seen
+	Troubled      bool                   `protobuf:"varint,11,opt,name=troubled,proto3" json:"troubled,omitempty"` // it is not being read, and waits says why
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -461,8 +470,16 @@ func (x *JobSource) GetExpired() uint64 {
 	return 0
 }
 
+func (x *JobSource) GetTroubled() bool {
+	if x != nil {
+		return x.Troubled
+	}
+	return false
+}
+
 type ListJobsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	WithPipes     bool                   `protobuf:"varint,1,opt,name=with_pipes,json=withPipes,proto3" json:"with_pipes,omitempty"` // JobService lists pipes too
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -495,6 +512,13 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
 	return file_watershed_v1_job_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ListJobsRequest) GetWithPipes() bool {
+	if x != nil {
+		return x.WithPipes
+	}
+	return false
 }
 
 type ListJobsResponse struct {
@@ -753,7 +777,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\achanged\x18\x02 \x01(\bR\achanged\x12\x18\n" +
 	"\aregions\x18\x03 \x03(\tR\aregions\x12\x18\n" +
 	"\amissing\x18\x04 \x03(\tR\amissing\x12\x1a\n" +
-	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"\xb2\x01\n" +
+	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"\xc6\x01\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -762,7 +786,8 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x05state\x18\x03 \x01(\tR\x05state\x12\x12\n" +
 	"\x04file\x18\x04 \x01(\fR\x04file\x121\n" +
 	"\asources\x18\x05 \x03(\v2\x17.watershed.v1.JobSourceR\asources\x12\x1a\n" +
-	"\bwarnings\x18\x06 \x03(\tR\bwarnings\"\x8f\x02\n" +
+	"\bwarnings\x18\x06 \x03(\tR\bwarnings\x12\x12\n" +
+	"\x04pipe\x18\a \x01(\bR\x04pipe\"\xab\x02\n" +
 	"\tJobSource\x12/\n" +
 	"\x05point\x18\x01 \x01(\v2\x19.watershed.v1.SourcePointR\x05point\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\tR\x06worker\x12\x17\n" +
@@ -774,8 +799,11 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x04read\x18\b \x01(\x03R\x04read\x12\x14\n" +
 	"\x05waits\x18\t \x01(\tR\x05waits\x12\x18\n" +
 	"\aexpired\x18\n" +
-	" \x01(\x04R\aexpired\"\x11\n" +
-	"\x0fListJobsRequest\"9\n" +
+	" \x01(\x04R\aexpired\x12\x1a\n" +
+	"\btroubled\x18\v \x01(\bR\btroubled\"0\n" +
+	"\x0fListJobsRequest\x12\x1d\n" +
+	"\n" +
+	"with_pipes\x18\x01 \x01(\bR\twithPipes\"9\n" +
 	"\x10ListJobsResponse\x12%\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x11.watershed.v1.JobR\x04jobs\"$\n" +
 	"\x0eShowJobRequest\x12\x12\n" +
@@ -790,6 +818,12 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\amissing\x18\x02 \x03(\tR\amissing2\xfc\x02\n" +
 	"\n" +
 	"JobService\x12O\n" +
+	"\bValidate\x12 .watershed.v1.ValidateJobRequest\x1a!.watershed.v1.ValidateJobResponse\x12F\n" +
+	"\x05Apply\x12\x1d.watershed.v1.ApplyJobRequest\x1a\x1e.watershed.v1.ApplyJobResponse\x12E\n" +
+	"\x04List\x12\x1d.watershed.v1.ListJobsRequest\x1a\x1e.watershed.v1.ListJobsResponse\x12C\n" +
+	"\x04Show\x12\x1c.watershed.v1.ShowJobRequest\x1a\x1d.watershed.v1.ShowJobResponse\x12I\n" +
+	"\x06Delete\x12\x1e.watershed.v1.DeleteJobRequest\x1a\x1f.watershed.v1.DeleteJobResponse2\xfd\x02\n" +
+	"\vPipeService\x12O\n" +
 	"\bValidate\x12 .watershed.v1.ValidateJobRequest\x1a!.watershed.v1.ValidateJobResponse\x12F\n" +
 	"\x05Apply\x12\x1d.watershed.v1.ApplyJobRequest\x1a\x1e.watershed.v1.ApplyJobResponse\x12E\n" +
 	"\x04List\x12\x1d.watershed.v1.ListJobsRequest\x1a\x1e.watershed.v1.ListJobsResponse\x12C\n" +
@@ -837,13 +871,23 @@ var file_watershed_v1_job_proto_depIdxs = []int32{
 	6,  // 8: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
 	8,  // 9: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
 	10, // 10: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	1,  // 11: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	3,  // 12: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	7,  // 13: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
-	9,  // 14: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
-	11, // 15: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	11, // [11:16] is the sub-list for method output_type
-	6,  // [6:11] is the sub-list for method input_type
+	0,  // 11: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	2,  // 12: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	6,  // 13: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
+	8,  // 14: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
+	10, // 15: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	1,  // 16: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	3,  // 17: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	7,  // 18: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
+	9,  // 19: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
+	11, // 20: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	1,  // 21: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	3,  // 22: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	7,  // 23: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
+	9,  // 24: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
+	11, // 25: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	16, // [16:26] is the sub-list for method output_type
+	6,  // [6:16] is the sub-list for method input_type
 	6,  // [6:6] is the sub-list for extension type_name
 	6,  // [6:6] is the sub-list for extension extendee
 	0,  // [0:6] is the sub-list for field type_name
@@ -863,7 +907,7 @@ func file_watershed_v1_job_proto_init() {
 			NumEnums:      0,
 			NumMessages:   12,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_watershed_v1_job_proto_goTypes,
 		DependencyIndexes: file_watershed_v1_job_proto_depIdxs,

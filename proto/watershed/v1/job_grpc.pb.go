@@ -283,3 +283,265 @@ var JobService_ServiceDesc = grpc.ServiceDesc{
 	Streams:  []grpc.StreamDesc{},
 	Metadata: "watershed/v1/job.proto",
 }
+
+const (
+	PipeService_Validate_FullMethodName = "/watershed.v1.PipeService/Validate"
+	PipeService_Apply_FullMethodName    = "/watershed.v1.PipeService/Apply"
+	PipeService_List_FullMethodName     = "/watershed.v1.PipeService/List"
+	PipeService_Show_FullMethodName     = "/watershed.v1.PipeService/Show"
+	PipeService_Delete_FullMethodName   = "/watershed.v1.PipeService/Delete"
+)
+
+// PipeServiceClient is the client API for PipeService service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// PipeService keeps pipes, which write what a function answers about one topic's records to another topic. Pipes and jobs share one registry
+// and one set of names, so the calls are those of JobService. A pipe's function, `where` and `keep` may change while it runs.
+type PipeServiceClient interface {
+	Validate(ctx context.Context, in *ValidateJobRequest, opts ...grpc.CallOption) (*ValidateJobResponse, error)
+	Apply(ctx context.Context, in *ApplyJobRequest, opts ...grpc.CallOption) (*ApplyJobResponse, error)
+	List(ctx context.Context, in *ListJobsRequest, opts ...grpc.CallOption) (*ListJobsResponse, error)
+	Show(ctx context.Context, in *ShowJobRequest, opts ...grpc.CallOption) (*ShowJobResponse, error)
+	// Delete ends a pipe in every region. What it has written stays.
+	Delete(ctx context.Context, in *DeleteJobRequest, opts ...grpc.CallOption) (*DeleteJobResponse, error)
+}
+
+type pipeServiceClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewPipeServiceClient(cc grpc.ClientConnInterface) PipeServiceClient {
+	return &pipeServiceClient{cc}
+}
+
+func (c *pipeServiceClient) Validate(ctx context.Context, in *ValidateJobRequest, opts ...grpc.CallOption) (*ValidateJobResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ValidateJobResponse)
+	err := c.cc.Invoke(ctx, PipeService_Validate_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *pipeServiceClient) Apply(ctx context.Context, in *ApplyJobRequest, opts ...grpc.CallOption) (*ApplyJobResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ApplyJobResponse)
+	err := c.cc.Invoke(ctx, PipeService_Apply_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *pipeServiceClient) List(ctx context.Context, in *ListJobsRequest, opts ...grpc.CallOption) (*ListJobsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListJobsResponse)
+	err := c.cc.Invoke(ctx, PipeService_List_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *pipeServiceClient) Show(ctx context.Context, in *ShowJobRequest, opts ...grpc.CallOption) (*ShowJobResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ShowJobResponse)
+	err := c.cc.Invoke(ctx, PipeService_Show_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *pipeServiceClient) Delete(ctx context.Context, in *DeleteJobRequest, opts ...grpc.CallOption) (*DeleteJobResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DeleteJobResponse)
+	err := c.cc.Invoke(ctx, PipeService_Delete_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// PipeServiceServer is the server API for PipeService service.
+// All implementations must embed UnimplementedPipeServiceServer
+// for forward compatibility.
+//
+// PipeService keeps pipes, which write what a function answers about one topic's records to another topic. Pipes and jobs share one registry
+// and one set of names, so the calls are those of JobService. A pipe's function, `where` and `keep` may change while it runs.
+type PipeServiceServer interface {
+	Validate(context.Context, *ValidateJobRequest) (*ValidateJobResponse, error)
+	Apply(context.Context, *ApplyJobRequest) (*ApplyJobResponse, error)
+	List(context.Context, *ListJobsRequest) (*ListJobsResponse, error)
+	Show(context.Context, *ShowJobRequest) (*ShowJobResponse, error)
+	// Delete ends a pipe in every region. What it has written stays.
+	Delete(context.Context, *DeleteJobRequest) (*DeleteJobResponse, error)
+	mustEmbedUnimplementedPipeServiceServer()
+}
+
+// UnimplementedPipeServiceServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedPipeServiceServer struct{}
+
+func (UnimplementedPipeServiceServer) Validate(context.Context, *ValidateJobRequest) (*ValidateJobResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Validate not implemented")
+}
+func (UnimplementedPipeServiceServer) Apply(context.Context, *ApplyJobRequest) (*ApplyJobResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Apply not implemented")
+}
+func (UnimplementedPipeServiceServer) List(context.Context, *ListJobsRequest) (*ListJobsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method List not implemented")
+}
+func (UnimplementedPipeServiceServer) Show(context.Context, *ShowJobRequest) (*ShowJobResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Show not implemented")
+}
+func (UnimplementedPipeServiceServer) Delete(context.Context, *DeleteJobRequest) (*DeleteJobResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Delete not implemented")
+}
+func (UnimplementedPipeServiceServer) mustEmbedUnimplementedPipeServiceServer() {}
+func (UnimplementedPipeServiceServer) testEmbeddedByValue()                     {}
+
+// UnsafePipeServiceServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to PipeServiceServer will
+// result in compilation errors.
+type UnsafePipeServiceServer interface {
+	mustEmbedUnimplementedPipeServiceServer()
+}
+
+func RegisterPipeServiceServer(s grpc.ServiceRegistrar, srv PipeServiceServer) {
+	// If the following call panics, it indicates UnimplementedPipeServiceServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&PipeService_ServiceDesc, srv)
+}
+
+func _PipeService_Validate_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ValidateJobRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PipeServiceServer).Validate(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PipeService_Validate_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PipeServiceServer).Validate(ctx, req.(*ValidateJobRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _PipeService_Apply_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ApplyJobRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PipeServiceServer).Apply(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PipeService_Apply_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PipeServiceServer).Apply(ctx, req.(*ApplyJobRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _PipeService_List_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListJobsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PipeServiceServer).List(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PipeService_List_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PipeServiceServer).List(ctx, req.(*ListJobsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _PipeService_Show_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ShowJobRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PipeServiceServer).Show(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PipeService_Show_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PipeServiceServer).Show(ctx, req.(*ShowJobRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _PipeService_Delete_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DeleteJobRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PipeServiceServer).Delete(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PipeService_Delete_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PipeServiceServer).Delete(ctx, req.(*DeleteJobRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// PipeService_ServiceDesc is the grpc.ServiceDesc for PipeService service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var PipeService_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "watershed.v1.PipeService",
+	HandlerType: (*PipeServiceServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Validate",
+			Handler:    _PipeService_Validate_Handler,
+		},
+		{
+			MethodName: "Apply",
+			Handler:    _PipeService_Apply_Handler,
+		},
+		{
+			MethodName: "List",
+			Handler:    _PipeService_List_Handler,
+		},
+		{
+			MethodName: "Show",
+			Handler:    _PipeService_Show_Handler,
+		},
+		{
+			MethodName: "Delete",
+			Handler:    _PipeService_Delete_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "watershed/v1/job.proto",
+}

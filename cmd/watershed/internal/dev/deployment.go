@@ -48,7 +48,7 @@ func Start(ctx context.Context, o Options) (*Deployment, error) {
 	if err != nil {
 		return nil, err
 	}
-	jobs, err := readJobs(o.Jobs)
+	jobs, err := readJobs(o.Pipes, o.Jobs)
 	if err != nil {
 		return nil, err
 	}

@@ -28,15 +28,20 @@ type jobFile struct {
 	job  *job.Job
 }
 
-// readJobs reads and checks job files, so that nothing starts if one is wrong.
-func readJobs(names []string) ([]jobFile, error) {
+// readJobs reads and checks the files of pipes and jobs, so that nothing starts if one is wrong. Pipes come first: a job that does not
+// know of the pipe before it would take its topic for idle.
+func readJobs(pipes, jobs []string) ([]jobFile, error) {
 	var out []jobFile
-	for _, name := range names {
+	for i, name := range slices.Concat(pipes, jobs) {
+		what, parse := "job", job.Parse
+		if i < len(pipes) {
+			what, parse = "pipe", job.ParsePipe
+		}
 		text, err := os.ReadFile(name)
 		if err != nil {
-			return nil, fmt.Errorf("job file: %w", err)
+			return nil, fmt.Errorf("%s file: %w", what, err)
 		}
-		j, err := job.Parse(name, text)
+		j, err := parse(name, text)
 		if err == nil {
 			err = j.RequireTopics(name)
 		}
@@ -56,6 +61,9 @@ func topics(jobs []jobFile) []string {
 			out = append(out, in.Topic)
 		}
 		out = append(out, f.job.Emit.Topics()...)
+		if f.job.Pipe != nil {
+			out = append(out, f.job.Pipe.To)
+		}
 		out = append(out, f.job.SideOutputs.Late, f.job.SideOutputs.Implausible, f.job.SideOutputs.Invalid)
 	}
 	slices.Sort(out)
@@ -132,5 +140,9 @@ func applyAt(ctx context.Context, address string, f jobFile) (*watershedv1.Apply
 		return nil, err
 	}
 	defer conn.Close()
-	return watershedv1.NewJobServiceClient(conn).Apply(ctx, &watershedv1.ApplyJobRequest{FileName: f.name, File: f.text})
+	in := &watershedv1.ApplyJobRequest{FileName: f.name, File: f.text}
+	if f.job.Pipe != nil {
+		return watershedv1.NewPipeServiceClient(conn).Apply(ctx, in)
+	}
+	return watershedv1.NewJobServiceClient(conn).Apply(ctx, in)
 }

@@ -32,7 +32,8 @@ type Options struct {
 	Shards  int      // Default: 8
 	// Jobs are job files to apply when everything runs. Missing topics that they name are created.
 	Jobs       []string
-	Partitions int32 // of created topics. Default: 4
+	Pipes      []string // the same for pipes
+	Partitions int32    // of created topics. Default: 4
 	// Kafka lists the brokers of regions that have their own Kafka. All others get an embedded one.
 	Kafka map[string][]string
 	// Mirror copies the topics that jobs read between all regions, in both directions.

@@ -241,7 +241,7 @@ func (l *Link) encode(revision uint64, reports []worker.Report) *regionv1.Worker
 func decode(a *regionv1.Assignment) ([]worker.Assigned, error) {
 	var out []worker.Assigned
 	for _, j := range a.GetJobs() {
-		w := worker.Assigned{File: j.GetFile(), Suffix: j.GetSuffix()}
+		w := worker.Assigned{File: j.GetFile(), Suffix: j.GetSuffix(), Upstream: map[crdt.Source][]worker.Upstream{}}
 		for _, p := range j.GetPinned() {
 			w.Pinned = append(w.Pinned, job.Pinned{Name: p.GetName(), Version: uint16(p.GetVersion())})
 		}
@@ -266,6 +266,10 @@ func decode(a *regionv1.Assignment) ([]worker.Assigned, error) {
 				copy(topic[:], raw)
 			}
 			groups[id.Region] = append(groups[id.Region], worker.Source{ID: id, First: first, Topic: topic})
+			for _, u := range s.GetUpstream() {
+				w.Upstream[id] = append(w.Upstream[id], worker.Upstream{Pipe: u.GetPipe(), Through: u.GetThrough(),
+					Partition: log.Partition{Topic: u.GetTopic(), Index: u.GetPartition()}})
+			}
 			if s.GetReadTo() > 0 {
 				read[id] = worker.Reading{From: s.GetReadFrom(), To: s.GetReadTo()}
 			}

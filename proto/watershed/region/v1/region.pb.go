@@ -2107,6 +2107,7 @@ type AssignedSource struct {
 	TopicId       string                 `protobuf:"bytes,3,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"`     // recorded when the first point was decided
 	ReadFrom      int64                  `protobuf:"varint,4,opt,name=read_from,json=readFrom,proto3" json:"read_from,omitempty"` // from here on
 	ReadTo        int64                  `protobuf:"varint,5,opt,name=read_to,json=readTo,proto3" json:"read_to,omitempty"`       // up to here a worker has found no record, only markers of transactions
+	Upstream      []*Upstream            `protobuf:"bytes,6,rep,name=upstream,proto3" json:"upstream,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2176,6 +2177,82 @@ func (x *AssignedSource) GetReadTo() int64 {
 	return 0
 }
 
+func (x *AssignedSource) GetUpstream() []*Upstream {
+	if x != nil {
+		return x.Upstream
+	}
+	return nil
+}
+
+// Upstream is a log whose records come to a source's log through pipes.
+type Upstream struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pipe          string                 `protobuf:"bytes,1,opt,name=pipe,proto3" json:"pipe,omitempty"` // the one that reads it
+	Topic         string                 `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
+	Partition     int32                  `protobuf:"varint,3,opt,name=partition,proto3" json:"partition,omitempty"`
+	Through       int64                  `protobuf:"zigzag64,4,opt,name=through,proto3" json:"through,omitempty"` // the pipe has written everything below, and is idle; -1 while it is not
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Upstream) Reset() {
+	*x = Upstream{}
+	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Upstream) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Upstream) ProtoMessage() {}
+
+func (x *Upstream) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Upstream.ProtoReflect.Descriptor instead.
+func (*Upstream) Descriptor() ([]byte, []int) {
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *Upstream) GetPipe() string {
+	if x != nil {
+		return x.Pipe
+	}
+	return ""
+}
+
+func (x *Upstream) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *Upstream) GetPartition() int32 {
+	if x != nil {
+		return x.Partition
+	}
+	return 0
+}
+
+func (x *Upstream) GetThrough() int64 {
+	if x != nil {
+		return x.Through
+	}
+	return 0
+}
+
 type UploadRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Deployment    string                 `protobuf:"bytes,1,opt,name=deployment,proto3" json:"deployment,omitempty"`
@@ -2190,7 +2267,7 @@ type UploadRequest struct {
 
 func (x *UploadRequest) Reset() {
 	*x = UploadRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2202,7 +2279,7 @@ func (x *UploadRequest) String() string {
 func (*UploadRequest) ProtoMessage() {}
 
 func (x *UploadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2215,7 +2292,7 @@ func (x *UploadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadRequest.ProtoReflect.Descriptor instead.
 func (*UploadRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{31}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *UploadRequest) GetDeployment() string {
@@ -2274,7 +2351,7 @@ type UploadResponse struct {
 
 func (x *UploadResponse) Reset() {
 	*x = UploadResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2286,7 +2363,7 @@ func (x *UploadResponse) String() string {
 func (*UploadResponse) ProtoMessage() {}
 
 func (x *UploadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2299,7 +2376,7 @@ func (x *UploadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadResponse.ProtoReflect.Descriptor instead.
 func (*UploadResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{32}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *UploadResponse) GetOutcome() UploadOutcome {
@@ -2354,7 +2431,7 @@ type VouchRequest struct {
 
 func (x *VouchRequest) Reset() {
 	*x = VouchRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2366,7 +2443,7 @@ func (x *VouchRequest) String() string {
 func (*VouchRequest) ProtoMessage() {}
 
 func (x *VouchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2379,7 +2456,7 @@ func (x *VouchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VouchRequest.ProtoReflect.Descriptor instead.
 func (*VouchRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{33}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *VouchRequest) GetDeployment() string {
@@ -2405,7 +2482,7 @@ type VouchResponse struct {
 
 func (x *VouchResponse) Reset() {
 	*x = VouchResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2417,7 +2494,7 @@ func (x *VouchResponse) String() string {
 func (*VouchResponse) ProtoMessage() {}
 
 func (x *VouchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2430,7 +2507,7 @@ func (x *VouchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VouchResponse.ProtoReflect.Descriptor instead.
 func (*VouchResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{34}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *VouchResponse) GetKnown() bool {
@@ -2629,13 +2706,19 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x06suffix\x18\x05 \x01(\tR\x06suffix\"=\n" +
 	"\rPinnedVersion\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\rR\aversion\"\x8f\x01\n" +
+	"\aversion\x18\x02 \x01(\rR\aversion\"\xca\x01\n" +
 	"\x0eAssignedSource\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\fR\x06source\x12\x14\n" +
 	"\x05first\x18\x02 \x01(\fR\x05first\x12\x19\n" +
 	"\btopic_id\x18\x03 \x01(\tR\atopicId\x12\x1b\n" +
 	"\tread_from\x18\x04 \x01(\x03R\breadFrom\x12\x17\n" +
-	"\aread_to\x18\x05 \x01(\x03R\x06readTo\"\x9d\x01\n" +
+	"\aread_to\x18\x05 \x01(\x03R\x06readTo\x129\n" +
+	"\bupstream\x18\x06 \x03(\v2\x1d.watershed.region.v1.UpstreamR\bupstream\"l\n" +
+	"\bUpstream\x12\x12\n" +
+	"\x04pipe\x18\x01 \x01(\tR\x04pipe\x12\x14\n" +
+	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x1c\n" +
+	"\tpartition\x18\x03 \x01(\x05R\tpartition\x12\x18\n" +
+	"\athrough\x18\x04 \x01(\x12R\athrough\"\x9d\x01\n" +
 	"\rUploadRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -2703,7 +2786,7 @@ func file_watershed_region_v1_region_proto_rawDescGZIP() []byte {
 }
 
 var file_watershed_region_v1_region_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_watershed_region_v1_region_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
+var file_watershed_region_v1_region_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
 var file_watershed_region_v1_region_proto_goTypes = []any{
 	(Outcome)(0),                // 0: watershed.region.v1.Outcome
 	(UploadOutcome)(0),          // 1: watershed.region.v1.UploadOutcome
@@ -2738,65 +2821,67 @@ var file_watershed_region_v1_region_proto_goTypes = []any{
 	(*JobAssignment)(nil),       // 30: watershed.region.v1.JobAssignment
 	(*PinnedVersion)(nil),       // 31: watershed.region.v1.PinnedVersion
 	(*AssignedSource)(nil),      // 32: watershed.region.v1.AssignedSource
-	(*UploadRequest)(nil),       // 33: watershed.region.v1.UploadRequest
-	(*UploadResponse)(nil),      // 34: watershed.region.v1.UploadResponse
-	(*VouchRequest)(nil),        // 35: watershed.region.v1.VouchRequest
-	(*VouchResponse)(nil),       // 36: watershed.region.v1.VouchResponse
-	(*v1.ScanRequest)(nil),      // 37: watershed.v1.ScanRequest
-	(*v1.ShardState)(nil),       // 38: watershed.v1.ShardState
-	(*v1.Row)(nil),              // 39: watershed.v1.Row
-	(*v1.TableValue)(nil),       // 40: watershed.v1.TableValue
-	(*v1.GetValueResponse)(nil), // 41: watershed.v1.GetValueResponse
+	(*Upstream)(nil),            // 33: watershed.region.v1.Upstream
+	(*UploadRequest)(nil),       // 34: watershed.region.v1.UploadRequest
+	(*UploadResponse)(nil),      // 35: watershed.region.v1.UploadResponse
+	(*VouchRequest)(nil),        // 36: watershed.region.v1.VouchRequest
+	(*VouchResponse)(nil),       // 37: watershed.region.v1.VouchResponse
+	(*v1.ScanRequest)(nil),      // 38: watershed.v1.ScanRequest
+	(*v1.ShardState)(nil),       // 39: watershed.v1.ShardState
+	(*v1.Row)(nil),              // 40: watershed.v1.Row
+	(*v1.TableValue)(nil),       // 41: watershed.v1.TableValue
+	(*v1.GetValueResponse)(nil), // 42: watershed.v1.GetValueResponse
 }
 var file_watershed_region_v1_region_proto_depIdxs = []int32{
 	0,  // 0: watershed.region.v1.AdvanceResponse.outcome:type_name -> watershed.region.v1.Outcome
 	12, // 1: watershed.region.v1.ProposeResponse.result:type_name -> watershed.region.v1.Result
-	37, // 2: watershed.region.v1.ReadRequest.scan:type_name -> watershed.v1.ScanRequest
-	38, // 3: watershed.region.v1.ReadResponse.state:type_name -> watershed.v1.ShardState
-	39, // 4: watershed.region.v1.ReadResponse.rows:type_name -> watershed.v1.Row
-	40, // 5: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
-	41, // 6: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
-	38, // 7: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
+	38, // 2: watershed.region.v1.ReadRequest.scan:type_name -> watershed.v1.ScanRequest
+	39, // 3: watershed.region.v1.ReadResponse.state:type_name -> watershed.v1.ShardState
+	40, // 4: watershed.region.v1.ReadResponse.rows:type_name -> watershed.v1.Row
+	41, // 5: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
+	42, // 6: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
+	39, // 7: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
 	21, // 8: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
 	22, // 9: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
 	28, // 10: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
 	30, // 11: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
 	32, // 12: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
 	31, // 13: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
-	1,  // 14: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
-	6,  // 15: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
-	8,  // 16: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
-	10, // 17: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
-	13, // 18: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
-	15, // 19: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
-	2,  // 20: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
-	17, // 21: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
-	19, // 22: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
-	23, // 23: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
-	4,  // 24: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
-	25, // 25: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
-	27, // 26: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
-	33, // 27: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
-	35, // 28: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
-	7,  // 29: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
-	9,  // 30: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
-	11, // 31: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
-	14, // 32: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
-	16, // 33: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
-	3,  // 34: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
-	18, // 35: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
-	20, // 36: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
-	24, // 37: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
-	5,  // 38: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
-	26, // 39: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
-	29, // 40: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
-	34, // 41: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
-	36, // 42: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
-	29, // [29:43] is the sub-list for method output_type
-	15, // [15:29] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	33, // 14: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
+	1,  // 15: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
+	6,  // 16: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
+	8,  // 17: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
+	10, // 18: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
+	13, // 19: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
+	15, // 20: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
+	2,  // 21: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
+	17, // 22: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
+	19, // 23: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
+	23, // 24: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
+	4,  // 25: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
+	25, // 26: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
+	27, // 27: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
+	34, // 28: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
+	36, // 29: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
+	7,  // 30: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
+	9,  // 31: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
+	11, // 32: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
+	14, // 33: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
+	16, // 34: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
+	3,  // 35: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
+	18, // 36: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
+	20, // 37: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
+	24, // 38: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
+	5,  // 39: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
+	26, // 40: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
+	29, // 41: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
+	35, // 42: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
+	37, // 43: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
+	30, // [30:44] is the sub-list for method output_type
+	16, // [16:30] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_watershed_region_v1_region_proto_init() }
@@ -2812,7 +2897,7 @@ func file_watershed_region_v1_region_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_region_v1_region_proto_rawDesc), len(file_watershed_region_v1_region_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   35,
+			NumMessages:   36,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -1,0 +1,239 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/strict"
+)
+
+// Pipe is what the file of a pipe says beside its one input. A pipe writes a function's answers to a topic. The registry and the shards keep it
+// as a Job without time, key and aggregates.
+type Pipe struct {
+	To   string // a topic
+	Keep []Kept // in the order of the file
+	// Resume says that a source whose cursor Kafka has lost goes on from the region's point, and does not wait.
+	Resume bool
+}
+
+// Kept is a field of the record that a pipe writes beside what the function gives.
+type Kept struct {
+	Name    string
+	Members []Kept // of a JSON object of which only some members are kept
+	Field   int    // index into Input.Fields; not set for JSON, which is copied as it is written
+}
+
+// recordID is the name under which a pipe's function takes the record's id, and idProgram stands for it.
+const recordID = "$id"
+
+var idProgram = &Program{source: recordID, canon: recordID}
+
+// IsID reports whether the argument is the record's id. Its Program must not be evaluated then.
+func (t Taken) IsID() bool { return t.Program == idProgram }
+
+// ParsePipe is Parse for the file of a pipe.
+func ParsePipe(filename string, src []byte) (*Job, error) {
+	return parseAs(filename, src, newestVersions, "pipe", "name, from, process and to", (*parser).pipe)
+}
+
+// isPipe reports whether a document is the file of a pipe.
+func isPipe(root *yaml.Node) bool {
+	return memberOf(root, "from") != nil && memberOf(root, "sources") == nil
+}
+
+// memberOf returns the value of a mapping's member, or nil.
+func memberOf(n *yaml.Node, name string) *yaml.Node {
+	for i := 0; n != nil && n.Kind == yaml.MappingNode && i+1 < len(n.Content); i += 2 {
+		if n.Content[i].Value == name {
+			return n.Content[i+1]
+		}
+	}
+	return nil
+}
+
+// jobAlone reads a job, and says what to do with a pipe.
+func (p *parser) jobAlone(root *yaml.Node) {
+	if isPipe(root) {
+		p.Fail(root, "a job, with sources; watershed pipe apply takes pipes", "this is the file of a pipe")
+		return
+	}
+	p.root(root)
+}
+
+// jobOrPipe reads either.
+func (p *parser) jobOrPipe(root *yaml.Node) {
+	switch {
+	case !isPipe(root):
+		p.root(root)
+	case p.job.versions.pipe == 0:
+		p.Fail(root, "a job", "this is the file of a pipe")
+	default:
+		p.pipe(root)
+	}
+}
+
+func (p *parser) pipe(root *yaml.Node) {
+	if memberOf(root, "sources") != nil {
+		p.Fail(root, "a pipe, with from and to; watershed job apply takes jobs", "this is the file of a job")
+		return
+	}
+	m := p.Fields(root, "the pipe", "name", "from", "process", "keep", "to", "side_outputs", "lost_cursor")
+	if root.Kind != yaml.MappingNode {
+		return
+	}
+	j := p.job
+	j.Pipe, j.Window.Kind, j.Retention, j.MaxSession = new(Pipe), keyspace.Global, defaultRetention, defaultRetention
+	const nameExpected = "a name of lower-case letters, digits and dashes, at most 63"
+	if n, ok := p.Need(root, m, "the pipe", "name", nameExpected); ok {
+		if j.Name, ok = p.Text(n, "name", nameExpected); ok && !jobName.MatchString(j.Name) {
+			p.Fail(n, nameExpected, "name is %q", strict.Shorten(j.Name))
+		}
+	}
+	in := Input{MaxFuture: NoMaxFuture, MaxPast: NoMaxFuture, IdleAfter: defaultIdleAfter}
+	s := &scope{what: "the record", record: true, nested: true, slots: make(map[string]int)}
+	if n, ok := p.Need(root, m, "the pipe", "from", "such as {topic: payments, format: json}"); ok {
+		s = p.from(n, &in, s)
+	}
+	if n, ok := p.Need(root, m, "the pipe", "process", "the function, as watershed processor describe prints it"); ok {
+		p.takesID(n)
+		p.process(m["process"], "process", s, &in)
+	}
+	if k := m["keep"]; k.Given() {
+		p.kept(k.Value, s, &in)
+	}
+	if n, ok := p.Need(root, m, "the pipe", "to", "such as {topic: payments-scored}"); ok {
+		j.Pipe.To = p.pipeOutput(n, "to", in.Topic)
+	}
+	if o := m["side_outputs"]; o.Given() {
+		if x := p.Fields(o.Value, "side_outputs", "invalid")["invalid"]; x.Given() {
+			j.SideOutputs.Invalid = p.pipeOutput(x.Value, "side_outputs.invalid", in.Topic, j.Pipe.To)
+		}
+	}
+	if l := m["lost_cursor"]; l.Given() {
+		choice, _ := p.Choice(l.Value, "lost_cursor", "wait", "resume")
+		j.Pipe.Resume = choice == "resume"
+	}
+	in.Fields = s.fields
+	for i := range in.Fields {
+		in.Fields[i].Number = s.numbers[i]
+	}
+	j.Inputs = []Input{in}
+}
+
+// from reads what a pipe reads. It returns what expressions can name: unknown, where from says nothing.
+func (p *parser) from(n *yaml.Node, in *Input, unknown *scope) *scope {
+	m := p.Fields(n, "from", "topic", "format", "csv", "columns", "idle_after", "where")
+	if n.Kind != yaml.MappingNode {
+		return unknown
+	}
+	in.at = position{n.Line, n.Column}
+	if t, ok := p.Need(n, m, "from", "topic", "a topic"); ok {
+		in.Topic, _ = p.topic(t, "from.topic")
+	}
+	if f := m["format"]; f.Given() {
+		if _, ok := p.Choice(f.Value, "from.format", "json", "csv"); !ok {
+			return unknown
+		}
+	}
+	s := p.recordScope(n, m, "from", in)
+	if d := m["idle_after"]; d.Given() {
+		in.IdleAfter, _ = p.Duration(d.Value, "from.idle_after", 1)
+	}
+	if w := m["where"]; w.Given() {
+		in.Where, _ = p.decision(w.Value, "from.where", s, boolType)
+	}
+	return s
+}
+
+// pipeOutput reads a topic that a pipe writes. It must be none of the others that the pipe names.
+func (p *parser) pipeOutput(n *yaml.Node, what string, others ...string) string {
+	t, ok := p.Need(n, p.Fields(n, what, "topic"), what, "topic", "a topic")
+	if !ok {
+		return ""
+	}
+	topic, ok := p.topic(t, what+".topic")
+	if ok && slices.Contains(others, topic) {
+		p.Fail(t, "a topic of its own", "%s.topic is %s, which the pipe reads or writes already", what, topic)
+	}
+	return topic
+}
+
+// takesID notes the parameters of a pipe's function that get the record's id: the one that takes calls $id, whose name is id, and those that
+// with gives $id.
+func (p *parser) takesID(process *yaml.Node) {
+	takes, with := memberOf(process, "takes"), memberOf(process, "with")
+	for i := 0; takes != nil && takes.Kind == yaml.MappingNode && i+1 < len(takes.Content); i += 2 {
+		name, typ := takes.Content[i], takes.Content[i+1]
+		if given := memberOf(with, name.Value); name.Value == recordID {
+			name.Value = recordID[1:]
+		} else if given == nil || given.Value != recordID {
+			continue
+		}
+		if p.ids = append(p.ids, name); typ.Value != Text.String() {
+			p.Fail(typ, "text", "%s is taken as %s", recordID, strict.Shorten(typ.Value))
+		}
+	}
+}
+
+// kept reads keep.
+func (p *parser) kept(n *yaml.Node, s *scope, in *Input) {
+	const expected = "a list of the record's fields such as [ts, card]"
+	for i, item := range p.Items(n, "keep", expected) {
+		if i == MaxFields {
+			p.Fail(item, "", "keep has more than %d fields", MaxFields)
+			return
+		}
+		name, ok := p.Text(item, "a member of keep", expected)
+		if !ok {
+			continue
+		}
+		path, field := []string{name}, 0
+		if s.nested {
+			path = strings.Split(name, ".")
+		} else if prog := p.field(item, name, s); prog != nil {
+			field = prog.bare
+		}
+		switch {
+		case slices.Contains(path, "") || len(name) > maxFieldName:
+			p.Fail(item, "the name of a field", "%q names no field", strict.Shorten(name))
+		case in.Process != nil && slices.ContainsFunc(in.Process.Gives, func(c Column) bool { return c.Name == path[0] }):
+			p.Fail(item, "each name of a row once", "keep has %q, and the function gives %s", strict.Shorten(name), path[0])
+		case !addKept(&p.job.Pipe.Keep, path, field):
+			p.Fail(item, "each field once", "keep has %q already, or a field that holds it or lies in it", strict.Shorten(name))
+		}
+	}
+}
+
+// addKept adds a field to a list. It returns false if the list has that field, one around it, or one inside it.
+func addKept(list *[]Kept, path []string, field int) bool {
+	i := slices.IndexFunc(*list, func(k Kept) bool { return k.Name == path[0] })
+	if i < 0 {
+		i, *list = len(*list), append(*list, Kept{Name: path[0], Field: field})
+	} else if len(path) == 1 || (*list)[i].Members == nil {
+		return false
+	}
+	return len(path) == 1 || addKept(&(*list)[i].Members, path[1:], field)
+}
+
+// pipeItems is items for a pipe. What a pipe has written stands, so all can change in place but what it reads and where it writes.
+func (j *Job) pipeItems() []item {
+	in := &j.Inputs[0]
+	return []item{{name: "from.topic", value: in.Topic}, {name: "from.format", value: fmt.Sprint(in.Format)}, {name: "to.topic", value: j.Pipe.To}}
+}
+
+// Kind returns "job" or "pipe".
+func (j *Job) Kind() string {
+	if j.Pipe != nil {
+		return "pipe"
+	}
+	return "job"
+}
+
+// PinsAPipe reports whether the versions that a job has pinned are those of a pipe.
+func PinsAPipe(pins []Pinned) bool {
+	return slices.ContainsFunc(pins, func(p Pinned) bool { return p.Name == "pipe" })
+}

@@ -1,0 +1,58 @@
+package pipe
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+var errWhere = errors.New("where is neither true nor false")
+
+func appendName(b []byte, name string) []byte { return append(crdt.Text(name).AppendJSON(b), ':') }
+
+// appendCopied appends the kept members of a JSON object, each followed by a comma. It copies them as they are written, so that objects, lists and
+// all digits of a number stay. What the object lacks is left out.
+func appendCopied(b []byte, keep []job.Kept, object []byte) ([]byte, error) {
+	if len(keep) == 0 {
+		return b, nil
+	}
+	var members map[string]json.RawMessage
+	if err := json.Unmarshal(bytes.TrimPrefix(object, []byte("\ufeff")), &members); err != nil {
+		return nil, fmt.Errorf("its fields can't be kept: %w", err)
+	}
+	for _, k := range keep {
+		value, ok := members[k.Name]
+		if ok && k.Members != nil {
+			if value[0] != '{' {
+				continue
+			}
+			inner, err := appendCopied([]byte{'{'}, k.Members, value)
+			if err != nil {
+				return nil, err
+			}
+			value = append(bytes.TrimSuffix(inner, []byte{','}), '}')
+		}
+		if ok {
+			b = append(append(appendName(b, k.Name), value...), ',')
+		}
+	}
+	return b, nil
+}
+
+// appendDecoded is appendCopied for a record of another format.
+func appendDecoded(b []byte, keep []job.Kept, row *decode.Row) ([]byte, error) {
+	for _, k := range keep {
+		switch row.States[k.Field] {
+		case decode.Unusable:
+			return nil, fmt.Errorf("%s, which is to be kept, holds no value of its type", k.Name)
+		case decode.Present:
+			b = append(row.Values[k.Field].AppendJSON(appendName(b, k.Name)), ',')
+		}
+	}
+	return b, nil
+}

@@ -1,0 +1,191 @@
+// Package pipe writes what a user's function answers about the records of one source to a topic, each record's rows once. A Maker, which is pure,
+// turns records and answers into messages. A Writer commits them together with the point that they lead to.
+package pipe
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sheet"
+)
+
+// maxReason bounds the bytes of the reason why a record is invalid.
+const maxReason = 400
+
+// Maker makes the messages of one source of a pipe. It is not safe for concurrent use.
+type Maker struct {
+	job     *job.Job
+	input   *job.Input
+	source  crdt.Source
+	decoder decode.Decoder
+	row     *decode.Row
+	hasher  crdt.Hasher
+	takes   []sheet.Field
+	gives   [][]byte // the name of each field that the function gives, as JSON and with its colon
+}
+
+// Poll is what a Maker has seen of some records. It shares their bytes.
+type Poll struct {
+	records []log.Record
+	fates   []fate       // by record
+	asked   *sheet.Sheet // what the function takes
+	numbers []int        // by row of asked: the record
+}
+
+// fate is what a record says by itself. Its outcome is Counted where the function decides.
+type fate struct {
+	outcome crdt.Outcome
+	reason  string
+	kept    []byte // members of a JSON object
+}
+
+// NewMaker returns the Maker of a source.
+func NewMaker(j *job.Job, source crdt.Source) (*Maker, error) {
+	in := &j.Inputs[0]
+	decoder, err := processor.NewDecoder(in)
+	if err != nil {
+		return nil, fmt.Errorf("topic %s: %w", in.Topic, err)
+	}
+	m := &Maker{job: j, input: in, source: source, decoder: decoder, row: decode.NewRow(len(in.Fields))}
+	m.takes, _ = processor.SheetFields(in.Process)
+	for _, g := range in.Process.Gives {
+		m.gives = append(m.gives, appendName(nil, g.Name))
+	}
+	return m, nil
+}
+
+// ID returns the id of a source's record: region/topic/incarnation/partition/offset. It is the same whenever the record is read.
+func ID(s crdt.Source, offset int64) string {
+	return fmt.Sprintf("%s/%s/%d/%d/%d", s.Region, s.Topic, s.Incarnation, s.Partition, offset)
+}
+
+// Look decodes the source's next records, and gathers what the function takes of them.
+func (m *Maker) Look(records []log.Record) *Poll {
+	p := &Poll{records: records, fates: make([]fate, len(records)), asked: sheet.New(m.takes)}
+	takes := make([]crdt.Value, len(m.takes))
+	for i := range records {
+		f := &p.fates[i]
+		var err error
+		if f.outcome, f.kept, err = m.look(&records[i], takes); err != nil {
+			f.outcome, f.reason = crdt.Invalid, err.Error()
+		}
+		if f.outcome == crdt.Counted {
+			p.asked.Append(takes)
+			p.numbers = append(p.numbers, i)
+		}
+	}
+	return p
+}
+
+// look fills takes with the arguments of a record that is to be asked about. An error says why the record is invalid.
+func (m *Maker) look(r *log.Record, takes []crdt.Value) (_ crdt.Outcome, kept []byte, err error) {
+	if err := m.decoder.Decode(r.Value, m.row); err != nil {
+		return 0, nil, err
+	}
+	if w := m.input.Where; w != nil {
+		pass, err := w.Eval(m.row.Values)
+		switch {
+		case err != nil:
+			return 0, nil, err
+		case pass.Kind() != crdt.KindBool && !pass.IsNull():
+			return 0, nil, errWhere
+		case !pass.Bool():
+			return crdt.Filtered, nil, nil
+		}
+	}
+	for i, t := range m.input.Process.Takes {
+		if t.IsID() {
+			takes[i] = crdt.Text(ID(m.source, r.Offset))
+			continue
+		}
+		v, err := t.Program.Eval(m.row.Values)
+		if err != nil {
+			return 0, nil, err
+		}
+		takes[i] = v.Clone()
+	}
+	if m.input.Format == job.JSON {
+		kept, err = appendCopied(nil, m.job.Pipe.Keep, r.Value)
+	} else {
+		kept, err = appendDecoded(nil, m.job.Pipe.Keep, m.row)
+	}
+	return crdt.Counted, kept, err
+}
+
+// Asked returns what the function is to be asked, or nil if there is nothing.
+func (p *Poll) Asked() *sheet.Sheet {
+	if p.asked.Rows == 0 {
+		return nil
+	}
+	return p.asked
+}
+
+// Offset returns the offset of the record that is a row of Asked.
+func (p *Poll) Offset(row int) int64 { return p.records[p.numbers[row]].Offset }
+
+// Refuse makes the record invalid that is a row of Asked, and removes that row.
+func (p *Poll) Refuse(row int, reason string) {
+	p.fates[p.numbers[row]] = fate{outcome: crdt.Invalid, reason: reason}
+	rest := make([]int, 0, p.asked.Rows)
+	for i := range p.asked.Rows {
+		if i != row {
+			rest = append(rest, i)
+		}
+	}
+	p.asked, p.numbers = p.asked.Pick(rest), slices.Delete(p.numbers, row, row+1)
+}
+
+// Make returns the messages for a poll that follows the point at, and the point after it. answer is the function's answer to Asked, nil if
+// nothing was asked. The messages share bytes with the records.
+func (m *Maker) Make(at crdt.Point, p *Poll, answer *sheet.Answer) (out []kafka.Message, _ crdt.Point) {
+	asked := 0
+	for i := range p.records {
+		r, f := &p.records[i], p.fates[i]
+		if f.outcome == crdt.Counted {
+			from, to := answer.Rows(asked)
+			if f.reason = answer.Refused(asked); f.reason != "" {
+				f.outcome, to = crdt.Invalid, from
+			} else if from == to {
+				f.outcome = crdt.Filtered
+			}
+			for row := from; row < to; row++ {
+				out = append(out, m.message(r, m.job.Pipe.To, m.source.Partition, m.value(f.kept, answer, row), "row", strconv.Itoa(row-from)))
+			}
+			asked++
+		}
+		if topic := m.job.SideOutputs.Invalid; f.outcome == crdt.Invalid && topic != "" {
+			out = append(out, m.message(r, topic, kafka.AnyPartition, r.Value, "reason", "invalid: "+f.reason[:min(len(f.reason), maxReason)]))
+		}
+		at.Step(r.Offset, r.Hash(&m.hasher), at.Watermark, f.outcome)
+	}
+	return out, at
+}
+
+// value returns a row as JSON: what is kept of its record, then what the function gave.
+func (m *Maker) value(kept []byte, answer *sheet.Answer, row int) []byte {
+	b := append(append(make([]byte, 0, len(kept)+32*len(m.gives)), '{'), kept...)
+	for i, name := range m.gives {
+		b = append(answer.Value(row, i).AppendJSON(append(b, name...)), ',')
+	}
+	b[len(b)-1] = '}'
+	return b
+}
+
+// message returns a message with the key, timestamp and headers of a record, and three more headers: source, offset and the one given.
+func (m *Maker) message(r *log.Record, topic string, partition int32, value []byte, header, text string) kafka.Message {
+	out := kafka.Message{Topic: topic, Partition: partition, Key: r.Key, Value: value, Headers: append(slices.Clip(r.Headers),
+		crdt.Header{Key: "source", Value: []byte(m.source.String())},
+		crdt.Header{Key: "offset", Value: strconv.AppendInt(nil, r.Offset, 10)},
+		crdt.Header{Key: header, Value: []byte(text)})}
+	if r.Timestamp != log.NoTimestamp {
+		out.Timestamp = r.Timestamp
+	}
+	return out
+}

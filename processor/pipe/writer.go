@@ -1,0 +1,130 @@
+package pipe
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// ErrCursorLost says that Kafka does not know how far a source was written: it has no cursor, or an older one than it had.
+var ErrCursorLost = errors.New("the pipe's cursor is lost")
+
+// Writer writes the messages of one source in transactions. Each holds a cursor: the point below which all is written. After an error it must be
+// closed, and the next Writer finds out whether the transaction stands. It is not safe for concurrent use.
+type Writer struct {
+	t     *kafka.Transactor
+	topic string
+	at    crdt.Point
+}
+
+// Start says where a source may stand when its Writer opens.
+type Start struct {
+	Source crdt.Source
+	First  crdt.Point
+	// Known is a point that was committed before Open was called, or First. The cursor can't lie below it.
+	Known crdt.Point
+}
+
+// Open returns the only Writer of a transactional id that can write. It fails if the pipe's topics can't take the source's messages, so that the
+// function is not asked in vain.
+func Open(ctx context.Context, client *kafka.Client, id string, j *job.Job, s Start, logger hclog.Logger) (*Writer, error) {
+	if err := checkTopics(ctx, client, j, s.Source.Partition); err != nil {
+		return nil, err
+	}
+	t, err := kafka.NewTransactor(ctx, client, id, logger)
+	if err != nil {
+		return nil, err
+	}
+	w := &Writer{t: t, topic: j.Pipe.To}
+	cursors, err := t.Cursors(ctx) // only now: until here an earlier Writer could commit
+	if err == nil {
+		w.at, err = begin(cursors, s)
+	}
+	if errors.Is(err, ErrCursorLost) && j.Pipe.Resume {
+		logger.Warn("a pipe goes on from the region's point: rows from there on may be written twice", "offset", s.Known.Offset, "why", err)
+		w.at, err = s.Known, nil
+	}
+	if err != nil {
+		t.Close()
+		return nil, err
+	}
+	return w, nil
+}
+
+func checkTopics(ctx context.Context, client *kafka.Client, j *job.Job, partition int32) error {
+	names := []string{j.Pipe.To}
+	if j.SideOutputs.Invalid != "" {
+		names = append(names, j.SideOutputs.Invalid)
+	}
+	found, err := client.Describe(ctx, names...)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		switch t := found[name]; {
+		case t.Partitions == 0 && t.Refused != nil:
+			return fmt.Errorf("topic %s can't be looked at: %w", name, t.Refused)
+		case t.Partitions == 0:
+			return fmt.Errorf("topic %s does not exist", name)
+		case t.ReadOnly:
+			return fmt.Errorf("this region may not write to topic %s", name)
+		case name == j.Pipe.To && t.Partitions <= partition:
+			return fmt.Errorf("topic %s has no partition %d: give it as many partitions as %s has", name, partition, j.Inputs[0].Topic)
+		}
+	}
+	return nil
+}
+
+// begin returns the point at which a source goes on: the furthest of its cursors, or its first point if it has never written any.
+func begin(cursors map[string]string, s Start) (crdt.Point, error) {
+	at := s.First
+	for topic, text := range cursors {
+		b, err := base64.RawStdEncoding.DecodeString(text)
+		var p crdt.Point
+		if err == nil {
+			p, err = crdt.DecodePoint(b)
+		}
+		if err != nil {
+			return at, fmt.Errorf("%w: what lies beside topic %s is no cursor: %w", ErrCursorLost, topic, err)
+		}
+		if p.Offset > at.Offset {
+			at = p
+		}
+	}
+	if at.Offset < s.Known.Offset && !mutant.On("pipe-begins-anew") {
+		return at, fmt.Errorf("%w: it had written up to offset %d, and Kafka knows of that up to %d only. With lost_cursor: resume in its file it "+
+			"goes on from %[2]d, and may write some rows twice", ErrCursorLost, s.Known.Offset, at.Offset)
+	}
+	return at, nil
+}
+
+// Point returns the point below which everything is committed.
+func (w *Writer) Point() crdt.Point { return w.at }
+
+// Write commits messages, of which there may be none, and the point that they lead to.
+func (w *Writer) Write(ctx context.Context, messages []kafka.Message, to crdt.Point) error {
+	if err := w.t.Produce(ctx, messages); err != nil {
+		return err
+	}
+	if mutant.On("pipe-rows-before-the-cursor") {
+		if err := w.t.CommitRecords(ctx); err != nil {
+			return err
+		}
+	}
+	if err := w.t.Commit(ctx, w.topic, base64.RawStdEncoding.EncodeToString(crdt.AppendPoint(nil, to))); err != nil {
+		return err
+	}
+	w.at = to
+	return nil
+}
+
+// Close aborts what is not committed.
+func (w *Writer) Close() { w.t.Close() }

@@ -1,0 +1,240 @@
+package worker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/processor/pipe"
+	"github.com/watershed-db/watershed/processor/sheet"
+)
+
+const (
+	// pipePace is about how long the function should take for the records of one transaction: after a crash it is asked about them again.
+	// firstPipePoll is the number of records in the first one.
+	pipePace, firstPipePoll = time.Second, 16
+	// cursorEvery is how often a cursor is committed that has moved over records without rows.
+	cursorEvery = time.Second
+	// renewEvery is how often a cursor is committed that has not moved. Kafka forgets it after offsets.retention.minutes, by default 7 days.
+	renewEvery = time.Hour
+)
+
+// piping works one source of a pipe: it reads, asks and writes, and has connections of its own, so that it waits for no other source. It begins at
+// the cursor in Kafka. The shards learn of its points afterwards.
+type piping struct {
+	Source
+	f       *feeder
+	logger  hclog.Logger
+	stop    context.CancelFunc
+	limit   int       // of records in the next poll
+	written time.Time // when the last cursor was committed
+
+	mu struct {
+		sync.Mutex
+		silence            // counts only what is committed as taken
+		point   crdt.Point // committed; First until a cursor was read
+		reads   bool
+		trouble string // why it does not go on
+	}
+}
+
+func (f *feeder) newPiping(s Source) *piping {
+	p := &piping{Source: s, f: f, logger: f.logger.With("source", s.ID.String()), limit: firstPipePoll}
+	p.mu.point = s.First
+	p.mu.silence = silence{after: time.Duration(f.job.Inputs[0].IdleAfter) * time.Millisecond, heard: time.Now(),
+		end: log.End{Committed: -1, Written: log.UnknownEnd}}
+	return p
+}
+
+// run works until ctx ends or the log proves to be another one.
+func (p *piping) run(ctx context.Context) {
+	for pause := firstPause; ; pause = min(2*pause, maxAskPause) {
+		before := p.point()
+		err := p.work(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		if log.Unfit(err) {
+			p.f.tellAll(ctx, []*piping{p}) // a seal ends the source where the shards stand
+			p.f.halt(p.ID, err)
+			return
+		}
+		p.waitsFor(err)
+		if p.point() != before {
+			pause = firstPause
+		}
+		if errors.Is(err, kafka.ErrFenced) { // two workers that take turns at once would both get nowhere
+			pause = pipePace + rand.N(4*pipePace)
+		}
+		if !clock.Sleep(ctx, pause) {
+			return
+		}
+	}
+}
+
+func (p *piping) point() crdt.Point {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mu.point
+}
+
+// waitsFor notes why the source does not go on.
+func (p *piping) waitsFor(err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if why := err.Error(); why != p.mu.trouble {
+		p.mu.trouble = why
+		p.logger.Warn("a pipe's source waits; retrying", "error", err)
+	}
+	p.mu.reads = false
+}
+
+// work goes on from the cursor until something fails.
+func (p *piping) work(ctx context.Context) error {
+	maker, err := pipe.NewMaker(p.f.job, p.ID)
+	if err != nil {
+		return err
+	}
+	w, err := p.openWriter(ctx)
+	if err != nil {
+		return err
+	}
+	defer w.Close()
+	r, err := p.f.log.Open(p.logger)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	from := p.f.position(&p.Source, w.Point())
+	p.committed(w.Point(), from.Read, false)
+	opening, cancel := context.WithTimeout(ctx, openWithin)
+	defer cancel()
+	if err := r.Assign(opening, from)[0]; err != nil {
+		return unread(err)
+	}
+	p.mu.Lock()
+	p.mu.reads = true
+	p.mu.Unlock()
+	return p.pump(ctx, r, maker, w)
+}
+
+// unread returns why a log can't be read. The text of a proof against the log stays as it is.
+func unread(err error) error {
+	if log.Unfit(err) {
+		return err
+	}
+	return fmt.Errorf("its log can't be read: %w", err)
+}
+
+// openWriter takes the right to write the source. It asks the shards first: what they hold was committed before, and a node that is cut off
+// from them takes the right from nobody.
+func (p *piping) openWriter(ctx context.Context) (*pipe.Writer, error) {
+	known, err := p.f.furthest(ctx, p.ID)
+	if err != nil {
+		return nil, err
+	}
+	id := fmt.Sprintf("%s-%x%s-%s", p.f.w.config.Group, p.f.id[:], p.f.suffix, p.ID)
+	w, err := pipe.Open(ctx, p.f.w.config.Kafka, id, p.f.job, pipe.Start{Source: p.ID, First: p.First, Known: known}, p.logger)
+	if err == nil && time.Since(p.written) >= renewEvery { // also while the function does not answer
+		if err = p.write(ctx, w, nil, w.Point()); err != nil {
+			w.Close()
+		}
+	}
+	return w, err
+}
+
+func (p *piping) write(ctx context.Context, w *pipe.Writer, messages []kafka.Message, to crdt.Point) error {
+	from := w.Point()
+	if err := w.Write(ctx, messages, to); err != nil {
+		return fmt.Errorf("its rows can't be written: %w", err)
+	}
+	p.written = time.Now()
+	for o, n := range to.Counts {
+		p.f.w.metrics.records[o].Add(float64(n - from.Counts[o]))
+	}
+	p.f.w.metrics.piped.WithLabelValues(p.f.job.Name).Add(float64(len(messages)))
+	return nil
+}
+
+// committed notes that everything is written up to a point, and that the log has no record from there up to read. With goesOn the source has
+// no trouble any more.
+func (p *piping) committed(at crdt.Point, read int64, goesOn bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if at != p.mu.point {
+		p.mu.point, p.mu.heard = at, time.Now()
+	}
+	p.mu.take(max(at.Offset, read))
+	if goesOn {
+		p.mu.trouble = ""
+	}
+}
+
+// pump writes one transaction for each poll that gives rows. The transaction begins when the function has answered.
+func (p *piping) pump(ctx context.Context, r Reader, maker *pipe.Maker, w *pipe.Writer) error {
+	at, read := w.Point(), int64(0)
+	for {
+		polling, cancel := context.WithTimeout(ctx, cursorEvery)
+		batches, err := r.Poll(polling, p.limit)
+		cancel()
+		if err != nil && (ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded)) {
+			return unread(err)
+		}
+		var records []log.Record
+		var broken error
+		for _, b := range batches {
+			if broken = b.Err; broken != nil {
+				break
+			}
+			records, read = append(records, b.Records...), b.Next
+		}
+		poll := maker.Look(records)
+		answer, err := p.ask(ctx, poll)
+		if err != nil {
+			return fmt.Errorf("its function has not answered: %w", err)
+		}
+		var messages []kafka.Message
+		messages, at = maker.Make(at, poll, answer)
+		age := time.Since(p.written)
+		if len(messages) > 0 || at != w.Point() && (age >= cursorEvery || broken != nil) || age >= renewEvery {
+			if err := p.write(ctx, w, messages, at); err != nil {
+				return err
+			}
+		}
+		if at == w.Point() {
+			p.committed(at, read, true)
+		}
+		if broken != nil {
+			return unread(broken)
+		}
+	}
+}
+
+// ask returns the function's answer to a poll, nil if there is nothing to ask. It fits the size of the next poll to this one's time and size.
+func (p *piping) ask(ctx context.Context, poll *pipe.Poll) (*sheet.Answer, error) {
+	asked := poll.Asked()
+	if asked == nil {
+		p.limit = min(2*p.limit, max(p.limit, firstPoll))
+		return nil, nil
+	}
+	began := time.Now()
+	answer, err := call(ctx, p.f.w.config.Functions, p.f.job.Inputs[0].Process, asked, p.f.w.metrics)
+	if fault, ok := errors.AsType[*sheet.Fault](err); ok {
+		return nil, fmt.Errorf("record %s@%d: %w", partition(p.ID), poll.Offset(fault.Record), err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	inTime := int(float64(asked.Rows) * float64(pipePace) / float64(max(time.Since(began), time.Microsecond)))
+	p.limit = max(1, min(inTime, nextPoll(p.limit, answer)))
+	return answer, nil
+}

@@ -1,0 +1,200 @@
+package worker
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sheet"
+)
+
+const pipeFile = `
+name: marks
+from: {topic: events, format: json, idle_after: 10ms}
+process: {call: tests.twice, version: 1, takes: {$id: text}, gives: {k: text}}
+to: {topic: marked}
+side_outputs: {invalid: {topic: broken}}
+`
+
+// newPipeBench returns a bench with a pipe whose function answers otherwise each time.
+func newPipeBench(t *testing.T, partitions int32) (*bench, *twice) {
+	b, f := newBench(t, 2), &twice{}
+	b.file, b.functions = pipeFile, fickle{f}
+	if _, err := b.client.CreateTopic(t.Context(), "marked", partitions, 0, nil); err != nil {
+		t.Fatal(err)
+	}
+	return b, f
+}
+
+// fickle is twice with another mark for each call.
+type fickle struct{ *twice }
+
+func (f fickle) Call(ctx context.Context, p *job.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
+	f.set(func() { f.mark = fmt.Sprint(" ", f.calls) })
+	return f.twice.Call(ctx, p, asked)
+}
+
+// committed returns all committed records of a topic's partition.
+func (b *bench) committed(topic string, partition int32) (out []log.Record) {
+	b.t.Helper()
+	p := log.Partition{Topic: topic, Index: partition}
+	ends, err := b.client.Ends(b.t.Context(), p)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	for at := int64(0); at < ends[p].Committed; {
+		var some []log.Record
+		if some, at, err = b.client.FetchMany(b.t.Context(), p, at); err != nil {
+			b.t.Fatal(err)
+		}
+		for i := range some {
+			out = append(out, some[i].Clone())
+		}
+	}
+	return out
+}
+
+// pipedOnce checks that the pipe has written the two rows of each record below an offset, once and in order, but for those that skip names.
+func (b *bench) pipedOnce(end int, skip func(offset int) bool) {
+	b.t.Helper()
+	for partition := range int32(2) {
+		var got, want []string
+		for _, r := range b.committed("marked", partition) {
+			var row struct{ K string }
+			if err := json.Unmarshal(r.Value, &row); err != nil {
+				b.t.Fatal(err)
+			}
+			id, _, _ := strings.Cut(row.K, " ")
+			got = append(got, id+" "+string(r.Headers[2].Value))
+		}
+		for offset := range end {
+			if id := fmt.Sprintf("here/events/0/%d/%d", partition, offset); skip == nil || !skip(offset) {
+				want = append(want, id+" 0", id+" 1")
+			}
+		}
+		if strings.Join(got, "\n") != strings.Join(want, "\n") {
+			b.t.Errorf("partition %d has %d rows, want %d, each once and in order", partition, len(got), len(want))
+		}
+	}
+}
+
+// TestAPipeWritesEachRecordsRowsOnce though its function, its commits and its worker fail again and again.
+func TestAPipeWritesEachRecordsRowsOnce(t *testing.T) {
+	b, f := newPipeBench(t, 2)
+	f.fails, b.region.refuse = 7, 0.3
+	var commits atomic.Int64
+	b.broker.ControlKey(int16(kmsg.TxnOffsetCommit), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		b.broker.KeepControl()
+		if commits.Add(1)%5 != 0 {
+			return nil, nil, false
+		}
+		answer := r.ResponseKind().(*kmsg.TxnOffsetCommitResponse)
+		answer.Topics = []kmsg.TxnOffsetCommitResponseTopic{{Topic: "marked",
+			Partitions: []kmsg.TxnOffsetCommitResponseTopicPartition{{ErrorCode: kerr.UnknownServerError.Code}}}}
+		return answer, nil, true
+	})
+	b.start()
+	for round := range 4 {
+		b.produce(500, func(i int) string {
+			if i/2%50 == 7 {
+				return "broken"
+			}
+			return event(i)
+		})
+		if round%2 == 1 {
+			b.stop()
+			b.start()
+		}
+		b.await("all points stand at the end", func() bool { return b.everywhereAt(int64(250 * (round + 1))) })
+	}
+	b.stop()
+	b.pipedOnce(1000, func(offset int) bool { return offset%50 == 7 })
+	if n := len(b.committed("broken", 0)); n != 40 {
+		t.Errorf("%d records are aside, want 40", n)
+	}
+	if got := b.region.shards[1].points[b.sources[0].ID].Counts; got != (crdt.Counts{crdt.Counted: 980, crdt.Invalid: 20}) {
+		t.Errorf("a shard counts %v", got)
+	}
+}
+
+// TestAPipeWithoutItsCursorWaits and does not write everything again. It goes on when its file says so.
+func TestAPipeWithoutItsCursorWaits(t *testing.T) {
+	b, _ := newPipeBench(t, 2)
+	b.start()
+	b.produce(20, event)
+	b.await("all is written", func() bool { return b.everywhereAt(10) })
+	b.stop()
+	cl, err := kgo.NewClient(kgo.SeedBrokers(b.broker.ListenAddrs()...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	for _, s := range b.sources {
+		if _, err := kadm.NewClient(cl).DeleteGroup(t.Context(), fmt.Sprintf("lag-%x-%s", generation[:], s.ID)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	b.produce(20, event)
+	b.start()
+	b.await("the sources wait, or go on", func() bool {
+		return b.everywhereAt(20) || b.reported(func(r Report) bool { return !r.Reads && strings.Contains(r.Waits, "lost_cursor: resume") })
+	})
+	b.stop()
+	b.pipedOnce(10, nil)
+	b.file += "lost_cursor: resume\n"
+	b.start()
+	b.await("they go on", func() bool { return b.everywhereAt(20) })
+	b.stop()
+	b.pipedOnce(20, nil)
+}
+
+// TestASourceOfAPipeWaitsAlone: one has no partition to write to. It says so and is not idle, and the other one is written and idle.
+func TestASourceOfAPipeWaitsAlone(t *testing.T) {
+	b, _ := newPipeBench(t, 1)
+	b.start()
+	defer b.stop()
+	b.produce(20, event)
+	b.await("one waits", func() bool {
+		return b.reported(func(r Report) bool {
+			if r.Source.Partition == 0 {
+				return r.Idle && r.Read == 10
+			}
+			return !r.Idle && r.Offset == 0 && strings.Contains(r.Waits, "has no partition 1")
+		})
+	})
+}
+
+// TestATopicIsIdleWhenItsPipeIsThrough: the pipe's word counts only as far as the pipe's own log still ends there.
+func TestATopicIsIdleWhenItsPipeIsThrough(t *testing.T) {
+	b := newBench(t, 1)
+	b.file = strings.Replace(jobFile, "idle_after: 1s", "idle_after: 10ms", 1)
+	b.start()
+	defer b.stop()
+	b.produce(6, event)
+	fed := func(through int64) { // by a pipe that reads a log of 3 records
+		u := []Upstream{{Pipe: "marks", Partition: log.Partition{Topic: "events"}, Through: through}}
+		b.region.take <- []Assigned{{Generation: generation, Origin: "here", File: []byte(b.file), Sources: b.sources,
+			Upstream: map[crdt.Source][]Upstream{b.sources[0].ID: u, b.sources[1].ID: u}}}
+	}
+	fed(-1)
+	b.await("they wait for the pipe", func() bool {
+		return b.reported(func(r Report) bool {
+			return !r.Idle && strings.Contains(r.Waits, "marks, which feeds it from events/0, is not idle")
+		})
+	})
+	fed(3)
+	b.await("they are idle", func() bool { return len(b.region.shards[0].idle) == 2 })
+	fed(2)
+	b.await("their flags are taken back", func() bool { return len(b.region.shards[0].idle) == 0 })
+}

@@ -1,0 +1,114 @@
+package coordinator
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor/job"
+	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
+	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// upstream is a log whose records come to a job's source through pipes. The source is not idle while any of them is on its way.
+type upstream struct {
+	pipe    string // the one that reads the log
+	log     Partition
+	through int64 // how far the pipe has written it, if the pipe is idle there; else -1
+}
+
+func (u upstream) proto() *regionv1.Upstream {
+	return &regionv1.Upstream{Pipe: u.pipe, Topic: u.log.Topic, Partition: u.log.Index, Through: u.through}
+}
+
+// livePipe is a pipe with the sources that this region reads for it.
+type livePipe struct {
+	id      crdt.GenerationID
+	job     *job.Job
+	sources []registry.Decided
+}
+
+// pipesOf lists the live pipes by name.
+func pipesOf(state *shard.State) (list []livePipe) {
+	for _, e := range state.Registry().Jobs() {
+		if g := state.Generation(e.Generation); g != nil && g.Job.Pipe != nil {
+			list = append(list, livePipe{g.ID, g.Job, standing(state.Registry(), g.ID)})
+		}
+	}
+	return list
+}
+
+// upstreams returns the logs that feed the region's sources of jobs through pipes. It is a pure function.
+func upstreams(pipes []livePipe, tasks []Task, reported map[Task]SourceStatus) map[Task][]upstream {
+	if len(pipes) == 0 || mutant.On("pipe-is-no-reason-to-wait") {
+		return nil
+	}
+	out := map[Task][]upstream{}
+	for _, t := range tasks {
+		if slices.ContainsFunc(pipes, func(p livePipe) bool { return p.id == t.Generation }) {
+			continue // the jobs behind it wait for all pipes before them
+		}
+		for topics := []string{t.Source.Topic}; len(topics) > 0; topics = topics[1:] {
+			for _, p := range pipes {
+				if p.job.Pipe.To != topics[0] || slices.ContainsFunc(out[t], func(u upstream) bool { return u.pipe == p.job.Name }) {
+					continue
+				}
+				if u, ok := p.feeds(t.Source.Partition, reported); ok {
+					out[t], topics = append(out[t], u), append(topics, u.log.Topic)
+				}
+			}
+		}
+	}
+	return out
+}
+
+// feeds says how the pipe stands in the log that it writes to a partition. ok is false if it writes nothing there. A pipe that has no sources yet
+// may write to any.
+func (p livePipe) feeds(partition int32, reported map[Task]SourceStatus) (u upstream, ok bool) {
+	u = upstream{p.job.Name, Partition{p.job.Inputs[0].Topic, partition}, -1}
+	i := slices.IndexFunc(p.sources, func(d registry.Decided) bool { return d.Source.Partition == partition })
+	if i < 0 {
+		return u, len(p.sources) == 0
+	}
+	if s := reported[Task{p.id, p.sources[i].Source}]; s.Idle && s.Stopped == "" {
+		u.through = s.Read
+	}
+	return u, true
+}
+
+// pipeProblems returns warnings about what keeps a pipe from running in a region.
+func pipeProblems(j *job.Job, known map[string]Topic, decided []registry.Decided, region crdt.RegionID) (out []string) {
+	name := j.Inputs[0].Topic
+	from, to := known[name], known[j.Pipe.To]
+	const waits = "the pipe waits, and so do the windows of jobs that read what it writes"
+	switch {
+	case from.Refused != "" && from.Partitions == 0:
+		out = append(out, fmt.Sprintf("topic %s can't be looked at in %s (%s): %s", name, region, from.Refused, waits))
+	case from.Partitions == 0:
+		out = append(out, fmt.Sprintf("topic %s does not exist in %s: %s", name, region, waits))
+	case from.Compacted:
+		out = append(out, fmt.Sprintf("topic %s is compacted in %s and cannot be a source: %s", name, region, waits))
+	case replaced(name, from, decided):
+		out = append(out, fmt.Sprintf("topic %s was deleted and made again in %s, or is of another cluster than before: its sources cannot go on",
+			name, region))
+	case to.Partitions > 0 && to.Partitions < from.Partitions:
+		out = append(out, fmt.Sprintf("topic %s has %d partitions in %s, and %s only %d: the others wait until it has as many", name, from.Partitions,
+			region, j.Pipe.To, to.Partitions))
+	}
+	return append(out, unwritable(j, known, region)...)
+}
+
+// circle returns the pipes through which the rows of a pipe would come back to it, or nil.
+func circle(j *job.Job, others []livePipe) []string {
+	ways := map[string][]string{j.Pipe.To: {j.Name}} // by topic: the pipes that lead there
+	for topics := []string{j.Pipe.To}; len(topics) > 0; topics = topics[1:] {
+		for _, p := range others {
+			if to := p.job.Pipe.To; p.job.Name != j.Name && p.job.Inputs[0].Topic == topics[0] && ways[to] == nil {
+				ways[to], topics = append(slices.Clone(ways[topics[0]]), p.job.Name), append(topics, to)
+			}
+		}
+	}
+	return ways[j.Inputs[0].Topic]
+}

@@ -1,0 +1,74 @@
+package service
+
+import (
+	"context"
+	"fmt"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/processor/job"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/registry"
+)
+
+// Jobs and pipes share one registry. This file has what their services differ in.
+
+// kind returns what the service serves.
+func (s jobService) kind() string {
+	if s.pipes {
+		return "pipe"
+	}
+	return "job"
+}
+
+// serves reports whether an entry is of the service's kind.
+func (s jobService) serves(e registry.Entry) bool { return job.PinsAPipe(e.Pinned) == s.pipes }
+
+// client returns a client of the same service on another node.
+func (s jobService) client(conn grpc.ClientConnInterface) watershedv1.JobServiceClient {
+	if s.pipes {
+		return watershedv1.NewPipeServiceClient(conn)
+	}
+	return watershedv1.NewJobServiceClient(conn)
+}
+
+// otherKind tells somebody who took a job for a pipe, or a pipe for a job, which command to use.
+func otherKind(e registry.Entry, verb string) string {
+	kind := jobService{pipes: job.PinsAPipe(e.Pinned)}.kind()
+	return fmt.Sprintf("%s is a %s: watershed %[2]s %[3]s %[1]s", e.Name, kind, verb)
+}
+
+// parse reads a file of the service's kind, whose name must not be taken by one of the other kind.
+func (s jobService) parse(name string, file []byte) (*job.Job, error) {
+	parse := job.Parse
+	if s.pipes {
+		parse = job.ParsePipe
+	}
+	j, err := parse(name, file)
+	if err != nil {
+		return nil, err
+	}
+	if e, taken := s.o.Router.State(0).Registry().Job(j.Name); taken && !s.serves(e) {
+		return nil, fmt.Errorf("%s: jobs and pipes can't share a name, and %s", name, otherKind(e, "show"))
+	}
+	return j, nil
+}
+
+// mayDelete refuses to delete a job that was taken for a pipe, and the other way round. Of a name that this node does not know it can't tell the
+// kind, so a pipe must be known.
+func (s jobService) mayDelete(ctx context.Context, name string) error {
+	if s.pipes {
+		if err := s.knowsAll(ctx, fmt.Sprintf("whether there is a pipe %q", name)); err != nil {
+			return err
+		}
+	}
+	switch e, known := s.o.Router.State(0).Registry().Job(name); {
+	case known && !s.serves(e):
+		return status.Error(codes.FailedPrecondition, otherKind(e, "delete"))
+	case !known && s.pipes:
+		return status.Errorf(codes.NotFound, "there is no pipe %q", name)
+	}
+	return nil
+}
