@@ -67,7 +67,7 @@ var may = map[string][]string{
 	"region/shard/shardtest": {},
 	"region/replica":         {"crdt", "crdt/table", "keyspace", "region/group", "region/limit", "region/registry", "region/shard", "region/tables"},
 	"region/router":          {"crdt", "keyspace", "proto", "region/group", "region/limit", "region/replica", "region/shard", "region/tables"},
-	"region/peer":            {"crdt", "crdt/table", "keyspace", "proto", "region/group", "region/limit", "region/router", "region/registry", "region/outbox", "region/shard", "region/tables", "region/members"},
+	"region/peer":            {"crdt", "crdt/table", "keyspace", "processor/job", "proto", "region/group", "region/limit", "region/router", "region/registry", "region/outbox", "region/shard", "region/tables", "region/members"},
 	"region/peer/peertest":   {"crdt", "processor/job", "proto", "region/group", "region/limit", "region/peer", "region/replica", "region/registry", "region/shard"},
 	"region/metrics":         {"crdt", "failover/ownership", "keyspace", "region/owner", "region/peer", "region/replica", "region/router", "region/shard", "region/tables"},
 	"region/upkeep":          {"crdt", "crdt/table", "region/peer", "region/registry", "region/shard", "region/tables"},

@@ -1,8 +1,9 @@
 // Package emission sends the rows of closed windows to a job's sinks: a task of a shard's leader in a region that emits.
 //
-// What is to be sent stands in the shard's outbox as references: a cursor over window ends, and marks of rows that
+// Each outlet of a job has a runner and an outbox of its own, so that no sink waits for another.
+// What is to be sent stands in the outbox as references: a cursor over window ends, and marks of rows that
 // changed behind it. A batch is planned by a command, made from one view at or after the plan, written to
-// every sink in one transaction with a cursor that names batch and view, and recorded as done; marks that are younger than
+// the sink in one transaction with a cursor that names batch and view, and recorded as done; marks that are younger than
 // the view stay. Whoever leads next, and a leader whose transaction had an unknown end, first takes the right to write from
 // everyone else and reads the cursor: it says whether the open batch was written. So no row is lost or written twice.
 package emission
@@ -83,6 +84,8 @@ type Emission struct {
 	owner   Owner // nil: its epoch can't be raised
 	running atomic.Bool
 	holds   chan *hold
+	ended   chan struct{} // told when a runner has ended
+	reasons reasons
 	back    int // rows that one command has taken back: maxBack, less in tests
 }
 
@@ -101,39 +104,44 @@ func New(c Config) *Emission {
 	if c.Others == nil {
 		c.Others = nobody{}
 	}
-	return &Emission{c: c, holds: make(chan *hold), back: maxBack}
+	return &Emission{c: c, holds: make(chan *hold), ended: make(chan struct{}, 1), reasons: reasons{tell: c.Tell}, back: maxBack}
 }
 
-// Run emits while this node leads the shard: until ctx ends. Each generation has a goroutine of its own, so that a slow
-// sink holds up its own job alone. It may be called again when it has returned.
+// Run emits while this node leads the shard: until ctx ends. Each outlet has a goroutine of its own, so that a slow
+// sink holds up nothing else. It may be called again when it has returned.
 func (e *Emission) Run(ctx context.Context, owner Owner) {
 	e.owner = owner
 	e.running.Store(true)
 	defer e.running.Store(false)
-	running := make(map[crdt.GenerationID]*runner)
+	running := make(map[name]*runner)
 	defer func() {
-		for _, r := range running {
+		for _, r := range running { // ctx has ended them all
 			r.stop()
 		}
 	}()
 	for {
 		changed := e.c.Replica.Changed()
 		st := e.c.Replica.State()
-		for _, g := range st.Generations() {
-			if running[g.ID] == nil && concerns(st, g) {
-				running[g.ID] = e.start(ctx, g)
+		for n, r := range running {
+			if g := n.in(st); g == nil || !concerns(st, g) {
+				r.cancel()
+			}
+			if r.stopped() { // until then the outlet gets no other runner
+				delete(running, n)
 			}
 		}
-		for id, r := range running {
-			if g := st.Generation(id); g == nil || !concerns(st, g) {
-				r.stop()
-				delete(running, id)
+		for _, g := range st.Generations() {
+			for outlet := range g.Outboxes() {
+				if n := (name{g.ID, outlet}); running[n] == nil && concerns(st, n.in(st)) {
+					running[n] = e.start(ctx, n, g.Name)
+				}
 			}
 		}
 		select {
 		case h := <-e.holds:
 			e.keep(ctx, st, running, h)
 		case <-changed:
+		case <-e.ended:
 		case <-ctx.Done():
 			return
 		}
@@ -143,10 +151,10 @@ func (e *Emission) Run(ctx context.Context, owner Owner) {
 	}
 }
 
-// concerns reports whether there is anything to do for a generation: the region sends its rows, or left a batch open when it lost the
+// concerns reports whether there is anything to do for an outlet: the region sends its rows, or left a batch open when it lost the
 // shard, and with it a transaction that consumers may wait for.
 func concerns(st *shard.State, g *shard.Generation) bool {
-	return st.Emits(g) || g.Outbox.Open != nil && len(g.Job.Emit.Sinks) > 0
+	return st.Emits(g) || g.Outbox.Open != nil
 }
 
 // rest waits for a change, and no less than restEvery; false when ctx has ended.

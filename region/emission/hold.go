@@ -3,10 +3,8 @@ package emission
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 
-	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -41,29 +39,21 @@ func (e *Emission) Hold(ctx context.Context) (release func(), err error) {
 }
 
 // keep carries a hold out, until it is over.
-func (e *Emission) keep(ctx context.Context, st *shard.State, running map[crdt.GenerationID]*runner, h *hold) {
-	for changed := e.c.Replica.Changed(); waits(e.c.Replica.State()) && rest(h.ctx, changed); changed = e.c.Replica.Changed() {
-	}
+func (e *Emission) keep(ctx context.Context, st *shard.State, running map[name]*runner, h *hold) {
 	var ending sync.WaitGroup
 	var mu sync.Mutex
 	var first error
-	for id, r := range running {
-		g := st.Generation(id)
-		if g == nil || len(g.Job.Emit.Sinks) == 0 || g.Job.Emit.EveryRegion {
+	for n, r := range running {
+		if g := st.Generation(n.id); g != nil && g.Job.Emit.EveryRegion {
 			continue
 		}
-		delete(running, id)
+		delete(running, n)
 		ending.Go(func() {
-			r.stop()
-			// Whoever opens the outlet ends what is left of a transaction, and takes the right to write from everyone else.
-			o, err := e.c.Sinks.Open(h.ctx, e.spec(g, 0))
-			if err == nil {
-				o.Close()
-			}
+			err := r.still(h.ctx)
 			mu.Lock()
 			defer mu.Unlock()
-			if first == nil {
-				first = err
+			if first == nil && err != nil {
+				first = fmt.Errorf("sink %s of job %s: %w", r.sink, r.job, err)
 			}
 		})
 	}
@@ -75,7 +65,26 @@ func (e *Emission) keep(ctx context.Context, st *shard.State, running map[crdt.G
 	}
 }
 
-// waits says that the region has yet to learn what the owner before has sent.
-func waits(st *shard.State) bool {
-	return slices.ContainsFunc(st.Generations(), func(g *shard.Generation) bool { return st.Emits(g) && g.Outbox.From != "" })
+// still stops the runner, and makes sure that nothing is on its way to its sink.
+func (r *runner) still(ctx context.Context) error {
+	replica := r.e.c.Replica
+	for changed := replica.Changed(); r.inherits(replica.State()) && rest(ctx, changed); changed = replica.Changed() {
+	}
+	r.stop()
+	g := r.in(replica.State())
+	if g == nil {
+		return nil
+	}
+	// Whoever opens the outlet ends what is left of a transaction, and takes the right to write from everyone else.
+	o, err := r.e.c.Sinks.Open(ctx, r.e.spec(g, r.sink, 0))
+	if err == nil {
+		o.Close()
+	}
+	return err
+}
+
+// inherits says that the region has yet to learn what the owner before has sent by the outlet.
+func (n name) inherits(st *shard.State) bool {
+	g := n.in(st)
+	return g != nil && st.Emits(g) && g.Outbox.From != ""
 }

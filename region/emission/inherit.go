@@ -22,7 +22,7 @@ type Others interface {
 	Shown(g *shard.Generation) int64
 	// Account asks a region for what it has sent before the owner of an epoch took over, see shard.Snapshot.Account. It fails with
 	// shard.ErrNoAccount where the region will never tell.
-	Account(ctx context.Context, from crdt.RegionID, id crdt.GenerationID, epoch uint64, at crdt.Frontier) (*shard.Account, error)
+	Account(ctx context.Context, from crdt.RegionID, id crdt.GenerationID, outlet string, epoch uint64, at crdt.Frontier) (*shard.Account, error)
 }
 
 // nobody is Others where there are none.
@@ -30,7 +30,7 @@ type nobody struct{}
 
 func (nobody) Shown(*shard.Generation) int64 { return crdt.MinTime }
 
-func (nobody) Account(context.Context, crdt.RegionID, crdt.GenerationID, uint64, crdt.Frontier) (*shard.Account, error) {
+func (nobody) Account(context.Context, crdt.RegionID, crdt.GenerationID, string, uint64, crdt.Frontier) (*shard.Account, error) {
 	return nil, shard.ErrNoAccount
 }
 
@@ -67,7 +67,7 @@ type heir struct {
 
 // waits says whether the region still waits for that.
 func (h *heir) waits(st *shard.State) bool {
-	g := st.Generation(h.id)
+	g := h.in(st)
 	return g != nil && st.Epoch() == h.epoch && g.Outbox.From != ""
 }
 
@@ -83,7 +83,7 @@ func (h *heir) take(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	g := h.e.c.Replica.State().Generation(h.id)
+	g := h.in(h.e.c.Replica.State())
 	if g == nil {
 		return shard.ErrUnknownGeneration
 	}
@@ -112,7 +112,7 @@ func (h *heir) take(ctx context.Context) error {
 // ask asks until there is an answer, the region is lost, or ctx ends. Without points it is about the cursors alone.
 func (h *heir) ask(ctx context.Context, at crdt.Frontier) (*shard.Account, error) {
 	for {
-		a, err := h.e.c.Others.Account(ctx, h.from, h.id, uint64(h.epoch), at)
+		a, err := h.e.c.Others.Account(ctx, h.from, h.id, h.sink, uint64(h.epoch), at)
 		if err == nil || errors.Is(err, shard.ErrNoAccount) {
 			return a, err
 		}
@@ -144,7 +144,7 @@ func (h *heir) reach(ctx context.Context, at crdt.Frontier, c *outbox.Inherit) (
 	}
 	for {
 		changed := h.e.c.Replica.Changed()
-		if g := h.e.c.Replica.State().Generation(h.id); g == nil || g.Reached(at) {
+		if g := h.in(h.e.c.Replica.State()); g == nil || g.Reached(at) {
 			return h.propose(ctx, c)
 		}
 		if err := h.gone(); err != nil {
@@ -158,7 +158,7 @@ func (h *heir) reach(ctx context.Context, at crdt.Frontier, c *outbox.Inherit) (
 
 func (h *heir) propose(ctx context.Context, c *outbox.Inherit) (uint64, error) {
 	c.Generation, c.Epoch = h.id, h.epoch
-	res, err := h.e.c.Replica.Propose(ctx, c)
+	res, err := h.e.c.Replica.Propose(ctx, h.command(c))
 	if err == nil && res.Outcome != shard.Applied {
 		err = fmt.Errorf("take over what was sent: %v: %s", res.Outcome, res.Reason)
 	}

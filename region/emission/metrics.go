@@ -1,7 +1,6 @@
 package emission
 
 import (
-	"slices"
 	"sync"
 	"time"
 
@@ -14,10 +13,17 @@ type Metrics struct {
 	failures *prometheus.CounterVec
 	held     *prometheus.GaugeVec
 	delay    *prometheus.HistogramVec
+	bySink   bySink
 	old      released
 
 	mu      sync.Mutex
-	running map[string]int // emissions of shards, by job
+	running map[string]map[string]int // runners, by job and sink
+}
+
+// bySink tells the sinks of a job apart.
+type bySink struct {
+	rows *prometheus.CounterVec
+	held *prometheus.GaugeVec
 }
 
 // released is what the first release shows of the same.
@@ -30,16 +36,22 @@ type released struct {
 // NewMetrics returns metrics, registered with now, and those of the first release with old; either may be nil.
 func NewMetrics(now, old prometheus.Registerer) *Metrics {
 	job, held := []string{"job_name"}, []string{"job_name", "reason"}
-	m := &Metrics{running: map[string]int{},
+	m := &Metrics{running: map[string]map[string]int{},
 		rows: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_job_sent_rows_total",
-			Help: "Rows that every sink of the job has taken."}, job),
+			Help: "Rows that the job's sinks have taken; all Kafka topics count as one sink."}, job),
 		failures: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_job_send_failures_total",
 			Help: "Batches that a sink or the shard did not take, and that were tried again."}, job),
 		held: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_job_held_shards",
-			Help: "Shards that this node leads and whose rows wait, by why: sink is tried again, the others need someone."}, held),
+			Help: "Shards that this node leads and whose rows wait, once for each sink, by why: sink is tried again, the others need someone."}, held),
 		delay: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "watershed_job_window_delay_seconds",
-			Help:    "Time from a window's end, in event time, until every sink has its rows; of the latest window in each batch.",
+			Help:    "Time from a window's end, in event time, until a sink has its rows; of the latest window in each batch.",
 			Buckets: []float64{1, 5, 15, 60, 300, 900, 3600, 6 * 3600}}, job),
+		bySink: bySink{
+			rows: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_sink_sent_rows_total",
+				Help: "Rows that a sink of the job has taken."}, []string{"job_name", "sink"}),
+			held: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_sink_held_shards",
+				Help: "Shards that this node leads and whose rows wait for a sink, by why."}, []string{"job_name", "sink", "reason"}),
+		},
 		old: released{
 			rows: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_emitted_rows_total",
 				Help: "Rows that every sink of a job has taken."}, []string{"job"}),
@@ -51,7 +63,7 @@ func NewMetrics(now, old prometheus.Registerer) *Metrics {
 		},
 	}
 	if now != nil {
-		now.MustRegister(m.rows, m.failures, m.held, m.delay)
+		now.MustRegister(m.rows, m.failures, m.held, m.delay, m.bySink.rows, m.bySink.held)
 	}
 	if old != nil {
 		old.MustRegister(m.old.rows, m.old.failures, m.old.held)
@@ -60,25 +72,38 @@ func NewMetrics(now, old prometheus.Registerer) *Metrics {
 }
 
 // begin has a job's series be there before anything happens: a rate needs a first value.
-func (m *Metrics) begin(job string) {
+func (m *Metrics) begin(job, sink string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.running[job]++
+	if m.running[job] == nil {
+		m.running[job] = map[string]int{}
+	}
+	m.running[job][sink]++
+	m.bySink.rows.WithLabelValues(job, sink)
+	m.bySink.held.WithLabelValues(job, sink, "sink")
 	m.rows.WithLabelValues(job)
 	m.failures.WithLabelValues(job)
 	m.held.WithLabelValues(job, "sink")
 	m.delay.WithLabelValues(job)
 }
 
-// end is begin's counterpart. It drops the series with the last shard of a job that is gone.
-func (m *Metrics) end(job string, gone bool) {
+// end is begin's counterpart. It drops the series with the last shard of a job or sink that is gone.
+func (m *Metrics) end(job, sink string, jobGone, sinkGone bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.running[job]--; m.running[job] > 0 {
+	if m.running[job][sink]--; m.running[job][sink] > 0 {
+		return
+	}
+	if sinkGone {
+		of := prometheus.Labels{"job_name": job, "sink": sink}
+		m.bySink.rows.Delete(of)
+		m.bySink.held.DeletePartialMatch(of)
+	}
+	if delete(m.running[job], sink); len(m.running[job]) > 0 {
 		return
 	}
 	delete(m.running, job)
-	if gone {
+	if jobGone {
 		of := prometheus.Labels{"job_name": job}
 		m.rows.Delete(of)
 		m.failures.Delete(of)
@@ -87,9 +112,10 @@ func (m *Metrics) end(job string, gone bool) {
 	}
 }
 
-// sent notes rows that the sinks have; end is that of the latest window that they complete, 0 where they complete none.
-func (m *Metrics) sent(job string, rows int, end int64, now time.Time) {
+// sent notes rows that a sink has; end is that of the latest window that they complete, 0 where they complete none.
+func (m *Metrics) sent(job, sink string, rows int, end int64, now time.Time) {
 	m.rows.WithLabelValues(job).Add(float64(rows))
+	m.bySink.rows.WithLabelValues(job, sink).Add(float64(rows))
 	m.old.rows.WithLabelValues(job).Add(float64(rows))
 	if end != 0 {
 		m.delay.WithLabelValues(job).Observe(max(now.Sub(time.UnixMilli(end)).Seconds(), 0))
@@ -101,17 +127,16 @@ func (m *Metrics) failed(job string) {
 	m.old.failures.WithLabelValues(job).Inc()
 }
 
-// hold replaces the job and reason that a shard's rows were held under, nil for neither.
-func (m *Metrics) hold(was, is []string) {
-	if slices.Equal(was, is) {
+// hold replaces the reason that a shard's rows for a sink were held under, "" for none.
+func (m *Metrics) hold(job, sink, was, is string) {
+	if was == is {
 		return
 	}
-	for _, held := range []*prometheus.GaugeVec{m.held, m.old.held} {
-		if was != nil {
-			held.WithLabelValues(was...).Dec()
-		}
-		if is != nil {
-			held.WithLabelValues(is...).Inc()
+	for reason, n := range map[string]float64{was: -1, is: 1} {
+		if reason != "" {
+			m.held.WithLabelValues(job, reason).Add(n)
+			m.old.held.WithLabelValues(job, reason).Add(n)
+			m.bySink.held.WithLabelValues(job, sink, reason).Add(n)
 		}
 	}
 }

@@ -4,21 +4,41 @@ import (
 	"context"
 	"time"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/ownership"
 	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
+// name names an outlet of a shard.
+type name struct {
+	id   crdt.GenerationID
+	sink string // see job.OutletOf
+}
+
+// in returns the generation as the outlet sees it, nil where either is gone.
+func (n name) in(st *shard.State) *shard.Generation { return st.Generation(n.id).For(n.sink) }
+
+// command makes a command one about the outlet's outbox.
+func (n name) command(c outbox.Command) shard.Command {
+	if n.sink == job.KafkaKind {
+		return c
+	}
+	return &outbox.For{Outlet: n.sink, Command: c}
+}
+
 // spec describes an outlet of a generation under an epoch, or under 0 one that writes nothing.
-func (e *Emission) spec(g *shard.Generation, epoch ownership.Epoch) emit.Spec {
+func (e *Emission) spec(g *shard.Generation, outlet string, epoch ownership.Epoch) emit.Spec {
 	c := e.c.Replica.Config()
 	return emit.Spec{Region: string(c.Self), Job: g.Job, Generation: g.ID, Shard: uint32(c.Shard), Epoch: uint64(epoch),
-		Sinks: g.Job.Emit.SinksOf(g.Job.Emit.Outlets()[0])}
+		Sinks: g.Job.Emit.SinksOf(outlet)}
 }
 
 // open opens the outlet, and so takes the right to write from everyone else.
 func (r *runner) open(ctx context.Context, g *shard.Generation, epoch ownership.Epoch) error {
-	spec := r.e.spec(g, epoch)
+	spec := r.e.spec(g, r.sink, epoch)
 	outlet, err := r.e.c.Sinks.Open(ctx, spec)
 	if err == nil {
 		r.outlet, r.spec = outlet, spec
@@ -28,7 +48,7 @@ func (r *runner) open(ctx context.Context, g *shard.Generation, epoch ownership.
 
 // stale reports whether the epoch or the job's file has changed since it was opened.
 func (r *runner) stale(st *shard.State, g *shard.Generation) bool {
-	return r.spec.Epoch != uint64(st.Epoch()) || r.spec.Job != g.Job
+	return r.spec.Epoch != uint64(st.Epoch()) || r.cursor.Epoch != r.spec.Epoch || r.spec.Job != g.Job
 }
 
 // release closes the outlet.

@@ -17,11 +17,11 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// runner emits one generation.
+// runner sends the rows of a generation by one outlet.
 type runner struct {
-	e          *Emission
-	id         crdt.GenerationID
-	job        string // its name
+	e *Emission
+	name
+	job        string // the name of the job
 	logger     hclog.Logger
 	cancel     context.CancelFunc
 	done       chan struct{}
@@ -36,7 +36,7 @@ type runner struct {
 	own       sent        // when that was most: a state join has everything sent again, but for what was settled
 	back      back        // what retractHidden has come to
 	ended     bool        // the region does not emit the job, and nothing of it is on its way
-	held      []string    // labels under which the metric says that nothing can be sent
+	held      string      // the reason under which the metrics say that nothing can be sent
 	fenced    int         // how often the right to write was taken from a leader that led on
 	fencedAt  time.Time   // the last time
 }
@@ -49,13 +49,22 @@ type sent struct {
 	at    crdt.Frontier
 }
 
-func (e *Emission) start(ctx context.Context, g *shard.Generation) *runner {
+func (e *Emission) start(ctx context.Context, n name, job string) *runner {
 	ctx, cancel := context.WithCancel(ctx)
-	r := &runner{e: e, id: g.ID, job: g.Name, logger: e.c.Logger, cancel: cancel, done: make(chan struct{}), own: sent{end: crdt.MinTime}}
-	e.c.Metrics.begin(r.job)
+	r := &runner{e: e, name: n, job: job, logger: e.c.Logger.With("sink", n.sink), cancel: cancel, done: make(chan struct{}), own: sent{end: crdt.MinTime}}
+	e.c.Metrics.begin(r.job, r.sink)
 	go func() {
-		defer close(r.done)
-		defer func() { e.c.Metrics.end(r.job, e.c.Replica.State().Generation(r.id) == nil) }()
+		defer func() {
+			close(r.done)
+			select {
+			case e.ended <- struct{}{}:
+			default:
+			}
+		}()
+		defer func() {
+			st := e.c.Replica.State()
+			e.c.Metrics.end(r.job, r.sink, st.Generation(r.id) == nil, r.in(st) == nil)
+		}()
 		defer r.hold(nil)
 		defer r.release()
 		r.run(ctx)
@@ -68,12 +77,21 @@ func (r *runner) stop() {
 	<-r.done
 }
 
+func (r *runner) stopped() bool {
+	select {
+	case <-r.done:
+		return true
+	default:
+		return false
+	}
+}
+
 func (r *runner) run(ctx context.Context) {
 	wait := firstPause
 	for ctx.Err() == nil {
 		changed := r.e.c.Replica.Changed()
 		st := r.e.c.Replica.State()
-		g := st.Generation(r.id)
+		g := r.in(st)
 		if g == nil || !st.Emits(g) {
 			if !r.end(ctx, g) || !rest(ctx, changed) {
 				return
@@ -162,7 +180,7 @@ func (r *runner) finish(ctx context.Context, g *shard.Generation) error {
 		return err
 	}
 	st := r.e.c.Replica.State()
-	g = st.Generation(r.id)
+	g = r.in(st)
 	if g == nil || st.Emits(g) || g.Outbox.Open == nil {
 		return nil
 	}
@@ -214,15 +232,15 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.Generation,
 		return r.awaitQuorum(ctx, g)
 	case r.outlet == nil:
 		return r.claim(ctx, st, g)
+	case r.stale(st, g) && !r.written(g):
+		r.release() // the next claim raises the epoch in the sink first
+		return nil
 	case r.wide(g) && g.Outbox.Pending < r.e.back/2: // else those that wait go first
 		return r.retractHidden(ctx, st, r.e.c.Others.Shown(g))
 	case r.old():
 		return r.write(ctx, r.cursor)
-	case g.Outbox.Open != nil && r.cursor.N == g.Outbox.Last:
+	case r.written(g):
 		return r.close(ctx)
-	case r.cursor.Epoch != uint64(st.Epoch()) || r.stale(st, g):
-		r.release() // the next claim raises the epoch in the sink first
-		return nil
 	}
 	if plan == nil {
 		return r.batch(ctx)
@@ -239,6 +257,11 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.Generation,
 	}
 	r.planned = time.Now()
 	return r.plan(ctx, plan)
+}
+
+// written reports whether the sink has the open batch.
+func (r *runner) written(g *shard.Generation) bool {
+	return g.Outbox.Open != nil && r.cursor.N == g.Outbox.Last
 }
 
 // awaitQuorum waits until a quorum knows that this region owns the shard, so that every later owner will know it too. Otherwise the next
@@ -259,6 +282,9 @@ func (r *runner) awaitQuorum(ctx context.Context, g *shard.Generation) error {
 // claim takes the outlet from everyone else, and finds out what the sinks have.
 func (r *runner) claim(ctx context.Context, st *shard.State, g *shard.Generation) error {
 	if err := r.open(ctx, g, st.Epoch()); err != nil {
+		if newer := new(emit.EpochError); errors.As(err, &newer) {
+			return r.raise(ctx, st, ownership.Epoch(newer.Epoch), ownership.Epoch(newer.Epoch).Owner())
+		}
 		return err
 	}
 	if err := r.begin(ctx); err != nil {
@@ -274,7 +300,7 @@ func (r *runner) begin(ctx context.Context) error {
 		return err
 	}
 	st := r.e.c.Replica.State()
-	g := st.Generation(r.id)
+	g := r.in(st)
 	if g == nil || !st.Emits(g) {
 		return errors.New("the region does not emit the job any more")
 	}
@@ -283,15 +309,16 @@ func (r *runner) begin(ctx context.Context) error {
 		return err
 	}
 	c, begin, err := stand(st, g, found)
-	if errors.Is(err, ErrNewerEpoch) && r.e.owner != nil && c.Member != st.Ownership().Incarnation { // else its state is an old copy
-		if err := r.e.owner.Raise(ctx, ownership.Epoch(c.Epoch)); err != nil {
-			return fmt.Errorf("%w: %v, not %v: %w", ErrNewerEpoch, ownership.Epoch(c.Epoch), st.Epoch(), err)
-		}
-		st = r.e.c.Replica.State()
-		c, begin, err = stand(st, g, found)
+	if errors.Is(err, ErrNewerEpoch) {
+		r.release()
+		return r.raise(ctx, st, ownership.Epoch(c.Epoch), c.Member)
 	}
 	if err != nil {
 		return err
+	}
+	if _, reads := r.outlet.(emit.Reader); c.Behind && !reads {
+		r.logger.Warn("the region's state is an old copy: rows are sent again that the sink may have", "job", g.Name)
+		c.Behind = false
 	}
 	if c.Behind && r.there == nil {
 		r.logger.Warn("the region's state is an old copy: its sink is asked which rows it has", "job", g.Name)
@@ -307,6 +334,19 @@ func (r *runner) begin(ctx context.Context) error {
 	}
 	if r.cursor = c; r.committed.IsZero() { // nobody says how old it is
 		r.committed = time.Now().Add(time.Hour - renewEvery)
+	}
+	return nil
+}
+
+// raise has the region own the shard above the epoch that a member has left in the sink, if nobody can own it by that epoch any more.
+// The region's own member number says that its state is an old copy: then the other regions must tell it more.
+func (r *runner) raise(ctx context.Context, st *shard.State, found ownership.Epoch, by ownership.MemberID) error {
+	newer := fmt.Errorf("%w: %v, not %v", ErrNewerEpoch, found, st.Epoch())
+	if r.e.owner == nil || by == st.Ownership().Incarnation {
+		return newer
+	}
+	if err := r.e.owner.Raise(ctx, found); err != nil {
+		return fmt.Errorf("%w: %w", newer, err)
 	}
 	return nil
 }
@@ -333,36 +373,9 @@ func (r *runner) commit(ctx context.Context, c cursor) error {
 	return nil
 }
 
-// hold notes, for the metric and for `job show`, why the job's rows wait; nil: they don't.
-func (r *runner) hold(err error) {
-	var held []string
-	if err == nil {
-		r.e.c.Tell(r.id, "")
-	} else {
-		r.e.c.Tell(r.id, err.Error())
-		held = []string{r.job, "sink"}
-	}
-	for of, why := range map[error]string{ErrNewerEpoch: "newer_epoch", ErrCursorLost: "cursor_lost", ErrCursorVersion: "cursor_version", errNoQuorum: "no_quorum", ErrStranger: "stranger"} {
-		if errors.Is(err, of) {
-			held[1] = why
-		}
-	}
-	r.e.c.Metrics.hold(r.held, held)
-	r.held = held
-}
-
-// complain logs a failure, once a minute; the metric counts them all.
-func (r *runner) complain(err error) {
-	r.e.c.Metrics.failed(r.job)
-	if now := time.Now(); now.Sub(r.complained) >= complainEvery {
-		r.complained = now
-		r.logger.Warn("rows cannot be sent; they are kept and tried again", "job", r.job, "error", err)
-	}
-}
-
 // propose has a command applied. One that is there already counts as applied.
-func (r *runner) propose(ctx context.Context, c shard.Command) error {
-	res, err := r.e.c.Replica.Propose(ctx, c)
+func (r *runner) propose(ctx context.Context, c outbox.Command) error {
+	res, err := r.e.c.Replica.Propose(ctx, r.command(c))
 	if err != nil {
 		return err
 	}

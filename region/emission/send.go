@@ -21,7 +21,7 @@ func (r *runner) reading(do func(snap *shard.Snapshot, g *shard.Generation) erro
 		return fmt.Errorf("read the shard: %w", err)
 	}
 	defer func() { err = errors.Join(err, snap.Close()) }()
-	if g := snap.Generation(r.id); g != nil {
+	if g := r.in(snap.State); g != nil {
 		return do(snap, g)
 	}
 	return nil
@@ -75,7 +75,7 @@ func begin(g *shard.Generation, partial bool) int64 {
 // batch writes the open plan to the sinks and commits it.
 func (r *runner) batch(ctx context.Context) error {
 	return r.reading(func(snap *shard.Snapshot, g *shard.Generation) error {
-		if g.Outbox.Open == nil || !snap.Emits(g) || uint64(snap.Epoch()) != r.cursor.Epoch {
+		if g.Outbox.Open == nil || !snap.Emits(g) || r.stale(snap.State, g) {
 			return nil // the next step sees it
 		}
 		if !g.Reached(r.own.at) { // a log was sealed below: what it held beyond was sent, and counts no more
@@ -109,7 +109,7 @@ func (r *runner) batch(ctx context.Context) error {
 		if open := g.Outbox.Open; !open.Partial && open.To > g.Outbox.Full {
 			end = open.To
 		}
-		r.e.c.Metrics.sent(g.Name, w.sent, end, time.Now())
+		r.e.c.Metrics.sent(g.Name, r.sink, w.sent, end, time.Now())
 		return nil
 	})
 }
@@ -301,7 +301,7 @@ func (w *writer) write() error {
 		return nil
 	}
 	if err := w.outlet.Write(w.ctx, w.rows); err != nil {
-		return fmt.Errorf("sink: %w", err)
+		return err
 	}
 	w.sent += len(w.rows)
 	w.rows, w.keys, w.values = w.rows[:0], w.keys[:0], w.values[:0]

@@ -33,7 +33,7 @@ func TestAStrangerWritesByTheNameOfTheOutlet(t *testing.T) {
 	m.advance("a", "x", 5, 15)
 	m.advance("b", "y", 6, 15)
 	await(t, "the rows are sent", func() bool { return m.settled(10) })
-	await(t, "the job says what is wrong", func() bool { return told.Load() == ErrStranger.Error() })
+	await(t, "the job says what is wrong", func() bool { return told.Load() == "sink kafka: "+ErrStranger.Error() })
 	if shown, err := registry.Gather(); err != nil || !strings.Contains(fmt.Sprint(shown), "stranger") {
 		t.Errorf("no metric says it: %v, %v", shown, err)
 	}

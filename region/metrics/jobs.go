@@ -46,7 +46,7 @@ func (all standings) add(st *shard.State) {
 		if !known {
 			s = standing{watermark: crdt.MaxTime, horizon: crdt.MinTime}
 		}
-		all[g.Name] = standing{min(s.watermark, g.Watermark), max(s.horizon, g.Horizon), s.waiting + g.Outbox.Pending}
+		all[g.Name] = standing{min(s.watermark, g.Watermark), max(s.horizon, g.Horizon), s.waiting + g.Pending()}
 	}
 }
 

@@ -45,7 +45,7 @@ func oldJob(out chan<- prometheus.Metric, id string, g *shard.Generation) {
 		oldHorizon.tell(out, seconds(g.Horizon), id, g.Name)
 	}
 	oldExpired.tell(out, float64(g.Expired), id, g.Name)
-	oldPending.tell(out, float64(g.Outbox.Pending), id, g.Name)
+	oldPending.tell(out, float64(g.Pending()), id, g.Name)
 	for _, region := range g.Origins() {
 		var offset int64
 		var counts crdt.Counts

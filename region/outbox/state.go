@@ -20,9 +20,11 @@ import (
 // them is sent again, and sinks pass over what they have.
 const MaxMarks = 1 << 16
 
-// State is the outbox of a generation. In a region that does not emit the job the cursors stand still; one that emitted it before goes on
+// State is the outbox of one outlet of a generation. In a region that does not emit the job the cursors stand still; one that emitted it before goes on
 // marking changes for the region that took over.
 type State struct {
+	// Outlet is the name of the outlet, "" for Kafka's.
+	Outlet string
 	// Full is the cursor: windows that end at or below it were sent complete. Those that end above it, up to Partial,
 	// were sent incomplete. Partial is never below Full.
 	Full, Partial int64
@@ -116,11 +118,11 @@ func (o *State) Note() {
 // with its sign bit inverted, and a key, the index of the last change.
 const nameOf = 'd'
 
-// Key returns what the names of a generation's marks begin with; of all for none.
+// Key returns what the names of the marks of a generation's Kafka outlet begin with; of all for none.
 func Key(id ...byte) []byte { return keyspace.MetaKey([]byte{nameOf}, id) }
 
-func markKey(id crdt.GenerationID, end int64, key string) []byte {
-	return append(binary.BigEndian.AppendUint64(Key(id[:]...), uint64(end)^1<<63), key...)
+func (o *State) markKey(id crdt.GenerationID, end int64, key string) []byte {
+	return append(binary.BigEndian.AppendUint64(o.Key(id), uint64(end)^1<<63), key...)
 }
 
 // Load takes a stored mark, by what its name has behind the generation.
@@ -129,11 +131,11 @@ func (o *State) Load(name, value *registry.Reader) {
 	o.marks.put(window{end, string(name.Rest())}, value.Uvarint())
 }
 
-// Marks lists the marks of a generation in a view of the store, in order of window end and key, at most limit.
-func Marks(view *keyspace.View, id crdt.GenerationID, limit int) ([]Mark, error) {
+// Marks lists the marks in a view of the store, in order of window end and key, at most limit.
+func (o *State) Marks(view *keyspace.View, id crdt.GenerationID, limit int) ([]Mark, error) {
 	var list []Mark
 	var bad error
-	from, to := keyspace.PrefixRange(Key(id[:]...))
+	from, to := keyspace.PrefixRange(o.Key(id))
 	err := view.Scan(from, to, func(key, value []byte) bool {
 		index, n := binary.Uvarint(value)
 		if rest := key[len(from):]; n > 0 && len(rest) >= 8 && len(list) < limit {

@@ -65,7 +65,7 @@ func (s *Step) mark(k window) {
 		return
 	}
 	s.marks.put(k, s.Index)
-	s.Set(markKey(s.Generation, k.end, k.key), binary.AppendUvarint(nil, s.Index))
+	s.Set(s.markKey(s.Generation, k.end, k.key), binary.AppendUvarint(nil, s.Index))
 	if s.Pending == 0 || k.end < s.Oldest {
 		s.Oldest = k.end
 	}
@@ -75,8 +75,8 @@ func (s *Step) mark(k window) {
 // Rewind takes the cursors back to t, forgets all marks, and cancels the open plan: whatever ends above t is sent again.
 func (s *Step) Rewind(t int64) {
 	if s.Pending > 0 {
-		_, end := keyspace.PrefixRange(Key(s.Generation[:]...))
-		s.Wipe(markKey(s.Generation, crdt.MinTime, ""), end)
+		_, end := keyspace.PrefixRange(s.Key(s.Generation))
+		s.Wipe(s.markKey(s.Generation, crdt.MinTime, ""), end)
 	}
 	if s.Open != nil {
 		s.Shown = max(s.Shown, s.Open.To)
@@ -92,7 +92,7 @@ func (s *Step) Forget() {
 	if s.Pending == 0 || s.Oldest > s.Horizon {
 		return
 	}
-	s.Clear(markKey(s.Generation, crdt.MinTime, ""), markKey(s.Generation, s.Horizon+1, ""))
+	s.Clear(s.markKey(s.Generation, crdt.MinTime, ""), s.markKey(s.Generation, s.Horizon+1, ""))
 	for k := range s.marks.index {
 		if k.end <= s.Horizon {
 			s.marks.delete(k)
@@ -150,7 +150,7 @@ func (s *Step) Done(c *Done) {
 		k := window{m.End, string(m.Key)}
 		if index, ok := s.marks.index[k]; ok && (index <= c.Index || mutant.On("done-clears-newer")) {
 			s.marks.delete(k)
-			s.Set(markKey(s.Generation, k.end, k.key), nil)
+			s.Set(s.markKey(s.Generation, k.end, k.key), nil)
 		}
 	}
 	s.Note()

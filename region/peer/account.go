@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/job"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/outbox"
@@ -32,9 +34,8 @@ func (s *Shard) Shown(g *shard.Generation) int64 {
 
 // Account asks a region, node by node, for what it has sent before the owner of an epoch took over, see shard.Snapshot.Account. It
 // fails with shard.ErrNoAccount where the region will never tell, and with shard.ErrAccountLater for everything that passes.
-func (s *Shard) Account(ctx context.Context, from crdt.RegionID, id crdt.GenerationID, epoch uint64, at crdt.Frontier) (
-	*shard.Account, error,
-) {
+func (s *Shard) Account(ctx context.Context, from crdt.RegionID, id crdt.GenerationID, outlet string, epoch uint64,
+	at crdt.Frontier) (*shard.Account, error) {
 	err := fmt.Errorf("%w: no node of region %s is known", shard.ErrAccountLater, from)
 	for _, p := range s.pullers {
 		if p.peer.Region != from {
@@ -43,6 +44,7 @@ func (s *Shard) Account(ctx context.Context, from crdt.RegionID, id crdt.Generat
 		for _, address := range p.addresses() {
 			a, e := s.account(ctx, address, &peerv1.AccountRequest{
 				Hello: s.o.Hello(s.o.Replica.Config().Shard), Generation: id[:], Epoch: epoch, At: crdt.AppendFrontier(nil, at),
+				Outlet: outlet,
 			})
 			switch status.Code(e) {
 			case codes.OK:
@@ -108,7 +110,7 @@ func (s *Server) Account(in *peerv1.AccountRequest, stream grpc.ServerStreamingS
 	if sh == nil {
 		return router.Status(&group.NotLeaderError{Leader: elsewhere}, s.address)
 	}
-	a, err := sh.accountOf(crdt.GenerationID(in.Generation), in.Epoch, at)
+	a, err := sh.accountOf(crdt.GenerationID(in.Generation), cmp.Or(in.Outlet, job.KafkaKind), in.Epoch, at)
 	switch {
 	case errors.Is(err, shard.ErrNoAccount):
 		return status.Error(codes.FailedPrecondition, err.Error())
@@ -133,11 +135,11 @@ func (s *Server) Account(in *peerv1.AccountRequest, stream grpc.ServerStreamingS
 	return stream.Send(out)
 }
 
-func (s *Shard) accountOf(id crdt.GenerationID, epoch uint64, at crdt.Frontier) (a *shard.Account, err error) {
+func (s *Shard) accountOf(id crdt.GenerationID, outlet string, epoch uint64, at crdt.Frontier) (a *shard.Account, err error) {
 	snap, err := s.o.Replica.Snapshot()
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, snap.Close()) }()
-	return snap.Account(id, epoch, at)
+	return snap.Account(id, outlet, epoch, at)
 }

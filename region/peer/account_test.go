@@ -21,7 +21,7 @@ func TestAnAccountOfWhatWasSent(t *testing.T) {
 	owner, next := w.Region("a"), w.Region("b")
 	epoch := uint64(ownership.EpochOf(2, 2))
 	ask := func(of uint64, at crdt.Frontier) (*shard.Account, error) {
-		return next.Shard.Account(context.Background(), "a", j.ID, of, at)
+		return next.Shard.Account(context.Background(), "a", j.ID, "kafka", of, at)
 	}
 	owner.Must(j.Step(peertest.Source("a", 0), "x", 0, 40, "k"))
 	next.Must(j.Step(peertest.Source("b", 0), "x", 0, 40, "k"))

@@ -40,9 +40,9 @@ type Summary struct {
 // summaryOf returns how a shard stands; the floor is for the caller to fill in.
 func summaryOf(st *shard.State, g *shard.Generation, self crdt.RegionID) *Summary {
 	s := &Summary{Generation: g.ID, Frontier: g.Points(), Horizon: g.Horizon, Watermark: g.Watermark, Floor: crdt.MinTime,
-		Sent: crdt.MinTime, Shown: g.Outbox.Shown}
+		Sent: crdt.MinTime, Shown: g.Shown()}
 	if st.Owns() && st.Emits(g) {
-		s.Sent = g.Outbox.Sent()
+		s.Sent = g.Sent()
 	}
 	for _, region := range g.Origins() {
 		if g.Declared(region) {

@@ -40,10 +40,10 @@ var (
 	ErrNoAccount = errors.New("what was sent is not known")
 )
 
-// Account returns what this region has sent before the owner of an epoch took over from it, as it stands at or above some points;
+// Account returns what this region has sent by an outlet before the owner of an epoch took over from it, as it stands at or above some points;
 // without its Marks where there are none. What it says once stays true, of any replica and however old.
-func (s *Snapshot) Account(id crdt.GenerationID, epoch uint64, at crdt.Frontier) (*Account, error) {
-	g, next := s.Generation(id), ownership.Epoch(epoch)
+func (s *Snapshot) Account(id crdt.GenerationID, outlet string, epoch uint64, at crdt.Frontier) (*Account, error) {
+	g, next := s.Generation(id).For(outlet), ownership.Epoch(epoch)
 	switch {
 	case s.Epoch() < next:
 		return nil, fmt.Errorf("%w: the region has not heard of epoch %v", ErrAccountLater, next)

@@ -129,8 +129,10 @@ func (a *applier) add(g *Generation, c *Advance) {
 	if len(keep) == 0 {
 		return
 	}
-	if a.accounts(g) {
-		box := a.outbox(g)
+	for box := range a.outboxes(g) {
+		if !accounts(box) {
+			continue
+		}
 		for i := range keep {
 			box.Touch(g.Job.Window, keep[i].Slot)
 		}

@@ -74,6 +74,7 @@ const (
 	KindSourceResumed
 	KindTableSweep
 	KindJobApplyTagged
+	KindOutlet
 	kindEnd // one above the greatest
 )
 

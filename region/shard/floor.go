@@ -38,7 +38,7 @@ func floorBase(members []crdt.RegionID, g *Generation, unreachable []crdt.Region
 		base = g.Partial
 	}
 	if emits && !mutant.On("outbox-ignored") {
-		base = min(base, g.Outbox.Sent())
+		base = min(base, g.Sent())
 	}
 	if mutant.On("retention-ignores-unreachable") {
 		return base

@@ -33,6 +33,7 @@ func (a *applier) addGeneration(c *AddGeneration) {
 	g := &Generation{ID: c.ID, Name: c.Name, Meaning: c.Meaning, Pinned: c.Pinned, Job: j, Horizon: crdt.MinTime,
 		Watermark: crdt.MinTime, Partial: crdt.MinTime, origins: map[crdt.RegionID]*originState{},
 		Outbox: outbox.New()}
+	a.fitOutlets(g)
 	a.enterGeneration(g)
 	a.Set(fileKey(g.ID), j.File)
 	a.end(Applied, "")
@@ -56,12 +57,18 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 		a.end(Malformed, "%v", err)
 		return
 	}
-	silent := !a.st.Emits(g)
+	emitted := map[string]bool{}
+	for box := range a.outboxes(g) {
+		emitted[box.Outlet] = box.Emits
+	}
 	g = a.edit(c.ID)
 	g.Job = j
-	if silent && a.st.Emits(g) {
-		a.outbox(g).Rewind(g.Horizon) // what changed meanwhile was not marked
-		g.Outbox.Until = 0            // or for another owner
+	a.fitOutlets(g)
+	for box := range a.outboxes(g) {
+		if box.Emits && !emitted[box.Outlet] {
+			box.Rewind(g.Horizon) // what changed meanwhile was not marked
+			box.Until = 0         // or for another owner
+		}
 	}
 	a.Set(fileKey(g.ID), j.File)
 	a.end(Applied, "")
@@ -77,6 +84,9 @@ func (a *applier) dropGeneration(c *DropGeneration) {
 	a.Drops = append(a.Drops, Drop{Generation: c.ID, All: true})
 	for _, prefix := range generationPrefixes(c.ID) {
 		a.Clear(keyspace.PrefixRange(prefix))
+	}
+	if len(g.outlets) > 0 { // older builds write the same for all others
+		a.Clear(keyspace.PrefixRange(outbox.OutletKey(c.ID[:]...)))
 	}
 	a.change = Change{Generation: c.ID, Whole: true}
 	a.end(Applied, "")

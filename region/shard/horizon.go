@@ -35,7 +35,9 @@ func (a *applier) raise(g *Generation, h int64) {
 			a.Drops = append(a.Drops, Drop{Generation: g.ID, Origin: region, Copy: origin.staged.copy, UpTo: h})
 		}
 	}
-	a.outbox(g).Forget()
+	for box := range a.outboxes(g) {
+		box.Forget()
+	}
 	a.change.Whole = true
 }
 

@@ -158,7 +158,7 @@ func (a *applier) install(c *Install) {
 	for _, sp := range sortedPoints(c.To) {
 		a.move(g, sp.Source, sp.Point)
 	}
-	a.outbox(g).Rewind(g.Horizon) // any row may have changed
+	a.rewind(g) // any row may have changed
 	a.tick(g)
 	a.change.Whole = true
 	a.end(Applied, "")

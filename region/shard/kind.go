@@ -4,7 +4,6 @@ import (
 	"reflect"
 	"strconv"
 
-	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/region/outbox"
 	"github.com/watershed-db/watershed/region/ownedlog"
 	"github.com/watershed-db/watershed/region/registry"
@@ -47,25 +46,12 @@ func onOwnedLog[C any, P command[C]](apply func(s *ownedlog.Step, c P)) rule {
 	})
 }
 
-// onOutbox is ruleFor of a command that region/outbox applies.
+// onOutbox is ruleFor of a command about the outbox of the Kafka outlet.
 func onOutbox[C any, P interface {
-	command[C]
-	Of() crdt.GenerationID
-}](name string, apply func(s *outbox.Step, c P)) rule {
-	return ruleFor(1, name, func(a *applier, c P) {
-		g := a.st.generations[c.Of()]
-		if g == nil {
-			a.unknown()
-			return
-		}
-		s, next := a.outbox(g), g.Outbox
-		s.State = &next
-		a.end(Applied, "")
-		if apply(s, c); s.Changed {
-			g = a.edit(g.ID)
-			g.Outbox, g.Watermark, g.Partial = next, s.Watermark, s.PartialWatermark
-		}
-	})
+	*C
+	outbox.Command
+}](name string) rule {
+	return ruleFor(1, name, func(a *applier, c P) { a.onOutlet("", c) })
 }
 
 // rules has a line for each kind of command. A command of an earlier format keeps its body and what it does to the state while that format
@@ -83,8 +69,8 @@ var rules = [Kinds]rule{
 	KindStageChunk:       ruleFor(1, "stage_chunk", (*applier).stageChunk),
 	KindStageAbandon:     ruleFor(1, "stage_abandon", (*applier).stageAbandon),
 	KindInstall:          ruleFor(1, "install", (*applier).install),
-	KindPlan:             onOutbox("plan", (*outbox.Step).Plan),
-	KindDone:             onOutbox("done", (*outbox.Step).Done),
+	KindPlan:             onOutbox[outbox.Plan]("plan"),
+	KindDone:             onOutbox[outbox.Done]("done"),
 	KindJobApply:         ruleFor(1, "job_apply", func(a *applier, c *JobApply) { a.jobApply(c, registry.Tag{}) }),
 	KindJobDelete:        ruleFor(1, "job_delete", (*applier).jobDelete),
 	KindRegistryCopy:     ruleFor(1, "registry_copy", (*applier).registryCopy),
@@ -117,11 +103,12 @@ var rules = [Kinds]rule{
 	KindSealLog:          ruleFor(1, "", (*applier).sealLog),
 	KindHoldLog:          ruleFor(1, "", (*applier).holdLog),
 	KindTellSeals:        ruleFor(1, "", (*applier).tellSeals),
-	KindInherit:          onOutbox("inherit", (*outbox.Step).Inherit),
-	KindUnsent:           onOutbox("unsent", (*outbox.Step).Unsent),
+	KindInherit:          onOutbox[outbox.Inherit]("inherit"),
+	KindUnsent:           onOutbox[outbox.Unsent]("unsent"),
 	KindSourceResumed:    ruleFor(2, "source_resumed", (*applier).sourceResumed),
 	KindTableSweep:       onTables(2, "table_sweep", (*tables.Step).Sweep),
 	KindJobApplyTagged:   ruleFor(2, "job_apply_tagged", func(a *applier, c *JobApplyTagged) { a.jobApply(&c.JobApply, c.Tag) }),
+	KindOutlet:           ruleFor(5, "outlet", func(a *applier, c *outbox.For) { a.onOutlet(c.Outlet, c.Command) }),
 }
 
 // kinds has the kind of each type of command.

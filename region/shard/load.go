@@ -63,6 +63,7 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	l.scan(nameOrigin, l.origin)
 	l.scan(nameStanding, l.standing)
 	l.scanName(outbox.Key(), func(name, value *registry.Reader) { l.of(name).Outbox.Load(name, value) })
+	l.scanName(outbox.OutletKey(), l.outletMark)
 	l.scan(nameEntry, l.entry)
 	l.scan(nameDecided, l.decided)
 	l.scan(nameStopped, l.stopped)
@@ -72,6 +73,9 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	st.tables = tables.Load(l.scanName)
 	for _, g := range st.generations {
 		g.Outbox.Note()
+		for i := range g.outlets {
+			g.outlets[i].Note()
+		}
 	}
 	st.registry.Sort()
 	return st, l.err

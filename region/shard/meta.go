@@ -21,7 +21,7 @@ import (
 //	'k' generation region                     head of an origin
 //	'p' generation source                     state of a source
 //	'h' generation source count (8)          a mark the source stood at
-//	'd' ...                                   of region/outbox
+//	'd' ..., 'D' ...                          of region/outbox
 //	'r' position (8)                          registry entry
 //	'c' generation source                     first point, decided here, and the topic's id
 //	't' generation source                     why the source was stopped
@@ -110,7 +110,10 @@ func (g *Generation) appendHead(b []byte) []byte {
 	b = appendVarint(registry.AppendPins(b, g.Pinned), g.Horizon)
 	b = appendVarint(appendVarint(b, g.Watermark), g.Partial)
 	b = appendUvarint(registry.AppendRegions(b, g.Excluded), g.Expired)
-	return g.Outbox.Append(b)
+	if b = g.Outbox.Append(b); len(g.outlets) > 0 { // from format 5 on
+		b = outbox.AppendList(b, g.outlets)
+	}
+	return b
 }
 
 func (g *Generation) readHead(r *registry.Reader) {
@@ -118,7 +121,9 @@ func (g *Generation) readHead(r *registry.Reader) {
 	g.Name, g.Meaning, g.Pinned = r.Text(registry.MaxName), r.Take32(), r.Pins()
 	g.Horizon, g.Watermark, g.Partial = r.Varint(), r.Varint(), r.Varint()
 	g.Excluded, g.Expired = r.Regions(), r.Uvarint()
-	g.Outbox.Read(r)
+	if g.Outbox.Read(r); r.Err == nil && len(r.B) > 0 {
+		g.outlets = outbox.ReadList(r)
+	}
 }
 
 func (origin *originState) appendHead(b []byte) []byte {

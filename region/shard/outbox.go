@@ -17,10 +17,10 @@ func (g *Generation) Sends() bool {
 	return len(g.Job.Emit.Sinks) > 0 && g.Job.Window.Kind != keyspace.Session
 }
 
-// outbox returns this command's Step on the outbox of an edited generation.
-func (a *applier) outbox(g *Generation) *outbox.Step {
-	return &outbox.Step{Shard: a, State: &g.Outbox, Generation: g.ID, Sources: g, Index: a.index, Horizon: g.Horizon,
-		Watermark: g.Watermark, PartialWatermark: g.Partial, Emits: a.st.Emits(g), Epoch: a.st.Epoch()}
+// outbox returns this command's Step on an outbox of a generation.
+func (a *applier) outbox(g *Generation, box *outbox.State) *outbox.Step {
+	return &outbox.Step{Shard: a, State: box, Generation: g.ID, Sources: g, Index: a.index, Horizon: g.Horizon,
+		Watermark: g.Watermark, PartialWatermark: g.Partial, Emits: a.st.Emits(g) && (box.Outlet != "" || g.hasKafka()), Epoch: a.st.Epoch()}
 }
 
 // changeOwner adapts the outboxes when the region becomes the shard's owner or ceases to be it. former is the owner before.
@@ -29,17 +29,20 @@ func (a *applier) changeOwner(former crdt.RegionID) {
 		if !g.Sends() || g.Job.Emit.EveryRegion {
 			continue
 		}
-		if s := a.outbox(a.edit(g.ID)); a.st.Owns() {
-			s.Succeed(former, former == a.cfg.Self, a.st.Format)
-		} else {
-			s.Cede()
+		g = a.edit(g.ID)
+		for _, box := range g.Outboxes() {
+			if s := a.outbox(g, box); a.st.Owns() {
+				s.Succeed(former, former == a.cfg.Self, a.st.Format)
+			} else {
+				s.Cede()
+			}
 		}
 	}
 }
 
-// accounts reports whether changes of a generation's rows are marked: for the sinks, or for the next owner.
-func (a *applier) accounts(g *Generation) bool {
-	return g.Outbox.Until > 0 && !mutant.On("former-owner-marks-nothing") || a.st.Emits(g)
+// accounts reports whether changes of rows are marked in an outbox: for the sink, or for the next owner.
+func accounts(box *outbox.Step) bool {
+	return box.Until > 0 && !mutant.On("former-owner-marks-nothing") || box.Emits
 }
 
 // Settled returns the window end up to which rows are final, given that a shard at the points at has sent everything up to sent:

@@ -100,7 +100,7 @@ func (a *applier) resume(change func()) {
 	for _, g := range silent {
 		if a.st.Emits(g) {
 			g = a.edit(g.ID)
-			a.outbox(g).Rewind(g.Horizon)
+			a.rewind(g)
 		}
 	}
 }

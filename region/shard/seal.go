@@ -84,7 +84,7 @@ func (a *applier) void(g *Generation, region crdt.RegionID) {
 	origin.copy, origin.declared = origin.next, false
 	origin.next++
 	a.forgetPoints(g, origin)
-	a.outbox(g).Rewind(g.Horizon)
+	a.rewind(g)
 	a.change.Whole = true
 }
 

@@ -288,7 +288,7 @@ func (r *ownerRegion) inherit(from *ownerRegion) bool {
 			r.w.t.Fatal(err)
 		}
 		defer s.Close()
-		a, err := s.Account(r.w.id, uint64(st.Epoch()), at)
+		a, err := s.Account(r.w.id, "kafka", uint64(st.Epoch()), at)
 		if err != nil {
 			return nil
 		}

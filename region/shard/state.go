@@ -50,7 +50,9 @@ type Generation struct {
 	Excluded           []crdt.RegionID // unreachable regions that Partial leaves out; sorted
 	// Expired counts records of this region's Advances that the horizon had already passed: a metric, in no digest.
 	Expired uint64
+	// Outbox is that of the Kafka outlet, or that of the outlet that For was called with.
 	Outbox  outbox.State
+	outlets []outbox.State // of all other outlets, by name
 
 	origins map[crdt.RegionID]*originState
 }
@@ -205,7 +207,7 @@ func (origin *originState) put(st SourceState) {
 // clone copies what commands change in place; origins are cloned when one is edited.
 func (g *Generation) clone() *Generation {
 	c := *g
-	c.origins = maps.Clone(g.origins)
+	c.origins, c.outlets = maps.Clone(g.origins), slices.Clone(g.outlets)
 	return &c
 }
 

@@ -1885,8 +1885,9 @@ type AccountRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
 	Generation    []byte                 `protobuf:"bytes,2,opt,name=generation,proto3" json:"generation,omitempty"`
-	Epoch         uint64                 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"` // of the owner that asks
-	At            []byte                 `protobuf:"bytes,4,opt,name=at,proto3" json:"at,omitempty"`        // crdt.AppendFrontier: the region must stand at or above it; empty: marks are left out
+	Epoch         uint64                 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`  // of the owner that asks
+	At            []byte                 `protobuf:"bytes,4,opt,name=at,proto3" json:"at,omitempty"`         // crdt.AppendFrontier: the region must stand at or above it; empty: marks are left out
+	Outlet        string                 `protobuf:"bytes,5,opt,name=outlet,proto3" json:"outlet,omitempty"` // whose account it is; empty: kafka
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1947,6 +1948,13 @@ func (x *AccountRequest) GetAt() []byte {
 		return x.At
 	}
 	return nil
+}
+
+func (x *AccountRequest) GetOutlet() string {
+	if x != nil {
+		return x.Outlet
+	}
+	return ""
 }
 
 type AccountResponse struct {
@@ -2281,14 +2289,15 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"generation\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\fR\x06source\x12\x14\n" +
 	"\x05point\x18\x03 \x01(\fR\x05point\x12\x14\n" +
-	"\x05shard\x18\x04 \x01(\rR\x05shard\"\x86\x01\n" +
+	"\x05shard\x18\x04 \x01(\rR\x05shard\"\x9e\x01\n" +
 	"\x0eAccountRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\fR\n" +
 	"generation\x12\x14\n" +
 	"\x05epoch\x18\x03 \x01(\x04R\x05epoch\x12\x0e\n" +
-	"\x02at\x18\x04 \x01(\fR\x02at\"\x90\x01\n" +
+	"\x02at\x18\x04 \x01(\fR\x02at\x12\x16\n" +
+	"\x06outlet\x18\x05 \x01(\tR\x06outlet\"\x90\x01\n" +
 	"\x0fAccountResponse\x122\n" +
 	"\x04head\x18\x01 \x01(\v2\x1e.watershed.peer.v1.AccountHeadR\x04head\x127\n" +
 	"\achanged\x18\x02 \x03(\v2\x1d.watershed.peer.v1.ChangedRowR\achanged\x12\x10\n" +

@@ -1,0 +1,86 @@
+package emission
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/emit"
+)
+
+// reasons keeps why the outlets of a shard wait, and tells it for each generation as one text.
+type reasons struct {
+	tell func(id crdt.GenerationID, why string)
+
+	mu  sync.Mutex
+	why map[crdt.GenerationID]map[string]string // by outlet
+}
+
+// set notes why an outlet waits; nil: it does not.
+func (r *reasons) set(n name, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.why == nil {
+		r.why = map[crdt.GenerationID]map[string]string{}
+	}
+	of := r.why[n.id]
+	switch {
+	case err == nil:
+		if delete(of, n.sink); len(of) == 0 {
+			delete(r.why, n.id)
+		}
+	case of == nil:
+		of = map[string]string{}
+		r.why[n.id] = of
+		fallthrough
+	default:
+		of[n.sink] = fmt.Sprintf("sink %s: %v", n.sink, err)
+	}
+	r.tell(n.id, strings.Join(slices.Sorted(maps.Values(of)), "; "))
+}
+
+// reasonOf returns the label under which the metrics count an outlet that waits after an error, "" for nil.
+func reasonOf(err error) string {
+	switch newer := new(emit.EpochError); {
+	case err == nil:
+		return ""
+	case errors.Is(err, ErrStranger):
+		return "stranger"
+	case errors.Is(err, ErrNewerEpoch), errors.As(err, &newer):
+		return "newer_epoch"
+	case errors.Is(err, ErrCursorLost):
+		return "cursor_lost"
+	case errors.Is(err, ErrCursorVersion):
+		return "cursor_version"
+	case errors.Is(err, errNoQuorum):
+		return "no_quorum"
+	case errors.Is(err, emit.ErrShape):
+		return "shape"
+	}
+	return "sink"
+}
+
+// hold notes, for the metrics and for `job show`, why the outlet's rows wait; nil: they don't.
+func (r *runner) hold(err error) {
+	if err == nil && r.held == "" {
+		return
+	}
+	r.e.reasons.set(r.name, err)
+	reason := reasonOf(err)
+	r.e.c.Metrics.hold(r.job, r.sink, r.held, reason)
+	r.held = reason
+}
+
+// complain logs a failure, once a minute; the metric counts them all.
+func (r *runner) complain(err error) {
+	r.e.c.Metrics.failed(r.job)
+	if now := time.Now(); now.Sub(r.complained) >= complainEvery {
+		r.complained = now
+		r.logger.Warn("rows cannot be sent; they are kept and tried again", "job", r.job, "error", err)
+	}
+}
