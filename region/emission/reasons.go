@@ -59,8 +59,6 @@ func reasonOf(err error) string {
 		return "cursor_version"
 	case errors.Is(err, errNoQuorum):
 		return "no_quorum"
-	case errors.Is(err, emit.ErrShape):
-		return "shape"
 	}
 	return "sink"
 }

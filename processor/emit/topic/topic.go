@@ -72,7 +72,7 @@ func (o *outlet) check(ctx context.Context) error {
 	for _, s := range o.sinks {
 		found, err := o.opener.client.Describe(ctx, s.Topic)
 		if t := found[s.Topic]; err == nil && t.Refused == nil && t.Partitions == 0 {
-			return fmt.Errorf("%w: topic %s does not exist: create it", emit.ErrShape, s.Topic)
+			return fmt.Errorf("%w: topic %s does not exist (UNKNOWN_TOPIC_OR_PARTITION): create it", emit.ErrShape, s.Topic)
 		}
 	}
 	return nil
