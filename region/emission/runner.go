@@ -118,8 +118,10 @@ func (r *runner) run(ctx context.Context) {
 		}
 		err := r.step(ctx, st, g, plan)
 		if err == nil {
-			r.hold(r.stranger(nil))
-			wait = firstPause
+			if g.Outbox.Open == nil || r.written(g) { // a sink that opens may still refuse the batch
+				r.hold(r.stranger(nil))
+				wait = firstPause
+			}
 			continue
 		}
 		if ctx.Err() == nil {
