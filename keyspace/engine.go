@@ -34,6 +34,7 @@ type engine struct {
 	fs      vfs.FS
 	dir     string
 	db      *pebble.DB
+	splits  splits
 	holders atomic.Int64
 	dispose atomic.Bool // remove the directory when it is closed
 }
@@ -58,10 +59,13 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 		Merger:             cellMerger,
 		MemTableSize:       o.memTable,
 		FormatMajorVersion: pebbleFormat,
-		Logger:             pebbleLogger{o.logger, o.fatal},
-		ReadOnly:           o.readOnly,
-		ErrorIfExists:      o.create,
-		ErrorIfNotExists:   !o.create,
+		// A window's slots lie in a few files that overlap. Compactions begin when six do, not two: most slots expire first.
+		L0CompactionThreshold: 12,
+		L0StopWritesThreshold: 36,
+		Logger:                pebbleLogger{o.logger, o.fatal},
+		ReadOnly:              o.readOnly,
+		ErrorIfExists:         o.create,
+		ErrorIfNotExists:      !o.create,
 		// A database that can't write stops its process: an fsync that failed is never retried, and another replica leads.
 		EventListener: &pebble.EventListener{
 			BackgroundError: o.fatal,
@@ -74,11 +78,13 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 	// The default scheduler looks ten times a second whether more compactions are allowed than were; here that never
 	// changes, and a store for every shard would wake an idle node all the time.
 	opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
+	e := &engine{fs: o.fs, dir: dir}
+	opts.Experimental.SpanPolicyFunc = e.splits.policy
 	db, err := pebble.Open(dir, opts)
 	if err != nil {
 		return nil, fmt.Errorf("open database %s: %w", dir, err)
 	}
-	e := &engine{fs: o.fs, dir: dir, db: db}
+	e.db = db
 	e.holders.Store(1)
 	if o.create {
 		err = db.Set(keyFormat, binary.BigEndian.AppendUint32(nil, formatVersion), pebble.NoSync)
@@ -165,6 +171,7 @@ func (e *engine) write(tables []*table) error {
 	if err := e.writeApart(tables[len(tables)-1]); err != nil {
 		return err
 	}
+	e.splits.note(tables)
 	size := int64(1 << 10)
 	for _, t := range tables {
 		size += t.bytes
@@ -245,13 +252,16 @@ func appendSlots(b *pebble.Batch, t *table) error {
 		key = appendCopy(key[:0], c)
 		prefix := len(key)
 		for _, time := range times {
-			tt := ct.times[time]
-			for n, i := range tt.sorted() {
-				if n%2 == 1 && mutant.On("half-a-table-written") {
+			r, err := ct.times[time].merged()
+			if err != nil {
+				return err
+			}
+			for i := range r.entries {
+				if i%2 == 1 && mutant.On("half-a-table-written") {
 					continue
 				}
-				o := tt.operand(i)
-				key = append(appendTime(key[:prefix], time), tt.entries[i].tail...)
+				o := r.operand(i)
+				key = append(appendTime(key[:prefix], time), r.tail(i)...)
 				value = append(appendOperandHead(value[:0], o.lo, o.hi), o.cell...)
 				if err := b.Merge(key, value, nil); err != nil {
 					return err

@@ -2,10 +2,10 @@ package keyspace
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
-	"sort"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -88,7 +88,11 @@ func (it *Iter) SeekGE(s crdt.Slot) bool {
 // gather sums up the least slot that any layer stands at, and moves those layers past it.
 func (it *Iter) gather() bool {
 	it.slot, it.cell = crdt.Slot{}, nil
-	if it.err = errors.Join(it.err, it.db.err); it.err != nil {
+	it.err = cmp.Or(it.err, it.db.err)
+	for _, c := range it.cursors {
+		it.err = cmp.Or(it.err, c.err)
+	}
+	if it.err != nil {
 		return false
 	}
 	time, ok := it.least()
@@ -97,7 +101,7 @@ func (it *Iter) gather() bool {
 	}
 	it.sum.reset()
 	for _, c := range it.cursors {
-		if c.valid() && c.time() == time && c.tail() == string(it.tail) {
+		if c.valid() && c.time() == time && bytes.Equal(c.tail(), it.tail) {
 			it.sum.push(c.operand())
 			c.next()
 		}
@@ -119,7 +123,7 @@ func (it *Iter) least() (time int64, ok bool) {
 		time, it.tail, ok = it.db.time, append(it.tail[:0], it.db.tail...), true
 	}
 	for _, c := range it.cursors {
-		if c.valid() && (!ok || c.time() < time || c.time() == time && c.tail() < string(it.tail)) {
+		if c.valid() && (!ok || c.time() < time || c.time() == time && bytes.Compare(c.tail(), it.tail) < 0) {
 			time, it.tail, ok = c.time(), append(it.tail[:0], c.tail()...), true
 		}
 	}
@@ -150,8 +154,9 @@ type tableCursor struct {
 	times []int64
 	of    []*timeTable
 	at    int // into times
-	order []int32
-	i     int // into order
+	run   run // of[at], merged
+	i     int // into run
+	err   error
 }
 
 func newTableCursor(ct *copyTable, from, to int64) *tableCursor {
@@ -171,20 +176,22 @@ func newTableCursor(ct *copyTable, from, to int64) *tableCursor {
 
 func (c *tableCursor) valid() bool      { return c.at < len(c.times) }
 func (c *tableCursor) time() int64      { return c.times[c.at] }
-func (c *tableCursor) tail() string     { return c.of[c.at].entries[c.order[c.i]].tail }
-func (c *tableCursor) operand() operand { return c.of[c.at].operand(c.order[c.i]) }
+func (c *tableCursor) tail() []byte     { return c.run.tail(c.i) }
+func (c *tableCursor) operand() operand { return c.run.operand(c.i) }
 
 func (c *tableCursor) first() { c.enter(0) }
 
 // enter moves to the first slot of times[at].
 func (c *tableCursor) enter(at int) {
 	if c.at, c.i = at, 0; c.valid() {
-		c.order = c.of[at].sorted()
+		if c.run, c.err = c.of[at].merged(); c.err != nil {
+			c.at = len(c.times)
+		}
 	}
 }
 
 func (c *tableCursor) next() {
-	if c.i++; c.i == len(c.order) {
+	if c.i++; c.i == len(c.run.entries) {
 		c.enter(c.at + 1)
 	}
 }
@@ -192,12 +199,10 @@ func (c *tableCursor) next() {
 func (c *tableCursor) seek(time int64, tail []byte) {
 	at, found := slices.BinarySearch(c.times, time)
 	c.enter(at)
-	if !found {
+	if !found || !c.valid() {
 		return
 	}
-	entries := c.of[at].entries
-	c.i = sort.Search(len(c.order), func(i int) bool { return entries[c.order[i]].tail >= string(tail) })
-	if c.i == len(c.order) {
+	if c.i = c.run.search(tail); c.i == len(c.run.entries) {
 		c.enter(at + 1)
 	}
 }

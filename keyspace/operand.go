@@ -66,7 +66,9 @@ var cellMerger = &pebble.Merger{
 		if err != nil {
 			return nil, err
 		}
-		return &merging{lo: o.lo, hi: o.hi, one: bytes.Clone(value)}, nil
+		m := &merging{lo: o.lo, hi: o.hi}
+		m.one = append(m.short[:0], value...)
+		return m, nil
 	},
 }
 
@@ -75,6 +77,7 @@ type merging struct {
 	lo, hi uint64
 	one    []byte     // the first operand, while there is no other
 	sum    *crdt.Cell // else
+	short  [32]byte   // holds a short first operand: the database begins a merge for every slot that it reads or writes
 }
 
 // MergeNewer implements pebble.ValueMerger.

@@ -216,11 +216,7 @@ func (s *Store) Apply(w *Writes) error {
 	if w.Index <= s.mu.applied.index {
 		return fmt.Errorf("apply index %d at %d: %w", w.Index, s.mu.applied.index, ErrStale)
 	}
-	if err := s.mu.active.apply(w); err != nil {
-		err = fmt.Errorf("apply index %d: %w", w.Index, err)
-		s.fail(err)
-		return err
-	}
+	s.mu.active.apply(w)
 	s.mu.applied = position{w.Index, w.Chain}
 	if s.mu.active.bytes >= s.opts.TableBytes {
 		s.freezeLocked()

@@ -2,17 +2,12 @@ package keyspace
 
 import (
 	"bytes"
-	"fmt"
-	"slices"
-	"strings"
-	"sync"
-	"unsafe"
 
 	"github.com/watershed-db/watershed/crdt"
 )
 
 // table is a stretch of commands held in memory: what they added and deleted since the table before it. While it is
-// active one goroutine writes to it; frozen, it never changes again but for what is derived from it at the first read.
+// active one goroutine writes to it; frozen, what it holds never changes again.
 //
 // Deletions are kept apart from what was added: everything a table holds is newer than its own deletions, which speak
 // of older tables and the database only.
@@ -34,30 +29,8 @@ type copyTable struct {
 	times map[int64]*timeTable
 }
 
-// timeTable is what a table holds of one copy's slots of one time. It may be shared by frozen tables.
-type timeTable struct {
-	index   map[string]int32 // slot keys' tails -> entry; nil if the entries are in order
-	entries []entry
-	bytes   int64
-
-	mu    sync.Mutex // guards, once frozen, order and the entries' cell and enc
-	order []int32    // entries in the order of their tails, made at the first read
-}
-
-// entry is the sum of what a table's commands added to a slot.
-type entry struct {
-	tail   string
-	lo, hi uint64     // applied indexes of the first and the last of them
-	enc    []byte     // the encoded sum, if cell is nil
-	cell   *crdt.Cell // the sum, once there are two to add
-}
-
-// Rough sizes of what holds an entry, in bytes, with its share of maps and slices.
-const (
-	entryBytes = 120
-	cellBytes  = 200
-	metaBytes  = 100
-)
+// Rough sizes of what holds a copy or a time, and a small value, in bytes, with their shares of maps.
+const holderBytes, metaBytes = 120, 100
 
 func newTable() *table {
 	return &table{copies: map[Copy]*copyTable{}, dropped: map[crdt.GenerationID]struct{}{}, meta: newMetaTable()}
@@ -72,8 +45,8 @@ func newTableAfter(t *table) *table {
 
 func (t *table) isEmpty() bool { return t.last == 0 }
 
-// apply folds a command in. Its keys must have been checked. After an error the table is spoilt.
-func (t *table) apply(w *Writes) error {
+// apply folds a command in. Its keys must have been checked.
+func (t *table) apply(w *Writes) {
 	if t.first == 0 {
 		t.first = w.Index
 	}
@@ -82,17 +55,7 @@ func (t *table) apply(w *Writes) error {
 		op := &w.ops[i]
 		switch op.kind {
 		case writeAdd:
-			c := t.copyTable(op.copy)
-			for rest := op.deltas; len(rest) > 0; {
-				n := sameTime(rest)
-				tt := t.timeTable(c, rest[0].Slot.Time, n)
-				for j := range rest[:n] {
-					if err := t.add(tt, &rest[j], w.Index); err != nil {
-						return fmt.Errorf("add to slot %d/%x of %s: %w", rest[j].Slot.Time, rest[j].Slot.Key, op.copy, err)
-					}
-				}
-				rest = rest[n:]
-			}
+			t.add(t.copyTable(op.copy), op.deltas, w.Index)
 		case writeCut:
 			t.cutCopy(op.copy, op.cut)
 		case writeDropGeneration:
@@ -105,7 +68,6 @@ func (t *table) apply(w *Writes) error {
 			t.bytes += t.meta.deleteRange(op.key, op.value)
 		}
 	}
-	return nil
 }
 
 func (t *table) copyTable(c Copy) *copyTable {
@@ -113,60 +75,26 @@ func (t *table) copyTable(c Copy) *copyTable {
 	if ct == nil {
 		ct = &copyTable{times: map[int64]*timeTable{}}
 		t.copies[c] = ct
-		t.bytes += entryBytes
+		t.bytes += holderBytes
 	}
 	return ct
 }
 
-// sameTime returns how many deltas there are at the front whose slots have the first one's time.
-func sameTime(deltas []crdt.Delta) int {
-	n := 1
-	for n < len(deltas) && deltas[n].Slot.Time == deltas[0].Slot.Time {
-		n++
-	}
-	return n
-}
-
-// timeTable returns what c has of a time, to which so many deltas are about to be added.
-func (t *table) timeTable(c *copyTable, time int64, more int) *timeTable {
-	tt := c.times[time]
-	if tt == nil {
-		tt = &timeTable{index: make(map[string]int32, more), entries: make([]entry, 0, more)}
-		c.times[time] = tt
-		t.bytes += entryBytes
-	}
-	return tt
-}
-
-func (t *table) add(tt *timeTable, d *crdt.Delta, index uint64) error {
-	var room [64]byte
-	tail := appendTail(room[:0], d.Slot)
-	grown := int64(0)
-	if i, ok := tt.index[string(tail)]; ok {
-		e := &tt.entries[i]
-		if e.cell == nil {
-			cell, err := crdt.DecodeCell(e.enc)
-			if err != nil {
-				return err
-			}
-			e.cell, e.enc = cell, nil
-			grown += cellBytes
+func (t *table) add(c *copyTable, deltas []crdt.Delta, index uint64) {
+	for len(deltas) > 0 {
+		time := deltas[0].Slot.Time
+		tt := c.times[time]
+		if tt == nil {
+			tt = &timeTable{}
+			c.times[time] = tt
+			t.bytes += holderBytes
 		}
-		if err := e.cell.MergeEncoded(d.Cell); err != nil {
-			return err
-		}
-		e.hi = index
-		grown += int64(len(d.Cell))
-	} else {
-		key := t.arena.copy(tail)
-		s := unsafe.String(unsafe.SliceData(key), len(key)) // the arena never writes a byte twice
-		tt.index[s] = int32(len(tt.entries))
-		tt.entries = append(tt.entries, entry{tail: s, lo: index, hi: index, enc: t.arena.copy(d.Cell)})
-		grown += entryBytes + int64(len(tail)+len(d.Cell))
+		r := runOf(deltas, index)
+		tt.runs = append(tt.runs, r)
+		tt.bytes += r.size()
+		t.bytes += r.size()
+		deltas = deltas[len(r.entries):]
 	}
-	tt.bytes += grown
-	t.bytes += grown
-	return nil
 }
 
 // cutCopy deletes the slots at or below a time.
@@ -194,7 +122,7 @@ func (t *table) dropGeneration(g crdt.GenerationID) {
 		delete(t.copies, c)
 	}
 	t.dropped[g] = struct{}{}
-	t.bytes += entryBytes
+	t.bytes += holderBytes
 }
 
 // hides reports whether t deletes what older tables and the database hold in a slot.
@@ -207,61 +135,11 @@ func (t *table) hides(c Copy, time int64) bool {
 }
 
 // slot returns what t added to a slot.
-func (t *table) slot(c Copy, time int64, tail []byte) (o operand, ok bool) {
-	ct := t.copies[c]
-	if ct == nil {
-		return o, false
+func (t *table) slot(c Copy, time int64, tail []byte) (o operand, ok bool, err error) {
+	if ct := t.copies[c]; ct != nil && ct.times[time] != nil {
+		return ct.times[time].find(tail)
 	}
-	tt := ct.times[time]
-	if tt == nil {
-		return o, false
-	}
-	i, ok := tt.find(tail)
-	if !ok {
-		return o, false
-	}
-	return tt.operand(i), true
-}
-
-// find returns the number of the entry with a tail.
-func (tt *timeTable) find(tail []byte) (i int32, ok bool) {
-	if tt.index != nil {
-		i, ok = tt.index[string(tail)]
-		return i, ok
-	}
-	at, ok := slices.BinarySearchFunc(tt.entries, unsafe.String(unsafe.SliceData(tail), len(tail)),
-		func(e entry, tail string) int { return strings.Compare(e.tail, tail) })
-	return int32(at), ok
-}
-
-// operand returns entry i of a frozen table. The cell's bytes never change.
-func (tt *timeTable) operand(i int32) operand {
-	tt.mu.Lock()
-	defer tt.mu.Unlock()
-	e := &tt.entries[i]
-	if e.cell != nil {
-		e.enc, e.cell = e.cell.AppendTo(nil), nil
-	}
-	return operand{e.lo, e.hi, e.enc}
-}
-
-// sorted returns the numbers of a frozen table's entries in the order of their tails.
-func (tt *timeTable) sorted() []int32 {
-	tt.mu.Lock()
-	defer tt.mu.Unlock()
-	if tt.order == nil {
-		tt.order = make([]int32, len(tt.entries))
-		for i := range tt.order {
-			tt.order[i] = int32(i)
-		}
-		if tt.index == nil {
-			return tt.order
-		}
-		slices.SortFunc(tt.order, func(a, b int32) int {
-			return strings.Compare(tt.entries[a].tail, tt.entries[b].tail)
-		})
-	}
-	return tt.order
+	return o, false, nil
 }
 
 // arena hands out copies of small byte strings from big pieces. It never writes a byte twice: so what is left of a piece when a

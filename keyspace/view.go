@@ -155,7 +155,11 @@ func (v *View) Slot(c Copy, s crdt.Slot) (cell []byte, ok bool, err error) {
 	tail := appendTail(nil, s)
 	var sum summing
 	for _, t := range v.tables {
-		if o, ok := t.slot(c, s.Time, tail); ok {
+		o, ok, err := t.slot(c, s.Time, tail)
+		if err != nil {
+			return nil, false, err
+		}
+		if ok {
 			sum.push(o)
 		}
 		if t.hides(c, s.Time) {

@@ -60,6 +60,8 @@ func openLogStore(dir string, fs vfs.FS, logger hclog.Logger, guard *guard) (*Lo
 		L0StopWritesThreshold:       64,
 		BytesPerSync:                1 << 20,
 	}
+	// Entries are cut off soon, and their size is bounded as it is: compressing them costs more than it saves.
+	opts.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
 	cache := pebble.NewCache(16 << 20)
 	defer cache.Unref()
 	opts.Cache = cache

@@ -1,0 +1,213 @@
+package keyspace
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"sort"
+	"sync"
+
+	"github.com/watershed-db/watershed/crdt"
+)
+
+// run is slots of one time in ascending order of their tails, each once. It never changes. Its entries hold no pointers, so the garbage
+// collector does not look at them.
+type run struct {
+	data    []byte // the tail and the encoded cell of each entry
+	entries []entry
+}
+
+// entry is the sum of what some commands added to a slot.
+type entry struct {
+	lo, hi     uint64 // applied indexes of the first and the last of them
+	tail, cell int    // where they begin in the run's data; the cell ends where the next entry begins
+}
+
+// entryBytes is the size of an entry, and runBytes that of a run without any.
+const entryBytes, runBytes = 32, 64
+
+// runOf copies the longest run that deltas begin with.
+func runOf(deltas []crdt.Delta, index uint64) run {
+	n, size := 0, 0
+	for ; n < len(deltas) && (n == 0 || ascends(deltas[n-1].Slot, deltas[n].Slot)); n++ {
+		size += len(deltas[n].Slot.Key) + classSize + len(deltas[n].Cell)
+	}
+	r := run{data: make([]byte, 0, size), entries: make([]entry, n)}
+	for i := range r.entries {
+		tail := len(r.data)
+		r.data = appendTail(r.data, deltas[i].Slot)
+		r.entries[i] = entry{index, index, tail, len(r.data)}
+		r.data = append(r.data, deltas[i].Cell...)
+	}
+	return r
+}
+
+// ascends reports whether b has the time of a, and a tail that is known to be greater.
+func ascends(a, b crdt.Slot) bool {
+	if a.Time != b.Time {
+		return false
+	}
+	n := min(len(a.Key), len(b.Key))
+	if order := bytes.Compare(a.Key[:n], b.Key[:n]); order != 0 {
+		return order < 0
+	}
+	return len(a.Key) == len(b.Key) && a.Class < b.Class
+}
+
+func (r *run) size() int64 { return int64(runBytes + len(r.data) + entryBytes*len(r.entries)) }
+
+func (r *run) tail(i int) []byte { return r.data[r.entries[i].tail:r.entries[i].cell] }
+
+func (r *run) operand(i int) operand {
+	e, end := &r.entries[i], len(r.data)
+	if i+1 < len(r.entries) {
+		end = r.entries[i+1].tail
+	}
+	return operand{e.lo, e.hi, r.data[e.cell:end:end]}
+}
+
+// search returns the number of the first entry whose tail is at or above tail.
+func (r *run) search(tail []byte) int {
+	return sort.Search(len(r.entries), func(i int) bool { return bytes.Compare(r.tail(i), tail) >= 0 })
+}
+
+// timeTable is what a table holds of one copy's slots of one time: a run for each command, until a reader merges them. Commands bring
+// their slots in order, so adding one costs a copy and no look-up. Frozen tables may share a timeTable.
+type timeTable struct {
+	bytes int64
+
+	mu   sync.Mutex // guards runs once the table is frozen; their elements are never written to then
+	runs []run      // oldest first
+}
+
+func (tt *timeTable) all() []run {
+	tt.mu.Lock()
+	defer tt.mu.Unlock()
+	return tt.runs
+}
+
+// merged returns all of a frozen timeTable as one run.
+func (tt *timeTable) merged() (run, error) {
+	tt.mu.Lock()
+	defer tt.mu.Unlock()
+	if len(tt.runs) > 1 {
+		r, err := mergeRuns(tt.runs)
+		if err != nil {
+			return run{}, err
+		}
+		tt.runs = []run{r}
+	}
+	return tt.runs[0], nil
+}
+
+// find returns the sum of a slot in a frozen timeTable. It merges no runs: a read of one slot does not pay for all others.
+func (tt *timeTable) find(tail []byte) (o operand, ok bool, err error) {
+	var sum adder
+	for _, r := range tt.all() {
+		if i := r.search(tail); i < len(r.entries) && bytes.Equal(r.tail(i), tail) {
+			if err := sum.add(r.operand(i)); err != nil {
+				return o, false, err
+			}
+		}
+	}
+	return operand{sum.first.lo, sum.hi, sum.appendTo(nil)}, sum.parts > 0, nil
+}
+
+// adder adds up the operands of one slot after the other, oldest first. All are of one schema. It decodes none that stays alone.
+type adder struct {
+	parts int
+	first operand
+	hi    uint64
+	cell  *crdt.Cell // the sum from the second part on; kept for the next slot
+}
+
+func (a *adder) add(o operand) (err error) {
+	a.hi = o.hi
+	switch a.parts++; {
+	case a.parts == 1:
+		a.first = o
+		return nil
+	case a.cell == nil:
+		a.cell, err = crdt.DecodeCell(a.first.cell)
+	case a.parts == 2:
+		a.cell.Reset()
+		err = a.cell.MergeEncoded(a.first.cell)
+	}
+	if err == nil {
+		err = a.cell.MergeEncoded(o.cell)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrCorrupt, err)
+	}
+	return nil
+}
+
+// appendTo appends the encoded sum.
+func (a *adder) appendTo(b []byte) []byte {
+	if a.parts > 1 {
+		return a.cell.AppendTo(b)
+	}
+	return append(b, a.first.cell...)
+}
+
+// mergeRuns returns one run that stands for several, which are given oldest first.
+func mergeRuns(runs []run) (run, error) {
+	size, count := 0, 0
+	next := make(heads, len(runs))
+	for i := range runs {
+		size, count = size+len(runs[i].data), count+len(runs[i].entries)
+		next[i] = head{tail: runs[i].tail(0), run: i}
+	}
+	for i := len(next)/2 - 1; i >= 0; i-- {
+		next.sink(i)
+	}
+	out := run{data: make([]byte, 0, size), entries: make([]entry, 0, count)}
+	var sum adder
+	for len(next) > 0 {
+		tail := next[0].tail
+		for sum.parts = 0; len(next) > 0 && (sum.parts == 0 || bytes.Equal(next[0].tail, tail)); next.sink(0) {
+			h, r := &next[0], &runs[next[0].run]
+			if err := sum.add(r.operand(h.at)); err != nil {
+				return run{}, fmt.Errorf("add to slot %x: %w", tail, err)
+			}
+			if h.at++; h.at < len(r.entries) {
+				h.tail = r.tail(h.at)
+			} else {
+				*h, next = next[len(next)-1], next[:len(next)-1]
+			}
+		}
+		out.entries = append(out.entries, entry{sum.first.lo, sum.hi, len(out.data), len(out.data) + len(tail)})
+		out.data = sum.appendTo(append(out.data, tail...))
+	}
+	if 2*len(out.entries) < count { // the runs had most slots in common
+		out = run{slices.Clone(out.data), slices.Clone(out.entries)}
+	}
+	return out, nil
+}
+
+// head is the next entry of a run that is being merged.
+type head struct {
+	tail    []byte
+	run, at int
+}
+
+// heads is a binary heap: the least tail comes first, and of equal ones that of the oldest run.
+type heads []head
+
+func (h heads) less(i, j int) bool {
+	order := bytes.Compare(h[i].tail, h[j].tail)
+	return order < 0 || order == 0 && h[i].run < h[j].run
+}
+
+// sink moves element i down to its place.
+func (h heads) sink(i int) {
+	for child := 2*i + 1; child < len(h); i, child = child, 2*child+1 {
+		if child+1 < len(h) && h.less(child+1, child) {
+			child++
+		}
+		if !h.less(child, i) {
+			return
+		}
+		h[i], h[child] = h[child], h[i]
+	}
+}

@@ -1,0 +1,101 @@
+package keyspace
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"pgregory.net/rapid"
+
+	"github.com/watershed-db/watershed/crdt"
+)
+
+// Runs hold what a map of sums holds, whatever the order of the slots in a command.
+func TestRunsAddUpAsAMapDoes(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		tab, c, want := newTable(), testCopies[0], map[string]operand{}
+		for i, deltas := range rapid.SliceOfN(rapid.SliceOfN(genDelta(), 1, 12), 1, 20).Draw(t, "commands") {
+			index := uint64(i + 1)
+			for j := range deltas {
+				d := &deltas[j]
+				d.Slot.Time, d.Slot.Key = 0, d.Slot.Key[:1+len(d.Cell)%2] // one key may begin with another
+				tail, sum := string(appendTail(nil, d.Slot)), operand{index, index, d.Cell}
+				if old, ok := want[tail]; ok {
+					sum.lo, sum.cell = old.lo, must[[]byte](t)(crdt.MergeCells(nil, old.cell, d.Cell))
+				}
+				want[tail] = sum
+			}
+			tab.add(tab.copyTable(c), deltas, index)
+		}
+		tt := tab.copies[c].times[0]
+		same := func(how, tail string, got operand) {
+			if w := want[tail]; got.lo != w.lo || got.hi != w.hi || !bytes.Equal(got.cell, w.cell) {
+				t.Fatalf("%s %x: %v, want %v", how, tail, got, w)
+			}
+		}
+		tails := slices.Sorted(maps.Keys(want))
+		for _, tail := range tails {
+			got, _, err := tt.find([]byte(tail))
+			check(t, err)
+			same("found", tail, got)
+		}
+		r := must[run](t)(tt.merged())
+		if len(r.entries) != len(tails) {
+			t.Fatalf("%d slots, want %d", len(r.entries), len(tails))
+		}
+		for i, tail := range tails {
+			if string(r.tail(i)) != tail {
+				t.Fatalf("slot %d is %x, want %x", i, r.tail(i), tail)
+			}
+			same("merged", tail, r.operand(i))
+		}
+	})
+}
+
+func TestCellsThatDoNotAddUpFailAWalk(t *testing.T) {
+	tab, c := newTable(), testCopies[0]
+	for i, cell := range [][]byte{cellOf(1), {0xff}} {
+		tab.add(tab.copyTable(c), []crdt.Delta{{Slot: crdt.Slot{Key: []byte("k")}, Cell: cell}}, uint64(i+1))
+	}
+	it := &Iter{cursors: []*tableCursor{newTableCursor(tab.copies[c], 0, 0)}}
+	if it.Next() || !errors.Is(it.Err(), ErrCorrupt) {
+		t.Errorf("the walk ends with %v", it.Err())
+	}
+}
+
+func TestACopyThatIsWrittenMuchHasFilesOfItsOwn(t *testing.T) {
+	o := testOptions(t, vfs.NewMem())
+	o.TableBytes = 8 << 20
+	s := must[*Store](t)(Open(o))
+	defer func() { check(t, s.Close()) }()
+	deltas := make([]crdt.Delta, 10_000)
+	for i := range deltas {
+		deltas[i] = crdt.Delta{Slot: crdt.Slot{Key: fmt.Appendf(nil, "%06d", i)}, Cell: cellOf(1)}
+	}
+	w := &Writes{Index: 1}
+	w.Add(testCopies[0], deltas)
+	w.Add(testCopies[1], deltas[:1])
+	w.Put(MetaKey([]byte("a")), []byte("b"))
+	check(t, s.Apply(w))
+	must[uint64](t)(s.writeBehind())
+	check(t, s.mu.engine.db.Flush())
+
+	levels, err := s.mu.engine.db.SSTables()
+	check(t, err)
+	prefix, own := appendCopy(nil, testCopies[0]), 0
+	for _, f := range slices.Concat(levels...) {
+		if !bytes.HasPrefix(f.Smallest.UserKey, prefix) {
+			continue
+		}
+		if own++; !bytes.HasPrefix(f.Largest.UserKey, prefix) {
+			t.Errorf("a file reaches from %x to %x", f.Smallest.UserKey, f.Largest.UserKey)
+		}
+	}
+	if own == 0 {
+		t.Error("no file holds the copy")
+	}
+}

@@ -1,0 +1,55 @@
+package keyspace
+
+import (
+	"bytes"
+	"slices"
+	"sync/atomic"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// splits tells the database at which keys to end a file.
+//
+// A copy's slots come in the order of time, so its files seldom overlap and need no compaction before the horizon deletes them. But
+// each flush also holds small values, the applied index and other copies. A file with all of that overlaps every other one, and the
+// database would rewrite the slots again and again. So a copy that is written much gets files of its own.
+type splits struct {
+	bounds atomic.Pointer[[][]byte] // sorted
+}
+
+// ownFiles is the share of all slots in a write, and the least number of bytes, from which a copy gets files of its own.
+const ownFilesShare, ownFilesBytes = 8, 256 << 10
+
+// note looks at the tables that are about to be written.
+func (s *splits) note(tables []*table) {
+	sizes, all := map[Copy]int64{}, int64(0)
+	for _, t := range tables {
+		for c, ct := range t.copies {
+			for _, tt := range ct.times {
+				sizes[c] += tt.bytes
+				all += tt.bytes
+			}
+		}
+	}
+	var bounds [][]byte
+	for c, size := range sizes {
+		if size >= max(all/ownFilesShare, ownFilesBytes) {
+			prefix := appendCopy(nil, c)
+			bounds = append(bounds, prefix, successor(prefix))
+		}
+	}
+	if bounds != nil { // a small write follows large ones into the same flush
+		slices.SortFunc(bounds, bytes.Compare)
+		s.bounds.Store(&bounds)
+	}
+}
+
+// policy implements pebble.SpanPolicyFunc.
+func (s *splits) policy(start []byte) (_ pebble.SpanPolicy, end []byte, _ error) {
+	if bounds := s.bounds.Load(); bounds != nil {
+		if i := slices.IndexFunc(*bounds, func(b []byte) bool { return bytes.Compare(b, start) > 0 }); i >= 0 {
+			end = (*bounds)[i]
+		}
+	}
+	return pebble.SpanPolicy{}, end, nil
+}
