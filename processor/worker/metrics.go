@@ -70,3 +70,12 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	}
 	return m
 }
+
+// count adds judged records. The counters are shared between goroutines, which is too slow for each record.
+func (m *Metrics) count(c *crdt.Counts) {
+	for outcome, n := range c {
+		if n > 0 {
+			m.records[outcome].Add(float64(n))
+		}
+	}
+}

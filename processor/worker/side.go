@@ -44,10 +44,10 @@ const expired = "expired: its windows are gone, as time went on while its source
 
 // add keeps a copy of a record that is late, implausible, invalid or expired, if the job has a side output for it.
 func (s *side) add(j *job.Job, src crdt.Source, rec *log.Record, v processor.Decision) {
-	topic, reason := "", v.Outcome.String()+": "+v.Reason
+	topic := ""
 	switch v.Outcome {
 	case crdt.Counted:
-		if reason = expired; v.Expired {
+		if v.Expired {
 			topic = j.SideOutputs.Late
 		}
 	case crdt.Late:
@@ -59,6 +59,10 @@ func (s *side) add(j *job.Job, src crdt.Source, rec *log.Record, v processor.Dec
 	}
 	if topic == "" {
 		return
+	}
+	reason := v.Outcome.String() + ": " + v.Reason
+	if v.Expired {
+		reason = expired
 	}
 	c := rec.Clone()
 	et := ""

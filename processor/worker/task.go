@@ -310,8 +310,10 @@ func (t *task) take() error {
 
 // fold handles a source's next records.
 func (t *task) fold(s *source, f *fetched, records []log.Record) error {
+	var counts crdt.Counts
+	defer t.f.w.metrics.count(&counts)
 	done := func(r *log.Record, v processor.Decision) {
-		t.f.w.metrics.records[v.Outcome].Inc()
+		counts[v.Outcome]++
 		if v.Expired {
 			t.f.expire(s.ID, r.Offset)
 		}
