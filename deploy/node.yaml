@@ -86,6 +86,11 @@ kafka:
   # With aws-msk-iam, leave out user and password: credentials come from the environment, shared files, or the role of the container
   # or machine. The AWS region comes from the brokers' names, or else from AWS_REGION. `tls` is required, even if it is only tls: {}.
 
+# What the node's process is to stay within, however many keys it holds: 256MiB or more. The defaults of worker.memory, store.cache and
+# store.table shrink to fit, and the garbage collector keeps to the rest. Set it a tenth below a container's limit. Processors are not
+# part of it. Default: no limit; a busy node then takes about 100MiB for each shard.
+#memory: 2GiB
+
 # The worker, which reads sources and feeds the shards.
 #worker:
 #  memory: 256MiB              # limit for its memory; near it, the worker fetches less. 16MiB or more. Default: 256MiB

@@ -207,7 +207,7 @@ func (n *Node) openHost() (err error) {
 		Expelled: func() { close(n.expelled) }, Counted: n.counted, Behind: n.behind,
 		HeartbeatTimeout: c.Raft.Heartbeat.D(), ElectionTimeout: c.Raft.Election.D(), LeaderLeaseTimeout: c.Raft.Lease.D(),
 		CommitTimeout: c.Raft.Commit.D(), ProposeTimeout: c.Raft.Propose.D(), TrailingBytes: uint64(c.Raft.LogBytes),
-		MaxUnderWay: int64(c.Limits.UnderWay), MaxBacklog: int64(c.Limits.Backlog),
+		MaxUnderWay: int64(c.Limits.UnderWay), MaxBacklog: int64(c.Limits.Backlog), LogMemory: int64(c.LogMemory()),
 	})
 	if err != nil {
 		return err

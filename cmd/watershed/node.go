@@ -51,7 +51,7 @@ func runNode(ctx context.Context, file string, stderr io.Writer) error {
 	if ctx.Err() != nil {
 		return nil // stopped before it was ready
 	}
-	defer runtime.KeepAlive(ballast())
+	defer runtime.KeepAlive(tuneCollector(c))
 	for {
 		if err := openNode(ctx, c, logger); !errors.Is(err, region.ErrOld) || ctx.Err() != nil {
 			return err
@@ -80,16 +80,6 @@ func openNode(ctx context.Context, c config.Config, logger hclog.Logger) error {
 		return err
 	}
 	return n.Run(ctx)
-}
-
-// ballast returns memory that is never touched, and so never taken from the machine, but that counts as heap. The garbage
-// collector runs whenever the heap has doubled. For a node that holds little, that is several times a second, and readers then
-// wait for a processor. ballast returns nil if the environment tunes the collector.
-func ballast() []byte {
-	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
-		return nil
-	}
-	return make([]byte, 64<<20)
 }
 
 // lastWords bounds the time for logging why a node ends: the log may be on the disk that hangs.

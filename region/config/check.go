@@ -62,6 +62,7 @@ func (c Config) problems() []problem {
 	}
 	k.processors(c)
 	k.tuning(c)
+	k.memory(c)
 	k.checkpoints(c.Checkpoints)
 	k.limits(c.Limits, c.Store.MinFree)
 	return k.list

@@ -28,9 +28,11 @@ type Config struct {
 	// Processors are the programs whose functions jobs may call.
 	Processors []Processor `yaml:"processors,omitempty"`
 
-	Raft  Raft  `yaml:"raft,omitempty"`
-	Store Store `yaml:"store,omitempty"`
-	Peers Peers `yaml:"peers,omitempty"`
+	// Memory is what the node's process is to stay within; 0: no limit. See memory.go.
+	Memory Size  `yaml:"memory,omitempty"`
+	Raft   Raft  `yaml:"raft,omitempty"`
+	Store  Store `yaml:"store,omitempty"`
+	Peers  Peers `yaml:"peers,omitempty"`
 	// Ownership tunes how shards' owners are agreed on. It should be the same in all regions.
 	Ownership Ownership `yaml:"ownership,omitempty"`
 	// Checkpoints says where the region's state is kept beside its nodes; nowhere where URL is empty.
@@ -188,7 +190,6 @@ type Log struct {
 
 // Defaults returns c with the fields that were not given filled in.
 func (c Config) Defaults() Config {
-	or(&c.Worker.Memory, 256<<20)
 	or(&c.Worker.FlushInterval, Duration(40*time.Millisecond))
 	or(&c.Worker.EmptyInterval, Duration(time.Second))
 	or(&c.Raft.Commit, Duration(time.Second))
@@ -198,8 +199,7 @@ func (c Config) Defaults() Config {
 		or(&c.Store.Cache, 1<<20)
 		or(&c.Store.Table, 64<<10)
 	}
-	or(&c.Store.Cache, 128<<20)
-	or(&c.Store.Table, 16<<20)
+	c.fitMemory()
 	or(&c.Limits.GRPC, 20_000)
 	or(&c.Limits.HTTP, 256)
 	or(&c.Limits.Calls, 4096)

@@ -94,6 +94,9 @@ type Config struct {
 	// MaxBacklog bounds the bytes of entries that are committed and not yet applied here, by group (default 64 MiB).
 	MaxBacklog int64
 
+	// LogMemory is the size of the log store's cache, and of each of its tables in memory (default 16 MiB).
+	LogMemory int64
+
 	logFS vfs.FS // of the log store; nil for the disk. Tests have it fail.
 }
 

@@ -76,7 +76,7 @@ func open(cfg Config) (host *Host, err error) {
 		}()
 	}
 	logger := cfg.Logger.Named("log-store")
-	if h.logs, err = openLogStore(filepath.Join(cfg.Dir, "log"), cfg.logFS, logger, h.guard); err != nil {
+	if h.logs, err = openLogStore(filepath.Join(cfg.Dir, "log"), cfg.logFS, cfg.LogMemory, logger, h.guard); err != nil {
 		return nil, err
 	}
 	if h.stable, err = openStableStore(filepath.Join(cfg.Dir, "stable.db"), h.guard); err != nil {

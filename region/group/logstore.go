@@ -46,15 +46,16 @@ func OpenLogStore(dir string, cfg LogStoreConfig) (*LogStore, error) {
 		cfg.Logger = hclog.NewNullLogger()
 	}
 	orDuration(&cfg.Timeout, 10*time.Second)
-	return openLogStore(dir, cfg.FS, cfg.Logger, newGuard(cfg.Timeout, cfg.Timeout, cfg.Fatal))
+	return openLogStore(dir, cfg.FS, 0, cfg.Logger, newGuard(cfg.Timeout, cfg.Timeout, cfg.Fatal))
 }
 
-func openLogStore(dir string, fs vfs.FS, logger hclog.Logger, guard *guard) (*LogStore, error) {
+func openLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, guard *guard) (*LogStore, error) {
+	memory = cmp.Or(memory, 16<<20)
 	opts := &pebble.Options{
 		FS:                          fs,
 		FormatMajorVersion:          pebbleFormat,
 		Logger:                      pebbleLogger{logger: logger, guard: guard},
-		MemTableSize:                16 << 20, // what followers read is mostly still in here; the WAL keeps six of them
+		MemTableSize:                uint64(memory), // what followers read is mostly still in here; the WAL keeps six of them
 		MemTableStopWritesThreshold: 4,
 		L0CompactionThreshold:       4,
 		L0StopWritesThreshold:       64,
@@ -62,7 +63,7 @@ func openLogStore(dir string, fs vfs.FS, logger hclog.Logger, guard *guard) (*Lo
 	}
 	// Entries are cut off soon, and their size is bounded as it is: compressing them costs more than it saves.
 	opts.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
-	cache := pebble.NewCache(16 << 20)
+	cache := pebble.NewCache(memory)
 	defer cache.Unref()
 	opts.Cache = cache
 	// The default scheduler looks ten times a second whether more compactions are allowed than were, which never changes here.

@@ -1,0 +1,50 @@
+package config
+
+// MinMemory is the least Config.Memory.
+const MinMemory Size = 256 << 20
+
+const (
+	// programMemory is what a node takes beside its heap and its databases: code, stacks and the runtime's own.
+	programMemory Size = 56 << 20
+	// minHeap is the least heap that a node works with.
+	minHeap Size = 64 << 20
+	// A database holds at most so many tables in memory: the one that is written, those that are flushed, and one for reuse.
+	storeTables, logTables = 3, 4
+)
+
+// share returns a part of Memory, in whole units of 64 KiB and between two bounds; the upper one without Memory.
+func (c Config) share(parts int, least, most Size) Size {
+	if c.Memory <= 0 {
+		return most
+	}
+	return min(max((c.Memory/Size(max(parts, 1)))&^(64<<10-1), least), most)
+}
+
+// fitMemory fills in the sizes that were not given, so that they fit into Memory together.
+func (c *Config) fitMemory() {
+	or(&c.Worker.Memory, c.share(16, 16<<20, 256<<20))
+	or(&c.Store.Cache, c.share(16, 1<<20, 128<<20))
+	or(&c.Store.Table, c.share(32*c.Shards, 64<<10, 16<<20))
+}
+
+// LogMemory returns the size of the cache of the Raft log's database, and of each of its tables in memory.
+func (c Config) LogMemory() Size { return c.share(64, 1<<20, 16<<20) }
+
+// Databases returns the most that the caches and tables of a node's databases take.
+func (c Config) Databases() Size {
+	return c.Store.Cache + storeTables*Size(c.Shards)*c.Store.Table + (1+logTables)*c.LogMemory()
+}
+
+// Heap returns what Memory leaves for everything but the databases.
+func (c Config) Heap() Size { return c.Memory - programMemory - c.Databases() }
+
+func (k *checker) memory(c Config) {
+	switch {
+	case c.Memory == 0:
+	case c.Memory < MinMemory:
+		k.refuse(true, "memory", MinMemory.String()+" or more", "is %s", c.Memory)
+	default:
+		k.refuse(c.Heap() < max(minHeap, c.Worker.Memory), "memory", "more, or less for worker.memory, store.cache and store.table",
+			"is %s, of which the databases of %d shards take %s and the worker %s", c.Memory, c.Shards, c.Databases(), c.Worker.Memory)
+	}
+}
