@@ -20,6 +20,7 @@ var commands = map[string]func(ctx context.Context, args []string) error{
 	"run":        compareRuns,
 	"profile":    profile,
 	"region":     measureRegion,
+	"memory":     measureMemory,
 	"loss":       measureLoss,
 	"flip":       measureFlips,
 	"checkpoint": measureCheckpoint,

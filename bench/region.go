@@ -110,11 +110,7 @@ func fill(ctx context.Context, watershed, jobs string, shards int, events int64,
 			return r, err
 		}
 	}
-	ends := map[int32]int64{}
-	for p := range int32(partitions) {
-		ends[p] = (events-int64(p)-1)/partitions + 1
-	}
-	if err := await(ctx, 10*time.Minute, func() (bool, error) { return d.reached(ctx, "bench-fill", ends) }); err != nil {
+	if err := await(ctx, 10*time.Minute, func() (bool, error) { return d.reached(ctx, "bench-fill", endsOf(events)) }); err != nil {
 		return r, err
 	}
 	r.wall = time.Since(start)
@@ -131,6 +127,15 @@ func fill(ctx context.Context, watershed, jobs string, shards int, events int64,
 	}
 	r.bytes, err = d.bytes()
 	return r, err
+}
+
+// endsOf returns where the partitions end that have got so many events in turn.
+func endsOf(events int64) map[int32]int64 {
+	ends := map[int32]int64{}
+	for p := range int32(partitions) {
+		ends[p] = (events-int64(p)-1)/partitions + 1
+	}
+	return ends
 }
 
 // idle returns how many cores the nodes use while nothing is asked of them.
@@ -170,18 +175,24 @@ func producer(kafka []string) (*kgo.Client, error) {
 		kgo.ProducerLinger(0), kgo.MaxBufferedRecords(50_000))
 }
 
-// produceAll produces events in turn to the partitions and waits until all are there.
+// produceAll produces rides until there are so many.
 func produceAll(ctx context.Context, kafka []string, topic string, g *rides, events int64) error {
+	return produce(ctx, kafka, topic, g.n, events, func(n int64) []byte {
+		line := g.append(nil, g.at(n))
+		return line[:len(line)-1]
+	})
+}
+
+// produce produces the events from first to below events in turn to the partitions, and waits until all are there.
+func produce(ctx context.Context, kafka []string, topic string, first, events int64, event func(n int64) []byte) error {
 	k, err := producer(kafka)
 	if err != nil {
 		return err
 	}
 	defer k.Close()
 	var failed atomic.Pointer[error]
-	for g.n < events && failed.Load() == nil {
-		p := int32(g.n % partitions)
-		line := g.append(nil, g.at(g.n))
-		r := &kgo.Record{Topic: topic, Partition: p, Value: line[:len(line)-1]}
+	for n := first; n < events && failed.Load() == nil; n++ {
+		r := &kgo.Record{Topic: topic, Partition: int32(n % partitions), Value: event(n)}
 		k.Produce(ctx, r, func(_ *kgo.Record, err error) {
 			if err != nil {
 				failed.Store(&err)

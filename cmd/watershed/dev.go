@@ -70,6 +70,7 @@ func newDev() *cobra.Command {
 	f.DurationVar(&o.FlushInterval, "flush-interval", 0, "how long records gather before they go to the shards (default 40ms)")
 	f.DurationVar(&o.Delay, "delay", 0, "simulated round-trip time between regions (default none)")
 	o.LogBytes = dev.DefaultLogBytes
+	f.Var(&o.Memory, "memory", "limit for each node's process, 256MiB or more; 0B for none")
 	f.Var(&o.LogBytes, "log-bytes", "how much a shard's Raft log keeps for nodes that lag behind")
 	for _, order := range []devOrder{
 		{"restart", "Restart a node of a running deployment, or start it again if it has died", "%s runs again"},

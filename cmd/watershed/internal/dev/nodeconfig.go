@@ -37,6 +37,9 @@ func (d *Deployment) nodeConfig(r *regionLayout, n nodeLayout) config.Config {
 		Peers:       config.Peers{Fixed: true}, // otherwise nodes could bypass the links, and a cut would have no effect
 		Checkpoints: config.Checkpoints{URL: d.options.Checkpoints}, Processors: d.options.Processors,
 	}
+	if c.Memory = d.options.Memory; c.Memory != 0 { // the sizes follow from it
+		c.Worker.Memory, c.Store = 0, config.Store{}
+	}
 	if d.options.Mirror {
 		c.Peers.TakeoverAfter = takeoverAfter
 	}

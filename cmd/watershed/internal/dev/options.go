@@ -43,6 +43,8 @@ type Options struct {
 	Checkpoints string
 	// Processors are started by every node that holds data.
 	Processors []config.Processor
+	// Memory is the limit of each node's process. Default: none
+	Memory config.Size
 	// LogBytes is how much of a shard's Raft log is kept for nodes that lag behind. Default: DefaultLogBytes
 	LogBytes config.Size
 	// FlushInterval is how long records gather before a worker sends them on. Default: the node's default.
@@ -126,6 +128,9 @@ func (o Options) validate() error {
 	}
 	if o.Delay < 0 || o.Delay > MaxDelay {
 		return fmt.Errorf("%w: a delay of %v between regions; want 0 to %v", ErrOptions, o.Delay, MaxDelay)
+	}
+	if o.Memory != 0 && o.Memory < config.MinMemory {
+		return fmt.Errorf("%w: a memory of %v; want %v at least", ErrOptions, o.Memory, config.MinMemory)
 	}
 	if o.LogBytes < config.MinLogBytes {
 		return fmt.Errorf("%w: logs of %v; want %v at least", ErrOptions, o.LogBytes, config.MinLogBytes)

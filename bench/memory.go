@@ -1,0 +1,86 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"time"
+
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// measureMemory gives a region many keys in one window, reads all of them back, and prints the most memory that each node has taken.
+func measureMemory(ctx context.Context, args []string) error {
+	f := flags("memory")
+	watershed := f.String("watershed", "", "the binary of watershed")
+	jobs := f.String("jobs", "bench/jobs", "the folder of the job files")
+	keys := f.Int64("keys", 10_000_000, "keys, each with one event")
+	limit := f.String("memory", "256MiB", "the limit of each node")
+	count := f.Int("nodes", nodes, "nodes")
+	_ = f.Parse(args) // exits by itself
+	if *watershed == "" || *keys < partitions {
+		return errors.New("--watershed is needed, and a key for each partition")
+	}
+	d, err := deployOn(ctx, *watershed, *count, usualShards, "--memory", *limit)
+	if err != nil {
+		return err
+	}
+	defer d.stop()
+	if err := d.apply(ctx, filepath.Join(*jobs, "fill.yaml"), "bench-rides"); err != nil {
+		return err
+	}
+	// A prime multiplier spreads the keys, so that they don't come in the order in which they are stored.
+	event := func(n int64) []byte {
+		return fmt.Appendf(nil, `{"ts":%d,"cell":"cell-%010d","fare":12.5}`, int64(firstEvent), n*2_654_435_761%(1<<32))
+	}
+	if err := produce(ctx, d.kafka, "bench-rides", 0, *keys, event); err != nil {
+		return err
+	}
+	if err := await(ctx, time.Hour, func() (bool, error) { return d.reached(ctx, "bench-fill", endsOf(*keys)) }); err != nil {
+		return err
+	}
+	if rows, err := d.countRows(ctx, "bench-fill"); err != nil || rows != *keys {
+		return errors.Join(fmt.Errorf("%d rows of %d keys", rows, *keys), err)
+	}
+	judged, err := d.counter(ctx, "watershed_worker_records_total")
+	if err != nil {
+		return err
+	}
+	peaks, err := d.peaks()
+	fmt.Printf("%d keys, a limit of %s, load %s: at most %v MiB resident; each record was judged %.2f times\n", *keys, *limit, load(), peaks,
+		judged/float64(*keys))
+	return err
+}
+
+// countRows counts the rows of a job.
+func (d *deployment) countRows(ctx context.Context, job string) (n int64, _ error) {
+	scan, err := d.client.Scan(ctx, &watershedv1.ScanRequest{Selection: &watershedv1.Selection{Job: job}})
+	if err != nil {
+		return 0, err
+	}
+	for scan.Next() {
+		n++
+	}
+	return n, scan.Err()
+}
+
+var peakLine = regexp.MustCompile(`VmHWM:\s*(\d+) kB`)
+
+// peaks returns the most memory that each node has had resident, in MiB.
+func (d *deployment) peaks() (list []int, _ error) {
+	pids, err := d.endpoints()
+	for _, pid := range pids {
+		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+		m := peakLine.FindSubmatch(status)
+		if m == nil {
+			return nil, errors.Join(fmt.Errorf("process %d does not tell its memory", pid), err)
+		}
+		kib, _ := strconv.Atoi(string(m[1])) // digits
+		list = append(list, kib>>10)
+	}
+	return list, err
+}
