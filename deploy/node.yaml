@@ -91,6 +91,22 @@ kafka:
 # part of it. Default: no limit; a busy node then takes about 100MiB for each shard.
 #memory: 2GiB
 
+# Schema registries with Confluent's API, for Avro and Protobuf (docs/formats.md). All nodes of a region need the same list.
+#schema_registries:
+#  - url: https://schemas.us-east.example.org   # Apicurio: https://HOST/apis/ccompat/v7
+#    regions: [us-east]        # whose topics hold this registry's ids. Default: this node's region. A region that may go on with another's
+                              # sources (deploy/mirror.yaml) needs that region's registry too, or a replica of it with the same ids.
+#    user: watershed           # with password; leave out both for none
+#    password: "env:REGISTRY_PASSWORD"   # the secret's name, env:NAME or file:PATH. A file is read for each request
+  # Instead of user and password:
+  #   token: "file:/run/registry/token"
+#    tls:                      # for https. Default: the system's authorities, and no certificate of the client
+#      ca: /etc/watershed/ca.pem
+#      cert: /etc/watershed/client.pem
+#      key: /etc/watershed/client.key
+#      server_name: schemas.internal
+#    invalid_ids: [1313]       # ids that no schema has or will have: records that name one are invalid. At other unknown ids a source waits
+
 # The worker, which reads sources and feeds the shards.
 #worker:
 #  memory: 256MiB              # limit for its memory; near it, the worker fetches less. 16MiB or more. Default: 256MiB

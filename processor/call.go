@@ -22,6 +22,8 @@ type Functions interface {
 type made struct {
 	rows []madeRow // one at least where the record counts
 	hash crdt.Hash // of the answer
+	// exploded says that the rows are of an array's elements, and no function was asked.
+	exploded bool
 }
 
 // madeRow is what one row counts for.

@@ -73,7 +73,7 @@ func KnownOfFile(inputs []*job.Input) decode.Known {
 	seen := make(map[string]bool)
 	for _, in := range inputs {
 		for _, f := range in.Fields {
-			if !seen[f.Name] {
+			if !seen[f.Name] && f.Own == 0 {
 				k.Wanted = append(k.Wanted, f.Name)
 			}
 			seen[f.Name] = true

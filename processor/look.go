@@ -20,7 +20,8 @@ type look struct {
 	key      []byte
 	args     []crdt.Value // of the aggregates; what count() takes stays null
 	taken    int          // up to which of args were evaluated
-	made     *made        // by the input's function; nil without, then key and args are the record's
+	written  crdt.Hash    // of the schema that it was read with
+	made     *made        // by the input's function or of an array's elements; nil without, then key and args are the record's
 }
 
 // looker looks at records of one source, in any order. It keeps scratch space between them: each goroutine needs its own.
@@ -28,7 +29,8 @@ type looker struct {
 	input    *job.Input
 	ops      []crdt.Op      // of the input's aggregates
 	programs []*job.Program // of their arguments, nil for count()
-	decoder  decode.Decoder
+	decoder  decode.Decoder // nil where there is a view
+	view     *view
 	time     clock
 	hasher   crdt.Hasher
 	row      *decode.Row
@@ -47,7 +49,12 @@ func newLooker(j *job.Job, source crdt.Source, layout decode.Layout) (k looker, 
 	if k.time, err = newClock(in.Time); err != nil {
 		return k, err
 	}
-	if k.decoder, err = newDecoder(in, layout); err != nil {
+	if needsView(in) {
+		k.view, err = newView(in, source, layout)
+	} else {
+		k.decoder, err = newDecoder(in, layout)
+	}
+	if err != nil {
 		return k, fmt.Errorf("topic %s: %w", in.Topic, err)
 	}
 	if in.Process != nil {
@@ -64,13 +71,17 @@ func (k *looker) look(r *log.Record, l *look) {
 
 func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 	v = Decision{Outcome: crdt.Invalid, Time: crdt.MinTime}
-	if r.Oversized {
-		v.Reason = "the record is too long"
-		return v
+	var err error
+	switch {
+	case k.view != nil:
+		err = k.see(r, l)
+	case r.Oversized:
+		err = errOversized
+	default:
+		err = k.decoder.Decode(r.Value, k.row)
 	}
-	if err := k.decoder.Decode(r.Value, k.row); err != nil {
-		v.Reason = err.Error()
-		return v
+	if err != nil {
+		return undecoded(err)
 	}
 	l.states = k.row.States
 	et, err := k.eventTime()
@@ -85,6 +96,10 @@ func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 		return v
 	}
 	l.moves = true
+	if k.input.Explode != "" {
+		v.Outcome, v.Reason = k.explode(l)
+		return v
+	}
 	if w := k.input.Where; w != nil {
 		pass, err := w.Eval(k.row.Values)
 		switch {
@@ -92,7 +107,7 @@ func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 			v.Reason = k.blame(err)
 			return v
 		case pass.Kind() != crdt.KindBool && !pass.IsNull():
-			v.Reason = "where is neither true nor false"
+			v.Reason = notACondition
 			return v
 		case !pass.Bool():
 			v.Outcome = crdt.Filtered
@@ -116,12 +131,20 @@ func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 	return v
 }
 
+const notACondition = "where is neither true nor false"
+
 func (k *looker) eventTime() (int64, error) {
 	f := k.input.Time.Field
-	if k.row.States[f] == decode.Absent {
-		return 0, fmt.Errorf("the time field %s is absent", k.input.Fields[f].Name)
-	}
 	v := k.row.Values[f]
+	switch k.row.States[f] {
+	case decode.Absent:
+		return 0, fmt.Errorf("the time field %s is absent", k.input.Fields[f].Name)
+	case decode.Instant: // whatever unit or layout the job declares
+		if decode.IsEventTime(v.Int()) {
+			return v.Int(), nil
+		}
+		return 0, fmt.Errorf("%s is not in the years 1 to 9999", k.input.Fields[f].Name)
+	}
 	ms, err := k.time.Parse(v)
 	switch {
 	case err == nil:

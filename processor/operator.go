@@ -90,6 +90,11 @@ func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 	if o.call != nil && l.made == nil && l.decision.Outcome == crdt.Counted {
 		panic("processor: a record is taken that its function was not asked about")
 	}
+	if o.input.NeedsRegistry() {
+		if err := o.settleSchema(offset, l); err != nil {
+			return Decision{}, err
+		}
+	}
 	if o.sight != nil {
 		o.sight.take(l, o.ops)
 	}
@@ -108,7 +113,7 @@ func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 	if len(v.Reason) > maxReason {
 		v.Reason = v.Reason[:maxReason]
 	}
-	if l.made != nil && !mutant.On("answers-forgotten") {
+	if l.made != nil && !l.made.exploded && !mutant.On("answers-forgotten") {
 		o.point.Answered(l.made.hash)
 	}
 	o.point.Step(offset, l.hash, watermark, v.Outcome)

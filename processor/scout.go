@@ -12,6 +12,9 @@ import (
 // Scout looks at records before their Reader takes them, on another goroutine and in any order: most of what a record costs does not depend on
 // what came before it. Each goroutine needs its own.
 type Scout struct {
+	// Partitions has the partition of each record of the next Look, where these are of several sources of one input.
+	Partitions []int32
+
 	looker
 	decimals *decode.Decimals
 	key      []byte
@@ -63,6 +66,9 @@ func (s *Scout) Look(records []log.Record, to *Looked) {
 	for i := range records {
 		l := &to.looks[i]
 		l.args, l.key = to.args[i*args:(i+1)*args], s.key
+		if s.Partitions != nil && s.view != nil {
+			s.view.partition = s.Partitions[i]
+		}
 		s.look(&records[i], l)
 		s.key = l.key
 		l.key = keep(to, l.key)

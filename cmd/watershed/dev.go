@@ -18,17 +18,20 @@ import (
 // defaultDevData is the default folder of `dev`.
 const defaultDevData = "watershed-data"
 
+const devHelp = "Run every region on this machine. Each node is a process of its own, and each region has an embedded Kafka\n" +
+	"unless --kafka names real brokers. The command prints all addresses, and writes them to DIR/endpoints.json. The\n" +
+	"first region owns all shards. Ctrl-C stops the deployment; started again with the same folder, it has the same\n" +
+	"ports and all its state. A node process that dies stays dead until `watershed dev restart NODE`."
+
 func newDev() *cobra.Command {
 	var o dev.Options
 	var kafka, processors []string
 	var partitions int
+	var registry registryFlags
 	cmd := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a whole deployment on this machine",
-		Long: "Run every region on this machine. Each node is a process of its own, and each region has an embedded Kafka\n" +
-			"unless --kafka names real brokers. The command prints all addresses, and writes them to DIR/endpoints.json. The\n" +
-			"first region owns all shards. Ctrl-C stops the deployment; started again with the same folder, it has the same\n" +
-			"ports and all its state. A node process that dies stays dead until `watershed dev restart NODE`.",
+		Long:  devHelp,
 		Example: "  watershed dev --regions us-east,eu-west --data ./rides --job surge.yaml\n" +
 			"  watershed dev restart us-east-2 --data ./rides",
 		Args: exactArgs(0),
@@ -47,6 +50,9 @@ func newDev() *cobra.Command {
 					return err
 				}
 				o.Processors = append(o.Processors, p)
+			}
+			if o.SchemaRegistries, err = registry.registries(); err != nil {
+				return err
 			}
 			o.Partitions = int32(min(partitions, dev.MaxPartitions+1))
 			o.Events = cmd.ErrOrStderr()
@@ -69,6 +75,7 @@ func newDev() *cobra.Command {
 		"where checkpoints are kept: s3://BUCKET/PREFIX?endpoint=http://HOST:PORT (default nowhere)")
 	f.DurationVar(&o.FlushInterval, "flush-interval", 0, "how long records gather before they go to the shards (default 40ms)")
 	f.DurationVar(&o.Delay, "delay", 0, "simulated round-trip time between regions (default none)")
+	registry.flags(cmd, true)
 	o.LogBytes = dev.DefaultLogBytes
 	f.Var(&o.Memory, "memory", "limit for each node's process, 256MiB or more; 0B for none")
 	f.Var(&o.LogBytes, "log-bytes", "how much a shard's Raft log keeps for nodes that lag behind")

@@ -25,6 +25,7 @@ type produceOptions struct {
 	data    string
 	brokers []string
 	skip    int64
+	encodeOptions
 }
 
 func newProduce() *cobra.Command {
@@ -35,8 +36,10 @@ func newProduce() *cobra.Command {
 		Long: "Write the lines of a file to a Kafka topic, one record per line, to each partition in turn. A JSON file may also\n" +
 			"be a single array of records, or have records that span several lines. gzip and zstd files are unpacked, - is\n" +
 			"standard input, and blank lines are skipped. The topic belongs to a running `watershed dev` (to its first region\n" +
-			"unless you name another), or to the cluster that --kafka names.",
+			"unless you name another), or to the cluster that --kafka names.\n\n" +
+			"With --schema, each JSON object becomes an Avro or Protobuf record. A file whose name ends in .avro has its own schema.",
 		Example: "  watershed produce ride-requests requests.jsonl --data ./rides\n" +
+			"  watershed produce orders orders.jsonl --schema order.avsc --schema-registry http://127.0.0.1:8081\n" +
 			"  watershed produce orders orders.csv --skip 1 --kafka broker-1:9092",
 		Args: exactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -47,6 +50,7 @@ func newProduce() *cobra.Command {
 	f.StringVar(&o.data, "data", defaultDevData, "the folder of the running `watershed dev`")
 	f.StringSliceVar(&o.brokers, "kafka", nil, "write to these brokers instead: HOST:PORT,...")
 	f.Int64Var(&o.skip, "skip", 0, "number of records to skip at the beginning, such as the header line of a CSV file")
+	o.encodeOptions.flags(cmd)
 	return cmd
 }
 
@@ -73,7 +77,7 @@ func (o *produceOptions) produce(ctx context.Context, target, path string, stder
 			return fmt.Errorf("region %s has no Kafka: it is a witness", region)
 		}
 	}
-	in, err := file.Open(path, file.Options{Format: file.JSON})
+	in, err := o.open(ctx, path, topic)
 	if err != nil {
 		return err
 	}
@@ -109,7 +113,7 @@ func (o *produceOptions) produce(ctx context.Context, target, path string, stder
 }
 
 // copyLines writes all records after the skipped ones, and returns how many the cluster has acknowledged.
-func (o *produceOptions) copyLines(ctx context.Context, in *file.Reader, out *kafka.Producer, topic string, partitions int32) (written int64, err error) {
+func (o *produceOptions) copyLines(ctx context.Context, in produced, out *kafka.Producer, topic string, partitions int32) (written int64, err error) {
 	var batch []kafka.Message
 	size := 0
 	flush := func() error {
@@ -135,7 +139,7 @@ func (o *produceOptions) copyLines(ctx context.Context, in *file.Reader, out *ka
 			return written, errors.Join(fmt.Errorf("line %d is longer than %d bytes", in.Line(), file.DefaultMaxRecord), flush())
 		}
 		to := int32((rec.Offset - o.skip) % int64(partitions))
-		batch = append(batch, kafka.Message{Topic: topic, Partition: to, Value: append([]byte(nil), rec.Value...)})
+		batch = append(batch, kafka.Message{Topic: topic, Partition: to, Value: append([]byte{}, rec.Value...)})
 		if size += len(rec.Value); len(batch) == produceRecords || size >= produceBytes {
 			if err := flush(); err != nil {
 				return written, err

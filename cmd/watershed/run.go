@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/bounded"
+	"github.com/watershed-db/watershed/processor/dump"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -27,6 +28,7 @@ type runOptions struct {
 	inputs, processors     []string
 	strict, anyOrder, once bool
 	flushRecords           int
+	registry               registryFlags
 	printing
 }
 
@@ -57,6 +59,7 @@ func newRun() *cobra.Command {
 	f.BoolVar(&o.once, "once", false, "call functions once: faster, but nothing finds out that one depends on more than its record")
 	f.BoolVar(&o.strict, "strict", false, "exit 1 if any event is late, implausible or invalid")
 	f.BoolVar(&o.anyOrder, "any-order", false, "hold back the watermark until the end, so that no event is late")
+	o.registry.flags(cmd, true)
 	o.printing.flags(cmd)
 	f.Lookup("output").Usage = "how to print: jsonl, one row per line (default), or json, one array"
 	f.StringVar(&o.stats, "stats", "", "write what became of the events to this file, as one JSON object")
@@ -78,6 +81,12 @@ func run(ctx context.Context, o runOptions, stdout, stderr io.Writer) error {
 	if err := o.checkStats(); err != nil {
 		return err
 	}
+	catalogs, err := o.registry.catalogs(regionsOf(cfg.Inputs))
+	if err != nil {
+		return err
+	}
+	defer catalogs.Close()
+	cfg.Catalogs = catalogs.Of
 	start := time.Now()
 	if len(o.processors) > 0 {
 		p, err := startProcessors(ctx, o.processors, cfg.Job, o.once, stderr)
@@ -96,7 +105,7 @@ func run(ctx context.Context, o runOptions, stdout, stderr io.Writer) error {
 	}
 	stats, err := readAll(ctx, r, stderr)
 	if err != nil {
-		return err
+		return withRegistryAdvice(err)
 	}
 	rows, err := printRows(ctx, cfg.Job, r, stdout, o.output == "json")
 	if err != nil {
@@ -160,7 +169,7 @@ func (o *runOptions) config() (bounded.Config, error) {
 	return cfg, nil
 }
 
-// readFile reads the file of a job or a table. It reads a too long file only as far as needed to find that out.
+// readFile reads the file of a job, with the schemas that it names, or of a table. It reads a too long file only as far as needed to find that out.
 func readFile(what, name string) ([]byte, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -170,6 +179,9 @@ func readFile(what, name string) ([]byte, error) {
 	text, err := io.ReadAll(io.LimitReader(f, job.MaxFileBytes+1))
 	if err != nil {
 		return nil, fmt.Errorf("%s file: %w", what, err)
+	}
+	if what == "job" {
+		text = job.Bundle(text, dump.Beside(name))
 	}
 	return text, nil
 }

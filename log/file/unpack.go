@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"slices"
 	"strings"
 
 	"github.com/klauspost/compress/gzip"
@@ -26,7 +28,7 @@ var foreign = []struct{ magic, what string }{
 	{"PK\x03\x04", "a ZIP archive, as Excel and LibreOffice workbooks are: save the sheet as CSV, or unpack the archive first"},
 	{"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1", "an old Excel workbook: save the sheet as CSV"},
 	{"PAR1", "a Parquet file: export it as CSV or JSON"},
-	{"Obj\x01", "an Avro file: export it as CSV or JSON"},
+	{"Obj\x01", "an Avro file: give the source format: avro"},
 	{"%PDF-", "a PDF document"},
 	{"SQLite format 3\x00", "an SQLite database: export the table as CSV"},
 }
@@ -58,6 +60,45 @@ func unpack(path string, f io.Reader) (io.Reader, io.Closer, error) {
 			return nil, nil, fmt.Errorf("%w: %s", ErrNotText, x.what)
 		}
 	}
+	return uncompress(path, magic, whole)
+}
+
+// OpenBytes opens a file of any content, or standard input, and unpacks it as Open does.
+func OpenBytes(path string) (io.ReadCloser, error) {
+	f, closers := os.Stdin, closers{}
+	if path != Stdin {
+		var err error
+		if f, err = os.Open(path); err != nil {
+			return nil, err
+		}
+		closers = append(closers, f)
+	}
+	magic, whole := peek(f)
+	src, unpacker, err := uncompress(path, magic, whole)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("read %s: %w", path, err), closers.Close())
+	}
+	if unpacker != nil {
+		closers = slices.Insert(closers, 0, unpacker)
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{src, &closers}, nil
+}
+
+type closers []io.Closer
+
+// Close closes each in order, once.
+func (c *closers) Close() (err error) {
+	for _, one := range *c {
+		err = errors.Join(err, one.Close())
+	}
+	*c = nil
+	return err
+}
+
+func uncompress(path string, magic []byte, whole io.Reader) (io.Reader, io.Closer, error) {
 	var open func(io.Reader) (io.Reader, func(), error)
 	switch {
 	case strings.HasSuffix(path, ".gz"), bytes.HasPrefix(magic, []byte("\x1f\x8b")):

@@ -110,7 +110,7 @@ func (c Config) options() ([]kgo.Opt, error) {
 		if _, err := c.TLS.load(); err != nil {
 			return nil, fmt.Errorf("tls: %w", err)
 		}
-		opts = append(opts, kgo.Dialer(c.TLS.dial))
+		opts = append(opts, kgo.Dialer(c.TLS.Dial))
 	}
 	if c.SASL != nil {
 		login, err := c.SASL.mechanism()
@@ -144,8 +144,8 @@ func (t *TLS) load() (*tls.Config, error) {
 	return cfg, nil
 }
 
-// dial reads the files again and opens a connection.
-func (t *TLS) dial(ctx context.Context, network, address string) (net.Conn, error) {
+// Dial reads the files again and opens a connection.
+func (t *TLS) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	config, err := t.load()
 	if err != nil {
 		return nil, fmt.Errorf("tls: %w", err)

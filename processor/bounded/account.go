@@ -24,8 +24,9 @@ type LeftOut struct {
 	File     string `json:"file"`
 	Line     int64  `json:"line"` // 0 if the file's lines are not known
 	LastLine int64  `json:"last_line"`
-	Reason   string `json:"reason"` // of the first event, with its value
-	Advice   string `json:"advice"` // what would include these events; empty if nothing is known to
+	Record   int64  `json:"record,omitempty"` // its number from 1, in a file without lines
+	Reason   string `json:"reason"`           // of the first event, with its value
+	Advice   string `json:"advice"`           // what would include these events; empty if nothing is known to
 
 	kind string // what their reasons have in common
 }
@@ -33,6 +34,8 @@ type LeftOut struct {
 // Place returns the file and lines of the first event.
 func (l *LeftOut) Place() string {
 	switch {
+	case l.Record > 0:
+		return fmt.Sprintf("%s record %d", l.File, l.Record)
 	case l.Line == 0:
 		return l.File
 	case l.LastLine > l.Line:
@@ -109,6 +112,9 @@ func (a *account) take(rec *log.Record, v processor.Decision, lines func() file.
 		i = len(a.left)
 		a.left = append(a.left, &LeftOut{Outcome: v.Outcome.String(), File: a.file, Line: at.First, LastLine: at.Last,
 			Reason: v.Reason, Advice: a.advice(v, rec.Value), kind: kind})
+		if at.First == 0 && a.input.Encoding != nil {
+			a.left[i].Record = rec.Offset + 1
+		}
 	}
 	a.left[i].Events++
 	a.last.outcome, a.last.reason, a.last.index = v.Outcome, v.Reason, i

@@ -25,6 +25,9 @@ func (a *account) advice(v processor.Decision, record []byte) string {
 	if v.Outcome == crdt.Implausible {
 		return "max_future: none, or a --record-time that is not before the events"
 	}
+	if v.Reason == "the time field $timestamp is null" {
+		return "--record-time: a file's records have no timestamp"
+	}
 	_, argument, _ := strings.Cut(v.Reason, "wrong argument: ") // quoted field names may come before it
 	value := quotedIn(cmp.Or(argument, v.Reason))
 	csv := a.input.Format == job.CSV

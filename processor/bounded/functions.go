@@ -23,6 +23,9 @@ func checkFunctions(cfg *Config) error {
 
 // look looks at the lot's records for one reader, and asks the function of its source.
 func (l *lot) look(ctx context.Context, functions processor.Functions, t *taker, reader int, s *processor.Scout) error {
+	if err := t.lookUp(ctx, &t.run.cfg.Job.Inputs[t.part.sources[reader].Input], l.records); err != nil {
+		return err
+	}
 	looked := &l.looked[reader]
 	s.Look(l.records, looked)
 	asked := looked.Asked()

@@ -19,6 +19,7 @@ import (
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/schema"
 )
 
 // Config describes a run.
@@ -40,6 +41,8 @@ type Config struct {
 	FlushBytes int
 	// Functions calls what the job's process members name. Only a job without any goes without.
 	Functions processor.Functions
+	// Catalogs are the schema registries, for records that name their schemas.
+	Catalogs processor.Catalogs
 }
 
 // File is an opened input.
@@ -62,6 +65,9 @@ func (o *opened) Shape() *decode.Shape { return o.shape }
 
 // OpenFile opens an input's file, or standard input, for the sources that read its topic.
 func OpenFile(in Input, sources []*job.Input) (File, error) {
+	if e := sources[0].Encoding; e != nil {
+		return openDump(in.File, e)
+	}
 	o := new(opened)
 	options := file.Options{Format: file.JSON, MaxRecord: decode.MaxRecord}
 	if sources[0].Format == job.CSV {
@@ -251,7 +257,7 @@ func (r *Run) readPart(ctx context.Context, p *part) (err error) {
 			err = e
 		}
 	}()
-	t := &taker{run: r, part: p, feed: processor.NewFeed(r.cfg.Job, crdt.GenerationID{}, p.Region, 1)}
+	t := &taker{run: r, part: p, writer: writerOf(f), feed: processor.NewFeed(r.cfg.Job, crdt.GenerationID{}, p.Region, 1)}
 	shape := f.Shape()
 	for _, source := range p.sources {
 		if err := t.add(source, shape); err != nil {
@@ -281,12 +287,13 @@ type taker struct {
 	part    *part
 	feed    *processor.Feed
 	readers []processor.Reader
-	pending int // records since the last flush
+	writer  *schema.Type // of all records, where their file tells it
+	pending int          // records since the last flush
 }
 
 func (t *taker) add(source crdt.Source, shape *decode.Shape) error {
 	in := &t.run.cfg.Job.Inputs[source.Input]
-	var layout decode.Layout
+	layout := decode.Layout{Writer: t.writer, Writers: t.run.cfg.Catalogs.Of(source.Region)}
 	if shape != nil {
 		var err error
 		if layout, err = shape.As(processor.DeclaredLayout(in).Columns); err != nil {

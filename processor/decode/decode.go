@@ -24,17 +24,23 @@ const (
 	Absent   State = iota // there is no such field
 	Present               // there is, with a value (possibly null)
 	Unusable              // there is, but what it holds is no value: the record is invalid where the field is used
+	Instant               // there is, with a time: its milliseconds since 1970
+	List                  // there is, with the array whose elements are in Row.Items
 )
 
 // unusable stands in a row for an object, an array, a number that no float64 can hold, or a CSV field that is not of its
 // column's type: a number without digits, which no key, no argument and no expression takes.
 var unusable = crdt.Big("")
 
+// NoValue returns what stands in a row where the state is Unusable.
+func NoValue() crdt.Value { return unusable }
+
 // Row holds the wanted fields of one record, by their index among the wanted fields. Texts may share the record's bytes
 // and the decoder's scratch space: they are valid until either is used again.
 type Row struct {
 	Values []crdt.Value // null where the state is Absent
 	States []State
+	Items  Items
 }
 
 // NewRow returns a row for n wanted fields.

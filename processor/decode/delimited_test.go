@@ -69,12 +69,12 @@ func TestDelimited(t *testing.T) {
 		{Dialect{Nulls: []string{`\N`, "NULL"}}, `\N,NULL`, `null null`}, {Dialect{Nulls: []string{"NULL"}}, `null,x`, `"null" "x"`},
 		{Dialect{Encoding: "windows-1252"}, "M\xfcnchen,\x80", `"München" "€"`},
 	} {
-		if got := decoded(t, Layout{columnsOf("x", "y"), c.dialect}, c.record); got != c.want {
+		if got := decoded(t, Layout{Columns: columnsOf("x", "y"), Dialect: c.dialect}, c.record); got != c.want {
 			t.Errorf("%+v %q: %s, want %s", c.dialect, c.record, got, c.want)
 		}
 	}
-	typed := Layout{[]Column{{"t", TextColumn}, {"i", IntColumn}, {"f", FloatColumn}, {"b", BoolColumn}},
-		Dialect{Separator: ';', Notation: crdt.NewNotation(',', '.')}}
+	typed := Layout{Columns: []Column{{"t", TextColumn}, {"i", IntColumn}, {"f", FloatColumn}, {"b", BoolColumn}},
+		Dialect: Dialect{Separator: ';', Notation: crdt.NewNotation(',', '.')}}
 	for record, want := range map[string]string{
 		`007;1.101;99,5;TRUE`: `"007" 1101 99.5 true`, `7;7;7;no`: `"7" 7 7 false`, `7;1,5;x;maybe`: `"7" ! ! !`, `;;;`: `null null null null`,
 		`a;99999999999999999999;1;1`: `"a" 99999999999999999999 1 true`,
@@ -162,7 +162,7 @@ func FuzzDelimited(f *testing.F) {
 		if separator == 0 || strings.IndexByte("\" \r\n", separator) >= 0 || separator >= 0x80 || separator == 'z' || separator == escape || escape == '"' {
 			return
 		}
-		layout := Layout{columnsOf("x", "y"), Dialect{Separator: separator, Escape: escape, Loose: loose}}
+		layout := Layout{Columns: columnsOf("x", "y"), Dialect: Dialect{Separator: separator, Escape: escape, Loose: loose}}
 		decoded(t, layout, record)
 		if escape != 0 || field == "" || strings.Trim(field, " ") != field || !utf8.ValidString(field) {
 			return

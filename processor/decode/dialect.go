@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor/schema"
 )
 
 // Dialect says how a CSV source writes its records. The zero Dialect is RFC 4180 in UTF-8, with a decimal point.
@@ -26,10 +27,13 @@ type Dialect struct {
 	Decimals *Decimals
 }
 
-// Layout says what the records of a CSV source look like.
+// Layout says what the records of a source look like, where its job does not say all of it.
 type Layout struct {
-	Columns []Column
+	Columns []Column // of CSV
 	Dialect Dialect
+	// Of Avro and Protobuf: the type of all records of a file that tells it; and the schemas that records name.
+	Writer  *schema.Type
+	Writers schema.Writers
 }
 
 // separator returns the byte between two fields.

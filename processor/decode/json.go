@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/schema"
 )
 
 // maxDepth bounds how deep objects and arrays may nest.
@@ -34,6 +35,7 @@ type JSON struct {
 type node struct {
 	slot     int // index among the wanted fields, -1 for a prefix alone
 	children []child
+	item     *node // of each element; only a node with a slot has one
 }
 
 type child struct {
@@ -68,6 +70,12 @@ func NewJSON(wanted [][]string) (*JSON, error) {
 }
 
 func (n *node) grow(part string) *node {
+	if part == schema.Each {
+		if n.item == nil {
+			n.item = &node{slot: -1}
+		}
+		return n.item
+	}
 	for _, c := range n.children {
 		if c.name == part {
 			return c.node
@@ -310,6 +318,9 @@ func (d *JSON) value(b []byte, i int, n *node, depth int) int {
 		}
 		return d.object(b, i+1, n, depth+1)
 	case '[':
+		if n != nil && n.item != nil {
+			return d.items(b, i+1, n, depth+1)
+		}
 		if n != nil {
 			d.row.spoil(n.slot)
 		}

@@ -29,7 +29,7 @@ func (s *Shape) As(columns []Column) (Layout, error) {
 	}
 	c := &candidate{line: s.Line, columns: s.Columns}
 	err := c.declared(columns)
-	return Layout{c.columns, s.Dialect}, err
+	return Layout{Columns: c.columns, Dialect: s.Dialect}, err
 }
 
 // Known is what a job says of a CSV source before a file of it is seen.
@@ -242,7 +242,7 @@ func listed(columns []Column) string {
 }
 
 func (k *Known) shape(c *candidate) *Shape {
-	s := &Shape{Line: c.line, Size: c.size, Layout: Layout{c.columns, k.Dialect}}
+	s := &Shape{Line: c.line, Size: c.size, Layout: Layout{Columns: c.columns, Dialect: k.Dialect}}
 	s.Dialect.Separator, s.Dialect.Encoding = c.separator, ""
 	s.Dialect.Spaced = c.spaced
 	if !k.Decimal && c.separator != ',' && k.Dialect.Notation == 0 {

@@ -96,8 +96,11 @@ func ofTime(t time.Time, err error) (int64, error) {
 	return inRange(t.UnixMilli())
 }
 
+// IsEventTime reports whether milliseconds since 1970 lie in the years 1 to 9999.
+func IsEventTime(ms int64) bool { return ms >= minEventTime && ms <= maxEventTime }
+
 func inRange(ms int64) (int64, error) {
-	if ms < minEventTime || ms > maxEventTime {
+	if !IsEventTime(ms) {
 		return 0, ErrTime
 	}
 	return ms, nil

@@ -53,8 +53,8 @@ func (p *parser) csv(m map[string]strict.Pair, what string, in *Input) {
 		return
 	}
 	what += ".csv"
-	if in.Format == JSON {
-		p.Fail(c.Key, "csv with format: csv only", "%s of a json source", what)
+	if in.Format != CSV && in.Format != 0 {
+		p.Fail(c.Key, "csv with format: csv only", "%s of a %s source", what, in.Format)
 		return
 	}
 	o := &in.CSV

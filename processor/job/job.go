@@ -60,6 +60,10 @@ type Input struct {
 	CSV     CSVOptions
 	Decoder uint16 // the pinned version of the format
 
+	Encoding *Encoding // of Avro and Protobuf; else nil
+	Envelope Envelope
+	Explode  string // the array, Fields[0], whose elements count one by one; "" without
+
 	// Fields are the members that anything below uses, each once. A decoded record is a []crdt.Value with a value for
 	// each of them; one that is absent stands in it as null, and is told apart where KeyFields and Time need it.
 	Fields    []Field
@@ -89,15 +93,14 @@ type Format uint8
 const (
 	JSON Format = iota + 1
 	CSV
+	Avro
+	Protobuf
 )
 
+var formatNames = []string{"", "json", "csv", "avro", "protobuf"}
+
 // String returns the format's name in a job file.
-func (f Format) String() string {
-	if f == CSV {
-		return "csv"
-	}
-	return "json"
-}
+func (f Format) String() string { return formatNames[f] }
 
 // Column is a declared column of a CSV source.
 type Column struct {
@@ -128,6 +131,9 @@ type Field struct {
 	Type Type   // the declared type of its CSV column
 	// Number says that the job computes with the field or compares it.
 	Number bool
+	Own    Own  // what it is of the record, if not a field of its value
+	Array  bool // it is the array that is exploded
+	Item   bool // it is an element of that array, or a field of one
 }
 
 // Aggregate is one aggregate of a job: what a column of its cells holds.
@@ -180,7 +186,7 @@ func (j *Job) InAnyOrder() *Job {
 
 // Warnings lists what a job asks for and does not get, and what it gets without asking.
 func (j *Job) Warnings() []string {
-	list := j.returning()
+	list := append(j.returning(), j.recordWarnings()...)
 	if j.Window.Kind == keyspace.Global && len(j.Emit.Sinks) > 0 {
 		list = append(list, "emit.sinks get no rows of a global window, which has no end that could pass: use watershed query or watershed watch")
 	}

@@ -73,6 +73,7 @@ func (in *Input) items(prefix string, keys []string, meaning, inPlace func(name,
 	}
 	meaning(prefix+"columns", "%s", strings.Join(columns, ", "))
 	in.CSV.items(prefix, meaning)
+	in.recordItems(prefix, meaning)
 	time := ""
 	if in.Time.Field < len(in.Fields) {
 		time = in.Fields[in.Time.Field].Name

@@ -65,6 +65,8 @@ type parser struct {
 	wrong []string         // names of aggregates that could not be read
 	ids   []*yaml.Node     // names of the parameters that get a record's id
 	cut   []span           // values that YAML has ended too early
+
+	schemas schemaFiles
 }
 
 // taken says what already bears a name.
@@ -75,7 +77,7 @@ type taken struct {
 
 func (p *parser) root(root *yaml.Node) {
 	m := p.Fields(root, "the job", "name", "sources", "window", "allowed_lateness", "retention", "max_session", "start",
-		"derive", "having", "emit", "side_outputs")
+		"derive", "having", "emit", "side_outputs", "schemas")
 	if root.Kind != yaml.MappingNode {
 		return
 	}
@@ -95,9 +97,11 @@ func (p *parser) root(root *yaml.Node) {
 		windowOK = p.window(n)
 	}
 	p.horizons(m, windowOK)
+	p.schemaTexts(m["schemas"])
 	if n, ok := p.Need(root, m, "the job", "sources", "a list of sources"); ok {
 		p.sources(n)
 	}
+	p.checkSchemasUsed(m["schemas"])
 	p.derive(m)
 	if e := m["emit"]; e.Given() {
 		p.emit(e.Value)

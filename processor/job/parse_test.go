@@ -74,7 +74,7 @@ func TestSample(t *testing.T) {
 		a.FirstAggregate != 0 || a.Aggregates != 2 || a.Where.String() != "fare > 0" {
 		t.Errorf("%+v", a)
 	}
-	if want := []Field{{"ts", Untyped, false}, {"fare", Untyped, true}, {"lat", Untyped, true}, {"lon", Untyped, true}}; !reflect.DeepEqual(a.Fields, want) {
+	if want := []Field{{Name: "ts"}, {Name: "fare", Number: true}, {Name: "lat", Number: true}, {Name: "lon", Number: true}}; !reflect.DeepEqual(a.Fields, want) {
 		t.Errorf("fields: %v", a.Fields)
 	}
 	if a.Time != (Time{Field: 0, Unit: "ms", Reader: 2}) || !reflect.DeepEqual(a.KeyFields, []int{2, 3}) {
@@ -141,7 +141,7 @@ func TestCSV(t *testing.T) {
 	if in.Format != CSV || len(in.Columns) != 5 || in.Columns[3] != (Column{"ok", Boolean}) {
 		t.Errorf("%+v", in)
 	}
-	if want := []Field{{"Date/Time", Text, false}, {"who", Text, false}, {"fare", Float, true}}; !reflect.DeepEqual(in.Fields, want) {
+	if want := []Field{{Name: "Date/Time", Type: Text, Number: false}, {Name: "who", Type: Text, Number: false}, {Name: "fare", Type: Float, Number: true}}; !reflect.DeepEqual(in.Fields, want) {
 		t.Errorf("%+v", in.Fields)
 	}
 	if err := j.RequireTopics("job.yaml"); err != nil {

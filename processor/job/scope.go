@@ -81,6 +81,8 @@ type scope struct {
 	numbers  map[int]bool // fields that are computed with or compared
 	reads    map[int]bool // where not nil, fields read are marked
 	optional int          // above zero, fields read are not marked: the expression answers for their absence
+	input    *Input       // of a record
+	owns     bool         // $key and the like are the record's own
 
 	// Behind a function: the record's scope, the number of fields that the function gives, and the record's fields that are read besides.
 	before *scope
@@ -145,12 +147,19 @@ func (s *scope) field(path []string) (slot int, t typeSet, problem string) {
 		return s.keep(path)
 	}
 	name := strings.Join(path, ".")
-	t = anyType
-	if s.nested {
+	t, problem, own := s.ownType(path)
+	if own {
+		if problem != "" {
+			return 0, anyType, problem
+		}
+	} else if t = anyType; s.nested {
 		for _, part := range path {
 			if strings.Contains(part, ".") {
 				return 0, t, fmt.Sprintf("%q: a json name with a dot in it is not supported (nested names are written a.b)", part)
 			}
+		}
+		if t, problem = s.input.typeOf(s.describe(name, false)); problem != "" {
+			return 0, anyType, problem
 		}
 	} else {
 		if len(path) > 1 {
@@ -171,7 +180,7 @@ func (s *scope) field(path []string) (slot int, t typeSet, problem string) {
 		}
 		slot = len(s.fields)
 		s.slots[name] = slot
-		s.fields = append(s.fields, Field{Name: name, Type: s.columns[name]})
+		s.fields = append(s.fields, s.describe(name, own))
 	}
 	if s.reads != nil && s.optional == 0 {
 		s.reads[slot] = true

@@ -34,7 +34,7 @@ func sinkPins() (names []string) {
 			names = append(names, SinkPin+kind)
 		}
 	}
-	return names
+	return append(names, kafkaFormatPin)
 }
 
 // SinkPins returns those of the job's Builtins that its sinks need.
@@ -43,6 +43,9 @@ func (j *Job) SinkPins() []Pinned {
 	for _, s := range j.Emit.Sinks {
 		if s.Kind() != KafkaKind {
 			used[SinkPin+s.Kind()] = 1
+		}
+		if k, ok := s.(KafkaSink); ok && k.Format != 0 {
+			used[kafkaFormatPin] = 1
 		}
 	}
 	return sortedPins(used)

@@ -1,6 +1,11 @@
 package job
 
-import "go.yaml.in/yaml/v3"
+import (
+	"regexp"
+	"slices"
+
+	"go.yaml.in/yaml/v3"
+)
 
 // KafkaKind is the Kind of a KafkaSink, and the name of the outlet that all of them share.
 const KafkaKind = "kafka"
@@ -8,6 +13,8 @@ const KafkaKind = "kafka"
 // KafkaSink is a topic in the Kafka cluster of the region that sends.
 type KafkaSink struct {
 	Topic string
+	// Format is that of rows. It is zero where the file names none: then they are JSON.
+	Format Format `json:",omitempty"`
 }
 
 // Kind implements Sink.
@@ -24,12 +31,56 @@ func (e Emit) Topics() (topics []string) {
 	return topics
 }
 
+// HasSchema reports whether rows are Avro or Protobuf, in Confluent's wire format.
+func (s KafkaSink) HasSchema() bool { return s.Format == Avro || s.Format == Protobuf }
+
+// kafkaFormatPin is what a job pins whose Kafka sinks name a format.
+const kafkaFormatPin = SinkPin + "kafka.format"
+
 func (p *parser) kafkaSink(n *yaml.Node, what string) Sink {
-	m := p.Fields(n, what, "topic")
-	if topic, ok := p.Need(n, m, what, "topic", "a topic"); ok {
-		if s, ok := p.topic(topic, what+".topic"); ok {
-			return KafkaSink{Topic: s}
-		}
+	m := p.Fields(n, what, "topic", "format")
+	var s KafkaSink
+	topic, ok := p.Need(n, m, what, "topic", "a topic")
+	if ok {
+		s.Topic, ok = p.topic(topic, what+".topic")
 	}
-	return nil
+	if f := m["format"]; f.Given() {
+		name, _ := p.Choice(f.Value, what+".format", "json", "avro", "protobuf")
+		s.Format = Format(max(0, slices.Index(formatNames, name)))
+	}
+	if f := m["format"]; s.HasSchema() {
+		p.checkSchemaNames(f.Value, p.job.KeyNames)
+		names := []string{"window_start", "window_end", "key", "revision", "complete", "retracted"}
+		for _, a := range p.job.Aggregates {
+			names = append(names, a.Name)
+		}
+		for _, d := range p.job.Derived {
+			names = append(names, d.Name)
+		}
+		p.checkSchemaNames(f.Value, names)
+	}
+	if !ok {
+		return nil
+	}
+	return s
+}
+
+var notInSchemaName = regexp.MustCompile(`[^A-Za-z0-9_]`)
+
+// SchemaName returns the name of a row's member in Avro and Protobuf, which allow only letters, digits and _, and no digit at first.
+func SchemaName(name string) string {
+	if name = notInSchemaName.ReplaceAllString(name, "_"); name == "" || name[0] <= '9' {
+		return "_" + name
+	}
+	return name
+}
+
+func (p *parser) checkSchemaNames(at *yaml.Node, names []string) {
+	taken := make(map[string]string)
+	for _, name := range names {
+		if other, ok := taken[SchemaName(name)]; ok && other != name {
+			p.Fail(at, "names that differ in their letters or digits", "%q and %q are both %s in a schema", other, name, SchemaName(name))
+		}
+		taken[SchemaName(name)] = name
+	}
 }

@@ -37,7 +37,7 @@ func (p *parser) source(n *yaml.Node, index int) {
 	if p.job.versions.process > 0 {
 		known = slices.Insert(known, slices.Index(known, "key"), "process")
 	}
-	m := p.Fields(n, what, known...)
+	m := p.Fields(n, what, slices.Insert(known, slices.Index(known, "time"), p.job.versions.records.members()...)...)
 	if n.Kind != yaml.MappingNode {
 		return
 	}
@@ -46,8 +46,10 @@ func (p *parser) source(n *yaml.Node, index int) {
 		in.Topic, _ = p.topic(t, what+".topic")
 	}
 	s := p.recordScope(n, m, what, &in)
+	p.unwrap(m, what, &in, s)
 	if t, ok := p.Need(n, m, what, "time", timeExpected); ok {
 		in.Time = p.time(t, what+".time", s)
+		p.checkUnit(t, what+".time", &in, s)
 	}
 	if d := m["out_of_orderness"]; d.Given() {
 		in.Bound, _ = p.Duration(d.Value, what+".out_of_orderness", 0)
@@ -91,14 +93,14 @@ func (p *parser) source(n *yaml.Node, index int) {
 // recordScope reads format and columns: what the source's expressions can name.
 func (p *parser) recordScope(n *yaml.Node, m map[string]strict.Pair, what string, in *Input) *scope {
 	s := &scope{what: "the record", record: true, slots: make(map[string]int)}
-	if f, ok := p.Need(n, m, what, "format", "json | csv"); ok {
-		if f.Value == "protobuf" || f.Value == "avro" {
-			p.Later(f, "format: "+f.Value, "json | csv")
-		} else if name, ok := p.Choice(f, what+".format", "json", "csv"); ok {
-			in.Format = map[string]Format{"json": JSON, "csv": CSV}[name]
+	formats := p.job.versions.records.formats()
+	if f, ok := p.Need(n, m, what, "format", strings.Join(formats, " | ")); ok {
+		if name, ok := p.Choice(f, what+".format", formats...); ok {
+			in.Format = Format(slices.Index(formatNames, name))
 		}
 		s.nested = in.Format != CSV
 	}
+	p.encoding(m, what, in)
 	p.csv(m, what, in)
 	if in.Format == CSV {
 		notation := in.CSV.Notation()
@@ -108,8 +110,8 @@ func (p *parser) recordScope(n *yaml.Node, m map[string]strict.Pair, what string
 	if !c.Given() {
 		return s
 	}
-	if in.Format == JSON {
-		p.Fail(c.Key, "columns with format: csv only", "%s has columns, which json has not", what)
+	if in.Format != CSV && in.Format != 0 {
+		p.Fail(c.Key, "columns with format: csv only", "%s has columns, which %s has not", what, in.Format)
 		return s
 	}
 	s.types = make(map[string]typeSet)

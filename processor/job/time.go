@@ -58,6 +58,9 @@ func (p *parser) time(n *yaml.Node, what string, s *scope) Time {
 		return t
 	}
 	t.Field = prog.bare
+	if s.fields[t.Field].Item {
+		p.Fail(at, "a field outside the array", "%s: %s is of an element, and a record has one time for all its elements", what, name)
+	}
 	want, typ := textType, declaredType(s.fields[t.Field].Type)
 	if t.Unit != "" {
 		want = numberType

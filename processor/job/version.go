@@ -30,6 +30,8 @@ type versions struct {
 	past uint16
 	// process is 1 where a source may have a function.
 	process uint16
+	// records says which formats, envelopes and fields of their own records may have.
+	records recordVersions
 	// window is 1 where a window may be cumulative, have an offset or a zone, or hop by what does not divide its length.
 	window uint16
 	// pipe is 1 where a file may be that of a pipe.
@@ -37,7 +39,7 @@ type versions struct {
 }
 
 var (
-	newestVersions = versions{expression: 2, time: 2, csv: 2, extremes: 2, past: 1, process: 1, window: 1, pipe: 1}
+	newestVersions = versions{records: newestRecordVersions, expression: 2, time: 2, csv: 2, extremes: 2, past: 1, process: 1, window: 1, pipe: 1}
 	firstVersions  = versions{expression: 1, time: 1, csv: 1, extremes: 1}
 )
 
@@ -65,6 +67,7 @@ func (v versions) pins() map[string]uint16 {
 	if v.pipe > 0 {
 		all["pipe"] = v.pipe
 	}
+	v.records.addTo(all)
 	for _, name := range functionNames {
 		all["function."+name] = functionVersion(name)
 	}
@@ -88,6 +91,7 @@ func versionsOf(pins []Pinned) versions {
 		return newestVersions
 	}
 	for _, p := range pins {
+		v.records.take(p)
 		switch p.Name {
 		case "expression":
 			v.expression = p.Version
@@ -142,6 +146,7 @@ func (j *Job) Builtins() []Pinned {
 	}
 	for _, in := range j.Inputs {
 		use("format." + in.Format.String())
+		in.usesOfRecord(use)
 		use("time")
 		if in.Time.Zone != "" {
 			use("zones")

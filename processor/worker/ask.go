@@ -34,7 +34,8 @@ var errNoFunctions = errors.New("this node has no processors (processors in its 
 // sources are not idle, and no point moves.
 type asker struct {
 	functions processor.Functions // nil: none
-	process   *job.Process
+	process   *job.Process        // nil where only schemas are asked for
+	schemas   *schemas            // nil where records name none
 	scout     *processor.Scout
 	logger    hclog.Logger
 	metrics   *Metrics
@@ -44,16 +45,20 @@ type asker struct {
 }
 
 func (t *task) newAsker(s *source) (*asker, error) {
-	process := t.f.job.Inputs[s.ID.Input].Process
-	if process == nil {
+	in := &t.f.job.Inputs[s.ID.Input]
+	schemas := schemasOf(in, s.ID.Region, t.f.w.config.Catalogs)
+	if in.Process == nil && schemas == nil {
 		return nil, nil
 	}
 	scout, err := s.reader.Scout()
 	if err != nil {
 		return nil, err
 	}
-	a := &asker{functions: t.f.w.config.Functions, process: process, scout: scout, metrics: t.f.w.metrics, limit: firstPoll,
-		logger: t.logger.With("function", process.Call())}
+	a := &asker{functions: t.f.w.config.Functions, process: in.Process, schemas: schemas, scout: scout, metrics: t.f.w.metrics, limit: pollLimit,
+		logger: t.logger}
+	if in.Process != nil {
+		a.limit, a.logger = firstPoll, t.logger.With("function", in.Process.Call())
+	}
 	if left := t.f.leftOut(s.ID.Input); time.Now().Before(left.until) {
 		a.until = left.until
 		a.trouble.Store(&left.why)
@@ -67,14 +72,23 @@ func (a *asker) rest(ctx context.Context) bool {
 		return true
 	}
 	defer a.trouble.Store(nil)
+	if a.process == nil {
+		defer a.waitsForSchema()()
+	}
 	return clock.Sleep(ctx, time.Until(a.until))
 }
 
-// look looks at the records of a poll, and asks until the function has answered. It fails only when ctx ends.
+// look looks at the records of a poll, and asks until the function has answered. It fails only when ctx ends. Without a function it
+// only looks up their schemas, and returns nil.
 func (a *asker) look(ctx context.Context, batches []log.Batch) (*processor.Looked, error) {
+	if err := a.lookUp(ctx, batches); err != nil || a.process == nil {
+		return nil, err
+	}
 	var records []log.Record
+	a.scout.Partitions = nil
 	for _, b := range batches {
 		records = append(records, b.Records...)
+		a.scout.Partitions = append(a.scout.Partitions, slices.Repeat([]int32{b.Index}, len(b.Records))...)
 	}
 	looked := new(processor.Looked)
 	a.scout.Look(records, looked)
@@ -223,10 +237,12 @@ func (f *feeder) leftOut(input uint16) leftOut {
 func (f *feeder) leaveOut(input uint16, why string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	was, pause, function := f.mu.left[input], firstPause, f.job.Inputs[input].Process.Call()
-	f.w.metrics.waiting.WithLabelValues(function).Set(1)
-	if was.why != why {
-		f.logger.Error("a function's sources wait", "function", function, "why", why)
+	in := &f.job.Inputs[input]
+	was, pause, why := f.mu.left[input], firstPause, whyLeftOut(in, why)
+	if in.Process == nil {
+		f.logger.Error("a topic's sources wait", "topic", in.Topic, "why", why)
+	} else if f.w.metrics.waiting.WithLabelValues(in.Process.Call()).Set(1); was.why != why {
+		f.logger.Error("a function's sources wait", "function", in.Process.Call(), "why", why)
 	}
 	if time.Since(was.until) < forgiven {
 		pause = min(2*was.pause, maxAskPause)

@@ -48,7 +48,7 @@ func (t *task) begin(ctx context.Context, list []Source) error {
 				return err
 			}
 		}
-		if _, err := t.feed.Add(s.ID, processor.DeclaredLayout(&t.f.job.Inputs[s.ID.Input]), at); err != nil {
+		if _, err := t.feed.Add(s.ID, layoutOf(t.f.job, s.ID, t.f.w.config.Catalogs), at); err != nil {
 			t.f.halt(s.ID, err)
 			return err
 		}

@@ -29,12 +29,13 @@ func Leads(ctx context.Context, from Log, s crdt.Source, start, to crdt.Mark, lo
 	return err == nil && at == to, err
 }
 
-// LeadsAsking is Leads for a source whose job has a function: a region at the later mark has read the same records and had the same answers. It
+// LeadsAsking is Leads for a source whose job has a function or a schema registry: a region at the later mark has read the same records and had the same answers. It
 // waits while the function does not answer.
-func LeadsAsking(ctx context.Context, from Log, j *job.Job, functions processor.Functions, s crdt.Source, start, to crdt.Mark, logger hclog.Logger) (bool, error) {
+func LeadsAsking(ctx context.Context, from Log, j *job.Job, functions processor.Functions, catalogs processor.Catalogs,
+	s crdt.Source, start, to crdt.Mark, logger hclog.Logger) (bool, error) {
 	feed := processor.NewFeed(j, crdt.GenerationID{}, s.Region, 1)
 	first := crdt.Point{Offset: start.Offset, Watermark: crdt.MinTime, Chain: start.Chain, Answers: start.Answers}
-	if _, err := feed.Add(s, processor.DeclaredLayout(&j.Inputs[s.Input]), []crdt.Point{first}); err != nil {
+	if _, err := feed.Add(s, layoutOf(j, s, catalogs), []crdt.Point{first}); err != nil {
 		return false, err
 	}
 	reader, err := feed.Reader(s)
@@ -45,7 +46,8 @@ func LeadsAsking(ctx context.Context, from Log, j *job.Job, functions processor.
 	if err != nil {
 		return false, err
 	}
-	ask := &asker{functions: functions, process: j.Inputs[s.Input].Process, scout: scout, logger: logger, metrics: NewMetrics(nil)}
+	ask := &asker{functions: functions, process: j.Inputs[s.Input].Process, scout: scout, logger: logger, metrics: NewMetrics(nil),
+		schemas: schemasOf(&j.Inputs[s.Input], s.Region, catalogs)}
 	at := start
 	err = follow(ctx, from, s, start, logger, func(batches []log.Batch) (bool, error) {
 		looked, err := ask.look(ctx, batches)
@@ -58,7 +60,12 @@ func LeadsAsking(ctx context.Context, from Log, j *job.Job, functions processor.
 			for n < len(b.Records) && b.Records[n].Offset < to.Offset {
 				n++
 			}
-			if err := reader.TakeAll(b.Records[:n], looked, next, func(*log.Record, processor.Decision) {}); err != nil {
+			if ignore := func(*log.Record, processor.Decision) {}; looked == nil {
+				err = reader.ReadAll(b.Records[:n], ignore)
+			} else {
+				err = reader.TakeAll(b.Records[:n], looked, next, ignore)
+			}
+			if err != nil {
 				return false, err
 			}
 			next += len(b.Records)

@@ -18,6 +18,8 @@ type Metrics struct {
 	aside     prometheus.Counter
 	memory    prometheus.Gauge
 
+	schemaWaits *prometheus.GaugeVec // by topic
+
 	// By function.
 	answered, asking, unanswered *prometheus.CounterVec
 	waiting                      *prometheus.GaugeVec
@@ -46,6 +48,8 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 			Help: "Late, implausible and invalid records written to side outputs."}),
 		memory: prometheus.NewGauge(prometheus.GaugeOpts{Name: "watershed_worker_memory_bytes",
 			Help: "Bytes of batches and of flushes under way."}),
+		schemaWaits: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_schema_waits",
+			Help: "Readers of a topic that wait for a schema which the schema registry does not tell."}, []string{"topic"}),
 		answered: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_function_records_total",
 			Help: "Records that a user's function has answered."}, []string{"function"}),
 		asking: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_function_seconds_total",
@@ -65,7 +69,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		m.records[o] = records.WithLabelValues(crdt.Outcome(o).String())
 	}
 	if r != nil {
-		r.MustRegister(records, m.flushes, m.refused, m.throttled, m.resumed, m.parked, m.stopped, m.aside, m.memory,
+		r.MustRegister(records, m.flushes, m.refused, m.throttled, m.resumed, m.parked, m.stopped, m.aside, m.memory, m.schemaWaits,
 			m.answered, m.asking, m.unanswered, m.waiting, m.piped, m.pipeWaits)
 	}
 	return m

@@ -138,6 +138,8 @@ type Config struct {
 
 	// Functions calls the users' functions that jobs name. Without it sources with a function wait.
 	Functions processor.Functions
+	// Catalogs are the schema registries. Without that of its origin, a source waits at the first record that names a schema.
+	Catalogs processor.Catalogs
 
 	Logger  hclog.Logger
 	Metrics *Metrics // nil: counted, but not exported

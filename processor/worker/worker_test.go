@@ -197,6 +197,7 @@ type bench struct {
 	fed     *feeder // see feed
 	file    string
 	// Of the worker's configuration.
+	catalogs            processor.Catalogs
 	flush, empty, again time.Duration
 	memory              int64
 	functions           processor.Functions
@@ -262,7 +263,7 @@ func (b *bench) start() {
 	b.t.Helper()
 	w, err := New(Config{Region: RegionConfig{"here", b.region}, Kafka: b.client, Shards: len(b.region.shards),
 		Copies: func(crdt.RegionID) Log { return b.copies }, Group: "lag", ParkAfter: 200 * time.Millisecond, FlushInterval: b.flush,
-		EmptyInterval: b.empty, LookAgainEvery: b.again, Memory: b.memory, Functions: b.functions})
+		EmptyInterval: b.empty, LookAgainEvery: b.again, Memory: b.memory, Functions: b.functions, Catalogs: b.catalogs})
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -280,7 +281,7 @@ func (b *bench) start() {
 		}
 	}
 	var pins []job.Pinned
-	if b.functions != nil {
+	if b.functions != nil || b.catalogs != nil {
 		pins = job.Announced()
 	}
 	b.region.take <- []Assigned{{Generation: generation, Origin: b.sources[0].ID.Region, File: []byte(b.file), Pinned: pins, Sources: b.sources}}

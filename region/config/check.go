@@ -61,6 +61,7 @@ func (c Config) problems() []problem {
 		k.kafka("kafka", c.Kafka)
 	}
 	k.processors(c)
+	k.schemaRegistries(c)
 	k.tuning(c)
 	k.memory(c)
 	k.checkpoints(c.Checkpoints)

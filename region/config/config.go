@@ -25,6 +25,8 @@ type Config struct {
 	Listen Listen `yaml:"listen,omitempty"`
 	Kafka  Kafka  `yaml:"kafka,omitempty"` // not of a witness region
 	Worker Worker `yaml:"worker,omitempty"`
+	// SchemaRegistries know the schemas that Avro and Protobuf records name.
+	SchemaRegistries []SchemaRegistry `yaml:"schema_registries,omitempty"`
 	// Processors are the programs whose functions jobs may call.
 	Processors []Processor `yaml:"processors,omitempty"`
 

@@ -61,7 +61,7 @@ var brought = map[job.Pinned]uint32{
 }
 
 func broughtBy(p job.Pinned) uint32 {
-	if isSinkPin(p) {
+	if job.IsRecordPin(p) || isSinkPin(p) {
 		return 5
 	}
 	return brought[p]

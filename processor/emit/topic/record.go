@@ -30,7 +30,11 @@ func (o *outlet) messages(rows []job.Row) []kafka.Message {
 		b = j.AppendKey(b, rows[i].KeyValues)
 		key := len(b)
 		b = j.AppendSent(b, &rows[i])
-		for _, to := range o.sinks {
+		for k, to := range o.sinks {
+			if to.HasSchema() {
+				messages = append(messages, o.formats.message(k, to, b[at:key:key], &rows[i], headers))
+				continue
+			}
 			messages = append(messages, kafka.Message{Topic: to.Topic, Partition: kafka.AnyPartition, Key: b[at:key:key],
 				Value: b[key:len(b):len(b)], Headers: headers})
 		}
@@ -52,6 +56,10 @@ func (o *outlet) sentOf(r *log.Record) (row emit.Sent, ours bool, err error) {
 	}
 	if !ours {
 		return row, false, nil
+	}
+	if format := formatOf(r); format != 0 {
+		row, err = o.sentAs(format, r, row)
+		return row, err == nil, err
 	}
 	var value struct {
 		Start     *time.Time `json:"window_start"`

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -21,6 +22,9 @@ const MaxOutlets = 64
 
 // Opener opens outlets to topics of the region's cluster. No other region writes there, so it keeps no epoch beside the cursor.
 type Opener struct {
+	// Registry is the schema registry of the region's topics, or nil. Set it before the first Open.
+	Registry *catalog.Catalog
+
 	client *kafka.Client
 	logger hclog.Logger
 	places *emit.Places
@@ -33,11 +37,12 @@ func NewOpener(client *kafka.Client, logger hclog.Logger) *Opener {
 
 // outlet writes under the spec's ID, which is its transactional id and the consumer group of its cursor.
 type outlet struct {
-	opener *Opener
-	spec   emit.Spec
-	sinks  []job.KafkaSink
-	t      *kafka.Transactor
-	close  sync.Once
+	opener  *Opener
+	spec    emit.Spec
+	sinks   []job.KafkaSink
+	formats formats
+	t       *kafka.Transactor
+	close   sync.Once
 }
 
 // Open implements emit.Opener.
@@ -67,7 +72,7 @@ func (k *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 	return o, nil
 }
 
-// check refuses a topic that does not exist. Any other trouble is left to the first write, whose error says more.
+// check refuses a topic that does not exist, and registers the rows' schemas. Any other trouble is left to the first write, whose error says more.
 func (o *outlet) check(ctx context.Context) error {
 	for _, s := range o.sinks {
 		found, err := o.opener.client.Describe(ctx, s.Topic)
@@ -75,7 +80,7 @@ func (o *outlet) check(ctx context.Context) error {
 			return fmt.Errorf("%w: topic %s does not exist (UNKNOWN_TOPIC_OR_PARTITION): create it", emit.ErrShape, s.Topic)
 		}
 	}
-	return nil
+	return o.register(ctx)
 }
 
 // fencedError is an error of the transactor that also is emit.ErrFenced.
@@ -101,7 +106,11 @@ func (o *outlet) Cursors(ctx context.Context) ([]string, error) {
 
 // Write implements emit.Outlet.
 func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
-	return fenced(o.t.Produce(ctx, o.messages(rows)))
+	messages := o.messages(rows)
+	if o.formats.err != nil {
+		return o.formats.err
+	}
+	return fenced(o.t.Produce(ctx, messages))
 }
 
 // Commit implements emit.Outlet.

@@ -76,6 +76,9 @@ func (d *Deployment) start(ctx context.Context) (err error) {
 	if d.layout, err = openLayout(d.options); err != nil {
 		return err
 	}
+	if err := d.shareRegistries(); err != nil {
+		return err
+	}
 	d.blocks = holdBlocks(d.layout.ports())
 	if err := d.checkPorts(); err != nil {
 		return err

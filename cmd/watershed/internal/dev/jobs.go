@@ -17,6 +17,7 @@ import (
 
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/processor/dump"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -41,6 +42,7 @@ func readJobs(pipes, jobs []string) ([]jobFile, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s file: %w", what, err)
 		}
+		text = job.Bundle(text, dump.Beside(name))
 		j, err := parse(name, text)
 		if err == nil {
 			err = j.RequireTopics(name)

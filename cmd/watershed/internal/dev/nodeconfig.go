@@ -40,6 +40,9 @@ func (d *Deployment) nodeConfig(r *regionLayout, n nodeLayout) config.Config {
 	if c.Memory = d.options.Memory; c.Memory != 0 { // the sizes follow from it
 		c.Worker.Memory, c.Store = 0, config.Store{}
 	}
+	if !r.Witness {
+		c.SchemaRegistries = d.options.SchemaRegistries
+	}
 	if d.options.Mirror {
 		c.Peers.TakeoverAfter = takeoverAfter
 	}

@@ -45,6 +45,8 @@ type Options struct {
 	Processors []config.Processor
 	// Memory is the limit of each node's process. Default: none
 	Memory config.Size
+	// SchemaRegistries are those of the regions; one that names no region is that of all others.
+	SchemaRegistries []config.SchemaRegistry
 	// LogBytes is how much of a shard's Raft log is kept for nodes that lag behind. Default: DefaultLogBytes
 	LogBytes config.Size
 	// FlushInterval is how long records gather before a worker sends them on. Default: the node's default.

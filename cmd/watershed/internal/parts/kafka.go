@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/embedded"
 	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/topic"
 	"github.com/watershed-db/watershed/region/config"
@@ -29,10 +30,11 @@ const loginEvery = 5 * time.Second
 
 // cluster is the region's Kafka. It may not be available when the node starts.
 type cluster struct {
-	config kafka.Config
-	logger hclog.Logger
-	every  time.Duration // pause between refused logins; 0 means loginEvery
-	up     chan struct{} // closed when client and outlets are set
+	config  kafka.Config
+	schemas *catalog.Catalog // the schema registry of its topics, or nil
+	logger  hclog.Logger
+	every   time.Duration // pause between refused logins; 0 means loginEvery
+	up      chan struct{} // closed when client and outlets are set
 
 	mu      sync.Mutex
 	client  *kafka.Client
@@ -68,6 +70,7 @@ func (k *cluster) connect(ctx context.Context) error {
 		k.trouble = err
 		if err == nil {
 			k.client, k.outlets = client, topic.NewOpener(client, k.logger)
+			k.outlets.Registry = k.schemas
 		}
 		k.mu.Unlock()
 		if err == nil {

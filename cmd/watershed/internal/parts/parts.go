@@ -24,6 +24,7 @@ type Node struct {
 	kafka      *cluster
 	sinks      sinks
 	processors remote.Set
+	catalogs   Catalogs
 	router     atomic.Pointer[router.Router] // set when the node runs
 }
 
@@ -31,6 +32,11 @@ type Node struct {
 func New(c config.Config, logger hclog.Logger) *Node {
 	n := &Node{config: c, processors: startProcessors(c.Processors, logger.Named("processor")),
 		kafka: &cluster{config: KafkaConfig(c.Kafka), logger: logger.Named("kafka"), up: make(chan struct{})}}
+	var err error
+	if n.catalogs, err = NewCatalogs(c.SchemaRegistries, c.Region); err != nil { // the check of the configuration finds the same
+		logger.Error("a schema registry can't be used; sources that need it wait", "error", err)
+	}
+	n.kafka.schemas = n.catalogs[c.RegionID()]
 	n.sinks = openers(c, n.kafka, logger.Named("sink"))
 	return n
 }
@@ -51,6 +57,7 @@ func (n *Node) Close() {
 	n.sinks.close()
 	n.kafka.close()
 	n.processors.Close()
+	n.catalogs.Close()
 }
 
 // work connects to the cluster and runs the worker.
@@ -68,6 +75,7 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 		Kafka: client, Copies: n.kafka.copies(client), Shards: n.config.Shards, Group: fmt.Sprintf("watershed-%s", n.config.Deployment),
 		Memory: int64(n.config.Worker.Memory), FlushInterval: n.config.Worker.FlushInterval.D(),
 		EmptyInterval: n.config.Worker.EmptyInterval.D(),
+		Catalogs:      n.catalogs.Of,
 		Functions:     n.processors, Logger: env.Logger, Metrics: worker.NewMetrics(env.Registerer),
 	})
 	if err != nil {

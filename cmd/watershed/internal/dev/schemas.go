@@ -1,0 +1,30 @@
+package dev
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/region/config"
+)
+
+// shareRegistries gives each schema registry its regions, and checks that the jobs have those they need.
+func (d *Deployment) shareRegistries() (err error) {
+	var regions []string
+	for _, r := range d.layout.Regions {
+		if !r.Witness {
+			regions = append(regions, r.Name)
+		}
+	}
+	if d.options.SchemaRegistries, err = config.ShareSchemaRegistry(d.options.SchemaRegistries, regions); err != nil {
+		return fmt.Errorf("%w: %w", ErrOptions, err)
+	}
+	for _, r := range d.options.SchemaRegistries {
+		regions = slices.DeleteFunc(regions, func(name string) bool { return slices.Contains(r.Regions, name) })
+	}
+	for _, f := range d.jobs {
+		if len(regions) > 0 && f.job.NeedsRegistry() {
+			return fmt.Errorf("%w: %s needs a schema registry, and region %s has none: name it with --schema-registry URL", ErrOptions, f.name, regions[0])
+		}
+	}
+	return nil
+}

@@ -1,0 +1,47 @@
+package parts
+
+import (
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/catalog"
+	"github.com/watershed-db/watershed/region/config"
+)
+
+// Catalogs are schema registries, by the regions whose topics hold their ids.
+type Catalogs map[crdt.RegionID]*catalog.Catalog
+
+// NewCatalogs returns the schema registries of a node of a region. They are not connected yet. With an error it returns those before the wrong one.
+func NewCatalogs(list []config.SchemaRegistry, own string) (Catalogs, error) {
+	all := make(Catalogs)
+	for _, r := range list {
+		settings := catalog.Config{URL: r.URL, User: r.User, Password: kafka.Secret(r.Password), Token: kafka.Secret(r.Token),
+			TLS: KafkaConfig(config.Kafka{TLS: r.TLS}).TLS}
+		for _, id := range r.InvalidIDs {
+			settings.InvalidIDs = append(settings.InvalidIDs, int32(id))
+		}
+		c, err := catalog.New(settings)
+		if err != nil {
+			return all, err
+		}
+		for _, region := range r.Serves(own) {
+			all[crdt.RegionID(region)] = c
+		}
+	}
+	return all, nil
+}
+
+// Of is a processor.Catalogs.
+func (c Catalogs) Of(origin crdt.RegionID) processor.Catalog {
+	if c[origin] == nil {
+		return nil // not a Catalog that holds a nil pointer
+	}
+	return c[origin]
+}
+
+// Close closes the connections.
+func (c Catalogs) Close() {
+	for _, one := range c {
+		one.Close()
+	}
+}

@@ -1,0 +1,112 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/file"
+	"github.com/watershed-db/watershed/processor/dump"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/schema"
+)
+
+// encodeOptions are the flags by which `watershed produce` writes Avro or Protobuf.
+type encodeOptions struct {
+	schema, message string
+	registry        registryFlags
+}
+
+func (o *encodeOptions) flags(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&o.schema, "schema", "", "write each JSON object as a record of this schema: FILE.avsc or FILE.proto")
+	cmd.Flags().StringVar(&o.message, "message", "", "the records' message, where a Protobuf file has several")
+	o.registry.flags(cmd, false)
+}
+
+// produced is a file whose records are written to a topic.
+type produced interface {
+	Next() (*log.Record, error)
+	Line() int64
+	Close() error
+}
+
+// encoded is a file of Avro or Protobuf records, with the header that each gets.
+type encoded struct {
+	*dump.Reader
+	header []byte
+	one    [1]log.Record
+}
+
+// Next implements produced.
+func (e *encoded) Next() (*log.Record, error) {
+	if _, err := e.Read(e.one[:]); err != nil {
+		return nil, err
+	}
+	e.one[0].Value = append(append([]byte{}, e.header...), e.one[0].Value...)
+	return &e.one[0], nil
+}
+
+// Line implements produced.
+func (e *encoded) Line() int64 { return e.one[0].Offset + 1 }
+
+// open opens the file, and registers its schema where the flags ask for it.
+func (o *encodeOptions) open(ctx context.Context, path, topic string) (produced, error) {
+	catalogs, err := o.registry.catalogs([]string{"any"})
+	if err != nil {
+		return nil, err
+	}
+	defer catalogs.Close()
+	container := filepath.Ext(path) == ".avro"
+	switch {
+	case container && o.schema != "":
+		return nil, usagef("--schema with %s: an Avro file has its own", path)
+	case o.message != "" && filepath.Ext(o.schema) != ".proto":
+		return nil, usagef("--message needs --schema FILE.proto")
+	case o.schema == "" && !container && len(catalogs) > 0:
+		return nil, usagef("--schema-registry needs --schema, or a file whose name ends in .avro")
+	case o.schema == "" && !container:
+		return file.Open(path, file.Options{Format: file.JSON})
+	}
+	e := new(encoded)
+	var indexes []int
+	if container {
+		if e.Reader, err = dump.Open(path, schema.Avro, nil, nil); err == nil && e.Schema == nil {
+			_ = e.Close() // nothing was written
+			err = fmt.Errorf("%s is no Avro container file", path)
+		}
+	} else {
+		e.Reader, indexes, err = o.openJSON(path)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range catalogs {
+		id, err := c.Register(ctx, topic+"-value", e.Schema)
+		if err != nil {
+			_ = e.Close() // the first error counts
+			return nil, err
+		}
+		e.header = schema.AppendHeader(nil, e.Schema.Format, id, indexes)
+	}
+	return e, nil
+}
+
+func (o *encodeOptions) openJSON(path string) (*dump.Reader, []int, error) {
+	format := schema.Avro
+	if filepath.Ext(o.schema) == ".proto" {
+		format = schema.Protobuf
+	}
+	s, err := job.ReadSchema(format, filepath.Base(o.schema), dump.Beside(o.schema))
+	if err != nil {
+		return nil, nil, fmt.Errorf("--schema: %w", err)
+	}
+	t, indexes, err := s.Root(o.message)
+	if err != nil {
+		return nil, nil, usagef("%v with --message", err)
+	}
+	r, err := dump.OpenJSON(path, s, t)
+	return r, indexes, err
+}

@@ -1,0 +1,46 @@
+package bounded
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/dump"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/schema"
+)
+
+// dumped is a file of Avro or Protobuf records.
+type dumped struct{ *dump.Reader }
+
+// Shape implements File.
+func (dumped) Shape() *decode.Shape { return nil }
+
+func openDump(name string, e *job.Encoding) (File, error) {
+	r, err := dump.Open(name, e.Format, e.Schema, e.Type)
+	if err != nil {
+		return nil, openError(name, err)
+	}
+	return dumped{r}, nil
+}
+
+// writerOf returns the type of a file's records, if the file tells it.
+func writerOf(f File) *schema.Type {
+	if d, ok := f.(dumped); ok {
+		return d.Writer
+	}
+	return nil
+}
+
+// lookUp makes the schemas known that records name. Where that fails the run does: it can't tell what these records hold.
+func (t *taker) lookUp(ctx context.Context, in *job.Input, records []log.Record) error {
+	if t.writer != nil || !in.NeedsRegistry() {
+		return nil
+	}
+	if i, err := processor.LookUp(ctx, t.run.cfg.Catalogs.Of(t.part.Region), records); err != nil {
+		return fmt.Errorf("%s record %d: %w", t.part.File, records[i].Offset+1, err)
+	}
+	return nil
+}

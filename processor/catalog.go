@@ -1,0 +1,52 @@
+package processor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/schema"
+)
+
+// ErrNoCatalog is returned for a record that names its schema where nobody has said which schema registry knows the id.
+var ErrNoCatalog = errors.New("no schema registry is configured")
+
+// Catalog is the schema registry of one region's topics.
+type Catalog interface {
+	schema.Writers
+	// LookUp makes an id known, or says why it can't for now.
+	LookUp(ctx context.Context, id int32) error
+}
+
+// Catalogs returns the schema registry whose ids stand in the records of an origin, or nil. Registries of two regions may give one id to
+// different schemas, so a copy of a log is read with that of its origin.
+type Catalogs func(origin crdt.RegionID) Catalog
+
+// Of is a call of c, which may be nil.
+func (c Catalogs) Of(origin crdt.RegionID) Catalog {
+	if c == nil {
+		return nil
+	}
+	return c(origin)
+}
+
+// LookUp makes the schemas known that records name, which must happen before they are looked at. With an error it returns the number of the
+// record whose schema is lacking. An error decides nothing about that record: a registry that lacks an id now may have it later, or elsewhere.
+func LookUp(ctx context.Context, c Catalog, records []log.Record) (int, error) {
+	var last int32
+	for i := range records {
+		id, ok := schema.IDOf(records[i].Value)
+		if !ok || id == last || records[i].Oversized {
+			continue
+		}
+		if last = id; c == nil {
+			return i, fmt.Errorf("schema %d: %w", id, ErrNoCatalog)
+		}
+		if err := c.LookUp(ctx, id); err != nil {
+			return i, fmt.Errorf("schema %d: %w", id, err)
+		}
+	}
+	return 0, nil
+}

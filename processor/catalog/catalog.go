@@ -1,0 +1,187 @@
+// Package catalog is the client of a schema registry with Confluent's API: it looks up the schemas that records name, and registers those of rows.
+//
+// Only a schema is an answer. That a registry has no such id is not: its replica may lag, it may have been restored from an old backup, or it
+// may be the wrong one. So no error of this package says anything about a record.
+package catalog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor/schema"
+)
+
+// maxKept bounds the bytes of the texts of all schemas that a Catalog keeps.
+const maxKept = 256 << 20
+
+// ErrUnknown is wrapped by the error for an id that the registry says it does not have.
+var ErrUnknown = errors.New("has no such id")
+
+// Catalog is one schema registry, with what was looked up in it. It is safe for concurrent use.
+type Catalog struct {
+	name   string // for messages
+	client *sr.Client
+	http   *http.Client
+	mu     struct {
+		sync.RWMutex
+		known map[int32]schema.Registered
+		bytes int
+		ids   map[[2]string]int32 // by subject and text
+	}
+}
+
+// New returns a catalog. It does not connect yet.
+func New(c Config) (*Catalog, error) {
+	if err := c.Validate(); err != nil {
+		return nil, err
+	}
+	out := &Catalog{name: "the schema registry " + c.URL, http: c.client()}
+	out.mu.known, out.mu.ids = make(map[int32]schema.Registered), make(map[[2]string]int32)
+	for _, id := range c.InvalidIDs {
+		out.mu.known[id] = schema.Registered{Refusal: "is among the ids that are declared invalid"}
+	}
+	var err error
+	out.client, err = sr.NewClient(sr.URLs(c.URL), sr.HTTPClient(out.http), sr.UserAgent("watershed"), sr.PreReq(c.login))
+	return out, err
+}
+
+// Close closes the connections that are idle.
+func (c *Catalog) Close() { c.http.CloseIdleConnections() }
+
+// Known implements schema.Writers.
+func (c *Catalog) Known(id int32) (schema.Registered, bool) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	r, ok := c.mu.known[id]
+	return r, ok
+}
+
+// LookUp makes an id known, unless it is. An id is asked for once: what it stands for never changes.
+func (c *Catalog) LookUp(ctx context.Context, id int32) error {
+	if _, ok := c.Known(id); ok {
+		return nil
+	}
+	r, size, err := c.fetch(ctx, id)
+	if errors.Is(err, ErrUnknown) && mutant.On("no-such-id-decides") {
+		r, err = schema.Registered{Refusal: "is unknown"}, nil
+	}
+	if err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if _, ok := c.mu.known[id]; ok {
+		return nil
+	}
+	if c.mu.bytes+size > maxKept {
+		return fmt.Errorf("the schemas of %s that records have named take more than %d bytes", c.name, maxKept)
+	}
+	c.mu.known[id], c.mu.bytes = r, c.mu.bytes+size
+	return nil
+}
+
+func (c *Catalog) fetch(ctx context.Context, id int32) (r schema.Registered, size int, err error) {
+	s, err := c.client.SchemaByID(ctx, int(id))
+	if answer := new(sr.ResponseError); errors.As(err, &answer) && answer.StatusCode == http.StatusNotFound && answer.ErrorCode/100 == http.StatusNotFound {
+		return r, 0, fmt.Errorf("%s %w (restore the schema; or declare the id invalid, if it will never be one)", c.name, ErrUnknown)
+	}
+	if err != nil {
+		return r, 0, c.failed(err)
+	}
+	format := schema.Avro
+	switch s.Type {
+	case sr.TypeJSON:
+		return schema.Registered{Refusal: "is a JSON Schema"}, 0, nil
+	case sr.TypeProtobuf:
+		format = schema.Protobuf
+	}
+	files, err := c.withReferences(ctx, nil, fmt.Sprintf("schema %d", id), s, make(map[sr.SchemaReference]bool))
+	if err != nil {
+		return r, 0, err
+	}
+	// Another build may read what this one can't, so this decides nothing either.
+	if r.Schema, err = schema.Parse(format, files); err != nil {
+		return r, 0, fmt.Errorf("what %s tells is no schema of %s: %.300s", c.name, format, err)
+	}
+	for _, f := range files {
+		size += len(f.Text)
+	}
+	return r, size, nil
+}
+
+// withReferences adds a schema to files, behind those that it refers to.
+func (c *Catalog) withReferences(ctx context.Context, files []schema.File, name string, s sr.Schema, seen map[sr.SchemaReference]bool) ([]schema.File, error) {
+	for _, ref := range s.References {
+		if seen[ref] {
+			continue
+		}
+		if seen[ref] = true; len(seen) >= schema.MaxFiles {
+			return nil, fmt.Errorf("in %s it refers to %d schemas or more", c.name, schema.MaxFiles)
+		}
+		// A version that was deleted softly is still part of the schemas that refer to it.
+		other, err := c.client.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), ref.Subject, ref.Version)
+		if err != nil {
+			return nil, fmt.Errorf("it refers to version %d of %.100q, and %w", ref.Version, ref.Subject, c.failed(err))
+		}
+		if files, err = c.withReferences(ctx, files, ref.Name, other.Schema, seen); err != nil {
+			return nil, err
+		}
+	}
+	if slices.ContainsFunc(files, func(f schema.File) bool { return f.Text == s.Schema }) {
+		return files, nil
+	}
+	return append(files, schema.File{Name: name, Text: s.Schema}), nil
+}
+
+// Register returns the id of a schema in a subject, and adds it there if it is new. The schema must not refer to other files.
+func (c *Catalog) Register(ctx context.Context, subject string, s *schema.Schema) (int32, error) {
+	if len(s.Files) > 1 {
+		return 0, fmt.Errorf("%s refers to other files: register it with the registry's own tools", s.Files[len(s.Files)-1].Name)
+	}
+	key := [2]string{subject, s.Files[0].Text}
+	c.mu.RLock()
+	known := c.mu.ids[key]
+	c.mu.RUnlock()
+	if known != 0 { // so rows go on while the registry is down
+		return known, nil
+	}
+	text := sr.Schema{Schema: s.Files[0].Text, Type: sr.TypeAvro}
+	if s.Format == schema.Protobuf {
+		text.Type = sr.TypeProtobuf
+	}
+	id, err := c.client.RegisterSchema(ctx, subject, text, -1, -1)
+	if answer := new(sr.ResponseError); errors.As(err, &answer) && answer.StatusCode == http.StatusConflict {
+		return 0, fmt.Errorf("subject %s: %w: %w", subject, ErrIncompatible, c.failed(err))
+	}
+	if err == nil && (id <= 0 || id != int(int32(id))) {
+		err = fmt.Errorf("the id %d", id)
+	}
+	if err != nil {
+		return 0, fmt.Errorf("register a schema in subject %s: %w", subject, c.failed(err))
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.ids[key] = int32(id)
+	return int32(id), nil
+}
+
+// ErrIncompatible is wrapped by the error for a schema that a subject does not take after those it has.
+var ErrIncompatible = errors.New("the schema does not fit its earlier versions")
+
+func (c *Catalog) failed(err error) error {
+	if answer := new(sr.ResponseError); errors.As(err, &answer) {
+		return fmt.Errorf("%s answers %d %.300q", c.name, answer.StatusCode, answer.Error())
+	}
+	if inner := new(url.Error); errors.As(err, &inner) {
+		err = inner.Err // what is around it only repeats the address
+	}
+	return fmt.Errorf("%s does not answer: %w", c.name, err)
+}

@@ -1,0 +1,97 @@
+package catalog
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/watershed-db/watershed/log/kafka"
+)
+
+func open(t *testing.T, c Config, serve http.HandlerFunc) *Catalog {
+	t.Helper()
+	server := httptest.NewServer(serve)
+	t.Cleanup(server.Close)
+	c.URL = server.URL
+	out, err := New(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(out.Close)
+	return out
+}
+
+// TestOnlyASchemaIsAnAnswer: after anything else the id is as unknown as before.
+func TestOnlyASchemaIsAnAnswer(t *testing.T) {
+	answers := []struct {
+		status     int
+		body, want string
+	}{
+		{404, `{"error_code":40403,"message":"Schema not found"}`, "has no such id"},
+		{404, `<html>no such page</html>`, `answers 404 "<html>`},
+		{503, ``, "answers 503"},
+		{302, ``, "answers 302"},
+		{200, `<html>`, "does not answer"},
+		{200, `{}`, "is no schema of avro"},
+		{200, `{"schema":"` + strings.Repeat(" ", 9<<20) + `"}`, "too large"},
+		{200, `{"schema":"\"int\""}`, ""},
+	}
+	var asked atomic.Int32
+	c := open(t, Config{InvalidIDs: []int32{9}}, func(w http.ResponseWriter, _ *http.Request) {
+		a := answers[asked.Add(1)-1]
+		w.Header().Set("Location", "/elsewhere")
+		w.WriteHeader(a.status)
+		fmt.Fprint(w, a.body)
+	})
+	for i, a := range answers {
+		err := c.LookUp(t.Context(), 1)
+		_, known := c.Known(1)
+		if known != (a.want == "") || known != (err == nil) || err != nil && !strings.Contains(err.Error(), a.want) || errors.Is(err, ErrUnknown) != (i == 0) {
+			t.Fatalf("answer %d: known %t, %v; want %s", i, known, err, a.want)
+		}
+	}
+	if err := errors.Join(c.LookUp(t.Context(), 1), c.LookUp(t.Context(), 9)); err != nil || int(asked.Load()) != len(answers) {
+		t.Errorf("what is known is asked for: %v", err)
+	}
+	if r, _ := c.Known(9); r.Schema != nil || r.Refusal == "" {
+		t.Errorf("an invalid id is %+v", r)
+	}
+}
+
+func TestReferencesAndRotatedPasswords(t *testing.T) {
+	pages := map[string]string{
+		"/schemas/ids/1":             `{"schema":"{\"type\":\"record\",\"name\":\"R\",\"fields\":[{\"name\":\"m\",\"type\":\"x.M\"}]}","references":[{"name":"x.M","subject":"money","version":2}]}`,
+		"/subjects/money/versions/2": `{"schema":"{\"type\":\"record\",\"name\":\"x.M\",\"fields\":[{\"name\":\"cents\",\"type\":\"long\"}]}"}`,
+	}
+	file := filepath.Join(t.TempDir(), "password")
+	c := open(t, Config{User: "ana", Password: kafka.Secret("file:" + file)}, func(w http.ResponseWriter, r *http.Request) {
+		if user, password, _ := r.BasicAuth(); user != "ana" || password != "second" {
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		fmt.Fprint(w, pages[r.URL.Path])
+	})
+	for _, password := range []string{"first", "second"} {
+		if err := os.WriteFile(file, []byte(password+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.LookUp(t.Context(), 1); (err == nil) != (password == "second") || err != nil && strings.Contains(err.Error(), password) {
+			t.Fatalf("with the %s password: %v", password, err)
+		}
+	}
+	r, _ := c.Known(1)
+	if _, found, _ := r.Schema.Types[0].Find([]string{"m", "cents"}); found != 2 {
+		t.Error("the type that is referred to is lacking")
+	}
+	for _, wrong := range []Config{{URL: "host:8081"}, {URL: "http://ana:hunter2@host"}, {URL: "http://host", User: "ana", Password: "hunter2"}} {
+		if err := wrong.Validate(); err == nil || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%s: %v", wrong.URL, err)
+		}
+	}
+}

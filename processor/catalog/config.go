@@ -1,0 +1,86 @@
+package catalog
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/processor/schema"
+)
+
+// answerWithin bounds one request.
+const answerWithin = 10 * time.Second
+
+// Config says how a schema registry is reached. Secrets are read for each request, and the files of TLS for each connection.
+type Config struct {
+	URL      string
+	User     string
+	Password kafka.Secret
+	Token    kafka.Secret
+	TLS      *kafka.TLS // nil: the system's authorities, where the URL is https
+	// InvalidIDs are the operator's word that no schema has these ids, or ever will. Records that name one are invalid.
+	InvalidIDs []int32
+}
+
+// Validate checks what can be checked without the registry. Its error holds no secret.
+func (c Config) Validate() error {
+	u, err := url.Parse(c.URL)
+	switch {
+	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "":
+		return errors.New("the address of the schema registry is not like http://HOST:PORT or https://HOST:PORT/PATH")
+	case u.User != nil:
+		return errors.New("the address of the schema registry holds a user: give user and password apart from it")
+	case c.Token != "" && (c.User != "" || c.Password != ""):
+		return errors.New("the schema registry has a token and a user or password: want one of both")
+	case c.TLS != nil && u.Scheme != "https":
+		return errors.New("the schema registry has settings of TLS, and its address is not https")
+	case c.Password != "" && c.User == "":
+		return errors.New("the schema registry has a password and no user")
+	}
+	if err := c.Password.Validate(); c.User != "" && err != nil {
+		return fmt.Errorf("the password of the schema registry %w", err)
+	}
+	if err := c.Token.Validate(); c.Token != "" && err != nil {
+		return fmt.Errorf("the token of the schema registry %w", err)
+	}
+	return nil
+}
+
+func (c Config) login(r *http.Request) error {
+	switch {
+	case c.Token != "":
+		token, err := c.Token.Resolve()
+		r.Header.Set("Authorization", "Bearer "+token)
+		return err
+	case c.User != "":
+		password, err := c.Password.Resolve()
+		r.SetBasicAuth(c.User, password)
+		return err
+	}
+	return nil
+}
+
+func (c Config) client() *http.Client {
+	t := &http.Transport{IdleConnTimeout: time.Minute, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}}
+	if c.TLS != nil {
+		t.DialTLSContext = c.TLS.Dial
+	}
+	return &http.Client{Transport: bounded{t}, Timeout: answerWithin,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }} // secrets go to the configured address alone
+}
+
+// bounded cuts off answers that are too long: the registry's client reads them whole.
+type bounded struct{ *http.Transport }
+
+// RoundTrip implements http.RoundTripper.
+func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
+	answer, err := b.Transport.RoundTrip(r)
+	if err == nil {
+		answer.Body = http.MaxBytesReader(nil, answer.Body, 2*schema.MaxBytes)
+	}
+	return answer, err
+}

@@ -1,0 +1,24 @@
+package dump
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/watershed-db/watershed/processor/schema"
+)
+
+// Beside returns a function that reads the schema files that a job file names. It reads a too long one only as far as needed to find that out.
+func Beside(jobFile string) func(name string) ([]byte, error) {
+	return func(name string) ([]byte, error) {
+		if name = filepath.FromSlash(name); !filepath.IsAbs(name) {
+			name = filepath.Join(filepath.Dir(jobFile), name)
+		}
+		f, err := os.Open(name)
+		if err != nil {
+			return nil, err
+		}
+		defer f.Close()
+		return io.ReadAll(io.LimitReader(f, schema.MaxBytes+1))
+	}
+}

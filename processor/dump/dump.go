@@ -1,0 +1,182 @@
+// Package dump reads files of Avro and Protobuf records as a log that has an end: Avro's container files, records that follow their lengths,
+// and JSON objects that a schema turns into records.
+package dump
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"regexp"
+
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/file"
+	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/encode"
+	"github.com/watershed-db/watershed/processor/schema"
+)
+
+// readBytes is about how many bytes one Read returns.
+const readBytes = 1 << 20
+
+// Reader reads one file. It implements log.Reader.
+type Reader struct {
+	// Schema and Writer are the schema and type of all records, which have no header. Both are nil where the file does not tell.
+	Schema *schema.Schema
+	Writer *schema.Type
+
+	path   string
+	next   func(b []byte) (_ []byte, null bool, err error) // appends a record to b
+	closer io.Closer
+	text   *file.Reader // of a JSON file
+	lines  []file.Lines
+	bytes  []byte
+	offset int64
+	err    error
+}
+
+var jsonName = regexp.MustCompile(`\.(json|jsonl|ndjson)(\.gz|\.zst)?$`)
+
+// IsJSON reports whether the name of a file says that it holds JSON. Its bytes could not: a brace is also a length.
+func IsJSON(path string) bool { return jsonName.MatchString(path) }
+
+// Open opens a file, or standard input, that may be packed. s and t, which may be nil, say how JSON objects become records.
+func Open(path string, format schema.Format, s *schema.Schema, t *schema.Type) (*Reader, error) {
+	if IsJSON(path) {
+		return OpenJSON(path, s, t)
+	}
+	f, err := file.OpenBytes(path)
+	if err != nil {
+		return nil, err
+	}
+	r, in := &Reader{path: path, closer: f}, bufio.NewReaderSize(f, 1<<16)
+	switch begin, _ := in.Peek(len(containerMagic)); {
+	case string(begin) == containerMagic && format != schema.Avro:
+		err = errors.New("an Avro file, and the source's format is " + format.String())
+	case string(begin) == containerMagic:
+		err = r.openContainer(in)
+	case bytes.HasPrefix(begin, []byte{0}), string(begin) == "\xff\xff\xff\xff":
+		r.next = func(b []byte) ([]byte, bool, error) { return counted(in, b) }
+	default:
+		r.next = func(b []byte) ([]byte, bool, error) { return delimited(in, b) }
+	}
+	if err != nil {
+		_ = f.Close() // the first error counts
+		return nil, fmt.Errorf("read %s: %w", path, err)
+	}
+	return r, nil
+}
+
+// OpenJSON is Open for a file of JSON objects, whatever its name.
+func OpenJSON(path string, s *schema.Schema, t *schema.Type) (*Reader, error) {
+	if s == nil {
+		return nil, fmt.Errorf("%s holds JSON, and there is no schema to make records of it: give the source one", path)
+	}
+	convert, err := encode.FromJSON(s, t)
+	if err != nil {
+		return nil, fmt.Errorf("%s holds JSON, and the schema can't make records of it: %w", path, err)
+	}
+	text, err := file.Open(path, file.Options{Format: file.JSON, MaxRecord: decode.MaxRecord})
+	if err != nil {
+		return nil, err
+	}
+	r := &Reader{Schema: s, Writer: t, path: path, closer: text, text: text}
+	r.next = func(b []byte) ([]byte, bool, error) {
+		object, err := text.Next()
+		if err != nil {
+			return b, false, err
+		}
+		if b, err = convert(b, object.Value); err != nil {
+			return b, false, fmt.Errorf("line %d is no %s: %w", text.Line(), t, err)
+		}
+		r.lines = append(r.lines, file.Lines{First: text.Line(), Last: text.Line()})
+		return b, false, nil
+	}
+	return r, nil
+}
+
+// Read implements log.Reader.
+func (r *Reader) Read(dst []log.Record) (n int, _ error) {
+	r.lines = r.lines[:0]
+	if r.bytes = r.bytes[:0]; r.bytes == nil {
+		r.bytes = make([]byte, 0, 1<<16) // so that an empty record is not null
+	}
+	for ; n < len(dst) && r.err == nil && len(r.bytes) < readBytes; n++ {
+		b, null, err := r.next(r.bytes)
+		if r.err = err; err != nil {
+			if err != io.EOF { //nolint:errorlint // the end is never wrapped
+				r.err = fmt.Errorf("read %s: record %d: %w", r.path, r.offset+1, err)
+			}
+			break
+		}
+		dst[n] = log.Record{Offset: r.offset, Timestamp: log.NoTimestamp, Value: b[len(r.bytes):len(b):len(b)]}
+		if null {
+			dst[n].Value = nil
+		}
+		r.bytes, r.offset = b, r.offset+1
+	}
+	if n > 0 {
+		return n, nil
+	}
+	return 0, r.err
+}
+
+// Lines returns the lines of each record of the last Read, or none if the file has no lines.
+func (r *Reader) Lines() []file.Lines { return r.lines }
+
+// Close implements log.Reader.
+func (r *Reader) Close() error { return r.closer.Close() }
+
+var errBroken = errors.New("the file ends within a record: want an Avro container file, records that each follow their length, " +
+	"or JSON under a name that ends in .jsonl")
+
+// whole turns the end of a file into an error.
+func whole(err error) error {
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return errBroken
+	}
+	return err
+}
+
+// counted reads a record behind its length in four bytes, the highest first, as kcat's %R writes it: -1 is null.
+func counted(in *bufio.Reader, b []byte) (_ []byte, null bool, err error) {
+	if _, err := in.Peek(1); err != nil {
+		return b, false, err
+	}
+	var size uint32
+	if err := binary.Read(in, binary.BigEndian, &size); err != nil || size == math.MaxUint32 {
+		return b, true, whole(err)
+	}
+	b, err = take(in, b, uint64(size), decode.MaxRecord)
+	return b, false, err
+}
+
+// delimited reads a record behind its length as a varint, as Protobuf's libraries write it.
+func delimited(in *bufio.Reader, b []byte) (_ []byte, null bool, err error) {
+	if _, err := in.Peek(1); err != nil {
+		return b, false, err
+	}
+	size, err := binary.ReadUvarint(in)
+	if err == nil {
+		b, err = take(in, b, size, decode.MaxRecord)
+	}
+	return b, false, whole(err)
+}
+
+// take appends the next bytes. Memory grows with what the file has, not with what it claims.
+func take(in io.Reader, b []byte, size, most uint64) ([]byte, error) {
+	if size > most {
+		return b, fmt.Errorf("a length of %d bytes, more than %d", size, most)
+	}
+	for size > 0 {
+		n := int(min(size, 1<<20))
+		b, size = append(b, make([]byte, n)...), size-uint64(n)
+		if _, err := io.ReadFull(in, b[len(b)-n:]); err != nil {
+			return b, whole(err)
+		}
+	}
+	return b, nil
+}

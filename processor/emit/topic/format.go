@@ -1,0 +1,121 @@
+package topic
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/processor/catalog"
+	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/encode"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/schema"
+)
+
+// formatHeader is on rows that are not JSON. A sink's format may change while its job runs, so each row tells its own.
+const formatHeader = "format"
+
+// formats is what an outlet needs for rows in Avro and Protobuf.
+type formats struct {
+	rows    map[int]*encode.Rows // by the number of the sink
+	headers map[int][]byte       // of Confluent's wire format
+	readers map[schema.Format]*decode.Binary
+	err     error // why a row could not be written
+}
+
+// register has the schema registry give an id to the schema of each sink that has one, in the subject TOPIC-value.
+func (o *outlet) register(ctx context.Context) error {
+	f := &o.formats
+	f.rows, f.headers = make(map[int]*encode.Rows), make(map[int][]byte)
+	for i, s := range o.sinks {
+		if !s.HasSchema() {
+			continue
+		}
+		if o.opener.Registry == nil {
+			return fmt.Errorf("topic %s gets %s, and this node has no schema registry (schema_registries in its configuration)", s.Topic, s.Format)
+		}
+		rows, err := encode.NewRows(o.spec.Job, formatNamed(s.Format.String()))
+		if err != nil {
+			return err
+		}
+		id, err := o.opener.Registry.Register(ctx, s.Topic+"-value", rows.Schema)
+		if errors.Is(err, catalog.ErrIncompatible) {
+			return fmt.Errorf("%w: %w: name another topic", emit.ErrShape, err)
+		}
+		if err != nil {
+			return err
+		}
+		f.rows[i], f.headers[i] = rows, schema.AppendHeader(nil, rows.Schema.Format, id, []int{0})
+	}
+	return nil
+}
+
+// message makes the record of a row for sink number i. If that fails, err says why.
+func (f *formats) message(i int, to job.KafkaSink, key []byte, row *job.Row, headers []crdt.Header) kafka.Message {
+	value, err := f.rows[i].Append(append(make([]byte, 0, 128), f.headers[i]...), row)
+	if f.err == nil {
+		f.err = err
+	}
+	return kafka.Message{Topic: to.Topic, Partition: kafka.AnyPartition, Key: key, Value: value,
+		Headers: append(slices.Clip(headers), crdt.Header{Key: formatHeader, Value: []byte(to.Format.String())})}
+}
+
+func formatNamed(name string) schema.Format {
+	for _, f := range []schema.Format{schema.Avro, schema.Protobuf} {
+		if f.String() == name {
+			return f
+		}
+	}
+	return 0
+}
+
+// formatOf returns that of a row, zero for JSON.
+func formatOf(r *log.Record) schema.Format {
+	for _, h := range r.Headers {
+		if h.Key == formatHeader {
+			return formatNamed(string(h.Value))
+		}
+	}
+	return 0
+}
+
+var sentFields = [][]string{{"window_start"}, {"window_end"}, {"revision"}, {"complete"}, {"retracted"}}
+
+// sentAs completes what was read back of a row of this generation. Its schema follows from the job, so no registry is asked.
+func (o *outlet) sentAs(format schema.Format, r *log.Record, row emit.Sent) (emit.Sent, error) {
+	f := &o.formats
+	if f.readers[format] == nil {
+		rows, err := encode.NewRows(o.spec.Job, format)
+		if err != nil {
+			return row, err
+		}
+		d, err := decode.NewBinary(decode.Schemas{Format: format, Writers: everyID{rows.Schema}}, sentFields)
+		if err != nil {
+			return row, err
+		}
+		f.readers = map[schema.Format]*decode.Binary{format: d}
+	}
+	fields := decode.NewRow(len(sentFields))
+	if err := f.readers[format].Decode(r.Value, fields); err != nil {
+		return row, fmt.Errorf("a row of the sink: %w", err)
+	}
+	v := fields.Values
+	row.Start, row.End = crdt.MinTime, crdt.MaxTime
+	if !v[0].IsNull() && !v[1].IsNull() {
+		row.Start, row.End = v[0].Int(), v[1].Int()
+	}
+	row.Key, row.Revision, row.Final = r.Key, uint64(v[2].Int()), v[3].Bool() || v[4].Bool()
+	return row, nil
+}
+
+type everyID struct{ schema *schema.Schema }
+
+// Known implements schema.Writers.
+func (e everyID) Known(int32) (schema.Registered, bool) {
+	return schema.Registered{Schema: e.schema}, true
+}

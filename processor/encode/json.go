@@ -1,0 +1,70 @@
+// Package encode writes Avro and Protobuf records: of JSON objects, and of a job's rows. It is pure.
+package encode
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+
+	"github.com/bufbuild/protocompile"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/dynamicpb"
+
+	"github.com/watershed-db/watershed/processor/schema"
+)
+
+// FromJSON returns a function that appends the record of type t which a JSON object spells. Avro's unions may be written plainly or as Avro's
+// JSON does; Protobuf is written as its JSON mapping says.
+func FromJSON(s *schema.Schema, t *schema.Type) (func(b, object []byte) ([]byte, error), error) {
+	if s.Format == schema.Protobuf {
+		d, err := Descriptor(s, t)
+		if err != nil {
+			return nil, err
+		}
+		return func(b, object []byte) ([]byte, error) {
+			m := dynamicpb.NewMessage(d)
+			if err := protojson.Unmarshal(object, m); err != nil {
+				return b, err
+			}
+			return proto.MarshalOptions{Deterministic: true}.MarshalAppend(b, m)
+		}, nil
+	}
+	compiled, err := schema.CompileAvro(s.Files)
+	if err != nil {
+		return nil, err
+	}
+	return func(b, object []byte) ([]byte, error) {
+		var v any
+		if err := compiled.DecodeJSON(object, &v); err != nil {
+			return b, err
+		}
+		return compiled.AppendEncode(b, v)
+	}, nil
+}
+
+// Descriptor returns the library's form of a Protobuf message. Unlike reading, it needs every file that the schema imports, but for those of
+// google.protobuf.
+func Descriptor(s *schema.Schema, t *schema.Type) (protoreflect.MessageDescriptor, error) {
+	find := protocompile.ResolverFunc(func(name string) (protocompile.SearchResult, error) {
+		for _, f := range s.Files {
+			if f.Name == name || strings.HasSuffix(f.Name, "/"+name) {
+				return protocompile.SearchResult{Source: strings.NewReader(f.Text)}, nil
+			}
+		}
+		return protocompile.SearchResult{}, fmt.Errorf("import %s: %w", name, fs.ErrNotExist)
+	})
+	compiler := protocompile.Compiler{Resolver: protocompile.WithStandardImports(find)}
+	files, err := compiler.Compile(context.Background(), s.Files[len(s.Files)-1].Name)
+	if err != nil {
+		return nil, err
+	}
+	d, ok := files[0].FindDescriptorByName(protoreflect.FullName(t.Name)).(protoreflect.MessageDescriptor)
+	if !ok {
+		return nil, errors.New("there is no message " + t.Name)
+	}
+	return d, nil
+}

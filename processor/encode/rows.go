@@ -1,0 +1,232 @@
+package encode
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/schema"
+)
+
+// Rows writes the rows of a job by a schema that it makes of the job's columns. It is immutable and safe for concurrent use.
+//
+// Consumers and registries keep these schemas, and outlets read their own rows back: a change must stay compatible with what was written.
+type Rows struct {
+	Schema       *schema.Schema // its first type is that of rows
+	keys, values []job.RowColumn
+}
+
+// branches has the kinds that the values of a column can have beside null.
+var branches = map[job.RowType][]schema.Kind{
+	job.RowBool: {schema.Bool}, job.RowInt: {schema.Long}, job.RowFloat: {schema.Double}, job.RowText: {schema.String},
+	job.RowNumber: {schema.Long, schema.Double}, job.RowAny: anyKinds,
+}
+
+// anyKinds are in the order of the fields of Protobuf's message Value.
+var anyKinds = []schema.Kind{schema.Bool, schema.Long, schema.Double, schema.String}
+
+// NewRows returns the writer of a job's rows.
+func NewRows(j *job.Job, format schema.Format) (*Rows, error) {
+	r := &Rows{keys: j.KeyColumns(), values: j.ValueColumns()}
+	text := r.avroSchema()
+	if format == schema.Protobuf {
+		text = r.protobufSchema()
+	}
+	var err error
+	r.Schema, err = schema.Parse(format, []schema.File{{Name: "row." + format.String(), Text: text}})
+	return r, err
+}
+
+// Append appends a row, without a header. A retraction has null for its aggregates. It fails for a value that is not of its column's type.
+func (r *Rows) Append(b []byte, row *job.Row) ([]byte, error) {
+	if r.Schema.Format == schema.Protobuf {
+		return r.appendProtobuf(b, row)
+	}
+	return r.appendAvro(b, row)
+}
+
+// bounds returns those of a row's window as its JSON has them: within the years 1 to 9999.
+func bounds(row *job.Row) [2]int64 {
+	const first, last = -62135596800000, 253402300799999
+	return [2]int64{min(max(row.Start, first), last), min(max(row.End, first), last)}
+}
+
+func valueOf(row *job.Row, i int) crdt.Value {
+	if row.Hidden {
+		return crdt.Null()
+	}
+	return row.Values[i]
+}
+
+// fit returns a value that is not null as its column holds it, and the number of its kind among the column's.
+func fit(c job.RowColumn, v crdt.Value) (crdt.Value, int, error) {
+	kind := schema.String
+	switch v.Kind() {
+	case crdt.KindBool:
+		kind = schema.Bool
+	case crdt.KindInt:
+		if kind = schema.Long; c.Type == job.RowFloat {
+			kind, v = schema.Double, crdt.Float(float64(v.Int()))
+		}
+	case crdt.KindFloat:
+		kind = schema.Double
+	case crdt.KindBig: // as it enters an expression
+		f, _ := strconv.ParseFloat(v.Text(), 64) // a sum of 64-bit integers is far within the range
+		kind, v = schema.Double, crdt.Float(f)
+	}
+	for i, k := range branches[c.Type] {
+		if k == kind {
+			return v, i, nil
+		}
+	}
+	return v, 0, fmt.Errorf("column %s is of type %s, and holds %.40s", c.Name, c.Type, v.AppendJSON(nil))
+}
+
+func (r *Rows) avroSchema() string {
+	fields := func(columns []job.RowColumn) (out []string) {
+		for _, c := range columns {
+			union := `"null"`
+			for _, k := range branches[c.Type] {
+				union += fmt.Sprintf(",%q", &schema.Type{Kind: k})
+			}
+			out = append(out, fmt.Sprintf(`{"name":%q,"type":[%s],"default":null}`, job.SchemaName(c.Name), union))
+		}
+		return out
+	}
+	const bound = `"type":["null",{"type":"long","logicalType":"timestamp-millis"}],"default":null}`
+	return `{"type":"record","name":"Row","namespace":"watershed","fields":[{"name":"window_start",` + bound + `,{"name":"window_end",` + bound +
+		`,{"name":"key","type":{"type":"record","name":"Key","fields":[` + strings.Join(fields(r.keys), ",") + `]}},` +
+		strings.Join(append(fields(r.values), `{"name":"revision","type":"long"},{"name":"complete","type":"boolean"},{"name":"retracted","type":"boolean"}`), ",") + `]}`
+}
+
+func (r *Rows) appendAvro(b []byte, row *job.Row) (_ []byte, err error) {
+	for _, ms := range bounds(row) {
+		if row.Global() {
+			b = append(b, 0)
+		} else {
+			b = binary.AppendVarint(append(b, 2), ms)
+		}
+	}
+	for i := 0; i < len(r.keys) && err == nil; i++ {
+		b, err = appendUnion(b, r.keys[i], row.KeyValues[i])
+	}
+	for i := 0; i < len(r.values) && err == nil; i++ {
+		b, err = appendUnion(b, r.values[i], valueOf(row, i))
+	}
+	b = binary.AppendVarint(b, int64(row.Revision))
+	return append(b, byte(protowire.EncodeBool(row.Complete && !row.Hidden)), byte(protowire.EncodeBool(row.Hidden))), err
+}
+
+func appendUnion(b []byte, c job.RowColumn, v crdt.Value) ([]byte, error) {
+	if v.IsNull() {
+		return append(b, 0), nil
+	}
+	v, branch, err := fit(c, v)
+	b = binary.AppendVarint(b, int64(branch+1))
+	switch v.Kind() {
+	case crdt.KindBool:
+		return append(b, byte(protowire.EncodeBool(v.Bool()))), err
+	case crdt.KindInt:
+		return binary.AppendVarint(b, v.Int()), err
+	case crdt.KindFloat:
+		return binary.LittleEndian.AppendUint64(b, math.Float64bits(v.Float())), err
+	}
+	return append(binary.AppendVarint(b, int64(len(v.Text()))), v.Text()...), err
+}
+
+// firstValue is the field number of a row's first aggregate. Those below it are for what every row has.
+const firstValue = 10
+
+func (r *Rows) protobufSchema() string {
+	fields := func(columns []job.RowColumn, first int) (out string) {
+		for i, c := range columns {
+			typ := map[job.RowType]string{job.RowBool: "optional bool", job.RowInt: "optional int64", job.RowFloat: "optional double", job.RowText: "optional string"}[c.Type]
+			if typ == "" {
+				typ = ".watershed.Value"
+			}
+			out += fmt.Sprintf("  %s %s = %d;\n", typ, job.SchemaName(c.Name), first+i)
+		}
+		return out
+	}
+	return `syntax = "proto3";
+package watershed;
+import "google/protobuf/timestamp.proto";
+
+message Row {
+  .google.protobuf.Timestamp window_start = 1;
+  .google.protobuf.Timestamp window_end = 2;
+  .watershed.Key key = 3;
+  int64 revision = 4;
+  bool complete = 5;
+  bool retracted = 6;
+` + fields(r.values, firstValue) + "}\n\nmessage Key {\n" + fields(r.keys, 1) + `}
+
+message Value {
+  oneof kind {
+    bool bool_value = 1;
+    int64 int_value = 2;
+    double float_value = 3;
+    string text_value = 4;
+  }
+}
+`
+}
+
+func (r *Rows) appendProtobuf(b []byte, row *job.Row) (_ []byte, err error) {
+	var space [128]byte
+	for i, ms := range bounds(row) {
+		if milli := (ms%1000 + 1000) % 1000; !row.Global() {
+			b = appendMessage(b, i+1, appendField(appendField(space[:0], 1, crdt.Int((ms-milli)/1000)), 2, crdt.Int(milli*1e6)))
+		}
+	}
+	key := space[:0]
+	for i := 0; i < len(r.keys) && err == nil; i++ {
+		key, err = appendColumn(key, i+1, r.keys[i], row.KeyValues[i])
+	}
+	b = appendField(appendMessage(b, 3, key), 4, crdt.Int(int64(row.Revision)))
+	if row.Hidden {
+		b = appendField(b, 6, crdt.Bool(true))
+	} else if row.Complete {
+		b = appendField(b, 5, crdt.Bool(true))
+	}
+	for i := 0; i < len(r.values) && err == nil; i++ {
+		b, err = appendColumn(b, firstValue+i, r.values[i], valueOf(row, i))
+	}
+	return b, err
+}
+
+func appendColumn(b []byte, number int, c job.RowColumn, v crdt.Value) ([]byte, error) {
+	if v.IsNull() {
+		return b, nil
+	}
+	v, _, err := fit(c, v)
+	if err != nil || len(branches[c.Type]) == 1 {
+		return appendField(b, number, v), err
+	}
+	_, kind, _ := fit(job.RowColumn{Type: job.RowAny}, v) // it holds everything
+	var space [64]byte
+	return appendMessage(b, number, appendField(space[:0], kind+1, v)), nil
+}
+
+func appendMessage(b []byte, number int, fields []byte) []byte {
+	return protowire.AppendBytes(protowire.AppendTag(b, protowire.Number(number), protowire.BytesType), fields)
+}
+
+func appendField(b []byte, number int, v crdt.Value) []byte {
+	switch n := protowire.Number(number); v.Kind() {
+	case crdt.KindBool:
+		return protowire.AppendVarint(protowire.AppendTag(b, n, protowire.VarintType), protowire.EncodeBool(v.Bool()))
+	case crdt.KindInt:
+		return protowire.AppendVarint(protowire.AppendTag(b, n, protowire.VarintType), uint64(v.Int()))
+	case crdt.KindFloat:
+		return protowire.AppendFixed64(protowire.AppendTag(b, n, protowire.Fixed64Type), math.Float64bits(v.Float()))
+	default:
+		return protowire.AppendString(protowire.AppendTag(b, n, protowire.BytesType), v.Text())
+	}
+}

@@ -1,0 +1,75 @@
+package processor
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor/decode"
+)
+
+// maxExploded bounds the bytes of the keys and texts of one record's rows: each may repeat a large field of the record.
+const maxExploded = 4 << 20
+
+// explode makes a row of each element of the record's array that passes where. The record has one fate: if an element has no key or arguments,
+// none counts.
+func (k *looker) explode(l *look) (crdt.Outcome, string) {
+	from := k.view.last
+	if state := k.row.States[0]; state != decode.List {
+		if k.row.Values[0].IsNull() {
+			return crdt.Filtered, ""
+		}
+		return crdt.Invalid, k.input.Explode + " is no array"
+	}
+	var rows []madeRow
+	size := 0
+	one := look{key: l.key, args: make([]crdt.Value, len(k.ops))}
+	for i := range from.row.Items.N {
+		from.row.LoadItem(i)
+		for f, slot := range from.slots {
+			if k.input.Fields[f].Item {
+				k.row.Values[f], k.row.States[f] = from.row.Values[slot], from.row.States[slot]
+			}
+		}
+		passes, reason := k.element(&one)
+		if l.key = one.key[:0]; reason != "" && !mutant.On("elements-judged-alone") {
+			return crdt.Invalid, fmt.Sprintf("%s[%d]: %s", k.input.Explode, i, reason)
+		}
+		if !passes {
+			continue
+		}
+		row := madeRow{slices.Clone(one.key), make([]crdt.Value, len(one.args))}
+		for a, v := range one.args {
+			row.args[a], size = v.Clone(), size+len(v.Text())
+		}
+		if rows, size = append(rows, row), size+len(row.key); size > maxExploded {
+			return crdt.Invalid, fmt.Sprintf("the keys and texts of the elements of %s take more than %d bytes", k.input.Explode, maxExploded)
+		}
+	}
+	if rows == nil {
+		return crdt.Filtered, ""
+	}
+	l.made = &made{rows: rows, exploded: true}
+	return crdt.Counted, ""
+}
+
+// element evaluates where, key and arguments of the element in the looker's row.
+func (k *looker) element(l *look) (passes bool, reason string) {
+	if w := k.input.Where; w != nil {
+		pass, err := w.Eval(k.row.Values)
+		if err != nil {
+			return false, k.blame(err)
+		}
+		if pass.Kind() != crdt.KindBool && !pass.IsNull() {
+			return false, notACondition
+		}
+		if !pass.Bool() {
+			return false, ""
+		}
+	}
+	if reason = k.key(l); reason == "" {
+		reason = k.arguments(l)
+	}
+	return reason == "", reason
+}

@@ -1,0 +1,242 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/schema"
+	"github.com/watershed-db/watershed/strict"
+)
+
+// Own names what a record has besides its value.
+type Own uint8
+
+// What a Field can be of a record. The zero Own is a field of its value.
+const (
+	OwnTimestamp Own = iota + 1
+	OwnKey
+	OwnPartition
+	OwnOffset
+	OwnHeader // the name follows HeaderPrefix
+)
+
+// HeaderPrefix begins the name of a field that is a header.
+const HeaderPrefix = "$headers."
+
+const envelopePrefix = "$envelope."
+
+var ownNames = map[string]Own{"$timestamp": OwnTimestamp, "$key": OwnKey, "$partition": OwnPartition, "$offset": OwnOffset}
+
+func ownOf(name string) Own {
+	if strings.HasPrefix(name, HeaderPrefix) {
+		return OwnHeader
+	}
+	return ownNames[name]
+}
+
+// Envelope says what is wrapped around the fields of a record.
+type Envelope uint8
+
+// The envelopes.
+const (
+	NoEnvelope          Envelope = iota
+	Debezium                     // fields are those of the row after a change; deletes are filtered
+	DebeziumWithDeletes          // a delete has the fields of the row before it
+)
+
+var envelopeNames = []string{"", "debezium", "debezium-with-deletes"}
+
+// Image names one of the two rows in Debezium's envelope.
+type Image string
+
+// The images.
+const (
+	After  Image = "after"
+	Before Image = "before"
+)
+
+// OpPath is where Debezium's envelope says what has happened.
+var OpPath = []string{"op"}
+
+// Path returns where a field lies in a record's value, nil if it is none of the value's. The image counts only in an envelope.
+func (in *Input) Path(f Field, image Image) []string {
+	path := strings.Split(f.Name, ".")
+	switch {
+	case f.Own != 0 && (in.Encoding != nil || in.Envelope != NoEnvelope || slices.Contains(path, schema.Each)):
+		return nil // in plain JSON a member of that name comes first, as it did before records had such fields
+	case f.Item:
+		path = slices.Insert(path, strings.Count(in.Explode, ".")+1, schema.Each)
+	}
+	switch {
+	case in.Envelope == NoEnvelope:
+		return path
+	case strings.HasPrefix(f.Name, envelopePrefix):
+		return path[1:]
+	}
+	return slices.Insert(path, 0, string(image))
+}
+
+// recordPins are what a job pins of how records are read, beside JSON and CSV.
+var recordPins = [...]string{"format.avro", "format.protobuf", "record", "explode", "envelope"}
+
+// IsRecordPin reports whether a pin is one of how records are read that came with format 5.
+func IsRecordPin(p Pinned) bool { return slices.Contains(recordPins[:], p.Name) }
+
+// recordVersions has a version for each of recordPins; 0 where a job can't use it.
+type recordVersions [len(recordPins)]uint16
+
+var newestRecordVersions = recordVersions{1, 1, 1, 1, 1}
+
+func (v recordVersions) has(pin string) bool { return v[slices.Index(recordPins[:], pin)] > 0 }
+
+func (v recordVersions) addTo(pins map[string]uint16) {
+	for i, name := range recordPins {
+		if v[i] > 0 {
+			pins[name] = v[i]
+		}
+	}
+}
+
+func (v *recordVersions) take(p Pinned) {
+	if i := slices.Index(recordPins[:], p.Name); i >= 0 {
+		v[i] = p.Version
+	}
+}
+
+// formats returns the formats that a source may have.
+func (v recordVersions) formats() []string {
+	return slices.DeleteFunc(slices.Clone(formatNames[1:]), func(name string) bool { return name != "json" && name != "csv" && !v.has("format."+name) })
+}
+
+// members returns the members that a source may have besides those of the first versions.
+func (v recordVersions) members() (names []string) {
+	if len(v.formats()) > 2 {
+		names = []string{"schema", "message", "framing", "unframed"}
+	}
+	for _, name := range []string{"envelope", "explode"} {
+		if v.has(name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// usesOfRecord names what the input pins of recordPins, beside its format.
+func (in *Input) usesOfRecord(use func(pin string)) {
+	if len(in.ownFields()) > 0 {
+		use("record")
+	}
+	if in.Explode != "" {
+		use("explode")
+	}
+	if in.Envelope != NoEnvelope {
+		use("envelope")
+	}
+}
+
+func (in *Input) ownFields() (names []string) {
+	for _, f := range in.Fields {
+		if f.Own != 0 {
+			names = append(names, f.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+func (in *Input) recordItems(prefix string, meaning func(name, format string, args ...any)) {
+	if in.Encoding != nil {
+		in.Encoding.items(prefix, in, meaning)
+	}
+	if in.Envelope != NoEnvelope {
+		meaning(prefix+"envelope", "%s", envelopeNames[in.Envelope])
+	}
+	if in.Explode != "" {
+		meaning(prefix+"explode", "%s", in.Explode)
+	}
+	if own := in.ownFields(); own != nil {
+		meaning(prefix+"$fields", "%q", own)
+	}
+}
+
+// recordWarnings lists what may surprise about how the job reads its records.
+func (j *Job) recordWarnings() (list []string) {
+	for _, in := range j.Inputs {
+		if in.Encoding != nil && in.Encoding.Type == nil {
+			list = append(list, fmt.Sprintf("sources[%d] has no schema of its own, so a field that producers rename or remove becomes null, as in JSON: "+
+				"with schema: FILE and framing: confluent such records are invalid, and the job's fields are checked", in.Index))
+		}
+		for _, f := range in.Fields {
+			if f.Own == 0 && ownOf(f.Name) != 0 && !j.versions.records.has("record") {
+				list = append(list, fmt.Sprintf("sources[%d]: %s is only a field of the record's value: the record's own needs a new job, "+
+					"and format 5 in every region (watershed upgrade)", in.Index, f.Name))
+			}
+		}
+	}
+	return list
+}
+
+// unwrap reads envelope and explode, before anything names a field.
+func (p *parser) unwrap(m map[string]strict.Pair, what string, in *Input, s *scope) {
+	s.input, s.owns = in, p.job.versions.records.has("record")
+	for _, name := range []string{"envelope", "explode"} {
+		if m[name].Given() && in.Format == CSV {
+			p.Fail(m[name].Key, name+" with format: json, avro or protobuf only", "%s.%s of a csv source", what, name)
+			return
+		}
+	}
+	if e := m["envelope"]; e.Given() {
+		name, _ := p.Choice(e.Value, what+".envelope", envelopeNames[1:]...)
+		in.Envelope = Envelope(max(0, slices.Index(envelopeNames, name)))
+		if _, problem := in.typeOf(Field{Name: envelopePrefix + OpPath[0]}); problem != "" && in.Envelope != NoEnvelope {
+			p.Fail(e.Value, "the schema of the whole envelope", "%s.envelope: %s", what, problem)
+		}
+	}
+	e := m["explode"]
+	if !e.Given() {
+		return
+	}
+	const expected = "the name of a field that holds an array"
+	name, ok := p.Text(e.Value, what+".explode", expected)
+	if !ok {
+		return
+	}
+	array := Field{Name: name, Array: true}
+	if slices.Contains(strings.Split(name, "."), "") || len(name) > maxFieldName || ownOf(name) != 0 {
+		p.Fail(e.Value, expected, "%s.explode is %q", what, strict.Shorten(name))
+		return
+	}
+	if _, problem := in.typeOf(array); problem != "" {
+		p.Fail(e.Value, expected, "%s.explode: %s", what, problem)
+	}
+	if m["process"].Given() {
+		p.Fail(e.Key, "explode or process", "%s has both explode and process: a function takes one row for each record", what)
+	}
+	in.Explode, s.fields = name, append(s.fields, array)
+}
+
+// ownType returns the type of one of the record's own fields, or what is wrong with it. ok is false for a field of the value.
+func (s *scope) ownType(path []string) (t typeSet, problem string, ok bool) {
+	name := strings.Join(path, ".")
+	own := ownOf(name)
+	if _, column := s.columns[name]; !s.owns || own == 0 || column {
+		return 0, "", false
+	}
+	if own == OwnHeader && strings.HasPrefix(name, HeaderPrefix+crdt.HeaderPrefix) {
+		return 0, fmt.Sprintf("%s: headers that begin with %s differ between a log and its copies, so no job reads them", name, crdt.HeaderPrefix), true
+	}
+	return anyType, "", true
+}
+
+// describe returns the field of a name in a record.
+func (s *scope) describe(name string, own bool) Field {
+	f := Field{Name: name, Type: s.columns[name]}
+	if own {
+		f.Own = ownOf(name)
+	} else if s.input != nil && s.input.Explode != "" {
+		f.Item = strings.HasPrefix(name+".", s.input.Explode+".")
+	}
+	return f
+}

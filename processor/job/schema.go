@@ -1,0 +1,330 @@
+package job
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/watershed-db/watershed/processor/schema"
+	"github.com/watershed-db/watershed/strict"
+)
+
+// Encoding says how the records of an Avro or Protobuf source are written.
+type Encoding struct {
+	Format schema.Format
+	// Schema is the job's own, and Type that of its records. Both are nil where the job has none.
+	Schema *schema.Schema
+	Type   *schema.Type
+	// Confluent says that each record names its writer's schema, which a schema registry has. Otherwise all are written with Type.
+	Confluent bool
+	JSON      bool // records that name no schema are JSON
+}
+
+// NeedsRegistry reports whether the input's records name their schemas.
+func (in *Input) NeedsRegistry() bool { return in.Encoding != nil && in.Encoding.Confluent }
+
+// NeedsRegistry reports whether the job reads or writes records that name their schemas.
+func (j *Job) NeedsRegistry() bool {
+	return slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.NeedsRegistry() }) ||
+		slices.ContainsFunc(j.Emit.SinksOf(KafkaKind), func(s Sink) bool { return s.(KafkaSink).HasSchema() })
+}
+
+// Bundle returns a job file with the schema files that it names added under `schemas`, so that it means the same wherever it is read. Its lines
+// keep their numbers. read gets paths with slashes, from the job file's folder. Bundle reports nothing: Parse finds what is wrong or missing.
+func Bundle(src []byte, read func(name string) ([]byte, error)) []byte {
+	if len(src) > MaxFileBytes {
+		return src
+	}
+	p := &parser{job: &Job{File: src, versions: newestVersions}, schemas: schemaFiles{read: read}}
+	root := p.Document(bytes.TrimPrefix(src, []byte("\ufeff")), "job", "")
+	if root == nil {
+		return src
+	}
+	p.root(root)
+	if len(p.schemas.added) == 0 {
+		return src
+	}
+	out := fmt.Appendf(bytes.Clone(src), "\n%*sschemas:\n", root.Column-1, "")
+	members := p.schemas.node
+	if members == nil {
+		members = &yaml.Node{Kind: yaml.MappingNode}
+		root.Content = append(root.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: "schemas"}, members)
+	}
+	for _, f := range p.schemas.added {
+		out = fmt.Appendf(out, "%*s%s: %s\n", root.Column+1, "", strconv.QuoteToASCII(f.Name), strconv.QuoteToASCII(f.Text))
+		members.Content = append(members.Content, &yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: f.Name},
+			&yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: f.Text})
+	}
+	var check struct{ Schemas map[string]string }
+	if p.schemas.node == nil && yaml.Unmarshal(out, &check) == nil && len(check.Schemas) == len(p.schemas.added) {
+		return out
+	}
+	// Lines can't be added to a job in braces, or to one that has schemas already.
+	if out, err := yaml.Marshal(root); err == nil {
+		return out
+	}
+	return src
+}
+
+// schemaFiles are the files that a job's sources can name.
+type schemaFiles struct {
+	node  *yaml.Node // the job's member `schemas`
+	texts map[string]string
+	read  func(name string) ([]byte, error) // nil but in Bundle
+	added []schema.File                     // by read
+}
+
+func (s *schemaFiles) file(name string) (schema.File, bool) {
+	text, ok := s.texts[name]
+	if !ok && s.read != nil {
+		b, err := s.read(name)
+		if text, ok = strings.ToValidUTF8(strings.TrimPrefix(string(b), "\ufeff"), "\ufffd"), err == nil; ok {
+			s.texts[name], s.added = text, append(s.added, schema.File{Name: name, Text: text})
+		}
+	}
+	return schema.File{Name: name, Text: text}, ok
+}
+
+// withImports adds a Protobuf file to files, behind those that it imports. An import is looked for in the file's folder, and in each above it
+// up to the job's. One that is nowhere does no harm until a field of its types is read.
+func (s *schemaFiles) withImports(files []schema.File, f schema.File, seen map[string]bool) []schema.File {
+	if seen[f.Name] || len(seen) > schema.MaxFiles {
+		return files
+	}
+	seen[f.Name] = true
+	for _, name := range schema.Imports(f) {
+		for dir := path.Dir(f.Name); fs.ValidPath(name) && path.Ext(name) == ".proto"; dir = path.Dir(dir) {
+			if imported, ok := s.file(path.Join(dir, name)); ok {
+				files = s.withImports(files, imported, seen)
+				break
+			}
+			if dir == path.Dir(dir) || path.Base(dir) == ".." {
+				break
+			}
+		}
+	}
+	return append(files, f)
+}
+
+// schemaTexts reads the job's member `schemas`.
+func (p *parser) schemaTexts(m strict.Pair) {
+	p.schemas.texts = make(map[string]string)
+	if !m.Given() {
+		return
+	}
+	p.schemas.node = m.Value
+	for _, member := range p.Pairs(m.Value, "schemas", "names of files and their texts") {
+		p.schemas.texts[member.Key.Value], _ = p.Text(member.Value, "schemas."+strict.Shorten(member.Key.Value), "the text of a schema")
+	}
+}
+
+// checkSchemasUsed refuses the member `schemas` in a job that pins no format with schemas: older builds would take such a job, and fail on it.
+func (p *parser) checkSchemasUsed(m strict.Pair) {
+	if m.Given() && len(p.Errs) == 0 && !slices.ContainsFunc(p.job.Inputs, func(in Input) bool { return in.Encoding != nil }) {
+		p.Fail(m.Key, "schemas with a source of avro or protobuf only", "no source reads schemas")
+	}
+}
+
+// encoding reads what a source says about Avro or Protobuf.
+func (p *parser) encoding(m map[string]strict.Pair, what string, in *Input) {
+	if in.Format != Avro && in.Format != Protobuf {
+		for _, name := range []string{"schema", "message", "framing", "unframed"} {
+			if m[name].Given() && in.Format != 0 {
+				p.Fail(m[name].Key, name+" with format: avro or protobuf only", "%s.%s of a %s source", what, name, in.Format)
+			}
+		}
+		return
+	}
+	e := &Encoding{Format: schema.Avro, Confluent: !m["schema"].Given()}
+	if in.Encoding = e; in.Format == Protobuf {
+		e.Format = schema.Protobuf
+	}
+	if f := m["framing"]; f.Given() {
+		framing, ok := p.Choice(f.Value, what+".framing", "confluent", "none")
+		if e.Confluent = framing != "none"; ok && !e.Confluent && !m["schema"].Given() {
+			p.Fail(f.Value, "schema: FILE beside it", "%s.framing is none, so records don't name their schema", what)
+		}
+	}
+	if u := m["unframed"]; u.Given() {
+		if _, e.JSON = p.Choice(u.Value, what+".unframed", "json"); !e.Confluent {
+			p.Fail(u.Key, "unframed with framing: confluent only", "%s has no framing that could tell its records from JSON", what)
+		}
+	}
+	message, at := "", m["schema"].Value
+	if n := m["message"]; n.Given() {
+		if message, _ = p.Text(n.Value, what+".message", "the name of a message"); in.Format != Protobuf || at == nil {
+			p.Fail(n.Key, "message with format: protobuf and a schema only", "%s has a message", what)
+			return
+		}
+		at = n.Value
+	}
+	if at == nil {
+		return
+	}
+	if e.Schema = p.schema(m["schema"].Value, what+".schema", e.Format); e.Schema == nil {
+		return
+	}
+	var err error
+	if e.Type, _, err = e.Schema.Root(message); err != nil {
+		p.Fail(at, "message: NAME", "%s: %v", what, err)
+	}
+}
+
+// schema reads the files that a source names.
+func (p *parser) schema(n *yaml.Node, what string, format schema.Format) *schema.Schema {
+	const expected = "a file beside the job's, such as order.avsc, or a list of files that ends with the records' own"
+	names := []*yaml.Node{n}
+	if n.Kind == yaml.SequenceNode && len(n.Content) > 0 {
+		names = n.Content
+	}
+	var files []schema.File
+	seen := make(map[string]bool)
+	for _, item := range names[:min(len(names), schema.MaxFiles+1)] {
+		name, ok := p.Text(item, what, expected)
+		if !ok {
+			return nil
+		}
+		f, ok := p.schemas.file(name)
+		switch {
+		case !ok:
+			p.Fail(item, "a file that can be read from the job file's folder, or its text under schemas", "%s: there is no file %q", what, name)
+			return nil
+		case format == schema.Protobuf:
+			files = p.schemas.withImports(files, f, seen)
+		default:
+			files = append(files, f)
+		}
+	}
+	s, err := schema.Parse(format, files)
+	if err != nil {
+		p.Fail(n, "a schema of "+format.String(), "%s: %v", what, err)
+	}
+	return s
+}
+
+// typeOf returns what the job's schema says of a field's values, or what is wrong with the field.
+func (in *Input) typeOf(f Field) (t typeSet, problem string) {
+	if in == nil || in.Encoding == nil || in.Encoding.Type == nil || f.Own != 0 {
+		return anyType, ""
+	}
+	path := in.Path(f, After)
+	types, found, names := in.Encoding.Type.Find(path)
+	if found < len(path) {
+		at := strings.Join(slices.DeleteFunc(slices.Clone(path[:found]), func(s string) bool { return s == schema.Each }), ".")
+		if names == nil && found > 0 {
+			return 0, fmt.Sprintf("%s: in the schema %s is %s", f.Name, at, noValue(types[len(types)-1], at))
+		}
+		return 0, fmt.Sprintf("the schema has no field %q%s", strings.TrimPrefix(at+"."+path[found], "."), strict.DidYouMean(path[found], names))
+	}
+	for _, one := range types {
+		if f.Array && one.Kind == schema.Array {
+			return anyType, ""
+		}
+		t |= valuesOf(one)
+	}
+	switch last := types[len(types)-1]; {
+	case f.Array:
+		return 0, fmt.Sprintf("in the schema %s is %s, not an array", f.Name, last)
+	case t == 0:
+		return 0, fmt.Sprintf("in the schema %s is %s", f.Name, noValue(last, f.Name))
+	case in.Encoding.JSON:
+		return anyType, ""
+	}
+	return t | nullType, ""
+}
+
+// noValue names a type that a job can't read as it tries to.
+func noValue(t *schema.Type, name string) string {
+	switch {
+	case t.Kind == schema.Array:
+		return "an array (explode: " + name + " reads its elements)"
+	case t.Kind == schema.Unknown:
+		return "of a type that no file beside the job defines: " + t.Name
+	case t.Kind == schema.Map:
+		return "a map (" + name + ".KEY reads a value, if keys are texts)"
+	case t.Kind == schema.Record && len(t.Fields) > 0:
+		return fmt.Sprintf("%s, with fields such as %s.%s", t, name, t.Fields[0].Name)
+	}
+	return t.String()
+}
+
+// valuesOf returns the kinds of a type's values; none for null, and for what is no value.
+func valuesOf(t *schema.Type) typeSet {
+	switch {
+	case t.Logical == schema.Wrapper:
+		return valuesOf(t.Fields[0].Type)
+	case t.Logical == schema.Decimal || t.Logical.Instant():
+		return numberType
+	case t.Logical == schema.Date:
+		return textType
+	}
+	switch t.Kind {
+	case schema.Null, schema.Record, schema.Array, schema.Map, schema.Unknown:
+		return 0
+	case schema.Bool:
+		return boolType
+	case schema.String, schema.Bytes, schema.Fixed:
+		return textType
+	case schema.Enum:
+		if t.Numbers != nil {
+			return textType | numberType // a number that has no name
+		}
+		return textType
+	}
+	return numberType
+}
+
+// checkUnit asks for the unit of event times that the schema has as plain numbers.
+func (p *parser) checkUnit(n *yaml.Node, what string, in *Input, s *scope) {
+	if in.Time.Field < 0 || in.Time.Unit != "" || in.Encoding == nil || in.Encoding.Type == nil {
+		return
+	}
+	f := s.fields[in.Time.Field]
+	if t, _ := in.typeOf(f); t&textType != 0 {
+		return
+	}
+	if types, _, _ := in.Encoding.Type.Find(in.Path(f, After)); !slices.ContainsFunc(types, func(t *schema.Type) bool { return t.Logical.Instant() }) {
+		p.Fail(n, fmt.Sprintf("{field: %s, unit: ms}, or s, us, ns", f.Name), "%s: in the schema %s is %s, which has no unit", what, f.Name, types[len(types)-1])
+	}
+}
+
+// items adds what an Avro or Protobuf source means. Of its schema that is what it says about the fields that the job reads; and all of it
+// where it alone tells how Avro records are laid out.
+func (e *Encoding) items(prefix string, in *Input, meaning func(name, format string, args ...any)) {
+	meaning(prefix+"framing", "%t", e.Confluent)
+	meaning(prefix+"unframed", "%t", e.JSON)
+	if e.Type == nil {
+		return
+	}
+	var paths [][]string
+	for _, f := range in.Fields {
+		paths = append(paths, in.Path(f, After), in.Path(f, Before))
+	}
+	if in.Envelope != NoEnvelope {
+		paths = append(paths, OpPath)
+	}
+	var layout schema.Hash
+	if e.Format == schema.Avro && !e.Confluent {
+		layout = e.Type.Written()
+	}
+	meaning(prefix+"schema", "%x %x", e.Type.Pinned(schema.NewWant(paths)), layout)
+}
+
+// ReadSchema reads a schema file as a job would that names it. read is as for Bundle.
+func ReadSchema(format schema.Format, name string, read func(name string) ([]byte, error)) (*schema.Schema, error) {
+	if _, err := read(name); err != nil {
+		return nil, err
+	}
+	s := schemaFiles{texts: make(map[string]string), read: read}
+	f, _ := s.file(name)
+	if format == schema.Avro {
+		return schema.Parse(format, []schema.File{f})
+	}
+	return schema.Parse(format, s.withImports(nil, f, make(map[string]bool)))
+}

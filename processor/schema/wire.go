@@ -1,0 +1,63 @@
+package schema
+
+import "encoding/binary"
+
+// HeaderSize is the size of what Confluent's wire format puts before a record: a zero, and the id of its schema.
+const HeaderSize = 5
+
+// IDOf returns the id of the schema that a record in Confluent's wire format names. ok is false for any other record. Registries count from 1.
+func IDOf(record []byte) (id int32, ok bool) {
+	if len(record) < HeaderSize || record[0] != 0 {
+		return 0, false
+	}
+	id = int32(binary.BigEndian.Uint32(record[1:]))
+	return id, id > 0
+}
+
+// AppendHeader appends the header of Confluent's wire format. indexes is what Root returns; only Protobuf has it in its header.
+func AppendHeader(b []byte, format Format, id int32, indexes []int) []byte {
+	b = binary.BigEndian.AppendUint32(append(b, 0), uint32(id))
+	if format == Avro {
+		return b
+	}
+	if len(indexes) == 1 && indexes[0] == 0 {
+		return append(b, 0)
+	}
+	b = binary.AppendVarint(b, int64(len(indexes)))
+	for _, i := range indexes {
+		b = binary.AppendVarint(b, int64(i))
+	}
+	return b
+}
+
+// TypeOf returns the type of a record with this schema's id, and what follows its header. t is nil if the header names no message of the schema.
+func (s *Schema) TypeOf(record []byte) (t *Type, body []byte) {
+	body = record[HeaderSize:]
+	if s.Format == Avro {
+		return s.Types[0], body
+	}
+	count, n := binary.Varint(body)
+	if n <= 0 || count < 0 || len(s.Types) == 0 {
+		return nil, nil
+	}
+	t, body = s.Types[0], body[n:]
+	for types := s.Types; count > 0; count-- {
+		i, n := binary.Varint(body)
+		if n <= 0 || i < 0 || i >= int64(len(types)) {
+			return nil, nil
+		}
+		t, types, body = types[i], types[i].Nested, body[n:]
+	}
+	return t, body
+}
+
+// Registered is what an id stands for, once and for all.
+type Registered struct {
+	Schema  *Schema // nil if no record with this id can be read
+	Refusal string  // and why, as it follows "schema 7"
+}
+
+// Writers knows the ids of one schema registry that were looked up so far. It is safe for concurrent use, and forgets nothing.
+type Writers interface {
+	Known(id int32) (Registered, bool)
+}

@@ -1,0 +1,230 @@
+package processor
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+	"unsafe"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/schema"
+)
+
+// view fills a row where one decoder is not enough: from a record with a schema, from an envelope, from the elements of an array, or from what
+// a record has besides its value. Other inputs have none, and pay nothing for it.
+type view struct {
+	input *job.Input
+	// sides are by whether the envelope lies in Kafka Connect's "payload", and by whether the row before a change is read. The first one always
+	// reads a record first, so that no outcome depends on the record before.
+	sides     [2][2]*side
+	last      *side // that has read the record
+	partition int32
+}
+
+// side is one way in which the job's fields can lie in a value.
+type side struct {
+	decoder decode.Decoder
+	row     *decode.Row
+	slots   []int  // by field of the job: its slot in row, or -1
+	ops     [2]int // slots of the envelope's op, outside and inside "payload"
+}
+
+var (
+	errOversized = errors.New("the record is too long")
+	// errNoRow is returned for a record that is in order and holds no row for the job.
+	errNoRow = errors.New("no row")
+)
+
+// undecoded returns what becomes of a record that gives no row.
+func undecoded(err error) Decision {
+	if errors.Is(err, errNoRow) {
+		return Decision{Outcome: crdt.Filtered, Time: crdt.MinTime}
+	}
+	return Decision{Outcome: crdt.Invalid, Time: crdt.MinTime, Reason: err.Error()}
+}
+
+// settleSchema has the point tell which schema a record was read with, so that whoever compares points finds a node whose registry tells
+// another. It fails for a record whose schema is not known, about which nothing is decided.
+func (o *Operator) settleSchema(offset int64, l *look) error {
+	if l.decision.Reason == decode.ErrNotLookedUp.Error() {
+		return fmt.Errorf("%w: %s: offset %d", decode.ErrNotLookedUp, o.source, offset)
+	}
+	if !mutant.On("schema-not-in-the-point") {
+		o.point.Answered(l.written)
+	}
+	return nil
+}
+
+func needsView(in *job.Input) bool {
+	return in.Encoding != nil || in.Envelope != job.NoEnvelope || in.Explode != "" || slices.ContainsFunc(in.Fields, func(f job.Field) bool { return f.Own != 0 })
+}
+
+func newView(in *job.Input, source crdt.Source, layout decode.Layout) (v *view, err error) {
+	v = &view{input: in, partition: source.Partition}
+	for wrapped, prefix := range [][]string{nil, {"payload"}} {
+		for before, image := range []job.Image{job.After, job.Before} {
+			if in.Envelope == job.NoEnvelope && wrapped+before > 0 {
+				continue
+			}
+			if v.sides[wrapped][before], err = newSide(in, layout, prefix, image); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return v, nil
+}
+
+func newSide(in *job.Input, layout decode.Layout, prefix []string, image job.Image) (s *side, err error) {
+	s = new(side)
+	var paths [][]string
+	slot := func(path []string) int {
+		i := slices.IndexFunc(paths, func(p []string) bool { return slices.Equal(p, path) })
+		if i < 0 {
+			i, paths = len(paths), append(paths, path)
+		}
+		return i
+	}
+	columns := *in // for CSV
+	columns.Fields = nil
+	var items []int
+	for _, f := range in.Fields {
+		path := in.Path(f, image)
+		if in.Format == job.CSV {
+			if path = []string{f.Name}; f.Own != 0 && !slices.ContainsFunc(layout.Columns, func(c decode.Column) bool { return c.Name == f.Name }) {
+				path = nil
+			}
+		}
+		if path == nil {
+			s.slots = append(s.slots, -1)
+			continue
+		}
+		s.slots, columns.Fields = append(s.slots, slot(slices.Concat(prefix, path))), append(columns.Fields, f)
+		if f.Item {
+			items = append(items, s.slots[len(s.slots)-1])
+		}
+	}
+	if in.Envelope != job.NoEnvelope {
+		s.ops = [2]int{slot(job.OpPath), slot(append([]string{"payload"}, job.OpPath...))}
+	}
+	s.row = decode.NewRow(len(paths))
+	s.row.Items.Slots = items
+	switch e := in.Encoding; {
+	case e != nil:
+		schemas := decode.Schemas{Format: e.Format, Reader: e.Type, Writer: layout.Writer, Writers: layout.Writers, JSON: e.JSON}
+		if schemas.Writer == nil && !e.Confluent {
+			schemas.Writer = e.Type
+		}
+		s.decoder, err = decode.NewBinary(schemas, paths)
+	case in.Format == job.CSV:
+		s.decoder, err = newDecoder(&columns, layout)
+	default:
+		s.decoder, err = decode.NewJSON(paths)
+	}
+	return s, err
+}
+
+// see decodes a record into the looker's row, and notes which schema it was read with.
+func (k *looker) see(r *log.Record, l *look) error {
+	v := k.view
+	if l.written = (crdt.Hash{}); r.Oversized {
+		return errOversized
+	}
+	if v.input.Envelope != job.NoEnvelope && r.Value == nil {
+		return errNoRow // the tombstone that follows a delete
+	}
+	first := v.sides[0][0]
+	err := v.read(first, r.Value)
+	if b, ok := first.decoder.(*decode.Binary); ok {
+		l.written = crdt.Hash(b.Written())
+	}
+	if err == nil && v.input.Envelope != job.NoEnvelope {
+		err = v.unwrap(r.Value)
+	}
+	if err != nil {
+		return err
+	}
+	for i, slot := range v.last.slots {
+		k.row.Values[i], k.row.States[i] = crdt.Value{}, decode.Absent
+		if slot >= 0 {
+			k.row.Values[i], k.row.States[i] = v.last.row.Values[slot], v.last.row.States[slot]
+		}
+		if f := &v.input.Fields[i]; f.Own != 0 && k.row.States[i] == decode.Absent {
+			k.row.Values[i], k.row.States[i] = v.own(f, r)
+		}
+	}
+	return nil
+}
+
+func (v *view) read(s *side, value []byte) error {
+	v.last = s
+	s.row.Items.Clear()
+	return s.decoder.Decode(value, s.row)
+}
+
+// unwrap has the side read the record that its op asks for.
+func (v *view) unwrap(value []byte) error {
+	first, wrapped, before := v.last, 0, 0
+	if first.row.States[first.ops[0]] == decode.Absent {
+		wrapped = 1
+	}
+	op := first.row.Values[first.ops[wrapped]]
+	if op.Kind() != crdt.KindText {
+		return errors.New("the record has no op, as Debezium's envelope has")
+	}
+	switch op.Text() {
+	case "c", "r", "u":
+	case "d":
+		if before = 1; v.input.Envelope != job.DebeziumWithDeletes {
+			return errNoRow
+		}
+	case "t", "m": // a truncate, a message
+		return errNoRow
+	default:
+		return fmt.Errorf("the envelope's op is %.20q: want c, r, u, d, t or m", op.Text())
+	}
+	if s := v.sides[wrapped][before]; s != first {
+		return v.read(s, value)
+	}
+	return nil
+}
+
+// own returns what a record has besides its value.
+func (v *view) own(f *job.Field, r *log.Record) (crdt.Value, decode.State) {
+	switch f.Own {
+	case job.OwnTimestamp:
+		if r.Timestamp == log.NoTimestamp {
+			return crdt.Null(), decode.Present
+		}
+		return crdt.Int(r.Timestamp), decode.Instant
+	case job.OwnPartition:
+		return crdt.Int(int64(v.partition)), decode.Present
+	case job.OwnOffset:
+		return crdt.Int(r.Offset), decode.Present
+	case job.OwnKey:
+		return textOf(r.Key)
+	}
+	name := strings.TrimPrefix(f.Name, job.HeaderPrefix)
+	for _, h := range slices.Backward(r.Headers) {
+		if h.Key == name {
+			return textOf(h.Value)
+		}
+	}
+	return crdt.Null(), decode.Absent
+}
+
+// textOf returns the text that shares b.
+func textOf(b []byte) (crdt.Value, decode.State) {
+	switch _, framed := schema.IDOf(b); {
+	case b == nil:
+		return crdt.Null(), decode.Present
+	case framed || !utf8.Valid(b): // some numbers would pass for UTF-8, and others not
+		return decode.NoValue(), decode.Unusable
+	}
+	return crdt.Text(unsafe.String(unsafe.SliceData(b), len(b))), decode.Present
+}

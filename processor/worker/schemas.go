@@ -1,0 +1,93 @@
+package worker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// schemas is what an asker needs to look up the schemas that an input's records name.
+type schemas struct {
+	catalog processor.Catalog // nil: none is configured
+	origin  crdt.RegionID
+	topic   string
+}
+
+// schemasOf returns nil for an input whose records name no schemas.
+func schemasOf(in *job.Input, origin crdt.RegionID, catalogs processor.Catalogs) *schemas {
+	if !in.NeedsRegistry() {
+		return nil
+	}
+	return &schemas{catalogs.Of(origin), origin, in.Topic}
+}
+
+func layoutOf(j *job.Job, s crdt.Source, catalogs processor.Catalogs) decode.Layout {
+	l := processor.DeclaredLayout(&j.Inputs[s.Input])
+	l.Writers = catalogs.Of(s.Region)
+	return l
+}
+
+// lookUp asks the schema registry until it has told every schema of a poll. It fails only when ctx ends.
+func (a *asker) lookUp(ctx context.Context, batches []log.Batch) error {
+	s := a.schemas
+	if s == nil {
+		return nil
+	}
+	for _, b := range batches {
+		if i, err := processor.LookUp(ctx, s.catalog, b.Records); err != nil {
+			if err := a.await(ctx, b, i, err); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// await tries again, after record i of a batch has failed with err.
+func (a *asker) await(ctx context.Context, b log.Batch, i int, err error) error {
+	s := a.schemas
+	defer a.waitsForSchema()()
+	for pause := firstPause; err != nil && ctx.Err() == nil; pause = min(2*pause, maxAskPause) {
+		why := fmt.Sprintf("record %s/%d@%d waits for %v", b.Topic, b.Index, b.Records[i].Offset, err)
+		if errors.Is(err, processor.ErrNoCatalog) {
+			why += fmt.Sprintf(" for the topics of %s (schema_registries in the node's configuration)", s.origin)
+		}
+		if was := a.trouble.Swap(&why); was == nil || *was != why {
+			a.logger.Warn("a schema is lacking; its sources wait", "why", why)
+		}
+		if clock.Sleep(ctx, pause) {
+			i, err = processor.LookUp(ctx, s.catalog, b.Records)
+		}
+	}
+	if ctx.Err() == nil {
+		a.trouble.Store(nil)
+	}
+	return ctx.Err()
+}
+
+// waitsForSchema counts the input as waiting until done is called.
+func (a *asker) waitsForSchema() (done func()) {
+	waiting := a.metrics.schemaWaits.WithLabelValues(a.schemas.topic)
+	waiting.Inc()
+	return waiting.Dec
+}
+
+// whyLeftOut names the schema registry where points differ in what was asked, and an input asks it.
+func whyLeftOut(in *job.Input, why string) string {
+	const other = "its schema registry tells other schemas than when a shard took the same records: compare schema_registries of all nodes"
+	switch {
+	case in.Process == nil:
+		return strings.Replace(why, processor.ErrAnswers.Error(), other, 1)
+	case in.NeedsRegistry() && strings.Contains(why, processor.ErrAnswers.Error()) && !strings.Contains(why, other):
+		return why + "; or " + other
+	}
+	return why
+}

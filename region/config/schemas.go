@@ -1,0 +1,85 @@
+package config
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+)
+
+// SchemaRegistry says how a schema registry is reached. It holds names of secrets, never secrets.
+type SchemaRegistry struct {
+	URL string `yaml:"url"`
+	// Regions are those whose topics hold this registry's ids. Without any, it is the node's own.
+	Regions  []string `yaml:"regions,omitempty"`
+	User     string   `yaml:"user,omitempty"`
+	Password string   `yaml:"password,omitempty"`
+	Token    string   `yaml:"token,omitempty"`
+	TLS      *TLS     `yaml:"tls,omitempty"`
+	// InvalidIDs are the operator's word that no schema has these ids, or ever will.
+	InvalidIDs []int `yaml:"invalid_ids,omitempty"`
+}
+
+// Serves returns the regions whose topics hold the registry's ids, on a node of a region.
+func (r SchemaRegistry) Serves(own string) []string {
+	if len(r.Regions) == 0 {
+		return []string{own}
+	}
+	return r.Regions
+}
+
+func (k *checker) schemaRegistries(c Config) {
+	k.refuse(c.Witness() && len(c.SchemaRegistries) > 0, "schema_registries", "nothing in a witness region", "is given")
+	var served []string
+	for i, r := range c.SchemaRegistries {
+		at := fmt.Sprintf("schema_registries[%d]", i)
+		// No message repeats the address or a secret's name: either may be a secret by mistake.
+		u, err := url.Parse(r.URL)
+		k.refuse(err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != "", at+".url",
+			"http://HOST:PORT or https://HOST:PORT/PATH, without user and password", "is not the address of a schema registry")
+		for _, region := range r.Serves(c.Region) {
+			k.refuse(crdt.RegionID(region).Validate() != nil, at+".regions", "names of regions", "has %q", region)
+			k.refuse(slices.Contains(served, region), at, "one registry for each region", "is a second one for the topics of %s", region)
+			served = append(served, region)
+		}
+		isSecret := func(name string) bool {
+			scheme, place, _ := strings.Cut(name, ":")
+			return (scheme == "env" || scheme == "file") && place != ""
+		}
+		k.refuse((r.User != "" || r.Password != "") && !isSecret(r.Password), at+".password", "env:NAME or file:PATH", "is not the name of a secret")
+		k.refuse(r.Password != "" && r.User == "", at+".user", "a user beside the password", "is empty")
+		k.refuse(r.Token != "" && !isSecret(r.Token), at+".token", "env:NAME or file:PATH", "is not the name of a secret")
+		k.refuse(r.Token != "" && r.User != "", at, "user and password, or token", "has both")
+		if r.TLS != nil {
+			k.refuse(!strings.HasPrefix(r.URL, "https:"), at+".tls", "an address with https", "is given")
+			k.refuse((r.TLS.Cert == "") != (r.TLS.Key == ""), at+".tls", "cert and key, both or neither", "has one of cert and key")
+		}
+		for _, id := range r.InvalidIDs {
+			k.refuse(id < 1 || id != int(int32(id)), at+".invalid_ids", "ids from 1 to 2147483647", "has %d", id)
+		}
+	}
+}
+
+// ShareSchemaRegistry gives the registry that names no region those of regions that no other one names. It fails if one names another region.
+func ShareSchemaRegistry(list []SchemaRegistry, regions []string) (shared []SchemaRegistry, err error) {
+	rest := slices.Compact(slices.Sorted(slices.Values(regions)))
+	for _, r := range list {
+		for _, name := range r.Regions {
+			if !slices.Contains(regions, name) {
+				return nil, fmt.Errorf("a schema registry is given for region %q, and there are only %s", name, strings.Join(regions, ", "))
+			}
+			rest = slices.DeleteFunc(rest, func(other string) bool { return other == name })
+		}
+	}
+	for _, r := range list {
+		if r.Regions == nil {
+			r.Regions = rest
+		}
+		if len(r.Regions) > 0 {
+			shared = append(shared, r)
+		}
+	}
+	return shared, nil
+}
