@@ -10,8 +10,12 @@ deployment: rides
 # This node's region: one of `regions`.
 region: us-east
 
-# This node's id: one of `nodes`. The id of a removed node can never be used again.
+# This node's id: one of `nodes`, unless `advertise` is given. `watershed node --node ID` replaces it, so that nodes can share a file.
 node: us-east-1
+
+# This node's zone, or `watershed node --zone ZONE`. The node tells its region at each start, which moves replicas if needed.
+# Default: the zone in `nodes`.
+#zone: rack-1
 
 # The folder for all of the node's state, for example /var/lib/watershed on its own disk. It is created if it is missing. Only
 # one process at a time can use it.
@@ -57,9 +61,16 @@ nodes:
 # than three nodes.
 #replication: 3
 
-# true for a node that joins a running region. `nodes` then lists the node itself and some of the region's nodes, and the node
-# waits until `watershed node add` has admitted it. Default: false.
-#join: false
+# How a node without data comes into its region. Default: false.
+# - false: it founds the region with the others in `nodes`, as described above.
+# - true: it joins a running region. `nodes` lists the node itself and some of the region's nodes, and the node waits until
+# `watershed node add` has admitted it.
+# - auto: for nodes that share this file and are restarted by a machine, as in docs/kubernetes.md. Those in `nodes` found the region
+# only after `watershed region found`. Any other node adds itself. A removed node keeps running, and is not ready.
+#join: auto
+
+# With `join: auto`, where the others reach a node that is not in `nodes`. {node} stands for its id.
+#advertise: {raft: "{node}.example.org:7400", grpc: "{node}.example.org:7401", http: "{node}.example.org:7402"}
 
 # The addresses that this node listens on, if they differ from those in `nodes` (for example behind NAT). Default: those.
 #listen:

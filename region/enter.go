@@ -14,6 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/mutant"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
@@ -38,11 +39,12 @@ const (
 type entry struct {
 	mu    sync.Mutex
 	heard map[string]placement.Heard // by node, since this one was started; nil where the node has come in
+	held  bool                       // no operator has permitted yet that the region is founded, see found.go
 }
 
 // await has a node come in that holds nothing.
 func (e *entry) await(c config.Config) {
-	e.heard = map[string]placement.Heard{}
+	e.heard, e.held = map[string]placement.Heard{}, c.Join == config.JoinAuto && !mutant.On("founds-unasked")
 	for _, x := range c.Nodes {
 		if x.ID != c.Node {
 			e.heard[x.ID] = placement.Heard{}
@@ -66,8 +68,16 @@ func (e *entry) waits() bool {
 	return e.heard != nil
 }
 
+// awaits reports whether the node waits for an operator to found the region. With permit it ends that wait.
+func (e *entry) awaits(permit bool) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.held = e.held && !permit
+	return e.held
+}
+
 // decide returns what follows from what was heard, and the nodes that have not answered.
-func (e *entry) decide() (way placement.Entry, silent []string) {
+func (e *entry) decide(held bool) (way placement.Entry, silent []string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	var others []placement.Heard
@@ -77,13 +87,16 @@ func (e *entry) decide() (way placement.Entry, silent []string) {
 		}
 	}
 	slices.Sort(silent)
+	if held {
+		others = append(others, placement.Heard{}) // the operator counts as one more who has to answer
+	}
 	return placement.Enter(others), silent
 }
 
 func (e *entry) end() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.heard = nil
+	e.heard, e.held = nil, false
 }
 
 // blank takes up that another node holds nothing, if one is named, and says whether this one holds something: whether a leader of any
@@ -93,10 +106,16 @@ func (n *Node) blank(other string) (holds bool) {
 	return slices.ContainsFunc(n.local.All(), func(r *replica.Replica) bool { return !r.Apart() && !r.Status().Blank })
 }
 
+// awaitsOperator is what an empty node with `join: auto` says until it has found its region.
+const awaitsOperator = "the node holds nothing, and waits for a node that has the region's data; if the region is new, run `watershed region found`"
+
 // notReady names what the node still waits for, "" for nothing.
 func (n *Node) notReady() string {
+	if n.entry.awaits(false) {
+		return awaitsOperator
+	}
 	if n.entry.waits() {
-		_, silent := n.entry.decide()
+		_, silent := n.entry.decide(false)
 		return "the node holds nothing, and waits for others to say whether the region is new: " + strings.Join(silent, ", ")
 	}
 	table, _, err := n.carrier.Table()
@@ -123,6 +142,7 @@ func (n *Node) enter(ctx context.Context) error {
 		}
 	}
 	known := false // what the region's shards began with
+	var warned time.Time
 	for pause := enterEvery; ; {
 		apart := slices.DeleteFunc(n.local.All(), func(r *replica.Replica) bool { return !r.Apart() })
 		var err error
@@ -131,6 +151,10 @@ func (n *Node) enter(ctx context.Context) error {
 		}
 		if err == nil {
 			err = n.admitAll(ctx, apart)
+		}
+		if errors.Is(err, errDoubled) && time.Since(warned) > time.Minute {
+			warned = time.Now()
+			n.o.Logger.Warn("the node stays out of its region", "error", err)
 		}
 		if err != nil {
 			n.o.Logger.Debug("a replica waits until its group does not count on what it may have forgotten", "error", err)
@@ -166,23 +190,31 @@ func (n *Node) meet(ctx context.Context) error {
 	c := n.o.Config
 	began, told := time.Now(), time.Duration(0)
 	for {
+		held, blank := n.entry.awaits(false), c.Node
+		if held {
+			blank = "" // others must not count on this node yet
+		}
 		var asking sync.WaitGroup
 		for _, x := range c.Nodes {
 			if x.ID == c.Node {
 				continue
 			}
 			asking.Go(func() {
-				if h, err := carrier.Enters(ctx, n.env.Conns, c.Deployment, c.Node, x.GRPC); err == nil {
+				if h, err := carrier.Enters(ctx, n.env.Conns, c.Deployment, blank, x.GRPC); err == nil {
 					n.entry.note(x.ID, h)
 				}
 			})
 		}
 		asking.Wait()
-		way, silent := n.entry.decide()
+		way, silent := n.entry.decide(held)
 		if way != placement.Waits {
 			return n.come(way)
 		}
-		if running := time.Since(began); running > told+enterWarn {
+		switch running := time.Since(began); {
+		case held && (told == 0 || running > told+time.Minute):
+			told = running
+			n.o.Logger.Info(awaitsOperator)
+		case !held && running > told+enterWarn:
 			told = running
 			n.o.Logger.Warn("the node holds nothing, and waits for others to say whether the region is new; one that does not come has to be "+
 				"left out of `nodes`", "silent", strings.Join(silent, ", "))
@@ -219,6 +251,9 @@ func (n *Node) come(way placement.Entry) error {
 // admit has a replica that holds nothing take part, if its group's leader says that this node has no vote there. Where it has one, the
 // leader is told to take it: the placement table has it given back as soon as the replica has caught up.
 func (n *Node) admit(ctx context.Context, r *replica.Replica) error {
+	if n.doubled(ctx, r.Shard()) && !mutant.On("copy-takes-votes") {
+		return fmt.Errorf("shard %d: %w", r.Shard(), errDoubled)
+	}
 	seat, err := n.seat(ctx, r.Shard(), true)
 	if err != nil {
 		return err
@@ -232,7 +267,35 @@ func (n *Node) admit(ctx context.Context, r *replica.Replica) error {
 	return r.Admit()
 }
 
-var errCounted = errors.New("this node still has a vote, or its leader does not know")
+var (
+	errCounted = errors.New("this node still has a vote, or its leader does not know")
+	errDoubled = errors.New("another process answers at this node's address, and has data: this one's configuration may be a copy")
+)
+
+// doubled reports whether whoever answers at this node's address is a member of a shard's group. It is asked for replicas that hold
+// nothing here, so that is another process, whose vote this one must not take.
+func (n *Node) doubled(ctx context.Context, id keyspace.ShardID) bool {
+	c := n.o.Config
+	table, _, _ := n.carrier.Table()
+	if table == nil {
+		table = n.askTable(ctx)
+	}
+	if table == nil {
+		return false
+	}
+	self, known := table.Node(c.Node)
+	if !known {
+		return false
+	}
+	conn, err := n.env.Conns.To(self.GRPC)
+	if err != nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, seatWithin)
+	defer cancel()
+	view, _ := regionv1.NewShardServiceClient(conn).Observe(ctx, &regionv1.ObserveRequest{Deployment: c.Deployment})
+	return slices.ContainsFunc(view.GetGroups(), func(g *regionv1.GroupView) bool { return g.GetShard() == uint32(id) && g.GetLast() > 0 })
+}
 
 // seat is this node's place in a group, by the committed configuration at index; that is 0 where the leader does not say.
 type seat struct {

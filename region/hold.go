@@ -40,7 +40,7 @@ const (
 // founding returns the placement table that the region begins with, the same on every node that founds it.
 func founding(c config.Config) (*placement.Table, error) {
 	var nodes []placement.Node
-	for _, n := range c.Nodes {
+	for _, n := range c.Known() {
 		nodes = append(nodes, placement.Node{ID: n.ID, Raft: n.Raft, GRPC: n.GRPC, HTTP: n.HTTP, Zone: n.Zone, Weight: max(n.Weight, 1)})
 	}
 	return placement.Found(nodes, c.Shards, c.Replication)
@@ -80,8 +80,8 @@ func (n *Node) openReplicas() error {
 	}
 	_, err = os.Stat(filepath.Join(c.Data, foundsFile))
 	decided := err == nil
-	founds := fresh && !c.Join
-	if founds && !decided && mark == nil && len(c.Nodes) > 1 { // whoever is restored knows that the region is new
+	founds := fresh && !c.Joins()
+	if founds && !decided && mark == nil && (len(c.Nodes) > 1 || c.Join == config.JoinAuto) { // whoever is restored knows that the region is new
 		n.entry.await(c)
 	}
 	if err := n.seed(); err != nil {

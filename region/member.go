@@ -2,20 +2,18 @@ package region
 
 import (
 	"context"
-	"errors"
-	"fmt"
+	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/region/carrier"
+	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/placement"
 )
-
-// ErrRemoved says that the node was removed from its region.
-var ErrRemoved = errors.New("was removed from the region: its data serves no purpose any more, and a machine comes back under a new node id")
 
 const (
 	// lookEvery is how often a node looks at the placement table at most: it does when shard 0 changes. Where it doesn't,
@@ -50,7 +48,7 @@ type departure struct {
 // keep runs until ctx ends, or the node is removed from its region.
 func (n *Node) keep(ctx context.Context) error {
 	m := &membership{Node: n, gone: map[int]departure{}, dropping: make([]atomic.Bool, n.o.Config.Shards)}
-	removed := fmt.Errorf("node %s of %s %w", n.o.Config.Node, n.o.Config.Region, ErrRemoved)
+	expelled := n.expelled
 	anyway := time.NewTicker(lookAnyway)
 	defer anyway.Stop()
 	for {
@@ -63,25 +61,28 @@ func (n *Node) keep(ctx context.Context) error {
 			n.learn(table)
 			m.revision = revision
 		}
-		if table == nil || n.local.Get(0).Staleness() > aloneAfter {
+		// The own table may be an old one that the log brings back: the node may have been taken back since.
+		gone := table != nil && table.Removes(n.o.Config.Node)
+		if table == nil || gone || n.local.Get(0).Staleness() > aloneAfter {
 			if asked := m.ask(ctx); asked != nil {
-				n.learn(asked)
-				if self, ok := asked.Node(n.o.Config.Node); ok && self.State == placement.Removed {
-					return removed
+				newest := placement.Newer(asked, table)
+				n.learn(newest)
+				if err := n.removedBy(newest); err != nil {
+					return err
 				}
 			}
 		}
-		if table != nil {
-			if self, ok := table.Node(n.o.Config.Node); ok && self.State == placement.Removed {
-				return removed
-			}
+		if table != nil && !gone {
 			m.settle(ctx, table)
 		}
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-n.expelled:
-			return removed
+		case <-expelled: // by a node that may not know the newest table
+			expelled = nil
+			if err := n.removedBy(placement.Newer(n.askTable(ctx), table)); err != nil {
+				return err
+			}
 		case <-anyway.C:
 			continue
 		case <-changed:
@@ -102,26 +103,23 @@ func (n *Node) learn(t *placement.Table) {
 	n.env.Router.Learn(carrier.LayoutOf(t))
 }
 
-// ask returns the newest table of the other nodes, nil where none has one. It asks seldom.
+// askTable returns the newest table of the other nodes, nil if none has one.
+func (n *Node) askTable(ctx context.Context) *placement.Table {
+	return newestTable(ctx, n.env.Conns, n.o.Config.Deployment, slices.Collect(maps.Keys(n.others())))
+}
+
+// ask is askTable, but seldom: in between it returns nil.
 func (m *membership) ask(ctx context.Context) *placement.Table {
 	if time.Since(m.asked) < askEvery {
 		return nil
 	}
 	m.asked = time.Now()
 	c := m.o.Config
-	var newest *placement.Table
-	for address := range m.others() {
-		if ctx.Err() != nil {
-			break
-		}
-		if t, err := carrier.Ask(ctx, m.env.Conns, c.Deployment, address); err == nil && t != nil && (newest == nil || t.Plan >= newest.Plan) {
-			newest = t
-		}
-	}
+	newest := m.askTable(ctx)
 	if newest == nil {
 		return nil
 	}
-	if _, known := newest.Node(c.Node); !known && time.Since(m.told) > time.Minute {
+	if _, known := newest.Node(c.Node); !known && c.Join != config.JoinAuto && time.Since(m.told) > time.Minute {
 		m.told = time.Now()
 		m.o.Logger.Warn("the region does not know this node: it waits for `watershed node add`", "node", c.Node)
 	}

@@ -21,7 +21,7 @@ func (c *cluster) enter() (i int, n config.Node) {
 	i = len(c.nodes)
 	n = config.Node{ID: fmt.Sprintf("n%d", i), Raft: at(l.Raft), GRPC: at(l.GRPC), HTTP: at(l.HTTP)}
 	c.config.Nodes, c.nodes = append(c.config.Nodes, n), append(c.nodes, nil)
-	c.config.Join = true
+	c.config.Join = config.JoinYes
 	c.start(i, l)
 	return i, n
 }

@@ -198,7 +198,7 @@ func (n *Node) listen() (err error) {
 func (n *Node) openHost() (err error) {
 	c := n.o.Config
 	var members []group.Member
-	for _, m := range c.Nodes {
+	for _, m := range c.Known() {
 		members = append(members, group.Member{ID: m.ID, Address: m.Raft})
 	}
 	n.host, err = group.Open(group.Config{
@@ -247,7 +247,7 @@ func (n *Node) wire() (err error) {
 	first := n.local.Get(0)
 	founded := n.founding
 	layout := carrier.LayoutOf(founded)
-	if c.Join {
+	if c.Joins() {
 		founded, layout.Holders = nil, nil
 	}
 	n.env.Router = router.New(router.Options{
@@ -278,10 +278,11 @@ func (n *Node) wire() (err error) {
 		first.Lead(leads.Run)
 	}
 	first.Lead(n.carrier.Run)
+	first.Lead(n.noteMet)
 	o := service.Options{
 		Config: c, Version: n.o.Version, Router: n.env.Router, Conns: n.env.Conns, Coordinator: leads, Carrier: n.carrier,
 		Logger: n.o.Logger.Named("service"), Registerer: n.metrics.Now, Bounds: n.bounds, Blank: n.blank, Founded: n.tellFounded,
-		Functions: n.o.Parts.Functions,
+		Functions: n.o.Parts.Functions, Awaits: n.entry.awaits, Found: n.found,
 	}
 	if o.Checkpoints, err = n.keepCheckpoints(); err != nil {
 		return err
@@ -330,6 +331,10 @@ func (n *Node) Run(ctx context.Context) error {
 	running.Go(func() error { return n.pages.Serve(n.http) })
 	running.Go(func() error { return n.watchDisk(ctx) })
 	running.Go(func() error { return n.countStarts(ctx) })
+	running.Go(func() error {
+		n.announce(ctx)
+		return nil
+	})
 	n.keeping.Add(2)
 	running.Go(func() error {
 		defer n.keeping.Done()
@@ -358,11 +363,15 @@ func (n *Node) Run(ctx context.Context) error {
 	n.o.Logger.Info("node runs", "deployment", c.Deployment, "region", c.Region, "node", c.Node, "shards", c.Shards,
 		"grpc", n.GRPC(), "http", n.HTTP(), "version", n.o.Version)
 	<-ctx.Done()
+	stopping := time.Now()
+	n.o.Logger.Info("stopping: the node hands on its leaderships and sources")
 	n.server.Drain()
 	n.stepDown(&parts)
 	<-scrubbed
 	closed := n.Close()
-	return errors.Join(running.Wait(), closed)
+	err := errors.Join(running.Wait(), closed)
+	n.o.Logger.Info("stopped", "took", time.Since(stopping).Round(time.Millisecond).String())
+	return err
 }
 
 const (

@@ -58,7 +58,7 @@ func Restore(ctx context.Context, c config.Config, logger hclog.Logger) error {
 	}
 	which := c.Checkpoints.Restore
 	if marked == nil {
-		if which == "" {
+		if which == "" || c.Join == config.JoinAuto && c.Joins() { // such a node gets everything from the restored ones
 			return nil
 		}
 		if found != nil {

@@ -19,29 +19,32 @@ import (
 )
 
 func newNode() *cobra.Command {
-	var file string
+	var file nodeFile
 	cmd := &cobra.Command{
 		Use:   "node --config FILE",
 		Short: "Run one node of a region",
 		Long: "Run one node of a region until SIGTERM or Ctrl-C. deploy/node.yaml describes every field of the configuration\n" +
-			"file. If the file has errors, the command reports each with its line, and starts nothing.",
-		Example: "  watershed node --config /etc/watershed/node.yaml",
-		Args:    exactArgs(0),
+			"file. If the file has errors, the command reports each with its line, and starts nothing. With --node all nodes\n" +
+			"of a region can share one file.",
+		Example: "  watershed node --config /etc/watershed/node.yaml\n" +
+			"  watershed node --config /etc/watershed/node.yaml --node watershed-0 --zone us-east-1a",
+		Args: exactArgs(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if file == "" {
+			if file.name == "" {
 				return usagef("%s needs --config FILE", cmd.CommandPath())
 			}
 			return runNode(cmd.Context(), file, cmd.ErrOrStderr())
 		},
 	}
-	cmd.Flags().StringVar(&file, "config", "", "the node's configuration file")
+	file.flags(cmd)
+	cmd.Flags().StringVar(&file.Zone, "zone", "", "this node's zone, instead of the one in the file; the node tells its region")
 	cmd.AddCommand(newNodeAdd(), newNodeDrain(), newNodeRemove())
 	return cmd
 }
 
 // runNode runs a node until ctx ends.
-func runNode(ctx context.Context, file string, stderr io.Writer) error {
-	c, err := readConfig(file)
+func runNode(ctx context.Context, file nodeFile, stderr io.Writer) error {
+	c, err := file.read()
 	if err != nil {
 		return err
 	}
@@ -53,10 +56,17 @@ func runNode(ctx context.Context, file string, stderr io.Writer) error {
 	}
 	defer runtime.KeepAlive(tuneCollector(c))
 	for {
-		if err := openNode(ctx, c, logger); !errors.Is(err, region.ErrOld) || ctx.Err() != nil {
+		var removed *region.RemovedError
+		switch err := openNode(ctx, c, logger); {
+		case errors.As(err, &removed) && c.Join == config.JoinAuto:
+			if err := region.AwaitReturn(ctx, c, removed, version().Version, logger); err != nil || ctx.Err() != nil {
+				return err
+			}
+		case errors.Is(err, region.ErrOld) && ctx.Err() == nil:
+			logger.Info("the node restarts: its folder is an old copy")
+		default:
 			return err
 		}
-		logger.Info("the node restarts: its folder is an old copy")
 	}
 }
 
@@ -99,13 +109,24 @@ func end(logger hclog.Logger, err error) {
 	os.Exit(statusFailure)
 }
 
-// readConfig reads a node's configuration file.
-func readConfig(file string) (config.Config, error) {
-	src, err := os.ReadFile(file)
+// nodeFile holds the flags that name a node's configuration.
+type nodeFile struct {
+	name string
+	config.Flags
+}
+
+func (f *nodeFile) flags(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.name, "config", "", "the node's configuration file")
+	cmd.Flags().StringVar(&f.Node, "node", "", "this node's id, instead of the one in the file")
+}
+
+// read reads the configuration.
+func (f *nodeFile) read() (config.Config, error) {
+	src, err := os.ReadFile(f.name)
 	if err != nil {
 		return config.Config{}, fmt.Errorf("configuration: %w", err)
 	}
-	return config.Parse(file, src)
+	return config.ParseWith(f.name, src, f.Flags)
 }
 
 // nodeLogger returns a logger as the node's configuration describes it.

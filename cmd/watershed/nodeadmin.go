@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -130,26 +131,31 @@ func printNode(cmd *cobra.Command, f output.Format, n *watershedv1.NodeResponse)
 func newNodeAdd() *cobra.Command {
 	var a nodeAdmin
 	n := &watershedv1.AddNodeRequest{}
-	cmd := a.command("add", "Admit a node to a region",
+	cmd := a.command("add", "Admit a node to a region, take it back, or change its addresses or zone",
 		"Admit a node to the region of the node that answers. The new node needs join: true in its configuration. It joins\n"+
-			"when it runs and has caught up, and then gets its share of replicas. The id of a removed node is never accepted\n"+
-			"again: its machine needs a new one. Adding a drained node takes it back.", "active",
+			"when it runs and has caught up, and then gets its share of replicas.\n\n"+
+			"For a node that the region knows, flags that you leave out keep their values. A drained or removed node is taken\n"+
+			"back. Zone and weight can change at any time, addresses while the node does not answer at the old ones.", "active",
 		func(ctx context.Context, c *client.Client, id string) (*watershedv1.NodeResponse, error) {
 			n.Id = id
 			return c.AddNode(ctx, n)
 		})
-	cmd.Example = "  watershed node add n4 --raft 10.0.1.4:7400 --grpc 10.0.1.4:7401 --http 10.0.1.4:7402 --zone rack-4 --endpoint 10.0.1.1:7401"
+	cmd.Example = "  watershed node add n4 --raft 10.0.1.4:7400 --grpc 10.0.1.4:7401 --http 10.0.1.4:7402 --zone rack-4 --endpoint 10.0.1.1:7401\n" +
+		"  watershed node add n2 --zone rack-7 --endpoint 10.0.1.1:7401"
 	for _, x := range [...]struct {
 		to         *string
 		name, what string
 	}{{&n.Raft, "raft", "Raft port"}, {&n.Grpc, "grpc", "gRPC port"}, {&n.Http, "http", "HTTP port"}} {
-		cmd.Flags().StringVar(x.to, x.name, "", "HOST:PORT of the node's "+x.what+", as the others reach it")
-		if err := cmd.MarkFlagRequired(x.name); err != nil {
-			panic(err)
+		cmd.Flags().StringVar(x.to, x.name, "", "HOST:PORT of the node's "+x.what+", as the others reach it; required for a new node")
+	}
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error { // the addresses come all together, or not at all
+		if n.Raft+n.Grpc+n.Http == "" {
+			return nil
 		}
+		return errors.Join(cmd.MarkFlagRequired("raft"), cmd.MarkFlagRequired("grpc"), cmd.MarkFlagRequired("http"))
 	}
 	cmd.Flags().StringVar(&n.Zone, "zone", "", "nodes that may fail together, such as those of a rack (default: the node is its own zone)")
-	cmd.Flags().Uint32Var(&n.Weight, "weight", 1, "the node's share of replicas and leaders")
+	cmd.Flags().Uint32Var(&n.Weight, "weight", 0, "the node's share of replicas and leaders (default 1 for a new node)")
 	return cmd
 }
 
@@ -157,7 +163,7 @@ func newNodeDrain() *cobra.Command {
 	var a nodeAdmin
 	cmd := a.command("drain", "Move a node's replicas to other nodes",
 		"Move all replicas of a node to the other nodes of its region. The command is refused if these are too few.\n"+
-			"`node add`, with the same flags as before, gives the node replicas again.", "draining",
+			"`node add` gives the node replicas again.", "draining",
 		func(ctx context.Context, c *client.Client, id string) (*watershedv1.NodeResponse, error) {
 			return c.DrainNode(ctx, id)
 		})
@@ -167,9 +173,10 @@ func newNodeDrain() *cobra.Command {
 
 func newNodeRemove() *cobra.Command {
 	var a nodeAdmin
-	cmd := a.command("remove", "Drain a node and remove it for good",
-		"Drain a node, which need not be running, and then remove it from its region for good. If it comes back, it is refused\n"+
-			"by its id. The command is refused if a shard has no majority without the node, and lists these shards.", removed,
+	cmd := a.command("remove", "Drain a node and remove it from its region",
+		"Drain a node, which need not be running, and then remove it from its region. From then on it is refused by its\n"+
+			"id, unless `node add` takes it back. The command is refused if a shard has no majority without the node, and lists\n"+
+			"these shards.", removed,
 		func(ctx context.Context, c *client.Client, id string) (*watershedv1.NodeResponse, error) {
 			return c.RemoveNode(ctx, id)
 		})

@@ -13,7 +13,7 @@ import (
 )
 
 func newCheckpointRestore() *cobra.Command {
-	var file string
+	var file nodeFile
 	var replace bool
 	cmd := &cobra.Command{
 		Use:   "restore ID|NAME|latest --config FILE",
@@ -26,19 +26,19 @@ func newCheckpointRestore() *cobra.Command {
 		Example: "  watershed checkpoint restore latest --config /etc/watershed/node.yaml",
 		Args:    exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if file == "" {
+			if file.name == "" {
 				return usagef("%s needs --config FILE", cmd.CommandPath())
 			}
 			return restore(cmd, file, args[0], replace)
 		},
 	}
-	cmd.Flags().StringVar(&file, "config", "", "the node's configuration file")
+	file.flags(cmd)
 	cmd.Flags().BoolVar(&replace, "replace", false, "move existing data aside")
 	return cmd
 }
 
 func newCheckpointFollow() *cobra.Command {
-	var file string
+	var file nodeFile
 	cmd := &cobra.Command{
 		Use:   "follow --config FILE",
 		Short: "Keep the newest checkpoint on a standby node's disk",
@@ -49,27 +49,27 @@ func newCheckpointFollow() *cobra.Command {
 		Example: "  watershed checkpoint follow --config /etc/watershed/standby.yaml",
 		Args:    exactArgs(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if file == "" {
+			if file.name == "" {
 				return usagef("%s needs --config FILE", cmd.CommandPath())
 			}
-			c, err := readConfig(file)
+			c, err := file.read()
 			if err != nil {
 				return err
 			}
 			return region.Follow(cmd.Context(), c, nodeLogger(c, cmd.ErrOrStderr()), nil)
 		},
 	}
-	cmd.Flags().StringVar(&file, "config", "", "the node's configuration file")
+	file.flags(cmd)
 	return cmd
 }
 
-func restore(cmd *cobra.Command, file, which string, replace bool) error {
-	c, err := readConfig(file)
+func restore(cmd *cobra.Command, file nodeFile, which string, replace bool) error {
+	c, err := file.read()
 	if err != nil {
 		return err
 	}
 	if c.Checkpoints.URL == "" {
-		return fmt.Errorf("%s lacks checkpoints.url: there is no place to restore from", file)
+		return fmt.Errorf("%s lacks checkpoints.url: there is no place to restore from", file.name)
 	}
 	c.Checkpoints.Restore = which
 	err = restoreNode(cmd.Context(), c, replace, nodeLogger(c, cmd.ErrOrStderr()))

@@ -130,7 +130,8 @@ func TestNodeCommandsAreRefused(t *testing.T) {
 	c.start(other)
 	c.carried(c.members...)
 	c.remove(m3, m1, c.members[1], other)
-	admin(append([]string{"add", "m3"}, other.reach()...)...).refused(t, 1, "node m3 was removed from the region; a node id is never used again")
+	admin(append([]string{"add", "m3"}, other.reach()...)...).refused(t, 1, "is taken by node m4")
+	admin("add", "m5").refused(t, 1, `"m5" is new to the region, so its raft, grpc and http addresses are needed`)
 	admin("remove", "m3").refused(t, 1, "node m3 was removed")
 	traffic("after all that")
 }

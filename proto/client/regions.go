@@ -22,3 +22,8 @@ func (c *Client) AddRegion(ctx context.Context, region string) ([]string, error)
 	out, err := ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.AddRegion, &watershedv1.AddRegionRequest{Region: region})
 	return out.GetMissing(), err
 }
+
+// FoundRegion founds the region of the node that answers, whose nodes wait for that. Regions in without need not answer.
+func (c *Client) FoundRegion(ctx context.Context, without ...string) (*watershedv1.FoundRegionResponse, error) {
+	return ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.FoundRegion, &watershedv1.FoundRegionRequest{Without: without})
+}

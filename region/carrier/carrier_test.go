@@ -26,7 +26,7 @@ func (f *fleet) newcomer() placement.Node {
 func (f *fleet) add() {
 	f.t.Helper()
 	n := f.newcomer()
-	_, err := f.leader(0).carrier.Change(f.t.Context(), func(t *placement.Table, _ placement.Observed) (*placement.Table, error) { return t.Add(n) })
+	_, err := f.leader(0).carrier.Change(f.t.Context(), func(t *placement.Table, o placement.Observed) (*placement.Table, error) { return t.Add(n, o) })
 	if err != nil {
 		f.t.Fatal(err)
 	}

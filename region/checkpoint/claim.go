@@ -83,6 +83,15 @@ func readRegion(ctx context.Context, store objects.Store, region string) (*regio
 	return have, tag, nil
 }
 
+// Writer returns the member number under which a region last wrote checkpoints, 0 if it has written none.
+func Writer(ctx context.Context, store objects.Store, region string) (member uint16, err error) {
+	have, _, err := readRegion(ctx, store, region)
+	if have == nil {
+		return 0, err
+	}
+	return have.Member, nil
+}
+
 // claim makes this incarnation of the region the only one that writes below the prefix, and returns its lineage. It succeeds
 // if no other incarnation has written there, or if this one was restored from what the other one wrote. vouch asks the
 // region's other nodes whether they belong to a lineage.

@@ -12,7 +12,7 @@ import (
 type Config struct {
 	Deployment string   `yaml:"deployment"`
 	Region     string   `yaml:"region"`
-	Node       string   `yaml:"node"`
+	Node       string   `yaml:"node,omitempty"` // or by Flags
 	Data       string   `yaml:"data"`
 	Shards     int      `yaml:"shards"`
 	Regions    []Region `yaml:"regions"`
@@ -20,8 +20,12 @@ type Config struct {
 	Nodes      []Node   `yaml:"nodes"`
 	// Replication is how many nodes vote on each shard, of a region that is founded (default 3, less where the nodes are).
 	Replication int `yaml:"replication,omitempty"`
-	// Join says that this node did not found the region: Nodes are itself and those it asks first.
-	Join   bool   `yaml:"join,omitempty"`
+	// Join says how the node comes in. If it did not found the region, Nodes are those that it asks first.
+	Join      Join       `yaml:"join,omitempty"`
+	Advertise *Advertise `yaml:"advertise,omitempty"`
+	// Zone is this node's zone. The node tells the region, whereas zones in Nodes count when the region is founded.
+	Zone string `yaml:"zone,omitempty"`
+
 	Listen Listen `yaml:"listen,omitempty"`
 	Kafka  Kafka  `yaml:"kafka,omitempty"` // not of a witness region
 	Worker Worker `yaml:"worker,omitempty"`
@@ -55,7 +59,7 @@ type Region struct {
 	Added bool `yaml:"added,omitempty"`
 }
 
-// Node is a node of this region: its name for ever, and where the others reach it.
+// Node is a node of this region: its name, and where the others reach it.
 type Node struct {
 	ID   string `yaml:"id"`
 	Raft string `yaml:"raft"`
@@ -253,6 +257,9 @@ func (c Config) Self() (Node, bool) {
 		if n.ID == c.Node {
 			return n, true
 		}
+	}
+	if c.Advertise != nil {
+		return c.Advertise.of(c.Node), true
 	}
 	return Node{}, false
 }

@@ -2,6 +2,7 @@ package config
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -26,9 +27,13 @@ type unit interface {
 
 // Parse reads a configuration file; filename is for messages. It returns everything that is wrong with it as a
 // strict.ErrorList: file, line, column, and what was expected. What it returns is complete and keeps all rules.
-func Parse(filename string, src []byte) (Config, error) {
+func Parse(filename string, src []byte) (Config, error) { return ParseWith(filename, src, Flags{}) }
+
+// ParseWith is Parse with what the command line says.
+func ParseWith(filename string, src []byte, flags Flags) (Config, error) {
 	var c Config
 	err := parse(filename, src, "a node's configuration", &c, func() []problem {
+		c.Node, c.Zone = cmp.Or(flags.Node, c.Node), cmp.Or(flags.Zone, c.Zone)
 		c = c.Defaults()
 		return c.problems()
 	})

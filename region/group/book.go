@@ -32,6 +32,7 @@ func (b *book) learn(members []Member, removed []string) []string {
 	defer b.mu.Unlock()
 	for _, m := range members {
 		b.addresses[m.ID] = m.Address
+		delete(b.removed, m.ID) // it may have been taken back
 	}
 	news := slices.DeleteFunc(slices.Clone(removed), func(id string) bool { return b.removed[id] })
 	for _, id := range news {

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,37 +12,31 @@ import (
 var (
 	// ErrUnknown says that the region never had a node of that id.
 	ErrUnknown = errors.New("unknown node")
-	// ErrGone says that a node was removed: its id is never given again.
-	ErrGone = errors.New("was removed from the region; a node id is never used again")
+	// ErrGone says that a node was removed.
+	ErrGone = errors.New("was removed from the region")
 	// ErrTaken says that another node has an id or an address.
 	ErrTaken = errors.New("is taken")
-	// ErrLeaving says that a node is on its way out for good.
-	ErrLeaving = errors.New("is being removed from the region; a node id is never used again")
+	// ErrLeaving says that a node is on its way out.
+	ErrLeaving = errors.New("is being removed from the region: wait until that is done")
 	// ErrNode says that what was said of a node can't be.
 	ErrNode = errors.New("not a node")
 	// ErrMajority says that a group would be without a majority.
 	ErrMajority = errors.New("no majority without it")
 )
 
-// Add returns the table with a node admitted: it takes part as soon as it runs and has caught up. One that was drained is taken
-// back. The same node again changes nothing else, and then the table is t itself.
-func (t *Table) Add(n Node) (*Table, error) {
-	n.State, n.Leave = Joining, false
-	if n.Weight == 0 {
-		n.Weight = 1
-	}
-	if err := n.check(); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrNode, err)
-	}
+// Add returns the table with a node admitted: it takes part as soon as it runs and has caught up. For an id that the table knows, what
+// n leaves empty stays as it is, a drained or removed node is taken back, and one that does not answer may get other addresses.
+// If nothing changes, the table is t itself.
+func (t *Table) Add(n Node, o Observed) (*Table, error) {
 	if i, ok := t.find(n.ID); ok {
-		return t.addAgain(i, n)
+		return t.addAgain(i, n, o)
 	}
-	for _, other := range t.Present() {
-		for _, a := range [...]string{n.Raft, n.GRPC, n.HTTP} {
-			if a == other.Raft || a == other.GRPC || a == other.HTTP {
-				return nil, fmt.Errorf("address %s %w by node %s", a, ErrTaken, other.ID)
-			}
-		}
+	if n.Raft == "" || n.GRPC == "" || n.HTTP == "" {
+		return nil, fmt.Errorf("%w: %.64q is new to the region, so its raft, grpc and http addresses are needed", ErrNode, n.ID)
+	}
+	n.State, n.Leave, n.Weight = Joining, false, cmp.Or(n.Weight, 1)
+	if err := t.fits(n); err != nil {
+		return nil, err
 	}
 	if len(t.Nodes) == MaxNodes {
 		return nil, fmt.Errorf("%w: the region has had %d nodes, more are not kept", ErrNode, MaxNodes)
@@ -49,24 +44,6 @@ func (t *Table) Add(n Node) (*Table, error) {
 	c := t.Clone()
 	c.Nodes = append(c.Nodes, n)
 	c.order()
-	return c, nil
-}
-
-func (t *Table) addAgain(i int, n Node) (*Table, error) {
-	old := t.Nodes[i]
-	n.State, n.Leave = old.State, old.Leave
-	switch {
-	case old.State == Removed:
-		return nil, fmt.Errorf("node %s %w", n.ID, ErrGone)
-	case old != n:
-		return nil, fmt.Errorf("node id %s %w: it is at %s", n.ID, ErrTaken, old.GRPC)
-	case old.Leave:
-		return nil, fmt.Errorf("node %s %w", n.ID, ErrLeaving)
-	case old.State != Draining:
-		return t, nil
-	}
-	c := t.Clone()
-	c.Nodes[i].State = Joining
 	return c, nil
 }
 
@@ -88,7 +65,7 @@ func (t *Table) Drain(id string) (*Table, error) {
 	return c, nil
 }
 
-// Remove returns the table with a node drained and then removed for good. It fails with ErrMajority where a group has no
+// Remove returns the table with a node drained and then removed. It fails with ErrMajority where a group has no
 // majority without the node, as it stands, and with ErrTooFew where its replicas have nowhere to go.
 func (t *Table) Remove(id string, o Observed) (*Table, error) {
 	n, err := t.present(id)

@@ -61,7 +61,7 @@ func (w *world) change(next int) {
 	switch rapid.IntRange(0, 3).Draw(w.t, "change") {
 	case 0:
 		n := drawNode(w.t, next, 4)
-		if table, err = w.table.Add(n); err == nil {
+		if table, err = w.table.Add(n, Observed{}); err == nil {
 			w.Up[n.ID] = true
 		}
 	case 1:
@@ -70,7 +70,7 @@ func (w *world) change(next int) {
 		table, err = w.table.Remove(id, w.Observed)
 	case 3:
 		again, _ := w.table.Node(id)
-		table, err = w.table.Add(again)
+		table, err = w.table.Add(again, Observed{})
 	}
 	if err == nil {
 		w.set(table)
@@ -251,7 +251,7 @@ func TestADeadNodeIsReplaced(t *testing.T) {
 				}
 			}
 		}
-		added, err := w.table.Add(node("new", "", 1))
+		added, err := w.table.Add(node("new", "", 1), Observed{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -29,7 +29,7 @@ var (
 	ErrNewer = errors.New("the placement table was written by a newer version of watershed")
 )
 
-// State is where a node is in its life. It only moves forward, but that a drained node may join again.
+// State is where a node is in its life. It only moves forward, but that a drained or removed node may join again.
 type State string
 
 // The states of a node.
@@ -37,7 +37,7 @@ const (
 	Joining  State = "joining"  // admitted; it holds no shard's vote yet
 	Active   State = "active"   // holds replicas
 	Draining State = "draining" // its replicas move to other nodes
-	Removed  State = "removed"  // gone for good: its id is never given again
+	Removed  State = "removed"  // gone, unless an operator takes it back
 )
 
 // Node is a node of the region and where the others reach it.

@@ -52,7 +52,7 @@ func TestWeights(t *testing.T) {
 
 func TestAJoiningNodeMovesNoMoreThanItsShare(t *testing.T) {
 	before := three(t, 8)
-	after, err := before.Add(node("d", "", 1))
+	after, err := before.Add(node("d", "", 1), Observed{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,19 +90,19 @@ func TestRefusals(t *testing.T) {
 	if _, err := table.Drain("x"); !errors.Is(err, ErrUnknown) {
 		t.Error(err)
 	}
-	four, err := table.Add(node("d", "", 1))
+	four, err := table.Add(node("d", "", 1), Observed{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if again, err := four.Add(node("d", "", 1)); err != nil || again != four {
+	if again, err := four.Add(node("d", "", 1), Observed{}); err != nil || again != four {
 		t.Error(err)
 	}
 	for _, n := range []Node{{ID: "d", Raft: "other:1", GRPC: "d:2", HTTP: "d:3"}, {ID: "e", Raft: "d:1", GRPC: "e:2", HTTP: "e:3"}} {
-		if _, err := four.Add(n); !errors.Is(err, ErrTaken) {
+		if _, err := four.Add(n, Observed{Up: map[string]bool{"d": true}}); !errors.Is(err, ErrTaken) {
 			t.Errorf("%+v: %v", n, err)
 		}
 	}
-	if _, err := four.Add(Node{ID: "e"}); !errors.Is(err, ErrNode) {
+	if _, err := four.Add(Node{ID: "e"}, Observed{}); !errors.Is(err, ErrNode) {
 		t.Error(err)
 	}
 	i, _ := four.find("d")
@@ -120,9 +120,6 @@ func TestRefusals(t *testing.T) {
 	}
 	i, _ = gone.find("b")
 	gone.Nodes[i].State = Removed
-	if _, err := gone.Add(node("b", "", 1)); !errors.Is(err, ErrGone) {
-		t.Error(err)
-	}
 	if _, err := gone.Remove("b", o); !errors.Is(err, ErrGone) {
 		t.Error(err)
 	}
@@ -138,7 +135,7 @@ func TestADrainedNodeIsTakenBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	back, err := drained.Add(node("a", "", 1))
+	back, err := drained.Add(node("a", "", 1), Observed{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +144,7 @@ func TestADrainedNodeIsTakenBack(t *testing.T) {
 	}
 	i, _ := drained.find("a")
 	drained.Nodes[i].Leave = true
-	if _, err := drained.Add(node("a", "", 1)); !errors.Is(err, ErrLeaving) {
+	if _, err := drained.Add(node("a", "", 1), Observed{}); !errors.Is(err, ErrLeaving) {
 		t.Errorf("one that is being removed: %v", err)
 	}
 }

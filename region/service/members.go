@@ -52,6 +52,9 @@ func (s shardService) Placement(ctx context.Context, in *regionv1.PlacementReque
 	if out.Holds {
 		out.Founded = s.o.Founded()
 	}
+	if s.o.Awaits(in.GetPermit()) {
+		out.Holds, out.Awaits = true, true
+	}
 	if table, _, err := s.o.Carrier.Table(); err != nil || table != nil { // the first table of a restored region is its predecessor's
 		out.Table = s.o.Router.State(0).Note(carrier.Note).Value
 	}
@@ -65,12 +68,30 @@ func (s clusterService) AddNode(ctx context.Context, in *watershedv1.AddNodeRequ
 		Weight: int(min(in.GetWeight(), placement.MaxWeight+1)),
 	}
 	for _, a := range [...]string{n.Raft, n.GRPC, n.HTTP} {
-		if host, port, err := net.SplitHostPort(a); err != nil || host == "" || port == "" {
+		if host, port, err := net.SplitHostPort(a); a != "" && (err != nil || host == "" || port == "") {
 			return nil, s.nodeError(fmt.Errorf("%w: its address is %q, want HOST:PORT", placement.ErrNode, a))
 		}
 	}
 	return changeNodes(ctx, s, in, watershedv1.ClusterServiceClient.AddNode,
-		func(t *placement.Table, _ placement.Observed) (*placement.Table, error) { return t.Add(n) })
+		func(t *placement.Table, o placement.Observed) (*placement.Table, error) {
+			if in.GetBySelf() {
+				return t.Announce(n)
+			}
+			if format := s.o.Router.State(0).Format; t.Removes(n.ID) && format < takeBackFormat {
+				return nil, fmt.Errorf("node %s %w. Taking it back needs format %d, and %d is in force: use another id, or see `watershed upgrade`",
+					n.ID, placement.ErrGone, takeBackFormat, format)
+			}
+			return t.Add(n, o)
+		})
+}
+
+// takeBackFormat is the first format at which a removed node can be taken back. Older builds refuse its name until they restart.
+const takeBackFormat = 5
+
+// FoundRegion implements the service.
+func (s clusterService) FoundRegion(ctx context.Context, in *watershedv1.FoundRegionRequest) (*watershedv1.FoundRegionResponse, error) {
+	already, err := s.o.Found(ctx, in.GetWithout())
+	return &watershedv1.FoundRegionResponse{Region: s.o.Region, Already: already}, err
 }
 
 // DrainNode implements the service.

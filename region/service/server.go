@@ -53,6 +53,10 @@ type Options struct {
 	// Blank is called with the name of a node that holds no data of the region, or "". It reports whether this node holds
 	// some.
 	Blank func(node string) (holds bool)
+	// Awaits reports whether this node waits for an operator to found the region. With permit it ends that wait.
+	Awaits func(permit bool) bool
+	// Found founds the region, unless it is founded already.
+	Found func(ctx context.Context, without []string) (already bool, err error)
 	// Founded returns what a new node has to know about how the region began.
 	Founded  func() []byte
 	Peers    Peers

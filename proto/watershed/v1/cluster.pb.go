@@ -156,7 +156,8 @@ type AddNodeRequest struct {
 	Grpc          string                 `protobuf:"bytes,3,opt,name=grpc,proto3" json:"grpc,omitempty"`
 	Http          string                 `protobuf:"bytes,4,opt,name=http,proto3" json:"http,omitempty"`
 	Zone          string                 `protobuf:"bytes,5,opt,name=zone,proto3" json:"zone,omitempty"`
-	Weight        uint32                 `protobuf:"varint,6,opt,name=weight,proto3" json:"weight,omitempty"` // 0: 1
+	Weight        uint32                 `protobuf:"varint,6,opt,name=weight,proto3" json:"weight,omitempty"`               // 0: 1 for a new node
+	BySelf        bool                   `protobuf:"varint,7,opt,name=by_self,json=bySelf,proto3" json:"by_self,omitempty"` // the node itself asks: that adds a new node, and changes only the zone of a known one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -233,6 +234,109 @@ func (x *AddNodeRequest) GetWeight() uint32 {
 	return 0
 }
 
+func (x *AddNodeRequest) GetBySelf() bool {
+	if x != nil {
+		return x.BySelf
+	}
+	return false
+}
+
+type FoundRegionRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Without       []string               `protobuf:"bytes,1,rep,name=without,proto3" json:"without,omitempty"` // regions that need not answer
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FoundRegionRequest) Reset() {
+	*x = FoundRegionRequest{}
+	mi := &file_watershed_v1_cluster_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FoundRegionRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FoundRegionRequest) ProtoMessage() {}
+
+func (x *FoundRegionRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_cluster_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FoundRegionRequest.ProtoReflect.Descriptor instead.
+func (*FoundRegionRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *FoundRegionRequest) GetWithout() []string {
+	if x != nil {
+		return x.Without
+	}
+	return nil
+}
+
+type FoundRegionResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
+	Already       bool                   `protobuf:"varint,2,opt,name=already,proto3" json:"already,omitempty"` // it was founded before the call
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FoundRegionResponse) Reset() {
+	*x = FoundRegionResponse{}
+	mi := &file_watershed_v1_cluster_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FoundRegionResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FoundRegionResponse) ProtoMessage() {}
+
+func (x *FoundRegionResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_cluster_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FoundRegionResponse.ProtoReflect.Descriptor instead.
+func (*FoundRegionResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *FoundRegionResponse) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *FoundRegionResponse) GetAlready() bool {
+	if x != nil {
+		return x.Already
+	}
+	return false
+}
+
 type DrainNodeRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -242,7 +346,7 @@ type DrainNodeRequest struct {
 
 func (x *DrainNodeRequest) Reset() {
 	*x = DrainNodeRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[3]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -254,7 +358,7 @@ func (x *DrainNodeRequest) String() string {
 func (*DrainNodeRequest) ProtoMessage() {}
 
 func (x *DrainNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[3]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -267,7 +371,7 @@ func (x *DrainNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainNodeRequest.ProtoReflect.Descriptor instead.
 func (*DrainNodeRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *DrainNodeRequest) GetId() string {
@@ -286,7 +390,7 @@ type RemoveNodeRequest struct {
 
 func (x *RemoveNodeRequest) Reset() {
 	*x = RemoveNodeRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[4]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -298,7 +402,7 @@ func (x *RemoveNodeRequest) String() string {
 func (*RemoveNodeRequest) ProtoMessage() {}
 
 func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[4]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -311,7 +415,7 @@ func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodeRequest.ProtoReflect.Descriptor instead.
 func (*RemoveNodeRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *RemoveNodeRequest) GetId() string {
@@ -332,7 +436,7 @@ type NodeResponse struct {
 
 func (x *NodeResponse) Reset() {
 	*x = NodeResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[5]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -344,7 +448,7 @@ func (x *NodeResponse) String() string {
 func (*NodeResponse) ProtoMessage() {}
 
 func (x *NodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[5]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -357,7 +461,7 @@ func (x *NodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeResponse.ProtoReflect.Descriptor instead.
 func (*NodeResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *NodeResponse) GetNode() *Node {
@@ -388,7 +492,7 @@ type Placement struct {
 
 func (x *Placement) Reset() {
 	*x = Placement{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[6]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -400,7 +504,7 @@ func (x *Placement) String() string {
 func (*Placement) ProtoMessage() {}
 
 func (x *Placement) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[6]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -413,7 +517,7 @@ func (x *Placement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Placement.ProtoReflect.Descriptor instead.
 func (*Placement) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Placement) GetPlan() uint64 {
@@ -471,7 +575,7 @@ type Region struct {
 
 func (x *Region) Reset() {
 	*x = Region{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[7]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -483,7 +587,7 @@ func (x *Region) String() string {
 func (*Region) ProtoMessage() {}
 
 func (x *Region) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[7]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -496,7 +600,7 @@ func (x *Region) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Region.ProtoReflect.Descriptor instead.
 func (*Region) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Region) GetName() string {
@@ -587,7 +691,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[8]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -599,7 +703,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[8]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -612,7 +716,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Node) GetId() string {
@@ -698,7 +802,7 @@ type Damage struct {
 
 func (x *Damage) Reset() {
 	*x = Damage{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[9]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -710,7 +814,7 @@ func (x *Damage) String() string {
 func (*Damage) ProtoMessage() {}
 
 func (x *Damage) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[9]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -723,7 +827,7 @@ func (x *Damage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Damage.ProtoReflect.Descriptor instead.
 func (*Damage) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Damage) GetShard() uint32 {
@@ -772,7 +876,7 @@ type Shard struct {
 
 func (x *Shard) Reset() {
 	*x = Shard{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[10]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -784,7 +888,7 @@ func (x *Shard) String() string {
 func (*Shard) ProtoMessage() {}
 
 func (x *Shard) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[10]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -797,7 +901,7 @@ func (x *Shard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Shard.ProtoReflect.Descriptor instead.
 func (*Shard) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Shard) GetShard() uint32 {
@@ -884,7 +988,7 @@ type PeerLag struct {
 
 func (x *PeerLag) Reset() {
 	*x = PeerLag{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[11]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -896,7 +1000,7 @@ func (x *PeerLag) String() string {
 func (*PeerLag) ProtoMessage() {}
 
 func (x *PeerLag) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[11]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -909,7 +1013,7 @@ func (x *PeerLag) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerLag.ProtoReflect.Descriptor instead.
 func (*PeerLag) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *PeerLag) GetRegion() string {
@@ -965,7 +1069,7 @@ type RebuildRequest struct {
 
 func (x *RebuildRequest) Reset() {
 	*x = RebuildRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[12]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -977,7 +1081,7 @@ func (x *RebuildRequest) String() string {
 func (*RebuildRequest) ProtoMessage() {}
 
 func (x *RebuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[12]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -990,7 +1094,7 @@ func (x *RebuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RebuildRequest.ProtoReflect.Descriptor instead.
 func (*RebuildRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RebuildRequest) GetNode() string {
@@ -1023,7 +1127,7 @@ type RebuildResponse struct {
 
 func (x *RebuildResponse) Reset() {
 	*x = RebuildResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[13]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1035,7 +1139,7 @@ func (x *RebuildResponse) String() string {
 func (*RebuildResponse) ProtoMessage() {}
 
 func (x *RebuildResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[13]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1048,7 +1152,7 @@ func (x *RebuildResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RebuildResponse.ProtoReflect.Descriptor instead.
 func (*RebuildResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RebuildResponse) GetShards() []uint32 {
@@ -1068,7 +1172,7 @@ type RaiseRequest struct {
 
 func (x *RaiseRequest) Reset() {
 	*x = RaiseRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[14]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1080,7 +1184,7 @@ func (x *RaiseRequest) String() string {
 func (*RaiseRequest) ProtoMessage() {}
 
 func (x *RaiseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[14]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1093,7 +1197,7 @@ func (x *RaiseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseRequest.ProtoReflect.Descriptor instead.
 func (*RaiseRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RaiseRequest) GetFormat() uint32 {
@@ -1118,7 +1222,7 @@ type RaiseResponse struct {
 
 func (x *RaiseResponse) Reset() {
 	*x = RaiseResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[15]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1130,7 +1234,7 @@ func (x *RaiseResponse) String() string {
 func (*RaiseResponse) ProtoMessage() {}
 
 func (x *RaiseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[15]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1143,7 +1247,7 @@ func (x *RaiseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseResponse.ProtoReflect.Descriptor instead.
 func (*RaiseResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 type CheckpointRequest struct {
@@ -1155,7 +1259,7 @@ type CheckpointRequest struct {
 
 func (x *CheckpointRequest) Reset() {
 	*x = CheckpointRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[16]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1167,7 +1271,7 @@ func (x *CheckpointRequest) String() string {
 func (*CheckpointRequest) ProtoMessage() {}
 
 func (x *CheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[16]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1180,7 +1284,7 @@ func (x *CheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointRequest.ProtoReflect.Descriptor instead.
 func (*CheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CheckpointRequest) GetSavepoint() string {
@@ -1199,7 +1303,7 @@ type CheckpointResponse struct {
 
 func (x *CheckpointResponse) Reset() {
 	*x = CheckpointResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[17]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1211,7 +1315,7 @@ func (x *CheckpointResponse) String() string {
 func (*CheckpointResponse) ProtoMessage() {}
 
 func (x *CheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[17]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1224,7 +1328,7 @@ func (x *CheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointResponse.ProtoReflect.Descriptor instead.
 func (*CheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CheckpointResponse) GetCheckpoint() *Checkpoint {
@@ -1242,7 +1346,7 @@ type CheckpointsRequest struct {
 
 func (x *CheckpointsRequest) Reset() {
 	*x = CheckpointsRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[18]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1254,7 +1358,7 @@ func (x *CheckpointsRequest) String() string {
 func (*CheckpointsRequest) ProtoMessage() {}
 
 func (x *CheckpointsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[18]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1267,7 +1371,7 @@ func (x *CheckpointsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointsRequest.ProtoReflect.Descriptor instead.
 func (*CheckpointsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 type CheckpointsResponse struct {
@@ -1281,7 +1385,7 @@ type CheckpointsResponse struct {
 
 func (x *CheckpointsResponse) Reset() {
 	*x = CheckpointsResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[19]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1293,7 +1397,7 @@ func (x *CheckpointsResponse) String() string {
 func (*CheckpointsResponse) ProtoMessage() {}
 
 func (x *CheckpointsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[19]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1306,7 +1410,7 @@ func (x *CheckpointsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointsResponse.ProtoReflect.Descriptor instead.
 func (*CheckpointsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CheckpointsResponse) GetCheckpoints() []*Checkpoint {
@@ -1339,7 +1443,7 @@ type DeleteSavepointRequest struct {
 
 func (x *DeleteSavepointRequest) Reset() {
 	*x = DeleteSavepointRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[20]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1351,7 +1455,7 @@ func (x *DeleteSavepointRequest) String() string {
 func (*DeleteSavepointRequest) ProtoMessage() {}
 
 func (x *DeleteSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[20]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1364,7 +1468,7 @@ func (x *DeleteSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteSavepointRequest.ProtoReflect.Descriptor instead.
 func (*DeleteSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DeleteSavepointRequest) GetSavepoint() string {
@@ -1382,7 +1486,7 @@ type DeleteSavepointResponse struct {
 
 func (x *DeleteSavepointResponse) Reset() {
 	*x = DeleteSavepointResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[21]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1394,7 +1498,7 @@ func (x *DeleteSavepointResponse) String() string {
 func (*DeleteSavepointResponse) ProtoMessage() {}
 
 func (x *DeleteSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[21]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1407,7 +1511,7 @@ func (x *DeleteSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteSavepointResponse.ProtoReflect.Descriptor instead.
 func (*DeleteSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 // Checkpoint is a consistent cut over all shards of a region.
@@ -1426,7 +1530,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[22]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1438,7 +1542,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[22]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1451,7 +1555,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Checkpoint) GetId() uint64 {
@@ -1517,7 +1621,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[23]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1529,7 +1633,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[23]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1542,7 +1646,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ErrorDetail) GetLeader() string {
@@ -1589,7 +1693,7 @@ type CheckRegionRequest struct {
 
 func (x *CheckRegionRequest) Reset() {
 	*x = CheckRegionRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[24]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1601,7 +1705,7 @@ func (x *CheckRegionRequest) String() string {
 func (*CheckRegionRequest) ProtoMessage() {}
 
 func (x *CheckRegionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[24]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1614,7 +1718,7 @@ func (x *CheckRegionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRegionRequest.ProtoReflect.Descriptor instead.
 func (*CheckRegionRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *CheckRegionRequest) GetRegion() string {
@@ -1633,7 +1737,7 @@ type CheckRegionResponse struct {
 
 func (x *CheckRegionResponse) Reset() {
 	*x = CheckRegionResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[25]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1645,7 +1749,7 @@ func (x *CheckRegionResponse) String() string {
 func (*CheckRegionResponse) ProtoMessage() {}
 
 func (x *CheckRegionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[25]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1658,7 +1762,7 @@ func (x *CheckRegionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRegionResponse.ProtoReflect.Descriptor instead.
 func (*CheckRegionResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *CheckRegionResponse) GetLost() []string {
@@ -1679,7 +1783,7 @@ type RemoveRegionRequest struct {
 
 func (x *RemoveRegionRequest) Reset() {
 	*x = RemoveRegionRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[26]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1691,7 +1795,7 @@ func (x *RemoveRegionRequest) String() string {
 func (*RemoveRegionRequest) ProtoMessage() {}
 
 func (x *RemoveRegionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[26]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1704,7 +1808,7 @@ func (x *RemoveRegionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegionRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRegionRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RemoveRegionRequest) GetRegion() string {
@@ -1738,7 +1842,7 @@ type RemoveRegionResponse struct {
 
 func (x *RemoveRegionResponse) Reset() {
 	*x = RemoveRegionResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[27]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1750,7 +1854,7 @@ func (x *RemoveRegionResponse) String() string {
 func (*RemoveRegionResponse) ProtoMessage() {}
 
 func (x *RemoveRegionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[27]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1763,7 +1867,7 @@ func (x *RemoveRegionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegionResponse.ProtoReflect.Descriptor instead.
 func (*RemoveRegionResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RemoveRegionResponse) GetLost() []string {
@@ -1789,7 +1893,7 @@ type AddRegionRequest struct {
 
 func (x *AddRegionRequest) Reset() {
 	*x = AddRegionRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[28]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1801,7 +1905,7 @@ func (x *AddRegionRequest) String() string {
 func (*AddRegionRequest) ProtoMessage() {}
 
 func (x *AddRegionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[28]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1814,7 +1918,7 @@ func (x *AddRegionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRegionRequest.ProtoReflect.Descriptor instead.
 func (*AddRegionRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *AddRegionRequest) GetRegion() string {
@@ -1833,7 +1937,7 @@ type AddRegionResponse struct {
 
 func (x *AddRegionResponse) Reset() {
 	*x = AddRegionResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[29]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1845,7 +1949,7 @@ func (x *AddRegionResponse) String() string {
 func (*AddRegionResponse) ProtoMessage() {}
 
 func (x *AddRegionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[29]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1858,7 +1962,7 @@ func (x *AddRegionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRegionResponse.ProtoReflect.Descriptor instead.
 func (*AddRegionResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *AddRegionResponse) GetMissing() []string {
@@ -1877,7 +1981,7 @@ type OwnershipRequest struct {
 
 func (x *OwnershipRequest) Reset() {
 	*x = OwnershipRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[30]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1889,7 +1993,7 @@ func (x *OwnershipRequest) String() string {
 func (*OwnershipRequest) ProtoMessage() {}
 
 func (x *OwnershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[30]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1902,7 +2006,7 @@ func (x *OwnershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipRequest.ProtoReflect.Descriptor instead.
 func (*OwnershipRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *OwnershipRequest) GetShard() uint32 {
@@ -1921,7 +2025,7 @@ type OwnershipResponse struct {
 
 func (x *OwnershipResponse) Reset() {
 	*x = OwnershipResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[31]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1933,7 +2037,7 @@ func (x *OwnershipResponse) String() string {
 func (*OwnershipResponse) ProtoMessage() {}
 
 func (x *OwnershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[31]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1946,7 +2050,7 @@ func (x *OwnershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipResponse.ProtoReflect.Descriptor instead.
 func (*OwnershipResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *OwnershipResponse) GetRegions() []*ShardOwnership {
@@ -1979,7 +2083,7 @@ type ShardOwnership struct {
 
 func (x *ShardOwnership) Reset() {
 	*x = ShardOwnership{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[32]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1991,7 +2095,7 @@ func (x *ShardOwnership) String() string {
 func (*ShardOwnership) ProtoMessage() {}
 
 func (x *ShardOwnership) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[32]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2004,7 +2108,7 @@ func (x *ShardOwnership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardOwnership.ProtoReflect.Descriptor instead.
 func (*ShardOwnership) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ShardOwnership) GetRegion() string {
@@ -2111,7 +2215,7 @@ type OwnershipTurn struct {
 
 func (x *OwnershipTurn) Reset() {
 	*x = OwnershipTurn{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[33]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2123,7 +2227,7 @@ func (x *OwnershipTurn) String() string {
 func (*OwnershipTurn) ProtoMessage() {}
 
 func (x *OwnershipTurn) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[33]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2136,7 +2240,7 @@ func (x *OwnershipTurn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipTurn.ProtoReflect.Descriptor instead.
 func (*OwnershipTurn) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *OwnershipTurn) GetEpoch() uint64 {
@@ -2172,7 +2276,7 @@ type HeldState struct {
 
 func (x *HeldState) Reset() {
 	*x = HeldState{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[34]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2184,7 +2288,7 @@ func (x *HeldState) String() string {
 func (*HeldState) ProtoMessage() {}
 
 func (x *HeldState) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[34]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2197,7 +2301,7 @@ func (x *HeldState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldState.ProtoReflect.Descriptor instead.
 func (*HeldState) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *HeldState) GetRows() uint64 {
@@ -2234,7 +2338,7 @@ type OwnershipMember struct {
 
 func (x *OwnershipMember) Reset() {
 	*x = OwnershipMember{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[35]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2246,7 +2350,7 @@ func (x *OwnershipMember) String() string {
 func (*OwnershipMember) ProtoMessage() {}
 
 func (x *OwnershipMember) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[35]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2259,7 +2363,7 @@ func (x *OwnershipMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipMember.ProtoReflect.Descriptor instead.
 func (*OwnershipMember) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *OwnershipMember) GetMember() uint32 {
@@ -2307,7 +2411,7 @@ type FlipRequest struct {
 
 func (x *FlipRequest) Reset() {
 	*x = FlipRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[36]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2319,7 +2423,7 @@ func (x *FlipRequest) String() string {
 func (*FlipRequest) ProtoMessage() {}
 
 func (x *FlipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[36]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2332,7 +2436,7 @@ func (x *FlipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlipRequest.ProtoReflect.Descriptor instead.
 func (*FlipRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *FlipRequest) GetShard() uint32 {
@@ -2364,7 +2468,7 @@ type FlipResponse struct {
 
 func (x *FlipResponse) Reset() {
 	*x = FlipResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[37]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2376,7 +2480,7 @@ func (x *FlipResponse) String() string {
 func (*FlipResponse) ProtoMessage() {}
 
 func (x *FlipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[37]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2389,7 +2493,7 @@ func (x *FlipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlipResponse.ProtoReflect.Descriptor instead.
 func (*FlipResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *FlipResponse) GetFrom() string {
@@ -2454,7 +2558,7 @@ type FlipCertificate struct {
 
 func (x *FlipCertificate) Reset() {
 	*x = FlipCertificate{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[38]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2466,7 +2570,7 @@ func (x *FlipCertificate) String() string {
 func (*FlipCertificate) ProtoMessage() {}
 
 func (x *FlipCertificate) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[38]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2479,7 +2583,7 @@ func (x *FlipCertificate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlipCertificate.ProtoReflect.Descriptor instead.
 func (*FlipCertificate) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{38}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *FlipCertificate) GetGiven() *HeldState {
@@ -2521,7 +2625,7 @@ type ForceRequest struct {
 
 func (x *ForceRequest) Reset() {
 	*x = ForceRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[39]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2533,7 +2637,7 @@ func (x *ForceRequest) String() string {
 func (*ForceRequest) ProtoMessage() {}
 
 func (x *ForceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[39]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2546,7 +2650,7 @@ func (x *ForceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceRequest.ProtoReflect.Descriptor instead.
 func (*ForceRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{39}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ForceRequest) GetShard() uint32 {
@@ -2584,7 +2688,7 @@ type ForceResponse struct {
 
 func (x *ForceResponse) Reset() {
 	*x = ForceResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[40]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2596,7 +2700,7 @@ func (x *ForceResponse) String() string {
 func (*ForceResponse) ProtoMessage() {}
 
 func (x *ForceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[40]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2609,7 +2713,7 @@ func (x *ForceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceResponse.ProtoReflect.Descriptor instead.
 func (*ForceResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{40}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ForceResponse) GetWithout() []string {
@@ -2666,7 +2770,7 @@ type ConflictsRequest struct {
 
 func (x *ConflictsRequest) Reset() {
 	*x = ConflictsRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[41]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2678,7 +2782,7 @@ func (x *ConflictsRequest) String() string {
 func (*ConflictsRequest) ProtoMessage() {}
 
 func (x *ConflictsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[41]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2691,7 +2795,7 @@ func (x *ConflictsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsRequest.ProtoReflect.Descriptor instead.
 func (*ConflictsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{41}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ConflictsRequest) GetId() string {
@@ -2733,7 +2837,7 @@ type ConflictsResponse struct {
 
 func (x *ConflictsResponse) Reset() {
 	*x = ConflictsResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[42]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2745,7 +2849,7 @@ func (x *ConflictsResponse) String() string {
 func (*ConflictsResponse) ProtoMessage() {}
 
 func (x *ConflictsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[42]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2758,7 +2862,7 @@ func (x *ConflictsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsResponse.ProtoReflect.Descriptor instead.
 func (*ConflictsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{42}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ConflictsResponse) GetConflicts() []*Conflict {
@@ -2810,7 +2914,7 @@ type Conflict struct {
 
 func (x *Conflict) Reset() {
 	*x = Conflict{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[43]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2822,7 +2926,7 @@ func (x *Conflict) String() string {
 func (*Conflict) ProtoMessage() {}
 
 func (x *Conflict) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[43]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2835,7 +2939,7 @@ func (x *Conflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conflict.ProtoReflect.Descriptor instead.
 func (*Conflict) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{43}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Conflict) GetId() string {
@@ -2982,7 +3086,7 @@ type DiscardConflictRequest struct {
 
 func (x *DiscardConflictRequest) Reset() {
 	*x = DiscardConflictRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[44]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2994,7 +3098,7 @@ func (x *DiscardConflictRequest) String() string {
 func (*DiscardConflictRequest) ProtoMessage() {}
 
 func (x *DiscardConflictRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[44]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3007,7 +3111,7 @@ func (x *DiscardConflictRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardConflictRequest.ProtoReflect.Descriptor instead.
 func (*DiscardConflictRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{44}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *DiscardConflictRequest) GetId() string {
@@ -3041,7 +3145,7 @@ type DiscardConflictResponse struct {
 
 func (x *DiscardConflictResponse) Reset() {
 	*x = DiscardConflictResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[45]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3053,7 +3157,7 @@ func (x *DiscardConflictResponse) String() string {
 func (*DiscardConflictResponse) ProtoMessage() {}
 
 func (x *DiscardConflictResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[45]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3066,7 +3170,7 @@ func (x *DiscardConflictResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardConflictResponse.ProtoReflect.Descriptor instead.
 func (*DiscardConflictResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{45}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *DiscardConflictResponse) GetRegions() []string {
@@ -3094,7 +3198,7 @@ type ReplayConflictRequest struct {
 
 func (x *ReplayConflictRequest) Reset() {
 	*x = ReplayConflictRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[46]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3106,7 +3210,7 @@ func (x *ReplayConflictRequest) String() string {
 func (*ReplayConflictRequest) ProtoMessage() {}
 
 func (x *ReplayConflictRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[46]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3119,7 +3223,7 @@ func (x *ReplayConflictRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayConflictRequest.ProtoReflect.Descriptor instead.
 func (*ReplayConflictRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{46}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ReplayConflictRequest) GetId() string {
@@ -3155,7 +3259,7 @@ type ReplayConflictResponse struct {
 
 func (x *ReplayConflictResponse) Reset() {
 	*x = ReplayConflictResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[47]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3167,7 +3271,7 @@ func (x *ReplayConflictResponse) String() string {
 func (*ReplayConflictResponse) ProtoMessage() {}
 
 func (x *ReplayConflictResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[47]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3180,7 +3284,7 @@ func (x *ReplayConflictResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayConflictResponse.ProtoReflect.Descriptor instead.
 func (*ReplayConflictResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{47}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ReplayConflictResponse) GetApplied() bool {
@@ -3220,7 +3324,7 @@ type SourcesRequest struct {
 
 func (x *SourcesRequest) Reset() {
 	*x = SourcesRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[48]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3232,7 +3336,7 @@ func (x *SourcesRequest) String() string {
 func (*SourcesRequest) ProtoMessage() {}
 
 func (x *SourcesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[48]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3245,7 +3349,7 @@ func (x *SourcesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourcesRequest.ProtoReflect.Descriptor instead.
 func (*SourcesRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{48}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SourcesRequest) GetRegion() string {
@@ -3264,7 +3368,7 @@ type SourcesResponse struct {
 
 func (x *SourcesResponse) Reset() {
 	*x = SourcesResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[49]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3276,7 +3380,7 @@ func (x *SourcesResponse) String() string {
 func (*SourcesResponse) ProtoMessage() {}
 
 func (x *SourcesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[49]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3289,7 +3393,7 @@ func (x *SourcesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourcesResponse.ProtoReflect.Descriptor instead.
 func (*SourcesResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{49}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SourcesResponse) GetRegions() []*RegionSources {
@@ -3311,7 +3415,7 @@ type RegionSources struct {
 
 func (x *RegionSources) Reset() {
 	*x = RegionSources{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[50]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3323,7 +3427,7 @@ func (x *RegionSources) String() string {
 func (*RegionSources) ProtoMessage() {}
 
 func (x *RegionSources) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[50]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3336,7 +3440,7 @@ func (x *RegionSources) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegionSources.ProtoReflect.Descriptor instead.
 func (*RegionSources) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{50}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *RegionSources) GetRegion() string {
@@ -3372,7 +3476,7 @@ type SealSourceRequest struct {
 
 func (x *SealSourceRequest) Reset() {
 	*x = SealSourceRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[51]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3384,7 +3488,7 @@ func (x *SealSourceRequest) String() string {
 func (*SealSourceRequest) ProtoMessage() {}
 
 func (x *SealSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[51]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3397,7 +3501,7 @@ func (x *SealSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealSourceRequest.ProtoReflect.Descriptor instead.
 func (*SealSourceRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{51}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SealSourceRequest) GetSource() string {
@@ -3438,7 +3542,7 @@ type SealSourceResponse struct {
 
 func (x *SealSourceResponse) Reset() {
 	*x = SealSourceResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[52]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3450,7 +3554,7 @@ func (x *SealSourceResponse) String() string {
 func (*SealSourceResponse) ProtoMessage() {}
 
 func (x *SealSourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[52]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3463,7 +3567,7 @@ func (x *SealSourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealSourceResponse.ProtoReflect.Descriptor instead.
 func (*SealSourceResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{52}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SealSourceResponse) GetSources() []*SealedSource {
@@ -3495,7 +3599,7 @@ type SealedSource struct {
 
 func (x *SealedSource) Reset() {
 	*x = SealedSource{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[53]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3507,7 +3611,7 @@ func (x *SealedSource) String() string {
 func (*SealedSource) ProtoMessage() {}
 
 func (x *SealedSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[53]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3520,7 +3624,7 @@ func (x *SealedSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealedSource.ProtoReflect.Descriptor instead.
 func (*SealedSource) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{53}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *SealedSource) GetSource() string {
@@ -3587,14 +3691,20 @@ const file_watershed_v1_cluster_proto_rawDesc = "" +
 	"\x06shards\x18\x04 \x01(\rR\x06shards\x12.\n" +
 	"\aregions\x18\x05 \x03(\v2\x14.watershed.v1.RegionR\aregions\x12\x18\n" +
 	"\aversion\x18\x06 \x01(\tR\aversion\x12\x16\n" +
-	"\x06format\x18\a \x01(\rR\x06format\"\x88\x01\n" +
+	"\x06format\x18\a \x01(\rR\x06format\"\xa1\x01\n" +
 	"\x0eAddNodeRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04raft\x18\x02 \x01(\tR\x04raft\x12\x12\n" +
 	"\x04grpc\x18\x03 \x01(\tR\x04grpc\x12\x12\n" +
 	"\x04http\x18\x04 \x01(\tR\x04http\x12\x12\n" +
 	"\x04zone\x18\x05 \x01(\tR\x04zone\x12\x16\n" +
-	"\x06weight\x18\x06 \x01(\rR\x06weight\"\"\n" +
+	"\x06weight\x18\x06 \x01(\rR\x06weight\x12\x17\n" +
+	"\aby_self\x18\a \x01(\bR\x06bySelf\".\n" +
+	"\x12FoundRegionRequest\x12\x18\n" +
+	"\awithout\x18\x01 \x03(\tR\awithout\"G\n" +
+	"\x13FoundRegionResponse\x12\x16\n" +
+	"\x06region\x18\x01 \x01(\tR\x06region\x12\x18\n" +
+	"\aalready\x18\x02 \x01(\bR\aalready\"\"\n" +
 	"\x10DrainNodeRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"#\n" +
 	"\x11RemoveNodeRequest\x12\x0e\n" +
@@ -3847,10 +3957,11 @@ const file_watershed_v1_cluster_proto_rawDesc = "" +
 	"\x03end\x18\x04 \x01(\x03R\x03end\x12\x14\n" +
 	"\x05first\x18\x05 \x01(\x03R\x05first\x12\x14\n" +
 	"\x05whole\x18\x06 \x01(\x03R\x05whole\x12\x16\n" +
-	"\x06silent\x18\a \x03(\tR\x06silent2\xaf\f\n" +
+	"\x06silent\x18\a \x03(\tR\x06silent2\x83\r\n" +
 	"\x0eClusterService\x12I\n" +
 	"\bTopology\x12\x1d.watershed.v1.TopologyRequest\x1a\x1e.watershed.v1.TopologyResponse\x12C\n" +
-	"\aAddNode\x12\x1c.watershed.v1.AddNodeRequest\x1a\x1a.watershed.v1.NodeResponse\x12G\n" +
+	"\aAddNode\x12\x1c.watershed.v1.AddNodeRequest\x1a\x1a.watershed.v1.NodeResponse\x12R\n" +
+	"\vFoundRegion\x12 .watershed.v1.FoundRegionRequest\x1a!.watershed.v1.FoundRegionResponse\x12G\n" +
 	"\tDrainNode\x12\x1e.watershed.v1.DrainNodeRequest\x1a\x1a.watershed.v1.NodeResponse\x12I\n" +
 	"\n" +
 	"RemoveNode\x12\x1f.watershed.v1.RemoveNodeRequest\x1a\x1a.watershed.v1.NodeResponse\x12@\n" +
@@ -3885,132 +3996,136 @@ func file_watershed_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_cluster_proto_rawDescData
 }
 
-var file_watershed_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
+var file_watershed_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
 var file_watershed_v1_cluster_proto_goTypes = []any{
 	(*TopologyRequest)(nil),         // 0: watershed.v1.TopologyRequest
 	(*TopologyResponse)(nil),        // 1: watershed.v1.TopologyResponse
 	(*AddNodeRequest)(nil),          // 2: watershed.v1.AddNodeRequest
-	(*DrainNodeRequest)(nil),        // 3: watershed.v1.DrainNodeRequest
-	(*RemoveNodeRequest)(nil),       // 4: watershed.v1.RemoveNodeRequest
-	(*NodeResponse)(nil),            // 5: watershed.v1.NodeResponse
-	(*Placement)(nil),               // 6: watershed.v1.Placement
-	(*Region)(nil),                  // 7: watershed.v1.Region
-	(*Node)(nil),                    // 8: watershed.v1.Node
-	(*Damage)(nil),                  // 9: watershed.v1.Damage
-	(*Shard)(nil),                   // 10: watershed.v1.Shard
-	(*PeerLag)(nil),                 // 11: watershed.v1.PeerLag
-	(*RebuildRequest)(nil),          // 12: watershed.v1.RebuildRequest
-	(*RebuildResponse)(nil),         // 13: watershed.v1.RebuildResponse
-	(*RaiseRequest)(nil),            // 14: watershed.v1.RaiseRequest
-	(*RaiseResponse)(nil),           // 15: watershed.v1.RaiseResponse
-	(*CheckpointRequest)(nil),       // 16: watershed.v1.CheckpointRequest
-	(*CheckpointResponse)(nil),      // 17: watershed.v1.CheckpointResponse
-	(*CheckpointsRequest)(nil),      // 18: watershed.v1.CheckpointsRequest
-	(*CheckpointsResponse)(nil),     // 19: watershed.v1.CheckpointsResponse
-	(*DeleteSavepointRequest)(nil),  // 20: watershed.v1.DeleteSavepointRequest
-	(*DeleteSavepointResponse)(nil), // 21: watershed.v1.DeleteSavepointResponse
-	(*Checkpoint)(nil),              // 22: watershed.v1.Checkpoint
-	(*ErrorDetail)(nil),             // 23: watershed.v1.ErrorDetail
-	(*CheckRegionRequest)(nil),      // 24: watershed.v1.CheckRegionRequest
-	(*CheckRegionResponse)(nil),     // 25: watershed.v1.CheckRegionResponse
-	(*RemoveRegionRequest)(nil),     // 26: watershed.v1.RemoveRegionRequest
-	(*RemoveRegionResponse)(nil),    // 27: watershed.v1.RemoveRegionResponse
-	(*AddRegionRequest)(nil),        // 28: watershed.v1.AddRegionRequest
-	(*AddRegionResponse)(nil),       // 29: watershed.v1.AddRegionResponse
-	(*OwnershipRequest)(nil),        // 30: watershed.v1.OwnershipRequest
-	(*OwnershipResponse)(nil),       // 31: watershed.v1.OwnershipResponse
-	(*ShardOwnership)(nil),          // 32: watershed.v1.ShardOwnership
-	(*OwnershipTurn)(nil),           // 33: watershed.v1.OwnershipTurn
-	(*HeldState)(nil),               // 34: watershed.v1.HeldState
-	(*OwnershipMember)(nil),         // 35: watershed.v1.OwnershipMember
-	(*FlipRequest)(nil),             // 36: watershed.v1.FlipRequest
-	(*FlipResponse)(nil),            // 37: watershed.v1.FlipResponse
-	(*FlipCertificate)(nil),         // 38: watershed.v1.FlipCertificate
-	(*ForceRequest)(nil),            // 39: watershed.v1.ForceRequest
-	(*ForceResponse)(nil),           // 40: watershed.v1.ForceResponse
-	(*ConflictsRequest)(nil),        // 41: watershed.v1.ConflictsRequest
-	(*ConflictsResponse)(nil),       // 42: watershed.v1.ConflictsResponse
-	(*Conflict)(nil),                // 43: watershed.v1.Conflict
-	(*DiscardConflictRequest)(nil),  // 44: watershed.v1.DiscardConflictRequest
-	(*DiscardConflictResponse)(nil), // 45: watershed.v1.DiscardConflictResponse
-	(*ReplayConflictRequest)(nil),   // 46: watershed.v1.ReplayConflictRequest
-	(*ReplayConflictResponse)(nil),  // 47: watershed.v1.ReplayConflictResponse
-	(*SourcesRequest)(nil),          // 48: watershed.v1.SourcesRequest
-	(*SourcesResponse)(nil),         // 49: watershed.v1.SourcesResponse
-	(*RegionSources)(nil),           // 50: watershed.v1.RegionSources
-	(*SealSourceRequest)(nil),       // 51: watershed.v1.SealSourceRequest
-	(*SealSourceResponse)(nil),      // 52: watershed.v1.SealSourceResponse
-	(*SealedSource)(nil),            // 53: watershed.v1.SealedSource
-	(*SourcePoint)(nil),             // 54: watershed.v1.SourcePoint
-	(*Value)(nil),                   // 55: watershed.v1.Value
-	(*Job)(nil),                     // 56: watershed.v1.Job
+	(*FoundRegionRequest)(nil),      // 3: watershed.v1.FoundRegionRequest
+	(*FoundRegionResponse)(nil),     // 4: watershed.v1.FoundRegionResponse
+	(*DrainNodeRequest)(nil),        // 5: watershed.v1.DrainNodeRequest
+	(*RemoveNodeRequest)(nil),       // 6: watershed.v1.RemoveNodeRequest
+	(*NodeResponse)(nil),            // 7: watershed.v1.NodeResponse
+	(*Placement)(nil),               // 8: watershed.v1.Placement
+	(*Region)(nil),                  // 9: watershed.v1.Region
+	(*Node)(nil),                    // 10: watershed.v1.Node
+	(*Damage)(nil),                  // 11: watershed.v1.Damage
+	(*Shard)(nil),                   // 12: watershed.v1.Shard
+	(*PeerLag)(nil),                 // 13: watershed.v1.PeerLag
+	(*RebuildRequest)(nil),          // 14: watershed.v1.RebuildRequest
+	(*RebuildResponse)(nil),         // 15: watershed.v1.RebuildResponse
+	(*RaiseRequest)(nil),            // 16: watershed.v1.RaiseRequest
+	(*RaiseResponse)(nil),           // 17: watershed.v1.RaiseResponse
+	(*CheckpointRequest)(nil),       // 18: watershed.v1.CheckpointRequest
+	(*CheckpointResponse)(nil),      // 19: watershed.v1.CheckpointResponse
+	(*CheckpointsRequest)(nil),      // 20: watershed.v1.CheckpointsRequest
+	(*CheckpointsResponse)(nil),     // 21: watershed.v1.CheckpointsResponse
+	(*DeleteSavepointRequest)(nil),  // 22: watershed.v1.DeleteSavepointRequest
+	(*DeleteSavepointResponse)(nil), // 23: watershed.v1.DeleteSavepointResponse
+	(*Checkpoint)(nil),              // 24: watershed.v1.Checkpoint
+	(*ErrorDetail)(nil),             // 25: watershed.v1.ErrorDetail
+	(*CheckRegionRequest)(nil),      // 26: watershed.v1.CheckRegionRequest
+	(*CheckRegionResponse)(nil),     // 27: watershed.v1.CheckRegionResponse
+	(*RemoveRegionRequest)(nil),     // 28: watershed.v1.RemoveRegionRequest
+	(*RemoveRegionResponse)(nil),    // 29: watershed.v1.RemoveRegionResponse
+	(*AddRegionRequest)(nil),        // 30: watershed.v1.AddRegionRequest
+	(*AddRegionResponse)(nil),       // 31: watershed.v1.AddRegionResponse
+	(*OwnershipRequest)(nil),        // 32: watershed.v1.OwnershipRequest
+	(*OwnershipResponse)(nil),       // 33: watershed.v1.OwnershipResponse
+	(*ShardOwnership)(nil),          // 34: watershed.v1.ShardOwnership
+	(*OwnershipTurn)(nil),           // 35: watershed.v1.OwnershipTurn
+	(*HeldState)(nil),               // 36: watershed.v1.HeldState
+	(*OwnershipMember)(nil),         // 37: watershed.v1.OwnershipMember
+	(*FlipRequest)(nil),             // 38: watershed.v1.FlipRequest
+	(*FlipResponse)(nil),            // 39: watershed.v1.FlipResponse
+	(*FlipCertificate)(nil),         // 40: watershed.v1.FlipCertificate
+	(*ForceRequest)(nil),            // 41: watershed.v1.ForceRequest
+	(*ForceResponse)(nil),           // 42: watershed.v1.ForceResponse
+	(*ConflictsRequest)(nil),        // 43: watershed.v1.ConflictsRequest
+	(*ConflictsResponse)(nil),       // 44: watershed.v1.ConflictsResponse
+	(*Conflict)(nil),                // 45: watershed.v1.Conflict
+	(*DiscardConflictRequest)(nil),  // 46: watershed.v1.DiscardConflictRequest
+	(*DiscardConflictResponse)(nil), // 47: watershed.v1.DiscardConflictResponse
+	(*ReplayConflictRequest)(nil),   // 48: watershed.v1.ReplayConflictRequest
+	(*ReplayConflictResponse)(nil),  // 49: watershed.v1.ReplayConflictResponse
+	(*SourcesRequest)(nil),          // 50: watershed.v1.SourcesRequest
+	(*SourcesResponse)(nil),         // 51: watershed.v1.SourcesResponse
+	(*RegionSources)(nil),           // 52: watershed.v1.RegionSources
+	(*SealSourceRequest)(nil),       // 53: watershed.v1.SealSourceRequest
+	(*SealSourceResponse)(nil),      // 54: watershed.v1.SealSourceResponse
+	(*SealedSource)(nil),            // 55: watershed.v1.SealedSource
+	(*SourcePoint)(nil),             // 56: watershed.v1.SourcePoint
+	(*Value)(nil),                   // 57: watershed.v1.Value
+	(*Job)(nil),                     // 58: watershed.v1.Job
 }
 var file_watershed_v1_cluster_proto_depIdxs = []int32{
-	7,  // 0: watershed.v1.TopologyResponse.regions:type_name -> watershed.v1.Region
-	8,  // 1: watershed.v1.NodeResponse.node:type_name -> watershed.v1.Node
-	6,  // 2: watershed.v1.NodeResponse.placement:type_name -> watershed.v1.Placement
-	8,  // 3: watershed.v1.Region.nodes:type_name -> watershed.v1.Node
-	10, // 4: watershed.v1.Region.shards:type_name -> watershed.v1.Shard
-	6,  // 5: watershed.v1.Region.placement:type_name -> watershed.v1.Placement
-	9,  // 6: watershed.v1.Node.damaged:type_name -> watershed.v1.Damage
-	11, // 7: watershed.v1.Shard.lag:type_name -> watershed.v1.PeerLag
-	22, // 8: watershed.v1.CheckpointResponse.checkpoint:type_name -> watershed.v1.Checkpoint
-	22, // 9: watershed.v1.CheckpointsResponse.checkpoints:type_name -> watershed.v1.Checkpoint
-	54, // 10: watershed.v1.ErrorDetail.points:type_name -> watershed.v1.SourcePoint
-	32, // 11: watershed.v1.OwnershipResponse.regions:type_name -> watershed.v1.ShardOwnership
-	35, // 12: watershed.v1.ShardOwnership.members:type_name -> watershed.v1.OwnershipMember
-	33, // 13: watershed.v1.ShardOwnership.turns:type_name -> watershed.v1.OwnershipTurn
-	34, // 14: watershed.v1.OwnershipTurn.state:type_name -> watershed.v1.HeldState
-	38, // 15: watershed.v1.FlipResponse.certificate:type_name -> watershed.v1.FlipCertificate
-	34, // 16: watershed.v1.FlipCertificate.given:type_name -> watershed.v1.HeldState
-	34, // 17: watershed.v1.FlipCertificate.taken:type_name -> watershed.v1.HeldState
-	43, // 18: watershed.v1.ConflictsResponse.conflicts:type_name -> watershed.v1.Conflict
-	55, // 19: watershed.v1.Conflict.key:type_name -> watershed.v1.Value
-	50, // 20: watershed.v1.SourcesResponse.regions:type_name -> watershed.v1.RegionSources
-	56, // 21: watershed.v1.RegionSources.jobs:type_name -> watershed.v1.Job
-	53, // 22: watershed.v1.SealSourceResponse.sources:type_name -> watershed.v1.SealedSource
+	9,  // 0: watershed.v1.TopologyResponse.regions:type_name -> watershed.v1.Region
+	10, // 1: watershed.v1.NodeResponse.node:type_name -> watershed.v1.Node
+	8,  // 2: watershed.v1.NodeResponse.placement:type_name -> watershed.v1.Placement
+	10, // 3: watershed.v1.Region.nodes:type_name -> watershed.v1.Node
+	12, // 4: watershed.v1.Region.shards:type_name -> watershed.v1.Shard
+	8,  // 5: watershed.v1.Region.placement:type_name -> watershed.v1.Placement
+	11, // 6: watershed.v1.Node.damaged:type_name -> watershed.v1.Damage
+	13, // 7: watershed.v1.Shard.lag:type_name -> watershed.v1.PeerLag
+	24, // 8: watershed.v1.CheckpointResponse.checkpoint:type_name -> watershed.v1.Checkpoint
+	24, // 9: watershed.v1.CheckpointsResponse.checkpoints:type_name -> watershed.v1.Checkpoint
+	56, // 10: watershed.v1.ErrorDetail.points:type_name -> watershed.v1.SourcePoint
+	34, // 11: watershed.v1.OwnershipResponse.regions:type_name -> watershed.v1.ShardOwnership
+	37, // 12: watershed.v1.ShardOwnership.members:type_name -> watershed.v1.OwnershipMember
+	35, // 13: watershed.v1.ShardOwnership.turns:type_name -> watershed.v1.OwnershipTurn
+	36, // 14: watershed.v1.OwnershipTurn.state:type_name -> watershed.v1.HeldState
+	40, // 15: watershed.v1.FlipResponse.certificate:type_name -> watershed.v1.FlipCertificate
+	36, // 16: watershed.v1.FlipCertificate.given:type_name -> watershed.v1.HeldState
+	36, // 17: watershed.v1.FlipCertificate.taken:type_name -> watershed.v1.HeldState
+	45, // 18: watershed.v1.ConflictsResponse.conflicts:type_name -> watershed.v1.Conflict
+	57, // 19: watershed.v1.Conflict.key:type_name -> watershed.v1.Value
+	52, // 20: watershed.v1.SourcesResponse.regions:type_name -> watershed.v1.RegionSources
+	58, // 21: watershed.v1.RegionSources.jobs:type_name -> watershed.v1.Job
+	55, // 22: watershed.v1.SealSourceResponse.sources:type_name -> watershed.v1.SealedSource
 	0,  // 23: watershed.v1.ClusterService.Topology:input_type -> watershed.v1.TopologyRequest
 	2,  // 24: watershed.v1.ClusterService.AddNode:input_type -> watershed.v1.AddNodeRequest
-	3,  // 25: watershed.v1.ClusterService.DrainNode:input_type -> watershed.v1.DrainNodeRequest
-	4,  // 26: watershed.v1.ClusterService.RemoveNode:input_type -> watershed.v1.RemoveNodeRequest
-	14, // 27: watershed.v1.ClusterService.Raise:input_type -> watershed.v1.RaiseRequest
-	16, // 28: watershed.v1.ClusterService.Checkpoint:input_type -> watershed.v1.CheckpointRequest
-	18, // 29: watershed.v1.ClusterService.Checkpoints:input_type -> watershed.v1.CheckpointsRequest
-	20, // 30: watershed.v1.ClusterService.DeleteSavepoint:input_type -> watershed.v1.DeleteSavepointRequest
-	12, // 31: watershed.v1.ClusterService.Rebuild:input_type -> watershed.v1.RebuildRequest
-	30, // 32: watershed.v1.ClusterService.Ownership:input_type -> watershed.v1.OwnershipRequest
-	36, // 33: watershed.v1.ClusterService.Flip:input_type -> watershed.v1.FlipRequest
-	39, // 34: watershed.v1.ClusterService.Force:input_type -> watershed.v1.ForceRequest
-	41, // 35: watershed.v1.ClusterService.Conflicts:input_type -> watershed.v1.ConflictsRequest
-	44, // 36: watershed.v1.ClusterService.DiscardConflict:input_type -> watershed.v1.DiscardConflictRequest
-	46, // 37: watershed.v1.ClusterService.ReplayConflict:input_type -> watershed.v1.ReplayConflictRequest
-	48, // 38: watershed.v1.ClusterService.Sources:input_type -> watershed.v1.SourcesRequest
-	24, // 39: watershed.v1.ClusterService.CheckRegion:input_type -> watershed.v1.CheckRegionRequest
-	26, // 40: watershed.v1.ClusterService.RemoveRegion:input_type -> watershed.v1.RemoveRegionRequest
-	28, // 41: watershed.v1.ClusterService.AddRegion:input_type -> watershed.v1.AddRegionRequest
-	51, // 42: watershed.v1.ClusterService.SealSource:input_type -> watershed.v1.SealSourceRequest
-	1,  // 43: watershed.v1.ClusterService.Topology:output_type -> watershed.v1.TopologyResponse
-	5,  // 44: watershed.v1.ClusterService.AddNode:output_type -> watershed.v1.NodeResponse
-	5,  // 45: watershed.v1.ClusterService.DrainNode:output_type -> watershed.v1.NodeResponse
-	5,  // 46: watershed.v1.ClusterService.RemoveNode:output_type -> watershed.v1.NodeResponse
-	15, // 47: watershed.v1.ClusterService.Raise:output_type -> watershed.v1.RaiseResponse
-	17, // 48: watershed.v1.ClusterService.Checkpoint:output_type -> watershed.v1.CheckpointResponse
-	19, // 49: watershed.v1.ClusterService.Checkpoints:output_type -> watershed.v1.CheckpointsResponse
-	21, // 50: watershed.v1.ClusterService.DeleteSavepoint:output_type -> watershed.v1.DeleteSavepointResponse
-	13, // 51: watershed.v1.ClusterService.Rebuild:output_type -> watershed.v1.RebuildResponse
-	31, // 52: watershed.v1.ClusterService.Ownership:output_type -> watershed.v1.OwnershipResponse
-	37, // 53: watershed.v1.ClusterService.Flip:output_type -> watershed.v1.FlipResponse
-	40, // 54: watershed.v1.ClusterService.Force:output_type -> watershed.v1.ForceResponse
-	42, // 55: watershed.v1.ClusterService.Conflicts:output_type -> watershed.v1.ConflictsResponse
-	45, // 56: watershed.v1.ClusterService.DiscardConflict:output_type -> watershed.v1.DiscardConflictResponse
-	47, // 57: watershed.v1.ClusterService.ReplayConflict:output_type -> watershed.v1.ReplayConflictResponse
-	49, // 58: watershed.v1.ClusterService.Sources:output_type -> watershed.v1.SourcesResponse
-	25, // 59: watershed.v1.ClusterService.CheckRegion:output_type -> watershed.v1.CheckRegionResponse
-	27, // 60: watershed.v1.ClusterService.RemoveRegion:output_type -> watershed.v1.RemoveRegionResponse
-	29, // 61: watershed.v1.ClusterService.AddRegion:output_type -> watershed.v1.AddRegionResponse
-	52, // 62: watershed.v1.ClusterService.SealSource:output_type -> watershed.v1.SealSourceResponse
-	43, // [43:63] is the sub-list for method output_type
-	23, // [23:43] is the sub-list for method input_type
+	3,  // 25: watershed.v1.ClusterService.FoundRegion:input_type -> watershed.v1.FoundRegionRequest
+	5,  // 26: watershed.v1.ClusterService.DrainNode:input_type -> watershed.v1.DrainNodeRequest
+	6,  // 27: watershed.v1.ClusterService.RemoveNode:input_type -> watershed.v1.RemoveNodeRequest
+	16, // 28: watershed.v1.ClusterService.Raise:input_type -> watershed.v1.RaiseRequest
+	18, // 29: watershed.v1.ClusterService.Checkpoint:input_type -> watershed.v1.CheckpointRequest
+	20, // 30: watershed.v1.ClusterService.Checkpoints:input_type -> watershed.v1.CheckpointsRequest
+	22, // 31: watershed.v1.ClusterService.DeleteSavepoint:input_type -> watershed.v1.DeleteSavepointRequest
+	14, // 32: watershed.v1.ClusterService.Rebuild:input_type -> watershed.v1.RebuildRequest
+	32, // 33: watershed.v1.ClusterService.Ownership:input_type -> watershed.v1.OwnershipRequest
+	38, // 34: watershed.v1.ClusterService.Flip:input_type -> watershed.v1.FlipRequest
+	41, // 35: watershed.v1.ClusterService.Force:input_type -> watershed.v1.ForceRequest
+	43, // 36: watershed.v1.ClusterService.Conflicts:input_type -> watershed.v1.ConflictsRequest
+	46, // 37: watershed.v1.ClusterService.DiscardConflict:input_type -> watershed.v1.DiscardConflictRequest
+	48, // 38: watershed.v1.ClusterService.ReplayConflict:input_type -> watershed.v1.ReplayConflictRequest
+	50, // 39: watershed.v1.ClusterService.Sources:input_type -> watershed.v1.SourcesRequest
+	26, // 40: watershed.v1.ClusterService.CheckRegion:input_type -> watershed.v1.CheckRegionRequest
+	28, // 41: watershed.v1.ClusterService.RemoveRegion:input_type -> watershed.v1.RemoveRegionRequest
+	30, // 42: watershed.v1.ClusterService.AddRegion:input_type -> watershed.v1.AddRegionRequest
+	53, // 43: watershed.v1.ClusterService.SealSource:input_type -> watershed.v1.SealSourceRequest
+	1,  // 44: watershed.v1.ClusterService.Topology:output_type -> watershed.v1.TopologyResponse
+	7,  // 45: watershed.v1.ClusterService.AddNode:output_type -> watershed.v1.NodeResponse
+	4,  // 46: watershed.v1.ClusterService.FoundRegion:output_type -> watershed.v1.FoundRegionResponse
+	7,  // 47: watershed.v1.ClusterService.DrainNode:output_type -> watershed.v1.NodeResponse
+	7,  // 48: watershed.v1.ClusterService.RemoveNode:output_type -> watershed.v1.NodeResponse
+	17, // 49: watershed.v1.ClusterService.Raise:output_type -> watershed.v1.RaiseResponse
+	19, // 50: watershed.v1.ClusterService.Checkpoint:output_type -> watershed.v1.CheckpointResponse
+	21, // 51: watershed.v1.ClusterService.Checkpoints:output_type -> watershed.v1.CheckpointsResponse
+	23, // 52: watershed.v1.ClusterService.DeleteSavepoint:output_type -> watershed.v1.DeleteSavepointResponse
+	15, // 53: watershed.v1.ClusterService.Rebuild:output_type -> watershed.v1.RebuildResponse
+	33, // 54: watershed.v1.ClusterService.Ownership:output_type -> watershed.v1.OwnershipResponse
+	39, // 55: watershed.v1.ClusterService.Flip:output_type -> watershed.v1.FlipResponse
+	42, // 56: watershed.v1.ClusterService.Force:output_type -> watershed.v1.ForceResponse
+	44, // 57: watershed.v1.ClusterService.Conflicts:output_type -> watershed.v1.ConflictsResponse
+	47, // 58: watershed.v1.ClusterService.DiscardConflict:output_type -> watershed.v1.DiscardConflictResponse
+	49, // 59: watershed.v1.ClusterService.ReplayConflict:output_type -> watershed.v1.ReplayConflictResponse
+	51, // 60: watershed.v1.ClusterService.Sources:output_type -> watershed.v1.SourcesResponse
+	27, // 61: watershed.v1.ClusterService.CheckRegion:output_type -> watershed.v1.CheckRegionResponse
+	29, // 62: watershed.v1.ClusterService.RemoveRegion:output_type -> watershed.v1.RemoveRegionResponse
+	31, // 63: watershed.v1.ClusterService.AddRegion:output_type -> watershed.v1.AddRegionResponse
+	54, // 64: watershed.v1.ClusterService.SealSource:output_type -> watershed.v1.SealSourceResponse
+	44, // [44:65] is the sub-list for method output_type
+	23, // [23:44] is the sub-list for method input_type
 	23, // [23:23] is the sub-list for extension type_name
 	23, // [23:23] is the sub-list for extension extendee
 	0,  // [0:23] is the sub-list for field type_name
@@ -4023,16 +4138,16 @@ func file_watershed_v1_cluster_proto_init() {
 	}
 	file_watershed_v1_job_proto_init()
 	file_watershed_v1_state_proto_init()
-	file_watershed_v1_cluster_proto_msgTypes[26].OneofWrappers = []any{}
-	file_watershed_v1_cluster_proto_msgTypes[41].OneofWrappers = []any{}
-	file_watershed_v1_cluster_proto_msgTypes[51].OneofWrappers = []any{}
+	file_watershed_v1_cluster_proto_msgTypes[28].OneofWrappers = []any{}
+	file_watershed_v1_cluster_proto_msgTypes[43].OneofWrappers = []any{}
+	file_watershed_v1_cluster_proto_msgTypes[53].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_cluster_proto_rawDesc), len(file_watershed_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   54,
+			NumMessages:   56,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

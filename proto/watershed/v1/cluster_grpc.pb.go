@@ -21,6 +21,7 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	ClusterService_Topology_FullMethodName        = "/watershed.v1.ClusterService/Topology"
 	ClusterService_AddNode_FullMethodName         = "/watershed.v1.ClusterService/AddNode"
+	ClusterService_FoundRegion_FullMethodName     = "/watershed.v1.ClusterService/FoundRegion"
 	ClusterService_DrainNode_FullMethodName       = "/watershed.v1.ClusterService/DrainNode"
 	ClusterService_RemoveNode_FullMethodName      = "/watershed.v1.ClusterService/RemoveNode"
 	ClusterService_Raise_FullMethodName           = "/watershed.v1.ClusterService/Raise"
@@ -49,11 +50,16 @@ const (
 type ClusterServiceClient interface {
 	Topology(ctx context.Context, in *TopologyRequest, opts ...grpc.CallOption) (*TopologyResponse, error)
 	// AddNode admits a node to the answering node's region: it takes part once it runs and has caught up. The same again
-	// changes nothing. The id of a node that was removed is never taken again.
+	// changes nothing. For an id that the region knows, empty fields stay as they are: a drained node is taken back, from format 5
+	// on a removed one too, and zone and weight may change. Addresses may change while the node does not answer at the old ones.
 	AddNode(ctx context.Context, in *AddNodeRequest, opts ...grpc.CallOption) (*NodeResponse, error)
+	// FoundRegion founds the answering node's region, whose nodes wait for that (`join: auto`). UNAVAILABLE while one of them, another
+	// region or the store of checkpoints does not answer; FAILED_PRECONDITION if the region has existed under its member number.
+	// It may be repeated.
+	FoundRegion(ctx context.Context, in *FoundRegionRequest, opts ...grpc.CallOption) (*FoundRegionResponse, error)
 	// DrainNode has a node's replicas move to others. FAILED_PRECONDITION where they are too few.
 	DrainNode(ctx context.Context, in *DrainNodeRequest, opts ...grpc.CallOption) (*NodeResponse, error)
-	// RemoveNode drains a node, which need not be up, and then removes it for good. FAILED_PRECONDITION, with the shards,
+	// RemoveNode drains a node, which need not be up, and then removes it. FAILED_PRECONDITION, with the shards,
 	// where a group has no majority without it, or its replicas have nowhere to go.
 	RemoveNode(ctx context.Context, in *RemoveNodeRequest, opts ...grpc.CallOption) (*NodeResponse, error)
 	// Raise puts a format in force in the answering node's region, for good: from then on logs and stores may hold what only
@@ -122,6 +128,16 @@ func (c *clusterServiceClient) AddNode(ctx context.Context, in *AddNodeRequest, 
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(NodeResponse)
 	err := c.cc.Invoke(ctx, ClusterService_AddNode_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *clusterServiceClient) FoundRegion(ctx context.Context, in *FoundRegionRequest, opts ...grpc.CallOption) (*FoundRegionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(FoundRegionResponse)
+	err := c.cc.Invoke(ctx, ClusterService_FoundRegion_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -316,11 +332,16 @@ func (c *clusterServiceClient) SealSource(ctx context.Context, in *SealSourceReq
 type ClusterServiceServer interface {
 	Topology(context.Context, *TopologyRequest) (*TopologyResponse, error)
 	// AddNode admits a node to the answering node's region: it takes part once it runs and has caught up. The same again
-	// changes nothing. The id of a node that was removed is never taken again.
+	// changes nothing. For an id that the region knows, empty fields stay as they are: a drained node is taken back, from format 5
+	// on a removed one too, and zone and weight may change. Addresses may change while the node does not answer at the old ones.
 	AddNode(context.Context, *AddNodeRequest) (*NodeResponse, error)
+	// FoundRegion founds the answering node's region, whose nodes wait for that (`join: auto`). UNAVAILABLE while one of them, another
+	// region or the store of checkpoints does not answer; FAILED_PRECONDITION if the region has existed under its member number.
+	// It may be repeated.
+	FoundRegion(context.Context, *FoundRegionRequest) (*FoundRegionResponse, error)
 	// DrainNode has a node's replicas move to others. FAILED_PRECONDITION where they are too few.
 	DrainNode(context.Context, *DrainNodeRequest) (*NodeResponse, error)
-	// RemoveNode drains a node, which need not be up, and then removes it for good. FAILED_PRECONDITION, with the shards,
+	// RemoveNode drains a node, which need not be up, and then removes it. FAILED_PRECONDITION, with the shards,
 	// where a group has no majority without it, or its replicas have nowhere to go.
 	RemoveNode(context.Context, *RemoveNodeRequest) (*NodeResponse, error)
 	// Raise puts a format in force in the answering node's region, for good: from then on logs and stores may hold what only
@@ -380,6 +401,9 @@ func (UnimplementedClusterServiceServer) Topology(context.Context, *TopologyRequ
 }
 func (UnimplementedClusterServiceServer) AddNode(context.Context, *AddNodeRequest) (*NodeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method AddNode not implemented")
+}
+func (UnimplementedClusterServiceServer) FoundRegion(context.Context, *FoundRegionRequest) (*FoundRegionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method FoundRegion not implemented")
 }
 func (UnimplementedClusterServiceServer) DrainNode(context.Context, *DrainNodeRequest) (*NodeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DrainNode not implemented")
@@ -488,6 +512,24 @@ func _ClusterService_AddNode_Handler(srv interface{}, ctx context.Context, dec f
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ClusterServiceServer).AddNode(ctx, req.(*AddNodeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ClusterService_FoundRegion_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FoundRegionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServiceServer).FoundRegion(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClusterService_FoundRegion_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServiceServer).FoundRegion(ctx, req.(*FoundRegionRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -830,6 +872,10 @@ var ClusterService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "AddNode",
 			Handler:    _ClusterService_AddNode_Handler,
+		},
+		{
+			MethodName: "FoundRegion",
+			Handler:    _ClusterService_FoundRegion_Handler,
 		},
 		{
 			MethodName: "DrainNode",

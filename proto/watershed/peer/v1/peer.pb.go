@@ -1158,6 +1158,7 @@ type NodesResponse struct {
 	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"` // of the region's placement table; 0 before there is one
 	Grpc          []string               `protobuf:"bytes,3,rep,name=grpc,proto3" json:"grpc,omitempty"`          // addresses of all nodes
 	Kafka         string                 `protobuf:"bytes,4,opt,name=kafka,proto3" json:"kafka,omitempty"`        // id of the Kafka cluster that the region reads; "" where it is not known
+	Met           bool                   `protobuf:"varint,5,opt,name=met,proto3" json:"met,omitempty"`           // the region has seen the caller's region founded, under the member number in its hello
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1218,6 +1219,13 @@ func (x *NodesResponse) GetKafka() string {
 		return x.Kafka
 	}
 	return ""
+}
+
+func (x *NodesResponse) GetMet() bool {
+	if x != nil {
+		return x.Met
+	}
+	return false
 }
 
 type OwnRequest struct {
@@ -2236,12 +2244,13 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x0eSubmitResponse\x12\x16\n" +
 	"\x06result\x18\x01 \x01(\fR\x06result\">\n" +
 	"\fNodesRequest\x12.\n" +
-	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\"m\n" +
+	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\"\x7f\n" +
 	"\rNodesResponse\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\tR\x06region\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x12\n" +
 	"\x04grpc\x18\x03 \x03(\tR\x04grpc\x12\x14\n" +
-	"\x05kafka\x18\x04 \x01(\tR\x05kafka\"\xad\x01\n" +
+	"\x05kafka\x18\x04 \x01(\tR\x05kafka\x12\x10\n" +
+	"\x03met\x18\x05 \x01(\bR\x03met\"\xad\x01\n" +
 	"\n" +
 	"OwnRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x1c\n" +

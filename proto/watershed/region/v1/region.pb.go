@@ -1603,8 +1603,9 @@ func (*AlterResponse) Descriptor() ([]byte, []int) {
 type PlacementRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Deployment    string                 `protobuf:"bytes,1,opt,name=deployment,proto3" json:"deployment,omitempty"`
-	Blank         string                 `protobuf:"bytes,2,opt,name=blank,proto3" json:"blank,omitempty"`   // the node that asks, where it holds nothing of the region
-	Starts        string                 `protobuf:"bytes,3,opt,name=starts,proto3" json:"starts,omitempty"` // the node whose folder's number is asked for
+	Blank         string                 `protobuf:"bytes,2,opt,name=blank,proto3" json:"blank,omitempty"`    // the node that asks, where it holds nothing of the region
+	Starts        string                 `protobuf:"bytes,3,opt,name=starts,proto3" json:"starts,omitempty"`  // the node whose folder's number is asked for
+	Permit        bool                   `protobuf:"varint,4,opt,name=permit,proto3" json:"permit,omitempty"` // an operator founds the region: a node that waits for that may go on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1660,12 +1661,20 @@ func (x *PlacementRequest) GetStarts() string {
 	return ""
 }
 
+func (x *PlacementRequest) GetPermit() bool {
+	if x != nil {
+		return x.Permit
+	}
+	return false
+}
+
 type PlacementResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Table         []byte                 `protobuf:"bytes,1,opt,name=table,proto3" json:"table,omitempty"`     // placement.Table, empty where the node has none
 	Holds         bool                   `protobuf:"varint,2,opt,name=holds,proto3" json:"holds,omitempty"`    // the node holds something of the region, though it may have no table yet
 	Starts        uint64                 `protobuf:"varint,3,opt,name=starts,proto3" json:"starts,omitempty"`  // the number that the region has seen of that folder; 0 from who doesn't lead shard 0
 	Founded       []byte                 `protobuf:"bytes,4,opt,name=founded,proto3" json:"founded,omitempty"` // the founded.json of a node that holds something; empty from older builds
+	Awaits        bool                   `protobuf:"varint,5,opt,name=awaits,proto3" json:"awaits,omitempty"`  // the node holds nothing and waits for an operator; it sets holds, so that nobody founds the region with it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1726,6 +1735,13 @@ func (x *PlacementResponse) GetFounded() []byte {
 		return x.Founded
 	}
 	return nil
+}
+
+func (x *PlacementResponse) GetAwaits() bool {
+	if x != nil {
+		return x.Awaits
+	}
+	return false
 }
 
 type WorkerReport struct {
@@ -2658,18 +2674,20 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x04node\x18\x04 \x01(\tR\x04node\x12\x18\n" +
 	"\aaddress\x18\x05 \x01(\tR\aaddress\x12\x14\n" +
 	"\x05index\x18\x06 \x01(\x04R\x05index\"\x0f\n" +
-	"\rAlterResponse\"`\n" +
+	"\rAlterResponse\"x\n" +
 	"\x10PlacementRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
 	"deployment\x12\x14\n" +
 	"\x05blank\x18\x02 \x01(\tR\x05blank\x12\x16\n" +
-	"\x06starts\x18\x03 \x01(\tR\x06starts\"q\n" +
+	"\x06starts\x18\x03 \x01(\tR\x06starts\x12\x16\n" +
+	"\x06permit\x18\x04 \x01(\bR\x06permit\"\x89\x01\n" +
 	"\x11PlacementResponse\x12\x14\n" +
 	"\x05table\x18\x01 \x01(\fR\x05table\x12\x14\n" +
 	"\x05holds\x18\x02 \x01(\bR\x05holds\x12\x16\n" +
 	"\x06starts\x18\x03 \x01(\x04R\x06starts\x12\x18\n" +
-	"\afounded\x18\x04 \x01(\fR\afounded\"\x9f\x01\n" +
+	"\afounded\x18\x04 \x01(\fR\afounded\x12\x16\n" +
+	"\x06awaits\x18\x05 \x01(\bR\x06awaits\"\x9f\x01\n" +
 	"\fWorkerReport\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +

@@ -1,0 +1,86 @@
+package region
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/placement"
+)
+
+const (
+	// announceEvery is the pause between two tries, and announceWithin bounds one.
+	announceEvery  = time.Second
+	announceWithin = 5 * time.Second
+)
+
+// announce tells the region what only this node's configuration says: its zone, and with `join: auto` that it exists. It returns when
+// the placement table agrees, so what an operator changes later stands until the node's next start.
+func (n *Node) announce(ctx context.Context) {
+	c := n.o.Config
+	if c.Join != config.JoinAuto && c.Zone == "" {
+		return
+	}
+	x, _ := c.Self()
+	self := placement.Node{ID: x.ID, Raft: x.Raft, GRPC: x.GRPC, HTTP: x.HTTP, Zone: cmp.Or(c.Zone, x.Zone), Weight: x.Weight}
+	var warned time.Time
+	for clock.Sleep(ctx, announceEvery) {
+		known := false
+		if table, _, _ := n.carrier.Table(); table != nil {
+			var has placement.Node
+			if has, known = table.Node(c.Node); has.Leave {
+				continue // it may be taken back
+			}
+			if next, _ := table.Announce(self); next == table {
+				return
+			}
+		}
+		if n.entry.waits() || !known && c.Join != config.JoinAuto {
+			continue
+		}
+		err := n.announceAtAny(ctx, self)
+		if refused(err) && time.Since(warned) > time.Minute {
+			warned = time.Now()
+			n.o.Logger.Warn("the region does not accept this node's configuration", "reason", status.Convert(err).Message())
+		}
+	}
+}
+
+// refused reports whether the region has answered with no.
+func refused(err error) bool {
+	code := status.Code(err)
+	return code == codes.AlreadyExists || code == codes.InvalidArgument || code == codes.FailedPrecondition || code == codes.PermissionDenied
+}
+
+// announceAtAny asks nodes in turn until one has reached the leader of shard 0.
+func (n *Node) announceAtAny(ctx context.Context, self placement.Node) error {
+	in := &watershedv1.AddNodeRequest{
+		Id: self.ID, Raft: self.Raft, Grpc: self.GRPC, Http: self.HTTP, Zone: self.Zone, Weight: uint32(self.Weight), BySelf: true,
+	}
+	at := func(address string) error {
+		ctx, cancel := context.WithTimeout(ctx, announceWithin)
+		defer cancel()
+		conn, err := n.env.Conns.To(address)
+		if err == nil {
+			_, err = watershedv1.NewClusterServiceClient(conn).AddNode(ctx, in)
+		}
+		return err
+	}
+	others := n.others()
+	if len(others) == 0 {
+		return at(self.GRPC)
+	}
+	var err error
+	for address := range others {
+		if err = at(address); err == nil || refused(err) {
+			return err
+		}
+	}
+	return err
+}

@@ -1,0 +1,33 @@
+package carrier
+
+import (
+	"context"
+	"strconv"
+
+	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
+	"github.com/watershed-db/watershed/region/placement"
+	"github.com/watershed-db/watershed/region/router"
+)
+
+// Founder asks the node at an address what it holds, for an operator who founds the region. With permit the node may found it from
+// then on. A node that waits for that permission counts as blank here, and only here.
+func Founder(ctx context.Context, conns *router.Conns, deployment, address string, permit bool) (placement.Heard, error) {
+	ctx, cancel := context.WithTimeout(ctx, askWithin)
+	defer cancel()
+	conn, err := conns.To(address)
+	if err != nil {
+		return placement.Heard{}, err
+	}
+	answer, err := regionv1.NewShardServiceClient(conn).Placement(ctx, &regionv1.PlacementRequest{Deployment: deployment, Permit: permit})
+	table := len(answer.GetTable()) > 0
+	return placement.Heard{Table: table, Blank: !table && (!answer.GetHolds() || answer.GetAwaits())}, err
+}
+
+// MetNote is the name of shard 0's note that holds the member number under which another region was last seen founded.
+func MetNote(region string) string { return "met/" + region }
+
+// Met reports whether this region has seen another one founded under a member number, or a later one.
+func (c *Carrier) Met(region string, member uint32) bool {
+	seen, _ := strconv.ParseUint(string(c.o.Router.State(0).Note(MetNote(region)).Value), 10, 32) // 0 without the note
+	return seen >= uint64(member)
+}

@@ -1,0 +1,178 @@
+package region
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/region/carrier"
+	"github.com/watershed-db/watershed/region/checkpoint"
+	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// With `join: auto` empty nodes can't tell a new region from one that has lost all its disks. So they tell each other that they are
+// empty only after an operator has said that the region is new. The permission is kept in memory: it ends with the process.
+
+const (
+	// meetEvery is the pause between two questions to a region that was not seen founded yet.
+	meetEvery = 2 * time.Second
+	// storeWithin bounds the question whether the region has checkpoints.
+	storeWithin = 10 * time.Second
+)
+
+// found has the region founded, and returns when it has a placement table. already says that it had one before. without names
+// regions that need not answer. Errors are statuses: UNAVAILABLE where waiting may help.
+func (n *Node) found(ctx context.Context, without []string) (already bool, err error) {
+	c := n.o.Config
+	for _, name := range without {
+		if _, ok := c.Member(name); !ok || name == c.Region {
+			return false, status.Errorf(codes.InvalidArgument, "there is no other region %.64q", name)
+		}
+	}
+	if already, err = n.askFounders(ctx, false); already || err != nil {
+		return already, err
+	}
+	if err := n.checkNew(ctx, without); err != nil && !mutant.On("founded-again") {
+		return false, err
+	}
+	n.o.Logger.Info("an operator founds the region")
+	for {
+		if done, _ := n.askFounders(ctx, true); done { // nodes may hold something now, and no table yet
+			return false, nil
+		}
+		if !clock.Sleep(ctx, enterEvery) {
+			return false, status.Errorf(codes.DeadlineExceeded, "the nodes of region %s have yet to elect a leader: is their raft port open?", c.Region)
+		}
+	}
+}
+
+// askFounders asks all nodes of the configuration, and permits them to found the region if permit is set. It reports whether one of
+// them has a placement table. If none has, it fails unless all of them answer and are empty.
+func (n *Node) askFounders(ctx context.Context, permit bool) (founded bool, err error) {
+	c := n.o.Config
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	var silent, holding []string
+	for _, x := range c.Nodes {
+		asking.Go(func() {
+			said, err := carrier.Founder(ctx, n.env.Conns, c.Deployment, x.GRPC, permit)
+			mu.Lock()
+			defer mu.Unlock()
+			switch {
+			case err != nil:
+				silent = append(silent, x.ID)
+			case said.Table:
+				founded = true
+			case !said.Blank:
+				holding = append(holding, x.ID)
+			}
+		})
+	}
+	asking.Wait()
+	slices.Sort(silent)
+	slices.Sort(holding)
+	switch {
+	case founded:
+		return true, nil
+	case len(silent) > 0:
+		return false, status.Errorf(codes.Unavailable, "region %s is not founded while a node may have its data: no answer from %s",
+			c.Region, strings.Join(silent, ", "))
+	case len(holding) > 0:
+		return false, status.Errorf(codes.Unavailable, "region %s has data already, on %s, and no leader yet", c.Region, strings.Join(holding, ", "))
+	}
+	return false, nil
+}
+
+// checkNew fails if checkpoints or other regions show that the region has existed under its member number, or can't be asked.
+func (n *Node) checkNew(ctx context.Context, without []string) error {
+	c := n.o.Config
+	self, _ := c.Member(c.Region)
+	existed := func(says string) error {
+		return status.Errorf(codes.FailedPrecondition, "region %s has existed as member %d, %s. An empty region under that number would "+
+			"break its promises: restore it under a new one, see docs/restore.md", c.Region, self.Member, says)
+	}
+	if n.objects != nil {
+		within, cancel := context.WithTimeout(ctx, storeWithin)
+		defer cancel()
+		member, err := checkpoint.Writer(within, n.objects, c.Region)
+		if err != nil {
+			return status.Errorf(codes.Unavailable, "whether region %s has checkpoints is not known: %v", c.Region, err)
+		}
+		if member >= self.Member {
+			return existed(fmt.Sprintf("or later: its checkpoints are of member %d", member))
+		}
+	}
+	var unknown error
+	for _, r := range c.Others() {
+		_, met, err := n.askRegion(ctx, r)
+		if met {
+			return existed("says region " + r.Name)
+		}
+		if err != nil && !slices.Contains(without, r.Name) {
+			unknown = status.Errorf(codes.Unavailable, "region %s can't say whether %s has existed before (%s). Start its nodes, or use "+
+				"--without %s if the deployment is new", r.Name, c.Region, status.Convert(err).Message(), r.Name)
+		}
+	}
+	return unknown
+}
+
+// askRegion asks all known nodes of another region whether that is founded, and whether it has seen this one founded. It fails if
+// none answers.
+func (n *Node) askRegion(ctx context.Context, r config.Region) (founded, met bool, err error) {
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	answered := false
+	for _, address := range n.peers.directory.Addresses(crdt.RegionID(r.Name)) {
+		asking.Go(func() {
+			answer, failed := (&learner{peers: n.peers}).nodes(ctx, crdt.RegionID(r.Name), address)
+			mu.Lock()
+			defer mu.Unlock()
+			if failed != nil {
+				err = failed
+				return
+			}
+			answered, founded, met = true, founded || answer.GetRevision() > 0, met || answer.GetMet()
+		})
+	}
+	asking.Wait()
+	if answered {
+		err = nil
+	}
+	return founded, met, err
+}
+
+// noteMet records in shard 0 each other region that was seen founded, with its member number. It is a task of that shard's leader, and
+// ends when all are recorded.
+func (n *Node) noteMet(ctx context.Context) {
+	for {
+		unmet := slices.DeleteFunc(n.o.Config.Others(), func(r config.Region) bool {
+			return n.carrier.Met(r.Name, uint32(r.Member)) || n.peers.id.Removed(crdt.RegionID(r.Name))
+		})
+		if len(unmet) == 0 || !clock.Sleep(ctx, meetEvery) {
+			return
+		}
+		for _, r := range unmet {
+			if founded, _, _ := n.askRegion(ctx, r); !founded {
+				continue
+			}
+			name := carrier.MetNote(r.Name)
+			note := &shard.Note{Name: name, Revision: n.env.Router.State(0).Note(name).Revision, Value: strconv.AppendUint(nil, uint64(r.Member), 10)}
+			if _, err := n.env.Router.Propose(ctx, 0, note); err != nil {
+				n.o.Logger.Debug("another region is not recorded as founded yet", "region", r.Name, "error", err)
+				continue
+			}
+			n.o.Logger.Info("another region is founded", "region", r.Name, "member", r.Member)
+		}
+	}
+}
