@@ -1,0 +1,14 @@
+# One region of three nodes. docs/kubernetes.md says how to install and run it.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+namespace: watershed
+resources:
+  - statefulset.yaml
+  - services.yaml
+  - budget.yaml
+  - network.yaml
+configMapGenerator: # its name has a hash of the file, so a change restarts the pods one by one
+  - name: watershed
+    files: [node.yaml]
+images:
+  - {name: watershed, newName: registry.example.org/watershed, newTag: v1.2.0}

@@ -1,0 +1,21 @@
+# The configuration of all nodes of the region. deploy/node.yaml describes every field.
+deployment: rides
+region: us-east
+shards: 8
+regions:
+  - {name: us-east, member: 1}
+kafka: {brokers: ["kafka.example.org:9092"]}
+#checkpoints: {url: "s3://rides-checkpoints/prod"}
+
+join: auto
+data: /var/lib/watershed/node
+
+# The nodes that found the region. Leave the list as it is when you scale: further pods use `advertise`.
+nodes:
+  - {id: watershed-0, raft: "watershed-0.watershed-nodes:7400", grpc: "watershed-0.watershed-nodes:7401", http: "watershed-0.watershed-nodes:7402"}
+  - {id: watershed-1, raft: "watershed-1.watershed-nodes:7400", grpc: "watershed-1.watershed-nodes:7401", http: "watershed-1.watershed-nodes:7402"}
+  - {id: watershed-2, raft: "watershed-2.watershed-nodes:7400", grpc: "watershed-2.watershed-nodes:7401", http: "watershed-2.watershed-nodes:7402"}
+advertise: {raft: "{node}.watershed-nodes:7400", grpc: "{node}.watershed-nodes:7401", http: "{node}.watershed-nodes:7402"}
+listen: {raft: ":7400", grpc: ":7401", http: ":7402"}
+
+log: {format: json}

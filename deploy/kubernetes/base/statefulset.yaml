@@ -1,0 +1,99 @@
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: watershed # give it your cloud's role for the checkpoints' bucket; nodes never call the Kubernetes API
+automountServiceAccountToken: false
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: watershed
+  labels: {app.kubernetes.io/name: watershed}
+spec:
+  replicas: 3
+  serviceName: watershed-nodes
+  podManagementPolicy: Parallel # no pod is ready without a majority, so none may wait for another
+  minReadySeconds: 10 # until then the other nodes may send their probes to the pod's old IP address
+  # A node keeps its name, and comes back with its volume. Deleting the volumes of a majority loses the region.
+  persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
+  selector:
+    matchLabels: {app.kubernetes.io/name: watershed}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: watershed}
+    spec:
+      serviceAccountName: watershed
+      enableServiceLinks: false # their variables would begin with WATERSHED_ as well
+      terminationGracePeriodSeconds: 60
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway # some clusters have one zone, or no label for it
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: watershed}
+      affinity:
+        podAntiAffinity: # one machine must not hold a majority
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app.kubernetes.io/name: watershed}
+      containers:
+        - name: watershed
+          image: watershed
+          args: [node, --config, /etc/watershed/config/node.yaml, --node, $(POD_NAME), --zone=$(ZONE)]
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            - name: ZONE # empty before Kubernetes 1.35, and then each node is its own zone
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
+            - {name: WATERSHED_ENDPOINT, value: "localhost:7401"} # for kubectl exec
+          ports:
+            - {name: raft, containerPort: 7400}
+            - {name: probes, containerPort: 7400, protocol: UDP}
+            - {name: grpc, containerPort: 7401}
+            - {name: http, containerPort: 7402}
+          startupProbe: # a node that restores a checkpoint or replays its logs opens its ports afterwards
+            httpGet: {path: /healthz, port: http}
+            periodSeconds: 2
+            failureThreshold: 1800
+          livenessProbe: # not /readyz: a restart does not help a node that waits for others
+            httpGet: {path: /healthz, port: http}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: http}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          lifecycle:
+            preStop:
+              sleep: {seconds: 5} # for Services and load balancers to drop the pod
+          resources:
+            requests: {cpu: "1", memory: 2Gi}
+            limits: {memory: 2Gi} # no limit for the processor: a throttled leader misses its heartbeats
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/watershed}
+            - {name: config, mountPath: /etc/watershed/config, readOnly: true}
+      volumes:
+        - name: config
+          configMap: {name: watershed}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 50Gi}

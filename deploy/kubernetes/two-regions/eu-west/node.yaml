@@ -1,0 +1,23 @@
+# The configuration of all nodes of eu-west. deploy/node.yaml describes every field.
+deployment: rides
+region: eu-west
+shards: 8
+regions: # the same in both regions, each with the name of its load balancer
+  - {name: us-east, member: 1, grpc: ["watershed.us-east.example.org:7401"]}
+  - {name: eu-west, member: 2, grpc: ["watershed.eu-west.example.org:7401"]}
+peers: {fixed_addresses: true} # the pods' own names mean nothing in the other cluster
+kafka: {brokers: ["kafka.eu-west.example.org:9092"]}
+#checkpoints: {url: "s3://rides-checkpoints/prod"}
+
+join: auto
+data: /var/lib/watershed/node
+
+# The nodes that found the region. Leave the list as it is when you scale: further pods use `advertise`.
+nodes:
+  - {id: watershed-0, raft: "watershed-0.watershed-nodes:7400", grpc: "watershed-0.watershed-nodes:7401", http: "watershed-0.watershed-nodes:7402"}
+  - {id: watershed-1, raft: "watershed-1.watershed-nodes:7400", grpc: "watershed-1.watershed-nodes:7401", http: "watershed-1.watershed-nodes:7402"}
+  - {id: watershed-2, raft: "watershed-2.watershed-nodes:7400", grpc: "watershed-2.watershed-nodes:7401", http: "watershed-2.watershed-nodes:7402"}
+advertise: {raft: "{node}.watershed-nodes:7400", grpc: "{node}.watershed-nodes:7401", http: "{node}.watershed-nodes:7402"}
+listen: {raft: ":7400", grpc: ":7401", http: ":7402"}
+
+log: {format: json}

@@ -1,0 +1,33 @@
+# The address of this region for other regions. Any node will do: it passes calls on to the shard's leader.
+apiVersion: v1
+kind: Service
+metadata:
+  name: watershed-regions
+  labels: {app.kubernetes.io/name: watershed}
+  annotations: # a private address; each cloud reads its own line
+    service.beta.kubernetes.io/aws-load-balancer-scheme: internal
+    service.beta.kubernetes.io/azure-load-balancer-internal: "true"
+    networking.gke.io/load-balancer-type: Internal
+    networking.gke.io/internal-load-balancer-allow-global-access: "true"
+spec:
+  type: LoadBalancer
+  loadBalancerSourceRanges: [10.0.0.0/8] # the networks of your clusters, here and below
+  publishNotReadyAddresses: true # regions ask each other before they are founded
+  selector: {app.kubernetes.io/name: watershed}
+  ports:
+    - {name: grpc, port: 7401, targetPort: grpc}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: watershed-regions
+  labels: {app.kubernetes.io/name: watershed}
+spec:
+  podSelector:
+    matchLabels: {app.kubernetes.io/name: watershed}
+  policyTypes: [Ingress]
+  ingress:
+    - from: # with most load balancers, calls seem to come from this cluster's machines: include those
+        - ipBlock: {cidr: 10.0.0.0/8}
+      ports:
+        - {port: 7401, protocol: TCP}
