@@ -67,7 +67,7 @@ func TestNobodyFoundsBesideALateNode(t *testing.T) {
 	c.start(1, Listeners{})
 	until(t, "hear each other", func(context.Context) error {
 		for i := range 2 {
-			if _, silent := c.nodes[i].node.entry.decide(); len(silent) != 1 || silent[0] != "n2" {
+			if _, silent := c.nodes[i].node.entry.decide(false); len(silent) != 1 || silent[0] != "n2" {
 				return fmt.Errorf("n%d has not heard of %v", i, silent)
 			}
 		}
