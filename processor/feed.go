@@ -214,8 +214,8 @@ func (r Reader) take(offset int64, l *look, fold func(*Batch, *Operator)) (Decis
 		v.Expired = r.fold(offset, fold)
 		return v, nil
 	}
-	for _, row := range l.made.rows {
-		s.op.slot.Key, s.op.args = row.key, row.args
+	for i, row := range l.made.rows {
+		s.op.slot.Key, s.op.args, s.op.number = row.key, row.args, i
 		v.Expired = r.fold(offset, fold) || v.Expired
 	}
 	return v, nil

@@ -46,6 +46,7 @@ type Operator struct {
 	looker
 	window   keyspace.Window
 	lateness int64
+	folds    bool // the job has a fold
 	source   *crdt.Source
 	point    crdt.Point
 	sight    *Sight // nil where nobody asks for it
@@ -54,7 +55,10 @@ type Operator struct {
 	slot crdt.Slot
 	at   int64
 	args []crdt.Value
-	own  look // of a record that nobody has looked at before
+	// Of a fold's event: the time at which it is folded, and which of its record's rows it is.
+	place  int64
+	number int
+	own    look // of a record that nobody has looked at before
 }
 
 // NewOperator returns the operator of a source of j that stands at a point. layout is that of a CSV source (which a file shows, or
@@ -64,7 +68,7 @@ func NewOperator(j *job.Job, source crdt.Source, layout decode.Layout, at crdt.P
 	if err != nil {
 		return nil, err
 	}
-	o := &Operator{looker: k, window: j.Window, lateness: j.Lateness, source: &source, point: at}
+	o := &Operator{looker: k, window: j.Window, lateness: j.Lateness, folds: j.Fold != nil, source: &source, point: at}
 	o.own.args = make([]crdt.Value, len(k.ops))
 	return o, nil
 }
@@ -104,7 +108,10 @@ func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 		watermark = max(before, v.Time-o.input.Bound)
 	}
 	if v.Outcome == crdt.Counted {
-		if slot, class, ok := o.window.Place(v.Time, before, o.lateness); ok {
+		if o.place = v.Time; o.folds {
+			o.place = max(v.Time, before) // so no event of a fold is too late, and the log alone decides where it stands
+		}
+		if slot, class, ok := o.window.Place(o.place, before, o.lateness); ok {
 			o.slot, o.at, o.args = crdt.Slot{Time: slot, Class: class, Key: l.key}, v.Time, l.args
 		} else {
 			v.Outcome, v.Reason = crdt.Late, "all its windows are closed"
@@ -122,7 +129,12 @@ func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 
 // contribution returns what the last record that was judged adds, which must have been counted. Key and values are valid until the next.
 func (o *Operator) contribution() contribution {
-	return contribution{hashOf(o.slot), o.slot, crdt.Order{Time: o.at, Source: o.source, Offset: o.point.Offset - 1}, o.input.FirstAggregate, o.args}
+	at, args := crdt.Order{Time: o.at, Source: o.source, Offset: o.point.Offset - 1}, o.args
+	if o.folds {
+		e := crdt.Event{Order: at, Number: uint32(o.number), Place: o.place, Values: args[0].Text()}
+		args = []crdt.Value{e.Member()}
+	}
+	return contribution{hashOf(o.slot), o.slot, at, o.input.FirstAggregate, args}
 }
 
 // Slot returns the slot of the last record that was judged, which must have been counted. Its key is valid until the

@@ -16,7 +16,8 @@ func newProcessorDescribe() *cobra.Command {
 	return &cobra.Command{
 		Use:   "describe FILE.py|FILE.js|COMMAND|unix:PATH",
 		Short: "Print what a job says to call a processor's functions",
-		Long: "Start a processor, and print for each of its functions the process member of a job's source. Where a record's field\n" +
+		Long: "Start a processor, and print for each of its functions the process member of a job's source, and for each\n" +
+			"of its folds the takes of a source and the fold of a job. Where a record's field\n" +
 			"has another name than the parameter, add with: {PARAMETER: \"FIELD\"}.",
 		Example: "  watershed processor describe zones.py",
 		Args:    exactArgs(1),
@@ -35,6 +36,9 @@ func newProcessorDescribe() *cobra.Command {
 			for _, f := range d.Functions {
 				members = append(members, processMember(d.Name, f))
 			}
+			for _, f := range d.Folds {
+				members = append(members, foldMembers(d.Name, f))
+			}
 			_, err = fmt.Fprint(cmd.OutOrStdout(), strings.Join(members, "\n"))
 			return err
 		},
@@ -50,6 +54,21 @@ func processMember(processor string, f *processorv1.Function) string {
 		"      takes: " + sheet.Show(remote.Fields(f.Takes)),
 		"      gives: " + sheet.Show(remote.Fields(f.Gives)),
 	}
+	return printable(lines)
+}
+
+// foldMembers returns what stands in a job's source, and below the sources.
+func foldMembers(processor string, f *processorv1.Function) string {
+	return printable([]string{
+		"    takes: " + sheet.Show(remote.Fields(f.Takes)),
+		"fold:",
+		"  call: " + processor + "." + f.Name,
+		fmt.Sprint("  version: ", f.Version),
+		"  gives: " + sheet.Show(remote.Fields(f.Gives)),
+	})
+}
+
+func printable(lines []string) string {
 	for i, line := range lines {
 		lines[i] = output.Printable(line) + "\n"
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/dump"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/remote"
 )
 
 // runOptions are the flags of `watershed run`.
@@ -88,13 +89,17 @@ func run(ctx context.Context, o runOptions, stdout, stderr io.Writer) error {
 	defer catalogs.Close()
 	cfg.Catalogs = catalogs.Of
 	start := time.Now()
+	var started remote.Set
 	if len(o.processors) > 0 {
 		p, err := startProcessors(ctx, o.processors, cfg.Job, o.once, stderr)
 		if err != nil {
 			return err
 		}
 		defer p.started.Close()
-		cfg.Functions = p
+		cfg.Functions, started = p, p.started
+	}
+	if err := checkFold(ctx, cfg.Job, started); err != nil {
+		return err
 	}
 	r, err := bounded.New(cfg)
 	if errors.Is(err, bounded.ErrNoFunctions) {
@@ -107,12 +112,16 @@ func run(ctx context.Context, o runOptions, stdout, stderr io.Writer) error {
 	if err != nil {
 		return withRegistryAdvice(err)
 	}
-	rows, err := printRows(ctx, cfg.Job, r, stdout, o.output == "json")
+	res, err := resultOf(ctx, r, cfg.Job, started, &stats)
 	if err != nil {
 		return err
 	}
-	left := r.LeftOut()
-	for _, w := range r.Warnings() {
+	rows, err := printRows(ctx, cfg.Job, res, stdout, o.output == "json")
+	if err != nil {
+		return err
+	}
+	left := res.left
+	for _, w := range res.warnings {
 		fmt.Fprintf(stderr, "watershed: warning: %s\n", output.Printable(w))
 	}
 	for i := range left {
@@ -219,14 +228,14 @@ func readAll(ctx context.Context, r *bounded.Run, stderr io.Writer) (bounded.Sta
 }
 
 // printRows prints all rows and returns their number.
-func printRows(ctx context.Context, j *job.Job, r *bounded.Run, stdout io.Writer, array bool) (rows uint64, err error) {
+func printRows(ctx context.Context, j *job.Job, r runResult, stdout io.Writer, array bool) (rows uint64, err error) {
 	w := bufio.NewWriterSize(stdout, 1<<16)
 	begin, between, end := "", "\n", "\n"
 	if array {
 		begin, between, end = "[", ",\n", "]\n"
 	}
 	line := []byte(begin)
-	err = r.Rows(func(row *job.Row) error {
+	err = r.rows(func(row *job.Row) error {
 		if rows++; rows%1024 == 0 && ctx.Err() != nil {
 			return ctx.Err()
 		}

@@ -31,12 +31,13 @@ var may = map[string][]string{
 	"strict":          {},
 
 	"processor":         {"processor/schema", "crdt", "keyspace", "log", "processor/job", "processor/decode", "processor/sheet", "processor/zone"},
+	"processor/fold":    {"crdt", "crdt/wire", "keyspace", "processor/job"},
 	"processor/sheet":   {"crdt"},
 	"processor/job":     {"processor/schema", "crdt", "keyspace", "processor/zone", "strict"},
 	"processor/decode":  {"processor/schema", "crdt", "processor/zone"},
 	"processor/zone":    {},
 	"processor/pipe":    {"crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet"},
-	"processor/bounded": {"processor/dump", "processor/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "strict"},
+	"processor/bounded": {"processor/fold", "processor/dump", "processor/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "strict"},
 	"processor/worker":  {"processor/decode", "crdt", "log", "processor", "processor/job", "processor/pipe", "processor/sheet"},
 	"processor/emit":    {"processor/catalog", "processor/decode", "processor/encode", "processor/schema", "crdt", "log", "processor/job"},
 
@@ -45,7 +46,7 @@ var may = map[string][]string{
 	"processor/encode":  {"crdt", "processor/job", "processor/schema"},
 	"processor/dump":    {"log", "processor/decode", "processor/encode", "processor/schema"},
 
-	"processor/remote":      {"crdt", "processor", "processor/job", "processor/sheet", "proto"},
+	"processor/remote":      {"crdt", "processor", "processor/fold", "processor/job", "processor/sheet", "proto"},
 	"processor/conformance": {"proto"},
 	"processor/sdk/go":      {"proto"},
 

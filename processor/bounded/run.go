@@ -121,6 +121,7 @@ type Run struct {
 	mu     struct {
 		sync.Mutex
 		counts crdt.Counts
+		points crdt.Frontier // where the sources ended
 	}
 }
 
@@ -137,6 +138,7 @@ func New(cfg Config) (*Run, error) {
 		return nil, err
 	}
 	r := &Run{cfg: cfg, parts: parts, scouts: max(1, runtime.GOMAXPROCS(0)/max(len(parts), 1)), shard: cfg.Shard}
+	r.mu.points = make(crdt.Frontier)
 	if r.shard == nil {
 		r.shard = NewMemory()
 	}
@@ -360,6 +362,7 @@ func (t *taker) finish(sources []crdt.Source) error {
 	defer t.run.mu.Unlock()
 	for _, s := range sources {
 		p, _ := t.feed.Point(s)
+		t.run.mu.points[s] = p
 		for o, n := range p.Counts {
 			t.run.mu.counts[o] += n
 		}

@@ -32,6 +32,8 @@ type Job struct {
 	File   []byte  // as it was parsed
 	Inputs []Input // the file's sources, in order; a crdt.Source's Input is an index into it
 
+	Fold *Fold // nil without; with one, Window and Aggregates say where its events wait
+
 	Window     keyspace.Window
 	Lateness   int64 // allowed_lateness
 	Retention  int64 // never below Lateness
@@ -197,6 +199,10 @@ func (j *Job) Warnings() []string {
 // topic has no header line. filename is for the messages. The error is a strict.ErrorList.
 func (j *Job) RequireTopics(filename string) error {
 	var errs strict.ErrorList
+	if f := j.Fold; f != nil && len(j.Emit.Sinks) == 0 {
+		errs = append(errs, strict.Error{File: filename, Line: f.at.line, Column: f.at.column, What: "the fold's rows go nowhere: regions don't keep them for queries",
+			Expected: "emit: {sinks: [{kafka: {topic: out}}]}"})
+	}
 	for _, in := range j.Inputs {
 		if in.Format == CSV && in.Columns == nil {
 			errs = append(errs, strict.Error{File: filename, Line: in.at.line, Column: in.at.column,

@@ -20,7 +20,7 @@ func (j *Job) Loop() string {
 
 // counts reports whether a row of the job is a record that an input takes, for all that the file says.
 func (j *Job) counts(in *Input) bool {
-	if in.Format != JSON || in.Where != nil {
+	if in.Format != JSON || in.Where != nil || j.Fold != nil {
 		return false
 	}
 	members := []string{"window_start", "window_end"}

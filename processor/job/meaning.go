@@ -40,6 +40,10 @@ func (j *Job) items() []item {
 		if a.Arg != nil {
 			arg = a.Arg.canon
 		}
+		if j.Fold != nil {
+			meaning(fmt.Sprintf("sources[%d].takes", a.Input), "%s", arg)
+			continue
+		}
 		meaning(fmt.Sprintf("sources[%d].aggregates.%s", a.Input, a.Name), "%d %s(%s)", a.Op, a.Op, arg)
 	}
 	meaning("the order of aggregates", "%q", names)
@@ -54,6 +58,9 @@ func (j *Job) items() []item {
 	meaning("the order of derive", "%q", names)
 	if j.Having != nil {
 		meaning("having", "%s", j.Having.canon)
+	}
+	if j.Fold != nil {
+		j.Fold.items(meaning, inPlace)
 	}
 	inPlace("retention", "%d", j.Retention)
 	inPlace("max_session", "%d", j.MaxSession)

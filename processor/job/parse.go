@@ -76,8 +76,11 @@ type taken struct {
 }
 
 func (p *parser) root(root *yaml.Node) {
-	m := p.Fields(root, "the job", "name", "sources", "window", "allowed_lateness", "retention", "max_session", "start",
-		"derive", "having", "emit", "side_outputs", "schemas")
+	known := []string{"name", "sources", "window", "allowed_lateness", "retention", "max_session", "start", "derive", "having", "emit", "side_outputs", "schemas"}
+	if p.job.versions.fold > 0 {
+		known = append(known, "fold")
+	}
+	m := p.Fields(root, "the job", known...)
 	if root.Kind != yaml.MappingNode {
 		return
 	}
@@ -92,11 +95,12 @@ func (p *parser) root(root *yaml.Node) {
 	}
 	p.start = m["start"]
 	p.checkStart(p.start)
-	windowOK := false
-	if n, ok := p.Need(root, m, "the job", "window", windowExpected); ok {
-		windowOK = p.window(n)
+	if m["fold"].Given() {
+		p.fold(m)
+	} else {
+		n, ok := p.Need(root, m, "the job", "window", windowExpected)
+		p.horizons(m, ok && p.window(n))
 	}
-	p.horizons(m, windowOK)
 	p.schemaTexts(m["schemas"])
 	if n, ok := p.Need(root, m, "the job", "sources", "a list of sources"); ok {
 		p.sources(n)
@@ -105,6 +109,7 @@ func (p *parser) root(root *yaml.Node) {
 	p.derive(m)
 	if e := m["emit"]; e.Given() {
 		p.emit(e.Value)
+		p.foldEmit(e)
 	}
 	if s := m["side_outputs"]; s.Given() {
 		p.sideOutputs(s.Value)

@@ -26,6 +26,9 @@ func (j *Job) makeLabels() {
 // AppendRow appends r as one JSON object: its window, key, aggregates and derived values, and where asked for, its
 // revision and whether it is complete.
 func (j *Job) AppendRow(b []byte, r *Row, revision bool) []byte {
+	if j.Fold != nil {
+		return j.appendFolded(b, r)
+	}
 	b = appendBounds(b, r)
 	b = append(b, `,"key":`...)
 	b = j.AppendKey(b, r.KeyValues)

@@ -37,6 +37,7 @@ func (p *parser) source(n *yaml.Node, index int) {
 	if p.job.versions.process > 0 {
 		known = slices.Insert(known, slices.Index(known, "key"), "process")
 	}
+	known = p.foldMembers(known)
 	m := p.Fields(n, what, slices.Insert(known, slices.Index(known, "time"), p.job.versions.records.members()...)...)
 	if n.Kind != yaml.MappingNode {
 		return
@@ -76,7 +77,9 @@ func (p *parser) source(n *yaml.Node, index int) {
 		p.key(k, what+".key", after, &in)
 	}
 	in.FirstAggregate = len(p.job.Aggregates)
-	if a, ok := p.Need(n, m, what, "aggregates", aggregatesExpected); ok {
+	if p.job.Fold != nil {
+		p.events(n, m, what, after, index)
+	} else if a, ok := p.Need(n, m, what, "aggregates", aggregatesExpected); ok {
 		p.aggregates(a, what+".aggregates", after, index)
 	}
 	if in.Process != nil {

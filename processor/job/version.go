@@ -30,6 +30,8 @@ type versions struct {
 	past uint16
 	// process is 1 where a source may have a function.
 	process uint16
+	// fold is 1 where a job may have a fold.
+	fold uint16
 	// records says which formats, envelopes and fields of their own records may have.
 	records recordVersions
 	// window is 1 where a window may be cumulative, have an offset or a zone, or hop by what does not divide its length.
@@ -39,7 +41,7 @@ type versions struct {
 }
 
 var (
-	newestVersions = versions{records: newestRecordVersions, expression: 2, time: 2, csv: 2, extremes: 2, past: 1, process: 1, window: 1, pipe: 1}
+	newestVersions = versions{records: newestRecordVersions, expression: 2, time: 2, csv: 2, extremes: 2, past: 1, process: 1, window: 1, pipe: 1, fold: 1}
 	firstVersions  = versions{expression: 1, time: 1, csv: 1, extremes: 1}
 )
 
@@ -57,6 +59,9 @@ func (v versions) pins() map[string]uint16 {
 	}
 	if v.past > 0 {
 		all["max_past"] = v.past
+	}
+	if v.fold > 0 {
+		all["fold"] = v.fold
 	}
 	if v.process > 0 {
 		all["process"] = v.process
@@ -107,6 +112,8 @@ func versionsOf(pins []Pinned) versions {
 			v.window = p.Version
 		case "pipe":
 			v.pipe = p.Version
+		case "fold":
+			v.fold = p.Version
 		case "process":
 			v.process = p.Version
 		}
@@ -140,6 +147,9 @@ func (j *Job) Builtins() []Pinned {
 		}
 	}
 	use("expression")
+	if j.Fold != nil {
+		use("fold")
+	}
 	j.windowPins(use)
 	if j.Pipe != nil {
 		use("pipe")

@@ -57,6 +57,7 @@ var ErrDown = errors.New("the processor does not run")
 type Processor struct {
 	cfg   Config
 	calls chan *call
+	folds chan *foldCall
 	stop  context.CancelFunc
 	all   sync.WaitGroup
 
@@ -77,7 +78,7 @@ func Start(cfg Config) *Processor {
 		cfg.Deadline = defaultDeadline
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	p := &Processor{cfg: cfg, calls: make(chan *call), stop: stop}
+	p := &Processor{cfg: cfg, calls: make(chan *call), folds: make(chan *foldCall), stop: stop}
 	p.mu.changed, p.mu.paces, p.mu.answered = make(chan struct{}), make(map[string]int), make(map[string]bool)
 	for range max(cfg.Processes, 1) {
 		p.all.Go(func() { p.keep(ctx) })
@@ -222,6 +223,7 @@ func (p *Processor) live(closing context.Context) (served bool, err error) {
 		return false, fate(fmt.Errorf("it does not serve: %w", err))
 	}
 	p.tell(d, nil)
+	p.all.Go(func() { p.serveFolds(ctx, client, cancel) })
 	for {
 		failed, err := p.stream(ctx, client)
 		if len(failed) > 0 && resumable(err) {

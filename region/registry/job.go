@@ -54,6 +54,7 @@ func Builtins(format uint32) []job.Pinned {
 
 // brought has the format of what came later than the second one.
 var brought = map[job.Pinned]uint32{
+	{Name: "fold", Version: 1}:     5,
 	{Name: "max_past", Version: 1}: 3,
 	{Name: "process", Version: 1}:  4,
 	{Name: "pipe", Version: 1}:     5,

@@ -19,6 +19,9 @@ const cantCall = " can't call "
 
 // lacking returns which functions of a job this node can't call, and why.
 func (s *Server) lacking(ctx context.Context, j *job.Job) (problems []string) {
+	if j.Fold != nil {
+		return []string{"regions don't run a fold yet: watershed run does, over files"}
+	}
 	for _, in := range j.Inputs {
 		if in.Process == nil {
 			continue

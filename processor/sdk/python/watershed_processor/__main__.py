@@ -10,6 +10,7 @@ import sys
 from pathlib import Path
 from types import ModuleType
 
+from watershed_processor.folding import folds
 from watershed_processor.function import Mistake, advice, functions
 from watershed_processor.server import Service, serve
 
@@ -51,11 +52,11 @@ def load(file: Path) -> Service:
         if advice(error):
             raise Mistake(f"{error}{advice(error)}") from error
         raise
-    found = functions(vars(module))
-    if not found:
-        raise Mistake("no function in it is marked with @processor(version=1)")
+    found, folding = functions(vars(module)), folds(vars(module))
+    if not found and not folding:
+        raise Mistake("no function in it is marked with @processor(version=1) or @fold(version=1)")
     gc.freeze()
-    return Service(name, build(file.parent), found)
+    return Service(name, build(file.parent), found, folding)
 
 
 def build(folder: Path) -> str:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import errno
-from typing import Any
+from typing import Any, Callable
 
 from watershed_processor.function import Field, Function
 from watershed_processor.processor_pb2 import Column, MapRequest, MapResponse, Refusal
@@ -76,7 +76,7 @@ def call(function: Function, columns: list[list[Any]], count: int, refusals: Ref
         except Exception as error:
             if of_machine(error):
                 raise Broken from error
-            reason = describe(function, error)
+            reason = describe(function.call, error)
         refusals[records[len(answers)]] = reason
         answers.append(None)
     if len(answers) == count:
@@ -100,9 +100,9 @@ def of_machine(error: BaseException | None) -> bool:
     return False
 
 
-def describe(function: Function, error: Exception) -> str:
+def describe(function: Callable[..., Any], error: Exception) -> str:
     """Puts the line of the function's file first: what is long is cut."""
-    file, line = function.call.__code__.co_filename, 0
+    file, line = function.__code__.co_filename, 0
     trace = error.__traceback__
     while trace is not None:
         if trace.tb_frame.f_code.co_filename == file:

@@ -33,16 +33,18 @@ class DescribeRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class DescribeResponse(_message.Message):
-    __slots__ = ["build", "functions", "name", "sdk"]
+    __slots__ = ["build", "folds", "functions", "name", "sdk"]
     BUILD_FIELD_NUMBER: _ClassVar[int]
+    FOLDS_FIELD_NUMBER: _ClassVar[int]
     FUNCTIONS_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     SDK_FIELD_NUMBER: _ClassVar[int]
     build: str
+    folds: _containers.RepeatedCompositeFieldContainer[Function]
     functions: _containers.RepeatedCompositeFieldContainer[Function]
     name: str
     sdk: str
-    def __init__(self, name: _Optional[str] = ..., functions: _Optional[_Iterable[_Union[Function, _Mapping]]] = ..., sdk: _Optional[str] = ..., build: _Optional[str] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., functions: _Optional[_Iterable[_Union[Function, _Mapping]]] = ..., sdk: _Optional[str] = ..., build: _Optional[str] = ..., folds: _Optional[_Iterable[_Union[Function, _Mapping]]] = ...) -> None: ...
 
 class Field(_message.Message):
     __slots__ = ["name", "type"]
@@ -51,6 +53,70 @@ class Field(_message.Message):
     name: str
     type: Type
     def __init__(self, name: _Optional[str] = ..., type: _Optional[_Union[Type, str]] = ...) -> None: ...
+
+class FoldKey(_message.Message):
+    __slots__ = ["end", "events", "key", "state", "timers"]
+    END_FIELD_NUMBER: _ClassVar[int]
+    EVENTS_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    TIMERS_FIELD_NUMBER: _ClassVar[int]
+    end: int
+    events: int
+    key: str
+    state: bytes
+    timers: _containers.RepeatedCompositeFieldContainer[Timer]
+    def __init__(self, key: _Optional[str] = ..., state: _Optional[bytes] = ..., timers: _Optional[_Iterable[_Union[Timer, _Mapping]]] = ..., events: _Optional[int] = ..., end: _Optional[int] = ...) -> None: ...
+
+class FoldRefusal(_message.Message):
+    __slots__ = ["event", "reason", "timer"]
+    EVENT_FIELD_NUMBER: _ClassVar[int]
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    TIMER_FIELD_NUMBER: _ClassVar[int]
+    event: int
+    reason: str
+    timer: str
+    def __init__(self, event: _Optional[int] = ..., timer: _Optional[str] = ..., reason: _Optional[str] = ...) -> None: ...
+
+class FoldRequest(_message.Message):
+    __slots__ = ["function", "keys", "places", "takes", "times", "version"]
+    FUNCTION_FIELD_NUMBER: _ClassVar[int]
+    KEYS_FIELD_NUMBER: _ClassVar[int]
+    PLACES_FIELD_NUMBER: _ClassVar[int]
+    TAKES_FIELD_NUMBER: _ClassVar[int]
+    TIMES_FIELD_NUMBER: _ClassVar[int]
+    VERSION_FIELD_NUMBER: _ClassVar[int]
+    function: str
+    keys: _containers.RepeatedCompositeFieldContainer[FoldKey]
+    places: Column
+    takes: _containers.RepeatedCompositeFieldContainer[Column]
+    times: Column
+    version: int
+    def __init__(self, function: _Optional[str] = ..., version: _Optional[int] = ..., keys: _Optional[_Iterable[_Union[FoldKey, _Mapping]]] = ..., times: _Optional[_Union[Column, _Mapping]] = ..., places: _Optional[_Union[Column, _Mapping]] = ..., takes: _Optional[_Iterable[_Union[Column, _Mapping]]] = ...) -> None: ...
+
+class FoldResponse(_message.Message):
+    __slots__ = ["gives", "keys", "times"]
+    GIVES_FIELD_NUMBER: _ClassVar[int]
+    KEYS_FIELD_NUMBER: _ClassVar[int]
+    TIMES_FIELD_NUMBER: _ClassVar[int]
+    gives: _containers.RepeatedCompositeFieldContainer[Column]
+    keys: _containers.RepeatedCompositeFieldContainer[FoldedKey]
+    times: Column
+    def __init__(self, keys: _Optional[_Iterable[_Union[FoldedKey, _Mapping]]] = ..., times: _Optional[_Union[Column, _Mapping]] = ..., gives: _Optional[_Iterable[_Union[Column, _Mapping]]] = ...) -> None: ...
+
+class FoldedKey(_message.Message):
+    __slots__ = ["events", "refusals", "rows", "state", "timers"]
+    EVENTS_FIELD_NUMBER: _ClassVar[int]
+    REFUSALS_FIELD_NUMBER: _ClassVar[int]
+    ROWS_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    TIMERS_FIELD_NUMBER: _ClassVar[int]
+    events: int
+    refusals: _containers.RepeatedCompositeFieldContainer[FoldRefusal]
+    rows: int
+    state: bytes
+    timers: _containers.RepeatedCompositeFieldContainer[Timer]
+    def __init__(self, state: _Optional[bytes] = ..., timers: _Optional[_Iterable[_Union[Timer, _Mapping]]] = ..., events: _Optional[int] = ..., rows: _Optional[int] = ..., refusals: _Optional[_Iterable[_Union[FoldRefusal, _Mapping]]] = ...) -> None: ...
 
 class Function(_message.Message):
     __slots__ = ["gives", "max_batch", "name", "takes", "version"]
@@ -97,6 +163,14 @@ class Refusal(_message.Message):
     reason: str
     record: int
     def __init__(self, record: _Optional[int] = ..., reason: _Optional[str] = ...) -> None: ...
+
+class Timer(_message.Message):
+    __slots__ = ["at", "name"]
+    AT_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    at: int
+    name: str
+    def __init__(self, name: _Optional[str] = ..., at: _Optional[int] = ...) -> None: ...
 
 class Type(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = []

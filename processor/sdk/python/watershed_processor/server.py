@@ -10,11 +10,13 @@ import threading
 import traceback
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, NoReturn
+from typing import Any, NoReturn, TypeVar
 
 import grpc
 
+from watershed_processor import step
 from watershed_processor.batch import Broken, Misfit, answer
+from watershed_processor.folding import Fold
 from watershed_processor.function import Field, Function
 from watershed_processor.processor_pb2 import (
     TYPE_BOOL,
@@ -24,6 +26,8 @@ from watershed_processor.processor_pb2 import (
     TYPE_TEXT,
     DescribeRequest,
     DescribeResponse,
+    FoldRequest,
+    FoldResponse,
     MapRequest,
     MapResponse,
 )
@@ -34,22 +38,26 @@ SERVICE = "watershed.processor.v1.ProcessorService"
 TYPES = {str: TYPE_TEXT, int: TYPE_INT, float: TYPE_FLOAT, bool: TYPE_BOOL, bytes: TYPE_BYTES}
 LARGEST = 64 << 20  # bytes of a request
 
+Served = TypeVar("Served", Function, Fold)
+
 
 class Other(Exception):
     """The request means another function, or another version, than there is."""
 
 
 class Service:
-    def __init__(self, name: str, build: str, functions: dict[str, Function]) -> None:
+    def __init__(self, name: str, build: str, functions: dict[str, Function], folds: dict[str, Fold]) -> None:
         self.name = name
         self.build = build
         self.functions = functions
+        self.folds = folds
         self.turn = threading.Lock()  # a batch of a stream that has ended may be under way when the next one begins
 
     def describe(self, request: DescribeRequest, context: grpc.ServicerContext) -> DescribeResponse:
         return DescribeResponse(
             name=self.name,
             functions=map(message, self.functions.values()),
+            folds=map(message, self.folds.values()),
             sdk=f"Python {sys.version.split()[0]}",
             build=self.build,
         )
@@ -57,7 +65,7 @@ class Service:
     def map(self, requests: Iterator[MapRequest], context: grpc.ServicerContext) -> Iterator[MapResponse]:
         for request in requests:
             try:
-                function = self.called(request)
+                function = self.called(request, self.functions)
                 with self.turn:
                     response = answer(function, request)
             except Other as error:
@@ -68,9 +76,21 @@ class Service:
                 end(error)
             yield response
 
-    def called(self, request: MapRequest) -> Function:
+    def fold(self, request: FoldRequest, context: grpc.ServicerContext) -> FoldResponse:
+        try:
+            fold = self.called(request, self.folds)
+            with self.turn:
+                return step.answer(fold, request)
+        except Other as error:
+            context.abort(grpc.StatusCode.FAILED_PRECONDITION, str(error))
+        except Misfit as error:
+            context.abort(grpc.StatusCode.INVALID_ARGUMENT, f"{self.name}.{request.function}: {error}")
+        except BaseException as error:
+            end(error)
+
+    def called(self, request: MapRequest | FoldRequest, among: dict[str, Served]) -> Served:
         name = f"{self.name}.{request.function}"
-        function = self.functions.get(request.function)
+        function = among.get(request.function)
         if function is None:
             raise Other(f"{self.name} has no function {request.function}")
         if request.version != function.version:
@@ -80,11 +100,11 @@ class Service:
         return function
 
 
-def message(function: Function) -> FunctionMessage:
+def message(function: Function | Fold) -> FunctionMessage:
     return FunctionMessage(
         name=function.name,
         version=function.version,
-        max_batch=function.max_batch,
+        max_batch=function.max_batch if isinstance(function, Function) else 0,
         takes=fields(function.takes),
         gives=fields(function.gives),
     )
@@ -112,7 +132,8 @@ def serve(service: Service, socket: str) -> None:
         service.describe, DescribeRequest.FromString, DescribeResponse.SerializeToString
     )
     map_ = grpc.stream_stream_rpc_method_handler(service.map, MapRequest.FromString, MapResponse.SerializeToString)
-    handlers: dict[str, grpc.RpcMethodHandler[Any, Any]] = {"Describe": describe, "Map": map_}
+    fold = grpc.unary_unary_rpc_method_handler(service.fold, FoldRequest.FromString, FoldResponse.SerializeToString)
+    handlers: dict[str, grpc.RpcMethodHandler[Any, Any]] = {"Describe": describe, "Map": map_, "Fold": fold}
     server.add_generic_rpc_handlers((grpc.method_handlers_generic_handler(SERVICE, handlers),))
     server.add_insecure_port(f"unix:{socket}")
     server.start()

@@ -20,6 +20,7 @@ export namespace watershed {
                 functions?: (watershed.processor.v1.IFunction[]|null);
                 sdk?: (string|null);
                 build?: (string|null);
+                folds?: (watershed.processor.v1.IFunction[]|null);
             }
 
             class DescribeResponse implements IDescribeResponse {
@@ -28,6 +29,7 @@ export namespace watershed {
                 public functions: watershed.processor.v1.IFunction[];
                 public sdk: string;
                 public build: string;
+                public folds: watershed.processor.v1.IFunction[];
                 public static encode(message: watershed.processor.v1.IDescribeResponse, writer?: $protobuf.Writer): $protobuf.Writer;
                 public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.DescribeResponse;
             }
@@ -139,6 +141,108 @@ export namespace watershed {
                 public reason: string;
                 public static encode(message: watershed.processor.v1.IRefusal, writer?: $protobuf.Writer): $protobuf.Writer;
                 public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.Refusal;
+            }
+
+            interface IFoldRequest {
+                "function"?: (string|null);
+                version?: (number|null);
+                keys?: (watershed.processor.v1.IFoldKey[]|null);
+                times?: (watershed.processor.v1.IColumn|null);
+                places?: (watershed.processor.v1.IColumn|null);
+                takes?: (watershed.processor.v1.IColumn[]|null);
+            }
+
+            class FoldRequest implements IFoldRequest {
+                constructor(properties?: watershed.processor.v1.IFoldRequest);
+                public function: string;
+                public version: number;
+                public keys: watershed.processor.v1.IFoldKey[];
+                public times?: (watershed.processor.v1.IColumn|null);
+                public places?: (watershed.processor.v1.IColumn|null);
+                public takes: watershed.processor.v1.IColumn[];
+                public static encode(message: watershed.processor.v1.IFoldRequest, writer?: $protobuf.Writer): $protobuf.Writer;
+                public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.FoldRequest;
+            }
+
+            interface IFoldKey {
+                key?: (string|null);
+                state?: (Uint8Array|null);
+                timers?: (watershed.processor.v1.ITimer[]|null);
+                events?: (number|null);
+                end?: (number|Long|null);
+            }
+
+            class FoldKey implements IFoldKey {
+                constructor(properties?: watershed.processor.v1.IFoldKey);
+                public key: string;
+                public state: Uint8Array;
+                public timers: watershed.processor.v1.ITimer[];
+                public events: number;
+                public end: (number|Long);
+                public static encode(message: watershed.processor.v1.IFoldKey, writer?: $protobuf.Writer): $protobuf.Writer;
+                public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.FoldKey;
+            }
+
+            interface ITimer {
+                name?: (string|null);
+                at?: (number|Long|null);
+            }
+
+            class Timer implements ITimer {
+                constructor(properties?: watershed.processor.v1.ITimer);
+                public name: string;
+                public at: (number|Long);
+                public static encode(message: watershed.processor.v1.ITimer, writer?: $protobuf.Writer): $protobuf.Writer;
+                public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.Timer;
+            }
+
+            interface IFoldResponse {
+                keys?: (watershed.processor.v1.IFoldedKey[]|null);
+                times?: (watershed.processor.v1.IColumn|null);
+                gives?: (watershed.processor.v1.IColumn[]|null);
+            }
+
+            class FoldResponse implements IFoldResponse {
+                constructor(properties?: watershed.processor.v1.IFoldResponse);
+                public keys: watershed.processor.v1.IFoldedKey[];
+                public times?: (watershed.processor.v1.IColumn|null);
+                public gives: watershed.processor.v1.IColumn[];
+                public static encode(message: watershed.processor.v1.IFoldResponse, writer?: $protobuf.Writer): $protobuf.Writer;
+                public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.FoldResponse;
+            }
+
+            interface IFoldedKey {
+                state?: (Uint8Array|null);
+                timers?: (watershed.processor.v1.ITimer[]|null);
+                events?: (number|null);
+                rows?: (number|null);
+                refusals?: (watershed.processor.v1.IFoldRefusal[]|null);
+            }
+
+            class FoldedKey implements IFoldedKey {
+                constructor(properties?: watershed.processor.v1.IFoldedKey);
+                public state: Uint8Array;
+                public timers: watershed.processor.v1.ITimer[];
+                public events: number;
+                public rows: number;
+                public refusals: watershed.processor.v1.IFoldRefusal[];
+                public static encode(message: watershed.processor.v1.IFoldedKey, writer?: $protobuf.Writer): $protobuf.Writer;
+                public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.FoldedKey;
+            }
+
+            interface IFoldRefusal {
+                event?: (number|null);
+                timer?: (string|null);
+                reason?: (string|null);
+            }
+
+            class FoldRefusal implements IFoldRefusal {
+                constructor(properties?: watershed.processor.v1.IFoldRefusal);
+                public event: number;
+                public timer: string;
+                public reason: string;
+                public static encode(message: watershed.processor.v1.IFoldRefusal, writer?: $protobuf.Writer): $protobuf.Writer;
+                public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.FoldRefusal;
             }
         }
     }

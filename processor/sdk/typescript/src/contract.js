@@ -83,6 +83,7 @@ export const watershed = $root.watershed = (() => {
 
                 function DescribeResponse(properties) {
                     this.functions = [];
+                    this.folds = [];
                     if (properties)
                         for (let keys = Object.keys(properties), i = 0; i < keys.length; ++i)
                             if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -96,6 +97,8 @@ export const watershed = $root.watershed = (() => {
                 DescribeResponse.prototype.sdk = "";
 
                 DescribeResponse.prototype.build = "";
+
+                DescribeResponse.prototype.folds = $util.emptyArray;
 
                 DescribeResponse.encode = function encode(message, writer, q) {
                     if (!writer)
@@ -113,6 +116,9 @@ export const watershed = $root.watershed = (() => {
                         writer.uint32(/* id 3, wireType 2 =*/26).string(message.sdk);
                     if (message.build != null && Object.hasOwnProperty.call(message, "build"))
                         writer.uint32(/* id 4, wireType 2 =*/34).string(message.build);
+                    if (message.folds != null && message.folds.length)
+                        for (let i = 0; i < message.folds.length; ++i)
+                            $root.watershed.processor.v1.Function.encode(message.folds[i], writer.uint32(/* id 10, wireType 2 =*/82).fork(), q + 1).ldelim();
                     return writer;
                 };
 
@@ -155,6 +161,12 @@ export const watershed = $root.watershed = (() => {
                             }
                         case 4: {
                                 message.build = reader.string();
+                                break;
+                            }
+                        case 10: {
+                                if (!(message.folds && message.folds.length))
+                                    message.folds = [];
+                                message.folds.push($root.watershed.processor.v1.Function.decode(reader, reader.uint32(), undefined, long + 1));
                                 break;
                             }
                         default:
@@ -784,6 +796,580 @@ export const watershed = $root.watershed = (() => {
                 };
 
                 return Refusal;
+            })();
+
+            v1.FoldRequest = (function() {
+
+
+                function FoldRequest(properties) {
+                    this.keys = [];
+                    this.takes = [];
+                    if (properties)
+                        for (let keys = Object.keys(properties), i = 0; i < keys.length; ++i)
+                            if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                                this[keys[i]] = properties[keys[i]];
+                }
+
+                FoldRequest.prototype["function"] = "";
+
+                FoldRequest.prototype.version = 0;
+
+                FoldRequest.prototype.keys = $util.emptyArray;
+
+                FoldRequest.prototype.times = null;
+
+                FoldRequest.prototype.places = null;
+
+                FoldRequest.prototype.takes = $util.emptyArray;
+
+                FoldRequest.encode = function encode(message, writer, q) {
+                    if (!writer)
+                        writer = $Writer.create();
+                    if (q === undefined)
+                        q = 0;
+                    if (q > $util.recursionLimit)
+                        throw Error("max depth exceeded");
+                    if (message["function"] != null && Object.hasOwnProperty.call(message, "function"))
+                        writer.uint32(/* id 1, wireType 2 =*/10).string(message["function"]);
+                    if (message.version != null && Object.hasOwnProperty.call(message, "version"))
+                        writer.uint32(/* id 2, wireType 0 =*/16).uint32(message.version);
+                    if (message.keys != null && message.keys.length)
+                        for (let i = 0; i < message.keys.length; ++i)
+                            $root.watershed.processor.v1.FoldKey.encode(message.keys[i], writer.uint32(/* id 3, wireType 2 =*/26).fork(), q + 1).ldelim();
+                    if (message.times != null && Object.hasOwnProperty.call(message, "times"))
+                        $root.watershed.processor.v1.Column.encode(message.times, writer.uint32(/* id 4, wireType 2 =*/34).fork(), q + 1).ldelim();
+                    if (message.places != null && Object.hasOwnProperty.call(message, "places"))
+                        $root.watershed.processor.v1.Column.encode(message.places, writer.uint32(/* id 5, wireType 2 =*/42).fork(), q + 1).ldelim();
+                    if (message.takes != null && message.takes.length)
+                        for (let i = 0; i < message.takes.length; ++i)
+                            $root.watershed.processor.v1.Column.encode(message.takes[i], writer.uint32(/* id 6, wireType 2 =*/50).fork(), q + 1).ldelim();
+                    return writer;
+                };
+
+                FoldRequest.decode = function decode(reader, length, error, long) {
+                    if (!(reader instanceof $Reader))
+                        reader = $Reader.create(reader);
+                    if (long === undefined)
+                        long = 0;
+                    if (long > $Reader.recursionLimit)
+                        throw Error("maximum nesting depth exceeded");
+                    let end, message;
+                    if (length === undefined)
+                        end = reader.len;
+                    else {
+                        end = reader.pos + length;
+                        if (end > reader.len)
+                            throw RangeError("index out of range");
+                        length = reader.len;
+                        reader.len = end;
+                    }
+                    message = new $root.watershed.processor.v1.FoldRequest();
+                    while (reader.pos < end) {
+                        let tag = reader.uint32();
+                        if (tag === error)
+                            break;
+                        switch (tag >>> 3) {
+                        case 1: {
+                                message["function"] = reader.string();
+                                break;
+                            }
+                        case 2: {
+                                message.version = reader.uint32();
+                                break;
+                            }
+                        case 3: {
+                                if (!(message.keys && message.keys.length))
+                                    message.keys = [];
+                                message.keys.push($root.watershed.processor.v1.FoldKey.decode(reader, reader.uint32(), undefined, long + 1));
+                                break;
+                            }
+                        case 4: {
+                                message.times = $root.watershed.processor.v1.Column.decode(reader, reader.uint32(), undefined, long + 1);
+                                break;
+                            }
+                        case 5: {
+                                message.places = $root.watershed.processor.v1.Column.decode(reader, reader.uint32(), undefined, long + 1);
+                                break;
+                            }
+                        case 6: {
+                                if (!(message.takes && message.takes.length))
+                                    message.takes = [];
+                                message.takes.push($root.watershed.processor.v1.Column.decode(reader, reader.uint32(), undefined, long + 1));
+                                break;
+                            }
+                        default:
+                            reader.skipType(tag & 7, long);
+                            break;
+                        }
+                    }
+                    if (length !== undefined) {
+                        if (reader.pos !== end)
+                            throw RangeError("index out of range");
+                        reader.len = length;
+                    }
+                    return message;
+                };
+
+                return FoldRequest;
+            })();
+
+            v1.FoldKey = (function() {
+
+
+                function FoldKey(properties) {
+                    this.timers = [];
+                    if (properties)
+                        for (let keys = Object.keys(properties), i = 0; i < keys.length; ++i)
+                            if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                                this[keys[i]] = properties[keys[i]];
+                }
+
+                FoldKey.prototype.key = "";
+
+                FoldKey.prototype.state = $util.newBuffer([]);
+
+                FoldKey.prototype.timers = $util.emptyArray;
+
+                FoldKey.prototype.events = 0;
+
+                FoldKey.prototype.end = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+
+                FoldKey.encode = function encode(message, writer, q) {
+                    if (!writer)
+                        writer = $Writer.create();
+                    if (q === undefined)
+                        q = 0;
+                    if (q > $util.recursionLimit)
+                        throw Error("max depth exceeded");
+                    if (message.key != null && Object.hasOwnProperty.call(message, "key"))
+                        writer.uint32(/* id 1, wireType 2 =*/10).string(message.key);
+                    if (message.state != null && Object.hasOwnProperty.call(message, "state"))
+                        writer.uint32(/* id 2, wireType 2 =*/18).bytes(message.state);
+                    if (message.timers != null && message.timers.length)
+                        for (let i = 0; i < message.timers.length; ++i)
+                            $root.watershed.processor.v1.Timer.encode(message.timers[i], writer.uint32(/* id 3, wireType 2 =*/26).fork(), q + 1).ldelim();
+                    if (message.events != null && Object.hasOwnProperty.call(message, "events"))
+                        writer.uint32(/* id 4, wireType 0 =*/32).uint32(message.events);
+                    if (message.end != null && Object.hasOwnProperty.call(message, "end"))
+                        writer.uint32(/* id 5, wireType 0 =*/40).int64(message.end);
+                    return writer;
+                };
+
+                FoldKey.decode = function decode(reader, length, error, long) {
+                    if (!(reader instanceof $Reader))
+                        reader = $Reader.create(reader);
+                    if (long === undefined)
+                        long = 0;
+                    if (long > $Reader.recursionLimit)
+                        throw Error("maximum nesting depth exceeded");
+                    let end, message;
+                    if (length === undefined)
+                        end = reader.len;
+                    else {
+                        end = reader.pos + length;
+                        if (end > reader.len)
+                            throw RangeError("index out of range");
+                        length = reader.len;
+                        reader.len = end;
+                    }
+                    message = new $root.watershed.processor.v1.FoldKey();
+                    while (reader.pos < end) {
+                        let tag = reader.uint32();
+                        if (tag === error)
+                            break;
+                        switch (tag >>> 3) {
+                        case 1: {
+                                message.key = reader.string();
+                                break;
+                            }
+                        case 2: {
+                                message.state = reader.bytes();
+                                break;
+                            }
+                        case 3: {
+                                if (!(message.timers && message.timers.length))
+                                    message.timers = [];
+                                message.timers.push($root.watershed.processor.v1.Timer.decode(reader, reader.uint32(), undefined, long + 1));
+                                break;
+                            }
+                        case 4: {
+                                message.events = reader.uint32();
+                                break;
+                            }
+                        case 5: {
+                                message.end = reader.int64();
+                                break;
+                            }
+                        default:
+                            reader.skipType(tag & 7, long);
+                            break;
+                        }
+                    }
+                    if (length !== undefined) {
+                        if (reader.pos !== end)
+                            throw RangeError("index out of range");
+                        reader.len = length;
+                    }
+                    return message;
+                };
+
+                return FoldKey;
+            })();
+
+            v1.Timer = (function() {
+
+
+                function Timer(properties) {
+                    if (properties)
+                        for (let keys = Object.keys(properties), i = 0; i < keys.length; ++i)
+                            if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                                this[keys[i]] = properties[keys[i]];
+                }
+
+                Timer.prototype.name = "";
+
+                Timer.prototype.at = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+
+                Timer.encode = function encode(message, writer, q) {
+                    if (!writer)
+                        writer = $Writer.create();
+                    if (q === undefined)
+                        q = 0;
+                    if (q > $util.recursionLimit)
+                        throw Error("max depth exceeded");
+                    if (message.name != null && Object.hasOwnProperty.call(message, "name"))
+                        writer.uint32(/* id 1, wireType 2 =*/10).string(message.name);
+                    if (message.at != null && Object.hasOwnProperty.call(message, "at"))
+                        writer.uint32(/* id 2, wireType 0 =*/16).int64(message.at);
+                    return writer;
+                };
+
+                Timer.decode = function decode(reader, length, error, long) {
+                    if (!(reader instanceof $Reader))
+                        reader = $Reader.create(reader);
+                    if (long === undefined)
+                        long = 0;
+                    if (long > $Reader.recursionLimit)
+                        throw Error("maximum nesting depth exceeded");
+                    let end, message;
+                    if (length === undefined)
+                        end = reader.len;
+                    else {
+                        end = reader.pos + length;
+                        if (end > reader.len)
+                            throw RangeError("index out of range");
+                        length = reader.len;
+                        reader.len = end;
+                    }
+                    message = new $root.watershed.processor.v1.Timer();
+                    while (reader.pos < end) {
+                        let tag = reader.uint32();
+                        if (tag === error)
+                            break;
+                        switch (tag >>> 3) {
+                        case 1: {
+                                message.name = reader.string();
+                                break;
+                            }
+                        case 2: {
+                                message.at = reader.int64();
+                                break;
+                            }
+                        default:
+                            reader.skipType(tag & 7, long);
+                            break;
+                        }
+                    }
+                    if (length !== undefined) {
+                        if (reader.pos !== end)
+                            throw RangeError("index out of range");
+                        reader.len = length;
+                    }
+                    return message;
+                };
+
+                return Timer;
+            })();
+
+            v1.FoldResponse = (function() {
+
+
+                function FoldResponse(properties) {
+                    this.keys = [];
+                    this.gives = [];
+                    if (properties)
+                        for (let keys = Object.keys(properties), i = 0; i < keys.length; ++i)
+                            if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                                this[keys[i]] = properties[keys[i]];
+                }
+
+                FoldResponse.prototype.keys = $util.emptyArray;
+
+                FoldResponse.prototype.times = null;
+
+                FoldResponse.prototype.gives = $util.emptyArray;
+
+                FoldResponse.encode = function encode(message, writer, q) {
+                    if (!writer)
+                        writer = $Writer.create();
+                    if (q === undefined)
+                        q = 0;
+                    if (q > $util.recursionLimit)
+                        throw Error("max depth exceeded");
+                    if (message.keys != null && message.keys.length)
+                        for (let i = 0; i < message.keys.length; ++i)
+                            $root.watershed.processor.v1.FoldedKey.encode(message.keys[i], writer.uint32(/* id 1, wireType 2 =*/10).fork(), q + 1).ldelim();
+                    if (message.times != null && Object.hasOwnProperty.call(message, "times"))
+                        $root.watershed.processor.v1.Column.encode(message.times, writer.uint32(/* id 2, wireType 2 =*/18).fork(), q + 1).ldelim();
+                    if (message.gives != null && message.gives.length)
+                        for (let i = 0; i < message.gives.length; ++i)
+                            $root.watershed.processor.v1.Column.encode(message.gives[i], writer.uint32(/* id 3, wireType 2 =*/26).fork(), q + 1).ldelim();
+                    return writer;
+                };
+
+                FoldResponse.decode = function decode(reader, length, error, long) {
+                    if (!(reader instanceof $Reader))
+                        reader = $Reader.create(reader);
+                    if (long === undefined)
+                        long = 0;
+                    if (long > $Reader.recursionLimit)
+                        throw Error("maximum nesting depth exceeded");
+                    let end, message;
+                    if (length === undefined)
+                        end = reader.len;
+                    else {
+                        end = reader.pos + length;
+                        if (end > reader.len)
+                            throw RangeError("index out of range");
+                        length = reader.len;
+                        reader.len = end;
+                    }
+                    message = new $root.watershed.processor.v1.FoldResponse();
+                    while (reader.pos < end) {
+                        let tag = reader.uint32();
+                        if (tag === error)
+                            break;
+                        switch (tag >>> 3) {
+                        case 1: {
+                                if (!(message.keys && message.keys.length))
+                                    message.keys = [];
+                                message.keys.push($root.watershed.processor.v1.FoldedKey.decode(reader, reader.uint32(), undefined, long + 1));
+                                break;
+                            }
+                        case 2: {
+                                message.times = $root.watershed.processor.v1.Column.decode(reader, reader.uint32(), undefined, long + 1);
+                                break;
+                            }
+                        case 3: {
+                                if (!(message.gives && message.gives.length))
+                                    message.gives = [];
+                                message.gives.push($root.watershed.processor.v1.Column.decode(reader, reader.uint32(), undefined, long + 1));
+                                break;
+                            }
+                        default:
+                            reader.skipType(tag & 7, long);
+                            break;
+                        }
+                    }
+                    if (length !== undefined) {
+                        if (reader.pos !== end)
+                            throw RangeError("index out of range");
+                        reader.len = length;
+                    }
+                    return message;
+                };
+
+                return FoldResponse;
+            })();
+
+            v1.FoldedKey = (function() {
+
+
+                function FoldedKey(properties) {
+                    this.timers = [];
+                    this.refusals = [];
+                    if (properties)
+                        for (let keys = Object.keys(properties), i = 0; i < keys.length; ++i)
+                            if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                                this[keys[i]] = properties[keys[i]];
+                }
+
+                FoldedKey.prototype.state = $util.newBuffer([]);
+
+                FoldedKey.prototype.timers = $util.emptyArray;
+
+                FoldedKey.prototype.events = 0;
+
+                FoldedKey.prototype.rows = 0;
+
+                FoldedKey.prototype.refusals = $util.emptyArray;
+
+                FoldedKey.encode = function encode(message, writer, q) {
+                    if (!writer)
+                        writer = $Writer.create();
+                    if (q === undefined)
+                        q = 0;
+                    if (q > $util.recursionLimit)
+                        throw Error("max depth exceeded");
+                    if (message.state != null && Object.hasOwnProperty.call(message, "state"))
+                        writer.uint32(/* id 1, wireType 2 =*/10).bytes(message.state);
+                    if (message.timers != null && message.timers.length)
+                        for (let i = 0; i < message.timers.length; ++i)
+                            $root.watershed.processor.v1.Timer.encode(message.timers[i], writer.uint32(/* id 2, wireType 2 =*/18).fork(), q + 1).ldelim();
+                    if (message.events != null && Object.hasOwnProperty.call(message, "events"))
+                        writer.uint32(/* id 3, wireType 0 =*/24).uint32(message.events);
+                    if (message.rows != null && Object.hasOwnProperty.call(message, "rows"))
+                        writer.uint32(/* id 4, wireType 0 =*/32).uint32(message.rows);
+                    if (message.refusals != null && message.refusals.length)
+                        for (let i = 0; i < message.refusals.length; ++i)
+                            $root.watershed.processor.v1.FoldRefusal.encode(message.refusals[i], writer.uint32(/* id 5, wireType 2 =*/42).fork(), q + 1).ldelim();
+                    return writer;
+                };
+
+                FoldedKey.decode = function decode(reader, length, error, long) {
+                    if (!(reader instanceof $Reader))
+                        reader = $Reader.create(reader);
+                    if (long === undefined)
+                        long = 0;
+                    if (long > $Reader.recursionLimit)
+                        throw Error("maximum nesting depth exceeded");
+                    let end, message;
+                    if (length === undefined)
+                        end = reader.len;
+                    else {
+                        end = reader.pos + length;
+                        if (end > reader.len)
+                            throw RangeError("index out of range");
+                        length = reader.len;
+                        reader.len = end;
+                    }
+                    message = new $root.watershed.processor.v1.FoldedKey();
+                    while (reader.pos < end) {
+                        let tag = reader.uint32();
+                        if (tag === error)
+                            break;
+                        switch (tag >>> 3) {
+                        case 1: {
+                                message.state = reader.bytes();
+                                break;
+                            }
+                        case 2: {
+                                if (!(message.timers && message.timers.length))
+                                    message.timers = [];
+                                message.timers.push($root.watershed.processor.v1.Timer.decode(reader, reader.uint32(), undefined, long + 1));
+                                break;
+                            }
+                        case 3: {
+                                message.events = reader.uint32();
+                                break;
+                            }
+                        case 4: {
+                                message.rows = reader.uint32();
+                                break;
+                            }
+                        case 5: {
+                                if (!(message.refusals && message.refusals.length))
+                                    message.refusals = [];
+                                message.refusals.push($root.watershed.processor.v1.FoldRefusal.decode(reader, reader.uint32(), undefined, long + 1));
+                                break;
+                            }
+                        default:
+                            reader.skipType(tag & 7, long);
+                            break;
+                        }
+                    }
+                    if (length !== undefined) {
+                        if (reader.pos !== end)
+                            throw RangeError("index out of range");
+                        reader.len = length;
+                    }
+                    return message;
+                };
+
+                return FoldedKey;
+            })();
+
+            v1.FoldRefusal = (function() {
+
+
+                function FoldRefusal(properties) {
+                    if (properties)
+                        for (let keys = Object.keys(properties), i = 0; i < keys.length; ++i)
+                            if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                                this[keys[i]] = properties[keys[i]];
+                }
+
+                FoldRefusal.prototype.event = 0;
+
+                FoldRefusal.prototype.timer = "";
+
+                FoldRefusal.prototype.reason = "";
+
+                FoldRefusal.encode = function encode(message, writer, q) {
+                    if (!writer)
+                        writer = $Writer.create();
+                    if (q === undefined)
+                        q = 0;
+                    if (q > $util.recursionLimit)
+                        throw Error("max depth exceeded");
+                    if (message.event != null && Object.hasOwnProperty.call(message, "event"))
+                        writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.event);
+                    if (message.timer != null && Object.hasOwnProperty.call(message, "timer"))
+                        writer.uint32(/* id 2, wireType 2 =*/18).string(message.timer);
+                    if (message.reason != null && Object.hasOwnProperty.call(message, "reason"))
+                        writer.uint32(/* id 3, wireType 2 =*/26).string(message.reason);
+                    return writer;
+                };
+
+                FoldRefusal.decode = function decode(reader, length, error, long) {
+                    if (!(reader instanceof $Reader))
+                        reader = $Reader.create(reader);
+                    if (long === undefined)
+                        long = 0;
+                    if (long > $Reader.recursionLimit)
+                        throw Error("maximum nesting depth exceeded");
+                    let end, message;
+                    if (length === undefined)
+                        end = reader.len;
+                    else {
+                        end = reader.pos + length;
+                        if (end > reader.len)
+                            throw RangeError("index out of range");
+                        length = reader.len;
+                        reader.len = end;
+                    }
+                    message = new $root.watershed.processor.v1.FoldRefusal();
+                    while (reader.pos < end) {
+                        let tag = reader.uint32();
+                        if (tag === error)
+                            break;
+                        switch (tag >>> 3) {
+                        case 1: {
+                                message.event = reader.uint32();
+                                break;
+                            }
+                        case 2: {
+                                message.timer = reader.string();
+                                break;
+                            }
+                        case 3: {
+                                message.reason = reader.string();
+                                break;
+                            }
+                        default:
+                            reader.skipType(tag & 7, long);
+                            break;
+                        }
+                    }
+                    if (length !== undefined) {
+                        if (reader.pos !== end)
+                            throw RangeError("index out of range");
+                        reader.len = length;
+                    }
+                    return message;
+                };
+
+                return FoldRefusal;
             })();
 
             return v1;

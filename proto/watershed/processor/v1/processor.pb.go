@@ -121,8 +121,9 @@ type DescribeResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // of the processor: functions are called NAME.FUNCTION in jobs
 	Functions     []*Function            `protobuf:"bytes,2,rep,name=functions,proto3" json:"functions,omitempty"`
-	Sdk           string                 `protobuf:"bytes,3,opt,name=sdk,proto3" json:"sdk,omitempty"`     // its name and version, shown only
-	Build         string                 `protobuf:"bytes,4,opt,name=build,proto3" json:"build,omitempty"` // names the code, so that two nodes can be compared; shown only
+	Sdk           string                 `protobuf:"bytes,3,opt,name=sdk,proto3" json:"sdk,omitempty"`      // its name and version, shown only
+	Build         string                 `protobuf:"bytes,4,opt,name=build,proto3" json:"build,omitempty"`  // names the code, so that two nodes can be compared; shown only
+	Folds         []*Function            `protobuf:"bytes,10,rep,name=folds,proto3" json:"folds,omitempty"` // takes are the fields of an event
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -183,6 +184,13 @@ func (x *DescribeResponse) GetBuild() string {
 		return x.Build
 	}
 	return ""
+}
+
+func (x *DescribeResponse) GetFolds() []*Function {
+	if x != nil {
+		return x.Folds
+	}
+	return nil
 }
 
 type Function struct {
@@ -588,17 +596,439 @@ func (x *Refusal) GetReason() string {
 	return ""
 }
 
+// FoldRequest has some keys of one fold, each with its next events. For each key in turn the processor goes through its events. Before
+// an event it fires the timers up to the event's place; after the last one, those before the key's end. Timers fire by time, then by
+// the bytes of their names; one that is set meanwhile fires in its turn. Times are milliseconds of event time.
+//
+// A timer must be set for after the time of what sets it, and before the year 10000. One that a late event sets for before its own
+// place is set for that place. The function sees the state as it reads back from its bytes, every time.
+//
+// An event or timer is refused, and changes nothing but that the timer is gone, where the function raises an error, gives a number that
+// is not finite, or leaves more than this: 64 KiB of state, 256 timers with names of 1 to 128 bytes, 128 KiB of rows (8 bytes for each
+// value, and the texts).
+type FoldRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Function      string                 `protobuf:"bytes,1,opt,name=function,proto3" json:"function,omitempty"`
+	Version       uint32                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	Keys          []*FoldKey             `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`
+	Times         *Column                `protobuf:"bytes,4,opt,name=times,proto3" json:"times,omitempty"`   // ints: of the events of all keys, one after the other
+	Places        *Column                `protobuf:"bytes,5,opt,name=places,proto3" json:"places,omitempty"` // ints: when each is folded; after its time where it is late
+	Takes         []*Column              `protobuf:"bytes,6,rep,name=takes,proto3" json:"takes,omitempty"`   // as the function's fields
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FoldRequest) Reset() {
+	*x = FoldRequest{}
+	mi := &file_watershed_processor_v1_processor_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FoldRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FoldRequest) ProtoMessage() {}
+
+func (x *FoldRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_processor_v1_processor_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FoldRequest.ProtoReflect.Descriptor instead.
+func (*FoldRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_processor_v1_processor_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *FoldRequest) GetFunction() string {
+	if x != nil {
+		return x.Function
+	}
+	return ""
+}
+
+func (x *FoldRequest) GetVersion() uint32 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *FoldRequest) GetKeys() []*FoldKey {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *FoldRequest) GetTimes() *Column {
+	if x != nil {
+		return x.Times
+	}
+	return nil
+}
+
+func (x *FoldRequest) GetPlaces() *Column {
+	if x != nil {
+		return x.Places
+	}
+	return nil
+}
+
+func (x *FoldRequest) GetTakes() []*Column {
+	if x != nil {
+		return x.Takes
+	}
+	return nil
+}
+
+type FoldKey struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`     // a JSON object, as in rows
+	State         []byte                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"` // as the processor last gave it; empty at first
+	Timers        []*Timer               `protobuf:"bytes,3,rep,name=timers,proto3" json:"timers,omitempty"`
+	Events        uint32                 `protobuf:"varint,4,opt,name=events,proto3" json:"events,omitempty"` // how many of the request's are this key's
+	End           int64                  `protobuf:"varint,5,opt,name=end,proto3" json:"end,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FoldKey) Reset() {
+	*x = FoldKey{}
+	mi := &file_watershed_processor_v1_processor_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FoldKey) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FoldKey) ProtoMessage() {}
+
+func (x *FoldKey) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_processor_v1_processor_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FoldKey.ProtoReflect.Descriptor instead.
+func (*FoldKey) Descriptor() ([]byte, []int) {
+	return file_watershed_processor_v1_processor_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *FoldKey) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *FoldKey) GetState() []byte {
+	if x != nil {
+		return x.State
+	}
+	return nil
+}
+
+func (x *FoldKey) GetTimers() []*Timer {
+	if x != nil {
+		return x.Timers
+	}
+	return nil
+}
+
+func (x *FoldKey) GetEvents() uint32 {
+	if x != nil {
+		return x.Events
+	}
+	return 0
+}
+
+func (x *FoldKey) GetEnd() int64 {
+	if x != nil {
+		return x.End
+	}
+	return 0
+}
+
+type Timer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	At            int64                  `protobuf:"varint,2,opt,name=at,proto3" json:"at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Timer) Reset() {
+	*x = Timer{}
+	mi := &file_watershed_processor_v1_processor_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Timer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Timer) ProtoMessage() {}
+
+func (x *Timer) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_processor_v1_processor_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Timer.ProtoReflect.Descriptor instead.
+func (*Timer) Descriptor() ([]byte, []int) {
+	return file_watershed_processor_v1_processor_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *Timer) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Timer) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+// FoldResponse answers for the first keys. The processor stops after the event or timer with which a second has passed or the
+// response has grown to 4 MiB; the rest comes in the next request.
+type FoldResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Keys          []*FoldedKey           `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
+	Times         *Column                `protobuf:"bytes,2,opt,name=times,proto3" json:"times,omitempty"` // ints: of each row, the place of its event or the time of its timer
+	Gives         []*Column              `protobuf:"bytes,3,rep,name=gives,proto3" json:"gives,omitempty"` // the rows of all keys, one after the other
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FoldResponse) Reset() {
+	*x = FoldResponse{}
+	mi := &file_watershed_processor_v1_processor_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FoldResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FoldResponse) ProtoMessage() {}
+
+func (x *FoldResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_processor_v1_processor_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FoldResponse.ProtoReflect.Descriptor instead.
+func (*FoldResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_processor_v1_processor_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *FoldResponse) GetKeys() []*FoldedKey {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *FoldResponse) GetTimes() *Column {
+	if x != nil {
+		return x.Times
+	}
+	return nil
+}
+
+func (x *FoldResponse) GetGives() []*Column {
+	if x != nil {
+		return x.Gives
+	}
+	return nil
+}
+
+type FoldedKey struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	State         []byte                 `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`    // empty where nothing is to be kept
+	Timers        []*Timer               `protobuf:"bytes,2,rep,name=timers,proto3" json:"timers,omitempty"`  // all that are set
+	Events        uint32                 `protobuf:"varint,3,opt,name=events,proto3" json:"events,omitempty"` // how many were folded or refused
+	Rows          uint32                 `protobuf:"varint,4,opt,name=rows,proto3" json:"rows,omitempty"`
+	Refusals      []*FoldRefusal         `protobuf:"bytes,5,rep,name=refusals,proto3" json:"refusals,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FoldedKey) Reset() {
+	*x = FoldedKey{}
+	mi := &file_watershed_processor_v1_processor_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FoldedKey) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FoldedKey) ProtoMessage() {}
+
+func (x *FoldedKey) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_processor_v1_processor_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FoldedKey.ProtoReflect.Descriptor instead.
+func (*FoldedKey) Descriptor() ([]byte, []int) {
+	return file_watershed_processor_v1_processor_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *FoldedKey) GetState() []byte {
+	if x != nil {
+		return x.State
+	}
+	return nil
+}
+
+func (x *FoldedKey) GetTimers() []*Timer {
+	if x != nil {
+		return x.Timers
+	}
+	return nil
+}
+
+func (x *FoldedKey) GetEvents() uint32 {
+	if x != nil {
+		return x.Events
+	}
+	return 0
+}
+
+func (x *FoldedKey) GetRows() uint32 {
+	if x != nil {
+		return x.Rows
+	}
+	return 0
+}
+
+func (x *FoldedKey) GetRefusals() []*FoldRefusal {
+	if x != nil {
+		return x.Refusals
+	}
+	return nil
+}
+
+type FoldRefusal struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Event         uint32                 `protobuf:"varint,1,opt,name=event,proto3" json:"event,omitempty"` // among the key's, where timer is empty
+	Timer         string                 `protobuf:"bytes,2,opt,name=timer,proto3" json:"timer,omitempty"`
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"` // the first 200 bytes are kept
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FoldRefusal) Reset() {
+	*x = FoldRefusal{}
+	mi := &file_watershed_processor_v1_processor_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FoldRefusal) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FoldRefusal) ProtoMessage() {}
+
+func (x *FoldRefusal) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_processor_v1_processor_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FoldRefusal.ProtoReflect.Descriptor instead.
+func (*FoldRefusal) Descriptor() ([]byte, []int) {
+	return file_watershed_processor_v1_processor_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *FoldRefusal) GetEvent() uint32 {
+	if x != nil {
+		return x.Event
+	}
+	return 0
+}
+
+func (x *FoldRefusal) GetTimer() string {
+	if x != nil {
+		return x.Timer
+	}
+	return ""
+}
+
+func (x *FoldRefusal) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 var File_watershed_processor_v1_processor_proto protoreflect.FileDescriptor
 
 const file_watershed_processor_v1_processor_proto_rawDesc = "" +
 	"\n" +
 	"&watershed/processor/v1/processor.proto\x12\x16watershed.processor.v1\"\x11\n" +
-	"\x0fDescribeRequest\"\x8e\x01\n" +
+	"\x0fDescribeRequest\"\xc6\x01\n" +
 	"\x10DescribeResponse\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12>\n" +
 	"\tfunctions\x18\x02 \x03(\v2 .watershed.processor.v1.FunctionR\tfunctions\x12\x10\n" +
 	"\x03sdk\x18\x03 \x01(\tR\x03sdk\x12\x14\n" +
-	"\x05build\x18\x04 \x01(\tR\x05build\"\xbf\x01\n" +
+	"\x05build\x18\x04 \x01(\tR\x05build\x126\n" +
+	"\x05folds\x18\n" +
+	" \x03(\v2 .watershed.processor.v1.FunctionR\x05folds\"\xbf\x01\n" +
 	"\bFunction\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\rR\aversion\x123\n" +
@@ -628,7 +1058,37 @@ const file_watershed_processor_v1_processor_proto_rawDesc = "" +
 	"\brefusals\x18\x04 \x03(\v2\x1f.watershed.processor.v1.RefusalR\brefusals\"9\n" +
 	"\aRefusal\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\rR\x06record\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason*h\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x9c\x02\n" +
+	"\vFoldRequest\x12\x1a\n" +
+	"\bfunction\x18\x01 \x01(\tR\bfunction\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\rR\aversion\x123\n" +
+	"\x04keys\x18\x03 \x03(\v2\x1f.watershed.processor.v1.FoldKeyR\x04keys\x124\n" +
+	"\x05times\x18\x04 \x01(\v2\x1e.watershed.processor.v1.ColumnR\x05times\x126\n" +
+	"\x06places\x18\x05 \x01(\v2\x1e.watershed.processor.v1.ColumnR\x06places\x124\n" +
+	"\x05takes\x18\x06 \x03(\v2\x1e.watershed.processor.v1.ColumnR\x05takes\"\x92\x01\n" +
+	"\aFoldKey\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05state\x18\x02 \x01(\fR\x05state\x125\n" +
+	"\x06timers\x18\x03 \x03(\v2\x1d.watershed.processor.v1.TimerR\x06timers\x12\x16\n" +
+	"\x06events\x18\x04 \x01(\rR\x06events\x12\x10\n" +
+	"\x03end\x18\x05 \x01(\x03R\x03end\"+\n" +
+	"\x05Timer\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
+	"\x02at\x18\x02 \x01(\x03R\x02at\"\xb1\x01\n" +
+	"\fFoldResponse\x125\n" +
+	"\x04keys\x18\x01 \x03(\v2!.watershed.processor.v1.FoldedKeyR\x04keys\x124\n" +
+	"\x05times\x18\x02 \x01(\v2\x1e.watershed.processor.v1.ColumnR\x05times\x124\n" +
+	"\x05gives\x18\x03 \x03(\v2\x1e.watershed.processor.v1.ColumnR\x05gives\"\xc5\x01\n" +
+	"\tFoldedKey\x12\x14\n" +
+	"\x05state\x18\x01 \x01(\fR\x05state\x125\n" +
+	"\x06timers\x18\x02 \x03(\v2\x1d.watershed.processor.v1.TimerR\x06timers\x12\x16\n" +
+	"\x06events\x18\x03 \x01(\rR\x06events\x12\x12\n" +
+	"\x04rows\x18\x04 \x01(\rR\x04rows\x12?\n" +
+	"\brefusals\x18\x05 \x03(\v2#.watershed.processor.v1.FoldRefusalR\brefusals\"Q\n" +
+	"\vFoldRefusal\x12\x14\n" +
+	"\x05event\x18\x01 \x01(\rR\x05event\x12\x14\n" +
+	"\x05timer\x18\x02 \x01(\tR\x05timer\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason*h\n" +
 	"\x04Type\x12\x14\n" +
 	"\x10TYPE_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tTYPE_TEXT\x10\x01\x12\f\n" +
@@ -637,10 +1097,11 @@ const file_watershed_processor_v1_processor_proto_rawDesc = "" +
 	"TYPE_FLOAT\x10\x03\x12\r\n" +
 	"\tTYPE_BOOL\x10\x04\x12\x0e\n" +
 	"\n" +
-	"TYPE_BYTES\x10\x052\xc5\x01\n" +
+	"TYPE_BYTES\x10\x052\x98\x02\n" +
 	"\x10ProcessorService\x12]\n" +
 	"\bDescribe\x12'.watershed.processor.v1.DescribeRequest\x1a(.watershed.processor.v1.DescribeResponse\x12R\n" +
-	"\x03Map\x12\".watershed.processor.v1.MapRequest\x1a#.watershed.processor.v1.MapResponse(\x010\x01BLZJgithub.com/watershed-db/watershed/proto/watershed/processor/v1;processorv1b\x06proto3"
+	"\x03Map\x12\".watershed.processor.v1.MapRequest\x1a#.watershed.processor.v1.MapResponse(\x010\x01\x12Q\n" +
+	"\x04Fold\x12#.watershed.processor.v1.FoldRequest\x1a$.watershed.processor.v1.FoldResponseBLZJgithub.com/watershed-db/watershed/proto/watershed/processor/v1;processorv1b\x06proto3"
 
 var (
 	file_watershed_processor_v1_processor_proto_rawDescOnce sync.Once
@@ -655,7 +1116,7 @@ func file_watershed_processor_v1_processor_proto_rawDescGZIP() []byte {
 }
 
 var file_watershed_processor_v1_processor_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_watershed_processor_v1_processor_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_watershed_processor_v1_processor_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_watershed_processor_v1_processor_proto_goTypes = []any{
 	(Type)(0),                // 0: watershed.processor.v1.Type
 	(*DescribeRequest)(nil),  // 1: watershed.processor.v1.DescribeRequest
@@ -666,24 +1127,43 @@ var file_watershed_processor_v1_processor_proto_goTypes = []any{
 	(*MapRequest)(nil),       // 6: watershed.processor.v1.MapRequest
 	(*MapResponse)(nil),      // 7: watershed.processor.v1.MapResponse
 	(*Refusal)(nil),          // 8: watershed.processor.v1.Refusal
+	(*FoldRequest)(nil),      // 9: watershed.processor.v1.FoldRequest
+	(*FoldKey)(nil),          // 10: watershed.processor.v1.FoldKey
+	(*Timer)(nil),            // 11: watershed.processor.v1.Timer
+	(*FoldResponse)(nil),     // 12: watershed.processor.v1.FoldResponse
+	(*FoldedKey)(nil),        // 13: watershed.processor.v1.FoldedKey
+	(*FoldRefusal)(nil),      // 14: watershed.processor.v1.FoldRefusal
 }
 var file_watershed_processor_v1_processor_proto_depIdxs = []int32{
-	3, // 0: watershed.processor.v1.DescribeResponse.functions:type_name -> watershed.processor.v1.Function
-	4, // 1: watershed.processor.v1.Function.takes:type_name -> watershed.processor.v1.Field
-	4, // 2: watershed.processor.v1.Function.gives:type_name -> watershed.processor.v1.Field
-	0, // 3: watershed.processor.v1.Field.type:type_name -> watershed.processor.v1.Type
-	5, // 4: watershed.processor.v1.MapRequest.takes:type_name -> watershed.processor.v1.Column
-	5, // 5: watershed.processor.v1.MapResponse.gives:type_name -> watershed.processor.v1.Column
-	8, // 6: watershed.processor.v1.MapResponse.refusals:type_name -> watershed.processor.v1.Refusal
-	1, // 7: watershed.processor.v1.ProcessorService.Describe:input_type -> watershed.processor.v1.DescribeRequest
-	6, // 8: watershed.processor.v1.ProcessorService.Map:input_type -> watershed.processor.v1.MapRequest
-	2, // 9: watershed.processor.v1.ProcessorService.Describe:output_type -> watershed.processor.v1.DescribeResponse
-	7, // 10: watershed.processor.v1.ProcessorService.Map:output_type -> watershed.processor.v1.MapResponse
-	9, // [9:11] is the sub-list for method output_type
-	7, // [7:9] is the sub-list for method input_type
-	7, // [7:7] is the sub-list for extension type_name
-	7, // [7:7] is the sub-list for extension extendee
-	0, // [0:7] is the sub-list for field type_name
+	3,  // 0: watershed.processor.v1.DescribeResponse.functions:type_name -> watershed.processor.v1.Function
+	3,  // 1: watershed.processor.v1.DescribeResponse.folds:type_name -> watershed.processor.v1.Function
+	4,  // 2: watershed.processor.v1.Function.takes:type_name -> watershed.processor.v1.Field
+	4,  // 3: watershed.processor.v1.Function.gives:type_name -> watershed.processor.v1.Field
+	0,  // 4: watershed.processor.v1.Field.type:type_name -> watershed.processor.v1.Type
+	5,  // 5: watershed.processor.v1.MapRequest.takes:type_name -> watershed.processor.v1.Column
+	5,  // 6: watershed.processor.v1.MapResponse.gives:type_name -> watershed.processor.v1.Column
+	8,  // 7: watershed.processor.v1.MapResponse.refusals:type_name -> watershed.processor.v1.Refusal
+	10, // 8: watershed.processor.v1.FoldRequest.keys:type_name -> watershed.processor.v1.FoldKey
+	5,  // 9: watershed.processor.v1.FoldRequest.times:type_name -> watershed.processor.v1.Column
+	5,  // 10: watershed.processor.v1.FoldRequest.places:type_name -> watershed.processor.v1.Column
+	5,  // 11: watershed.processor.v1.FoldRequest.takes:type_name -> watershed.processor.v1.Column
+	11, // 12: watershed.processor.v1.FoldKey.timers:type_name -> watershed.processor.v1.Timer
+	13, // 13: watershed.processor.v1.FoldResponse.keys:type_name -> watershed.processor.v1.FoldedKey
+	5,  // 14: watershed.processor.v1.FoldResponse.times:type_name -> watershed.processor.v1.Column
+	5,  // 15: watershed.processor.v1.FoldResponse.gives:type_name -> watershed.processor.v1.Column
+	11, // 16: watershed.processor.v1.FoldedKey.timers:type_name -> watershed.processor.v1.Timer
+	14, // 17: watershed.processor.v1.FoldedKey.refusals:type_name -> watershed.processor.v1.FoldRefusal
+	1,  // 18: watershed.processor.v1.ProcessorService.Describe:input_type -> watershed.processor.v1.DescribeRequest
+	6,  // 19: watershed.processor.v1.ProcessorService.Map:input_type -> watershed.processor.v1.MapRequest
+	9,  // 20: watershed.processor.v1.ProcessorService.Fold:input_type -> watershed.processor.v1.FoldRequest
+	2,  // 21: watershed.processor.v1.ProcessorService.Describe:output_type -> watershed.processor.v1.DescribeResponse
+	7,  // 22: watershed.processor.v1.ProcessorService.Map:output_type -> watershed.processor.v1.MapResponse
+	12, // 23: watershed.processor.v1.ProcessorService.Fold:output_type -> watershed.processor.v1.FoldResponse
+	21, // [21:24] is the sub-list for method output_type
+	18, // [18:21] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_watershed_processor_v1_processor_proto_init() }
@@ -697,7 +1177,7 @@ func file_watershed_processor_v1_processor_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_processor_v1_processor_proto_rawDesc), len(file_watershed_processor_v1_processor_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   8,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -23,6 +23,7 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	ProcessorService_Describe_FullMethodName = "/watershed.processor.v1.ProcessorService/Describe"
 	ProcessorService_Map_FullMethodName      = "/watershed.processor.v1.ProcessorService/Map"
+	ProcessorService_Fold_FullMethodName     = "/watershed.processor.v1.ProcessorService/Fold"
 )
 
 // ProcessorServiceClient is the client API for ProcessorService service.
@@ -38,6 +39,8 @@ type ProcessorServiceClient interface {
 	// FAILED_PRECONDITION where the function is missing or has another version or other fields, and with INVALID_ARGUMENT
 	// where columns don't fit the batch.
 	Map(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[MapRequest, MapResponse], error)
+	// Fold calls a fold. It fails as a stream of Map ends. The same request may come again, if its response was not written down.
+	Fold(ctx context.Context, in *FoldRequest, opts ...grpc.CallOption) (*FoldResponse, error)
 }
 
 type processorServiceClient struct {
@@ -71,6 +74,16 @@ func (c *processorServiceClient) Map(ctx context.Context, opts ...grpc.CallOptio
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type ProcessorService_MapClient = grpc.BidiStreamingClient[MapRequest, MapResponse]
 
+func (c *processorServiceClient) Fold(ctx context.Context, in *FoldRequest, opts ...grpc.CallOption) (*FoldResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(FoldResponse)
+	err := c.cc.Invoke(ctx, ProcessorService_Fold_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ProcessorServiceServer is the server API for ProcessorService service.
 // All implementations must embed UnimplementedProcessorServiceServer
 // for forward compatibility.
@@ -84,6 +97,8 @@ type ProcessorServiceServer interface {
 	// FAILED_PRECONDITION where the function is missing or has another version or other fields, and with INVALID_ARGUMENT
 	// where columns don't fit the batch.
 	Map(grpc.BidiStreamingServer[MapRequest, MapResponse]) error
+	// Fold calls a fold. It fails as a stream of Map ends. The same request may come again, if its response was not written down.
+	Fold(context.Context, *FoldRequest) (*FoldResponse, error)
 	mustEmbedUnimplementedProcessorServiceServer()
 }
 
@@ -99,6 +114,9 @@ func (UnimplementedProcessorServiceServer) Describe(context.Context, *DescribeRe
 }
 func (UnimplementedProcessorServiceServer) Map(grpc.BidiStreamingServer[MapRequest, MapResponse]) error {
 	return status.Error(codes.Unimplemented, "method Map not implemented")
+}
+func (UnimplementedProcessorServiceServer) Fold(context.Context, *FoldRequest) (*FoldResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Fold not implemented")
 }
 func (UnimplementedProcessorServiceServer) mustEmbedUnimplementedProcessorServiceServer() {}
 func (UnimplementedProcessorServiceServer) testEmbeddedByValue()                          {}
@@ -146,6 +164,24 @@ func _ProcessorService_Map_Handler(srv interface{}, stream grpc.ServerStream) er
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type ProcessorService_MapServer = grpc.BidiStreamingServer[MapRequest, MapResponse]
 
+func _ProcessorService_Fold_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FoldRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ProcessorServiceServer).Fold(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ProcessorService_Fold_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ProcessorServiceServer).Fold(ctx, req.(*FoldRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // ProcessorService_ServiceDesc is the grpc.ServiceDesc for ProcessorService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -156,6 +192,10 @@ var ProcessorService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Describe",
 			Handler:    _ProcessorService_Describe_Handler,
+		},
+		{
+			MethodName: "Fold",
+			Handler:    _ProcessorService_Fold_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

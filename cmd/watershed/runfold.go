@@ -1,0 +1,46 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/processor/bounded"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/remote"
+)
+
+// runResult is what a run has to tell when its inputs are read.
+type runResult struct {
+	rows     func(emit func(*job.Row) error) error
+	left     []bounded.LeftOut
+	warnings []string
+}
+
+// checkFold fails before anything is read where a job's fold is missing.
+func checkFold(ctx context.Context, j *job.Job, started remote.Set) error {
+	switch {
+	case j.Fold == nil:
+		return nil
+	case len(started) == 0:
+		return fmt.Errorf("the job folds with %s, and no processor is given; start it with --processor FILE.py", j.Fold.Call())
+	}
+	return started.CheckFold(ctx, j.Fold)
+}
+
+// resultOf returns the result of a run that has read its inputs. If the job has a fold, it folds the events first, and counts those that
+// are refused. A fold is called once: it may answer otherwise the second time.
+func resultOf(ctx context.Context, r *bounded.Run, j *job.Job, started remote.Set, stats *bounded.Stats) (runResult, error) {
+	if j.Fold == nil {
+		return runResult{r.Rows, r.LeftOut(), r.Warnings()}, nil
+	}
+	folded, err := r.Fold(ctx, started)
+	if err != nil {
+		return runResult{}, err
+	}
+	out := runResult{folded.Rows, r.LeftOut(), slices.Concat(r.Warnings(), folded.Warnings)}
+	if n := folded.Refused.Events; n > 0 {
+		out.left, stats.Invalid = append(out.left, folded.Refused), stats.Invalid+n
+	}
+	return out, nil
+}

@@ -1,0 +1,143 @@
+package bounded
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/fold"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// stepEvents is about how many events are folded in one step of a run.
+const stepEvents = 50_000
+
+// Folded is what a job's fold made of everything that was read.
+type Folded struct {
+	// Refused counts the events for which the fold raised an error. They are invalid.
+	Refused LeftOut
+	// Warnings tell of timers that raised an error, and of those that were still set when the inputs ended.
+	Warnings []string
+
+	job    *job.Job
+	rows   []fold.Row
+	timers struct {
+		refused, set int
+		first        fold.Refusal
+	}
+}
+
+// Fold folds everything that was read, in the place of Rows. Time ends with the latest event, filtered ones included: later timers
+// don't fire, as they would not in a region until more comes.
+func (r *Run) Fold(ctx context.Context, functions fold.Functions) (*Folded, error) {
+	j := r.cfg.Job
+	out := &Folded{job: j, Refused: LeftOut{Outcome: crdt.Invalid.String()}}
+	folder, held := &fold.Folder{Job: j, Functions: functions}, make(map[string]fold.Held)
+	all := r.progress()
+	step := &fold.Step{From: fold.Start(), To: all}
+	cut := func(end int64) error {
+		work := step.Work()
+		for _, w := range work {
+			w.Held = held[string(w.Key)]
+		}
+		if err := folder.Fold(ctx, work, end); err != nil {
+			return err
+		}
+		for _, w := range work {
+			if held[string(w.Key)] = w.Held; w.Empty() {
+				delete(held, string(w.Key))
+			}
+			out.take(r, w)
+		}
+		step = &fold.Step{From: fold.Start(), To: all}
+		return nil
+	}
+	slots, time := r.shard.Slots(), crdt.MinTime
+	for slots.Next() {
+		if slots.Slot().Time > time && step.Events >= stepEvents {
+			if err := cut(time); err != nil { // the timers of other keys fire with their next event, or at the end
+				return nil, err
+			}
+		}
+		time = slots.Slot().Time
+		if err := step.Add(slots.Slot().Key, slots.Cell()); err != nil {
+			return nil, err
+		}
+	}
+	if err := slots.Err(); err != nil {
+		return nil, err
+	}
+	for key := range held {
+		step.Due([]byte(key))
+	}
+	if err := cut(all.End); err != nil {
+		return nil, err
+	}
+	for h := range maps.Values(held) {
+		out.timers.set += len(h.Timers)
+	}
+	out.finish()
+	return out, nil
+}
+
+// progress returns what has all events that were read.
+func (r *Run) progress() fold.Progress {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	end := crdt.MinTime
+	for s, p := range r.mu.points {
+		if p.Watermark > crdt.MinTime {
+			end = max(end, p.Watermark+r.cfg.Job.Inputs[s.Input].Bound+1)
+		}
+	}
+	return fold.Start().To(r.mu.points, end)
+}
+
+// take keeps what a key gave in a step.
+func (f *Folded) take(r *Run, w *fold.Work) {
+	f.rows = append(f.rows, w.Rows...)
+	for _, x := range w.Refusals {
+		if x.Event == nil {
+			if f.timers.refused++; f.timers.refused == 1 {
+				f.timers.first = x
+			}
+			continue
+		}
+		if f.Refused.Events++; f.Refused.Events > 1 {
+			continue
+		}
+		f.Refused.Reason = fmt.Sprintf("%s refused record %d: %s", f.job.Fold.Call(), x.Event.Offset+1, x.Reason)
+		for i := range r.parts {
+			if slices.Contains(r.parts[i].sources, *x.Event.Source) {
+				f.Refused.File = r.parts[i].File
+			}
+		}
+	}
+}
+
+func (f *Folded) finish() {
+	slices.SortFunc(f.rows, fold.CompareRows)
+	if n := f.timers.refused; n > 0 {
+		f.Warnings = append(f.Warnings, fmt.Sprintf("timers for which %s raised an error: %d, such as %s", f.job.Fold.Call(), n, f.timers.first))
+	}
+	if n := f.timers.set; n > 0 {
+		f.Warnings = append(f.Warnings, fmt.Sprintf("timers that are set for after the last event, and did not fire: %d; a later event moves time on, "+
+			"also one that where filters", n))
+	}
+}
+
+// Rows calls emit for each row, by time, key and number. It returns emit's error unchanged.
+func (f *Folded) Rows(emit func(*job.Row) error) error {
+	for i := range f.rows {
+		row, err := f.rows[i].Open(f.job)
+		if err == nil {
+			err = emit(&row)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,93 @@
+package fold
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// Functions calls users' folds.
+type Functions interface {
+	// Fold returns what a job's fold makes of the first parts, one at least. It fails with ErrNoAnswer where the same call, or a
+	// smaller one, may yet get an answer. Several goroutines may call it at once.
+	Fold(ctx context.Context, j *job.Job, parts []Part) ([]Reply, error)
+}
+
+// ErrNoAnswer says that the processor ended, hung or answered rubbish. That says nothing of the events.
+var ErrNoAnswer = errors.New("no answer")
+
+// Part is what one call has of one key. The function gets the events in order, each after the timers up to its place, and then the
+// timers before End.
+type Part struct {
+	Key    []byte // encoded
+	State  []byte
+	Timers []Timer
+	Events []crdt.Event
+	End    int64
+}
+
+// Reply is what the function made of a Part. It may have stopped early: the rest comes in the next call.
+type Reply struct {
+	Taken    int // of the events, refused ones too
+	State    []byte
+	Timers   []Timer
+	Rows     []Row // without Key and Number
+	Refusals []Refusal
+}
+
+// check returns what is wrong with a reply, and puts its timers in order.
+func (r *Reply) check(p *Part) error {
+	if r.Taken < 0 || r.Taken > len(p.Events) || len(r.State) > MaxState || len(r.Timers) > MaxTimers {
+		return fmt.Errorf("%d of %d events taken, a state of %d bytes, %d timers", r.Taken, len(p.Events), len(r.State), len(r.Timers))
+	}
+	begin := (&Held{Timers: p.Timers}).firstTimer()
+	if len(p.Events) > 0 {
+		begin = min(begin, p.Events[0].Place)
+	}
+	now, last := begin, p.End-1 // time has come to now, and can't have passed last
+	if r.Taken > 0 {
+		now = p.Events[r.Taken-1].Place
+		last = max(last, now)
+	}
+	if r.Taken < len(p.Events) {
+		last = p.Events[r.Taken].Place
+	}
+	for _, row := range r.Rows {
+		if row.Time < begin || row.Time > last || len(row.Values) > maxValues {
+			return fmt.Errorf("a row of %d bytes at the time %d, which must be from %d to %d", len(row.Values), row.Time, begin, last)
+		}
+		begin = row.Time
+	}
+	now = max(now, begin)
+	names := make(map[string]bool, len(r.Timers))
+	for _, t := range r.Timers {
+		if t.Name == "" || len(t.Name) > MaxName || names[t.Name] || t.At < now || t.At > LastTime {
+			return fmt.Errorf("the timer %.40q at %d, when it is %d", t.Name, t.At, now)
+		}
+		names[t.Name] = true
+	}
+	slices.SortFunc(r.Timers, func(a, b Timer) int { return cmp.Or(cmp.Compare(a.At, b.At), strings.Compare(a.Name, b.Name)) })
+	return nil
+}
+
+// checkReplies returns what is wrong with the answer to a call.
+func checkReplies(parts []Part, replies []Reply) error {
+	if len(replies) == 0 || len(replies) > len(parts) {
+		return fmt.Errorf("%w: %d keys are answered of %d", ErrNoAnswer, len(replies), len(parts))
+	}
+	for i := range replies {
+		if err := replies[i].check(&parts[i]); err != nil {
+			return fmt.Errorf("%w: what came back has %w", ErrNoAnswer, err)
+		}
+	}
+	if replies[0].Taken == 0 && slices.Equal(replies[0].Timers, parts[0].Timers) {
+		return fmt.Errorf("%w: the processor took no event and fired no timer", ErrNoAnswer)
+	}
+	return nil
+}

@@ -1,0 +1,164 @@
+package fold
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+const (
+	// callEvents and callBytes bound a call. A key without events counts as one event.
+	callEvents = 4000
+	callBytes  = 2 << 20
+	// shrink is by how much a call is smaller than the one before, which had no answer.
+	shrink = 8
+	// tries is how often one event alone is asked about.
+	tries = 3
+)
+
+// Work is one key's share of a step. Folding uses up Events, and changes the rest.
+type Work struct {
+	Key []byte // encoded
+	Held
+	Events   []crdt.Event // in the order of crdt.CompareEvents
+	Rows     []Row
+	Refusals []Refusal
+}
+
+// Folder calls the fold of a job.
+type Folder struct {
+	Job       *job.Job
+	Functions Functions
+	// MaxBytes bounds the rows that one Fold gathers; 0 for no bound.
+	MaxBytes int
+}
+
+// Fold brings keys up to a time: it folds their events, whose places lie before end, fires their timers before end, and forgets those
+// that have had no event for too long. After an error the work stands at the last answer, and Fold may be called with it again.
+func (f *Folder) Fold(ctx context.Context, work []*Work, end int64) error {
+	size := 0
+	for _, w := range work {
+		for i := range w.Rows {
+			size += w.Rows[i].Size()
+		}
+	}
+	most, suspects, failed := callEvents, 0, 0 // suspects: so many events hold one that may have had no answer
+	for {
+		for len(work) > 0 && f.part(work[0], 1, end) == nil {
+			work = work[1:]
+		}
+		if len(work) == 0 {
+			return nil
+		}
+		if f.MaxBytes > 0 && size > f.MaxBytes {
+			return fmt.Errorf("%s gives more than %d bytes of rows in one step: does a timer set itself again and again?", f.Job.Fold.Call(), f.MaxBytes)
+		}
+		parts, of, events := f.call(work, most, end)
+		replies, err := f.Functions.Fold(ctx, f.Job, parts)
+		if err == nil {
+			err = checkReplies(parts, replies)
+		}
+		switch {
+		case err == nil:
+			for i := range replies {
+				size += of[i].take(&replies[i])
+				suspects -= max(replies[i].Taken, 1)
+			}
+			if failed = 0; suspects <= 0 {
+				most = callEvents
+			}
+		case !errors.Is(err, ErrNoAnswer) || ctx.Err() != nil:
+			return fmt.Errorf("%s: %w", f.Job.Fold.Call(), err)
+		case events > 1:
+			most, suspects = max(events/shrink, 1), events
+		default:
+			if failed++; failed == tries {
+				return fmt.Errorf("%s, asked %d times about %s: %w", f.Job.Fold.Call(), tries, f.show(&parts[0]), err)
+			}
+		}
+	}
+}
+
+// call returns the next call's parts, whose work each is, and how many events they count as.
+func (f *Folder) call(work []*Work, most int, end int64) (parts []Part, of []*Work, events int) {
+	size := 0
+	for _, w := range work {
+		p := f.part(w, most-events, end)
+		if p == nil {
+			continue
+		}
+		size += len(p.Key) + len(p.State) + len(p.Timers)*(MaxName+16)
+		for i := range p.Events {
+			if size > callBytes && i > 0 {
+				p = f.part(w, i, end)
+				break
+			}
+			size += len(p.Events[i].Values) + 8*len(f.Job.Fold.Takes) + 16
+		}
+		parts, of = append(parts, *p), append(of, w)
+		if events += max(len(p.Events), 1); events >= most || size > callBytes {
+			break
+		}
+	}
+	return parts, of, events
+}
+
+// part returns what is to be done next for a key, with at most so many events; nil for nothing. It forgets the key when its time has
+// come, so a part never reaches beyond that time.
+func (f *Folder) part(w *Work, most int, end int64) *Part {
+	keep := f.Job.Fold.ForgetAfter
+	next := end - 1 // the last time that comes before an event is folded
+	if len(w.Events) > 0 {
+		next = w.Events[0].Place
+	}
+	if gone := later(w.Touched, keep); !w.Empty() && gone <= next {
+		if w.firstTimer() < gone {
+			return &Part{w.Key, w.State, w.Timers, nil, gone}
+		}
+		w.Held = Held{}
+	}
+	if len(w.Events) == 0 {
+		if w.firstTimer() >= end {
+			return nil
+		}
+		return &Part{w.Key, w.State, w.Timers, nil, end}
+	}
+	n := 1
+	for n < min(most, len(w.Events)) && (w.Events[n].Place < later(w.Events[n-1].Place, keep) || mutant.On("fold-forgets-between-steps-only")) {
+		n++
+	}
+	if n < len(w.Events) && !mutant.On("fold-timers-overtake-events") {
+		end = w.Events[n].Place
+	}
+	return &Part{w.Key, w.State, w.Timers, w.Events[:n], min(end, later(w.Events[n-1].Place, keep))}
+}
+
+// take notes a checked reply, and returns the size of its rows.
+func (w *Work) take(r *Reply) (size int) {
+	if r.Taken > 0 {
+		w.Touched, w.Events = w.Events[r.Taken-1].Place, w.Events[r.Taken:]
+	}
+	w.State, w.Timers, w.Refusals = r.State, r.Timers, append(w.Refusals, r.Refusals...)
+	for _, row := range r.Rows {
+		row.Key, row.Number = w.Key, 0
+		if n := len(w.Rows); n > 0 && w.Rows[n-1].Time == row.Time {
+			row.Number = w.Rows[n-1].Number + 1
+		}
+		w.Rows, size = append(w.Rows, row), size+row.Size()
+	}
+	return size
+}
+
+// show names a part of one event at most, for people.
+func (f *Folder) show(p *Part) string {
+	values, _ := f.Job.DecodeKey(p.Key) // the call has decoded it before
+	key := f.Job.AppendKey(nil, values)
+	if len(p.Events) == 0 {
+		return fmt.Sprintf("the timer %q of the key %.200s", p.Timers[0].Name, key)
+	}
+	return fmt.Sprintf("the event at %s offset %d, of the key %.200s", p.Events[0].Source, p.Events[0].Offset, key)
+}

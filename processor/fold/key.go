@@ -1,0 +1,82 @@
+// Package fold decides what a user's fold is called with, and checks what it answers. It is pure: processor/bounded and region/folding
+// bring the events and keep the keys, processor/remote makes the calls.
+package fold
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
+)
+
+// Bounds of what a key holds and gives. SDKs refuse the event that passes one.
+const (
+	MaxState  = 64 << 10  // bytes
+	MaxTimers = 256       // set at once
+	MaxName   = 128       // bytes of a timer's name
+	MaxGiven  = 128 << 10 // bytes of the rows of one event or timer: 8 for each value, and the texts
+	// LastTime is the latest time of a timer, the end of the year 9999.
+	LastTime = 253402300799999
+)
+
+// Timer calls the fold when event time reaches At.
+type Timer struct {
+	Name string
+	At   int64
+}
+
+// Held is what is kept of a key between steps.
+type Held struct {
+	State   []byte  // the SDK's own
+	Timers  []Timer // by time, then name
+	Touched int64   // the place of its last event
+}
+
+// Empty reports whether nothing needs to be kept.
+func (h *Held) Empty() bool { return len(h.State) == 0 && len(h.Timers) == 0 }
+
+// Due returns when the key needs a step without an event: at its first timer, or to be forgotten.
+func (h *Held) Due(forgetAfter int64) int64 {
+	return min(h.firstTimer(), later(h.Touched, forgetAfter))
+}
+
+func (h *Held) firstTimer() int64 {
+	if len(h.Timers) == 0 {
+		return crdt.MaxTime
+	}
+	return h.Timers[0].At
+}
+
+// later returns the time d after t, and no later than the one behind LastTime.
+func later(t, d int64) int64 { return t + min(d, LastTime+1-t) }
+
+// Append appends the encoding.
+func (h *Held) Append(b []byte) []byte {
+	b = wire.AppendList(binary.AppendVarint(b, h.Touched), h.Timers, func(t Timer, b []byte) []byte {
+		return binary.AppendVarint(wire.AppendBytes(b, t.Name), t.At)
+	})
+	return wire.AppendBytes(b, h.State)
+}
+
+// Read takes what Append has appended. The state shares the reader's bytes.
+func (h *Held) Read(r *wire.Reader) {
+	h.Touched = r.Varint()
+	h.Timers = wire.List(r, MaxTimers, func() Timer { return Timer{r.Text(MaxName), r.Varint()} }, nil)
+	h.State = r.Bytes(MaxState)
+}
+
+// Refusal says that the fold raised an error for an event or a timer, which so changed nothing.
+type Refusal struct {
+	Event  *crdt.Event // nil for a timer
+	Timer  string
+	Reason string
+}
+
+// String says what was refused, and why.
+func (r Refusal) String() string {
+	if r.Event == nil {
+		return fmt.Sprintf("the timer %q: %s", r.Timer, r.Reason)
+	}
+	return fmt.Sprintf("the event at %s offset %d: %s", r.Event.Source, r.Event.Offset, r.Reason)
+}

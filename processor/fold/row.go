@@ -1,0 +1,59 @@
+package fold
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// Row is what a fold gave. Key, Time and Number name it.
+type Row struct {
+	Key    []byte // encoded
+	Time   int64  // the place of the event that gave it, or the time of the timer
+	Number uint32 // among the key's rows of that time, from 0
+	Values []byte // by crdt.AppendValues
+}
+
+// maxValues bounds a row's Values: an encoded value takes up to 11 bytes where MaxGiven counts 8.
+const maxValues = MaxGiven + 3*job.MaxProcessFields
+
+// Size returns about how many bytes the row takes, and no less than its encoding does.
+func (r *Row) Size() int { return len(r.Key) + len(r.Values) + 24 }
+
+// CompareRows orders rows by time, key and number.
+func CompareRows(a, b Row) int {
+	return cmp.Or(cmp.Compare(a.Time, b.Time), bytes.Compare(a.Key, b.Key), cmp.Compare(a.Number, b.Number))
+}
+
+// Append appends the encoding.
+func (r Row) Append(b []byte) []byte {
+	b = binary.AppendVarint(wire.AppendBytes(b, r.Key), r.Time)
+	return wire.AppendBytes(binary.AppendUvarint(b, uint64(r.Number)), r.Values)
+}
+
+// ReadRow takes what Append has appended. The row shares the reader's bytes.
+func ReadRow(r *wire.Reader) Row {
+	return Row{r.Bytes(keyspace.MaxUserKey), r.Varint(), r.Uint32(), r.Bytes(maxValues)}
+}
+
+// Open returns the row as a job prints and sends it.
+func (r *Row) Open(j *job.Job) (job.Row, error) {
+	key, err := j.DecodeKey(r.Key)
+	if err != nil {
+		return job.Row{}, fmt.Errorf("row of a fold: %w", err)
+	}
+	values, err := crdt.DecodeValues(append(make([]crdt.Value, 0, 1+len(j.Fold.Gives)), crdt.Int(int64(r.Number))), r.Values)
+	if err == nil && len(values) != 1+len(j.Fold.Gives) {
+		err = fmt.Errorf("%w: %d values", crdt.ErrEncoding, len(values)-1)
+	}
+	if err != nil {
+		return job.Row{}, fmt.Errorf("row of a fold: %w", err)
+	}
+	return job.Row{Start: r.Time, End: r.Time, Key: r.Key, KeyValues: key, Values: values, Revision: 1, Complete: true}, nil
+}

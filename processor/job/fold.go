@@ -1,0 +1,212 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/strict"
+)
+
+// Fold is a user's function that gets each key's events in the order of their times, with a state and timers. A job with one has no
+// windows or aggregates of the user's: its events wait in tumbling slots, in one column for each input (crdt.Event).
+type Fold struct {
+	Processor string
+	Function  string
+	Version   uint16
+	Takes     []Column // of all inputs, each name once
+	Gives     []Column
+	// Every is the least time between two steps, by the clock. The rows don't depend on it.
+	Every int64
+	// ForgetAfter is the event time after a key's last event at which its state and timers go.
+	ForgetAfter int64
+
+	at      position
+	columns [][]int // by input: the index in Takes of each value of its events
+}
+
+// Call returns processor.function.
+func (f *Fold) Call() string { return f.Processor + "." + f.Function }
+
+const (
+	// FoldSlot is the length in ms of the slots in which events wait.
+	FoldSlot = 1000
+	// maxEvent bounds the bytes that a fold takes of one record.
+	maxEvent = 256 << 10
+
+	defaultFoldEvery     = 1000
+	defaultForgetAfter   = 30 * 24 * 3600 * 1000
+	defaultFoldRetention = 3600 * 1000
+
+	foldTakesExpected = "the fields of the fold's events and their types such as {amount: float, country: text}"
+)
+
+// foldRowMembers are the members that every row of a fold has.
+var foldRowMembers = []string{"time", "key", "number"}
+
+// fold reads the fold of a job, in the place of its window.
+func (p *parser) fold(m map[string]strict.Pair) {
+	f := &Fold{Every: defaultFoldEvery, ForgetAfter: defaultForgetAfter, at: position{m["fold"].Key.Line, m["fold"].Key.Column}}
+	j := p.job
+	j.Fold, j.Window, j.Retention = f, keyspace.Window{Kind: keyspace.Tumbling, Size: FoldSlot}, defaultFoldRetention
+	for _, name := range []string{"window", "allowed_lateness", "max_session", "derive", "having"} {
+		if m[name].Given() {
+			p.Fail(m[name].Key, "either a fold, or a window with aggregates", "a job with a fold has no %q", name)
+			delete(m, name)
+		}
+	}
+	if r := m["retention"]; r.Given() {
+		j.Retention, _ = p.Duration(r.Value, "retention", FoldSlot)
+	}
+	n := m["fold"].Value
+	fields := p.Fields(n, "fold", "call", "version", "gives", "every", "forget_after")
+	if n.Kind != yaml.MappingNode {
+		return
+	}
+	const expected = "processor.function, such as cards.watch"
+	if c, ok := p.Need(n, fields, "fold", "call", expected); ok {
+		if text, ok := p.Text(c, "fold.call", expected); ok {
+			f.Processor, f.Function, ok = strings.Cut(text, ".")
+			if !ok || !processorName.MatchString(f.Processor) || !argumentName.MatchString(f.Function) {
+				p.Fail(c, expected, "fold.call is %q", strict.Shorten(text))
+			}
+		}
+	}
+	if v, ok := p.Need(n, fields, "fold", "version", "1 to 65535, as the function declares it"); ok {
+		version, _ := p.Whole(v, "fold.version", 1, 65535)
+		f.Version = uint16(version)
+	}
+	if g, ok := p.Need(n, fields, "fold", "gives", givesExpected); ok {
+		for _, c := range p.typed(g, "fold.gives", givesExpected) {
+			if slices.Contains(foldRowMembers, c.Name) {
+				p.Fail(c.at.Key, "another name", "fold.gives has %q, as every row of a fold has", c.Name)
+			}
+			f.Gives = append(f.Gives, c.Column)
+		}
+	}
+	if d := fields["every"]; d.Given() {
+		f.Every, _ = p.Duration(d.Value, "fold.every", 10)
+	}
+	if d := fields["forget_after"]; d.Given() {
+		f.ForgetAfter, _ = p.Duration(d.Value, "fold.forget_after", 1)
+	}
+}
+
+// foldEmit checks the emit of a job with a fold, which has been read.
+func (p *parser) foldEmit(emit strict.Pair) {
+	if p.job.Fold == nil {
+		return
+	}
+	if p.job.Emit.EveryRegion {
+		p.Fail(emit.Key, "emit.from: owner", "the rows of a fold are sent by the owner alone")
+	}
+	for _, s := range p.job.Emit.Sinks {
+		if !takesFolded(s) {
+			p.Fail(emit.Key, "a sink that takes rows as JSON, such as kafka", "the sink %s %s can't take the rows of a fold", s.Kind(), s.Target())
+		}
+	}
+}
+
+// takesFolded reports whether a sink can hold the rows of a fold, which have no window and of which a key may have many at one time.
+func takesFolded(s Sink) bool {
+	return s.Kind() == KafkaKind
+}
+
+// foldMembers returns the members that a source may have, given those that it has without a fold.
+func (p *parser) foldMembers(known []string) []string {
+	if p.job.Fold == nil {
+		return known
+	}
+	return append(slices.DeleteFunc(known, func(name string) bool { return name == "aggregates" }), "takes", "with")
+}
+
+// events reads what a fold takes of a source's records, in the place of its aggregates.
+func (p *parser) events(n *yaml.Node, m map[string]strict.Pair, what string, s *scope, input int) {
+	f := p.job.Fold
+	t, ok := p.Need(n, m, what, "takes", foldTakesExpected)
+	if !ok {
+		return
+	}
+	takes := p.takes(t, m["with"], what, s)
+	var columns []int
+	var canon, uses []string
+	for _, c := range takes {
+		i := slices.IndexFunc(f.Takes, func(x Column) bool { return x.Name == c.Name })
+		if i < 0 {
+			i, f.Takes = len(f.Takes), append(f.Takes, c.Column)
+		}
+		if f.Takes[i].Type != c.Type {
+			p.Fail(t, "one type for a name in all sources", "%s.takes has %s: %s, an earlier source has %s", what, c.Name, c.Type, f.Takes[i].Type)
+		}
+		if columns = append(columns, i); c.Program != nil {
+			canon, uses = append(canon, fmt.Sprintf("%q %s %s", c.Name, c.Type, c.Program.canon)), append(uses, c.Program.uses...)
+		}
+	}
+	f.columns = append(f.columns, columns)
+	p.job.Aggregates = append(p.job.Aggregates, Aggregate{Name: "takes", Input: input, Op: crdt.OpDistinct,
+		Arg: &Program{source: what + ".takes", canon: strings.Join(canon, ", "), eval: packed(takes, what), uses: uses, bare: -1}})
+}
+
+// packed evaluates what a fold takes of a record, and gives it as one text: the Values of a crdt.Event.
+func packed(takes []Taken, what string) evalFn {
+	tooLong := &EvalError{Where: what + ".takes", At: 1, Reason: fmt.Sprintf("more than %d bytes", maxEvent)}
+	return func(rec []crdt.Value) (crdt.Value, error) {
+		b := make([]byte, 0, 64)
+		for _, t := range takes {
+			v, err := t.Program.Eval(rec)
+			if err != nil {
+				return v, err
+			}
+			if b = crdt.AppendValues(b, v); len(b) > maxEvent {
+				return crdt.Null(), tooLong
+			}
+		}
+		return crdt.Text(string(b)), nil
+	}
+}
+
+// Values fills row with an event's values, in the order of Takes. What its input does not take is null.
+func (f *Fold) Values(e *crdt.Event, row []crdt.Value) error {
+	var few [8]crdt.Value
+	values, err := crdt.DecodeValues(few[:0], []byte(e.Values))
+	if err != nil {
+		return err
+	}
+	if input := int(e.Source.Input); input >= len(f.columns) || len(values) != len(f.columns[input]) {
+		return fmt.Errorf("%w: an event of input %d with %d values", crdt.ErrEncoding, input, len(values))
+	}
+	clear(row)
+	for i, column := range f.columns[e.Source.Input] {
+		row[column] = values[i]
+	}
+	return nil
+}
+
+func (f *Fold) items(meaning, inPlace func(name, format string, args ...any)) {
+	var gives []string
+	for _, g := range f.Gives {
+		gives = append(gives, fmt.Sprintf("%q %s", g.Name, g.Type))
+	}
+	meaning("fold.call", "%s", f.Call())
+	meaning("fold.version", "%d", f.Version)
+	meaning("fold.gives", "%s", strings.Join(gives, ", "))
+	meaning("fold.forget_after", "%d", f.ForgetAfter)
+	inPlace("fold.every", "%d", f.Every)
+}
+
+// appendFolded appends a row of a fold as one JSON object. Start and End of such a row are both its time, and its Values are its number
+// among the key's rows of that time, then those of Gives.
+func (j *Job) appendFolded(b []byte, r *Row) []byte {
+	b = appendTime(append(b, `{"time":"`...), r.End)
+	b = j.AppendKey(append(b, `","key":`...), r.KeyValues)
+	b = r.Values[0].AppendJSON(append(b, `,"number":`...))
+	for i, g := range j.Fold.Gives {
+		b = append(crdt.AppendQuoted(append(b, ','), g.Name), ':')
+		b = r.Values[1+i].AppendJSON(b)
+	}
+	return append(b, '}')
+}

@@ -1,0 +1,275 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/fold"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sheet"
+	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
+)
+
+// maxReason bounds the bytes that are kept of why a fold refused something.
+const maxReason = 200
+
+// foldCall is a call of a fold on its way.
+type foldCall struct {
+	request  *processorv1.FoldRequest
+	response *processorv1.FoldResponse
+	done     chan error // has room for it
+}
+
+// serveFolds hands calls of folds to one process, one at a time, until ctx ends. It ends the process that misses its deadline.
+func (p *Processor) serveFolds(ctx context.Context, client processorv1.ProcessorServiceClient, end func()) {
+	for ctx.Err() == nil {
+		select {
+		case c := <-p.folds:
+			err := c.ask(ctx, client, p.cfg)
+			if err != nil && !resumable(err) {
+				end()
+			}
+			c.done <- err
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (c *foldCall) ask(ctx context.Context, client processorv1.ProcessorServiceClient, cfg Config) (err error) {
+	if cfg.Deadline > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, cfg.Deadline)
+		defer cancel()
+	}
+	c.response, err = client.Fold(ctx, c.request)
+	switch status.Code(err) {
+	case codes.DeadlineExceeded:
+		return fmt.Errorf("%w: %s", errLate, cfg.Deadline)
+	case codes.Canceled, codes.Unavailable:
+		return errors.New("the process has ended")
+	}
+	return err
+}
+
+// sendFold hands a call to a process and waits for its end. It fails with ErrDown where none serves and the last one that was started
+// did not come to it.
+func (p *Processor) sendFold(ctx context.Context, c *foldCall) error {
+	for sent := false; !sent; {
+		p.mu.Lock()
+		serving, down, changed := p.mu.serving, p.mu.down, p.mu.changed
+		p.mu.Unlock()
+		if serving == 0 && down != nil {
+			return p.isDown(down)
+		}
+		select {
+		case p.folds <- c:
+			sent = true
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-changed:
+		}
+	}
+	select {
+	case err := <-c.done:
+		if err != nil {
+			return fmt.Errorf("%w: %w", fold.ErrNoAnswer, err)
+		}
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// Fold implements fold.Functions.
+func (p *Processor) Fold(ctx context.Context, j *job.Job, parts []fold.Part) ([]fold.Reply, error) {
+	d, err := p.Describe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	f, err := findFold(d, j.Fold)
+	if err != nil {
+		return nil, err
+	}
+	c := &foldCall{done: make(chan error, 1)}
+	if c.request, err = foldRequest(j, Fields(f.Takes), parts); err != nil {
+		return nil, err
+	}
+	if err := p.sendFold(ctx, c); err != nil {
+		return nil, err
+	}
+	replies, err := readFolded(c.response, Fields(f.Gives), parts)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", fold.ErrNoAnswer, err)
+	}
+	return replies, nil
+}
+
+// findFold returns the fold that a job calls. The order of what it takes is the processor's: a job's sources each name a part of that.
+func findFold(d *processorv1.DescribeResponse, want *job.Fold) (*processorv1.Function, error) {
+	i := slices.IndexFunc(d.Folds, func(f *processorv1.Function) bool { return f.Name == want.Function })
+	if d.Name != want.Processor || i < 0 {
+		names := "no fold"
+		for i, f := range d.Folds {
+			if names += ", "; i == 0 {
+				names = ""
+			}
+			names += d.Name + "." + f.Name
+		}
+		return nil, fmt.Errorf("%w: the job folds with %s, the processor %s has %s", ErrFunction, want.Call(), d.Name, names)
+	}
+	f := d.Folds[i]
+	_, takes := processor.SheetFields(&job.Process{Gives: want.Takes})
+	_, gives := processor.SheetFields(&job.Process{Gives: want.Gives})
+	byName := func(list []sheet.Field) string {
+		slices.SortFunc(list, func(a, b sheet.Field) int { return strings.Compare(a.Name, b.Name) })
+		return sheet.Show(list)
+	}
+	for _, c := range []struct{ what, job, has string }{
+		{"version", fmt.Sprint(want.Version), fmt.Sprint(f.Version)},
+		{"takes", byName(takes), byName(Fields(f.Takes))},
+		{"gives", sheet.Show(gives), sheet.Show(Fields(f.Gives))},
+	} {
+		if c.job != c.has {
+			return nil, fmt.Errorf("%w: %s has %s: %s, and the job says %s: %s", ErrFunction, want.Call(), c.what, c.has, c.what, c.job)
+		}
+	}
+	return f, nil
+}
+
+// foldRequest lays the events of all parts one after the other, with their values in the order of takes.
+func foldRequest(j *job.Job, takes []sheet.Field, parts []fold.Part) (*processorv1.FoldRequest, error) {
+	r := &processorv1.FoldRequest{Function: j.Fold.Function, Version: uint32(j.Fold.Version), Times: &processorv1.Column{}, Places: &processorv1.Column{}}
+	_, fields := processor.SheetFields(&job.Process{Gives: j.Fold.Takes})
+	events, row := sheet.New(fields), make([]crdt.Value, len(fields))
+	for _, p := range parts {
+		key, err := j.DecodeKey(p.Key)
+		if err != nil {
+			return nil, err
+		}
+		k := &processorv1.FoldKey{Key: string(j.AppendKey(nil, key)), State: p.State, Events: uint32(len(p.Events)), End: p.End}
+		for _, t := range p.Timers {
+			k.Timers = append(k.Timers, &processorv1.Timer{Name: t.Name, At: t.At})
+		}
+		r.Keys = append(r.Keys, k)
+		for i := range p.Events {
+			e := &p.Events[i]
+			if err := j.Fold.Values(e, row); err != nil {
+				return nil, err
+			}
+			events.Append(row)
+			r.Times.Ints, r.Places.Ints = append(r.Times.Ints, e.Time), append(r.Places.Ints, e.Place)
+		}
+	}
+	for _, f := range takes {
+		x := &events.Columns[slices.Index(fields, f)]
+		r.Takes = append(r.Takes, &processorv1.Column{Texts: x.Texts, Ints: x.Ints, Floats: x.Floats, Bools: x.Bools, Nulls: x.Nulls})
+	}
+	return r, nil
+}
+
+// readFolded takes a response apart, and checks its columns. What it says of each key is checked by processor/fold.
+func readFolded(r *processorv1.FoldResponse, gives []sheet.Field, parts []fold.Part) ([]fold.Reply, error) {
+	times := r.GetTimes().GetInts()
+	rows, err := read(&processorv1.MapResponse{Count: uint32(len(times)), Gives: r.Gives}, gives, len(times))
+	if err != nil {
+		return nil, err
+	}
+	if len(r.Keys) > len(parts) {
+		return nil, fmt.Errorf("%d keys are answered of %d", len(r.Keys), len(parts))
+	}
+	replies, row := make([]fold.Reply, len(r.Keys)), 0
+	for i, k := range r.Keys {
+		reply := &replies[i]
+		if reply.Refusals, err = refusalsOf(k, &parts[i]); err != nil {
+			return nil, err
+		}
+		reply.Taken, reply.State = int(k.GetEvents()), k.GetState()
+		for _, t := range k.GetTimers() {
+			reply.Timers = append(reply.Timers, fold.Timer{Name: t.GetName(), At: t.GetAt()})
+		}
+		if int(k.GetRows()) > len(times)-row {
+			return nil, fmt.Errorf("the keys have more rows than the %d that came", len(times))
+		}
+		for end := row + int(k.GetRows()); row < end; row++ {
+			if why := rows.Refused(row); why != "" {
+				return nil, errors.New(why)
+			}
+			var values []byte
+			for column := range gives {
+				values = crdt.AppendValues(values, rows.Value(row, column))
+			}
+			reply.Rows = append(reply.Rows, fold.Row{Time: times[row], Values: values})
+		}
+	}
+	if row != len(times) {
+		return nil, fmt.Errorf("the keys have %d rows of the %d that came", row, len(times))
+	}
+	return replies, nil
+}
+
+func refusalsOf(k *processorv1.FoldedKey, p *fold.Part) (list []fold.Refusal, err error) {
+	cut := func(s string, n int) string { return strings.ToValidUTF8(s[:min(len(s), n)], "") }
+	for _, x := range k.GetRefusals() {
+		r := fold.Refusal{Timer: cut(x.GetTimer(), fold.MaxName), Reason: cut(x.GetReason(), maxReason)}
+		if r.Timer == "" {
+			if int(x.GetEvent()) >= min(int(k.GetEvents()), len(p.Events)) {
+				return nil, fmt.Errorf("event %d is refused, and was not taken", x.GetEvent())
+			}
+			r.Event = &p.Events[x.GetEvent()]
+		}
+		list = append(list, r)
+	}
+	return list, nil
+}
+
+// Fold is Processor.Fold at the first processor that has the job's fold.
+func (s Set) Fold(ctx context.Context, j *job.Job, parts []fold.Part) ([]fold.Reply, error) {
+	p, err := s.findFold(j.Fold)
+	if err != nil {
+		return nil, err
+	}
+	return p.Fold(ctx, j, parts)
+}
+
+// CheckFold returns why none of the processors has a job's fold, or nil. It waits for those that have just been started.
+func (s Set) CheckFold(ctx context.Context, f *job.Fold) error {
+	ctx, cancel := context.WithTimeout(ctx, startsWithin)
+	defer cancel()
+	for _, p := range s {
+		_, _ = p.Describe(ctx) // findFold says why it has nothing to tell
+	}
+	_, err := s.findFold(f)
+	return err
+}
+
+func (s Set) findFold(f *job.Fold) (*Processor, error) {
+	if len(s) == 0 {
+		return nil, fmt.Errorf("%w: this node has no processors, and the job folds with %s", ErrFunction, f.Call())
+	}
+	var reasons []string
+	for _, p := range s {
+		p.mu.Lock()
+		d, down := p.mu.described, p.mu.down
+		p.mu.Unlock()
+		why := p.Name() + " starts"
+		if d != nil {
+			_, err := findFold(d, f)
+			if err == nil {
+				return p, nil
+			}
+			why = err.Error()
+		} else if down != nil {
+			why = p.isDown(down).Error()
+		}
+		reasons = append(reasons, why)
+	}
+	return nil, errors.New(strings.Join(slices.Compact(reasons), "; "))
+}

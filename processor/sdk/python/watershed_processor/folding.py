@@ -1,0 +1,119 @@
+"""Folds: functions that get each key's events in order, with a state and timers."""
+
+from __future__ import annotations
+
+import inspect
+import typing
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any, Callable, Generic, TypeVar
+
+from watershed_processor.function import Call, Field, Mistake, hints_of, row_of
+from watershed_processor.function import field as declared
+
+Record = TypeVar("Record")
+Row = TypeVar("Row")
+
+MARK = "__watershed_fold__"
+
+
+@dataclass
+class Event(Generic[Record]):
+    """What a fold is called for: a record, or a timer that has come."""
+
+    key: Mapping[str, Any]  # by the names of the job's key
+    time: int  # milliseconds of event time: the record's own, or what the timer was set for
+    record: Record | None = None  # None for a timer
+    timer: str | None = None  # its name; None for a record
+    late: bool = False  # the record is folded after its time: later events may have come before it
+
+
+@dataclass
+class Out(Generic[Row]):
+    """Takes what one call of a fold does besides changing the state. A unit test makes one, and looks at its fields."""
+
+    rows: list[Row] = field(default_factory=list)
+    timers: dict[str, int | None] = field(default_factory=dict)  # None: cancelled
+    forgotten: bool = False
+
+    def give(self, row: Row) -> None:
+        """Sends a row to the job's sinks."""
+        self.rows.append(row)
+
+    def timer(self, name: str, at: int) -> None:
+        """Has the fold called when event time reaches `at`, which lies after `event.time`. Set again, a timer moves."""
+        self.timers[name] = at
+
+    def cancel(self, name: str) -> None:
+        """Removes a timer, if it is set."""
+        self.timers[name] = None
+
+    def forget(self) -> None:
+        """Drops the key's state and all its timers when the call ends. Rows are given all the same."""
+        self.forgotten = True
+
+
+@dataclass
+class Fold:
+    name: str
+    version: int
+    call: Callable[..., Any]
+    record: type  # NamedTuples
+    row: type
+    takes: list[Field]
+    gives: list[Field]
+
+
+def fold(version: int) -> Callable[[Call], Call]:
+    """Marks a fold that a job may name: `def watch(state: dict[str, Any], event: Event[Payment], out: Out[Alert])`.
+
+    The state is empty at first and is kept as JSON. Raise the version when the fold can't go on from older states.
+    """
+    if callable(version):
+        raise Mistake("write @fold(version=1)")
+    if not isinstance(version, int) or not 1 <= version <= 65535:
+        raise Mistake(f"@fold(version={version!r}): a version is a number from 1 to 65535")
+
+    def mark(call: Call) -> Call:
+        setattr(call, MARK, version)
+        return call
+
+    return mark
+
+
+def folds(names: dict[str, Any]) -> dict[str, Fold]:
+    """Finds the marked folds among the names of a module."""
+    marked = [value for value in list(names.values()) if isinstance(getattr(value, MARK, None), int)]
+    return {value.__name__: read(value) for value in marked}
+
+
+def read(call: Callable[..., Any]) -> Fold:
+    name = call.__name__
+    if inspect.iscoroutinefunction(call) or inspect.isgeneratorfunction(call) or inspect.isasyncgenfunction(call):
+        raise Mistake(f"{name}: must be a plain function: without async, and with out.give instead of yield")
+    hints = hints_of(name, call)
+    parameters = list(inspect.signature(call).parameters)
+    record = row = None
+    if len(parameters) == 3:
+        record, row = held(hints.get(parameters[1]), Event), held(hints.get(parameters[2]), Out)
+    if record is None or row is None:
+        raise Mistake(f"{name}: must take (state, event: Event[R], out: Out[G]), where R and G are typing.NamedTuples")
+    return Fold(name, getattr(call, MARK), call, record, row, fields(record), fields(row))
+
+
+def held(hint: Any, holder: type) -> type | None:
+    """Finds the NamedTuple in `Event[Payment]` or `Out[Alert]`."""
+    if typing.get_origin(hint) is not holder:
+        return None
+    inner = typing.get_args(hint)[0]
+    return inner if row_of(inner) is inner else None
+
+
+def fields(of: type) -> list[Field]:
+    found = [declared(of.__name__, name, hint) for name, hint in hints_of(of.__name__, of).items()]
+    if not found:
+        raise Mistake(f"{of.__name__} has no fields")
+    for one in found:
+        if one.type is bytes:
+            raise Mistake(f"{of.__name__}: {one.name}: the events and rows of a fold hold no bytes")
+    return found
