@@ -152,6 +152,18 @@ func (c *Cell) MergeEncoded(b []byte) error {
 	return nil
 }
 
+// CellHead returns how many records an encoded cell holds, and its first and last event time if it keeps them, without reading its
+// columns. It fails with ErrEncoding.
+func CellHead(b []byte) (records uint64, first, last int64, err error) {
+	r := open(b)
+	var c Cell
+	_, c.spans = r.cellHead()
+	if c.mergeHead(&r); r.Failed() {
+		return 0, 0, 0, fmt.Errorf("cell: %w", r.Err)
+	}
+	return c.Records, c.First, c.Last, nil
+}
+
 // cellHead takes version, columns and spans.
 func (r *reader) cellHead() (columns int, spans bool) {
 	r.version(cellVersion)

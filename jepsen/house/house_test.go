@@ -68,7 +68,7 @@ var may = map[string][]string{
 	"region/members":         {"crdt", "crdt/wire", "keyspace", "region/registry"},
 	"region/seals":           {"crdt", "crdt/wire", "keyspace", "region/registry"},
 	"region/tables":          {"crdt", "crdt/table", "crdt/wire", "keyspace", "keyspace/table", "region/registry"},
-	"region/outbox":          {"crdt", "crdt/wire", "failover/ownership", "keyspace", "region/registry"},
+	"region/outbox":          {"crdt", "crdt/wire", "failover/ownership", "keyspace", "processor/job", "region/registry"},
 	"region/ownedlog":        {"crdt", "crdt/wire", "failover/owned", "failover/ownership", "keyspace", "region/registry"},
 	"region/shard/shardtest": {},
 	"region/replica":         {"crdt", "crdt/table", "keyspace", "region/group", "region/limit", "region/registry", "region/shard", "region/tables"},

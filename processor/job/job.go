@@ -35,9 +35,10 @@ type Job struct {
 	Fold *Fold // nil without; with one, Window and Aggregates say where its events wait
 
 	Window     keyspace.Window
-	Lateness   int64 // allowed_lateness
-	Retention  int64 // never below Lateness
-	MaxSession int64 // Retention unless the file says otherwise
+	Trigger    Trigger // of a global window
+	Lateness   int64   // allowed_lateness
+	Retention  int64   // never below Lateness
+	MaxSession int64   // Retention unless the file says otherwise
 
 	KeyNames   []string    // members of a row's key, in declared order
 	Aggregates []Aggregate // of all inputs, in the order of the file; the columns of a Cell
@@ -188,11 +189,7 @@ func (j *Job) InAnyOrder() *Job {
 
 // Warnings lists what a job asks for and does not get, and what it gets without asking.
 func (j *Job) Warnings() []string {
-	list := append(j.returning(), j.recordWarnings()...)
-	if j.Window.Kind == keyspace.Global && len(j.Emit.Sinks) > 0 {
-		list = append(list, "emit.sinks get no rows of a global window, which has no end that could pass: use watershed query or watershed watch")
-	}
-	return list
+	return slices.Concat(j.returning(), j.recordWarnings(), j.triggerWarnings())
 }
 
 // RequireTopics checks what a job needs when its sources are topics: a CSV source must declare its columns, since a

@@ -62,6 +62,8 @@ func (j *Job) items() []item {
 	if j.Fold != nil {
 		j.Fold.items(meaning, inPlace)
 	}
+	inPlace("window.every", "%d", j.Trigger.Every)
+	inPlace("window.count", "%d", j.Trigger.Count)
 	inPlace("retention", "%d", j.Retention)
 	inPlace("max_session", "%d", j.MaxSession)
 	inPlace("emit.from", "%t", j.Emit.EveryRegion)

@@ -152,8 +152,10 @@ var mistakes = []mistake{
 	{"zone of minutes", "", "{tumbling: 1m}", "{tumbling: 1m, zone: Asia/Tokyo}", "8:24: a window with a zone is 1m long and begins every 1m; expected whole days", 0},
 	{"zone unknown", "", "{tumbling: 1m}", "{tumbling: 1d, zone: Europe/Zurik}", `8:30: window.zone is "Europe/Zurik" (did you mean "Europe/Zurich"?)`, 0},
 	{"global false", "", "{tumbling: 1m}", "{global: false}", "8:18: window.global is true or false; expected true", 0},
-	{"session with a sink", "", "{tumbling: 1m}", "{session: 1m}\nemit: {sinks: [{kafka: {topic: a}}]}",
-		"9:8: a session window with emit.sinks is not supported yet", 0},
+	{"count of a session", "", "{tumbling: 1m}", "{session: 1m, count: 5}", `8:23: a session window has no "count"`, 0},
+	{"count of nothing", "", "{tumbling: 1m}", "{global: true, count: 0}", "8:31: window.count is 0; expected a number of records", 0},
+	{"count a text", "", "{tumbling: 1m}", "{global: true, count: 5s}", `8:31: window.count is the text "5s"`, 0},
+	{"every and count", "", "{tumbling: 1m}", "{global: true, every: 1s, count: 5}", "8:35: a global window has both every and count", 0},
 	{"max_session of another window", "", "window:", "max_session: 1h\nwindow:", `8:1: the window has no "max_session"`, 0},
 	{"max_session below the gap", "", "window: {tumbling: 1m}", "window: {session: 1m}\nmax_session: 30s", "9:14: max_session 30s is less than the gap", 0},
 	// derive and having

@@ -284,9 +284,6 @@ func (p *parser) emit(n *yaml.Node) {
 			}
 			p.sink(item, fmt.Sprintf("emit.sinks[%d]", i))
 		}
-		if p.job.Window.Kind == keyspace.Session && len(e.Sinks) > 0 {
-			p.Later(s.Key, "a session window with emit.sinks", "no sinks with {session: ...}")
-		}
 	}
 }
 

@@ -30,6 +30,8 @@ type Span struct {
 	Horizon int64
 	// Hidden asks for the rows that having hides too, with Row.Hidden set.
 	Hidden bool
+	// Lost, if set, is told of each session that is left out because it may have lost its first cells. It may keep the key.
+	Lost func(key []byte, end int64)
 }
 
 // Everything is the Span of all rows that having lets through, with nothing expired.
@@ -90,9 +92,7 @@ func (j *Job) SlotTimes(s Span) (from, to int64) {
 //
 // The walk may be of some keys alone: rows of others are not missed.
 func (j *Job) Rows(span Span, s Stream, emit func(*Row) error) error {
-	m := &maker{job: j, span: span, emit: emit, schema: j.Schema()}
-	m.span.From = max(span.From, span.Horizon)
-	m.record = make([]crdt.Value, len(j.KeyNames)+len(j.Aggregates)+len(j.Derived))
+	m := j.newMaker(span, emit)
 	var b builder
 	switch j.Window.Kind {
 	case keyspace.Hopping:
@@ -150,6 +150,13 @@ type maker struct {
 	emit   func(*Row) error
 	row    Row
 	record []crdt.Value // of the row: key members, aggregates, derived values
+}
+
+func (j *Job) newMaker(span Span, emit func(*Row) error) *maker {
+	m := &maker{job: j, span: span, emit: emit, schema: j.Schema()}
+	m.span.From = max(span.From, span.Horizon)
+	m.record = make([]crdt.Value, len(j.KeyNames)+len(j.Aggregates)+len(j.Derived))
+	return m
 }
 
 // wanted reports whether a window that ends at end is in the span.

@@ -347,7 +347,45 @@ func TestRowsAsDefined(t *testing.T) {
 			rt.Fatalf("above %d: %v\nwant %v", cut, got, want)
 		}
 		byKey(t, rt, j, all, streams())
+		if j.Window.Kind == keyspace.Session {
+			byEnds(rt, j, all, cut, streams())
+		}
 	})
+}
+
+// byEnds checks that the sessions which end in a span are found from their last cells, and each one from its end.
+func byEnds(rt *rapid.T, j *Job, all []oneRow, from int64, streams []Stream) {
+	span := Span{From: from, To: from + rapid.Int64Range(0, 100).Draw(rt, "width"), Horizon: crdt.MinTime}
+	least, greatest := j.EndTimes(span)
+	var stored []entry
+	for _, s := range streams {
+		list := s.(*slots)
+		stored = append(stored, list.of...)
+		list.of = slices.DeleteFunc(list.of, func(e entry) bool { return e.slot.Time < least || e.slot.Time > greatest })
+	}
+	lookup := func(slot crdt.Slot) (cells [][]byte, _ error) {
+		for _, e := range stored {
+			if compareSlots(e.slot, slot) == 0 {
+				cells = append(cells, e.cell)
+			}
+		}
+		return cells, nil
+	}
+	var got []oneRow
+	take := func(r *Row) error {
+		got = append(got, oneRow{r.Start, r.End, string(r.Key), r.Values[0].Int(), r.Values[1].Int()})
+		return nil
+	}
+	want := slices.DeleteFunc(slices.Clone(all), func(r oneRow) bool { return r.end <= span.From || r.end > span.To })
+	if err := j.Sessions(span, MergeStreams(streams...), lookup, take); err != nil || !slices.Equal(got, want) {
+		rt.Fatalf("ending in %+v: %v, %v\nwant %v", span, got, err, want)
+	}
+	for _, r := range all {
+		got = nil
+		if err := j.SessionOver([]byte(r.key), r.start+j.Window.Size, crdt.MinTime, lookup, take); err != nil || !slices.Equal(got, []oneRow{r}) {
+			rt.Fatalf("over the first event of %v: %v, %v", r, got, err)
+		}
+	}
 }
 
 // byKey checks that the slots of one key alone give the rows of that key.

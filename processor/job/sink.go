@@ -34,7 +34,7 @@ func sinkPins() (names []string) {
 			names = append(names, SinkPin+kind)
 		}
 	}
-	return append(names, kafkaFormatPin)
+	return append(names, kafkaFormatPin, sessionPin, triggerPin)
 }
 
 // SinkPins returns those of the job's Builtins that its sinks need.
@@ -48,6 +48,7 @@ func (j *Job) SinkPins() []Pinned {
 			used[kafkaFormatPin] = 1
 		}
 	}
+	j.emissionPins(used)
 	return sortedPins(used)
 }
 

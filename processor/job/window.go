@@ -21,7 +21,7 @@ var windowKinds = []keyspace.WindowKind{keyspace.Tumbling, keyspace.Hopping, key
 // window reads the job's window, and reports whether it is right.
 func (p *parser) window(n *yaml.Node) bool {
 	before := len(p.Errs)
-	m := p.Fields(n, "window", "tumbling", "hopping", "cumulative", "every", "offset", "zone", "session", "global")
+	m := p.Fields(n, "window", "tumbling", "hopping", "cumulative", "every", "offset", "zone", "session", "global", "count")
 	if n.Kind != yaml.MappingNode {
 		return false
 	}
@@ -53,10 +53,14 @@ func (p *parser) lengths(n *yaml.Node, m map[string]strict.Pair) {
 	w := &p.job.Window
 	size, every := m[w.Kind.String()].Value, m["every"]
 	sliced := w.Kind == keyspace.Hopping || w.Kind == keyspace.Cumulative
-	if every.Given() && !sliced {
-		p.Fail(every.Key, "every with hopping or cumulative only", "a %s window has no \"every\"", w.Kind)
+	if every.Given() && !sliced && w.Kind != keyspace.Global {
+		p.Fail(every.Key, "every with hopping, cumulative or global only", "a %s window has no \"every\"", w.Kind)
+	}
+	if count := m["count"]; count.Given() && w.Kind != keyspace.Global {
+		p.Fail(count.Key, "count with global only", "a %s window has no \"count\"", w.Kind)
 	}
 	if w.Kind == keyspace.Global {
+		p.trigger(every, m["count"])
 		if size.Kind != yaml.ScalarNode || size.ShortTag() != "!!bool" || !isTrue(size) {
 			p.Fail(size, "true", "window.global is %s", strict.KindOf(size))
 		}

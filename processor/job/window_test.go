@@ -42,3 +42,29 @@ func TestOffsetAndZoneAreMeaning(t *testing.T) {
 		}
 	}
 }
+
+func TestWhatAWindowNeedsToBeSent(t *testing.T) {
+	const sinks = "emit: {sinks: [{kafka: {topic: out}}]}"
+	for _, c := range []struct{ window, rest, pin, warning string }{
+		{"{session: 1m}", "", "", ""},
+		{"{session: 1m}", sinks, "sink.session", ""},
+		{"{global: true}", "", "", ""},
+		{"{global: true}", sinks, "", "emit.sinks get no rows"},
+		{"{global: true, every: 1s}", sinks, "sink.global", ""},
+		{"{global: true, count: 5}", sinks, "sink.global", ""},
+		{"{global: true, count: 5}", "", "sink.global", "the job has no emit.sinks"},
+	} {
+		j, pin := rowsJob(t, c.window, c.rest), ""
+		for _, p := range j.SinkPins() {
+			pin += p.Name
+		}
+		warnings := strings.Join(j.Warnings(), "")
+		if pin != c.pin || !strings.Contains(warnings, c.warning) || (warnings == "") != (c.warning == "") {
+			t.Errorf("%s %s pins %q and warns %q", c.window, c.rest, pin, warnings)
+		}
+	}
+	meaning, inPlace := rowsJob(t, "{global: true}", "").Diff(rowsJob(t, "{global: true, count: 5}", ""))
+	if len(meaning) > 0 || !slices.Equal(inPlace, []string{"window.count"}) {
+		t.Errorf("a trigger changes %q, and in place %q", meaning, inPlace)
+	}
+}

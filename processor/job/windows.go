@@ -224,17 +224,15 @@ func (b *sessions) retire(runs map[string]*run) {
 // flush makes rows of the closed runs that end before a time.
 func (b *sessions) flush(before int64) error {
 	gap := b.job.Window.Size
-	slices.SortFunc(b.closed, func(x, y *run) int {
-		return cmp.Or(cmp.Compare(x.last, y.last), cmp.Compare(x.start, y.start), cmp.Compare(x.key, y.key))
-	})
+	slices.SortFunc(b.closed, compareRuns)
 	n := 0
 	for ; n < len(b.closed) && b.closed[n].last+gap < before; n++ {
 		r := b.closed[n]
 		b.closed[n] = nil
-		if !b.wanted(r.last+gap) || b.job.Window.HeadLost(r.head, b.span.Horizon) {
+		if !b.wanted(r.last + gap) {
 			continue
 		}
-		if err := b.make(r.start, r.last+gap, []byte(r.key), r.cell); err != nil {
+		if err := b.session(r); err != nil {
 			return err
 		}
 	}

@@ -30,7 +30,8 @@ type pair struct {
 	j     *job.Job
 	sinks map[crdt.RegionID]*sink
 	owner *peertest.Region
-	now   int64 // event time
+	now   int64              // event time
+	times map[string][]int64 // of all records, by key
 
 	mu       sync.Mutex
 	emission map[crdt.RegionID]*Emission
@@ -38,17 +39,22 @@ type pair struct {
 
 func newPair(t *testing.T, seed uint64) *pair {
 	t.Helper()
+	return newPairOf(t, seed, lateFile)
+}
+
+func newPairOf(t *testing.T, seed uint64, file string) *pair {
+	t.Helper()
 	p := &pair{t: t, rng: rand.New(rand.NewPCG(seed, 1)), id: registry.GenerationOf(1<<16|1, 1), emission: map[crdt.RegionID]*Emission{},
 		sinks: map[crdt.RegionID]*sink{"a": mortal(seed), "b": mortal(seed + 1)}}
 	p.world = peertest.New(t, peertest.Options{Lead: p.emit}, "a", "b")
-	p.owner = p.world.Region("a")
+	p.owner, p.times = p.world.Region("a"), map[string][]int64{}
 	var err error
-	if p.j, err = job.Parse("job", []byte(lateFile)); err != nil {
+	if p.j, err = job.Parse("job", []byte(file)); err != nil {
 		t.Fatal(err)
 	}
 	for _, r := range p.world.Regions {
 		s := source(r.Name)
-		r.Must(&shard.AddGeneration{ID: p.id, Name: "counts", File: []byte(lateFile), Meaning: p.j.Meaning()},
+		r.Must(&shard.AddGeneration{ID: p.id, Name: "counts", File: []byte(file), Meaning: p.j.Meaning()},
 			&shard.AddSources{Generation: p.id, Origin: r.Name, Sources: []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 0)}}})
 	}
 	return p
@@ -96,6 +102,7 @@ func (p *pair) produce() {
 // record has a region take a record of its own log.
 func (p *pair) record(r *peertest.Region, key string, at int64) {
 	p.t.Helper()
+	p.times[key] = append(p.times[key], at)
 	m := machine{t: p.t, id: p.id, j: p.j}
 	s := source(r.Name)
 	st, _ := p.generation(r).SourceState(s)

@@ -2,6 +2,7 @@ package emission
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/outbox"
@@ -170,31 +172,35 @@ const maxBack = outbox.MaxMarks / 2
 
 // back is where retractHidden goes on, under an epoch, in a window with more rows to retract than one command takes: behind this row.
 type back struct {
-	epoch ownership.Epoch
-	end   int64
-	key   []byte
+	epoch      ownership.Epoch
+	start, end int64
+	key        []byte
 }
 
 // retractHidden retracts rows that `having` no longer passes and that another region may have sent, as one does that can't know of
 // this owner yet. Of many it takes the first ones; the next call goes on.
 func (r *runner) retractHidden(ctx context.Context, st *shard.State, shown int64) error {
 	c := &outbox.Inherit{Generation: r.id, Epoch: st.Epoch(), Step: outbox.InheritShown, Shown: shown}
-	last, size, enough := r.back, 0, errors.New("enough")
+	last, size, enough := back{}, 0, errors.New("enough")
 	err := r.reading(func(snap *shard.Snapshot, g *shard.Generation) error {
 		span := job.Span{From: g.Outbox.Theirs, To: min(shown, g.Outbox.Partial), Hidden: true}
+		if g.Job.Window.Kind == keyspace.Session { // a part of one that ends later may have been sent
+			span.To = g.Outbox.Partial
+		}
 		if span.From >= span.To {
 			return nil
 		}
 		return snap.Rows(g, span, func(row *job.Row) error {
-			done := r.back.epoch == c.Epoch && r.back.end == row.End && bytes.Compare(row.Key, r.back.key) <= 0
-			if !row.Hidden || done {
+			done := r.back.epoch == c.Epoch &&
+				cmp.Or(cmp.Compare(row.End, r.back.end), cmp.Compare(row.Start, r.back.start), bytes.Compare(row.Key, r.back.key)) <= 0
+			if !row.Hidden || done || row.Start >= shown {
 				return nil
 			}
-			c.Marks = append(c.Marks, outbox.Mark{End: row.End, Key: slices.Clone(row.Key)})
+			c.Marks = append(c.Marks, outbox.MarkOf(g.Job, row))
 			if size += len(row.Key); size < inheritBytes && len(c.Marks) < r.e.back {
 				return nil
 			}
-			c.Shown, last = row.End-1, back{c.Epoch, row.End, c.Marks[len(c.Marks)-1].Key}
+			c.Shown, last = min(row.End, shown)-1, back{c.Epoch, row.Start, row.End, slices.Clone(row.Key)}
 			return enough
 		})
 	})

@@ -86,7 +86,7 @@ func newMachineOf(t *testing.T, file string) *machine {
 	if m.j, err = job.Parse("job", []byte(file)); err != nil {
 		t.Fatal(err)
 	}
-	m.must(&shard.AddGeneration{ID: m.id, Name: "counts", File: []byte(file), Meaning: m.j.Meaning()})
+	m.must(&shard.AddGeneration{ID: m.id, Name: "counts", File: []byte(file), Meaning: m.j.Meaning(), Pinned: m.j.Builtins()})
 	for _, r := range []crdt.RegionID{"a", "b"} {
 		s := source(r)
 		m.must(&shard.AddSources{Generation: m.id, Origin: r, Sources: []crdt.SourcePoint{{Source: s,
@@ -117,7 +117,8 @@ func (m *machine) delta(r crdt.RegionID, k string, t int64) crdt.Delta {
 	s, c := source(r), crdt.NewCell(m.j.Schema())
 	c.Touch(t)
 	c.Add(0, crdt.Null(), crdt.Order{Time: t, Source: &s})
-	return crdt.Delta{Slot: crdt.Slot{Time: t - t%10 + 10, Key: crdt.Text(k).AppendKey(nil)}, Cell: c.AppendTo(nil)}
+	time, class, _ := m.j.Window.Place(t, crdt.MinTime, 0)
+	return crdt.Delta{Slot: crdt.Slot{Time: time, Class: class, Key: crdt.Text(k).AppendKey(nil)}, Cell: c.AppendTo(nil)}
 }
 
 // sink is a log that is written in transactions by one outlet at a time, and fails as it is told.

@@ -13,6 +13,7 @@ type Metrics struct {
 	failures *prometheus.CounterVec
 	held     *prometheus.GaugeVec
 	delay    *prometheus.HistogramVec
+	lost     *prometheus.CounterVec
 	bySink   bySink
 	old      released
 
@@ -46,6 +47,8 @@ func NewMetrics(now, old prometheus.Registerer) *Metrics {
 		delay: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "watershed_job_window_delay_seconds",
 			Help:    "Time from a window's end, in event time, until a sink has its rows; of the latest window in each batch.",
 			Buckets: []float64{1, 5, 15, 60, 300, 900, 3600, 6 * 3600}}, job),
+		lost: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_job_lost_sessions_total",
+			Help: "Sessions that were not sent, because they were longer than max_session and retention may have removed their first records."}, job),
 		bySink: bySink{
 			rows: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_sink_sent_rows_total",
 				Help: "Rows that a sink of the job has taken."}, []string{"job_name", "sink"}),
@@ -63,7 +66,7 @@ func NewMetrics(now, old prometheus.Registerer) *Metrics {
 		},
 	}
 	if now != nil {
-		now.MustRegister(m.rows, m.failures, m.held, m.delay, m.bySink.rows, m.bySink.held)
+		now.MustRegister(m.rows, m.failures, m.held, m.delay, m.lost, m.bySink.rows, m.bySink.held)
 	}
 	if old != nil {
 		old.MustRegister(m.old.rows, m.old.failures, m.old.held)
@@ -85,6 +88,7 @@ func (m *Metrics) begin(job, sink string) {
 	m.failures.WithLabelValues(job)
 	m.held.WithLabelValues(job, "sink")
 	m.delay.WithLabelValues(job)
+	m.lost.WithLabelValues(job)
 }
 
 // end is begin's counterpart. It drops the series with the last shard of a job or sink that is gone.
@@ -109,6 +113,7 @@ func (m *Metrics) end(job, sink string, jobGone, sinkGone bool) {
 		m.failures.Delete(of)
 		m.held.DeletePartialMatch(of)
 		m.delay.Delete(of)
+		m.lost.Delete(of)
 	}
 }
 

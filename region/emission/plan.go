@@ -1,6 +1,12 @@
 package emission
 
 import (
+	"bytes"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -24,4 +30,106 @@ func next(g *shard.Generation) (plan *outbox.Plan, open bool) {
 		return nil, false
 	}
 	return plan, false
+}
+
+// lastEnd returns the end of the last window that is to be sent at a watermark; crdt.MinTime where there is none.
+func lastEnd(j *job.Job, watermark int64) int64 {
+	switch {
+	case j.Trigger.Set():
+		return outbox.GlobalEnd
+	case watermark == crdt.MaxTime:
+		return crdt.MinTime
+	case j.Window.Kind == keyspace.Session: // one can end at any time
+		return watermark
+	}
+	return j.Window.LastEnd(watermark)
+}
+
+const (
+	// sessionsEvery is the least time between two searches for sessions that have ended. Each move of the watermark asks for one, and it
+	// looks at every key that was active a gap ago; so the searches also take only one part in searchShare of the time.
+	sessionsEvery = 100 * time.Millisecond
+	searchShare   = 5
+)
+
+// pace returns the least time between the last plan and this one that the job's window asks for.
+func (r *runner) pace(g *shard.Generation, plan *outbox.Plan) time.Duration {
+	j, from := g.Job, begin(g, plan.Partial)
+	switch {
+	case r.cursor.Bounded || g.Outbox.Pending >= outbox.MaxMarks/2 || r.wide(g): // marks are left over, or run out of room
+		return 0
+	case j.Trigger.Set() && from == outbox.GlobalEnd:
+		return time.Duration(j.Trigger.Every) * time.Millisecond
+	case j.Window.Kind == keyspace.Session && plan.To > from && plan.To-j.Window.Size <= from:
+		return max(sessionsEvery, searchShare*r.scanning)
+	}
+	return 0
+}
+
+// cut takes windows from the end of a plan of several until about batchSlots are left.
+func cut(snap *shard.Snapshot, g *shard.Generation, plan *outbox.Plan) error {
+	w, span := g.Job.Window, job.Span{From: begin(g, plan.Partial), To: plan.To, Horizon: g.Horizon}
+	from, to := g.Job.SlotTimes(span)
+	if w.Kind == keyspace.Session {
+		from, to = g.Job.EndTimes(span)
+	}
+	if from > to || w.Kind == keyspace.Global || w.NextEnd(span.From) >= plan.To {
+		return nil
+	}
+	for _, region := range g.Origins() {
+		c := &cutter{window: w, from: max(span.From, span.Horizon), to: plan.To}
+		if err := snap.Slots(g, region, from, to, c.see); err != nil {
+			return err
+		}
+		plan.To = c.end()
+	}
+	return nil
+}
+
+// cutter finds where a plan must end, from the slots of one origin.
+type cutter struct {
+	window   keyspace.Window
+	from, to int64 // of the plan
+	slots    int
+	first    int64  // the time of the first slot
+	keys     int    // at that time
+	key      []byte // the last one
+}
+
+// see takes the next slot, and reports whether more are needed.
+func (c *cutter) see(slot crdt.Slot, _ []byte) bool {
+	if c.slots++; c.slots == 1 {
+		c.first = slot.Time
+	}
+	switch {
+	case c.window.Kind == keyspace.Cumulative && slot.Time == c.first:
+		if c.keys == 0 || !bytes.Equal(slot.Key, c.key) {
+			c.keys, c.key = c.keys+1, append(c.key[:0], slot.Key...)
+		}
+		return true
+	case c.window.Kind == keyspace.Cumulative && int64(c.slots)*(c.window.Size/c.window.Every) >= batchSlots:
+		c.to = min(c.to, c.window.Start(slot.Time))
+	case c.slots < batchSlots:
+		return true
+	case c.window.Kind == keyspace.Session: // a cell's sessions end in the gap before its time
+		c.to = min(c.to, max(slot.Time-c.window.Size, c.first)-1)
+	default:
+		c.to = min(c.to, max(c.window.LastEnd(slot.Time-1), c.first))
+	}
+	return false
+}
+
+// end returns the end of the plan. One slot of a cumulative window makes a row in each later window, so there the keys count.
+func (c *cutter) end() int64 {
+	if c.keys == 0 {
+		return c.to
+	}
+	end := c.window.NextEnd(max(c.from, c.window.Start(c.first)))
+	for rows := c.keys; rows < batchSlots && end < c.first; rows += c.keys {
+		end = c.window.NextEnd(end)
+	}
+	if end == c.first {
+		return c.to
+	}
+	return min(c.to, end)
 }

@@ -27,18 +27,19 @@ type runner struct {
 	done       chan struct{}
 	complained time.Time
 
-	outlet    emit.Outlet // nil: not claimed, and cursor says nothing
-	spec      emit.Spec   // that it was opened with
-	cursor    cursor      // the last batch that the sinks have
-	there     *there      // what they have, where the state does not know it
-	committed time.Time   // when the cursor was last written or read
-	planned   time.Time   // when the last plan was made
-	own       sent        // when that was most: a state join has everything sent again, but for what was settled
-	back      back        // what retractHidden has come to
-	ended     bool        // the region does not emit the job, and nothing of it is on its way
-	held      string      // the reason under which the metrics say that nothing can be sent
-	fenced    int         // how often the right to write was taken from a leader that led on
-	fencedAt  time.Time   // the last time
+	outlet    emit.Outlet   // nil: not claimed, and cursor says nothing
+	spec      emit.Spec     // that it was opened with
+	cursor    cursor        // the last batch that the sinks have
+	there     *there        // what they have, where the state does not know it
+	committed time.Time     // when the cursor was last written or read
+	planned   time.Time     // when the last plan was made
+	scanning  time.Duration // what the last search for sessions took
+	own       sent          // when that was most: a state join has everything sent again, but for what was settled
+	back      back          // what retractHidden has come to
+	ended     bool          // the region does not emit the job, and nothing of it is on its way
+	held      string        // the reason under which the metrics say that nothing can be sent
+	fenced    int           // how often the right to write was taken from a leader that led on
+	fencedAt  time.Time     // the last time
 }
 
 // sent is the window end up to which the region has sent everything under an epoch, and where the shard stood then. It is void under a
@@ -110,8 +111,14 @@ func (r *runner) run(ctx context.Context) {
 			r.committed = r.committed.Add(-renewEvery) // so that the sink is told
 		}
 		plan, open := next(g)
+		look := lookEvery
+		if plan != nil {
+			if left := time.Until(r.planned.Add(r.pace(g, plan))); left > 0 {
+				plan, look = nil, min(look, left)
+			}
+		}
 		if plan == nil && !open && !r.old() && !r.wide(g) {
-			if !r.idle(ctx, changed) {
+			if !r.idle(ctx, changed, look) {
 				return
 			}
 			continue
@@ -211,8 +218,8 @@ func (r *runner) wide(g *shard.Generation) bool {
 func (r *runner) old() bool { return !r.committed.IsZero() && time.Since(r.committed) >= renewEvery }
 
 // idle waits for a change, while another outlet may take the place of this one.
-func (r *runner) idle(ctx context.Context, changed <-chan struct{}) bool {
-	look := time.NewTimer(lookEvery)
+func (r *runner) idle(ctx context.Context, changed <-chan struct{}, most time.Duration) bool {
+	look := time.NewTimer(most)
 	defer look.Stop()
 	select {
 	case <-ctx.Done():

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -39,31 +40,6 @@ func (r *runner) plan(ctx context.Context, plan *outbox.Plan) error {
 	return nil
 }
 
-// cut takes windows from the end of a plan of several until about batchSlots are left.
-func cut(snap *shard.Snapshot, g *shard.Generation, plan *outbox.Plan) error {
-	from, to := g.Job.SlotTimes(job.Span{From: begin(g, plan.Partial), To: plan.To, Horizon: g.Horizon})
-	if from > to {
-		return nil
-	}
-	for _, region := range g.Origins() {
-		first, slots := int64(0), 0
-		err := snap.Slots(g, region, from, to, func(slot crdt.Slot, _ []byte) bool {
-			if slots++; slots == 1 {
-				first = slot.Time
-			}
-			if slots < batchSlots {
-				return true
-			}
-			plan.To = min(plan.To, max(lastEnd(g.Job, slot.Time-1), first))
-			return false
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // begin returns the window end above which a plan sends whole windows.
 func begin(g *shard.Generation, partial bool) int64 {
 	if partial {
@@ -89,6 +65,8 @@ func (r *runner) batch(ctx context.Context) error {
 			r.release()
 			return err
 		}
+		r.scanning = w.scanning
+		r.tell(g, w.lost)
 		if last != nil {
 			next.Bounded, next.End, next.Key = true, last.End, hashKey(last.Key)
 		}
@@ -106,7 +84,7 @@ func (r *runner) batch(ctx context.Context) error {
 			return err
 		}
 		end := int64(0)
-		if open := g.Outbox.Open; !open.Partial && open.To > g.Outbox.Full {
+		if open := g.Outbox.Open; !open.Partial && open.To > g.Outbox.Full && open.To != outbox.GlobalEnd {
 			end = open.To
 		}
 		r.e.c.Metrics.sent(g.Name, r.sink, w.sent, end, time.Now())
@@ -162,14 +140,18 @@ func sizeOf(m outbox.Mark) int { return len(m.Key) + 2*8 }
 
 // firstMarks lists the first dirty marks of a view, at most as many as one command clears. all says that there are no others.
 func firstMarks(snap *shard.Snapshot, g *shard.Generation) (marks []outbox.Mark, all bool, err error) {
-	marks, err = snap.DirtyMarks(g, markBatch)
+	most := markBatch
+	if g.Job.Trigger.Set() { // the same keys change all the time: the first ones must not keep the others waiting
+		most = outbox.MaxMarks + 1
+	}
+	marks, err = snap.DirtyMarks(g, most)
 	size := 0
 	for i, m := range marks {
 		if size += sizeOf(m); size > maxDone {
 			return marks[:i], false, err
 		}
 	}
-	return marks, len(marks) < markBatch, err
+	return marks, len(marks) < most, err
 }
 
 // writer gathers the rows of a batch and writes them to an outlet.
@@ -185,6 +167,9 @@ type writer struct {
 	keys    []byte       // what rows point into
 	values  []crdt.Value // the same
 	sent    int
+	lost    lost
+	// writing is the time that the outlet has taken, scanning the time that it took to find the sessions that have ended.
+	writing, scanning time.Duration
 }
 
 // send writes what the open plan and the dirty marks of one view refer to. It returns the last mark that it took, nil if that
@@ -206,6 +191,27 @@ func (w *writer) send(snap *shard.Snapshot) (last *outbox.Mark, err error) {
 	if all { // else the batch covers marks of these windows that are not listed here
 		from = max(from, w.settled)
 	}
+	switch {
+	case w.g.Job.Trigger.Set():
+		err = w.global(snap, marks, from)
+	case w.g.Job.Window.Kind == keyspace.Session:
+		err = w.sessions(snap, marks, from, full)
+	default:
+		err = w.windows(snap, marks, from, full)
+	}
+	if err == nil {
+		err = w.write()
+	}
+	if err != nil || all {
+		return nil, err
+	}
+	return &marks[len(marks)-1], nil
+}
+
+// windows sends the rows of the windows that end above from, up to the plan's end, and those that marks name. Windows up to full have
+// been sent complete when the batch is done.
+func (w *writer) windows(snap *shard.Snapshot, marks []outbox.Mark, from, full int64) error {
+	o := w.g.Outbox
 	if o.Open.To > from {
 		marked := max(o.Full, o.Partial) // above it no marks name rows that `having` no longer passes
 		err := snap.Rows(w.g, job.Span{From: from, To: o.Open.To, Hidden: o.Shown > marked || w.there != nil}, func(row *job.Row) error {
@@ -220,7 +226,7 @@ func (w *writer) send(snap *shard.Snapshot) (last *outbox.Mark, err error) {
 			return w.add(row)
 		})
 		if err != nil {
-			return nil, fmt.Errorf("send windows up to %d: %w", o.Open.To, err)
+			return fmt.Errorf("send windows up to %d: %w", o.Open.To, err)
 		}
 	}
 	for _, m := range marks {
@@ -229,16 +235,10 @@ func (w *writer) send(snap *shard.Snapshot) (last *outbox.Mark, err error) {
 			continue // the scan has just sent it, and nobody has seen the row before
 		}
 		if err := w.mark(snap, m, scanned, full); err != nil {
-			return nil, fmt.Errorf("send what changed of the window that ends at %d: %w", m.End, err)
+			return fmt.Errorf("send what changed of the window that ends at %d: %w", m.End, err)
 		}
 	}
-	if err := w.write(); err != nil {
-		return nil, err
-	}
-	if all {
-		return nil, nil
-	}
-	return &marks[len(marks)-1], nil
+	return nil
 }
 
 // mark sends the present row of a mark, or retracts the row if it is gone. In windows that a scan has just sent only retractions are
@@ -268,17 +268,20 @@ func (w *writer) retract(row *job.Row) error { return w.put(*row, true) }
 
 // takeBack retracts a hidden row that the sink was found to hold, though the state does not know that it was sent.
 func (w *writer) takeBack(row *job.Row) error {
-	if w.there == nil || !w.there.knows(rowID{row.End, hashKey(w.g.Job.AppendKey(nil, row.KeyValues))}) {
+	if w.there == nil || !w.there.knows(w.idOf(row)) {
 		return nil
 	}
 	return w.retract(row)
 }
 
+func (w *writer) idOf(row *job.Row) rowID {
+	return rowID{start: row.Start, end: row.End, key: hashKey(w.g.Job.AppendKey(nil, row.KeyValues))}
+}
+
 // put gathers a copy of a row, unless the sink is known to have it.
 func (w *writer) put(row job.Row, retracted bool) error {
 	row.Hidden = retracted
-	if w.there != nil && w.there.has(rowID{row.End, hashKey(w.g.Job.AppendKey(nil, row.KeyValues))},
-		rankOf(w.epoch, row.Revision, row.Complete || row.Hidden)) {
+	if w.there != nil && w.there.has(w.idOf(&row), rankOf(w.epoch, row.Revision, row.Complete || row.Hidden)) {
 		return nil
 	}
 	row.Key, row.KeyValues, row.Values = keep(&w.keys, row.Key), keep(&w.values, row.KeyValues), keep(&w.values, row.Values)
@@ -300,18 +303,12 @@ func (w *writer) write() error {
 	if len(w.rows) == 0 {
 		return nil
 	}
+	began := time.Now()
 	if err := w.outlet.Write(w.ctx, w.rows); err != nil {
 		return err
 	}
+	w.writing += time.Since(began)
 	w.sent += len(w.rows)
 	w.rows, w.keys, w.values = w.rows[:0], w.keys[:0], w.values[:0]
 	return nil
-}
-
-// lastEnd returns the greatest window end at or below a watermark; crdt.MinTime where there is none.
-func lastEnd(j *job.Job, watermark int64) int64 {
-	if watermark == crdt.MaxTime {
-		return crdt.MinTime
-	}
-	return j.Window.LastEnd(watermark)
 }

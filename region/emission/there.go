@@ -32,10 +32,10 @@ type there struct {
 	after, last int64
 }
 
-// rowID names a row of a generation: its window's end, and a hash of the JSON of its key.
+// rowID names a row of a generation: its window's bounds, and a hash of the JSON of its key.
 type rowID struct {
-	end int64
-	key [8]byte
+	start, end int64
+	key        [8]byte
 }
 
 // rank orders what was sent of one row.
@@ -117,7 +117,7 @@ func read(ctx context.Context, outlet emit.Outlet, c *shard.Config, g *shard.Gen
 	t := &there{rows: map[rowID]rank{}, most: maxThere, after: g.Horizon, last: g.Horizon} // up to there the shard has nothing that it could send
 	err := sink.Sent(ctx, func(row emit.Sent) {
 		if row.End > t.after && !elsewhere(c, row.Key) {
-			t.see(rowID{row.End, hashKey(row.Key)}, rankOf(row.Epoch, row.Revision, row.Final))
+			t.see(rowID{row.Start, row.End, hashKey(row.Key)}, rankOf(row.Epoch, row.Revision, row.Final))
 		}
 	})
 	if err == nil && t.after > g.Horizon {

@@ -6,7 +6,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/failover/ownership"
-	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/registry"
 )
 
@@ -26,7 +25,7 @@ type Done struct {
 	Marks      []Mark // which dirty marks the batch covered; their own Index is not used
 }
 
-// Mark is a window and key whose row changed after it was planned or sent.
+// Mark is a window and key whose row changed after it was planned or sent. The Key of a session ends with its start, see Session.
 type Mark struct {
 	End   int64
 	Key   []byte
@@ -120,5 +119,5 @@ func appendMarks(b []byte, list []Mark) []byte {
 }
 
 func readMarks(r *registry.Reader) []Mark {
-	return wire.List(&r.Reader, MaxMarks, func() Mark { return Mark{End: r.Varint(), Key: r.Bytes(keyspace.MaxUserKey)} }, nil)
+	return wire.List(&r.Reader, MaxMarks, func() Mark { return Mark{End: r.Varint(), Key: r.Bytes(MaxMarkKey)} }, nil)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/watershed-db/watershed/failover/ownership"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor/job"
 )
 
 // Shard is what a command on an outbox needs of the machine that applies it. A command that is not ended otherwise was applied.
@@ -35,28 +36,13 @@ type Step struct {
 	Changed bool // by the command: else it leaves the generation alone
 
 	Generation                  crdt.GenerationID
+	Job                         *job.Job
 	Sources                     Sources
 	Index                       uint64 // of the command
 	Horizon                     int64
 	Watermark, PartialWatermark int64           // the next ones
 	Emits                       bool            // the region sends the generation's rows
 	Epoch                       ownership.Epoch // that the region has promised
-}
-
-// Touch marks the windows that a changed slot serves and that were planned or sent already.
-func (s *Step) Touch(of keyspace.Window, slot crdt.Slot) {
-	planned := max(s.Full, s.Partial)
-	if s.Open != nil {
-		planned = max(planned, s.Open.To)
-	}
-	for end, last := of.Windows(slot.Time, slot.Class); end <= planned; end = of.NextEnd(end) {
-		if end > s.Horizon {
-			s.mark(window{end, string(slot.Key)})
-		}
-		if end >= last {
-			return
-		}
-	}
 }
 
 func (s *Step) mark(k window) {
@@ -80,6 +66,9 @@ func (s *Step) Rewind(t int64) {
 	}
 	if s.Open != nil {
 		s.Shown = max(s.Shown, s.Open.To)
+	}
+	if s.Job.Window.Kind == keyspace.Session { // the bounds of what was sent are unknown from here on, as those of another region's rows
+		s.Theirs = max(s.Theirs, s.Shown)
 	}
 	s.Full, s.Partial, s.Open = min(s.Full, t), min(s.Partial, t), nil
 	clear(s.marks.index)
@@ -106,6 +95,9 @@ func (s *Step) Plan(c *Plan) {
 	cursor, limit := s.Full, s.Watermark
 	if c.Partial {
 		cursor, limit = max(s.Full, s.Partial), s.PartialWatermark
+	}
+	if s.Job.Trigger.Set() || cursor == GlobalEnd { // marks may be inherited from a region that still had the trigger
+		limit = GlobalEnd
 	}
 	switch {
 	case !s.Emits:
@@ -233,7 +225,9 @@ func (s *Step) takeOver(c *Inherit) {
 		s.Rewind(crdt.MinTime)
 		s.Full, s.Partial, s.Since = c.Full, c.Partial, s.Index
 		// The former owner's clock was as far, whatever this region holds against it: what it called complete stays so.
-		s.Watermark = max(s.Watermark, c.Full)
+		if c.Full < GlobalEnd-1 { // the cursor of a global window is no time
+			s.Watermark = max(s.Watermark, c.Full)
+		}
 		s.PartialWatermark = max(s.PartialWatermark, s.Watermark)
 	}
 	if c.Step == InheritEnd {

@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/failover/ownership"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/shard/shardtest"
 )
@@ -34,8 +35,9 @@ func (g *generation) Reached(crdt.Frontier) bool { return !g.behind }
 func (g *generation) Latest() int64 { return g.clock }
 
 var (
-	id    = crdt.GenerationID{1}
-	epoch = ownership.EpochOf(2, 1)
+	id       = crdt.GenerationID{1}
+	tumbling = &job.Job{Window: keyspace.Window{Kind: keyspace.Tumbling, Size: 10}}
+	epoch    = ownership.EpochOf(2, 1)
 )
 
 // do carries a command out, which must be refused as is said, "" for not at all. What was written must make the same marks again.
@@ -43,7 +45,7 @@ func (g *generation) do(want string, command func(s *Step)) {
 	g.T.Helper()
 	g.index++
 	g.Ended = ""
-	command(&Step{Shard: g, State: &g.box, Generation: id, Sources: g, Index: g.index, Horizon: 0, Watermark: g.clock, PartialWatermark: g.clock,
+	command(&Step{Shard: g, State: &g.box, Generation: id, Job: tumbling, Sources: g, Index: g.index, Horizon: 0, Watermark: g.clock, PartialWatermark: g.clock,
 		Emits: g.emits, Epoch: epoch})
 	if !strings.HasPrefix(g.Ended, want) || want == "" && g.Ended != "" {
 		g.T.Errorf("command %d: %q, want %q", g.index, g.Ended, want)
@@ -61,8 +63,7 @@ func (g *generation) do(want string, command func(s *Step)) {
 
 // change is a record of key k at a time.
 func change(time int64) func(s *Step) {
-	window := keyspace.Window{Kind: keyspace.Tumbling, Size: 10}
-	return func(s *Step) { s.Touch(window, crdt.Slot{Time: time, Key: []byte("k")}) }
+	return func(s *Step) { s.touchWindows(crdt.Slot{Time: time, Key: []byte("k")}) }
 }
 
 func plan(n uint64, to int64) func(s *Step) {

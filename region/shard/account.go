@@ -6,7 +6,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/ownership"
-	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/outbox"
 	"github.com/watershed-db/watershed/region/registry"
 )
@@ -26,7 +25,7 @@ func (a *Account) Check() error {
 		return fmt.Errorf("%w: cursors %d and %d, %d sources, %d changes", ErrInvalid, a.Full, a.Partial, len(a.Points), len(a.Marks))
 	}
 	for _, m := range a.Marks {
-		if len(m.Key) > keyspace.MaxUserKey {
+		if len(m.Key) > outbox.MaxMarkKey {
 			return fmt.Errorf("%w: a key of %d bytes", ErrInvalid, len(m.Key))
 		}
 	}

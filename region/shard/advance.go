@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -133,8 +134,8 @@ func (a *applier) add(g *Generation, c *Advance) {
 		if !accounts(box) {
 			continue
 		}
-		for i := range keep {
-			box.Touch(g.Job.Window, keep[i].Slot)
+		if err := box.Touch(keep, a.lookup(g)); err != nil {
+			a.Fail(fmt.Errorf("find the rows that an Advance changes: %w", err))
 		}
 	}
 	a.Adds = append(a.Adds, Add{g.ID, c.Origin, g.Copy(c.Origin), keep})

@@ -63,6 +63,8 @@ type Change struct {
 // and is told to the Machine, which then throws the command's work away.
 type rows interface {
 	Get(key []byte) (value []byte, ok bool)
+	// View returns the store with its slots, valid during the command. Taking it has a price, so few commands do.
+	View() (*keyspace.View, error)
 	// Fail tells the Machine that what is stored can't be gone on from.
 	Fail(err error)
 }

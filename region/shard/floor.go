@@ -25,7 +25,11 @@ func (s *Snapshot) Floor(g *Generation) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return min(h, max(open, less(g.Watermark, g.Job.MaxSession))), nil
+	now := g.Watermark
+	if s.Emits(g) && !mutant.On("session-outlasted-by-its-sink") { // a session does not grow longer while it waits for a sink
+		now = min(now, g.Sent())
+	}
+	return min(h, max(open, less(now, g.Job.MaxSession))), nil
 }
 
 // floorBase returns the event time up to which nothing here is needed any more, before retention.

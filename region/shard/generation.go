@@ -61,11 +61,13 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 	for box := range a.outboxes(g) {
 		emitted[box.Outlet] = box.Emits
 	}
+	// Another trigger may send rows that this one has not marked. Another pace alone does not.
+	triggered := j.Trigger.Count != g.Job.Trigger.Count || j.Trigger.Set() != g.Job.Trigger.Set()
 	g = a.edit(c.ID)
 	g.Job = j
 	a.fitOutlets(g)
 	for box := range a.outboxes(g) {
-		if box.Emits && !emitted[box.Outlet] {
+		if box.Emits && !emitted[box.Outlet] || triggered {
 			box.Rewind(g.Horizon) // what changed meanwhile was not marked
 			box.Until = 0         // or for another owner
 		}

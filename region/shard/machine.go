@@ -123,7 +123,7 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 	}
 	stored := storedRows{store: m.o.Store}
 	next, w, res, change := apply(&m.o.Config, st, &stored, index, raw, c)
-	if stored.err != nil {
+	if stored.close(); stored.err != nil {
 		return Result{}, Change{}, stored.err
 	}
 	batch := keyspace.Writes{Index: index, Chain: next.Chain}
@@ -143,6 +143,7 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 // storedRows reads the store and keeps the first failure.
 type storedRows struct {
 	store *keyspace.Store
+	view  *keyspace.View // nil until it is asked for
 	err   error
 }
 
@@ -152,6 +153,19 @@ func (r *storedRows) Get(key []byte) ([]byte, bool) {
 		r.Fail(fmt.Errorf("read what the command depends on: %w", err))
 	}
 	return value, ok && err == nil
+}
+
+func (r *storedRows) View() (view *keyspace.View, err error) {
+	if r.view == nil {
+		r.view, err = r.store.View()
+	}
+	return r.view, err
+}
+
+func (r *storedRows) close() {
+	if r.view != nil {
+		r.Fail(r.view.Close())
+	}
 }
 
 func (r *storedRows) Fail(err error) {

@@ -2,7 +2,6 @@ package shard
 
 import (
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/region/outbox"
 )
@@ -13,13 +12,11 @@ func (s *State) Emits(g *Generation) bool {
 }
 
 // Sends reports whether any region sends the rows of a generation to sinks.
-func (g *Generation) Sends() bool {
-	return len(g.Job.Emit.Sinks) > 0 && g.Job.Window.Kind != keyspace.Session
-}
+func (g *Generation) Sends() bool { return len(g.Job.Emit.Sinks) > 0 }
 
 // outbox returns this command's Step on an outbox of a generation.
 func (a *applier) outbox(g *Generation, box *outbox.State) *outbox.Step {
-	return &outbox.Step{Shard: a, State: box, Generation: g.ID, Sources: g, Index: a.index, Horizon: g.Horizon,
+	return &outbox.Step{Shard: a, State: box, Generation: g.ID, Job: g.Job, Sources: g, Index: a.index, Horizon: g.Horizon,
 		Watermark: g.Watermark, PartialWatermark: g.Partial, Emits: a.st.Emits(g) && (box.Outlet != "" || g.hasKafka()), Epoch: a.st.Epoch()}
 }
 
@@ -48,6 +45,7 @@ func accounts(box *outbox.Step) bool {
 // Settled returns the window end up to which rows are final, given that a shard at the points at has sent everything up to sent:
 // there every source had passed those windows by more than the job's allowed lateness. So none of their rows is sent again.
 func (g *Generation) Settled(sent int64, at crdt.Frontier) int64 {
+	final := g.Job.Window.FinalAt(0, g.Job.Lateness) // so long after its end
 	for _, origin := range g.origins {
 		for _, st := range origin.sources {
 			p, ok := at[st.Source]
@@ -55,10 +53,10 @@ func (g *Generation) Settled(sent int64, at crdt.Frontier) int64 {
 			switch {
 			case over && p.Offset == st.Point.Offset && ok:
 				continue // its time stands still, and nothing has come of it since
-			case !ok || over || p.Watermark < crdt.MinTime+g.Job.Lateness:
+			case !ok || over || p.Watermark < crdt.MinTime+final:
 				return crdt.MinTime
 			}
-			sent = min(sent, p.Watermark-g.Job.Lateness)
+			sent = min(sent, p.Watermark-final)
 		}
 	}
 	return sent

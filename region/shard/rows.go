@@ -28,6 +28,10 @@ func (s *Snapshot) rows(g *Generation, span job.Span, each func(*job.Row) error,
 	stream func(it *keyspace.Iter, from, to int64) job.Stream) (err error) {
 	span.Horizon = g.Horizon
 	from, to := g.Job.SlotTimes(span)
+	ends := g.Job.Window.Kind == keyspace.Session && span.From > span.Horizon // the cells before those are looked up as needed
+	if ends {
+		from, to = g.Job.EndTimes(span)
+	}
 	if from > to {
 		return nil
 	}
@@ -40,10 +44,55 @@ func (s *Snapshot) rows(g *Generation, span job.Span, each func(*job.Row) error,
 		defer func() { err = errors.Join(err, it.Close()) }()
 		streams = append(streams, stream(it, from, to))
 	}
-	return g.Job.Rows(span, job.MergeStreams(streams...), func(r *job.Row) error {
+	if ends {
+		return g.Job.Sessions(span, job.MergeStreams(streams...), g.lookup(s.view), g.completing(each))
+	}
+	return g.Job.Rows(span, job.MergeStreams(streams...), g.completing(each))
+}
+
+// SessionOver calls each with the row that a key's session which once ended at end is part of now, see job.Job.SessionOver.
+func (s *Snapshot) SessionOver(g *Generation, key []byte, end int64, each func(*job.Row) error) error {
+	return g.Job.SessionOver(key, end, g.Horizon, g.lookup(s.view), g.completing(each))
+}
+
+// completing says of each row whether it is complete, and passes it on.
+func (g *Generation) completing(each func(*job.Row) error) func(*job.Row) error {
+	return func(r *job.Row) error {
 		r.Complete = r.End <= g.Watermark
 		return each(r)
-	})
+	}
+}
+
+// lookup finds the cells of all origins in a view.
+func (g *Generation) lookup(view *keyspace.View) keyspace.Lookup {
+	origins := g.Origins()
+	return func(slot crdt.Slot) (cells [][]byte, err error) {
+		for _, region := range origins {
+			cell, ok, err := view.Slot(g.current(region), slot)
+			if err != nil {
+				return nil, err
+			}
+			if ok {
+				cells = append(cells, cell)
+			}
+		}
+		return cells, nil
+	}
+}
+
+// lookup finds the cells of all origins as the last command left them. It takes a view of the store when it is first asked.
+func (a *applier) lookup(g *Generation) keyspace.Lookup {
+	var stored keyspace.Lookup
+	return func(slot crdt.Slot) ([][]byte, error) {
+		if stored == nil {
+			view, err := a.View()
+			if err != nil {
+				return nil, err
+			}
+			stored = g.lookup(view)
+		}
+		return stored(slot)
+	}
 }
 
 // current names the copy that holds an origin's slots.

@@ -1,0 +1,110 @@
+package keyspace
+
+import (
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+)
+
+// Lookup returns the encoded cells that origins hold in a slot. The caller may keep them, and does not change them.
+type Lookup func(crdt.Slot) ([][]byte, error)
+
+// Trail finds the sessions of one key by looking its cells up, one after the other. It remembers what it has looked up. After an
+// error it finds nothing more: check Err before using what it has returned.
+type Trail struct {
+	Err    error
+	window Window
+	key    []byte
+	lookup Lookup
+	stops  map[int64]stop // by slot time
+}
+
+// stop is one cell of a trail, over all origins.
+type stop struct {
+	cells       [][]byte
+	first, last int64 // event times
+}
+
+// Run is a session of a Trail.
+type Run struct {
+	Start, End int64
+	Head, Tail int64 // the slot times of its first and last cell
+}
+
+// Trail returns the trail of a key of a Session window.
+func (w Window) Trail(key []byte, lookup Lookup) *Trail {
+	return &Trail{window: w, key: key, lookup: lookup, stops: map[int64]stop{}}
+}
+
+// Put adds a cell to those that the lookup finds at a slot time.
+func (t *Trail) Put(time int64, cell []byte) {
+	s := t.at(time)
+	t.join(&s, cell)
+	t.stops[time] = s
+}
+
+func (t *Trail) join(s *stop, cell []byte) {
+	records, first, last, err := crdt.CellHead(cell)
+	switch {
+	case err != nil:
+		t.Err = err
+	case records == 0:
+	case s.cells == nil:
+		*s = stop{[][]byte{cell}, first, last}
+	default:
+		*s = stop{append(s.cells, cell), min(s.first, first), max(s.last, last)}
+	}
+}
+
+func (t *Trail) at(time int64) stop {
+	s, ok := t.stops[time]
+	if ok || t.Err != nil {
+		return s
+	}
+	var cells [][]byte
+	cells, t.Err = t.lookup(crdt.Slot{Time: time, Key: t.key})
+	for _, cell := range cells {
+		t.join(&s, cell)
+	}
+	t.stops[time] = s
+	return s
+}
+
+// Cells returns the encoded cells at a slot time.
+func (t *Trail) Cells(time int64) [][]byte { return t.at(time).cells }
+
+// Near reports whether the cell at a slot time has an event that is less than a gap away from [first, last].
+func (t *Trail) Near(time, first, last int64) bool {
+	s, gap := t.at(time), t.window.Size
+	if mutant.On("session-joins-at-the-gap") {
+		gap++
+	}
+	return s.cells != nil && s.first-last < gap && first-s.last < gap
+}
+
+// Run returns the session that holds the cell at a slot time. It is false if there is no such cell, or if the session ends after limit.
+// Then Tail says how far the session was followed: nobody pays for the length of a session that goes on.
+func (t *Trail) Run(time, limit int64) (Run, bool) {
+	gap, r := t.window.Size, Run{Head: time, Tail: time}
+	s := t.at(time)
+	if s.cells == nil {
+		return r, false
+	}
+	for s.last+gap <= limit && t.Near(r.Tail+gap, s.first, s.last) {
+		r.Tail += gap
+		s = t.at(r.Tail)
+	}
+	if r.End = s.last + gap; r.End > limit {
+		return r, false
+	}
+	for s = t.at(time); t.Near(r.Head-gap, s.first, s.last); s = t.at(r.Head) {
+		r.Head -= gap
+	}
+	r.Start = s.first
+	return r, true
+}
+
+// LastCell returns the slot time of the last cell of a session that ends at end.
+func (w Window) LastCell(end int64) int64 {
+	_, time := w.SlotRange(end)
+	return time
+}

@@ -1,0 +1,133 @@
+package job
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
+)
+
+// EndTimes returns the least and greatest slot time of the last cells of the sessions in s; from > to if there are none.
+func (j *Job) EndTimes(s Span) (from, to int64) {
+	low := max(s.From, s.Horizon)
+	if low >= s.To {
+		return crdt.MaxTime, crdt.MinTime
+	}
+	return j.Window.LastCell(low + 1), j.Window.LastCell(s.To)
+}
+
+// Sessions is Rows for a session window, where the walk covers EndTimes alone. It looks up the other cells of the sessions that end
+// there, so its cost does not grow with what lies before the span.
+func (j *Job) Sessions(span Span, s Stream, lookup keyspace.Lookup, emit func(*Row) error) error {
+	b := &ending{maker: j.newMaker(span, emit), lookup: lookup}
+	last := crdt.Slot{Time: crdt.MinTime} // the last slot that was followed
+	for s.Next() {
+		slot := s.Slot()
+		if slot.Time != last.Time {
+			if err := b.close(); err != nil {
+				return err
+			}
+		}
+		_, _, at, err := crdt.CellHead(s.Cell())
+		if err != nil {
+			return fmt.Errorf("make rows: %w", err)
+		}
+		if !b.wanted(at+j.Window.Size) || compareSlots(slot, last) == 0 {
+			continue
+		}
+		last = crdt.Slot{Time: slot.Time, Key: bytes.Clone(slot.Key)}
+		if err := b.follow(last); err != nil {
+			return err
+		}
+	}
+	if err := s.Err(); err != nil {
+		return fmt.Errorf("make rows: %w", err)
+	}
+	return b.close()
+}
+
+// ending gathers the sessions whose last cells have one time.
+type ending struct {
+	*maker
+	lookup keyspace.Lookup
+	runs   []*run
+}
+
+// follow adds the session whose last cell is in a slot, if there is one.
+func (b *ending) follow(slot crdt.Slot) error {
+	trail := b.job.Window.Trail(slot.Key, b.lookup)
+	r, ok := trail.Run(slot.Time, min(b.span.To, slot.Time-1))
+	if trail.Err != nil {
+		return fmt.Errorf("make rows: %w", trail.Err)
+	}
+	if !ok || !b.wanted(r.End) {
+		return nil
+	}
+	whole, err := b.sum(slot.Key, trail, r)
+	b.runs = append(b.runs, whole)
+	return err
+}
+
+// close makes the rows of what was gathered.
+func (b *ending) close() error {
+	slices.SortFunc(b.runs, compareRuns)
+	for _, r := range b.runs {
+		if err := b.session(r); err != nil {
+			return err
+		}
+	}
+	b.runs = nil
+	return nil
+}
+
+func compareRuns(x, y *run) int {
+	return cmp.Or(cmp.Compare(x.last, y.last), cmp.Compare(x.start, y.start), cmp.Compare(x.key, y.key))
+}
+
+// sum merges the cells of a session.
+func (m *maker) sum(key []byte, trail *keyspace.Trail, r keyspace.Run) (*run, error) {
+	w := m.job.Window
+	whole := &run{string(key), w.SlotStart(r.Head), r.Start, r.End - w.Size, crdt.NewCell(m.schema)}
+	for time := r.Head; time <= r.Tail; time += w.Size {
+		for _, cell := range trail.Cells(time) {
+			if err := m.fold(whole.cell, cell); err != nil {
+				return whole, err
+			}
+		}
+	}
+	return whole, nil
+}
+
+// session makes the row of a session, unless it may have lost its first cells to the horizon.
+func (m *maker) session(r *run) error {
+	w := m.job.Window
+	if !w.HeadLost(r.head, m.span.Horizon) {
+		return m.make(r.start, r.last+w.Size, []byte(r.key), r.cell)
+	}
+	if m.span.Lost != nil {
+		m.span.Lost([]byte(r.key), r.last+w.Size)
+	}
+	return nil
+}
+
+// SessionOver calls emit with the row, hidden or not, that a key's session which once ended at end is part of now. There is none if
+// that may have lost its first cells to the horizon.
+func (j *Job) SessionOver(key []byte, end, horizon int64, lookup keyspace.Lookup, emit func(*Row) error) error {
+	m := j.newMaker(Span{From: crdt.MinTime, To: crdt.MaxTime, Horizon: horizon, Hidden: true}, emit)
+	trail := j.Window.Trail(key, lookup)
+	r, ok := trail.Run(j.Window.LastCell(end), crdt.MaxTime)
+	if trail.Err != nil {
+		return fmt.Errorf("make rows: %w", trail.Err)
+	}
+	if !ok {
+		return nil
+	}
+	whole, err := m.sum(key, trail, r)
+	if err != nil {
+		return err
+	}
+	return m.session(whole)
+}

@@ -1,0 +1,41 @@
+package emission
+
+import (
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/outbox"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// global is windows for a global window with a trigger. The first batch has all rows, and so has the first one after the cursor was taken
+// back; the others have the rows that marks name.
+func (w *writer) global(snap *shard.Snapshot, marks []outbox.Mark, from int64) error {
+	o, all := w.g.Outbox, job.Everything()
+	all.Hidden = true
+	send := func(row *job.Row) error {
+		switch {
+		case row.Revision < w.g.Job.Trigger.Count && !mutant.On("global-below-its-count"):
+			return nil
+		case !row.Hidden:
+			return w.add(row)
+		case o.Shown == crdt.MinTime: // nobody has sent anything
+			return w.takeBack(row)
+		}
+		return w.retract(row)
+	}
+	if from < outbox.GlobalEnd {
+		if err := snap.Rows(w.g, all, send); err != nil {
+			return fmt.Errorf("send all rows: %w", err)
+		}
+		return nil
+	}
+	for _, m := range marks {
+		if err := snap.RowsOf(w.g, m.Key, all, send); err != nil {
+			return fmt.Errorf("send a row that changed: %w", err)
+		}
+	}
+	return nil
+}

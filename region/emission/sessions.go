@@ -1,0 +1,81 @@
+package emission
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/outbox"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// lost is the sessions of a batch that are not sent, because retention may have removed their first records.
+type lost struct {
+	sessions int
+	key      []byte // of the last one
+	end      int64
+}
+
+// sessions is windows for a session window. Marks go first, so that sessions are retracted before the one comes that they have become.
+func (w *writer) sessions(snap *shard.Snapshot, marks []outbox.Mark, from, full int64) error {
+	o := w.g.Outbox
+	for _, m := range marks {
+		scanned := m.End > from && m.End <= o.Open.To
+		if scanned && m.End > o.Partial {
+			continue // nobody has seen a row with these bounds
+		}
+		if err := w.session(snap, m, scanned, full); err != nil {
+			return fmt.Errorf("send what changed of the session that ends at %d: %w", m.End, err)
+		}
+	}
+	span := job.Span{From: from, To: o.Open.To, Hidden: true, Lost: func(key []byte, end int64) { w.lost = lost{w.lost.sessions + 1, key, end} }}
+	began, written := time.Now(), w.writing
+	err := snap.Rows(w.g, span, func(row *job.Row) error {
+		switch {
+		case row.Hidden && row.End > o.Partial && row.Start < o.Theirs && !mutant.On("session-hidden-part-stays"):
+			return w.retract(row) // a part of it may have been sent, with bounds that nobody knows any more
+		case row.Hidden:
+			return w.takeBack(row)
+		case row.Complete && row.End > full:
+			return nil
+		}
+		return w.add(row)
+	})
+	if err != nil {
+		return fmt.Errorf("send sessions up to %d: %w", o.Open.To, err)
+	}
+	w.scanning = time.Since(began) - (w.writing - written)
+	return nil
+}
+
+// session sends the session that a mark names. If that has grown or merged since, it is retracted, with the revision of what it has become.
+func (w *writer) session(snap *shard.Snapshot, m outbox.Mark, scanned bool, full int64) error {
+	key, start, ok := m.Session()
+	if !ok {
+		return fmt.Errorf("%w: the mark %x names no session", shard.ErrInvalid, m.Key)
+	}
+	return snap.SessionOver(w.g, key, m.End, func(row *job.Row) error {
+		switch {
+		case row.Start != start || row.End != m.End:
+			row.Start, row.End = start, m.End
+			return w.retract(row)
+		case row.Hidden:
+			return w.retract(row)
+		case scanned || row.Complete && row.End > full:
+			return nil
+		}
+		return w.add(row)
+	})
+}
+
+// tell reports the sessions that a batch has left out.
+func (r *runner) tell(g *shard.Generation, l lost) {
+	if l.sessions == 0 {
+		return
+	}
+	r.e.c.Metrics.lost.WithLabelValues(g.Name).Add(float64(l.sessions))
+	key, _ := g.Job.DecodeKey(l.key) // rows were made of such keys
+	r.logger.Warn("sessions are not sent, because retention may have removed their first records: raise max_session", "job", g.Name,
+		"sessions", l.sessions, "key", string(g.Job.AppendKey(nil, key)), "end", time.UnixMilli(l.end).UTC())
+}

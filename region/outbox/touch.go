@@ -1,0 +1,154 @@
+package outbox
+
+import (
+	"encoding/binary"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// GlobalEnd stands for the end of a global window with a trigger, in cursors and marks. A cursor below it says that all rows are to
+// be sent, and one at it that marks name the rest.
+const GlobalEnd = crdt.MaxTime - 1
+
+// startSize is the size of a session's start in the key of its mark.
+const startSize = 8
+
+// MaxMarkKey bounds the Key of a Mark.
+const MaxMarkKey = keyspace.MaxUserKey + startSize
+
+// MarkOf returns the mark of a job's row, with a Key of its own.
+func MarkOf(j *job.Job, row *job.Row) Mark {
+	if j.Window.Kind == keyspace.Session {
+		return Mark{End: row.End, Key: sessionKey(row.Key, row.Start)}
+	}
+	return Mark{End: min(row.End, GlobalEnd), Key: append([]byte{}, row.Key...)}
+}
+
+// sessionKey returns the Key of a session's mark. Later starts sort first, so a session comes after those that it has swallowed.
+func sessionKey(key []byte, start int64) []byte {
+	return binary.BigEndian.AppendUint64(key[:len(key):len(key)], uint64(^start)^1<<63)
+}
+
+// Session takes the Key of a session's mark apart. It is false for one that is too short.
+func (m Mark) Session() (key []byte, start int64, ok bool) {
+	n := len(m.Key) - startSize
+	if n < 0 {
+		return nil, 0, false
+	}
+	return m.Key[:n], ^int64(binary.BigEndian.Uint64(m.Key[n:]) ^ 1<<63), true
+}
+
+// planned returns the window end up to which rows were planned or sent.
+func (s *Step) planned() int64 {
+	planned := max(s.Full, s.Partial)
+	if s.Open != nil {
+		planned = max(planned, s.Open.To)
+	}
+	return planned
+}
+
+// Touch marks the rows that deltas change and that were planned or sent already. stored finds the cells before the change; only
+// sessions and global windows ask it, and its errors are the only ones.
+func (s *Step) Touch(deltas []crdt.Delta, stored keyspace.Lookup) error {
+	switch {
+	case s.Job.Window.Kind == keyspace.Session:
+		return s.touchSessions(deltas, stored)
+	case s.Job.Trigger.Set():
+		return s.touchGlobal(deltas, stored)
+	}
+	for i := range deltas {
+		s.touchWindows(deltas[i].Slot)
+	}
+	return nil
+}
+
+func (s *Step) touchWindows(slot crdt.Slot) {
+	w, planned := &s.Job.Window, s.planned()
+	for end, last := w.Windows(slot.Time, slot.Class); end <= planned; end = w.NextEnd(end) {
+		if end > s.Horizon {
+			s.mark(window{end, string(slot.Key)})
+		}
+		if end >= last {
+			return
+		}
+	}
+}
+
+func (s *Step) touchGlobal(deltas []crdt.Delta, stored keyspace.Lookup) error {
+	for i := 0; i < len(deltas) && s.planned() >= GlobalEnd; i++ {
+		fires, err := s.Job.Fires(deltas[i].Slot, deltas[i].Cell, stored)
+		if err != nil {
+			return err
+		}
+		if fires {
+			s.mark(window{GlobalEnd, string(deltas[i].Slot.Key)})
+		}
+	}
+	return nil
+}
+
+// touchSessions marks sessions by their bounds before the change and after it. Afterwards no cell tells the bounds before, and they
+// name the rows to retract. Only events before the cursor can change a session that ends there, so records in time cost no lookup.
+func (s *Step) touchSessions(deltas []crdt.Delta, stored keyspace.Lookup) error {
+	var keys []string
+	var of map[string][]*crdt.Delta
+	planned := s.planned()
+	for i := range deltas { // by time, so a key's early deltas come first
+		d := &deltas[i]
+		if _, ok := of[string(d.Slot.Key)]; !ok {
+			if _, first, _, err := crdt.CellHead(d.Cell); err != nil || first >= planned {
+				continue
+			}
+			if keys = append(keys, string(d.Slot.Key)); of == nil {
+				of = map[string][]*crdt.Delta{}
+			}
+		}
+		of[string(d.Slot.Key)] = append(of[string(d.Slot.Key)], d)
+	}
+	for _, key := range keys {
+		if err := s.touchKey([]byte(key), of[key], stored); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// touchKey is touchSessions for the deltas of one key.
+func (s *Step) touchKey(key []byte, deltas []*crdt.Delta, stored keyspace.Lookup) error {
+	w := s.Job.Window
+	before := w.Trail(key, stored)
+	after := w.Trail(key, func(slot crdt.Slot) ([][]byte, error) { return before.Cells(slot.Time), before.Err })
+	for _, d := range deltas {
+		after.Put(d.Slot.Time, d.Cell)
+	}
+	// follow marks the session that holds a cell, unless the trail was followed up to there already.
+	follow := func(trail *keyspace.Trail, time int64, followed *int64) {
+		if time <= *followed {
+			return
+		}
+		r, ok := trail.Run(time, s.planned())
+		if *followed = r.Tail; ok && r.End > s.Horizon {
+			s.mark(window{r.End, string(sessionKey(key, r.Start))})
+		}
+	}
+	old, now := int64(crdt.MinTime), int64(crdt.MinTime)
+	for _, d := range deltas {
+		records, first, last, err := crdt.CellHead(d.Cell)
+		if err != nil || records == 0 {
+			continue
+		}
+		for time := d.Slot.Time - w.Size; time <= d.Slot.Time+w.Size; time += w.Size {
+			if before.Near(time, first, last) && !(time > d.Slot.Time && mutant.On("session-second-half-stays")) {
+				follow(before, time, &old)
+			}
+		}
+		follow(after, d.Slot.Time, &now)
+	}
+	if before.Err != nil {
+		return before.Err
+	}
+	return after.Err
+}
