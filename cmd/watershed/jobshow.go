@@ -51,6 +51,7 @@ type sourceJSON struct {
 	Stopped     string  `json:"stopped"`
 	Sealed      bool    `json:"sealed"` // its log continues as the next incarnation
 	Copied      bool    `json:"copied"` // another region's source, worked here from the copy of its log
+	Events      uint64  `json:"events"` // records below the offset: the sum of the next five
 	Counted     uint64  `json:"counted"`
 	Filtered    uint64  `json:"filtered"`
 	Late        uint64  `json:"late"`
@@ -87,6 +88,7 @@ func newSourceJSON(s *watershedv1.JobSource) sourceJSON {
 	for i, to := range []*uint64{&src.Counted, &src.Filtered, &src.Late, &src.Implausible, &src.Invalid} {
 		if i < len(p.GetCounts()) {
 			*to = p.GetCounts()[i]
+			src.Events += *to
 		}
 	}
 	return src
@@ -109,7 +111,7 @@ func (j jobJSON) invalid() (warnings []string) {
 	inputs := map[uint32]counts{}
 	for _, s := range j.Sources {
 		c := inputs[s.Input]
-		c.all += s.Counted + s.Filtered + s.Late + s.Implausible + s.Invalid
+		c.all += s.Events
 		c.invalid += s.Invalid
 		inputs[s.Input] = c
 	}
@@ -141,13 +143,24 @@ func (j jobJSON) in1970() (warnings []string) {
 	return warnings
 }
 
+// balance says what became of the records of all sources.
+func (j shownJSON) balance() string {
+	var all sourceJSON
+	for _, s := range j.Sources {
+		all.Events, all.Counted, all.Filtered = all.Events+s.Events, all.Counted+s.Counted, all.Filtered+s.Filtered
+		all.Late, all.Implausible, all.Invalid = all.Late+s.Late, all.Implausible+s.Implausible, all.Invalid+s.Invalid
+	}
+	return fmt.Sprintf("%d events = %d counted + %d filtered + %d late + %d implausible + %d invalid; %d of the counted have expired",
+		all.Events, all.Counted, all.Filtered, all.Late, all.Implausible, all.Invalid, j.Expired)
+}
+
 // expired returns a warning about records that are counted in points, but missing from the rows.
 func (j shownJSON) expired() []string {
 	if j.Expired == 0 {
 		return nil
 	}
 	return []string{fmt.Sprintf("%d records are expired: they are counted, but came when retention had removed their windows here. If the job has "+
-		"side_outputs.late, they are there", j.Expired)}
+		"side_outputs.late, they are there, except those that expired on their way to a shard", j.Expired)}
 }
 
 func newJobList() *cobra.Command {
@@ -232,7 +245,7 @@ func shownTables(cmd *cobra.Command, j shownJSON, open openJSON, states []*water
 		return fmt.Errorf("print: %w", err)
 	}
 	sources := output.NewTable(w, "SOURCE", "OFFSET", "BEHIND", "WATERMARK", "COUNTED", "FILTERED", "LATE", "IMPLAUSIBLE", "INVALID",
-		"WORKER", "STATE")
+		"EVENTS", "EXPIRED", "WORKER", "STATE")
 	number := func(n uint64) string { return strconv.FormatUint(n, 10) }
 	for _, s := range j.Sources {
 		behind, at := "", ""
@@ -243,12 +256,12 @@ func shownTables(cmd *cobra.Command, j shownJSON, open openJSON, states []*water
 			at = *s.Watermark
 		}
 		sources.Add(s.name(), strconv.FormatInt(s.Offset, 10), behind, at, number(s.Counted), number(s.Filtered), number(s.Late),
-			number(s.Implausible), number(s.Invalid), s.Worker, s.state())
+			number(s.Implausible), number(s.Invalid), number(s.Events), number(s.Expired), s.Worker, s.state())
 	}
 	if err := sources.Flush(); err != nil {
 		return err
 	}
-	if _, err := fmt.Fprintln(w); err != nil {
+	if _, err := fmt.Fprintf(w, "\n%s\n\n", j.balance()); err != nil {
 		return fmt.Errorf("print: %w", err)
 	}
 	if err := printLines(cmd, open.lines()); err != nil {

@@ -88,6 +88,13 @@ func poisonedRides(at time.Time) []Case {
 			inputs:     generated(rideRequests(11, 2, 2000, poisoned)),
 		},
 		{
+			Name:       "rides-bridged-sessions",
+			Shows:      "sessions that records extend and bridge long after their ends, and that having hides and shows",
+			RecordTime: at,
+			exprs:      map[string]oracle.Expr{"requests != 2": test(func(x []float64) bool { return x[0] != 2 }, "requests")},
+			inputs:     generated(rideRequests(13, 2, 3000, poisoned)),
+		},
+		{
 			Name:       "rides-poisoned-sessions",
 			Shows:      "late, future and invalid records in sessions",
 			RecordTime: at,

@@ -6,12 +6,13 @@ import (
 	"time"
 )
 
-// sales lists the cases whose windows follow the clocks of a time zone.
+// sales lists the cases over sales around clock changes.
 func sales() []Case {
 	inputs := generated(salesAroundClockChanges(12, 2, 3000))
 	return []Case{
 		{Name: "sales-days", Shows: "local days, one of 23 hours and one of 25", inputs: inputs},
 		{Name: "sales-so-far", Shows: "cumulative windows of local days; one of their ends is skipped, one comes twice", inputs: inputs},
+		{Name: "sales-totals", Shows: "a global window whose trigger changes no result", inputs: inputs},
 		{Name: "sales-three-days", Shows: "local days that hop unevenly, and begin in the hour that clocks skip or repeat", inputs: inputs},
 	}
 }

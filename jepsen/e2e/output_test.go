@@ -45,6 +45,8 @@ func (k *deck) checkOutputs() {
 		switch {
 		case bytes.HasSuffix(l.file, []byte(sinkPart)):
 			k.checkSink(l.job, "e2e-rows")
+		case bytes.HasSuffix(l.file, []byte(windowsPart)):
+			k.checkStanding([]*load{l}, true) // a region may have taken a copy of the state
 		case bytes.HasSuffix(l.file, []byte(sidePart)):
 			k.checkAsides(l, "e2e-late", "e2e-implausible", "e2e-invalid")
 		}

@@ -55,6 +55,8 @@ func faultLoads(t testing.TB) (all []*load) {
 		{"rides-global", "global-", ""},
 		{"rides-poisoned", "poisoned-", sidePart},
 		{"rides-poisoned-sessions", "sessions-", ""},
+		{"rides-bridged-sessions", "bridged-", windowsPart},
+		{"sales-days", "", windowsPart},
 		{"mixed-values", "", ""},
 		{"fares-csv", "", ""},
 	} {
@@ -80,7 +82,7 @@ func dealTo(d *deployment, loads []*load) *deck {
 	d.t.Helper()
 	t, dir, regions := d.t, d.t.TempDir(), loads[0].regions()
 	k := &deck{deployment: d, t: t, loads: loads}
-	k.traffic = newTraffic(t, d, partitions(t, loads), "e2e-rows", "e2e-late", "e2e-implausible", "e2e-invalid")
+	k.traffic = newTraffic(t, d, partitions(t, loads), "e2e-rows", "e2e-windows", "e2e-filtered", "e2e-late", "e2e-implausible", "e2e-invalid")
 	for i, l := range loads {
 		name := filepath.Join(dir, l.job+".yaml")
 		if err := os.WriteFile(name, l.file, 0o600); err != nil {

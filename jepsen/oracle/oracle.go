@@ -73,7 +73,7 @@ type Row struct {
 type Aside struct {
 	Source Source
 	Offset int64
-	// Reason is "late", "implausible" or "invalid".
+	// Reason is "filtered", "late", "implausible" or "invalid".
 	Reason string
 }
 
@@ -84,6 +84,8 @@ type Result struct {
 	Stats Stats
 	// Aside lists records source by source, in offset order.
 	Aside []Aside
+	// Filtered lists in the same way those that `where` leaves out.
+	Filtered []Aside
 }
 
 // Bytes returns the rows as `watershed run` prints them: one line each.
@@ -222,6 +224,7 @@ func (o *Oracle) read(src Source, part Partition, points map[Source]int64, res *
 		e, verdict := in.judge(env)
 		if verdict == "filtered" {
 			res.Stats.Filtered++
+			res.Filtered = append(res.Filtered, Aside{Source: src, Offset: rec.Offset, Reason: verdict})
 			continue
 		}
 		if verdict == "invalid" {

@@ -163,11 +163,6 @@ type Emit struct {
 	Sinks        []Sink
 }
 
-// SideOutputs are topics for what is not counted; an empty one drops the records after counting them.
-type SideOutputs struct {
-	Late, Implausible, Invalid string
-}
-
 // Schema returns what the job's cells hold.
 func (j *Job) Schema() *crdt.Schema {
 	s := &crdt.Schema{Spans: j.Window.Kind == keyspace.Session}

@@ -43,11 +43,10 @@ func (j *Job) returning() (out []string) {
 		if slices.Contains(j.Emit.Topics(), in.Topic) && !j.counts(&in) {
 			out = append(out, fmt.Sprintf("emit.sinks writes rows to topic %s, which is a source of the job: it reads each of them as a record", in.Topic))
 		}
-		for _, side := range [...]struct{ name, topic string }{{"late", j.SideOutputs.Late}, {"implausible", j.SideOutputs.Implausible},
-			{"invalid", j.SideOutputs.Invalid}} {
-			if side.topic == in.Topic {
+		for outcome, topic := range j.SideOutputs.All() {
+			if topic == in.Topic {
 				out = append(out, fmt.Sprintf("side_outputs.%s writes to topic %s, which is a source of the job: what goes there comes back, and goes there "+
-					"again, without end", side.name, in.Topic))
+					"again, without end", outcome, in.Topic))
 			}
 		}
 	}

@@ -296,16 +296,3 @@ func (p *parser) topic(n *yaml.Node, what string) (string, bool) {
 	}
 	return s, ok
 }
-
-func (p *parser) sideOutputs(n *yaml.Node) {
-	m := p.Fields(n, "side_outputs", "late", "implausible", "invalid")
-	o := &p.job.SideOutputs
-	for name, into := range map[string]*string{"late": &o.Late, "implausible": &o.Implausible, "invalid": &o.Invalid} {
-		if s := m[name]; s.Given() {
-			sm := p.Fields(s.Value, "side_outputs."+name, "topic")
-			if topic, ok := p.Need(s.Value, sm, "side_outputs."+name, "topic", "a topic"); ok {
-				*into, _ = p.topic(topic, "side_outputs."+name+".topic")
-			}
-		}
-	}
-}

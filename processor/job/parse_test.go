@@ -66,7 +66,7 @@ func TestSample(t *testing.T) {
 	if !reflect.DeepEqual(j.Emit, Emit{EveryRegion: true, Partial: true, PartialAfter: 5000, Sinks: []Sink{KafkaSink{Topic: "surge"}}}) {
 		t.Errorf("emit: %+v", j.Emit)
 	}
-	if j.SideOutputs != (SideOutputs{"surge-late", "surge-implausible", "surge-invalid"}) {
+	if j.SideOutputs != (SideOutputs{Late: "surge-late", Implausible: "surge-implausible", Invalid: "surge-invalid"}) {
 		t.Errorf("side outputs: %+v", j.SideOutputs)
 	}
 	a, b := j.Inputs[0], j.Inputs[1]

@@ -34,7 +34,7 @@ func sinkPins() (names []string) {
 			names = append(names, SinkPin+kind)
 		}
 	}
-	return append(names, kafkaFormatPin, sessionPin, triggerPin)
+	return append(names, kafkaFormatPin, sessionPin, triggerPin, filteredPin)
 }
 
 // SinkPins returns those of the job's Builtins that its sinks need.

@@ -25,13 +25,16 @@ const (
 	triggerPin = SinkPin + "global"
 )
 
-// emissionPins adds the pins that the job needs to send the rows of its window.
+// emissionPins adds the pins that the job needs to send the rows of its window, and filtered records.
 func (j *Job) emissionPins(used map[string]uint16) {
 	if j.Window.Kind == keyspace.Session && len(j.Emit.Sinks) > 0 {
 		used[sessionPin] = 1
 	}
 	if j.Trigger.Set() {
 		used[triggerPin] = 1
+	}
+	if j.SideOutputs.Filtered != "" {
+		used[filteredPin] = 1
 	}
 }
 

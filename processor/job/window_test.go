@@ -49,6 +49,7 @@ func TestWhatAWindowNeedsToBeSent(t *testing.T) {
 		{"{session: 1m}", "", "", ""},
 		{"{session: 1m}", sinks, "sink.session", ""},
 		{"{global: true}", "", "", ""},
+		{"{global: true}", "side_outputs: {filtered: {topic: rest}}", "sink.filtered", ""},
 		{"{global: true}", sinks, "", "emit.sinks get no rows"},
 		{"{global: true, every: 1s}", sinks, "sink.global", ""},
 		{"{global: true, count: 5}", sinks, "sink.global", ""},

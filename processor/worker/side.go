@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor"
@@ -42,37 +43,42 @@ func (s *side) start(f *feeder) {
 // expired is the reason given for an expired record, for which the operator has no outcome.
 const expired = "expired: its windows are gone, as time went on while its source was silent or its region away"
 
-// add keeps a copy of a record that is late, implausible, invalid or expired, if the job has a side output for it.
+// why returns the reason that a record goes aside with.
+func why(in *job.Input, v processor.Decision) string {
+	switch {
+	case v.Expired:
+		return expired
+	case v.Outcome != crdt.Filtered:
+		return v.Outcome.String() + ": " + v.Reason
+	case in.Process == nil:
+		return "filtered: where is not true"
+	case in.Where == nil:
+		return "filtered: the function gave no row"
+	}
+	return "filtered: where is not true, or the function gave no row"
+}
+
+// add keeps a copy of a record that is in no row, if the job has a side output for it.
 func (s *side) add(j *job.Job, src crdt.Source, rec *log.Record, v processor.Decision) {
-	topic := ""
-	switch v.Outcome {
-	case crdt.Counted:
-		if v.Expired {
-			topic = j.SideOutputs.Late
-		}
-	case crdt.Late:
-		topic = j.SideOutputs.Late
-	case crdt.Implausible:
-		topic = j.SideOutputs.Implausible
-	case crdt.Invalid:
-		topic = j.SideOutputs.Invalid
-	}
-	if topic == "" {
-		return
-	}
-	reason := v.Outcome.String() + ": " + v.Reason
+	topic := j.SideOutputs.Of(v.Outcome)
 	if v.Expired {
-		reason = expired
+		topic = j.SideOutputs.Late
+	}
+	if topic == "" || v.Outcome == crdt.Filtered && mutant.On("filtered-not-aside") {
+		return
 	}
 	c := rec.Clone()
 	et := ""
 	if v.Time != crdt.MinTime {
 		et = time.UnixMilli(v.Time).UTC().Format("2006-01-02T15:04:05.999Z07:00")
 	}
-	headers := append(c.Headers, crdt.Header{Key: "reason", Value: []byte(reason)},
+	headers := append(c.Headers, crdt.Header{Key: "reason", Value: []byte(why(&j.Inputs[src.Input], v))},
 		crdt.Header{Key: "source", Value: []byte(src.String())},
 		crdt.Header{Key: "offset", Value: strconv.AppendInt(nil, rec.Offset, 10)},
 		crdt.Header{Key: "event_time", Value: []byte(et)})
+	if len(j.Inputs) > 1 { // two of them may read one topic, and judge a record differently
+		headers = append(headers, crdt.Header{Key: "input", Value: strconv.AppendInt(nil, int64(src.Input), 10)})
+	}
 	m := kafka.Message{Topic: topic, Partition: kafka.AnyPartition, Key: c.Key, Value: c.Value, Headers: headers}
 	if rec.Timestamp != log.NoTimestamp {
 		m.Timestamp = rec.Timestamp

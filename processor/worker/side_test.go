@@ -63,6 +63,18 @@ func TestARisingHorizonCountsAtOnce(t *testing.T) {
 	}
 }
 
+func TestFilteredRecordsGoAside(t *testing.T) {
+	b := newBench(t, 2)
+	b.file = strings.NewReplacer("side_outputs: {invalid:", "side_outputs: {filtered: {topic: broken}, invalid:", "    key:", "    where: ts < 0\n    key:").Replace(jobFile)
+	b.start()
+	defer func() { b.stop() }()
+	b.produce(20, event)
+	b.await("all is taken", func() bool { return b.everywhereAt(10) })
+	if n := b.aside("filtered: where is not true"); n != 20 {
+		t.Errorf("%d records are aside, want 20", n)
+	}
+}
+
 // aside returns the number of records in side outputs, and checks that each has a reason.
 func (b *bench) aside(reason string) (n int) {
 	b.t.Helper()

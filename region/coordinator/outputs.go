@@ -15,21 +15,14 @@ func outputsOf(j *job.Job) (list []output) {
 	for _, topic := range j.Emit.Topics() {
 		list = append(list, output{topic, "emit.sinks", "rows that are to be sent from here wait"})
 	}
+	waits := "the job stops at the first record for it"
 	if j.Pipe != nil {
-		list = append(list, output{j.Pipe.To, "to", "the pipe waits"})
+		waits = "the pipe waits"
+		list = append(list, output{j.Pipe.To, "to", waits})
 	}
-	side := func(topic, what string) {
-		if topic != "" && j.Pipe != nil {
-			list = append(list, output{topic, "side_outputs." + what, "the pipe waits"})
-			return
-		}
-		if topic != "" {
-			list = append(list, output{topic, "side_outputs." + what, "the job stops at the first record for it"})
-		}
+	for outcome, topic := range j.SideOutputs.All() {
+		list = append(list, output{topic, "side_outputs." + outcome.String(), waits})
 	}
-	side(j.SideOutputs.Late, "late")
-	side(j.SideOutputs.Implausible, "implausible")
-	side(j.SideOutputs.Invalid, "invalid")
 	return list
 }
 

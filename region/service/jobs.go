@@ -66,7 +66,7 @@ func (s jobService) check(ctx context.Context, name string, file []byte) (j *job
 func (s *Server) pin(ctx context.Context, name string, j *job.Job) (*job.Job, error) {
 	format := s.Workflows.CommonFormat(ctx)
 	if needs := registry.FormatOf(j.SinkPins()); needs > max(format, 1) {
-		return nil, fmt.Errorf("%s: emit.sinks needs format %d, which is not in force in every region: run watershed upgrade", name, needs)
+		return nil, fmt.Errorf("%s: what the job sends (emit.sinks, side_outputs, or the window's every or count) needs format %d, which is not in force in every region: run watershed upgrade", name, needs)
 	}
 	pins, why := registry.Builtins(format), "not every region has the newest format in force (watershed upgrade), and"
 	if live, ok := s.o.Router.State(0).Registry().Job(j.Name); ok {

@@ -66,10 +66,12 @@ func topics(jobs []jobFile) []string {
 		if f.job.Pipe != nil {
 			out = append(out, f.job.Pipe.To)
 		}
-		out = append(out, f.job.SideOutputs.Late, f.job.SideOutputs.Implausible, f.job.SideOutputs.Invalid)
+		for _, topic := range f.job.SideOutputs.All() {
+			out = append(out, topic)
+		}
 	}
 	slices.Sort(out)
-	return slices.DeleteFunc(slices.Compact(out), func(s string) bool { return s == "" })
+	return slices.Compact(out)
 }
 
 // topicConfig bounds how far a producer's timestamp may be ahead of the broker's clock, since max_future relies on it. Records stay for good, as

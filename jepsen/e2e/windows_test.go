@@ -1,0 +1,191 @@
+package e2e
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// windowsPart has a job write its rows to a topic that it shares with others.
+const windowsPart = "emit: {unreachable: {partial: 1s}, sinks: [{kafka: {topic: e2e-windows}}]}\n"
+
+// Sessions, local days, cumulative and global windows go to Kafka from two regions, through a planned flip, a killed owner, a cut and a
+// takeover. Queries give the oracle's rows, and a reader of both topics ends with those of the closed windows. Meanwhile `job show`
+// accounts for every record, and side outputs get all that were not counted.
+func TestWindowsOfEveryKindAreSent(t *testing.T) {
+	t.Parallel()
+	binary(t)
+	var loads []*load
+	for _, name := range []string{"rides-bridged-sessions", "sales-days", "sales-so-far", "sales-totals"} {
+		loads = append(loads, newLoad(t, name, "", windowsPart, east, west))
+	}
+	aside := newLoad(t, "rides-cumulative", "aside-", strings.Replace(sidePart, "{late", "{filtered: {topic: e2e-filtered}, late", 1), east, west)
+	k := deal(t, append(loads, aside), "--nodes", "1", "--shards", "2")
+	const steps = 6
+	step := 0
+	beside := func(fault func()) {
+		k.beside(step, steps, fault)
+		step++
+		k.checkBalance(east, aside)
+	}
+	beside(nil)
+	beside(func() { must(t, append([]string{"owner", "flip", "--to", west, "--all"}, k.endpoint(east)...)...) })
+	beside(func() { k.killAll(west); k.restartAll(west) })
+	k.owned(west, east, west)
+	if retracted := k.checkStanding(loads, false); retracted == 0 {
+		t.Error("no session has grown or merged after it was sent")
+	}
+	beside(func() { k.order("cut", east, west); k.apart(east, west); k.apart(west, east) })
+	beside(func() {
+		k.killAll(west)
+		await(t, settleWithin, east+" to be the owner by force", func() (bool, string) {
+			r := watershed(t, nil, append([]string{"owner", "force", "--to", east, "--all", "--yes"}, k.endpoint(east)...)...)
+			return r.status == 0, string(r.stderr)
+		})
+		k.order("heal", east, west)
+		k.restartAll(west)
+	})
+	beside(nil)
+	k.check()
+	k.checkStanding(loads, true)
+	k.checkBalance(west, aside)
+	res, err := aside.oracle.Run(aside.logs)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, region := range k.regions() {
+		k.checkAside(aside, region, slices.Concat(res.Aside, res.Filtered), []string{"e2e-filtered", "e2e-late", "e2e-implausible", "e2e-invalid"})
+	}
+}
+
+// checkBalance compares what `job show` says of each source with what the oracle makes of the records below the source's offset.
+func (k *deck) checkBalance(region string, l *load) {
+	k.t.Helper()
+	var shown struct {
+		Sources []struct {
+			Region                                                string
+			Partition                                             int
+			Offset                                                int64
+			Events, Counted, Filtered, Late, Implausible, Invalid int64
+		}
+	}
+	if err := json.Unmarshal(must(k.t, append([]string{"job", "show", l.job, "--output", "json"}, k.endpoint(region)...)...), &shown); err != nil {
+		k.t.Fatal(err)
+	}
+	for _, s := range shown.Sources {
+		res, err := l.oracle.RunTo(l.logs, l.points(map[string]map[string]int64{
+			s.Region: {fmt.Sprintf("%s/%d", l.topics[l.logs[0].Topic], s.Partition): s.Offset}}))
+		w := res.Stats
+		if err != nil || [...]int64{s.Events, s.Filtered, s.Late, s.Implausible, s.Invalid} != [...]int64{w.Events, w.Filtered, w.Late, w.Implausible, w.Invalid} ||
+			s.Events != s.Counted+s.Filtered+s.Late+s.Implausible+s.Invalid {
+			k.t.Errorf("%s shows %+v, the oracle %+v: %v", region, s, w, err)
+		}
+	}
+}
+
+// version is a row or a retraction in a topic.
+type version struct {
+	Start               time.Time `json:"window_start"`
+	End                 time.Time `json:"window_end"`
+	Revision            int64
+	Complete, Retracted bool
+
+	epoch uint64
+	value string
+}
+
+// outranks reports whether a reader drops o, a version of the same key, for v. overlap adds the rule for sessions.
+func (v version) outranks(o version, overlap bool) bool {
+	rank := cmp.Or(cmp.Compare(v.epoch, o.epoch), cmp.Compare(v.Revision, o.Revision))
+	switch {
+	case v.Start.Equal(o.Start) && v.End.Equal(o.End):
+		return rank > 0 || rank == 0 && (v.Retracted || v.Complete && !o.Complete)
+	case !overlap || rank <= 0:
+		return false
+	case v.Retracted:
+		return !o.Start.Before(v.Start) && !o.End.After(v.End)
+	}
+	return v.Start.Before(o.End) && o.Start.Before(v.End)
+}
+
+// versions reads what the regions' topics hold now, by job and key.
+func (k *deck) versions() map[string]map[string][]version {
+	k.t.Helper()
+	all, end := map[string]map[string][]version{}, time.Now().String()
+	for _, region := range k.regions() {
+		if err := k.clients[region].ProduceSync(k.t.Context(), &kgo.Record{Topic: "e2e-windows", Value: []byte(end)}).FirstErr(); err != nil {
+			k.t.Fatal(err)
+		}
+		ended := false
+		k.consume(region, settleWithin, "the rows of "+region, func(rec *kgo.Record) (bool, string) {
+			job := header(rec, "job")
+			if ended = ended || string(rec.Value) == end; job != "" {
+				v := version{epoch: k.epochOf(rec), value: string(rec.Value)}
+				if err := json.Unmarshal(rec.Value, &v); err != nil {
+					k.t.Fatalf("%s: %v", rec.Value, err)
+				}
+				if all[job] == nil {
+					all[job] = map[string][]version{}
+				}
+				all[job][string(rec.Key)] = append(all[job][string(rec.Key)], v)
+			}
+			return ended, "not all are committed"
+		}, "e2e-windows")
+	}
+	return all
+}
+
+// checkStanding waits until a reader of all topics has exactly the rows of closed windows, and all of a global one. After a takeover it
+// lets sessions replace what they overlap. It returns how many sessions were retracted because their bounds changed.
+func (k *deck) checkStanding(loads []*load, takenOver bool) (regrown int) {
+	k.t.Helper()
+	await(k.t, settleWithin, "the topics to hold what queries give", func() (bool, string) {
+		all := k.versions()
+		regrown = 0
+		for _, l := range loads {
+			sessions, standing := strings.Contains(l.job, "sessions"), map[string]bool{}
+			for _, list := range all[l.job] {
+				for _, v := range list {
+					if !slices.ContainsFunc(list, func(o version) bool { return o.outranks(v, sessions && takenOver) }) {
+						standing[v.value] = true
+					}
+					if v.Retracted && v.Revision != 2 { // which having hides
+						regrown++
+					}
+				}
+			}
+			if why := k.differs(l, standing); why != "" {
+				return false, l.job + ": " + why
+			}
+		}
+		return true, ""
+	})
+	return regrown
+}
+
+// differs names a difference between some rows and those that sinks are to have; "" for none.
+func (k *deck) differs(l *load, rows map[string]bool) string {
+	k.t.Helper()
+	a, err := k.query(east, l.job, fmt.Sprint("--closed=", !strings.Contains(string(l.file), "global:")))
+	if err != nil || len(a.Rows) == 0 {
+		return fmt.Sprint("no rows: ", err)
+	}
+	for _, r := range a.rows(k.t) {
+		value := fmt.Sprintf(`%s,"revision":%d,"complete":%t}`, strings.TrimSuffix(r.line, "}"), r.revision, r.complete)
+		if !rows[value] {
+			return "the topics lack " + value
+		}
+		delete(rows, value)
+	}
+	if len(rows) > 0 {
+		return "the topics also have " + slices.Min(slices.Collect(maps.Keys(rows)))
+	}
+	return ""
+}
