@@ -382,7 +382,7 @@ func byEnds(rt *rapid.T, j *Job, all []oneRow, from int64, streams []Stream) {
 	}
 	for _, r := range all {
 		got = nil
-		if err := j.SessionOver([]byte(r.key), r.start+j.Window.Size, crdt.MinTime, lookup, take); err != nil || !slices.Equal(got, []oneRow{r}) {
+		if err := j.SessionOver([]byte(r.key), r.start+j.Window.Size, Everything(), lookup, take); err != nil || !slices.Equal(got, []oneRow{r}) {
 			rt.Fatalf("over the first event of %v: %v, %v", r, got, err)
 		}
 	}

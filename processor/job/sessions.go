@@ -113,10 +113,10 @@ func (m *maker) session(r *run) error {
 	return nil
 }
 
-// SessionOver calls emit with the row, hidden or not, that a key's session which once ended at end is part of now. There is none if
-// that may have lost its first cells to the horizon.
-func (j *Job) SessionOver(key []byte, end, horizon int64, lookup keyspace.Lookup, emit func(*Row) error) error {
-	m := j.newMaker(Span{From: crdt.MinTime, To: crdt.MaxTime, Horizon: horizon, Hidden: true}, emit)
+// SessionOver calls emit with the row that a key's session which once ended at end is part of now, wherever that ends: the bounds of
+// span are not used.
+func (j *Job) SessionOver(key []byte, end int64, span Span, lookup keyspace.Lookup, emit func(*Row) error) error {
+	m := j.newMaker(span, emit)
 	trail := j.Window.Trail(key, lookup)
 	r, ok := trail.Run(j.Window.LastCell(end), crdt.MaxTime)
 	if trail.Err != nil {

@@ -66,7 +66,7 @@ func (r *runner) batch(ctx context.Context) error {
 			return err
 		}
 		r.scanning = w.scanning
-		r.tell(g, w.lost)
+		r.reportLost(g, w.lost)
 		if last != nil {
 			next.Bounded, next.End, next.Key = true, last.End, hashKey(last.Key)
 		}

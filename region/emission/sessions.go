@@ -17,6 +17,8 @@ type lost struct {
 	end      int64
 }
 
+func (l *lost) add(key []byte, end int64) { *l = lost{l.sessions + 1, key, end} }
+
 // sessions is windows for a session window. Marks go first, so that sessions are retracted before the one comes that they have become.
 func (w *writer) sessions(snap *shard.Snapshot, marks []outbox.Mark, from, full int64) error {
 	o := w.g.Outbox
@@ -29,7 +31,7 @@ func (w *writer) sessions(snap *shard.Snapshot, marks []outbox.Mark, from, full 
 			return fmt.Errorf("send what changed of the session that ends at %d: %w", m.End, err)
 		}
 	}
-	span := job.Span{From: from, To: o.Open.To, Hidden: true, Lost: func(key []byte, end int64) { w.lost = lost{w.lost.sessions + 1, key, end} }}
+	span := job.Span{From: from, To: o.Open.To, Hidden: true, Lost: w.lost.add}
 	began, written := time.Now(), w.writing
 	err := snap.Rows(w.g, span, func(row *job.Row) error {
 		switch {
@@ -55,7 +57,12 @@ func (w *writer) session(snap *shard.Snapshot, m outbox.Mark, scanned bool, full
 	if !ok {
 		return fmt.Errorf("%w: the mark %x names no session", shard.ErrInvalid, m.Key)
 	}
-	return snap.SessionOver(w.g, key, m.End, func(row *job.Row) error {
+	span := job.Span{Hidden: true, Lost: func(key []byte, end int64) {
+		if end == m.End && !scanned { // else another mark, or a scan, counts it
+			w.lost.add(key, end)
+		}
+	}}
+	return snap.SessionOver(w.g, key, m.End, span, func(row *job.Row) error {
 		switch {
 		case row.Start != start || row.End != m.End:
 			row.Start, row.End = start, m.End
@@ -69,8 +76,8 @@ func (w *writer) session(snap *shard.Snapshot, m outbox.Mark, scanned bool, full
 	})
 }
 
-// tell reports the sessions that a batch has left out.
-func (r *runner) tell(g *shard.Generation, l lost) {
+// reportLost reports the sessions that a batch has left out.
+func (r *runner) reportLost(g *shard.Generation, l lost) {
 	if l.sessions == 0 {
 		return
 	}

@@ -88,6 +88,8 @@ func TestASessionThatLostItsHeadIsCounted(t *testing.T) {
 	defer running.Wait()
 	defer cancel()
 	await(t, "all have ended", func() bool { return m.settled(200) })
+	m.advance("b", "z", 118, 200) // a cell before its own may have been there
+	await(t, "the late one is seen to", func() bool { return m.settled(200) })
 	check(t, s, `.150-.161 y "n":2,"revision":2,"complete":true`)
 	families, err := registry.Gather()
 	lost := 0.0
@@ -96,7 +98,7 @@ func TestASessionThatLostItsHeadIsCounted(t *testing.T) {
 			lost = f.GetMetric()[0].GetCounter().GetValue()
 		}
 	}
-	if err != nil || lost != 1 {
+	if err != nil || lost != 2 {
 		t.Errorf("%v sessions are counted as lost: %v", lost, err)
 	}
 }

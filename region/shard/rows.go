@@ -51,8 +51,9 @@ func (s *Snapshot) rows(g *Generation, span job.Span, each func(*job.Row) error,
 }
 
 // SessionOver calls each with the row that a key's session which once ended at end is part of now, see job.Job.SessionOver.
-func (s *Snapshot) SessionOver(g *Generation, key []byte, end int64, each func(*job.Row) error) error {
-	return g.Job.SessionOver(key, end, g.Horizon, g.lookup(s.view), g.completing(each))
+func (s *Snapshot) SessionOver(g *Generation, key []byte, end int64, span job.Span, each func(*job.Row) error) error {
+	span.Horizon = g.Horizon
+	return g.Job.SessionOver(key, end, span, g.lookup(s.view), g.completing(each))
 }
 
 // completing says of each row whether it is complete, and passes it on.
