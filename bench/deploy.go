@@ -91,7 +91,7 @@ func (d *deployment) start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	d.client, err = client.New(d.grpc, client.WithPatience(time.Minute)) // a machine may be busy
+	d.client, err = client.New(d.grpc, client.WithAccess(d.access()), client.WithPatience(time.Minute)) // a machine may be busy
 	return err
 }
 
@@ -273,7 +273,7 @@ func (d *deployment) apply(ctx context.Context, file string, topics ...string) e
 // counter returns the sum of a counter without labels, or of all its labels, over the nodes.
 func (d *deployment) counter(ctx context.Context, name string) (sum float64, err error) {
 	for _, address := range d.http {
-		text, err := fetch(ctx, "http://"+address+"/metrics")
+		text, err := d.metrics(ctx, address)
 		if err != nil {
 			return 0, err
 		}
@@ -320,14 +320,18 @@ func fetch(ctx context.Context, url string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	res, err := http.DefaultClient.Do(req)
+	return answerTo(http.DefaultClient, req)
+}
+
+func answerTo(c *http.Client, req *http.Request) ([]byte, error) {
+	res, err := c.Do(req)
 	if err != nil {
 		return nil, err
 	}
 	defer res.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(res.Body, 64<<20))
 	if err == nil && res.StatusCode != http.StatusOK {
-		err = fmt.Errorf("get %s: %s", url, res.Status)
+		err = fmt.Errorf("get %s: %s", req.URL, res.Status)
 	}
 	return text, err
 }

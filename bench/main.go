@@ -30,6 +30,7 @@ var commands = map[string]func(ctx context.Context, args []string) error{
 	"restart":    measureRestart,
 	"way":        measureWay,
 	"processor":  measureProcessors,
+	"tls":        measureTLS,
 	"zones":      bareZones,
 }
 

@@ -77,9 +77,10 @@ type filled struct {
 }
 
 // fill puts all events into Kafka, then starts the job, and stops the time when every shard has all of them.
-func fill(ctx context.Context, watershed, jobs string, shards int, events int64, keys int, idle time.Duration, profiles string) (r filled,
-	err error) {
-	d, err := deploy(ctx, watershed, shards)
+func fill(ctx context.Context, watershed, jobs string, shards int, events int64, keys int, idle time.Duration, profiles string,
+	more ...string,
+) (r filled, err error) {
+	d, err := deploy(ctx, watershed, shards, more...)
 	if err != nil {
 		return r, err
 	}

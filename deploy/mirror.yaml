@@ -68,6 +68,18 @@ heartbeat: 3s
 # The address that serves /metrics and /healthz. Default: none
 http: "0.0.0.0:7404"
 
+# TLS for the pages and towards `endpoints`, and who may read /metrics: both as in node.yaml. The certificate needs the role reader, and
+# must be good for a server too: `watershed cert client --role reader --host NAME`. Default: plain text
+tls:
+  mode: require
+  ca: /etc/watershed/tls/ca.crt
+  cert: /etc/watershed/tls/tls.crt
+  key: /etc/watershed/tls/tls.key
+access:
+  tokens: /etc/watershed/access/tokens.yaml
+  names:
+    - {name: "spiffe://prod.example.org/ns/rides/sa/watershed", role: node, region: us-east}
+
 # The log, on standard error.
 log:
   level: info                 # trace | debug | info | warn | error. Default: info

@@ -78,6 +78,21 @@ nodes:
 #  grpc: "0.0.0.0:7401"        # clients, other nodes and other regions
 #  http: "0.0.0.0:7402"        # /metrics /healthz /readyz /debug/pprof
 
+# TLS on all ports, and towards other nodes (docs/security.md). Without this section the ports take plain text, whoever reaches them
+# may do everything, and the node warns of it unless it listens on loopback alone. The files may be replaced while the node runs.
+#tls:
+#  mode: require               # off | accept | prefer | require. A running deployment takes the last three in turn. No default
+#  ca: /etc/watershed/tls/ca.crt     # the authorities whose certificates count, one or more
+#  cert: /etc/watershed/tls/tls.crt  # named spiffe://TRUST/watershed/DEPLOYMENT/REGION/node[/NODE]: `watershed cert node`
+#  key: /etc/watershed/tls/tls.key
+
+# Who may call, besides those whose certificates name their role. It needs `tls`.
+#access:
+#  tokens: /etc/watershed/access/tokens.yaml  # written by `watershed token`; it may be replaced while the node runs. Default: no tokens
+  # Certificates that your issuer names by other rules, each by its URI. Only a node has a region. Default: none
+#  names:
+#    - {name: "spiffe://prod.example.org/ns/rides/sa/watershed", role: node, region: us-east}
+
 # The region's Kafka. A witness region has none.
 kafka:
   brokers: ["127.0.0.1:9092"] # at least one; the node learns the others from it
@@ -158,7 +173,7 @@ kafka:
 
 # What the node accepts at the same time. Beyond that, calls fail with RESOURCE_EXHAUSTED and a time to wait.
 #limits:
-#  grpc_connections: 20000     # on the gRPC port. Default: 20000
+#  grpc_connections: 20000     # on the gRPC port; with TLS, those of nodes don't count. Default: 20000
 #  http_connections: 256       # on the HTTP port. Default: 256
 #  calls: 4096                 # calls under way that return a single message. Default: 4096
 #  scans: 128                  # scans under way. Default: 128

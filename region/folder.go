@@ -75,7 +75,7 @@ func identityOf(c config.Config) identity {
 // not this node's. The folder is held until the returned file is closed.
 func openFolder(c config.Config) (lock *os.File, err error) {
 	defer func() { err = folderError(c.Data, err) }()
-	if err := os.MkdirAll(c.Data, 0o755); err != nil {
+	if err := os.MkdirAll(c.Data, 0o700); err != nil {
 		return nil, err
 	}
 	if err := resumeAside(c.Data); err != nil {
@@ -104,7 +104,7 @@ func openFolder(c config.Config) (lock *os.File, err error) {
 
 // lockData locks a data folder for this process, until the returned file is closed.
 func lockData(dir string) (*os.File, error) {
-	lock, err := os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|os.O_CREATE, 0o644)
+	lock, err := os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -205,7 +205,7 @@ func writeIdentity(dir string, id identity) error {
 // writeWhole writes a file of a folder, durably: it is either the old one or the new one.
 func writeWhole(dir, tempName, name string, b []byte) error {
 	temp := filepath.Join(dir, tempName)
-	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}

@@ -22,7 +22,8 @@ import (
 func Formats() map[string]int {
 	all := map[string]int{
 		"data folder": FolderVersion, "checkpoint": checkpoint.FormatVersion, "placement": placement.Version, "probe": probe.Version,
-		"room": probe.RoomVersion, "addresses": AddressesVersion, "sink cursor": emission.CursorVersion,
+		"probe envelope": probe.EnvelopeVersion,
+		"room":           probe.RoomVersion, "addresses": AddressesVersion, "sink cursor": emission.CursorVersion,
 		"beginning": workflow.BeginningVersion, "messages between nodes": router.Version, "messages between regions": peer.Version,
 		"readings": coordinator.ReadingsVersion,
 	}

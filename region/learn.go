@@ -117,7 +117,7 @@ func (l *learner) ask(ctx context.Context, region crdt.RegionID, round int) {
 
 // nodes has a node of a region tell all of them.
 func (l *learner) nodes(ctx context.Context, region crdt.RegionID, address string) (*peerv1.NodesResponse, error) {
-	answer, err := askNodes(ctx, l.id.Hello(0), address)
+	answer, err := askNodes(ctx, l.id.Hello(0), address, l.env.Guard.DialOptions(string(region)))
 	if err == nil && answer.GetRegion() != string(region) {
 		return nil, fmt.Errorf("a node of region %.64q answers", answer.GetRegion())
 	}
@@ -125,8 +125,8 @@ func (l *learner) nodes(ctx context.Context, region crdt.RegionID, address strin
 }
 
 // askNodes asks at an address, over a connection for this one question: what is only told may be anything.
-func askNodes(ctx context.Context, hello *peerv1.Hello, address string) (*peerv1.NodesResponse, error) {
-	conn, err := grpc.NewClient("passthrough:///"+address, router.DialOptions()...)
+func askNodes(ctx context.Context, hello *peerv1.Hello, address string, securing []grpc.DialOption) (*peerv1.NodesResponse, error) {
+	conn, err := grpc.NewClient("passthrough:///"+address, append(router.DialOptions(), securing...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -144,7 +144,8 @@ func (p *peers) clusters(ctx context.Context) map[crdt.RegionID]string {
 	for _, region := range p.directory.Regions() {
 		asking.Go(func() {
 			for _, address := range p.directory.Addresses(region) {
-				if answer, err := askNodes(ctx, p.id.Hello(0), address); err == nil && answer.GetRegion() == string(region) {
+				answer, err := askNodes(ctx, p.id.Hello(0), address, p.env.Guard.DialOptions(string(region)))
+				if err == nil && answer.GetRegion() == string(region) {
 					mu.Lock()
 					defer mu.Unlock()
 					out[region] = answer.GetKafka()

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/router"
@@ -19,8 +22,8 @@ var ErrNotLost = errors.New("checkpoints.alone is for when no other region is le
 
 // serving returns a node of the region that has a placement table, "" where none says so: whoever restores a node beside it would
 // found the region anew.
-func serving(ctx context.Context, c config.Config) string {
-	conns := router.NewConns()
+func serving(ctx context.Context, c config.Config, guard *access.Guard) string {
+	conns := router.NewConns().Secure(c.Region, guard.DialOptions)
 	defer conns.Close()
 	for _, n := range c.Nodes {
 		if n.ID == c.Node {
@@ -35,16 +38,18 @@ func serving(ctx context.Context, c config.Config) string {
 
 // lost fails with ErrNotLost where a node of another region answers, whatever it says: a region that lives owns the shards or can be made
 // to, and has to take this one in.
-func lost(ctx context.Context, c config.Config) error {
+func lost(ctx context.Context, c config.Config, guard *access.Guard) error {
 	for _, r := range c.Others() {
 		for _, address := range r.GRPC {
 			within, cancel := context.WithTimeout(ctx, nodesWithin)
-			_, err := askNodes(within, workflow.HelloOf(c, c.Region), address)
+			var refused atomic.Bool // a node that refuses this one's certificate, or shows a bad one, is there all the same
+			securing := guard.Identity().DialOptions(r.Name, func(error) { refused.Store(true) })
+			_, err := askNodes(within, workflow.HelloOf(c, c.Region), address, securing)
 			cancel()
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
-			if code := status.Code(err); code != codes.Unavailable && code != codes.DeadlineExceeded {
+			if code := status.Code(err); code != codes.Unavailable && code != codes.DeadlineExceeded || refused.Load() && !mutant.On("refusal-taken-for-silence") {
 				return fmt.Errorf("%w: region %s answers at %s. If it was lost too and waits, stop it until this one serves", ErrNotLost, r.Name, address)
 			}
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/checkpoint/objects"
 	"github.com/watershed-db/watershed/region/config"
@@ -46,6 +47,7 @@ type Env struct {
 	Config     config.Config
 	Router     *router.Router
 	Conns      *router.Conns // to nodes of any region
+	Guard      *access.Guard
 	Registerer prometheus.Registerer
 	Old        prometheus.Registerer // of series that others in Registerer have taken the place of
 	Bounds     *limit.Set            // which shows what the node takes on
@@ -146,6 +148,9 @@ func Open(o Options) (node *Node, err error) {
 	if err := o.Config.Validate(); err != nil {
 		return nil, err
 	}
+	if err := n.openGuard(); err != nil {
+		return nil, err
+	}
 	if n.lock, err = openFolder(o.Config); err != nil {
 		return nil, err
 	}
@@ -177,23 +182,6 @@ func Open(o Options) (node *Node, err error) {
 	return n, nil
 }
 
-func (n *Node) listen() (err error) {
-	c, l := n.o.Config, n.o.Listeners
-	if n.grpc = l.GRPC; n.grpc == nil {
-		if n.grpc, err = service.Listen("grpc", c.Listen.GRPC); err != nil {
-			return err
-		}
-	}
-	if n.http = l.HTTP; n.http == nil {
-		if n.http, err = service.Listen("http", c.Listen.HTTP); err != nil {
-			return err
-		}
-	}
-	n.grpc = n.bounded("grpc_connections", n.grpc, c.Limits.GRPC)
-	n.http = n.bounded("http_connections", n.http, c.Limits.HTTP)
-	return nil
-}
-
 // openHost starts the Raft host.
 func (n *Node) openHost() (err error) {
 	c := n.o.Config
@@ -204,6 +192,7 @@ func (n *Node) openHost() (err error) {
 	n.host, err = group.Open(group.Config{
 		Dir: filepath.Join(c.Data, raftFolder), Deployment: c.Deployment, Region: c.Region, NodeID: c.Node, Members: members,
 		Listen: c.Listen.Raft, Listener: n.o.Listeners.Raft, Logger: n.o.Logger, Fatal: n.o.Fatal,
+		Guard: n.env.Guard.Raft, Identity: n.env.Guard.Identity(),
 		Expelled: func() { close(n.expelled) }, Counted: n.counted, Behind: n.behind,
 		HeartbeatTimeout: c.Raft.Heartbeat.D(), ElectionTimeout: c.Raft.Election.D(), LeaderLeaseTimeout: c.Raft.Lease.D(),
 		CommitTimeout: c.Raft.Commit.D(), ProposeTimeout: c.Raft.Propose.D(), TrailingBytes: uint64(c.Raft.LogBytes),
@@ -283,6 +272,7 @@ func (n *Node) wire() (err error) {
 		Config: c, Version: n.o.Version, Router: n.env.Router, Conns: n.env.Conns, Coordinator: leads, Carrier: n.carrier,
 		Logger: n.o.Logger.Named("service"), Registerer: n.metrics.Now, Bounds: n.bounds, Blank: n.blank, Founded: n.tellFounded,
 		Functions: n.o.Parts.Functions, Awaits: n.entry.awaits, Found: n.found,
+		Guard: n.env.Guard, ProbeKey: n.prober.Key(),
 	}
 	if o.Checkpoints, err = n.keepCheckpoints(); err != nil {
 		return err
@@ -301,7 +291,7 @@ func (n *Node) wire() (err error) {
 	n.showBounds()
 	n.server = service.New(o)
 	first.Lead(n.server.Workflows.KeepFormat)
-	n.pages = service.NewPages(n.metrics, n.server.NotReady, n.held, n.o.Logger)
+	n.pages = service.NewPages(n.metrics, n.server.NotReady, n.held, n.env.Guard, n.o.Logger)
 	return nil
 }
 
@@ -362,6 +352,7 @@ func (n *Node) Run(ctx context.Context) error {
 	c := n.o.Config
 	n.o.Logger.Info("node runs", "deployment", c.Deployment, "region", c.Region, "node", c.Node, "shards", c.Shards,
 		"grpc", n.GRPC(), "http", n.HTTP(), "version", n.o.Version)
+	n.warnOfExposure()
 	<-ctx.Done()
 	stopping := time.Now()
 	n.o.Logger.Info("stopping: the node hands on its leaderships and sources")
@@ -490,6 +481,9 @@ func (n *Node) close() error {
 		n.objects.Close()
 	}
 	errs = append(errs, n.env.Conns.Close())
+	if n.env.Guard != nil {
+		n.env.Guard.Close()
+	}
 	if n.cache != nil {
 		n.cache.Unref()
 	}

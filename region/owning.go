@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/failover/ownership"
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
+	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/replica"
@@ -61,6 +62,7 @@ func settings(c config.Ownership) ownership.Settings {
 // owners is what a node has to do with the ownership of its shards.
 type owners struct {
 	config   config.Config
+	guard    *access.Guard
 	logger   hclog.Logger
 	set      ownership.Settings
 	clock    owner.Clock
@@ -72,7 +74,7 @@ type owners struct {
 
 func newOwners(env *Env, p *peers, clock owner.Clock) *owners {
 	c := env.Config
-	o := &owners{config: c, logger: env.Logger.Named("owner"), set: settings(c.Ownership), clock: clock,
+	o := &owners{config: c, guard: env.Guard, logger: env.Logger.Named("owner"), set: settings(c.Ownership), clock: clock,
 		shards: make([]atomic.Pointer[owner.Shard], c.Shards)}
 	if o.clock == nil {
 		o.clock = owner.NewClock(o.set.Margin / 2)
@@ -82,10 +84,10 @@ func newOwners(env *Env, p *peers, clock owner.Clock) *owners {
 	o.conns = router.NewConns(append(router.DialOptions(), grpc.WithConnectParams(grpc.ConnectParams{
 		Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 300 * time.Millisecond},
 		MinConnectTimeout: time.Second,
-	}))...)
+	}))...).Secure(c.Region, env.Guard.DialOptions)
 	o.exchange = owner.NewExchange(owner.ExchangeOptions{
 		Self: c.RegionID(), Hello: func(of crdt.RegionID) *peerv1.Hello { return workflow.HelloOf(c, string(of)) }, Check: p.server.Check,
-		Directory: p.directory, Conn: o.conns.To, Forget: o.conns.Forget, Near: env.Conns.To, Shard: o.Shard, Shards: c.Shards,
+		Directory: p.directory, Conn: o.conns.ToRegion, Forget: o.conns.Forget, Near: env.Conns.To, Shard: o.Shard, Shards: c.Shards,
 		Leader: func(id keyspace.ShardID) string {
 			if n, ok := env.Router.Leader(id); ok && n.ID != c.Node {
 				return n.GRPC
@@ -109,7 +111,7 @@ func (o *owners) attach(r *replica.Replica, rows owner.Rows) *owner.Shard {
 	self, _ := c.Member(c.Region)
 	var alone func(context.Context) error
 	if c.Checkpoints.Alone {
-		alone = func(ctx context.Context) error { return lost(ctx, c) }
+		alone = func(ctx context.Context) error { return lost(ctx, c, o.guard) }
 	}
 	s := owner.New(owner.Options{
 		Replica: r, Incarnation: ownership.MemberID(self.Member), Settings: o.set, Tick: c.Ownership.Tick.D(), Clock: o.clock,

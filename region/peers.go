@@ -46,8 +46,8 @@ func newPeers(env *Env, check time.Duration, queue *limit.Limit, prove peer.Prov
 	for _, r := range c.Regions {
 		id.Members = append(id.Members, peer.Member{Region: crdt.RegionID(r.Name), Number: r.Member, Addresses: r.GRPC, Witness: r.Witness})
 	}
-	p := &peers{env: env, check: check, id: id, links: peer.NewLinks(), logger: env.Logger.Named("peer"), prove: prove,
-		began: time.Now()}
+	p := &peers{env: env, check: check, id: id, links: peer.NewLinks().Secure(env.Guard.DialOptions), logger: env.Logger.Named("peer"),
+		prove: prove, began: time.Now()}
 	p.directory = peer.NewDirectory(id)
 	p.shards = make([]atomic.Pointer[peer.Shard], c.Shards)
 	p.server = peer.NewServer(id, func(n uint32) (*peer.Shard, group.Member) {

@@ -11,13 +11,16 @@ import (
 // listener's.
 func (n *Node) openProbe() (err error) {
 	c := n.o.Config
-	n.prober, err = probe.Open(probe.Options{
+	o := probe.Options{
 		Deployment: c.Deployment, Region: c.Region, Node: c.Node, Listen: n.host.Addr().String(),
 		Peers: n.probed, Groups: n.standings, Room: n.disk.State, Stalled: n.host.Stalled, Campaign: n.campaign,
 		Lost:   n.lost,
-		Logger: n.o.Logger.Named("probe"),
-	})
-	if err != nil {
+		Logger: n.o.Logger.Named("probe"), Sign: n.env.Guard.Mode().DialsTLS(),
+	}
+	if !n.env.Guard.Mode().TakesPlain() {
+		o.KeyOf = n.probeKey
+	}
+	if n.prober, err = probe.Open(o); err != nil {
 		return err
 	}
 	n.metrics.Now.MustRegister(n.prober)

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/metrics"
@@ -61,17 +62,22 @@ const returnEvery = 2 * time.Second
 // AwaitReturn stands in for a closed node that was removed, until an operator has taken it back or ctx ends. It serves only the HTTP
 // port, as alive and not ready: Kubernetes would restart a process that ends, again and again.
 func AwaitReturn(ctx context.Context, c config.Config, removed *RemovedError, version string, logger hclog.Logger) error {
+	guard, err := access.OfNode(c, logger.Named("access"))
+	if err != nil {
+		return err
+	}
+	defer guard.Close()
 	l, err := service.Listen("http", c.Listen.HTTP)
 	if err != nil {
 		return err
 	}
-	conns := router.NewConns()
+	conns := router.NewConns().Secure(c.Region, guard.DialOptions)
 	defer conns.Close()
 	why := fmt.Sprintf("the node was removed from the region: stop it, or take it back with `watershed node add %s`", c.Node)
 	logger.Warn(why)
-	pages := service.NewPages(metrics.NewRegistries(version), func() string { return why }, nil, logger)
+	pages := service.NewPages(metrics.NewRegistries(version), func() string { return why }, nil, guard, logger)
 	running, ctx := errgroup.WithContext(ctx)
-	running.Go(func() error { return pages.Serve(l) })
+	running.Go(func() error { return pages.Serve(guard.HTTP(l)) })
 	for clock.Sleep(ctx, returnEvery) {
 		if t := newestTable(ctx, conns, c.Deployment, removed.others); t != nil && t.Plan > removed.plan && !t.Removes(c.Node) {
 			logger.Info("the node is taken back")

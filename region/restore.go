@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/checkpoint"
 	"github.com/watershed-db/watershed/region/config"
 )
@@ -125,12 +126,17 @@ func (id *identity) begunAs(c config.Config, marked *restoring) (anew bool, err 
 // begin is fetch for a node that holds nothing of the region as it is numbered. Where the region's other nodes serve, it does nothing but
 // clear the folder of an earlier restore.
 func begin(ctx context.Context, c config.Config, which string, logger hclog.Logger) error {
-	if node := serving(ctx, c); node != "" {
+	guard, err := access.OfNode(c, logger.Named("access"))
+	if err != nil {
+		return err
+	}
+	defer guard.Close()
+	if node := serving(ctx, c, guard); node != "" {
 		logger.Warn("the region serves: this node gets what it holds, and not a checkpoint", "answered", node)
 		return folderError(c.Data, forget(c.Data))
 	}
 	if c.Checkpoints.Alone {
-		if err := lost(ctx, c); err != nil {
+		if err := lost(ctx, c, guard); err != nil {
 			return err
 		}
 	}
@@ -171,7 +177,7 @@ func fetch(ctx context.Context, c config.Config, which string, logger hclog.Logg
 	}
 	// The mark is there before the identity: a folder with an identity and no mark is not to be restored.
 	mark := restoring{Version: 1, Which: which}
-	if err := os.MkdirAll(c.Data, 0o755); err != nil {
+	if err := os.MkdirAll(c.Data, 0o700); err != nil {
 		return folderError(c.Data, err)
 	}
 	if err := mark.write(c.Data); err != nil {

@@ -45,7 +45,8 @@ func (p *printing) format(cmd *cobra.Command) (output.Format, error) {
 
 func (c *connection) flags(cmd *cobra.Command, timeout time.Duration, meaning string) {
 	cmd.Flags().StringArrayVar(&c.endpoints, "endpoint", nil,
-		"HOST:PORT,... of nodes' gRPC ports; repeatable, they are tried in turn (default $"+endpointVariable+")")
+		"HOST:PORT,... of nodes' gRPC ports; repeatable, they are tried in turn (default $"+endpointVariable+"); "+
+			"for TLS, $"+client.AccessVariable+" names a folder with ca.crt and a token or a certificate")
 	cmd.Flags().DurationVar(&c.timeout, "timeout", timeout, meaning)
 	c.printing.flags(cmd)
 }
@@ -86,7 +87,9 @@ func (c *connection) with(cmd *cobra.Command, f func(context.Context, *client.Cl
 		return err
 	}
 	defer func() { err = errors.Join(err, cl.Close()) }()
-	err = f(cmd.Context(), cl, format)
+	if err = askFirst(cmd.Context(), cmd, cl); err == nil {
+		err = f(cmd.Context(), cl, format)
+	}
 	if ended := cmd.Context().Err(); ended != nil && err != nil {
 		return ended
 	}
@@ -107,6 +110,10 @@ func (c *connection) calls(cmd *cobra.Command, within time.Duration,
 	c.flags(cmd, within, "how long to try")
 	return cmd
 }
+
+// dropAccess makes this process's clients use plain text: the access folder is for another deployment than the one that the
+// command starts itself.
+func dropAccess() { _ = os.Unsetenv(client.AccessVariable) }
 
 // listed joins names in a sentence.
 func listed(names []string) string {

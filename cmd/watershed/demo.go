@@ -53,6 +53,7 @@ func newDemo() *cobra.Command {
 
 func runDemo(ctx context.Context, o demo.Options, format output.Format, stdout, stderr io.Writer) error {
 	o.Progress, o.Terminal = stderr, isTerminal(stderr)
+	dropAccess()
 	v, err := demo.Run(ctx, o)
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/dev"
+	"github.com/watershed-db/watershed/proto/client"
 )
 
 // defaultDevData is the default folder of `dev`.
@@ -70,6 +71,7 @@ func newDev() *cobra.Command {
 	f.StringArrayVar(&processors, "processor", nil, "functions that jobs and pipes call, on every node: FILE.py, FILE.js, or \"COMMAND ARGUMENT...\"")
 	f.IntVar(&partitions, "partitions", 4, "number of partitions of created topics")
 	f.StringArrayVar(&kafka, "kafka", nil, "a region's brokers, instead of an embedded Kafka: REGION=HOST:PORT,...")
+	f.BoolVar(&o.TLS, "tls", false, "require TLS and roles as in production; makes an authority and an operator's token in the folder")
 	f.BoolVar(&o.Mirror, "mirror", false, "copy the topics that jobs read between all regions, in both directions")
 	f.StringVar(&o.Checkpoints, "checkpoints", "",
 		"where checkpoints are kept: s3://BUCKET/PREFIX?endpoint=http://HOST:PORT (default nowhere)")
@@ -132,6 +134,9 @@ func describe(out io.Writer, d *dev.Deployment, took time.Duration) error {
 		"for other commands, in another terminal: export %s=%s\n",
 		took.Round(100*time.Millisecond), d.Data(), filepath.Join(d.Data(), "endpoints.json"),
 		endpointVariable, e.Regions[d.Regions()[0]].GRPC[0])
+	if err == nil && d.Access() != "" {
+		_, err = fmt.Fprintf(out, "and for TLS: export %s=%s\n", client.AccessVariable, d.Access())
+	}
 	return err
 }
 

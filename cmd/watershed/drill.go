@@ -144,6 +144,7 @@ func (o *drillRun) target(ctx context.Context, file string, d *drill.Drill, say 
 
 // startDrill starts a deployment in a temporary folder, which is kept if something goes wrong.
 func startDrill(ctx context.Context, o dev.Options, say func(string, ...any)) (*player.Target, func(keep bool) error, error) {
+	dropAccess()
 	dir, err := os.MkdirTemp("", "watershed-drill-")
 	if err != nil {
 		return nil, nil, fmt.Errorf("make a temporary folder: %w", err)

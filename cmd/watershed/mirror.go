@@ -25,7 +25,9 @@ import (
 	"github.com/watershed-db/watershed/log/mirror"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/proto/client"
+	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/secure"
 )
 
 const (
@@ -72,7 +74,12 @@ func runMirror(ctx context.Context, c config.Mirror, stderr io.Writer) error {
 	logger := hclog.New(&hclog.LoggerOptions{
 		Name: "mirror", Level: hclog.LevelFromString(c.Log.Level), JSONFormat: c.Log.Format == "json", Output: stderr,
 	})
-	topics, err := mirroredTopics(c)
+	guard, err := access.Open(access.Options{Self: secure.Name{Deployment: c.Deployment}, TLS: c.TLS, Access: c.Access, Logger: logger})
+	if err != nil {
+		return err
+	}
+	defer guard.Close()
+	topics, err := mirroredTopics(c, guard)
 	if err != nil {
 		return err
 	}
@@ -97,7 +104,7 @@ func runMirror(ctx context.Context, c config.Mirror, stderr io.Writer) error {
 			Logger: logger,
 		}))
 	}
-	stop, err := serveMirrors(c.HTTP, mirrors, logger)
+	stop, err := serveMirrors(c.HTTP, mirrors, guard, logger)
 	if err != nil {
 		return err
 	}
@@ -153,12 +160,12 @@ func dial(ctx context.Context, c *mirror.Cluster, k config.Kafka, logger hclog.L
 }
 
 // serveMirrors serves metrics and health until stop is called.
-func serveMirrors(address string, mirrors mirror.Mirrors, logger hclog.Logger) (stop func(), err error) {
+func serveMirrors(address string, mirrors mirror.Mirrors, guard *access.Guard, logger hclog.Logger) (stop func(), err error) {
 	if address == "" {
 		return func() {}, nil
 	}
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(mirrors)
+	registry.MustRegister(mirrors, guard)
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}))
 	mux.Handle("GET /healthz", mirrors)
@@ -167,10 +174,11 @@ func serveMirrors(address string, mirrors mirror.Mirrors, logger hclog.Logger) (
 		return nil, fmt.Errorf("serve HTTP: %w", err)
 	}
 	logger.Info("serving /metrics and /healthz", "address", listener.Addr())
-	server := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 30 * time.Second,
+	guard.WarnOfPlainText(listener.Addr())
+	server := &http.Server{Handler: guard.Pages(mux), ConnContext: secure.ConnContext, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 30 * time.Second,
 		WriteTimeout: 30 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 64 << 10}
 	go func() {
-		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+		if err := server.Serve(guard.HTTP(listener)); !errors.Is(err, http.ErrServerClosed) {
 			logger.Error("the metrics server has stopped", "error", err)
 		}
 	}()
@@ -183,13 +191,13 @@ type topicList struct {
 	jobs  *client.Client // nil if the jobs are not asked
 }
 
-func mirroredTopics(c config.Mirror) (*topicList, error) {
+func mirroredTopics(c config.Mirror, guard *access.Guard) (*topicList, error) {
 	t := &topicList{named: c.Topics}
 	if len(c.Endpoints) == 0 {
 		return t, nil
 	}
 	var err error
-	t.jobs, err = client.New(c.Endpoints, client.WithPatience(jobsPatience))
+	t.jobs, err = client.New(c.Endpoints, client.WithPatience(jobsPatience), client.WithAccess(""), client.WithDialOptions(guard.DialOptions("")...))
 	return t, err
 }
 

@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"runtime"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -49,6 +50,7 @@ func runNode(ctx context.Context, file nodeFile, stderr io.Writer) error {
 		return err
 	}
 	outliveOutput()
+	keepPrivate()
 	logger := nodeLogger(c, stderr)
 	awaitNames(ctx, c.Listen, namedWithin, logger, net.DefaultResolver.LookupHost)
 	if ctx.Err() != nil {
@@ -91,6 +93,9 @@ func openNode(ctx context.Context, c config.Config, logger hclog.Logger) error {
 	}
 	return n.Run(ctx)
 }
+
+// keepPrivate makes all files and folders that this process creates its user's alone, also those of libraries.
+func keepPrivate() { syscall.Umask(0o077) }
 
 // lastWords bounds the time for logging why a node ends: the log may be on the disk that hangs.
 const lastWords = time.Second

@@ -56,6 +56,7 @@ func newCheckpointFollow() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			keepPrivate()
 			return region.Follow(cmd.Context(), c, nodeLogger(c, cmd.ErrOrStderr()), nil)
 		},
 	}
@@ -72,6 +73,7 @@ func restore(cmd *cobra.Command, file nodeFile, which string, replace bool) erro
 		return fmt.Errorf("%s lacks checkpoints.url: there is no place to restore from", file.name)
 	}
 	c.Checkpoints.Restore = which
+	keepPrivate()
 	err = restoreNode(cmd.Context(), c, replace, nodeLogger(c, cmd.ErrOrStderr()))
 	if errors.Is(err, region.ErrNotEmpty) {
 		return fmt.Errorf("%w; --replace moves it aside", err)

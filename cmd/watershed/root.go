@@ -64,6 +64,8 @@ func newRoot() *cobra.Command {
 	root.AddCommand(newRun(), newJob(), newPipe(), newExplain(), newTable(), newProcessor(), newQuery(), newWatch(), newSource(), newTopology(), newOwner(), newRegion(), newConflicts(), newDrill(), newShard(), newCheckpoint(), newSavepoint(), newUpgrade(),
 		newVersion(), newCompletion(), newMan())
 	root.AddCommand(newNode(), newMirror(), newDev(), newDemo(), newProduce(), newEmbeddedKafka())
+	root.AddCommand(newCert(), newToken())
+	markDestroying(root)
 	return root
 }
 

@@ -87,6 +87,23 @@ groups:
           summary: The newest checkpoint of {{ $labels.region }} is {{ $value | humanizeDuration }} old.
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#checkpoints-are-old
 
+      # If your issuer makes certificates for less than a month, lower the two weeks (in seconds) to a quarter of their life.
+      - alert: WatershedCertificateEnds
+        expr: watershed_certificate_expiry_timestamp_seconds - time() < 1209600
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: The {{ $labels.file }} of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}.
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-certificate-ends
+
+      - alert: WatershedAccessFileBroken
+        expr: watershed_access_file_broken == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} can't use its new {{ $labels.file }} files, and would not start again."
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#new-tls-files-or-tokens-are-not-used
+
   # These compare regions. Leave the group out where a Prometheus scrapes only some of them.
   - name: watershed-across-regions
     rules:

@@ -185,3 +185,32 @@ tests:
             exp_annotations:
               summary: No region owns shard 1. Owned tables there take no writes, and no rows go out.
               runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#nobody-owns-a-shard
+
+  - name: a certificate is told of two weeks before its end
+    interval: 1m
+    input_series:
+      - {series: 'watershed_certificate_expiry_timestamp_seconds{job="w", instance="a-1", file="cert"}', values: "1210800x60"}
+      - {series: 'watershed_certificate_expiry_timestamp_seconds{job="w", instance="a-1", file="ca"}', values: "99999999x60"}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: WatershedCertificateEnds}
+      - eval_time: 50m
+        alertname: WatershedCertificateEnds
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: w, instance: a-1, file: cert}
+            exp_annotations:
+              summary: The cert of a-1 ends in 13d 23h 30m 0s.
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-certificate-ends
+
+  - name: files that can't be used are told of unless they are mended soon
+    interval: 1m
+    input_series:
+      - {series: 'watershed_access_file_broken{job="w", instance="a-1", file="tls"}', values: "0 1 1 0 1x20"}
+    alert_rule_test:
+      - {eval_time: 8m, alertname: WatershedAccessFileBroken}
+      - eval_time: 10m
+        alertname: WatershedAccessFileBroken
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: w, instance: a-1, file: tls}
+            exp_annotations:
+              summary: a-1 can't use its new tls files, and would not start again.
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#new-tls-files-or-tokens-are-not-used

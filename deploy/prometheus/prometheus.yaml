@@ -4,6 +4,10 @@
 scrape_configs:
   - job_name: watershed
     params: {old: ["no"]}  # without the series that others have taken the place of
+    # With TLS (docs/security.md). The targets' names must be among the --host names of their certificates.
+    # scheme: https
+    # tls_config: {ca_file: /etc/prometheus/watershed/ca.crt}
+    # authorization: {credentials_file: /etc/prometheus/watershed/token}
     static_configs:
       - targets: ["us-east-1:7402", "us-east-2:7402", "us-east-3:7402"]
         labels: {region: us-east}

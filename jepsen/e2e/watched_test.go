@@ -94,7 +94,7 @@ func TestWhatIsWatchedIsThere(t *testing.T) {
 	if err := os.WriteFile(job, []byte(watchedJob), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	d := startDev(t, filepath.Join(dir, "dev"), "--nodes", "3", "--shards", "2", "--partitions", "1", "--job", job, "--checkpoints", proxy.Place("watched"))
+	d := startDev(t, filepath.Join(dir, "dev"), "--tls", "--nodes", "3", "--shards", "2", "--partitions", "1", "--job", job, "--checkpoints", proxy.Place("watched"))
 	w := &watching{t, freeAddress(t)}
 	w.start(program, d, dir)
 	events := filepath.Join(dir, "events.jsonl")
@@ -128,7 +128,10 @@ func (w *watching) start(program string, d *deployment, dir string) {
 	for name, r := range d.Regions {
 		targets = append(targets, map[string]any{"targets": r.HTTP, "labels": map[string]string{"region": name}})
 	}
-	config["scrape_configs"].([]any)[0].(map[string]any)["static_configs"] = targets
+	scrape := config["scrape_configs"].([]any)[0].(map[string]any)
+	scrape["static_configs"], scrape["scheme"] = targets, "https"
+	scrape["tls_config"] = map[string]string{"ca_file": filepath.Join(d.dir, "access", "ca.crt")}
+	scrape["authorization"] = map[string]string{"credentials_file": filepath.Join(d.dir, "access", "token")}
 	config["global"] = map[string]string{"scrape_interval": "1s", "evaluation_interval": "1s"}
 	rules, err := filepath.Abs("../../deploy/prometheus/alerts.yaml")
 	if err != nil {

@@ -3,6 +3,7 @@
 #
 #   kafka.sh fetch                              fill the cache (needs java 17 and mvn; about 130 MB)
 #   kafka.sh run PORT DIR [CONTROLLER_PORT]     run a broker on 127.0.0.1:PORT with its data in DIR, in the foreground
+#   kafka.sh tool CLASS [ARGUMENT...]           run one of Kafka's tools: TopicCommand is kafka-topics.sh, AclCommand kafka-acls.sh
 #
 # DIR is formatted when it is empty and taken as it is otherwise. The process becomes the broker: SIGTERM stops it
 # cleanly, kill -9 crashes it. The cache is $WATERSHED_KAFKA_CACHE, by default ~/.cache/watershed-kafka. Further
@@ -105,8 +106,20 @@ run() {
     "$dir/server.properties"
 }
 
+# tool fetches the tools' own jar alone: those for topics and ACLs need nothing else that a broker lacks.
+tool() {
+  local version
+  fetch
+  version=$(basename "$libs"/kafka_*.jar .jar | cut -d- -f2)
+  if [[ ! -e $cache/$key/kafka-tools-$version.jar ]]; then
+    mvn -q -B -f "$here/pom.xml" dependency:copy "-Dartifact=org.apache.kafka:kafka-tools:$version" "-DoutputDirectory=$cache/$key" >&2
+  fi
+  exec java "${small[@]}" "-XX:SharedArchiveFile=$archive" -cp "$(classpath)$cache/$key/kafka-tools-$version.jar" "org.apache.kafka.tools.$1" "${@:2}"
+}
+
 case "${1:-}" in
 fetch) fetch ;;
+tool) tool "${@:2}" ;;
 run)
   if (($# < 3)); then
     echo "usage: kafka.sh run PORT DIR [CONTROLLER_PORT]" >&2
@@ -115,7 +128,7 @@ run)
   run "${@:2}"
   ;;
 *)
-  sed -n '2,10s/^# \{0,1\}//p' "${BASH_SOURCE[0]}" >&2
+  sed -n '2,11s/^# \{0,1\}//p' "${BASH_SOURCE[0]}" >&2
   exit 2
   ;;
 esac

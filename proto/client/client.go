@@ -3,6 +3,7 @@ package client
 import (
 	"fmt"
 	"net"
+	"os"
 	"sync"
 	"time"
 
@@ -10,6 +11,8 @@ import (
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
+
+	"github.com/watershed-db/watershed/region/secure"
 )
 
 const (
@@ -30,6 +33,7 @@ type options struct {
 	patience           time.Duration
 	minPause, maxPause time.Duration
 	slow               func()
+	access             string
 }
 
 // slowAfter is how long a call goes unanswered before it is called slow.
@@ -64,6 +68,13 @@ func WithPauses(shortest, longest time.Duration) Option {
 // WithSlow has f called, on a goroutine of its own, for each call that no node has answered within 2 s and that goes on.
 func WithSlow(f func()) Option { return func(o *options) { o.slow = f } }
 
+// AccessVariable is the environment variable that names the folder of WithAccess, if that option is not given.
+const AccessVariable = "WATERSHED_ACCESS"
+
+// WithAccess makes the Client use TLS, with the files of a folder: ca.crt, and either token or tls.crt and tls.key. The files may
+// be replaced while the Client runs. With "" it uses plain text, whatever AccessVariable says.
+func WithAccess(folder string) Option { return func(o *options) { o.access = folder } }
+
 // WithDialOptions adds gRPC dial options behind the Client's own, which they override.
 func WithDialOptions(dial ...grpc.DialOption) Option {
 	return func(o *options) { o.dial = append(o.dial, dial...) }
@@ -84,7 +95,7 @@ type Client struct {
 }
 
 // New returns a client of the nodes at endpoints, each HOST:PORT, in the order in which they are tried. It connects when
-// it is first used. It fails with ErrEndpoint.
+// it is first used. It fails with ErrEndpoint or ErrAccess.
 func New(endpoints []string, opts ...Option) (*Client, error) {
 	if len(endpoints) == 0 || len(endpoints) > maxConns/2 {
 		return nil, fmt.Errorf("%w: %d were given, want 1 to %d", ErrEndpoint, len(endpoints), maxConns/2)
@@ -96,9 +107,16 @@ func New(endpoints []string, opts ...Option) (*Client, error) {
 		}
 	}
 	c := &Client{endpoints: append([]string(nil), endpoints...)}
-	c.o = options{patience: defaultPatience, minPause: 50 * time.Millisecond, maxPause: time.Second}
+	c.o = options{patience: defaultPatience, minPause: 50 * time.Millisecond, maxPause: time.Second, access: os.Getenv(AccessVariable)}
 	for _, opt := range opts {
 		opt(&c.o)
+	}
+	if c.o.access != "" {
+		securing, err := secure.Folder(c.o.access).DialOptions()
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrAccess, err)
+		}
+		c.o.dial = append(securing, c.o.dial...)
 	}
 	c.o.maxPause = max(c.o.maxPause, c.o.minPause)
 	c.mu.conns = map[string]*grpc.ClientConn{}

@@ -3,6 +3,8 @@ package client
 import (
 	"errors"
 	"regexp"
+	"strconv"
+	"strings"
 	"time"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
@@ -15,6 +17,8 @@ import (
 var (
 	// ErrEndpoint refuses a list of endpoints that is empty, or one that is not HOST:PORT.
 	ErrEndpoint = errors.New("no usable endpoint")
+	// ErrAccess says that the folder of WithAccess or AccessVariable can't be used.
+	ErrAccess = errors.New("the access folder (" + AccessVariable + ") can't be used")
 	// ErrClosed says that the Client was closed.
 	ErrClosed = errors.New("the client is closed")
 	// ErrNoAnswer says that no node answered, or none could, within the time. It wraps what the last one said.
@@ -61,10 +65,18 @@ func (e said) Error() string { return plainly(status.Convert(e.error).Message())
 // dialing is what gRPC says of a node that can't be reached: address, and cause behind a colon.
 var dialing = regexp.MustCompile(`^connection error: desc = "transport: Error while dialing: dial tcp ([^ ]+): (?:connect: )?(.*)"$`)
 
+// handshaking is what gRPC says of a TLS handshake that has failed: the cause, in quotes.
+var handshaking = regexp.MustCompile(`^connection error: desc = ("transport: authentication handshake failed: .*")$`)
+
 // plainly returns a message without what only names the layers that it came through.
 func plainly(message string) string {
 	if m := dialing.FindStringSubmatch(message); m != nil {
 		return "can't reach " + m[1] + ": " + m[2]
+	}
+	if m := handshaking.FindStringSubmatch(message); m != nil {
+		if cause, err := strconv.Unquote(m[1]); err == nil {
+			return "no TLS with " + strings.TrimPrefix(cause, "transport: authentication handshake failed: ")
+		}
 	}
 	return message
 }

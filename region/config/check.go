@@ -60,6 +60,7 @@ func (c Config) problems() []problem {
 	if !c.Witness() {
 		k.kafka("kafka", c.Kafka)
 	}
+	k.security(c.TLS, c.Access)
 	k.processors(c)
 	k.schemaRegistries(c)
 	k.tuning(c)

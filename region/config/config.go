@@ -34,6 +34,10 @@ type Config struct {
 	// Processors are the programs whose functions jobs may call.
 	Processors []Processor `yaml:"processors,omitempty"`
 
+	// TLS secures the ports and the connections to other nodes, and Access says who may call.
+	TLS    *Security `yaml:"tls,omitempty"`
+	Access *Access   `yaml:"access,omitempty"`
+
 	// Memory is what the node's process is to stay within; 0: no limit. See memory.go.
 	Memory Size  `yaml:"memory,omitempty"`
 	Raft   Raft  `yaml:"raft,omitempty"`

@@ -27,6 +27,9 @@ type Mirror struct {
 	Heartbeat Duration `yaml:"heartbeat,omitempty"`
 	HTTP      string   `yaml:"http,omitempty"` // where /metrics and /healthz are served; nowhere where it is empty
 	Log       Log      `yaml:"log,omitempty"`
+	// TLS is for the pages and the calls to Endpoints, Access for the pages.
+	TLS    *Security `yaml:"tls,omitempty"`
+	Access *Access   `yaml:"access,omitempty"`
 }
 
 // Origin is a region that topics are copied from.
@@ -120,6 +123,7 @@ func (m Mirror) problems() []problem {
 	k.refuse(m.Interval.D() < time.Millisecond || m.Interval.D() > time.Minute, "interval", "1ms to 1m0s", "is %s", m.Interval)
 	k.refuse(m.Heartbeat.D() < 10*time.Millisecond || m.Heartbeat.D() > time.Minute, "heartbeat", "10ms to 1m0s", "is %s", m.Heartbeat)
 	k.refuse(m.HTTP != "" && !isAddress(m.HTTP), "http", "HOST:PORT", "is %q", m.HTTP)
+	k.security(m.TLS, m.Access)
 	k.log(m.Log)
 	return k.list
 }

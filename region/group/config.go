@@ -9,6 +9,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/region/secure"
 )
 
 // Member is one node of a region as its Raft groups know it. The identity is for ever: a node whose disk was lost comes
@@ -34,6 +36,11 @@ type Config struct {
 	Listen string
 	// Listener, where set, is used instead of Listen. The Host owns it from Open on, also when Open fails.
 	Listener net.Listener
+	// Guard, if set, is put round the listener. A certificate that comes through it must be that of the node that the first frame
+	// names.
+	Guard func(net.Listener) net.Listener
+	// Identity secures the connections that this node dials; nil for plain text.
+	Identity *secure.Identity
 
 	// Expelled, if set, is told once when a node of the region says that this one was removed from it.
 	Expelled func()

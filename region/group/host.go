@@ -85,8 +85,12 @@ func open(cfg Config) (host *Host, err error) {
 	if err = syncDir(vfs.Default, cfg.Dir); err != nil {
 		return nil, err
 	}
+	if cfg.Guard != nil {
+		listener = cfg.Guard(listener)
+	}
 	self := preface{Deployment: cfg.Deployment, Region: cfg.Region, Node: cfg.NodeID}
 	h.listener = newListener(listener, self, h.book, cfg.Expelled, cfg.Logger.Named("raft"))
+	h.listener.identity = cfg.Identity
 	me, _ := cfg.member(cfg.NodeID)
 	if h.terms, err = newTerms(h.listener, me.Address, h.book, h.termOf); err != nil {
 		return nil, errors.Join(err, h.listener.close())
@@ -146,7 +150,7 @@ func (h *Host) Old() bool { return h.ages.old.Load() }
 // Refused returns how many connections were refused so far, by reason.
 func (h *Host) Refused() map[string]uint64 {
 	counts := make(map[string]uint64)
-	for v := refusedVersion; v <= refusedNode; v++ {
+	for v := refusedVersion; v <= refusedCertificate; v++ {
 		counts[v.String()] = h.listener.refused[v].Load()
 	}
 	return counts

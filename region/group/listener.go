@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/region/secure"
 )
 
 const (
@@ -25,10 +28,11 @@ const (
 // listener is the one listener of a node. Connections name their shard in the first frame and are handed to its stream.
 type listener struct {
 	net      net.Listener
-	self     preface // what this node says of itself; its shard is not used
+	self     preface          // what this node says of itself; its shard is not used
+	identity *secure.Identity // for dialling; nil for plain text
 	logger   hclog.Logger
 	book     *book
-	refused  [refusedNode + 1]atomic.Uint64
+	refused  [refusedCertificate + 1]atomic.Uint64
 	damaged  atomic.Uint64 // frames that came in and did not have their checksums
 	slots    chan struct{} // bounds the connections without a first frame
 	repeats  repeats
@@ -121,7 +125,7 @@ func (m *listener) greet(conn net.Conn) {
 	defer m.setPending(conn, false)
 	conn.SetDeadline(time.Now().Add(prefaceTimeout))
 	p, err := readPreface(conn)
-	v, s := m.judge(p, err)
+	v, s := m.judge(conn, p, err)
 	if v != accepted {
 		m.refuse(conn, p, v, err)
 	}
@@ -146,7 +150,7 @@ func (m *listener) framed(conn net.Conn) net.Conn {
 	})
 }
 
-func (m *listener) judge(p preface, err error) (verdict, *stream) {
+func (m *listener) judge(conn net.Conn, p preface, err error) (verdict, *stream) {
 	switch {
 	case errors.Is(err, errPrefaceVersion):
 		return refusedVersion, nil
@@ -156,6 +160,8 @@ func (m *listener) judge(p preface, err error) (verdict, *stream) {
 		return refusedDeployment, nil
 	case p.Region != m.self.Region:
 		return refusedRegion, nil
+	case !isOf(conn, p.Node):
+		return refusedCertificate, nil
 	case m.book.isRemoved(p.Node):
 		return refusedNode, nil
 	}
@@ -165,6 +171,16 @@ func (m *listener) judge(p preface, err error) (verdict, *stream) {
 		return accepted, s
 	}
 	return refusedShard, nil
+}
+
+// isOf is false if a connection has the certificate of another node.
+func isOf(conn net.Conn, node string) bool {
+	c, secured := conn.(secure.Conn)
+	if !secured || mutant.On("first-frame-believed") {
+		return true
+	}
+	name := c.Peer().Name.Name
+	return name == "" || name == node
 }
 
 func (m *listener) refuse(conn net.Conn, p preface, v verdict, err error) {

@@ -54,8 +54,9 @@ const (
 	refusedFrame
 	refusedDeployment
 	refusedRegion
-	refusedShard // not served here, or not yet
-	refusedNode  // the one who dials was removed from the region
+	refusedShard       // not served here, or not yet
+	refusedNode        // the one who dials was removed from the region
+	refusedCertificate // it is of another node than the first frame names; said over TLS only, which older builds lack
 )
 
 // String says why in a few words.
@@ -75,6 +76,8 @@ func (v verdict) String() string {
 		return "shard is not served here"
 	case refusedNode:
 		return "the node was removed from the region"
+	case refusedCertificate:
+		return "the certificate is of another node"
 	default:
 		return fmt.Sprintf("verdict %d", byte(v))
 	}

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -202,6 +203,11 @@ func (s *stream) dial(address string, timeout time.Duration) (net.Conn, error) {
 func (s *stream) dialFor(address string, timeout time.Duration, kind prefaceKind) (net.Conn, error) {
 	raw, err := net.DialTimeout("tcp", address, timeout)
 	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	if raw, err = s.listener.identity.Dial(ctx, raw, s.listener.self.Region); err != nil {
 		return nil, err
 	}
 	conn, err := s.track(s.listener.framed(raw), "")

@@ -30,8 +30,9 @@ type ExchangeOptions struct {
 	Check     func(*peerv1.Hello) error
 	Directory Directory
 	// Conn returns a connection to an address of another region, Forget closes it; Near is Conn for the own region.
-	Conn, Near func(address string) (*grpc.ClientConn, error)
-	Forget     func(address string)
+	Conn   func(region, address string) (*grpc.ClientConn, error)
+	Near   func(address string) (*grpc.ClientConn, error)
+	Forget func(address string)
 	// Shard returns a shard that is on this node, nil where it isn't.
 	Shard func(keyspace.ShardID) *Shard
 	// Leader returns the address of the node of this region that leads a shard, as far as this one knows; "" for this one
@@ -128,7 +129,8 @@ func (x *Exchange) lane(r route) *lane {
 	}
 	l = newLane(&peerv1.OwnRequest{Hello: x.o.Hello(r.from), Forwarded: r.near}, &x.dropped)
 	l.heard = x.o.Wall.Hear
-	l.conn, l.forget, l.addresses = x.o.Conn, x.o.Forget, func() []string { return x.o.Directory.Addresses(crdt.RegionID(r.to)) }
+	l.conn = func(address string) (*grpc.ClientConn, error) { return x.o.Conn(r.to, address) }
+	l.forget, l.addresses = x.o.Forget, func() []string { return x.o.Directory.Addresses(crdt.RegionID(r.to)) }
 	if r.near {
 		l.conn, l.forget, l.addresses = x.o.Near, func(string) {}, func() []string { return []string{r.to} }
 	}

@@ -26,7 +26,7 @@ const askWithin = 2 * time.Second
 func (x *Exchange) nodes(region crdt.RegionID) iter.Seq[peerv1.PeerServiceClient] {
 	return func(yield func(peerv1.PeerServiceClient) bool) {
 		for _, address := range x.o.Directory.Addresses(region) {
-			if conn, err := x.o.Conn(address); err == nil && !yield(peerv1.NewPeerServiceClient(conn)) {
+			if conn, err := x.o.Conn(string(region), address); err == nil && !yield(peerv1.NewPeerServiceClient(conn)) {
 				return
 			}
 		}

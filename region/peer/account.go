@@ -42,7 +42,7 @@ func (s *Shard) Account(ctx context.Context, from crdt.RegionID, id crdt.Generat
 			continue
 		}
 		for _, address := range p.addresses() {
-			a, e := s.account(ctx, address, &peerv1.AccountRequest{
+			a, e := s.account(ctx, from, address, &peerv1.AccountRequest{
 				Hello: s.o.Hello(s.o.Replica.Config().Shard), Generation: id[:], Epoch: epoch, At: crdt.AppendFrontier(nil, at),
 				Outlet: outlet,
 			})
@@ -58,8 +58,8 @@ func (s *Shard) Account(ctx context.Context, from crdt.RegionID, id crdt.Generat
 	return nil, err
 }
 
-func (s *Shard) account(ctx context.Context, address string, in *peerv1.AccountRequest) (*shard.Account, error) {
-	conn, err := s.o.Links.to(address)
+func (s *Shard) account(ctx context.Context, from crdt.RegionID, address string, in *peerv1.AccountRequest) (*shard.Account, error) {
+	conn, err := s.o.Links.to(from, address)
 	if err != nil {
 		return nil, err
 	}

@@ -38,7 +38,7 @@ func (p *puller) inherit(ctx context.Context) {
 	}
 	before := p.legacy
 	for _, address := range p.addresses() {
-		conn, err := p.shard.o.Links.to(address)
+		conn, err := p.shard.o.Links.to(p.peer.Region, address)
 		if err == nil {
 			err = p.inheritFrom(ctx, conn)
 		}

@@ -3,6 +3,7 @@ package peer
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,23 +11,26 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/region/router"
 )
 
 // Links are the connections to nodes of other regions, one to each address, made at first use and shared by all shards.
 // It is safe for any goroutine.
 type Links struct {
-	options []grpc.DialOption
+	options  []grpc.DialOption
+	securing router.Securing // nil for plain text
 
 	mu     sync.Mutex
-	open   map[string]*link
+	open   map[router.Target]*link
 	closed bool
 }
 
 // link is a connection. Streams that share it note when they heard something.
 type link struct {
 	*grpc.ClientConn
-	heard atomic.Int64 // Unix milliseconds
+	target router.Target
+	heard  atomic.Int64 // Unix milliseconds
 }
 
 func (l *link) hear() { l.heard.Store(time.Now().UnixMilli()) }
@@ -38,35 +42,46 @@ func NewLinks(options ...grpc.DialOption) *Links {
 		Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 500 * time.Millisecond},
 		MinConnectTimeout: time.Second,
 	})
-	return &Links{options: append(append(router.DialOptions(), quick), options...), open: map[string]*link{}}
+	return &Links{options: append(append(router.DialOptions(), quick), options...), open: map[router.Target]*link{}}
 }
 
-func (l *Links) to(address string) (*link, error) {
+// Secure says how connections are secured. It is called before the first use, and returns l.
+func (l *Links) Secure(securing router.Securing) *Links {
+	l.securing = securing
+	return l
+}
+
+func (l *Links) to(region crdt.RegionID, address string) (*link, error) {
+	target := router.Target{Region: string(region), Address: address}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if conn := l.open[address]; conn != nil {
+	if conn := l.open[target]; conn != nil {
 		return conn, nil
 	}
 	if l.closed {
 		return nil, errors.New("links are closed")
 	}
-	conn, err := grpc.NewClient("passthrough:///"+address, l.options...)
+	options := l.options
+	if l.securing != nil {
+		options = slices.Concat(options, l.securing(target.Region))
+	}
+	conn, err := grpc.NewClient("passthrough:///"+address, options...)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
 	}
-	at := &link{ClientConn: conn}
+	at := &link{ClientConn: conn, target: target}
 	at.hear()
-	l.open[address] = at
+	l.open[target] = at
 	return at, nil
 }
 
 // drop closes a connection on which nobody has heard anything for a while, so that the next use makes a new one: one whose
 // packets were lost would take long to find out that they no longer are.
-func (l *Links) drop(address string, conn *link, silence time.Duration) {
+func (l *Links) drop(conn *link, silence time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.open[address] == conn && time.Now().UnixMilli()-conn.heard.Load() >= silence.Milliseconds() {
-		delete(l.open, address)
+	if l.open[conn.target] == conn && time.Now().UnixMilli()-conn.heard.Load() >= silence.Milliseconds() {
+		delete(l.open, conn.target)
 		conn.Close()
 	}
 }
@@ -75,9 +90,11 @@ func (l *Links) drop(address string, conn *link, silence time.Duration) {
 func (l *Links) Forget(address string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if conn := l.open[address]; conn != nil {
-		delete(l.open, address)
-		conn.Close()
+	for target, conn := range l.open {
+		if target.Address == address {
+			delete(l.open, target)
+			conn.Close()
+		}
 	}
 }
 
@@ -87,9 +104,9 @@ func (l *Links) Close() error {
 	defer l.mu.Unlock()
 	l.closed = true
 	var errs []error
-	for address, conn := range l.open {
+	for target, conn := range l.open {
 		errs = append(errs, conn.Close())
-		delete(l.open, address)
+		delete(l.open, target)
 	}
 	return errors.Join(errs...)
 }

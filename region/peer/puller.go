@@ -189,7 +189,7 @@ func (p *puller) leave(ctx context.Context, refusal error) (removed bool) {
 // look asks a removed region whether it has removed this one too, by an entry that outranks this region's.
 func (p *puller) look(ctx context.Context) (left bool) {
 	for _, address := range p.addresses() {
-		conn, err := p.shard.o.Links.to(address)
+		conn, err := p.shard.o.Links.to(p.peer.Region, address)
 		if err != nil {
 			continue
 		}
@@ -251,7 +251,7 @@ func (p *puller) try(ctx context.Context, address string, sentOn bool) (worked b
 	if sentOn {
 		ctx = sendOn(ctx, p.replica.Config().Shard)
 	}
-	conn, err := p.shard.o.Links.to(address)
+	conn, err := p.shard.o.Links.to(p.peer.Region, address)
 	if err != nil {
 		return false, err
 	}
@@ -262,7 +262,7 @@ func (p *puller) try(ctx context.Context, address string, sentOn bool) (worked b
 	p.in.connected = false
 	p.mu.Unlock()
 	if s.silent.Load() {
-		p.shard.o.Links.drop(address, conn, p.timing.Silence)
+		p.shard.o.Links.drop(conn, p.timing.Silence)
 	}
 	return worked, err
 }

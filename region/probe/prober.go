@@ -37,8 +37,12 @@ type Options struct {
 	Lost func(node string)
 	// Resolve returns the address behind a host:port of Peers; nil for what the system says.
 	Resolve func(ctx context.Context, name string) (netip.AddrPort, error)
-	Timing  Timing       // default: DefaultTiming
-	Logger  hclog.Logger // default: none
+	// Sign puts this node's datagrams into envelopes, which builds before them can't read.
+	Sign bool
+	// KeyOf, if set, asks another node for its Key, and only signed datagrams count. Without it envelopes are opened unchecked.
+	KeyOf  func(ctx context.Context, node string) ([]byte, error)
+	Timing Timing       // default: DefaultTiming
+	Logger hclog.Logger // default: none
 }
 
 // Prober exchanges probes with the region's other nodes. Its methods may be called by any goroutine.
@@ -50,6 +54,8 @@ type Prober struct {
 	counts   counts
 	rooms    rooms
 	names    names
+	key      []byte // the own one; nil if it does not sign
+	keys     keys
 
 	toldShort bool // of Run
 
@@ -76,7 +82,10 @@ func Open(o Options) (*Prober, error) {
 	if p.names.resolve = o.Resolve; o.Resolve == nil {
 		p.names.resolve = resolve
 	}
-	p.names.peers = map[string]*address{}
+	p.names.peers, p.keys.of = map[string]*address{}, map[string]*peerKey{}
+	if o.Sign {
+		p.key = newKey()
+	}
 	if p.conn == nil {
 		conn, err := net.ListenPacket("udp", o.Listen)
 		if err != nil {
@@ -99,6 +108,7 @@ func (p *Prober) Close() error {
 
 // Run sends and reads probes until ctx ends, and closes the Prober.
 func (p *Prober) Run(ctx context.Context) {
+	defer p.keys.running.Wait()
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer p.names.running.Wait()
@@ -132,13 +142,14 @@ func (p *Prober) tick(ctx context.Context, sequence uint64, began time.Time) []u
 	d := p.mu.detector
 	d.Forget(there)
 	p.names.forget(there)
+	p.keys.forget(there)
 	at := map[string]netip.AddrPort{}
 	campaign := d.Tick(now, own, stalled, rand.Float64())
 	packet := Packet{
 		Identity: p.identity, Boot: p.boot, Sequence: sequence, Stalled: stalled, Node: p.o.Node,
 		Views: d.Views(now, names), Groups: own,
 	}
-	raw := packet.Append(nil)
+	raw := seal(p.key, packet.Append(nil))
 	for _, name := range names {
 		at[name] = p.names.of(ctx, now, name, peers[name])
 		p.send(raw, at[name])
@@ -185,7 +196,7 @@ func (p *Prober) report(now time.Time, node string, running time.Duration) {
 
 // read takes datagrams until the connection is closed.
 func (p *Prober) read(ctx context.Context) {
-	buf := make([]byte, MaxPacket+1)
+	buf := make([]byte, envelopeHeader+MaxPacket+1)
 	for {
 		n, _, err := p.conn.ReadFrom(buf)
 		if errors.Is(err, net.ErrClosed) || ctx.Err() != nil {
@@ -194,11 +205,9 @@ func (p *Prober) read(ctx context.Context) {
 		if err != nil {
 			continue // such as a port that nothing listens at, which some systems tell the sender
 		}
-		hear := p.hear
-		if isRoom(buf[:n]) {
-			hear = p.hearRoom
-		}
-		switch err := hear(buf[:n]); {
+		switch err := p.take(ctx, buf[:n]); {
+		case errors.Is(err, errUnsigned):
+			p.counts.unsigned.Add(1)
 		case errors.Is(err, ErrVersion):
 			p.counts.versions.Add(1)
 		case errors.Is(err, errStranger):
@@ -211,14 +220,29 @@ func (p *Prober) read(ctx context.Context) {
 
 var errStranger = errors.New("not of this region")
 
+// take takes a datagram of any kind.
+func (p *Prober) take(ctx context.Context, raw []byte) error {
+	raw, mac, err := unseal(raw)
+	switch {
+	case err != nil:
+		return err
+	case isRoom(raw):
+		return p.hearRoom(ctx, raw, mac)
+	}
+	return p.hear(ctx, raw, mac)
+}
+
 // hear takes a datagram that is a Packet.
-func (p *Prober) hear(raw []byte) error {
+func (p *Prober) hear(ctx context.Context, raw, mac []byte) error {
 	packet, err := Decode(raw)
 	if err != nil {
 		return err
 	}
 	if packet.Identity != p.identity || p.o.Peers()[packet.Node] == "" {
 		return errStranger
+	}
+	if err := p.verify(ctx, packet.Node, raw, mac); err != nil {
+		return err
 	}
 	p.counts.heard.Add(1)
 	p.mu.Lock()

@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"context"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -168,7 +169,7 @@ func (p *Prober) tellRoom(sequence uint64, peers map[string]netip.AddrPort) {
 		return
 	}
 	p.toldShort = r.Short
-	raw := r.Append(nil)
+	raw := seal(p.key, r.Append(nil))
 	for _, at := range peers {
 		if at.IsValid() {
 			_, _ = p.conn.WriteTo(raw, net.UDPAddrFromAddrPort(at)) // or the next one
@@ -177,10 +178,13 @@ func (p *Prober) tellRoom(sequence uint64, peers map[string]netip.AddrPort) {
 }
 
 // hearRoom takes a datagram that is a Room.
-func (p *Prober) hearRoom(raw []byte) error {
+func (p *Prober) hearRoom(ctx context.Context, raw, mac []byte) error {
 	r, err := DecodeRoom(raw)
 	if err == nil && (r.Identity != p.identity || p.o.Peers()[r.Node] == "") {
 		err = errStranger
+	}
+	if err == nil {
+		err = p.verify(ctx, r.Node, raw, mac)
 	}
 	if err == nil {
 		p.rooms.note(time.Now(), r)

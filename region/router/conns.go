@@ -42,13 +42,21 @@ func DialOptions() []grpc.DialOption {
 	}
 }
 
+// Securing returns the options by which a connection makes sure that a node of a region is at its other end.
+type Securing func(region string) []grpc.DialOption
+
+// Target is an address, and the region whose node is expected there.
+type Target struct{ Region, Address string }
+
 // Conns keeps one connection to each address, made at first use. It is safe for any goroutine.
 type Conns struct {
-	options []grpc.DialOption
+	options  []grpc.DialOption
+	region   string   // the own one
+	securing Securing // nil for plain text
 
 	mu struct {
 		sync.Mutex
-		open   map[string]*grpc.ClientConn
+		open   map[Target]*grpc.ClientConn
 		wires  map[string]map[net.Conn]struct{} // by address
 		closed bool
 	}
@@ -62,25 +70,39 @@ func NewConns(options ...grpc.DialOption) *Conns {
 	}
 	c := &Conns{}
 	c.options = append(slices.Clone(options), grpc.WithContextDialer(c.dial))
-	c.mu.open, c.mu.wires = make(map[string]*grpc.ClientConn), make(map[string]map[net.Conn]struct{})
+	c.mu.open, c.mu.wires = make(map[Target]*grpc.ClientConn), make(map[string]map[net.Conn]struct{})
 	return c
 }
 
-// To returns the connection to an address. It does not wait for it to stand.
-func (c *Conns) To(address string) (*grpc.ClientConn, error) {
+// Secure names the own region, and how connections are secured. It is called before the first use, and returns c.
+func (c *Conns) Secure(region string, securing Securing) *Conns {
+	c.region, c.securing = region, securing
+	return c
+}
+
+// To returns the connection to a node of the own region. It does not wait for it to stand.
+func (c *Conns) To(address string) (*grpc.ClientConn, error) { return c.ToRegion(c.region, address) }
+
+// ToRegion is To for a node of any region.
+func (c *Conns) ToRegion(region, address string) (*grpc.ClientConn, error) {
+	target := Target{region, address}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if conn := c.mu.open[address]; conn != nil {
+	if conn := c.mu.open[target]; conn != nil {
 		return conn, nil
 	}
 	if c.mu.closed {
 		return nil, errors.New("connections are closed")
 	}
-	conn, err := grpc.NewClient("passthrough:///"+address, c.options...)
+	options := c.options
+	if c.securing != nil {
+		options = slices.Concat(options, c.securing(region))
+	}
+	conn, err := grpc.NewClient("passthrough:///"+address, options...)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
 	}
-	c.mu.open[address] = conn
+	c.mu.open[target] = conn
 	return conn, nil
 }
 
@@ -127,10 +149,15 @@ func (c *Conns) dial(ctx context.Context, address string) (net.Conn, error) {
 // Forget closes the connection to an address, if there is one. Calls under way fail.
 func (c *Conns) Forget(address string) {
 	c.mu.Lock()
-	conn := c.mu.open[address]
-	delete(c.mu.open, address)
+	var forgotten []*grpc.ClientConn
+	for target, conn := range c.mu.open {
+		if target.Address == address {
+			forgotten = append(forgotten, conn)
+			delete(c.mu.open, target)
+		}
+	}
 	c.mu.Unlock()
-	if conn != nil {
+	for _, conn := range forgotten {
 		conn.Close() // which closes wires, and those want the lock
 	}
 }

@@ -23,6 +23,14 @@ const (
 // Roles lists all roles, nodes first, then from the least to the most that people may do.
 func Roles() []Role { return []Role{Node, Monitor, Reader, Writer, Editor, Operator} }
 
+// OfPeople reports whether people and programs can have the role.
+func (r Role) OfPeople() bool { return slices.Index(Roles(), r) > 0 }
+
+// Includes reports whether a role of people may do all that another one may.
+func (r Role) Includes(other Role) bool {
+	return other.OfPeople() && slices.Index(Roles(), r) >= slices.Index(Roles(), other)
+}
+
 // NoRegion stands for the region in the names of people and programs.
 const NoRegion = "_"
 
@@ -43,12 +51,15 @@ type Name struct {
 
 // String returns the URI.
 func (n Name) String() string {
-	s := "spiffe://" + n.Trust + "/" + strings.Join([]string{kind, n.Deployment, n.Region, string(n.Role)}, "/")
+	s := n.Prefix() + n.Region + "/" + string(n.Role)
 	if n.Name != "" {
 		s += "/" + n.Name
 	}
 	return s
 }
+
+// Prefix returns how the URIs of all names of the deployment begin.
+func (n Name) Prefix() string { return "spiffe://" + n.Trust + "/" + kind + "/" + n.Deployment + "/" }
 
 // ParseName reads a URI. What it returns is valid.
 func ParseName(uri string) (Name, error) {

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"net"
+	"sync/atomic"
 
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/peer"
@@ -13,10 +14,17 @@ import (
 // Peer is who is at the other end of a connection. It is the AuthInfo of gRPC connections.
 type Peer struct {
 	Name        Name              // zero without a certificate
+	URI         string            // as it stands in the certificate
 	Plain       bool              // nothing is encrypted
 	Remote      string            // IP:PORT, of a proxy perhaps
-	Certificate *x509.Certificate // checked; nil where none was shown
+	Certificate *x509.Certificate // checked; nil if none was shown
+	Refused     error             // why the certificate that was shown does not count
+
+	used *atomic.Bool // of a plain connection
 }
+
+// FirstUse is true once for each plain connection.
+func (p Peer) FirstUse() bool { return p.used != nil && !p.used.Swap(true) }
 
 var _ credentials.AuthInfo = Peer{}
 
@@ -63,16 +71,6 @@ type Conn interface {
 	net.Conn
 	Peer() Peer
 }
-
-type known struct {
-	net.Conn
-	peer Peer
-}
-
-func (c known) Peer() Peer { return c.peer }
-
-// Known returns conn as a connection of p.
-func Known(conn net.Conn, p Peer) Conn { return known{conn, p} }
 
 // ServerCredentials returns the credentials of a gRPC server that serves connections of this package's listeners. They find the
 // handshake made, and take no other connection.

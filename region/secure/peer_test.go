@@ -14,6 +14,13 @@ import (
 	"google.golang.org/grpc/tap"
 )
 
+type known struct {
+	net.Conn
+	peer Peer
+}
+
+func (c known) Peer() Peer { return c.peer }
+
 // knowing makes every connection one of who.
 type knowing struct {
 	net.Listener
@@ -25,7 +32,7 @@ func (l knowing) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Known(conn, l.who), nil
+	return known{conn, l.who}, nil
 }
 
 // Who calls is known in the tap handle, before the message is read, and in the handler.

@@ -18,6 +18,10 @@ const (
 	streamWait = time.Second
 	// maxPeerStreams bounds the streams of workers and of other regions' shards. There is one for each shard, node and region.
 	maxPeerStreams = 1 << 14
+	// maxHealthCalls bounds the health checks whose messages are being read, where there is TLS: anybody may send those.
+	maxHealthCalls = 64
+	// maxHealthMessage bounds the message of a health check, which names a service at most.
+	maxHealthMessage = 1024
 	// maxStreams bounds the calls and streams under way on one connection. Further ones wait at the client.
 	maxStreams = 1000
 	// callWorkers is the number of goroutines that answer calls. They are kept, since the stack of a new goroutine would have
@@ -30,6 +34,7 @@ type bounds struct {
 	calls, inner              *limit.Limit // unary, from outside and within the region
 	scans, reads              *limit.Limit // streams of rows, from outside and within the region
 	watchers, peers, remember *limit.Limit
+	health, builtIn           *limit.Limit // of gRPC's own services: unread health checks, and streams
 
 	jobs        int64
 	refusedJobs atomic.Uint64
@@ -45,6 +50,8 @@ func newBounds(c config.Limits, shown *limit.Set) *bounds {
 		watchers: shown.Add(limit.New("watchers", "watchers", int64(c.Watchers), streamWait)),
 		peers:    shown.Add(limit.New("peer_streams", "streams", maxPeerStreams, streamWait)),
 		remember: shown.Add(limit.New("watched_rows", "rows", maxRemembered, streamWait)),
+		health:   shown.Add(limit.New("health_checks", "calls", maxHealthCalls, callWait)),
+		builtIn:  shown.Add(limit.New("health_streams", "streams", maxPeerStreams, streamWait)),
 		jobs:     int64(c.Jobs),
 	}
 }
@@ -87,6 +94,8 @@ func (b *bounds) stream(method string) *limit.Limit {
 		return b.watchers
 	case strings.HasSuffix(method, ".ShardService/Read"):
 		return b.reads
+	case strings.HasPrefix(method, "/grpc."): // anybody may watch the health, and must not keep other regions out by it
+		return b.builtIn
 	}
 	return b.peers
 }

@@ -58,11 +58,18 @@ func (s *Server) finish(method string, began time.Time, err *error) {
 
 func (s *Server) unary(ctx context.Context, in any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (out any, err error) {
 	defer leave(ctx)
+	ctx, audit := s.o.Guard.Audit(ctx, info.FullMethod, in)
+	if audit != nil {
+		defer func() { audit(out, err) }()
+	}
 	defer s.finish(info.FullMethod, time.Now(), &err)
 	if err := router.CheckVersion(ctx, info.FullMethod); err != nil {
 		return nil, err
 	}
 	if err := s.checkHolds(info.FullMethod); err != nil {
+		return nil, err
+	}
+	if err := s.checkSender(ctx, in); err != nil {
 		return nil, err
 	}
 	return next(ctx, in)
@@ -81,6 +88,7 @@ func (s *Server) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServ
 		return err
 	}
 	defer bound.Give(1)
+	stream = s.checked(stream, info.FullMethod)
 	if there := s.leaderOf(stream.Context(), info.FullMethod); there != nil {
 		return sendOn(stream, there, info.FullMethod)
 	}

@@ -14,9 +14,11 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/metrics"
 	"github.com/watershed-db/watershed/region/placement"
 	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/secure"
 )
 
 // Pages serves a node's HTTP port: / lists the pages /metrics, /healthz, /readyz and /debug/pprof.
@@ -36,18 +38,22 @@ Clients talk to the gRPC port: watershed topology --endpoint HOST:PORT
 
 // NewPages returns a node's pages. ready returns what the node is waiting for before it is ready, or "". held lists what is
 // held up although the node is ready.
-func NewPages(figures *metrics.Registries, ready func() string, held func() []string, logger hclog.Logger) *Pages {
+func NewPages(figures *metrics.Registries, ready func() string, held func() []string, guard *access.Guard, logger hclog.Logger) *Pages {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, contents) })
 	mux.Handle("GET /metrics", figures.Page())
 	mux.Handle("GET /metrics/shards", figures.ShardsPage())
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
 		if why := ready(); why != "" {
 			http.Error(w, why, http.StatusServiceUnavailable)
 			return
 		}
-		fmt.Fprintln(w, strings.Join(append([]string{"ready"}, held()...), "\n"))
+		lines := []string{"ready"}
+		if guard.Monitors(r) {
+			lines = append(lines, held()...)
+		}
+		fmt.Fprintln(w, strings.Join(lines, "\n"))
 	})
 	mux.HandleFunc("/debug/pprof/", pprof.Index)
 	mux.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)
@@ -55,7 +61,7 @@ func NewPages(figures *metrics.Registries, ready func() string, held func() []st
 	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
 	return &Pages{&http.Server{
-		Handler: mux, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 30 * time.Second,
+		Handler: guard.Pages(mux), ConnContext: secure.ConnContext, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 30 * time.Second,
 		WriteTimeout: 2 * time.Minute, IdleTimeout: time.Minute, // a profile takes long
 		MaxHeaderBytes: 64 << 10,
 		ErrorLog:       logger.Named("http").StandardLogger(&hclog.StandardLoggerOptions{InferLevels: true}),

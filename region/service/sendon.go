@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -37,8 +38,8 @@ func (s *Server) leaderOf(ctx context.Context, method string) *grpc.ClientConn {
 // sendOn makes another node answer a stream. It passes messages on unchanged: an Empty knows no fields, and so keeps all of
 // them. Nothing gathers here, since each message is read after the last one was passed on.
 func sendOn(from grpc.ServerStream, there grpc.ClientConnInterface, method string) error {
-	ctx, cancel := context.WithCancel(from.Context())
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(from.Context())
+	defer cancel(nil)
 	to, err := there.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
 	if err != nil {
 		return err
@@ -50,6 +51,7 @@ func sendOn(from grpc.ServerStream, there grpc.ClientConnInterface, method strin
 				_ = to.CloseSend() // the receiving loop below gets the result
 				return
 			} else if err != nil {
+				cancel(err)
 				return
 			}
 			if to.SendMsg(m) != nil {
@@ -62,7 +64,7 @@ func sendOn(from grpc.ServerStream, there grpc.ClientConnInterface, method strin
 		if err := to.RecvMsg(m); errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil {
-			return err
+			return cmp.Or(context.Cause(ctx), err)
 		}
 		if err := from.SendMsg(m); err != nil {
 			return err

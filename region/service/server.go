@@ -4,13 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/health"
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
@@ -22,11 +26,13 @@ import (
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/secure"
 	"github.com/watershed-db/watershed/region/workflow"
 )
 
@@ -46,6 +52,8 @@ type Options struct {
 	Version     string
 	Router      *router.Router
 	Conns       *router.Conns // to nodes of any region; the caller closes them
+	Guard       *access.Guard
+	ProbeKey    []byte // that this node signs its probes with
 	Coordinator *coordinator.Coordinator
 	// Functions returns why this node can't call a job's function, or nil. Without it no job has one.
 	Functions func(context.Context, *job.Process) error
@@ -80,7 +88,8 @@ type Options struct {
 type Server struct {
 	o         Options
 	Workflows *workflow.Runner // for workflows that begin in this region
-	grpc      *grpc.Server
+	grpc      *grpc.Server     // for nodes, and for plain text while that may do everything
+	clients   *grpc.Server     // for all others, with the public services alone; nil without TLS
 	health    healthService
 	stopping  atomic.Bool
 	metrics   *callMetrics
@@ -118,40 +127,74 @@ func New(o Options) *Server {
 	s.show(o.Bounds)
 	s.refusals.logger = o.Logger
 	s.refusals.counter = newRefused(o.Registerer)
-	s.grpc = grpc.NewServer(
+	s.grpc = s.newPublic(router.MaxMessage)
+	regionv1.RegisterShardServiceServer(s.grpc, shardService{Server: s})
+	regionv1.RegisterCheckpointServiceServer(s.grpc, checkpointService{Server: s})
+	regionv1.RegisterCoordinatorServiceServer(s.grpc, coordinatorService{Server: s})
+	regionv1.RegisterProbeServiceServer(s.grpc, probeService{Server: s})
+	peerv1.RegisterPeerServiceServer(s.grpc, peerService{Peers: o.Peers, Exchange: o.Exchange, Server: s})
+	if o.Guard.Mode().TakesTLS() {
+		s.clients = s.newPublic(maxClientMessage)
+	}
+	s.isUnary = s.unaryMethods()
+	return s
+}
+
+// maxClientMessage bounds a message of a caller who is no node. The largest that a client needs holds a job file of 1 MiB.
+const maxClientMessage = 2 << 20
+
+// newPublic returns a gRPC server with the services for clients.
+func (s *Server) newPublic(maxMessage int) *grpc.Server {
+	g := grpc.NewServer(s.serverOptions(maxMessage)...)
+	watershedv1.RegisterStateServiceServer(g, stateService{Server: s})
+	watershedv1.RegisterJobServiceServer(g, jobService{Server: s})
+	watershedv1.RegisterPipeServiceServer(g, jobService{Server: s, pipes: true})
+	watershedv1.RegisterTableServiceServer(g, tableService{Server: s})
+	watershedv1.RegisterClusterServiceServer(g, clusterService{Server: s, Runner: s.Workflows})
+	healthv1.RegisterHealthServer(g, s.health)
+	reflection.Register(g)
+	return g
+}
+
+func (s *Server) serverOptions(maxMessage int) []grpc.ServerOption {
+	options := []grpc.ServerOption{
 		grpc.ForceServerCodecV2(newCodec()),
-		grpc.MaxRecvMsgSize(router.MaxMessage), grpc.MaxSendMsgSize(router.MaxMessage),
+		grpc.MaxRecvMsgSize(maxMessage), grpc.MaxSendMsgSize(router.MaxMessage),
 		grpc.InTapHandle(s.tap), grpc.ChainUnaryInterceptor(s.unary), grpc.ChainStreamInterceptor(s.stream),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: 20 * time.Second, Timeout: 5 * time.Second}),
 		grpc.NumStreamWorkers(callWorkers),
 		grpc.StaticStreamWindowSize(router.StreamWindow), grpc.StaticConnWindowSize(router.ConnWindow),
-		grpc.MaxConcurrentStreams(maxStreams), grpc.ConnectionTimeout(5*time.Second), grpc.MaxHeaderListSize(64<<10),
-	)
-	watershedv1.RegisterStateServiceServer(s.grpc, stateService{Server: s})
-	watershedv1.RegisterJobServiceServer(s.grpc, jobService{Server: s})
-	watershedv1.RegisterPipeServiceServer(s.grpc, jobService{Server: s, pipes: true})
-	watershedv1.RegisterTableServiceServer(s.grpc, tableService{Server: s})
-	watershedv1.RegisterClusterServiceServer(s.grpc, clusterService{Server: s, Runner: s.Workflows})
-	regionv1.RegisterShardServiceServer(s.grpc, shardService{Server: s})
-	regionv1.RegisterCheckpointServiceServer(s.grpc, checkpointService{Server: s})
-	regionv1.RegisterCoordinatorServiceServer(s.grpc, coordinatorService{Server: s})
-	peerv1.RegisterPeerServiceServer(s.grpc, peerService{Peers: o.Peers, Exchange: o.Exchange, Server: s})
-	healthv1.RegisterHealthServer(s.grpc, s.health)
-	reflection.Register(s.grpc)
-	s.isUnary = s.unaryMethods()
-	return s
+		grpc.MaxConcurrentStreams(maxStreams), grpc.ConnectionTimeout(5 * time.Second), grpc.MaxHeaderListSize(64 << 10),
+	}
+	if s.o.Guard.Mode().TakesTLS() {
+		options = append(options, grpc.Creds(secure.ServerCredentials()))
+	}
+	return options
 }
 
-// Serve answers calls on l until Stop, and closes l.
+// Methods returns the full names of all methods that are served.
+func (s *Server) Methods() []string { return slices.Sorted(maps.Keys(s.isUnary)) }
+
+// Serve answers calls on l until Stop, and closes l. With TLS, l is the listener of access.Guard.GRPC.
 func (s *Server) Serve(l net.Listener) error {
 	done := make(chan struct{})
 	defer close(done)
 	go s.health.keep(done)
-	if err := s.grpc.Serve(l); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
-		return fmt.Errorf("serve gRPC: %w", err)
+	var serving errgroup.Group
+	if s.clients != nil {
+		serving.Go(func() error { return s.serve(s.clients, l.(*secure.Listener).Apart()) })
 	}
-	return nil
+	serving.Go(func() error { return s.serve(s.grpc, l) })
+	return serving.Wait()
+}
+
+func (s *Server) serve(g *grpc.Server, l net.Listener) error {
+	err := g.Serve(l)
+	if err == nil || errors.Is(err, grpc.ErrServerStopped) || errors.Is(err, net.ErrClosed) && s.stopping.Load() { // the other server closed the port
+		return nil
+	}
+	return fmt.Errorf("serve gRPC: %w", err)
 }
 
 // Drain tells clients to use other nodes. Calls under way continue.
@@ -163,7 +206,14 @@ func (s *Server) Drain() {
 // Stop accepts no more calls, and cancels those that have not ended after within. It may be called twice.
 func (s *Server) Stop(within time.Duration) {
 	s.Drain()
-	hard := time.AfterFunc(within, s.grpc.Stop)
-	defer hard.Stop()
-	s.grpc.GracefulStop()
+	var stopping sync.WaitGroup
+	for _, g := range [...]*grpc.Server{s.grpc, s.clients} {
+		if g != nil {
+			stopping.Go(func() {
+				defer time.AfterFunc(within, g.Stop).Stop()
+				g.GracefulStop()
+			})
+		}
+	}
+	stopping.Wait()
 }

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"time"
 
@@ -17,12 +18,19 @@ import (
 // ends.
 type place struct{}
 
-// tap takes a place for a unary call, or refuses the call. An interceptor would be too late, since gRPC reads and decodes the
-// message before it calls one, and the memory is used by then. gRPC calls tap for one call per connection at a time, so it
-// must not wait.
+// tap checks who calls and takes a place for a unary call, or refuses the call. An interceptor would be too late, since gRPC reads
+// and decodes the message before it calls one, and the memory is used by then. gRPC calls tap for one call per connection at a
+// time, so it must not wait.
 func (s *Server) tap(ctx context.Context, call *tap.Info) (context.Context, error) {
+	unary := s.isUnary[call.FullMethodName]
+	ctx, err := s.o.Guard.Admit(ctx, call.FullMethodName, call.Header, !unary, s.standing)
+	if err != nil {
+		return ctx, err
+	}
 	bound := s.bounds.unary(call.FullMethodName)
-	if bound == nil || !s.isUnary[call.FullMethodName] {
+	if s.o.Guard.Mode().TakesTLS() && strings.HasPrefix(call.FullMethodName, "/grpc.health.") {
+		bound = s.bounds.health // a stream gives its place back when its message is read
+	} else if bound == nil || !unary {
 		return ctx, nil
 	}
 	if err := bound.Take(1); err != nil {
@@ -33,7 +41,7 @@ func (s *Server) tap(ctx context.Context, call *tap.Info) (context.Context, erro
 		}
 		return ctx, err
 	}
-	if _, ok := ctx.Deadline(); !ok { // also bounds the reading of the message: a caller that never sends it would keep the place
+	if _, ok := ctx.Deadline(); !ok && unary { // also bounds the reading of the message: a caller that never sends it would keep the place
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, callWithin)
 		context.AfterFunc(ctx, cancel)

@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/watershed-db/watershed/log/kafka"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -87,7 +85,7 @@ func (d *Deployment) runNode(ctx context.Context, r *regionLayout, n nodeLayout)
 // awaitFormat waits until a region has raised its format to the one that a new deployment begins with. It does so when all
 // regions are up.
 func (d *Deployment) awaitFormat(ctx context.Context, r *regionLayout) error {
-	conn, err := grpc.NewClient("passthrough:///"+local(r.Nodes[0].GRPC), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := d.dial(local(r.Nodes[0].GRPC))
 	if err != nil {
 		return err
 	}

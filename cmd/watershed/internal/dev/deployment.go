@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/watershed-db/watershed/region/secure"
 )
 
 // Deployment is a running deployment. All methods are safe for concurrent use.
@@ -27,6 +29,8 @@ type Deployment struct {
 	spawner *spawner
 	control *controlServer
 	proxies map[[2]string][]*proxy // by (from, to), in node order; fixed after Start
+
+	authority *secure.Authority // nil without TLS
 
 	restarts sync.RWMutex // read-locked while a process is replaced
 	writing  sync.Mutex   // held while endpoints.json is written
@@ -77,6 +81,9 @@ func (d *Deployment) start(ctx context.Context) (err error) {
 		return err
 	}
 	if err := d.shareRegistries(); err != nil {
+		return err
+	}
+	if err := d.openAuthority(); err != nil {
 		return err
 	}
 	d.blocks = holdBlocks(d.layout.ports())

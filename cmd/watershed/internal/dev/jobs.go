@@ -10,9 +10,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/keyspace/clock"
@@ -122,7 +120,7 @@ func (d *Deployment) applyJob(ctx context.Context, f jobFile) error {
 	defer cancel()
 	addresses := d.Endpoints().Regions[d.layout.Regions[0].Name].GRPC
 	for try := 0; ; try++ {
-		answer, err := applyAt(ctx, addresses[try%len(addresses)], f)
+		answer, err := d.applyAt(ctx, addresses[try%len(addresses)], f)
 		if err == nil {
 			for _, w := range answer.GetWarnings() {
 				d.event("%s: warning: %s", f.name, w)
@@ -138,8 +136,8 @@ func (d *Deployment) applyJob(ctx context.Context, f jobFile) error {
 	}
 }
 
-func applyAt(ctx context.Context, address string, f jobFile) (*watershedv1.ApplyJobResponse, error) {
-	conn, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(insecure.NewCredentials()))
+func (d *Deployment) applyAt(ctx context.Context, address string, f jobFile) (*watershedv1.ApplyJobResponse, error) {
+	conn, err := d.dial(address)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/secure"
 )
 
 // mirrorHeartbeat is how often a copy gets its origin's end in a dev deployment.
@@ -44,11 +45,15 @@ func (d *Deployment) runMirror(pair [2]*regionLayout) error {
 	for _, n := range to.Nodes {
 		c.Endpoints = append(c.Endpoints, local(n.GRPC))
 	}
+	dir := filepath.Join(d.options.Data, to.Name, name)
+	var err error
+	if c.TLS, c.Access, err = d.certify(dir, secure.Name{Region: secure.NoRegion, Role: secure.Reader, Name: name}); err != nil {
+		return fmt.Errorf("configure %s: %w", name, err)
+	}
 	text, err := yaml.Marshal(c)
 	if err != nil {
 		return fmt.Errorf("configure %s: %w", name, err)
 	}
-	dir := filepath.Join(d.options.Data, to.Name, name)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("configure %s: %w", name, err)
 	}

@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/secure"
 )
 
 // Sizes for a node that shares its machine with all others.
@@ -79,6 +80,10 @@ func (d *Deployment) writeConfig(r *regionLayout, n nodeLayout) (string, error) 
 		return "", fmt.Errorf("configure %s: %w", n.ID, err)
 	}
 	c := d.nodeConfig(r, n)
+	var err error
+	if c.TLS, c.Access, err = d.certify(dir, secure.Name{Region: r.Name, Role: secure.Node, Name: n.ID}); err != nil {
+		return "", fmt.Errorf("configure %s: %w", n.ID, err)
+	}
 	if err := c.Validate(); err != nil {
 		return "", fmt.Errorf("configure %s: %w", n.ID, err)
 	}

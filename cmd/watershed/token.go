@@ -1,0 +1,122 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/watershed-db/watershed/region/access"
+	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/secure"
+)
+
+func newToken() *cobra.Command {
+	return group(&cobra.Command{
+		Use:   "token",
+		Short: "Make and revoke the tokens of people and programs",
+		Long: "A token gives a name and a role to whoever has it. Nodes know tokens by their SHA-256, from the file that\n" +
+			"access.tokens names. These commands change a copy of that file on this machine: bring it to every node of every\n" +
+			"region. Running nodes take it within two seconds.",
+		Example: "  watershed token new --name ana --role operator --tokens tokens.yaml --ca authority/ca.crt --out ana\n" +
+			"  watershed token revoke ana --tokens tokens.yaml",
+	}, newTokenNew(), newTokenRevoke())
+}
+
+// tokenOrder holds the flags of `token new`.
+type tokenOrder struct {
+	entry         config.Token
+	until         lifetime
+	file, out, ca string
+}
+
+func newTokenNew() *cobra.Command {
+	o := tokenOrder{until: days(90)}
+	cmd := &cobra.Command{
+		Use:   "new --name NAME --role ROLE",
+		Short: "Make a token",
+		Long: "Make a token and print it; nothing keeps a copy. With --out it goes to a folder instead, which then serves as\n" +
+			"WATERSHED_ACCESS. --tokens adds the token's line to the nodes' file; without it the line is printed to standard error.",
+		Example: "  watershed token new --name ana --role operator --tokens tokens.yaml --ca authority/ca.crt --out ana\n" +
+			"  watershed token new --name prometheus --role monitor --until 365d --tokens tokens.yaml",
+		Args: exactArgs(0), ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if (o.out == "") != (o.ca == "") {
+				return usagef("--out and --ca go together: a client needs the authority to know the nodes")
+			}
+			if err := o.entry.CheckName(); err != nil {
+				return usageError{err}
+			}
+			if err := o.run(cmd); err != nil {
+				return fmt.Errorf("token new: %w", err)
+			}
+			return nil
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&o.entry.Name, "name", "", "whose it is, as audit lines will say")
+	f.Var(&o.until, "until", "when it ends: days, a duration or a date")
+	f.StringVar(&o.file, "tokens", "", "the nodes' `file` of tokens; it is made if it is missing")
+	f.StringVar(&o.out, "out", "", "a `folder` to write token and ca.crt to")
+	f.StringVar(&o.ca, "ca", "", "the authorities' `file`, for --out")
+	roleFlag(cmd, &o.entry.Role)
+	require(cmd, "name")
+	return cmd
+}
+
+func (o *tokenOrder) run(cmd *cobra.Command) error {
+	if o.out != "" {
+		ca, err := os.ReadFile(o.ca)
+		if err == nil {
+			err = secure.AddAuthorities(o.out, ca)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	token, sum := access.NewToken()
+	e := o.entry
+	e.SHA256, e.Until.Time = sum, time.Now().Add(o.until.left)
+	until := e.Until.UTC().Format(time.RFC3339)
+	if o.file == "" {
+		fmt.Fprintf(cmd.ErrOrStderr(), "watershed: add this line below `tokens:` in every node's file of tokens:\n"+
+			"  - {name: %q, role: %s, until: %q, sha256: %q}\n", e.Name, e.Role, until, sum)
+	} else if err := access.AddToken(o.file, e); err != nil {
+		return err
+	} else {
+		fmt.Fprintf(cmd.ErrOrStderr(), "watershed: %s is %s until %s, once every node has %s\n", e.Name, e.Role, until, o.file)
+	}
+	if o.out != "" {
+		return secure.WriteFile(filepath.Join(o.out, secure.TokenFile), []byte(token+"\n"))
+	}
+	_, err := fmt.Fprintln(cmd.OutOrStdout(), token)
+	return err
+}
+
+func newTokenRevoke() *cobra.Command {
+	var file string
+	cmd := &cobra.Command{
+		Use:   "revoke NAME|SHA256 --tokens FILE",
+		Short: "Take tokens out of the nodes' file",
+		Long: "Take all tokens of a name out of a file of tokens, or the one with a SHA-256. A node that gets the file refuses\n" +
+			"them, and ends the watches that were begun with them.",
+		Example: "  watershed token revoke ana --tokens tokens.yaml",
+		Args:    exactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			n, err := access.RemoveTokens(file, func(t config.Token) bool { return t.Name == args[0] || t.SHA256 == args[0] })
+			if err != nil {
+				return fmt.Errorf("token revoke: %w", err)
+			}
+			if n == 0 {
+				return fmt.Errorf("token revoke: %s has no token with that name or SHA-256", file)
+			}
+			_, err = fmt.Fprintf(cmd.ErrOrStderr(), "watershed: %d %s revoked, once every node has %s\n", n, plural(n, "token"), file)
+			return err
+		},
+	}
+	cmd.Flags().StringVar(&file, "tokens", "", "the nodes' `file` of tokens")
+	require(cmd, "tokens")
+	return cmd
+}

@@ -1,0 +1,204 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/region/secure"
+)
+
+// caller is who makes a call. It is zero for one that is not checked.
+type caller struct {
+	name   string // a certificate's URI, or the name in the file of tokens
+	role   secure.Role
+	region string // of a node
+	sum    string // of the token, if it has one
+}
+
+type callerKey struct{}
+
+// Standings tells what another region is to this one.
+type Standings func(region string) Standing
+
+// nodeHeaders begins the names of the headers that count from nodes alone.
+const nodeHeaders = "watershed-"
+
+// Admit judges a gRPC call by its headers. It returns the call's context, or a status. A stream's context ends when the
+// caller's token does. Admit does not wait.
+func (g *Guard) Admit(ctx context.Context, method string, header metadata.MD, isStream bool, standings Standings) (context.Context, error) {
+	if g.id == nil {
+		return ctx, nil
+	}
+	row, known := Methods[method]
+	if !known { // by this code newer builds tell what an older one lacks
+		return ctx, status.Errorf(codes.Unimplemented, "unknown method %.100q", method)
+	}
+	c, err := g.judge(ctx, grpcPort, method[strings.LastIndexByte(method, '.')+1:], row, header["authorization"], standings)
+	if err != nil || c.role == "" {
+		return ctx, err
+	}
+	if c.role != secure.Node {
+		ctx = withoutNodeHeaders(ctx, header)
+	}
+	if isStream && c.sum != "" {
+		ctx = g.track(ctx, c)
+	}
+	if row.audited() {
+		ctx = context.WithValue(ctx, callerKey{}, c)
+	}
+	return ctx, nil
+}
+
+func withoutNodeHeaders(ctx context.Context, header metadata.MD) context.Context {
+	ofNodes := func(key string, _ []string) bool {
+		return strings.HasPrefix(key, nodeHeaders) && !mutant.On("headers-of-people-count")
+	}
+	for key := range header {
+		if ofNodes(key, nil) {
+			header = maps.Clone(header)
+			maps.DeleteFunc(header, ofNodes)
+			return metadata.NewIncomingContext(ctx, header)
+		}
+	}
+	return ctx
+}
+
+// judge returns who calls, or why the call is refused.
+func (g *Guard) judge(ctx context.Context, port, what string, row Row, authorization []string, standings Standings) (caller, error) {
+	p, _ := secure.PeerOf(ctx)
+	switch {
+	case row.Least == Anybody:
+		return caller{}, nil
+	case p.Plain && (g.Mode().TakesPlain() || mutant.On("plain-text-when-required")):
+		g.notePlain(port, p)
+		return caller{}, nil
+	}
+	c, err := g.identify(port, p, authorization)
+	if err != nil {
+		return c, g.refuse(port, p, codes.Unauthenticated, err)
+	}
+	if err := g.permit(c, what, row, standings); err != nil {
+		return c, g.refuse(port, p, codes.PermissionDenied, err)
+	}
+	return c, nil
+}
+
+// identify returns who is behind a connection and a token. A token goes before a certificate, unless that is a node's.
+func (g *Guard) identify(port string, p secure.Peer, authorization []string) (caller, error) {
+	switch {
+	case p.Plain && port == httpPort:
+		return caller{}, errors.New("this page takes TLS: ask with https, and with a token or a certificate")
+	case p.Plain:
+		return caller{}, errors.New("the node takes TLS: set WATERSHED_ACCESS")
+	case p.Refused != nil:
+		return caller{}, p.Refused
+	case len(authorization) > 0 && p.Name.Role != secure.Node:
+		scheme, token, _ := strings.Cut(authorization[0], " ")
+		if len(authorization) > 1 || !strings.EqualFold(scheme, "Bearer") {
+			return caller{}, errors.New("expected one header `authorization: Bearer TOKEN`")
+		}
+		sum := sumOf(strings.TrimSpace(token))
+		t, err := g.holder(sum)
+		return caller{name: t.Name, role: t.Role, sum: sum}, err
+	case p.Certificate == nil:
+		return caller{}, errors.New("the call has neither a token nor a certificate")
+	}
+	return caller{name: p.URI, role: p.Name.Role, region: p.Name.Region}, nil
+}
+
+// permit returns why a caller may not do what has a row.
+func (g *Guard) permit(c caller, what string, row Row, standings Standings) error {
+	if c.role != secure.Node {
+		switch {
+		case c.role.Includes(row.Least) || mutant.On("role-not-checked"):
+			return nil
+		case row.Least == secure.Node:
+			return fmt.Errorf("%s has the role %s; %s is for nodes", c.name, c.role, what)
+		}
+		return fmt.Errorf("%s has the role %s; %s needs %s", c.name, c.role, what, row.Least)
+	}
+	if c.region == g.o.Self.Region || mutant.On("other-region-as-own") {
+		return nil
+	}
+	standing := Holder
+	if standings != nil {
+		standing = standings(c.region)
+	}
+	if row.From&standing != 0 {
+		return nil
+	}
+	is := map[Standing]string{Holder: "another region", Witness: "a witness", Removed: "a region that was removed", Stranger: "a region that is no member"}
+	return fmt.Errorf("%s is a node of %s, and may not call %s", c.name, is[standing], what)
+}
+
+// Claims returns a status unless the certificate of a call is that of a node of a region, and of a node's name; "" is not
+// compared. It is for what messages say of their sender. A node of the own region may speak for another region: it forwards what it
+// has checked.
+func (g *Guard) Claims(ctx context.Context, region, node string) error {
+	p, _ := secure.PeerOf(ctx)
+	if p.Certificate == nil || mutant.On("claims-not-checked") {
+		return nil
+	}
+	if p.Name.Region == g.o.Self.Region {
+		region = ""
+	}
+	if p.Name.Is(secure.Name{Region: region, Name: node}) != nil {
+		return g.refuse(grpcPort, p, codes.PermissionDenied, fmt.Errorf("%s says that it is %.64q", p.URI, region+node))
+	}
+	return nil
+}
+
+// refuse counts a refusal, logs it unless it was logged lately, and returns it as a status.
+func (g *Guard) refuse(port string, p secure.Peer, code codes.Code, why error) error {
+	reason := unknownCaller
+	if code == codes.PermissionDenied {
+		reason = notAllowed
+	}
+	g.counts.refused.WithLabelValues(port, reason).Inc()
+	if p.Refused == nil && g.refusals.Due(port+why.Error()) { // the listener has logged a refused certificate
+		g.o.Logger.Warn("a call was refused", "port", port, "from", p.Remote, "reason", why)
+	}
+	return status.Error(code, why.Error())
+}
+
+// stream is a call with a token that may last for long.
+type stream struct {
+	caller
+	cancel context.CancelFunc
+}
+
+func (g *Guard) track(ctx context.Context, c caller) context.Context {
+	s := &stream{caller: c}
+	ctx, s.cancel = context.WithCancel(ctx)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.streams[s] = struct{}{}
+	context.AfterFunc(ctx, func() {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		delete(g.streams, s)
+	})
+	return ctx
+}
+
+// judgeStreams ends the streams whose tokens have ended, are revoked or have another role. A client begins such a stream again, and
+// is told why then.
+func (g *Guard) judgeStreams() {
+	g.mu.Lock()
+	streams := slices.Collect(maps.Keys(g.streams))
+	g.mu.Unlock()
+	for _, s := range streams {
+		if t, err := g.holder(s.sum); (err != nil || t.Role != s.role) && !mutant.On("streams-outlive-tokens") {
+			s.cancel()
+		}
+	}
+}

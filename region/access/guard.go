@@ -1,0 +1,149 @@
+package access
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"google.golang.org/grpc"
+
+	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/secure"
+)
+
+// lookEvery is how often the files are read, and how often what stands is judged again.
+const lookEvery = 500 * time.Millisecond
+
+// Options says whose a Guard is.
+type Options struct {
+	Self   secure.Name      // what the own certificate must say; the deployment is needed
+	TLS    *config.Security // may be nil
+	Access *config.Access   // may be nil
+	Logger hclog.Logger     // default: none
+	Now    func() time.Time // default: the machine's clock
+}
+
+// Guard decides who may do what in one process. Without TLS it lets everybody do everything. It is safe for any goroutine.
+type Guard struct {
+	o        Options
+	id       *secure.Identity        // nil without TLS
+	tokens   *secure.Watched[tokens] // nil without a file
+	counts   counts
+	refusals secure.Seldom
+	plain    secure.Seldom
+	files    secure.Seldom
+	close    func()
+
+	mu      sync.Mutex
+	streams map[*stream]struct{} // of callers with tokens
+}
+
+// OfNode opens the Guard of a node.
+func OfNode(c config.Config, logger hclog.Logger) (*Guard, error) {
+	self := secure.Name{Deployment: c.Deployment, Region: c.Region, Role: secure.Node, Name: c.Node}
+	return Open(Options{Self: self, TLS: c.TLS, Access: c.Access, Logger: logger})
+}
+
+// Open reads the files, and follows them until Close.
+func Open(o Options) (g *Guard, err error) {
+	if o.Logger == nil {
+		o.Logger = hclog.NewNullLogger()
+	}
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	g = &Guard{o: o, counts: newCounts(), close: func() {}, streams: map[*stream]struct{}{}}
+	g.refusals.Every, g.plain.Every, g.files.Every = time.Minute, time.Hour, time.Hour
+	if o.TLS == nil || !o.TLS.Mode.TakesTLS() {
+		return g, nil
+	}
+	var rules []secure.Rule
+	if a := o.Access; a != nil {
+		for _, n := range a.Names {
+			rules = append(rules, secure.Rule{URI: n.Name, Role: n.Role, Region: n.Region})
+		}
+		if a.Tokens != "" {
+			if g.tokens, err = watchTokens(a.Tokens); err != nil {
+				return nil, fmt.Errorf("access.tokens: %w", err)
+			}
+		}
+	}
+	g.id, err = secure.Load(secure.Options{
+		Mode: o.TLS.Mode, CA: o.TLS.CA, Cert: o.TLS.Cert, Key: o.TLS.Key, Self: o.Self, Rules: rules, Revoked: g.revoked,
+		Refused: func(port string) { g.counts.refused.WithLabelValues(port, badConnection).Inc() },
+		Logger:  o.Logger.Named("tls"), Now: o.Now,
+	})
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var following sync.WaitGroup
+	following.Go(func() { g.follow(ctx) })
+	g.close = func() {
+		cancel()
+		following.Wait()
+	}
+	return g, nil
+}
+
+// Close stops following the files. It may be called twice.
+func (g *Guard) Close() { g.close() }
+
+func (g *Guard) follow(ctx context.Context) {
+	tick := time.NewTicker(lookEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		g.id.Look(g.lookAtTokens())
+		g.judgeStreams()
+		if g.Mode().TakesPlain() && g.files.Due("mode") {
+			g.o.Logger.Warn("callers in plain text may do everything until tls.mode is require", "mode", g.Mode())
+		}
+	}
+}
+
+func (g *Guard) lookAtTokens() (changed bool) {
+	if g.tokens == nil {
+		return false
+	}
+	changed, err := g.tokens.Look()
+	if err != nil && g.files.Due(err.Error()) {
+		g.o.Logger.Error("the new file of tokens can't be used; the old one stays in force", "error", err)
+	}
+	if t := g.tokens.Get(); changed {
+		g.o.Logger.Info("a new file of tokens is in force", "tokens", len(t.bySum), "refused", len(t.refused))
+	}
+	return changed
+}
+
+// Mode returns the mode that the configuration names.
+func (g *Guard) Mode() secure.Mode {
+	if g.o.TLS == nil {
+		return secure.Unset
+	}
+	return g.o.TLS.Mode
+}
+
+// DialOptions returns what a gRPC connection to a node of a region needs behind its other options.
+func (g *Guard) DialOptions(region string) []grpc.DialOption { return g.id.DialOptions(region, nil) }
+
+// Identity returns the process's end of TLS connections, nil without TLS.
+func (g *Guard) Identity() *secure.Identity { return g.id }
+
+// WarnOfPlainText logs a warning if the configuration says nothing of TLS, and other machines can reach one of the addresses.
+func (g *Guard) WarnOfPlainText(listening ...net.Addr) {
+	for _, a := range listening {
+		if tcp, ok := a.(*net.TCPAddr); ok && g.Mode() == secure.Unset && !tcp.IP.IsLoopback() {
+			g.o.Logger.Warn("the ports take plain text, and whoever reaches them may do everything: configure tls (docs/security.md), "+
+				"or say `tls: {mode: off}`", "address", a.String())
+			return
+		}
+	}
+}

@@ -1,0 +1,72 @@
+package access
+
+import (
+	"cmp"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// Why something is refused, as the metric says it.
+const (
+	badConnection = "connection"
+	unknownCaller = "unauthenticated"
+	notAllowed    = "denied"
+)
+
+type counts struct{ refused, plain *prometheus.CounterVec }
+
+func newCounts() counts {
+	c := counts{
+		refused: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "watershed_access_refused_total", Help: "Connections and calls that were refused for their certificate, token or role.",
+		}, []string{"port", "reason"}),
+		plain: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "watershed_plain_connections_total", Help: "Connections in plain text that were served, and that tls.mode require would refuse.",
+		}, []string{"port"}),
+	}
+	for _, port := range [...]string{raftPort, grpcPort, httpPort} {
+		c.plain.WithLabelValues(port)
+		for _, reason := range [...]string{badConnection, unknownCaller, notAllowed} {
+			c.refused.WithLabelValues(port, reason)
+		}
+	}
+	return c
+}
+
+var (
+	modeDesc = prometheus.NewDesc("watershed_tls_mode", "1 for the mode that tls.mode names, or for unset.", []string{"mode"}, nil)
+	endDesc  = prometheus.NewDesc("watershed_certificate_expiry_timestamp_seconds",
+		"When the own certificate ends (cert), and when its authority does (ca).", []string{"file"}, nil)
+	brokenDesc = prometheus.NewDesc("watershed_access_file_broken",
+		"1 while the TLS files or the file of tokens can't be used, and their older contents are in force.", []string{"file"}, nil)
+)
+
+var _ prometheus.Collector = (*Guard)(nil)
+
+// Describe lists the metrics.
+func (g *Guard) Describe(ch chan<- *prometheus.Desc) {
+	for _, d := range [...]*prometheus.Desc{modeDesc, endDesc, brokenDesc} {
+		ch <- d
+	}
+	g.counts.refused.Describe(ch)
+	g.counts.plain.Describe(ch)
+}
+
+// Collect reads them. Without TLS there is only the mode.
+func (g *Guard) Collect(ch chan<- prometheus.Metric) {
+	gauge := func(d *prometheus.Desc, value float64, label string) {
+		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, label)
+	}
+	gauge(modeDesc, 1, cmp.Or(string(g.Mode()), "unset"))
+	if g.id == nil {
+		return
+	}
+	cert, ca := g.id.Ends()
+	gauge(endDesc, float64(cert.Unix()), "cert")
+	gauge(endDesc, float64(ca.Unix()), "ca")
+	number := map[bool]float64{true: 1}
+	gauge(brokenDesc, number[g.id.Broken()], "tls")
+	gauge(brokenDesc, number[g.tokens != nil && g.tokens.Broken()], "tokens")
+	g.counts.refused.Collect(ch)
+	g.counts.plain.Collect(ch)
+}

@@ -1,0 +1,79 @@
+package region
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"google.golang.org/grpc"
+
+	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
+	"github.com/watershed-db/watershed/region/access"
+	"github.com/watershed-db/watershed/region/limit"
+	"github.com/watershed-db/watershed/region/service"
+)
+
+// openGuard reads the node's certificate and tokens. Connections to other nodes are made by them from here on.
+func (n *Node) openGuard() (err error) {
+	if n.env.Guard, err = access.OfNode(n.o.Config, n.o.Logger.Named("access")); err != nil {
+		return err
+	}
+	n.env.Conns.Secure(n.o.Config.Region, n.env.Guard.DialOptions)
+	n.metrics.Now.MustRegister(n.env.Guard)
+	return nil
+}
+
+// listen opens the gRPC and HTTP ports.
+func (n *Node) listen() (err error) {
+	c, l := n.o.Config, n.o.Listeners
+	if n.grpc = l.GRPC; n.grpc == nil {
+		if n.grpc, err = service.Listen("grpc", c.Listen.GRPC); err != nil {
+			return err
+		}
+	}
+	if n.http = l.HTTP; n.http == nil {
+		if n.http, err = service.Listen("http", c.Listen.HTTP); err != nil {
+			return err
+		}
+	}
+	n.guardPorts()
+	return nil
+}
+
+// guardPorts puts bounds and TLS round the gRPC and HTTP listeners.
+func (n *Node) guardPorts() {
+	c, guard := n.o.Config, n.env.Guard
+	n.http = guard.HTTP(n.bounded("http_connections", n.http, c.Limits.HTTP))
+	if !guard.Mode().TakesTLS() {
+		n.grpc = n.bounded("grpc_connections", n.grpc, c.Limits.GRPC)
+		return
+	}
+	most := n.bounds.Add(limit.New("grpc_connections", "connections", int64(c.Limits.GRPC), connectionWait))
+	n.grpc = guard.GRPC(n.grpc, func() (func(), bool) { return func() { most.Give(1) }, most.Take(1) == nil })
+}
+
+// warnOfExposure says whether strangers can reach the ports, or other users of the machine the data.
+func (n *Node) warnOfExposure() {
+	n.env.Guard.WarnOfPlainText(n.grpc.Addr(), n.host.Addr(), n.http.Addr())
+	data := n.o.Config.Data
+	for _, path := range [...]string{data, filepath.Join(data, lockName)} {
+		if info, err := os.Stat(path); err != nil || info.Mode().Perm()&0o055 == 0 {
+			return
+		}
+	}
+	n.o.Logger.Warn("other users of this machine can read the node's data: run chmod -R go= on the folder", "data", data)
+}
+
+// probeKey asks a node of the region for the key that it signs its probes with.
+func (n *Node) probeKey(ctx context.Context, node string) ([]byte, error) {
+	conn, err := n.env.Conns.To(n.env.Router.Address(node))
+	if err != nil {
+		return nil, err
+	}
+	answer, err := regionv1.NewProbeServiceClient(conn).Key(ctx, &regionv1.KeyRequest{}, grpc.WaitForReady(true))
+	if err == nil && answer.GetNode() != node {
+		return nil, fmt.Errorf("node %.64q answers", answer.GetNode())
+	}
+	return answer.GetKey(), err
+}

@@ -1,0 +1,135 @@
+package secure
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+	"unicode"
+)
+
+// handshakeWithin bounds a handshake.
+const handshakeWithin = 5 * time.Second
+
+// verdicts is the protocol (ALPN) of connections that an Identity dials. After the handshake each end sends its verdict on the other's
+// certificate: two bytes of length, big-endian, and a text that is empty for yes. Then the port's own protocol begins. TLS itself would
+// say only "bad certificate", and the one who has to mend it would not know why.
+const verdicts = "watershed/1"
+
+// maxVerdict bounds the text of a verdict.
+const maxVerdict = 1024
+
+// baseConfig returns what all TLS connections have in common. No session is resumed, so each handshake shows a certificate anew.
+func baseConfig(protocols ...string) *tls.Config {
+	return &tls.Config{MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true, DynamicRecordSizingDisabled: true, NextProtos: protocols}
+}
+
+// conn is a connection whose other end is known.
+type conn struct {
+	net.Conn          // TLS, or plain text
+	raw      net.Conn // what lies beneath
+	id       *Identity
+	peer     Peer
+
+	mu      sync.Mutex
+	release func() // of a bound; may be nil
+
+	// Of a connection on which a certificate was shown.
+	chain        []*x509.Certificate
+	use          x509.ExtKeyUsage
+	began, valid time.Time
+	keys         *keys // by which it was judged last
+	looked       atomic.Bool
+}
+
+func (c *conn) Peer() Peer { return c.peer }
+
+// Close closes the socket without TLS's farewell, which may wait for seconds. All protocols above know where their messages end.
+func (c *conn) Close() error {
+	c.id.forget(c)
+	c.releaseWith(nil)
+	return c.raw.Close()
+}
+
+// releaseWith gives back the place that the connection holds in a bound, if any, and notes how to give back the next.
+func (c *conn) releaseWith(release func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.release != nil {
+		c.release()
+	}
+	c.release = release
+}
+
+// Refusal says that the other end is there, and that one end does not accept the other.
+type Refusal struct{ error }
+
+// Unwrap returns the reason.
+func (r Refusal) Unwrap() error { return r.error }
+
+// exchange sends this end's verdict and reads the other's. It returns a Refusal unless both are yes.
+func (c *conn) exchange(own error) error {
+	var text string
+	if own != nil {
+		text = own.Error()
+		text = text[:min(len(text), maxVerdict)]
+	}
+	_, err := c.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(text))), text...))
+	var other string
+	if err == nil { // also after a no: closing with unread bytes resets the connection, and the verdict may get lost
+		other, err = readVerdict(c)
+	}
+	switch {
+	case own != nil:
+		return Refusal{own}
+	case err != nil:
+		return fmt.Errorf("exchange verdicts: %w", err)
+	case other != "":
+		return Refusal{errors.New("the other end refuses this one: " + other)}
+	}
+	return nil
+}
+
+// readVerdict reads a verdict, and makes its text fit for a log.
+func readVerdict(r io.Reader) (string, error) {
+	var size [2]byte
+	if _, err := io.ReadFull(r, size[:]); err != nil {
+		return "", err
+	}
+	n := binary.BigEndian.Uint16(size[:])
+	if n > maxVerdict {
+		return "", fmt.Errorf("a verdict of %d bytes, at most %d are read", n, maxVerdict)
+	}
+	text := make([]byte, n)
+	if _, err := io.ReadFull(r, text); err != nil {
+		return "", err
+	}
+	return strings.Map(func(r rune) rune {
+		if unicode.IsPrint(r) {
+			return r
+		}
+		return '?'
+	}, string(text)), nil
+}
+
+// peeked is a connection whose first byte was read already.
+type peeked struct {
+	net.Conn
+	first []byte
+}
+
+func (p *peeked) Read(b []byte) (int, error) {
+	if len(p.first) == 0 {
+		return p.Conn.Read(b)
+	}
+	n := copy(b, p.first)
+	p.first = p.first[n:]
+	return n, nil
+}

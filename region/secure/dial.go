@@ -1,0 +1,119 @@
+package secure
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"net"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/credentials"
+
+	"github.com/watershed-db/watershed/keyspace/mutant"
+)
+
+// errNoTLS says that the other end answered a handshake in plain text.
+var errNoTLS = errors.New("the node does not take TLS: its tls.mode is off or not set")
+
+// Dial makes the handshake on a connection to a node of a region, or of any region for "". It does not look at host names, so
+// addresses and load balancers may change. In a mode that dials in plain text it returns raw. If it fails it closes raw, and
+// the error is a Refusal if the other end is there.
+func (id *Identity) Dial(ctx context.Context, raw net.Conn, region string) (net.Conn, error) {
+	if !id.Mode().DialsTLS() {
+		return raw, nil
+	}
+	c := &conn{raw: raw, id: id, peer: Peer{Remote: raw.RemoteAddr().String()}}
+	ctx, cancel := context.WithTimeout(ctx, handshakeWithin)
+	defer cancel()
+	keep := context.AfterFunc(ctx, func() { raw.Close() })
+	err := id.introduce(c, region)
+	if !keep() {
+		err = ctx.Err()
+	}
+	if err == nil {
+		return c, nil
+	}
+	c.Close()
+	if errors.As(err, new(Refusal)) && id.refusals.Due("dial "+err.Error()) {
+		id.o.Logger.Warn("a connection was refused", "to", c.peer.Remote, "reason", err)
+	}
+	return nil, err
+}
+
+func (id *Identity) introduce(c *conn, region string) error {
+	k := id.keys.Get()
+	config := baseConfig(verdicts)
+	// TLS proves that the other end has the key of the certificate that it shows. know checks the certificate before anything is sent.
+	config.InsecureSkipVerify = true
+	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return k.own, nil }
+	secured := tls.Client(c.raw, config)
+	var alert *net.OpError
+	switch err := secured.Handshake(); {
+	case errors.As(err, new(tls.RecordHeaderError)):
+		return Refusal{errNoTLS}
+	case errors.As(err, &alert) && alert.Op == "remote error":
+		return Refusal{err}
+	case err != nil:
+		return err
+	}
+	c.Conn = secured
+	state := secured.ConnectionState()
+	if state.NegotiatedProtocol != verdicts {
+		return Refusal{errors.New("the other end is no node: does a proxy end TLS on the way?")}
+	}
+	id.know(c, k, state.PeerCertificates, x509.ExtKeyUsageServerAuth)
+	if mutant.On("any-region-dialled") {
+		region = ""
+	}
+	if c.peer.Refused != nil {
+		return c.exchange(c.peer.Refused)
+	}
+	return c.exchange(c.peer.Name.Is(Name{Role: Node, Region: region}))
+}
+
+// DialOptions returns the options that make a gRPC connection go through Dial; none in a mode that dials in plain text. They go
+// behind all others. refused, if not nil, is called with each Refusal.
+func (id *Identity) DialOptions(region string, refused func(error)) []grpc.DialOption {
+	if !id.Mode().DialsTLS() {
+		return nil
+	}
+	handshake := func(ctx context.Context, raw net.Conn) (net.Conn, Peer, error) {
+		c, err := id.Dial(ctx, raw, region)
+		if err == nil {
+			return c, c.(Conn).Peer(), nil
+		}
+		if refused != nil && errors.As(err, new(Refusal)) {
+			refused(err)
+		}
+		return nil, Peer{}, err
+	}
+	return []grpc.DialOption{
+		grpc.WithTransportCredentials(dialling(handshake)),
+		grpc.WithConnectParams(grpc.ConnectParams{
+			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 300 * time.Millisecond},
+			MinConnectTimeout: 2 * time.Second, // connecting takes three round trips, perhaps round the world
+		}),
+	}
+}
+
+// dialling makes gRPC credentials of a handshake.
+type dialling func(ctx context.Context, raw net.Conn) (net.Conn, Peer, error)
+
+func (d dialling) ClientHandshake(ctx context.Context, _ string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	return d(ctx, raw)
+}
+
+func (dialling) ServerHandshake(net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	return nil, nil, errors.New("these are a client's credentials")
+}
+
+func (dialling) Info() credentials.ProtocolInfo {
+	return credentials.ProtocolInfo{SecurityProtocol: "tls"}
+}
+
+func (d dialling) Clone() credentials.TransportCredentials { return d }
+
+func (dialling) OverrideServerName(string) error { return nil }

@@ -1,0 +1,224 @@
+package secure
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/keyspace/mutant"
+)
+
+// Options says who a process is, and whom it trusts.
+type Options struct {
+	Mode          Mode   // one that takes TLS
+	CA, Cert, Key string // files
+	// Self is what the own certificate must say. Its empty parts are not compared; the deployment is needed.
+	Self  Name
+	Rules []Rule
+	// Revoked, if set, reports whether a certificate is refused although it is valid.
+	Revoked func(*x509.Certificate) bool
+	// Refused, if set, is called for each connection to a port that is refused.
+	Refused func(port string)
+	Logger  hclog.Logger     // default: none
+	Now     func() time.Time // default: the machine's clock
+}
+
+// Identity is one process's end of TLS connections: its certificate, its authorities, and the connections that stand. A nil
+// Identity is that of a process without TLS. Its methods are safe for any goroutine, except Look.
+type Identity struct {
+	o        Options
+	keys     *Watched[keys]
+	refusals Seldom
+	hourly   Seldom // of the own files
+	ended    Seldom // of others' certificates
+
+	mu    sync.Mutex
+	conns map[*conn]struct{} // on which a certificate was shown
+}
+
+// keys is what the three files held at one time.
+type keys struct {
+	authorities
+	own   *tls.Certificate
+	name  Name
+	names Names
+}
+
+// Load reads the files. It fails if others would refuse the certificate.
+func Load(o Options) (id *Identity, err error) {
+	if o.Logger == nil {
+		o.Logger = hclog.NewNullLogger()
+	}
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	id = &Identity{o: o, conns: map[*conn]struct{}{}}
+	id.refusals.Every, id.hourly.Every, id.ended.Every = time.Minute, time.Hour, time.Hour
+	if id.keys, err = Watch(id.parse, o.CA, o.Cert, o.Key); err != nil {
+		return nil, fmt.Errorf("tls: %w", err)
+	}
+	return id, nil
+}
+
+func (id *Identity) parse(contents [][]byte) (k *keys, err error) {
+	o := id.o
+	k = &keys{names: Names{Deployment: o.Self.Deployment, Rules: o.Rules}}
+	if id.keys != nil { // with another trust domain this process would part from all others
+		k.names.Trust = id.keys.Get().names.Trust
+	}
+	if k.authorities, err = parseAuthorities(o.CA, contents[0]); err != nil {
+		return nil, err
+	}
+	var chain []*x509.Certificate
+	if k.own, chain, err = parsePair(o.Cert, o.Key, contents[1], contents[2]); err != nil {
+		return nil, err
+	}
+	for _, use := range [...]x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
+		if k.name, _, err = k.judge(chain, use, o.Now()); err != nil {
+			return nil, fmt.Errorf("%s: %w", o.Cert, err)
+		}
+	}
+	if err := k.name.Is(o.Self); err != nil {
+		return nil, fmt.Errorf("%s: %w", o.Cert, err)
+	}
+	k.names.Trust = k.name.Trust
+	return k, nil
+}
+
+// judge returns whose a chain is, and a time at which it was valid.
+func (k *keys) judge(chain []*x509.Certificate, use x509.ExtKeyUsage, now time.Time) (Name, time.Time, error) {
+	name, misnamed := k.names.Of(chain[0].URIs)
+	if name.Deployment != "" && mutant.On("other-deployment-accepted") {
+		misnamed = nil
+	}
+	var grace time.Duration
+	if name.Role == Node {
+		grace = Grace
+	}
+	valid, err := k.verify(chain, use, now, grace)
+	if err == nil {
+		err = misnamed
+	}
+	if err != nil {
+		return Name{}, valid, err
+	}
+	return name, valid, nil
+}
+
+// Mode returns how far the process is on its way to TLS.
+func (id *Identity) Mode() Mode {
+	if id == nil {
+		return Off
+	}
+	return id.o.Mode
+}
+
+// Ends returns when the own certificate ends, and when the last of the authorities that may have signed it does.
+func (id *Identity) Ends() (cert, ca time.Time) {
+	k := id.keys.Get()
+	top, _ := x509.ParseCertificate(k.own.Certificate[len(k.own.Certificate)-1]) // it was parsed before
+	for _, a := range k.list {
+		if (a.Equal(top) || top.CheckSignatureFrom(a) == nil) && a.NotAfter.After(ca) {
+			ca = a.NotAfter
+		}
+	}
+	if ca.IsZero() || len(k.own.Certificate) > 1 && top.NotAfter.Before(ca) {
+		ca = top.NotAfter
+	}
+	return k.own.Leaf.NotAfter, ca
+}
+
+// Broken reports whether the files hold something that could not be put in force.
+func (id *Identity) Broken() bool { return id.keys.Broken() }
+
+// Look reads the files again, and closes the connections that may stand no longer. revoked says that Options.Revoked has
+// changed its answers. One goroutine calls it, about twice a second.
+func (id *Identity) Look(revoked bool) {
+	changed, err := id.keys.Look()
+	k, now := id.keys.Get(), id.o.Now()
+	switch end := k.own.Leaf.NotAfter; {
+	case err != nil && id.hourly.Due(err.Error()):
+		id.o.Logger.Error("the new TLS files can't be used; the old ones stay in force", "error", err)
+	case changed:
+		id.o.Logger.Info("new TLS files are in force", "name", k.name, "ends", stamp(end), "authorities", len(k.list))
+	case now.After(end) && id.hourly.Due("ended"):
+		id.o.Logger.Error("the own certificate has ended: clients refuse it, and nodes will; renew it", "file", id.o.Cert, "ended", stamp(end),
+			"nodes_accept_until", stamp(end.Add(Grace)))
+	}
+	id.mu.Lock()
+	conns := slices.Collect(maps.Keys(id.conns))
+	id.mu.Unlock()
+	for _, c := range conns {
+		if c.peer.Refused != nil {
+			if now.Sub(c.began) > refusedFor {
+				c.Close()
+			}
+		} else if err := id.stands(c, k, now, changed || revoked); err != nil && !mutant.On("connections-not-judged-again") {
+			if id.refusals.Due("closed " + err.Error()) {
+				id.o.Logger.Warn("closed a connection", "with", c.peer.Remote, "reason", err)
+			}
+			c.Close()
+		}
+	}
+}
+
+// refusedFor is how long a client with a refused certificate keeps its connection, over which it is told why. It then dials again,
+// perhaps with a better certificate.
+const refusedFor = 5 * time.Second
+
+// stands returns why a connection may stand no longer. The end of a node's certificate is no reason.
+func (id *Identity) stands(c *conn, k *keys, now time.Time, changed bool) error {
+	leaf := c.chain[0]
+	if c.peer.Name.Role != Node && now.After(leaf.NotAfter) {
+		return fmt.Errorf("the certificate %s ended at %s: renew it", describe(leaf), stamp(leaf.NotAfter))
+	}
+	if fresh := !c.looked.Swap(true); !changed && !fresh { // the files may have changed during a handshake
+		return nil
+	}
+	if err := id.revoked(leaf); err != nil || c.keys == k {
+		return err
+	}
+	c.keys = k
+	return k.verifyAt(c.chain, c.use, c.valid)
+}
+
+func (id *Identity) revoked(c *x509.Certificate) error {
+	if id.o.Revoked != nil && id.o.Revoked(c) {
+		return fmt.Errorf("the certificate %s is listed as refused", describe(c))
+	}
+	return nil
+}
+
+// know finds out who is at the other end of a connection whose handshake is made. A certificate that is refused leaves
+// the Peer without a name.
+func (id *Identity) know(c *conn, k *keys, chain []*x509.Certificate, use x509.ExtKeyUsage) {
+	if len(chain) == 0 {
+		return
+	}
+	c.keys, c.chain, c.use, c.began = k, chain, use, id.o.Now()
+	name, valid, err := k.judge(chain, use, c.began)
+	if err = cmp.Or(err, id.revoked(chain[0])); err != nil {
+		c.peer.Refused = err
+	} else {
+		c.peer.Name, c.peer.URI, c.peer.Certificate, c.valid = name, chain[0].URIs[0].String(), chain[0], valid
+	}
+	if end := chain[0].NotAfter; err == nil && c.began.After(end) && id.ended.Due(name.String()) {
+		id.o.Logger.Warn("another node's certificate has ended; renew it", "name", name, "ended", stamp(end), "accepted_until", stamp(end.Add(Grace)))
+	}
+	id.mu.Lock()
+	defer id.mu.Unlock()
+	id.conns[c] = struct{}{}
+}
+
+func (id *Identity) forget(c *conn) {
+	id.mu.Lock()
+	defer id.mu.Unlock()
+	delete(id.conns, c)
+}
