@@ -27,6 +27,9 @@ const (
 	abortTimeout = 2 * time.Second
 	// concurrentPause is the pause between two tries while the cluster is still ending the previous transaction.
 	concurrentPause = 20 * time.Millisecond
+	// linger is how long queued records wait for more, unless Produce or Commit asks for them. Records that leave together add their
+	// partitions to the transaction in one step. Two such steps at once collide in the coordinator, and the later one waits 20 ms.
+	linger = 10 * time.Millisecond
 	// maxRecord bounds a record before compression. It is far above what topics accept, so that a topic's settings alone
 	// decide.
 	maxRecord = 64 << 20
@@ -46,10 +49,19 @@ type Transactor struct {
 	options []kgo.Opt
 	batch   int // bytes in one batch
 	cl      *kgo.Client
+	queued  []queued          // what is on its way, oldest first
+	bytes   int               // of that
 	open    bool              // records were written that are not committed yet
 	spoiled bool              // a record of the open transaction was refused, so the others must not be committed
 	cursors map[string]string // the committed ones, by the topic that they lie beside; nil: not read yet
 	failed  int               // how often old cursors could not be removed
+}
+
+// queued are records that were handed to the client together.
+type queued struct {
+	*call
+	records []kgo.Record
+	cancel  context.CancelFunc
 }
 
 // ErrFenced says that another Transactor of the id has begun to write.
@@ -82,7 +94,7 @@ func newTransactor(ctx context.Context, client *Client, id string, together int,
 		kgo.RequiredAcks(kgo.AllISRAcks()),
 		kgo.ProducerBatchCompression(kgo.SnappyCompression()),
 		kgo.ProducerBatchMaxBytes(maxBatch),
-		kgo.ProducerLinger(0),
+		kgo.ProducerLinger(linger),
 		kgo.RetryTimeout(stepTimeout/3),
 		kgo.RecordPartitioner(partitioner{byKey: kgo.StickyKeyPartitioner(nil)}),
 	)
@@ -132,14 +144,29 @@ func asTransactorError(ctx context.Context, err error) error {
 // Produce adds messages to the open transaction, or begins one, and waits until all in-sync replicas have them. They count
 // once Commit has returned.
 func (t *Transactor) Produce(ctx context.Context, messages []Message) error {
+	if err := t.Queue(ctx, messages); err != nil {
+		return err
+	}
+	return t.flush(ctx)
+}
+
+// Queue is Produce without the wait, as long as no more than one batch is on its way. It keeps the messages' bytes, and ctx, until the next
+// Produce or Commit has returned; that call also reports what has failed meanwhile.
+func (t *Transactor) Queue(ctx context.Context, messages []Message) error {
 	for len(messages) > 0 {
-		n, size := 0, 0
+		n := 0
 		for ; n < len(messages); n++ {
-			if size += messages[n].size(); size > t.batch && n > 0 {
+			size := messages[n].size()
+			if size > t.batch-t.bytes && t.bytes > 0 {
 				break
 			}
+			t.bytes += size
 		}
-		if err := t.produce(ctx, messages[:n]); err != nil {
+		err := t.queue(ctx, messages[:n])
+		if err == nil && n < len(messages) {
+			err = t.flush(ctx)
+		}
+		if err != nil {
 			return err
 		}
 		messages = messages[n:]
@@ -147,7 +174,10 @@ func (t *Transactor) Produce(ctx context.Context, messages []Message) error {
 	return nil
 }
 
-func (t *Transactor) produce(ctx context.Context, messages []Message) error {
+func (t *Transactor) queue(ctx context.Context, messages []Message) error {
+	if len(messages) == 0 {
+		return nil
+	}
 	if !t.open {
 		if err := t.cl.BeginTransaction(); err != nil {
 			return fmt.Errorf("begin a transaction of %s: %w", t.id, asTransactorError(ctx, err))
@@ -155,24 +185,45 @@ func (t *Transactor) produce(ctx context.Context, messages []Message) error {
 		t.open = true
 	}
 	ctx, cancel := stepContext(ctx)
-	defer cancel()
-	call := newCall(len(messages))
-	records := make([]kgo.Record, len(messages))
+	q := queued{newCall(len(messages)), make([]kgo.Record, len(messages)), cancel}
 	for i := range messages {
-		messages[i].into(&records[i])
-		t.cl.Produce(ctx, &records[i], call.promise)
+		messages[i].into(&q.records[i])
+		t.cl.Produce(ctx, &q.records[i], q.promise)
 	}
-	select {
-	case <-call.done:
-	case <-ctx.Done():
-		t.abort() // fails the records under way, so that done is closed
-		<-call.done
+	t.queued = append(t.queued, q)
+	return nil
+}
+
+// flush sends what is queued, and waits until all in-sync replicas have it.
+func (t *Transactor) flush(ctx context.Context) (err error) {
+	if len(t.queued) == 0 {
+		return nil
 	}
-	t.spoiled = t.spoiled || call.mu.err != nil
-	if call.mu.err != nil {
-		return asTransactorError(ctx, call.mu.err)
+	ctx, cancel := stepContext(ctx)
+	defer cancel()
+	defer t.forget()
+	if t.cl.Flush(ctx) != nil {
+		t.abort() // fails the records under way, so that their calls are done
+		err = context.Cause(ctx)
 	}
-	return t.awaitPartitions(ctx, records)
+	for _, q := range t.queued {
+		if <-q.done; err == nil {
+			err = asTransactorError(ctx, q.mu.err)
+		}
+		if err == nil {
+			err = t.awaitPartitions(ctx, q.records)
+		}
+	}
+	t.spoiled = t.spoiled || err != nil
+	return err
+}
+
+// forget drops what was queued.
+func (t *Transactor) forget() {
+	for _, q := range t.queued {
+		q.cancel()
+	}
+	t.queued, t.bytes = nil, 0
 }
 
 // awaitPartitions waits until the client lists the partitions of written records. The client lists them only after it has
@@ -202,6 +253,9 @@ func (t *Transactor) awaitPartitions(ctx context.Context, records []kgo.Record) 
 // Commit ends the open transaction, or one without records, and stores cursor beside partition 0 of topic, or of CursorTopic. When it
 // returns nil, records and cursor are committed.
 func (t *Transactor) Commit(ctx context.Context, topic, cursor string) error {
+	if err := t.flush(ctx); err != nil {
+		return err
+	}
 	if t.spoiled {
 		return fmt.Errorf("commit a transaction of %s: some of its records were refused", t.id)
 	}
@@ -244,6 +298,9 @@ func (t *Transactor) Commit(ctx context.Context, topic, cursor string) error {
 
 // CommitRecords ends the open transaction, if there is one, without a cursor. When it returns nil, the records are committed.
 func (t *Transactor) CommitRecords(ctx context.Context) error {
+	if err := t.flush(ctx); err != nil {
+		return err
+	}
 	if t.spoiled {
 		return fmt.Errorf("commit a transaction of %s: some of its records were refused", t.id)
 	}
@@ -330,5 +387,6 @@ func (t *Transactor) Close() {
 	if t.open {
 		t.abort()
 	}
+	t.forget()
 	t.cl.Close()
 }

@@ -59,13 +59,13 @@ const (
 	batchSlots = 100_000
 	// maxDone bounds the keys of the marks that one plan takes and one command clears, in bytes.
 	maxDone = 8 << 20
-	// gather is how long what is to be sent gathers for one transaction.
+	// gather is the least time between two batches of changed rows, and between two batches of closed windows.
 	gather = 200 * time.Millisecond
 	// renewEvery is how often a cursor is written anew where nothing is sent: Kafka forgets it after a week.
 	renewEvery = 24 * time.Hour
 	// lookEvery is how often a generation without anything to send is looked at where nothing changes.
 	lookEvery = 15 * time.Second
-	// restEvery bounds how often a generation without anything to send is looked at.
+	// restEvery bounds how often a generation is looked at when only others change.
 	restEvery = 5 * time.Millisecond
 	// Pauses between tries of a sink that fails, or of a command that was not taken.
 	firstPause = 50 * time.Millisecond

@@ -67,10 +67,18 @@ func (r *runner) wanted() <-chan struct{} {
 	return nil
 }
 
-// gather returns the least time between two batches.
-func (r *runner) gather() time.Duration {
-	if p, ok := r.outlet.(emit.Paced); ok {
-		return p.Gather()
+// closes reports whether a plan has windows that were not sent before, and not only rows that have changed.
+func closes(g *shard.Generation, plan *outbox.Plan) bool { return plan.To > begin(g, plan.Partial) }
+
+// gathering returns how long a plan is yet to wait for more. A window that closes does not wait because changes were just sent.
+func (r *runner) gathering(g *shard.Generation, plan *outbox.Plan, now time.Time) time.Duration {
+	switch p, paced := r.outlet.(emit.Paced); {
+	case r.cut || r.cursor.Bounded: // the last batch was full: the sink catches up
+		return 0
+	case paced:
+		return r.planned.Add(p.Gather()).Sub(now)
+	case closes(g, plan):
+		return r.closed.Add(gather).Sub(now)
 	}
-	return gather
+	return r.planned.Add(gather).Sub(now)
 }

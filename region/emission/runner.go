@@ -40,6 +40,10 @@ type runner struct {
 	held      string        // the reason under which the metrics say that nothing can be sent
 	fenced    int           // how often the right to write was taken from a leader that led on
 	fencedAt  time.Time     // the last time
+
+	closed time.Time         // when the last plan was made that closes windows
+	cut    bool              // the last plan had no room for all windows
+	seen   *shard.Generation // as it was when a change last woke the runner
 }
 
 // sent is the window end up to which the region has sent everything under an epoch, and where the shard stood then. It is void under a
@@ -228,6 +232,10 @@ func (r *runner) idle(ctx context.Context, changed <-chan struct{}, most time.Du
 	case <-r.wanted():
 		r.release()
 	case <-changed:
+		if g := r.e.c.Replica.State().Generation(r.id); g != r.seen { // it may have closed a window
+			r.seen = g
+			return true
+		}
 	}
 	return clock.Sleep(ctx, restEvery)
 }
@@ -260,12 +268,20 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.Generation,
 		return nil
 	default:
 	}
-	if left := time.Until(r.planned.Add(r.gather())); left > 0 {
-		clock.Sleep(ctx, left)
+	changed := r.e.c.Replica.Changed()
+	if left := r.gathering(g, plan, time.Now()); left > 0 {
+		if r.e.c.Replica.State() == st {
+			r.idle(ctx, changed, left)
+		}
 		return nil // more may have come meanwhile
 	}
-	r.planned = time.Now()
-	return r.plan(ctx, plan)
+	if r.planned = time.Now(); closes(g, plan) {
+		r.closed = r.planned
+	}
+	to := plan.To
+	err := r.plan(ctx, plan)
+	r.cut = plan.To < to
+	return err
 }
 
 // written reports whether the sink has the open batch.

@@ -37,7 +37,11 @@ func rowsAndCursor(c *contract) {
 	if c.AtLeastOnce {
 		return
 	}
-	c.must(c.write(o, version(1, "x", 1)))
+	var open []Row
+	for i := range 6000 { // more than an outlet is likely to hold back
+		open = append(open, version(1, fmt.Sprint("key", i), 1))
+	}
+	c.must(c.write(o, open...))
 	c.want(first...)
 	o.Close()
 	o.Close()

@@ -110,7 +110,7 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 	if o.formats.err != nil {
 		return o.formats.err
 	}
-	return fenced(o.t.Produce(ctx, messages))
+	return fenced(o.t.Queue(ctx, messages))
 }
 
 // Commit implements emit.Outlet.

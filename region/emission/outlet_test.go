@@ -1,0 +1,27 @@
+package emission
+
+import (
+	"testing"
+	"time"
+
+	"github.com/watershed-db/watershed/region/outbox"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+func TestAWindowThatClosesDoesNotWaitForChanges(t *testing.T) {
+	now, g := time.Now(), &shard.Generation{Outbox: outbox.New()}
+	g.Outbox.Full = 10
+	window, changes := &outbox.Plan{To: 20}, &outbox.Plan{To: 10}
+	r := &runner{planned: now, closed: now.Add(-time.Second)}
+	if w, c := r.gathering(g, window, now), r.gathering(g, changes, now); w > 0 || c != gather {
+		t.Errorf("after a batch of changes a window waits %v, and more changes wait %v", w, c)
+	}
+	if r.closed = now; r.gathering(g, window, now) != gather {
+		t.Error("the windows of a job that catches up are not gathered")
+	}
+	for _, r := range []*runner{{planned: now, closed: now, cut: true}, {planned: now, closed: now, cursor: cursor{Bounded: true}}} {
+		if r.gathering(g, window, now) > 0 || r.gathering(g, changes, now) > 0 {
+			t.Error("what a full batch has left over waits")
+		}
+	}
+}
