@@ -305,10 +305,10 @@ func (l *live) emissions() (first, all []float64) {
 	return first, all
 }
 
-// consume notes when rows arrive at the sink.
+// consume notes when committed rows arrive at the sink.
 func (l *live) consume(ctx context.Context) {
 	k, err := kgo.NewClient(kgo.SeedBrokers(l.d.kafka...), kgo.ConsumeTopics("bench-rows"),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	if err != nil {
 		l.mu.Lock()
 		defer l.mu.Unlock()

@@ -22,6 +22,7 @@ var commands = map[string]func(ctx context.Context, args []string) error{
 	"region":     measureRegion,
 	"memory":     measureMemory,
 	"loss":       measureLoss,
+	"emit":       measureEmit,
 	"flip":       measureFlips,
 	"checkpoint": measureCheckpoint,
 	"soak":       measureSoak,

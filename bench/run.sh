@@ -2,7 +2,7 @@
 # Measures Watershed on this machine and prints Markdown tables: `watershed run` beside a hand-written scan of the same
 # files, then one region of three nodes fed from an embedded Kafka, and what the
 # loss of a node costs it. bench/RESULTS.md says what they mean.
-# Usage: bench/run.sh [run|region|loss|stop|shards|reads|restart|checkpoint|soak|watchers|flip|all], with EVENTS, ROUNDS, REGION_EVENTS, REGION_ROUNDS, LIVE, KILLS,
+# Usage: bench/run.sh [run|region|loss|stop|shards|reads|restart|checkpoint|soak|watchers|emit|flip|all], with EVENTS, ROUNDS, REGION_EVENTS, REGION_ROUNDS, LIVE, KILLS,
 # CHECKPOINT_EVENTS, CHECKPOINT_KEYS, CHECKPOINT_PAD and RESTART from the environment.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -78,7 +78,13 @@ flip() { # FLIP="--durability quorum" for writes that both regions hold
   done
 }
 
+emit() { # the Kafka sink on a real broker, which needs Java and Maven; EMIT="--rows 0 --take 10m" for a longer look at its latency
+  # shellcheck disable=SC2086 # flags
+  "$dir/bench" emit --watershed "$dir/watershed" ${EMIT:-}
+}
+
 case $what in
+emit) emit ;;
 flip) flip ;;
 soak) soak ;;
 loss) loss ;;
@@ -91,5 +97,5 @@ run) run ;;
 region) region ;;
 checkpoint) checkpoint ;;
 all) run && region && loss && shards && reads && checkpoint && flip ;;
-*) echo "usage: bench/run.sh [run|region|loss|stop|shards|reads|restart|checkpoint|soak|watchers|flip|all]" >&2 && exit 2 ;;
+*) echo "usage: bench/run.sh [run|region|loss|stop|shards|reads|restart|checkpoint|soak|watchers|emit|flip|all]" >&2 && exit 2 ;;
 esac
