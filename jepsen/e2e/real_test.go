@@ -4,7 +4,6 @@ import (
 	"context"
 	"os"
 	"path/filepath"
-	"strconv"
 	"testing"
 	"time"
 
@@ -83,36 +82,6 @@ func TestTwoRegionsOnRealKafka(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-	k.check()
-	k.checkOutputs()
-}
-
-// sinkKillsEnv is how many leaders TestRowsThroughKills kills.
-const sinkKillsEnv = "WATERSHED_SINK_KILLS"
-
-// A series that is run by hand, with real brokers: one after the other the leaders of the region that emits are killed while rows
-// flow. Each version of a row is in the topic once.
-func TestRowsThroughKills(t *testing.T) {
-	t.Parallel()
-	kills, _ := strconv.Atoi(os.Getenv(sinkKillsEnv))
-	if kills == 0 {
-		t.Skipf("a series of its own: %s is how many leaders it kills", sinkKillsEnv)
-	}
-	_, flags := realKafka(t.Context(), t)
-	binary(t)
-	wiki := newLoad(t, "wiki-tumbling", "", sinkPart, east, west)
-	if wiki == nil {
-		t.Skip("there is no real data")
-	}
-	k := deal(t, []*load{wiki}, append(flags, "--nodes", "3", "--shards", "2")...)
-	for i := range kills {
-		k.beside(i, kills+1, func() {
-			leader := k.leader(east, uint32(i%2))
-			k.kill(east, leader)
-			k.restart(east, leader)
-		})
-	}
-	k.beside(kills, kills+1, nil)
 	k.check()
 	k.checkOutputs()
 }

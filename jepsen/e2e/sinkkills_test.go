@@ -1,0 +1,344 @@
+package e2e
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/watershed-db/watershed/jepsen/kafka"
+	"github.com/watershed-db/watershed/jepsen/oracle"
+)
+
+// What jepsen/sinks.sh sets.
+const (
+	sinkKillsEnv = "WATERSHED_SINK_KILLS" // how many processes are killed; by default each kind once
+	sinkSeedEnv  = "WATERSHED_SINK_SEED"
+	sinkNamesEnv = "WATERSHED_SINKS" // which of killedSinks the job has besides Kafka, separated by commas; by default all
+)
+
+// killedSinks starts the other sinks of the series, by name. A function returns nil, and logs why, where its server can't run here.
+var killedSinks = map[string]func(t *testing.T) *killedSink{}
+
+// killedSink is a sink of the job that TestSinksThroughKills runs.
+type killedSink struct {
+	item   string        // of emit.sinks, in flow style
+	config string        // lines for every node's configuration
+	crash  func()        // kills the sink's server with SIGKILL and starts it again; nil if it has none
+	read   func() []sunk // what a reader sees now
+	// ordered says that read returns the versions of a row in the order that they were written, repeats that it may return one twice.
+	ordered, repeats bool
+}
+
+// sunk is a version of a row of killsJob. A retraction has no N and Total.
+type sunk struct {
+	End       time.Time `json:"window_end"`
+	Key       struct{ K string }
+	N, Total  int64
+	Revision  int64
+	Retracted bool
+}
+
+func (s sunk) identity() string { return fmt.Sprint(s.End.UnixMilli(), " ", s.Key.K) }
+
+const (
+	killsHaving = "n % 4 != 0" // late events hide rows and show them again
+	killsJob    = `name: kills
+sources:
+  - topic: events
+    format: json
+    time: {field: ts, unit: ms}
+    max_future: none
+    key: [k]
+    aggregates:
+      n: count()
+      total: sum(v)
+window: {tumbling: 500ms}
+allowed_lateness: 2s
+having: "` + killsHaving + `"
+emit: {sinks: [SINKS]}
+`
+	killsPartitions = 2
+)
+
+// A job writes to all kinds of sinks while events come, late ones too. At random moments a node, a shard's leader, the broker or a
+// sink's server is killed with SIGKILL. A reader of any sink sees each version of a row once, and the last one is the oracle's.
+func TestSinksThroughKills(t *testing.T) {
+	binary(t)
+	seed, _ := strconv.ParseUint(os.Getenv(sinkSeedEnv), 10, 64)
+	random := rand.New(rand.NewPCG(seed, 1))
+	address, crashBroker := killableBroker(t)
+	flow := newFlow(t, address, seed)
+	sinks := startSinks(t)
+	sinks["kafka"] = &killedSink{item: "{kafka: {topic: rows}}", crash: crashBroker, read: flow.committed, ordered: true}
+	var items []string
+	config := ""
+	for _, s := range sinks {
+		items, config = append(items, s.item), config+s.config
+	}
+	const shards = 3
+	c := newCrew(t, address, shards, config, "a", "b", "c")
+	file := strings.Replace(killsJob, "SINKS", strings.Join(items, ", "), 1)
+	c.apply(east, writeJob(t, file))
+
+	crash := func(m *member) { c.crash(m); c.ready(m) }
+	victims := map[string]func(){
+		"node":   func() { crash(c.members[random.IntN(len(c.members))]) },
+		"leader": func() { crash(c.leads(random.Uint32N(shards))) },
+	}
+	order := []string{"node", "leader"}
+	for name, s := range sinks {
+		if s.crash != nil {
+			victims[name], order = s.crash, append(order, name)
+		}
+	}
+	slices.Sort(order)
+	kills, err := strconv.Atoi(os.Getenv(sinkKillsEnv))
+	if err != nil {
+		kills = len(order)
+	}
+	for i := range kills {
+		flow.goesOn()
+		pause(t.Context(), time.Duration(random.Int64N(int64(500*time.Millisecond))))
+		t.Logf("kill %d of %d: %s", i+1, kills, order[i%len(order)])
+		victims[order[i%len(order)]]()
+	}
+	flow.goesOn()
+	want := flow.end(file)
+	for name, s := range sinks {
+		s.check(t, name, want)
+	}
+	askInstead(t, c.members[0].grpc, flow)
+}
+
+// askInstead runs the commands that docs/sinks.md gives to those who need no sink.
+func askInstead(t *testing.T, endpoint string, flow *flow) {
+	p := readProcedure(t, "sinks.md", "When you need no sink", map[string]string{"E": endpoint, "JOB": "kills", "PART": "k", "VALUE": "k1", "AGGREGATE": "total"})
+	if rows := p.must("watershed query JOB --key"); !strings.Contains(rows, `"k":"k1"`) || strings.Contains(rows, `"k":"k2"`) {
+		t.Errorf("the rows of one key are %s", rows)
+	}
+	if rows := p.must("watershed query JOB --top"); !strings.Contains(rows, `"total":`) {
+		t.Errorf("the top rows are %s", rows)
+	}
+	if rows := p.must("watershed query JOB --closed"); strings.Contains(rows, `"complete":false`) || !strings.Contains(rows, `"complete":true`) {
+		t.Errorf("the closed rows are %s", rows)
+	}
+	watch := p.beside("watershed watch")
+	await(t, settleWithin, "a change to be printed", func() (bool, string) {
+		flow.produce(t.Context(), []*kgo.Record{flow.event(0, "k1", flow.now)})
+		return strings.Contains(watch.said.String(), `"k":"k1"`), watch.said.String()
+	})
+}
+
+// killableBroker starts a real broker if the environment asks for one. Else it starts one in this process, which can't be killed.
+func killableBroker(t *testing.T) (address string, crash func()) {
+	if ok, _ := kafka.Available(); !ok || !kafka.Asked() || os.Getenv("CI_SHORT") == "1" {
+		t.Logf("the broker is a stand-in and is not killed: a real one needs Java, Maven and %s=1", kafka.FlagEnv)
+		cluster, _ := broker(t, "")
+		return cluster.ListenAddrs()[0], nil
+	}
+	b, err := kafka.Start(t.Context(), kafka.Options{DataDir: filepath.Join(t.TempDir(), "kafka")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(b.Kill)
+	return b.Addr(), func() {
+		if err := b.Restart(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func startSinks(t *testing.T) map[string]*killedSink {
+	sinks := map[string]*killedSink{}
+	list, chosen := os.LookupEnv(sinkNamesEnv)
+	if !chosen {
+		for name, start := range killedSinks {
+			if s := start(t); s != nil {
+				sinks[name] = s
+			}
+		}
+	}
+	for name := range strings.SplitSeq(list, ",") {
+		if name == "" || name == "kafka" {
+			continue
+		}
+		if start := killedSinks[name]; start != nil {
+			sinks[name] = start(t)
+		}
+		if sinks[name] == nil {
+			t.Fatalf("sink %s is unknown, or can't run here", name)
+		}
+	}
+	return sinks
+}
+
+// check waits until the last version of each row is the oracle's, and then looks at all versions.
+func (s *killedSink) check(t *testing.T, name string, want map[string]sunk) {
+	var all []sunk
+	await(t, settleWithin, name+" to have the oracle's rows", func() (bool, string) {
+		all = s.read()
+		last := map[string]sunk{}
+		for _, v := range all {
+			if v.Revision > last[v.identity()].Revision {
+				last[v.identity()] = v
+			}
+		}
+		for id, v := range want {
+			if got := last[id]; got.Retracted || got.Revision != v.Revision || got.N != v.N || got.Total != v.Total {
+				return false, fmt.Sprintf("the last version of %s is %+v, want %+v", id, got, v)
+			}
+		}
+		for id, v := range last {
+			if _, ok := want[id]; !ok && !v.Retracted {
+				return false, fmt.Sprintf("%+v stands, and the oracle has no such row", v)
+			}
+		}
+		return true, ""
+	})
+	seen := map[string][]int64{}
+	for _, v := range all {
+		before := seen[v.identity()]
+		switch again := slices.Contains(before, v.Revision); {
+		case again && !s.repeats:
+			t.Errorf("%s has revision %d of %s twice", name, v.Revision, v.identity())
+		case !again && s.ordered && len(before) > 0 && slices.Max(before) > v.Revision:
+			t.Errorf("%s has revision %d of %s after %v", name, v.Revision, v.identity(), before)
+		}
+		seen[v.identity()] = append(before, v.Revision)
+	}
+	t.Logf("%s: %d versions of %d rows", name, len(all), len(want))
+}
+
+// flow produces events without pause, and reads the rows that are committed to Kafka.
+type flow struct {
+	t      *testing.T
+	client *kgo.Client
+	random *rand.Rand
+	now    int64 // event time
+	logs   []oracle.Partition
+	stop   func() // ends the producing
+
+	mu   sync.Mutex
+	rows []sunk
+}
+
+func newFlow(t *testing.T, address string, seed uint64) *flow {
+	cl, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(minAge),
+		kgo.UnknownTopicRetries(-1), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(cl.Close)
+	createTopic(t, cl, "events", killsPartitions)
+	createTopic(t, cl, "rows", 3)
+	cl.AddConsumeTopics("rows")
+	f := &flow{t: t, client: cl, random: rand.New(rand.NewPCG(seed, 2)), now: time.Date(2026, 1, 1, 23, 59, 50, 0, time.UTC).UnixMilli()}
+	for p := range killsPartitions {
+		f.logs = append(f.logs, oracle.Partition{Region: east, Topic: "events", Number: p})
+	}
+	var reading, producing sync.WaitGroup
+	reading.Go(func() { f.consume(t.Context()) })
+	going, stop := context.WithCancel(t.Context())
+	producing.Go(func() {
+		for ; going.Err() == nil; pause(going, 50*time.Millisecond) {
+			f.produce(t.Context(), f.some())
+		}
+	})
+	f.stop = func() { stop(); producing.Wait() }
+	t.Cleanup(func() { f.stop(); reading.Wait() })
+	return f
+}
+
+func (f *flow) event(partition int, key string, at int64) *kgo.Record {
+	return &kgo.Record{Topic: "events", Partition: int32(partition), Value: fmt.Appendf(nil, `{"ts":%d,"k":%q,"v":%d}`, at, key, f.random.IntN(100))}
+}
+
+// some makes the events of 50 ms. A quarter of them belong to windows that have closed, and some of those are too late.
+func (f *flow) some() (events []*kgo.Record) {
+	for i := range 10 {
+		f.now += 5
+		at := f.now
+		if f.random.IntN(4) == 0 {
+			at -= f.random.Int64N(3000)
+		}
+		events = append(events, f.event(i%killsPartitions, fmt.Sprint("k", f.random.IntN(10)), at))
+	}
+	return events
+}
+
+func (f *flow) produce(ctx context.Context, events []*kgo.Record) {
+	if err := f.client.ProduceSync(ctx, events...).FirstErr(); err != nil && ctx.Err() == nil {
+		f.t.Errorf("produce: %v", err)
+	}
+	for _, e := range events {
+		log := &f.logs[e.Partition]
+		log.Records = append(log.Records, oracle.Record{Offset: e.Offset, Value: e.Value, LogTime: oracle.NoLogTime})
+	}
+}
+
+func (f *flow) consume(ctx context.Context) {
+	for ctx.Err() == nil {
+		f.client.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
+			var v sunk
+			if err := json.Unmarshal(r.Value, &v); err != nil {
+				f.t.Errorf("row %s: %v", r.Value, err)
+			}
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			f.rows = append(f.rows, v)
+		})
+	}
+}
+
+func (f *flow) committed() []sunk {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Clip(f.rows)
+}
+
+// goesOn waits for more rows, so that the next kill meets work in progress.
+func (f *flow) goesOn() {
+	f.t.Helper()
+	before := len(f.committed())
+	await(f.t, settleWithin, "more rows", func() (bool, string) { return len(f.committed()) > before+30, fmt.Sprint(before, " are there") })
+}
+
+// end stops the events, closes all their windows, and returns the oracle's rows by identity.
+func (f *flow) end(file string) map[string]sunk {
+	f.stop()
+	o, err := oracle.New([]byte(file), map[string]oracle.Expr{killsHaving: func(env func(string) oracle.Value) (oracle.Value, error) {
+		n, err := env("n").AsInt()
+		return oracle.MakeBool(n%4 != 0), err
+	}})
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	result, err := o.Run(f.logs)
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	f.now += time.Minute.Milliseconds()
+	for p := range killsPartitions {
+		f.produce(f.t.Context(), []*kgo.Record{f.event(p, "last", f.now)})
+	}
+	want := map[string]sunk{}
+	for _, r := range result.Rows {
+		v := sunk{Revision: r.Records}
+		if err := json.Unmarshal(r.Line, &v); err != nil {
+			f.t.Fatal(err)
+		}
+		want[v.identity()] = v
+	}
+	return want
+}
