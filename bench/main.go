@@ -32,6 +32,7 @@ var commands = map[string]func(ctx context.Context, args []string) error{
 	"way":        measureWay,
 	"processor":  measureProcessors,
 	"tls":        measureTLS,
+	"outlets":    measureOutlets,
 	"zones":      bareZones,
 }
 

@@ -151,6 +151,21 @@ kafka:
 #    env: {MODEL: small.bin}   # its whole environment, beside PATH, TZ=UTC, LC_ALL=C.UTF-8 and PYTHONHASHSEED=0
 #    deadline: 30s             # how long a batch may take before the process is replaced. Default: 30s
 
+# Where jobs may send rows, beside Kafka. A job names a target, never an address. Every node of every region that sends needs the same
+# names. Secrets are named, env:NAME or file:PATH, and are read again after each failure.
+#targets:
+#  postgres:                   # docs/postgres.md
+#    - name: warehouse
+#      dsn: file:/run/secrets/warehouse  # holds postgres://USER:PASSWORD@HOST/DATABASE?sslmode=verify-full
+#  files:                      # docs/files.md
+#    - name: lake
+#      url: s3://lake/streams  # as for checkpoints, or the absolute path of a folder that all nodes share
+#  webhook:                    # docs/webhook.md
+#    - name: alerts
+#      url: https://alerts.example.com/rows  # or the name of a secret that holds the URL
+#      authorization: env:ALERTS_AUTH        # holds the header's value, such as "Bearer TOKEN". Default: none
+#      signing_key: env:ALERTS_KEY           # holds a key in base64. Default: requests are not signed
+
 # The Raft groups of the shards.
 #raft:
 #  heartbeat: 3s               # how long a leader must be silent before a follower asks for votes. Default: 3s. A region's only node does not wait.

@@ -271,7 +271,7 @@ func (n *Node) wire() (err error) {
 	o := service.Options{
 		Config: c, Version: n.o.Version, Router: n.env.Router, Conns: n.env.Conns, Coordinator: leads, Carrier: n.carrier,
 		Logger: n.o.Logger.Named("service"), Registerer: n.metrics.Now, Bounds: n.bounds, Blank: n.blank, Founded: n.tellFounded,
-		Functions: n.o.Parts.Functions, Awaits: n.entry.awaits, Found: n.found,
+		Functions: n.o.Parts.Functions, Targets: n.o.Parts.checkSink, Awaits: n.entry.awaits, Found: n.found,
 		Guard: n.env.Guard, ProbeKey: n.prober.Key(),
 	}
 	if o.Checkpoints, err = n.keepCheckpoints(); err != nil {

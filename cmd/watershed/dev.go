@@ -26,7 +26,7 @@ const devHelp = "Run every region on this machine. Each node is a process of its
 
 func newDev() *cobra.Command {
 	var o dev.Options
-	var kafka, processors []string
+	var kafka, processors, targets []string
 	var partitions int
 	var registry registryFlags
 	cmd := &cobra.Command{
@@ -45,12 +45,8 @@ func newDev() *cobra.Command {
 					return usagef("--%s 0: want 1 at least", name)
 				}
 			}
-			for _, name := range processors {
-				p, err := devProcessor(name)
-				if err != nil {
-					return err
-				}
-				o.Processors = append(o.Processors, p)
+			if err := addToDev(&o, processors, targets); err != nil {
+				return err
 			}
 			if o.SchemaRegistries, err = registry.registries(); err != nil {
 				return err
@@ -69,6 +65,7 @@ func newDev() *cobra.Command {
 	f.StringArrayVar(&o.Jobs, "job", nil, "a job file to apply; missing topics that it names are created")
 	f.StringArrayVar(&o.Pipes, "pipe", nil, "a pipe file to apply; missing topics that it names are created")
 	f.StringArrayVar(&processors, "processor", nil, "functions that jobs and pipes call, on every node: FILE.py, FILE.js, or \"COMMAND ARGUMENT...\"")
+	f.StringArrayVar(&targets, "target", nil, "where jobs may send rows: postgres:NAME=env:VARIABLE, files:NAME=FOLDER or =s3://..., webhook:NAME=URL")
 	f.IntVar(&partitions, "partitions", 4, "number of partitions of created topics")
 	f.StringArrayVar(&kafka, "kafka", nil, "a region's brokers, instead of an embedded Kafka: REGION=HOST:PORT,...")
 	f.BoolVar(&o.TLS, "tls", false, "require TLS and roles as in production; makes an authority and an operator's token in the folder")
@@ -188,4 +185,21 @@ func newDevEndpoint(data *string) *cobra.Command {
 			return err
 		},
 	}
+}
+
+// addToDev adds what the flags --processor and --target say to the options.
+func addToDev(o *dev.Options, processors, targets []string) error {
+	for _, name := range processors {
+		p, err := devProcessor(name)
+		if err != nil {
+			return err
+		}
+		o.Processors = append(o.Processors, p)
+	}
+	for i, target := range targets {
+		if err := o.Targets.Add(target); err != nil {
+			return usagef("--target number %d: %v", i+1, err)
+		}
+	}
+	return nil
 }

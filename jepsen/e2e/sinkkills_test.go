@@ -33,7 +33,7 @@ var killedSinks = map[string]func(t *testing.T) *killedSink{}
 // killedSink is a sink of the job that TestSinksThroughKills runs.
 type killedSink struct {
 	item   string        // of emit.sinks, in flow style
-	config string        // lines for every node's configuration
+	target string        // as `dev --target` takes it; "" for none
 	crash  func()        // kills the sink's server with SIGKILL and starts it again; nil if it has none
 	read   func() []sunk // what a reader sees now
 	// ordered says that read returns the versions of a row in the order that they were written, repeats that it may return one twice.
@@ -82,12 +82,11 @@ func TestSinksThroughKills(t *testing.T) {
 	sinks := startSinks(t)
 	sinks["kafka"] = &killedSink{item: "{kafka: {topic: rows}}", crash: crashBroker, read: flow.committed, ordered: true}
 	var items []string
-	config := ""
 	for _, s := range sinks {
-		items, config = append(items, s.item), config+s.config
+		items = append(items, s.item)
 	}
 	const shards = 3
-	c := newCrew(t, address, shards, config, "a", "b", "c")
+	c := newCrew(t, address, shards, targetsOf(t, sinks), "a", "b", "c")
 	file := strings.Replace(killsJob, "SINKS", strings.Join(items, ", "), 1)
 	c.apply(east, writeJob(t, file))
 

@@ -46,6 +46,8 @@ var may = map[string][]string{
 	"processor/encode":  {"crdt", "processor/job", "processor/schema"},
 	"processor/dump":    {"log", "processor/decode", "processor/encode", "processor/schema"},
 
+	"processor/emit/files": {"crdt", "processor/emit", "processor/job", "region/checkpoint/objects"},
+
 	"processor/remote":      {"crdt", "processor", "processor/fold", "processor/job", "processor/sheet", "proto"},
 	"processor/conformance": {"proto"},
 	"processor/sdk/go":      {"proto"},
@@ -99,7 +101,7 @@ var may = map[string][]string{
 	"cmd/watershed/internal/player": {"failover/drill", "log", "proto", "proto/client", "cmd/watershed/internal/dev"},
 	"cmd/watershed/internal/link": {"crdt", "keyspace", "log", "processor/job", "processor/worker", "proto", "region/group", "region/router",
 		"region/shard"},
-	"cmd/watershed/internal/parts": {"processor", "processor/catalog", "crdt", "keyspace", "log", "processor/emit", "processor/job", "processor/remote", "processor/worker", "region",
+	"cmd/watershed/internal/parts": {"processor", "processor/catalog", "crdt", "keyspace", "log", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/worker", "region",
 		"region/config", "region/coordinator", "region/router", "cmd/watershed/internal/link"},
 
 	"deploy": {},
@@ -111,7 +113,7 @@ var may = map[string][]string{
 	"jepsen/linear":       {"jepsen/history"},
 	"jepsen/e2e":          {"proto", "region/shard", "jepsen/cases", "jepsen/history", "jepsen/linear", "jepsen/oracle"},
 	"examples/processors": {"processor/sdk/go"},
-	"bench":               {"crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/job", "proto", "proto/client", "region/shard", "jepsen"},
+	"bench":               {"crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/emit/files", "processor/job", "proto", "proto/client", "region/shard", "jepsen"},
 }
 
 // everywhere may be imported by every room: they import nothing themselves.

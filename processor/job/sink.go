@@ -22,6 +22,8 @@ type Sink interface {
 var sinkKinds = map[string]func(p *parser, n *yaml.Node, what string) Sink{
 	KafkaKind:  (*parser).kafkaSink,
 	"postgres": (*parser).postgresSink,
+	"files":    (*parser).filesSink,
+	"webhook":  (*parser).webhookSink,
 }
 
 // SinkPin begins the names of the pins that sinks need. Sinks change no result, so a running job may gain such pins.
@@ -112,15 +114,4 @@ func (p *parser) sink(n *yaml.Node, what string) {
 			p.job.Emit.Sinks = append(p.job.Emit.Sinks, s)
 		}
 	}
-}
-
-func (p *parser) postgresSink(n *yaml.Node, what string) Sink {
-	m := p.Fields(n, what, "dsn", "table")
-	for _, name := range []string{"dsn", "table"} {
-		if v, ok := p.Need(n, m, what, name, "a text"); ok {
-			p.Text(v, what+"."+name, "a text")
-		}
-	}
-	p.Later(n, what, "kafka: {topic: ...}")
-	return nil
 }

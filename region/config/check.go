@@ -63,6 +63,7 @@ func (c Config) problems() []problem {
 	k.security(c.TLS, c.Access)
 	k.processors(c)
 	k.schemaRegistries(c)
+	k.targets(c.Targets)
 	k.tuning(c)
 	k.memory(c)
 	k.checkpoints(c.Checkpoints)
@@ -145,9 +146,8 @@ func (k *checker) kafka(path string, c Kafka) {
 func (k *checker) login(path string, s *SASL, encrypted bool) {
 	const byPassword, byToken, byRole = "plain | scram-sha-256 | scram-sha-512", "oauthbearer", "aws-msk-iam"
 	secret := func(name, value string) {
-		scheme, at, _ := strings.Cut(value, ":")
 		// The message must not repeat what may be the secret itself.
-		k.refuse(scheme != "env" && scheme != "file" || at == "", path+name, "env:NAME or file:PATH", "is not the name of a secret")
+		k.refuse(!namesSecret(value), path+name, "env:NAME or file:PATH", "is not the name of a secret")
 	}
 	spare := func(given bool, name, of string) {
 		k.refuse(given, path+name, "no such field with mechanism: "+s.Mechanism, "is for %s", of)

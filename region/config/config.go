@@ -33,6 +33,7 @@ type Config struct {
 	SchemaRegistries []SchemaRegistry `yaml:"schema_registries,omitempty"`
 	// Processors are the programs whose functions jobs may call.
 	Processors []Processor `yaml:"processors,omitempty"`
+	Targets    Targets     `yaml:"targets,omitempty"`
 
 	// TLS secures the ports and the connections to other nodes, and Access says who may call.
 	TLS    *Security `yaml:"tls,omitempty"`

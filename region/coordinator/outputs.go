@@ -15,6 +15,9 @@ func outputsOf(j *job.Job) (list []output) {
 	for _, topic := range j.Emit.Topics() {
 		list = append(list, output{topic, "emit.sinks", "rows that are to be sent from here wait"})
 	}
+	for _, topic := range j.Emit.DeadLetters() {
+		list = append(list, output{topic, "dead_letters", "rows that the webhook does not take wait"})
+	}
 	waits := "the job stops at the first record for it"
 	if j.Pipe != nil {
 		waits = "the pipe waits"

@@ -54,7 +54,7 @@ func (s jobService) check(ctx context.Context, name string, file []byte) (j *job
 		return nil, lacking, nil
 	}
 	warnings, err = s.o.Coordinator.Check(ctx, j)
-	warnings = slices.Concat(j.Warnings(), lacking, warnings)
+	warnings = slices.Concat(j.Warnings(), lacking, s.unwritable(j), warnings)
 	if err != nil {
 		return nil, []string{name + ": " + err.Error()}, warnings
 	}

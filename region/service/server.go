@@ -57,7 +57,9 @@ type Options struct {
 	Coordinator *coordinator.Coordinator
 	// Functions returns why this node can't call a job's function, or nil. Without it no job has one.
 	Functions func(context.Context, *job.Process) error
-	Carrier   *carrier.Carrier
+	// Targets returns why this node can't write to a sink, or nil. It may be nil.
+	Targets func(job.Sink) error
+	Carrier *carrier.Carrier
 	// Blank is called with the name of a node that holds no data of the region, or "". It reports whether this node holds
 	// some.
 	Blank func(node string) (holds bool)

@@ -61,6 +61,7 @@ func topics(jobs []jobFile) []string {
 			out = append(out, in.Topic)
 		}
 		out = append(out, f.job.Emit.Topics()...)
+		out = append(out, f.job.Emit.DeadLetters()...)
 		if f.job.Pipe != nil {
 			out = append(out, f.job.Pipe.To)
 		}

@@ -36,7 +36,7 @@ func (d *Deployment) nodeConfig(r *regionLayout, n nodeLayout) config.Config {
 		Raft:        config.Raft{LogBytes: d.options.LogBytes},
 		Store:       config.Store{Cache: storeCache, Table: storeTable},
 		Peers:       config.Peers{Fixed: true}, // otherwise nodes could bypass the links, and a cut would have no effect
-		Checkpoints: config.Checkpoints{URL: d.options.Checkpoints}, Processors: d.options.Processors,
+		Checkpoints: config.Checkpoints{URL: d.options.Checkpoints}, Processors: d.options.Processors, Targets: d.options.Targets,
 	}
 	if c.Memory = d.options.Memory; c.Memory != 0 { // the sizes follow from it
 		c.Worker.Memory, c.Store = 0, config.Store{}
@@ -86,6 +86,13 @@ func (d *Deployment) writeConfig(r *regionLayout, n nodeLayout) (string, error) 
 	}
 	if err := c.Validate(); err != nil {
 		return "", fmt.Errorf("configure %s: %w", n.ID, err)
+	}
+	for _, f := range c.Targets.Files {
+		if filepath.IsAbs(f.URL) {
+			if err := os.MkdirAll(f.URL, 0o755); err != nil {
+				return "", fmt.Errorf("create the folder of target %s: %w", f.Name, err)
+			}
+		}
 	}
 	text, err := yaml.Marshal(c)
 	if err != nil {

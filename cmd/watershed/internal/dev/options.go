@@ -49,6 +49,8 @@ type Options struct {
 	Memory config.Size
 	// SchemaRegistries are those of the regions; one that names no region is that of all others.
 	SchemaRegistries []config.SchemaRegistry
+	// Targets are where jobs may send rows, beside Kafka. Folders that are missing are created.
+	Targets config.Targets
 	// LogBytes is how much of a shard's Raft log is kept for nodes that lag behind. Default: DefaultLogBytes
 	LogBytes config.Size
 	// FlushInterval is how long records gather before a worker sends them on. Default: the node's default.

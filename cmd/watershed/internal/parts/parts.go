@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/link"
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/remote"
 	"github.com/watershed-db/watershed/processor/worker"
 	"github.com/watershed-db/watershed/region"
@@ -23,6 +24,7 @@ type Node struct {
 	config     config.Config
 	kafka      *cluster
 	sinks      sinks
+	rejects    *emit.Rejects
 	processors remote.Set
 	catalogs   Catalogs
 	router     atomic.Pointer[router.Router] // set when the node runs
@@ -37,7 +39,8 @@ func New(c config.Config, logger hclog.Logger) *Node {
 		logger.Error("a schema registry can't be used; sources that need it wait", "error", err)
 	}
 	n.kafka.schemas = n.catalogs[c.RegionID()]
-	n.sinks = openers(c, n.kafka, logger.Named("sink"))
+	n.rejects = emit.NewRejects(logger.Named("sink"))
+	n.sinks = openers(c, n.kafka, n.rejects)
 	return n
 }
 
@@ -63,6 +66,7 @@ func (n *Node) Close() {
 // work connects to the cluster and runs the worker.
 func (n *Node) work(ctx context.Context, env *region.Env) error {
 	n.router.Store(env.Router)
+	env.Registerer.MustRegister(n.rejects)
 	if err := n.kafka.connect(ctx); err != nil {
 		return nil // ctx has ended
 	}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/hashicorp/go-hclog"
-
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/config"
@@ -15,9 +13,12 @@ import (
 type sinks map[string]emit.Opener
 
 // openers returns the openers of a node. None of them connects before it opens an outlet.
-func openers(_ config.Config, kafka *cluster, _ hclog.Logger) sinks {
+func openers(c config.Config, kafka *cluster, rejects *emit.Rejects) sinks {
 	return sinks{
 		job.KafkaKind: kafka,
+		"postgres":    postgresOpener(c.Targets, rejects),
+		"files":       filesOpener(c.Targets, rejects),
+		"webhook":     webhookOpener(c.Targets, kafka, rejects),
 	}
 }
 

@@ -1,0 +1,155 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/jepsen/postgres"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/emit/files"
+	pgoutlet "github.com/watershed-db/watershed/processor/emit/postgres"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+const outletJob = `{name: rides, sources: [{topic: rides, format: json, time: ts, key: {cell: "geohash(lat, lon, 6)"},
+  aggregates: {rides: count(), drivers: distinct(driver), mean: avg(fare)}}], window: {tumbling: 1m}, emit: {sinks: [%s]}}`
+
+// perWrite is how many rows emission gives an outlet at once.
+const perWrite = 1000
+
+// contest is an outlet, and the client library alone writing the same rows to the same server or disk.
+type contest struct {
+	name, sink string
+	opener     emit.Opener
+	alone      func(ctx context.Context, batch []plainRow) error
+}
+
+// measureOutlets writes batches of rows to PostgreSQL and Parquet, through outlets and through their client libraries alone, in turn.
+func measureOutlets(ctx context.Context, args []string) error {
+	f := flags("outlets")
+	rows := f.Int("rows", 10_000, "rows in a batch")
+	batches := f.Int("batches", 20, "batches in a round")
+	rounds := f.Int("rounds", 5, "rounds")
+	_ = f.Parse(args)
+	if min(*rows, *batches, *rounds) < 1 {
+		return errors.New("rows, batches and rounds must be 1 or more")
+	}
+	fmt.Println("| sink | outlet, k rows/s | library alone, k rows/s | ratio | outlet, CPU ns a row | library alone, CPU ns a row |\n|---|---|---|---|---|---|")
+	run := func(c contest) error { return c.run(ctx, *rows, *batches, *rounds) }
+	err := errors.Join(withPostgres(ctx, run), withFolder(run))
+	fmt.Println("\nload:", load())
+	return err
+}
+
+func withPostgres(ctx context.Context, run func(contest) error) error {
+	server, err := postgres.Start(ctx)
+	if err != nil {
+		return err
+	}
+	defer server.Close()
+	if err := os.Setenv("BENCH_DSN", server.DSN()); err != nil {
+		return err
+	}
+	alone, err := newPostgresAlone(ctx, server.DSN())
+	if err != nil {
+		return err
+	}
+	defer alone.Close(ctx)
+	opener := pgoutlet.New(nil, emit.NewRejects(hclog.Default()))
+	return run(contest{"PostgreSQL, upsert", "{postgres: {dsn: 'env:BENCH_DSN', table: rides}}", opener, alone.write})
+}
+
+func withFolder(run func(contest) error) error {
+	dir, err := os.MkdirTemp("", "bench-outlets")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	opener := files.New(map[string]string{"lake": dir}, emit.NewRejects(hclog.Default()))
+	return run(contest{"Parquet, in a folder", "{files: {target: lake}}", opener, parquetAlone(dir).write})
+}
+
+// cost adds up the time that something takes, and this process's processor time meanwhile.
+type cost struct{ wall, cpu time.Duration }
+
+func (c *cost) add(do func() error) error {
+	used := func() time.Duration {
+		var u syscall.Rusage
+		_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // fails only for other arguments
+		return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+	}
+	began, before := time.Now(), used()
+	err := do()
+	c.wall, c.cpu = c.wall+time.Since(began), c.cpu+used()-before
+	return err
+}
+
+// run prints a line of the table. The two take turns batch by batch, so that both meet the same machine.
+func (c contest) run(ctx context.Context, rows, batches, rounds int) error {
+	j, err := job.Parse("bench.yaml", fmt.Appendf(nil, outletJob, c.sink))
+	if err != nil {
+		return err
+	}
+	o, err := c.opener.Open(ctx, emit.Spec{Deployment: "bench", Region: "a", Job: j, Epoch: plainEpoch, Sinks: j.Emit.Sinks})
+	if err != nil {
+		return err
+	}
+	defer o.Close()
+	var columns [5][]float64
+	for round := range rounds {
+		var ours, theirs cost
+		for n := round * batches; n < (round+1)*batches; n++ {
+			plain, typed := windowOfRows(n, rows)
+			turns := []func() error{
+				func() error { return ours.add(func() error { return sendBatch(ctx, o, typed, n) }) },
+				func() error { return theirs.add(func() error { return c.alone(ctx, plain) }) },
+			}
+			if err := errors.Join(turns[n%2](), turns[1-n%2]()); err != nil {
+				return fmt.Errorf("%s: %w", c.name, err)
+			}
+		}
+		all := float64(rows * batches)
+		for i, x := range []float64{all / ours.wall.Seconds() / 1e3, all / theirs.wall.Seconds() / 1e3, theirs.wall.Seconds() / ours.wall.Seconds(),
+			float64(ours.cpu) / all, float64(theirs.cpu) / all} {
+			columns[i] = append(columns[i], x)
+		}
+	}
+	fmt.Printf("| %s |", c.name)
+	for i, xs := range columns {
+		s, digits := spreadOf(xs), [...]int{0, 0, 2, 0, 0}[i]
+		fmt.Printf(" %.*f (%.*f-%.*f) |", digits, s.median, digits, s.min, digits, s.max)
+	}
+	fmt.Println()
+	return nil
+}
+
+func sendBatch(ctx context.Context, o emit.Outlet, rows []job.Row, n int) error {
+	for part := range slices.Chunk(rows, perWrite) {
+		if err := o.Write(ctx, part); err != nil {
+			return err
+		}
+	}
+	return o.Commit(ctx, fmt.Sprint(n))
+}
+
+// windowOfRows returns the rows of the nth minute: as a program of its own would hold them, and as an outlet gets them.
+func windowOfRows(n, rows int) (plain []plainRow, typed []job.Row) {
+	start := time.Date(2026, 6, 1, 0, n, 0, 0, time.UTC)
+	for i := range int64(rows) {
+		p := plainRow{Start: start, End: start.Add(time.Minute), Cell: fmt.Sprintf("d%05x", i), Rides: 1 + i%97, Drivers: 1 + i%13,
+			Mean: float64(i*7919%10007) / 7, Revision: 1 + i%97, Complete: true, Epoch: plainEpoch, Generation: plainGeneration}
+		key := crdt.Text(p.Cell)
+		plain = append(plain, p)
+		typed = append(typed, job.Row{Start: p.Start.UnixMilli(), End: p.End.UnixMilli(), Key: key.AppendKey(nil), KeyValues: []crdt.Value{key},
+			Values: []crdt.Value{crdt.Int(p.Rides), crdt.Int(p.Drivers), crdt.Float(p.Mean)}, Revision: uint64(p.Revision), Complete: true})
+	}
+	return plain, typed
+}

@@ -1,0 +1,206 @@
+package files
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/region/checkpoint/objects"
+)
+
+// lockWithin bounds the wait for another process that replaces the same file.
+const lockWithin = 30 * time.Second
+
+// folder is a store in a file system, by its absolute path. What its methods have written is on the disk when they return.
+type folder string
+
+func (f folder) path(key string) string { return filepath.Join(string(f), filepath.FromSlash(key)) }
+
+// check refuses a folder that is missing. It is never created: it may be a file system that is not mounted.
+func (f folder) check() error {
+	info, err := os.Stat(string(f))
+	if err == nil && !info.IsDir() {
+		err = fmt.Errorf("%s is a file", string(f))
+	}
+	if err != nil {
+		return fmt.Errorf("the target's folder must exist: %w", err)
+	}
+	return nil
+}
+
+// ensure creates a folder below this one, and those between them.
+func (f folder) ensure(dir string) error {
+	if dir == filepath.Clean(string(f)) {
+		return f.check()
+	}
+	if _, err := os.Stat(dir); err == nil {
+		return nil
+	}
+	if err := f.ensure(filepath.Dir(dir)); err != nil {
+		return err
+	}
+	if err := os.Mkdir(dir, 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return syncFolder(filepath.Dir(dir))
+}
+
+func syncFolder(dir string) error {
+	d, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.Sync(), d.Close())
+}
+
+func tagOf(body []byte) objects.Tag {
+	sum := sha256.Sum256(body)
+	return objects.Tag(sum[:])
+}
+
+// Get implements store.
+func (f folder) Get(_ context.Context, key string, max int) ([]byte, objects.Tag, error) {
+	file, err := os.Open(f.path(key))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, "", fmt.Errorf("read %s: %w", key, objects.ErrNotFound)
+	}
+	if err != nil {
+		return nil, "", err
+	}
+	defer file.Close()
+	body, err := io.ReadAll(io.LimitReader(file, int64(max)+1))
+	if err == nil && len(body) > max {
+		err = fmt.Errorf("read %s: %w", key, objects.ErrTooBig)
+	}
+	return body, tagOf(body), err
+}
+
+// Create implements store.
+func (f folder) Create(ctx context.Context, key string, body []byte) (objects.Tag, error) {
+	return f.Replace(ctx, key, body, "")
+}
+
+// Replace implements store. The empty tag stands for no file.
+func (f folder) Replace(ctx context.Context, key string, body []byte, old objects.Tag) (objects.Tag, error) {
+	path := f.path(key)
+	if err := f.ensure(filepath.Dir(path)); err != nil {
+		return "", err
+	}
+	lock, err := lockFile(ctx, path+".lock")
+	if err != nil {
+		return "", err
+	}
+	defer lock.Close()
+	_, tag, err := f.Get(ctx, key, maxHead)
+	if err != nil && !errors.Is(err, objects.ErrNotFound) {
+		return "", err
+	}
+	if tag != old {
+		return "", fmt.Errorf("write %s: %w", key, objects.ErrExists)
+	}
+	if err := writeFile(path+".new", bytes.NewReader(body)); err != nil {
+		return "", err
+	}
+	if err := os.Rename(path+".new", path); err != nil {
+		return "", err
+	}
+	return tagOf(body), syncFolder(filepath.Dir(path))
+}
+
+// lockFile locks a file until it is closed, or the process ends.
+func lockFile(ctx context.Context, path string) (*os.File, error) {
+	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o666)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, lockWithin)
+	defer cancel()
+	for {
+		err := unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+		if err == nil {
+			return file, nil
+		}
+		if !errors.Is(err, unix.EWOULDBLOCK) || !clock.Sleep(ctx, 5*time.Millisecond) {
+			return nil, errors.Join(fmt.Errorf("lock %s: %w", path, err), file.Close())
+		}
+	}
+}
+
+func writeFile(path string, content io.Reader) error {
+	file, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	if _, err = io.Copy(file, content); err == nil {
+		err = file.Sync()
+	}
+	if err = errors.Join(err, file.Close()); err != nil {
+		_ = os.Remove(path) // it may be what fills the disk
+	}
+	return err
+}
+
+// Upload implements store. Unlike in a bucket, half a file can be seen: it is for staged files alone.
+func (f folder) Upload(_ context.Context, key string, body io.ReaderAt, size int64) error {
+	path := f.path(key)
+	if err := f.ensure(filepath.Dir(path)); err != nil {
+		return err
+	}
+	if err := writeFile(path, io.NewSectionReader(body, 0, size)); err != nil {
+		return err
+	}
+	return syncFolder(filepath.Dir(path))
+}
+
+// Move implements store.
+func (f folder) Move(_ context.Context, from, to string) error {
+	dir := filepath.Dir(f.path(to))
+	if err := f.ensure(dir); err != nil {
+		return err
+	}
+	err := os.Rename(f.path(from), f.path(to))
+	if err != nil {
+		if _, gone := os.Lstat(f.path(from)); !errors.Is(gone, fs.ErrNotExist) {
+			return err
+		}
+		err = fmt.Errorf("move %s: %w", from, objects.ErrNotFound)
+	}
+	if err := syncFolder(dir); err != nil { // also after a move by a process that was killed before this
+		return err
+	}
+	return err
+}
+
+// List implements store.
+func (f folder) List(_ context.Context, prefix string, each func(objects.Info) bool) error {
+	entries, err := os.ReadDir(f.path(prefix))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for _, e := range entries {
+		if !each(objects.Info{Key: prefix + e.Name()}) {
+			break
+		}
+	}
+	return nil
+}
+
+// Delete implements store.
+func (f folder) Delete(_ context.Context, keys []string) error {
+	for _, key := range keys {
+		if err := os.Remove(f.path(key)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,143 @@
+package files
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/region/checkpoint/objects"
+)
+
+// headVersion is the version of heads, schemas and manifests.
+const headVersion = 1
+
+// maxHead bounds what is read of a head or a schema, in bytes.
+const maxHead = 64 << 20
+
+// atOnce bounds the requests that an outlet has under way.
+const atOnce = 8
+
+// head is what a target keeps for one generation and shard. It changes only by conditional writes.
+type head struct {
+	Version int `json:"version"`
+	// Epoch is the highest one that an outlet was opened under.
+	Epoch   uint64            `json:"epoch"`
+	Regions map[string]writer `json:"regions"`
+	// Moves are those of the last batch, which may be unfinished. The last one is the manifest's.
+	Moves []move `json:"moves,omitempty"`
+}
+
+// writer is a region's part of a head.
+type writer struct {
+	Token  string  `json:"token"` // of the only outlet that may commit
+	Cursor *string `json:"cursor,omitempty"`
+}
+
+// move takes a staged file to its place. Both lie below the sink's path.
+type move struct {
+	From string `json:"from"`
+	To   string `json:"to"`
+}
+
+func parseHead(body []byte) (h head, err error) {
+	if err := json.Unmarshal(body, &h); err != nil {
+		return h, fmt.Errorf("%w: %w", objects.ErrDamaged, err)
+	}
+	if h.Version != headVersion {
+		return h, fmt.Errorf("has version %d, and this build knows %d", h.Version, headVersion)
+	}
+	for _, m := range h.Moves {
+		if !fs.ValidPath(m.From) || !fs.ValidPath(m.To) {
+			return h, fmt.Errorf("%w: it names a file outside the sink's path", objects.ErrDamaged)
+		}
+	}
+	return h, nil
+}
+
+func (o *outlet) headKey() string { return o.key("_watershed/heads/" + o.spec.ID() + ".json") }
+
+// load reads the head, and finishes its moves.
+func (o *outlet) load(ctx context.Context) error {
+	body, tag, err := o.store.Get(ctx, o.headKey(), maxHead)
+	if errors.Is(err, objects.ErrNotFound) {
+		o.head, o.tag = head{Version: headVersion}, ""
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	h, err := parseHead(body)
+	if err != nil {
+		return fmt.Errorf("%s %w", o.headKey(), err)
+	}
+	if o.head, o.tag = h, tag; mutant.On("files-left-staged") {
+		return nil
+	}
+	return o.finish(ctx)
+}
+
+// finish moves the files of the last batch to their places. Any number of outlets may do so at once: a file that is no longer
+// staged has been moved.
+func (o *outlet) finish(ctx context.Context) error {
+	moves := o.head.Moves
+	if len(moves) == 0 {
+		return nil
+	}
+	do := func(m move) error {
+		if err := o.store.Move(ctx, o.key(m.From), o.key(m.To)); !errors.Is(err, objects.ErrNotFound) {
+			return err
+		}
+		return nil
+	}
+	var g errgroup.Group
+	g.SetLimit(atOnce)
+	for _, m := range moves[:len(moves)-1] {
+		g.Go(func() error { return do(m) })
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	return do(moves[len(moves)-1])
+}
+
+// maxConflicts bounds how often one update begins again because another outlet was faster.
+const maxConflicts = 16
+
+// update replaces the head by what change makes of it. change gets a head whose moves are finished, and is called again if
+// another outlet has replaced that one.
+func (o *outlet) update(ctx context.Context, change func(*head) error) error {
+	for range maxConflicts {
+		next := head{Version: headVersion, Epoch: o.head.Epoch, Regions: map[string]writer{}}
+		maps.Copy(next.Regions, o.head.Regions)
+		if err := change(&next); err != nil {
+			return err
+		}
+		body, err := json.Marshal(next)
+		if err != nil {
+			return err
+		}
+		var tag objects.Tag
+		if o.tag == "" {
+			tag, err = o.store.Create(ctx, o.headKey(), body)
+		} else {
+			tag, err = o.store.Replace(ctx, o.headKey(), body, o.tag)
+		}
+		if err == nil {
+			o.head, o.tag = next, tag
+			return o.finish(ctx)
+		}
+		if !errors.Is(err, objects.ErrExists) {
+			return err
+		}
+		if err := o.load(ctx); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("others have changed %s %d times in a row", o.headKey(), maxConflicts)
+}

@@ -1,0 +1,118 @@
+package files
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/checkpoint/objects"
+)
+
+// schema is what all files below a path have in common, so that they can be read as one table.
+type schema struct {
+	Version int      `json:"version"`
+	Format  string   `json:"format"`  // also the files' extension
+	Columns []column `json:"columns"` // of the key, then of the values
+}
+
+type column struct {
+	Name string `json:"name"`
+	Type string `json:"type,omitempty"` // one of job.FileTypes; JSON Lines have none
+}
+
+func (s schema) String() string {
+	var columns []string
+	for _, c := range s.Columns {
+		columns = append(columns, strings.TrimSpace(c.Name+" "+c.Type))
+	}
+	return s.Format + " with " + strings.Join(columns, ", ")
+}
+
+// layout says how an outlet's rows become files.
+type layout struct {
+	schema
+	spec emit.Spec
+}
+
+func newLayout(spec emit.Spec, sink job.FilesSink) *layout {
+	l := &layout{spec: spec, schema: schema{Version: headVersion, Format: "jsonl"}}
+	keys := spec.Job.KeyColumns()
+	for i, c := range slices.Concat(keys, spec.Job.ValueColumns()) {
+		l.Columns = append(l.Columns, column{Name: c.Name})
+		if sink.Parquet {
+			l.Format, l.Columns[i].Type = "parquet", cmp.Or(sink.Types[c.Name], typeOf(c.Type, i < len(keys)))
+		}
+	}
+	return l
+}
+
+// typeOf returns the type of a column that the sink does not declare. Keys are looked up, so one of no known type is text. A
+// value of no known type is JSON, which keeps numbers apart from texts.
+func typeOf(t job.RowType, key bool) string {
+	switch {
+	case t == job.RowBool:
+		return "bool"
+	case t == job.RowInt:
+		return "int"
+	case t == job.RowFloat || t == job.RowNumber:
+		return "float"
+	case t == job.RowText || key:
+		return "text"
+	}
+	return "json"
+}
+
+// agree stores the schema for a path that has none, and fails with emit.ErrShape if the path has another one.
+func (l *layout) agree(ctx context.Context, s store, key string) error {
+	body, _, err := s.Get(ctx, key, maxHead)
+	if errors.Is(err, objects.ErrNotFound) {
+		if body, err = json.Marshal(l.schema); err != nil {
+			return err
+		}
+		if _, err = s.Create(ctx, key, body); errors.Is(err, objects.ErrExists) {
+			body, _, err = s.Get(ctx, key, maxHead)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	var there schema
+	if err := json.Unmarshal(body, &there); err != nil {
+		return fmt.Errorf("%s %w: %w", key, objects.ErrDamaged, err)
+	}
+	if there.Version != headVersion {
+		return fmt.Errorf("%s has version %d, and this build knows %d", key, there.Version, headVersion)
+	}
+	if there.Format != l.Format || !slices.Equal(there.Columns, l.Columns) {
+		return fmt.Errorf("%w: %s says %s, and the job writes %s; give the sink another path", emit.ErrShape, key, there, l.schema)
+	}
+	return nil
+}
+
+// content returns an empty file.
+func (l *layout) content() content {
+	if l.Format == "parquet" {
+		return newTable(l)
+	}
+	return &lines{spec: &l.spec}
+}
+
+// lines is a file of JSON Lines.
+type lines struct {
+	spec *emit.Spec
+	text []byte
+}
+
+func (l *lines) add(row *job.Row) (int, error) {
+	before := len(l.text)
+	l.text = append(l.spec.AppendRanked(l.text, row), '\n')
+	return len(l.text) - before, nil
+}
+
+func (l *lines) encode() ([]byte, error) { return l.text, nil }

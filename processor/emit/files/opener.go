@@ -1,0 +1,114 @@
+// Package files writes rows as Parquet or JSON Lines, to a folder or to a bucket of an S3 store.
+//
+// A batch is written in three steps. Its files are staged under names that readers pass over. One conditional write of the
+// shard's head commits them together with the cursor. Then they are moved to their places, the manifest last. Whoever reads a
+// head first finishes its moves. So a file that a reader finds is whole, committed, and there once.
+package files
+
+import (
+	"context"
+	"errors"
+	"io"
+	"path/filepath"
+	"sync"
+
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/checkpoint/objects"
+)
+
+// store is what an outlet needs of a target. The methods are those of objects.S3, with its errors.
+type store interface {
+	Get(ctx context.Context, key string, max int) ([]byte, objects.Tag, error)
+	Create(ctx context.Context, key string, body []byte) (objects.Tag, error)
+	Replace(ctx context.Context, key string, body []byte, tag objects.Tag) (objects.Tag, error)
+	Upload(ctx context.Context, key string, body io.ReaderAt, size int64) error
+	Move(ctx context.Context, from, to string) error
+	// List is asked only for prefixes that end with a slash, and have no slash in the keys behind them.
+	List(ctx context.Context, prefix string, each func(objects.Info) bool) error
+	Delete(ctx context.Context, keys []string) error
+}
+
+// Opener opens the outlets of a node. It is safe for concurrent use.
+type Opener struct {
+	targets map[string]string
+	rejects *emit.Rejects
+
+	mu      sync.Mutex
+	buckets map[string]*objects.S3 // by URL
+}
+
+// New returns an opener. targets maps names to absolute paths, and to what objects.ParseLocation reads.
+func New(targets map[string]string, rejects *emit.Rejects) *Opener {
+	return &Opener{targets: targets, rejects: rejects, buckets: map[string]*objects.S3{}}
+}
+
+// Check implements emit.Checker.
+func (o *Opener) Check(sink job.Sink) error {
+	url, err := emit.Lookup(o.targets, sink.Kind(), sink.(job.FilesSink).Store)
+	if err == nil && filepath.IsAbs(url) {
+		err = folder(url).check()
+	}
+	return err
+}
+
+// Open implements emit.Opener.
+func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
+	sink := spec.Sinks[0].(job.FilesSink)
+	s, err := o.store(ctx, sink)
+	if err != nil {
+		return nil, err
+	}
+	out := newOutlet(s, spec, o.rejects)
+	if err := out.open(ctx); err != nil {
+		if errors.Is(err, objects.ErrCredentials) {
+			o.forget(sink)
+		}
+		return nil, err
+	}
+	return out, nil
+}
+
+// forget drops a bucket's client. It signs with what it has derived from a secret for as long as the access key stays the same.
+func (o *Opener) forget(sink job.FilesSink) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	url := o.targets[sink.Store]
+	if bucket := o.buckets[url]; bucket != nil {
+		bucket.Close()
+		delete(o.buckets, url)
+	}
+}
+
+func (o *Opener) store(ctx context.Context, sink job.FilesSink) (store, error) {
+	if err := o.Check(sink); err != nil {
+		return nil, err
+	}
+	url := o.targets[sink.Store]
+	if filepath.IsAbs(url) {
+		return folder(url), nil
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.buckets[url] == nil {
+		at, err := objects.ParseLocation(url)
+		if err != nil {
+			return nil, err
+		}
+		bucket, err := objects.Open(ctx, objects.Options{Location: at, PartBytes: 2 * maxGathered})
+		if err != nil {
+			return nil, err
+		}
+		o.buckets[url] = bucket
+	}
+	return o.buckets[url], nil
+}
+
+// Close closes idle connections.
+func (o *Opener) Close() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, bucket := range o.buckets {
+		bucket.Close()
+	}
+}

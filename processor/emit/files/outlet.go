@@ -1,0 +1,284 @@
+package files
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/checkpoint/objects"
+)
+
+// maxGathered is about how many bytes of rows an outlet holds. With more, it stages files before the batch ends.
+const maxGathered = 16 << 20
+
+// rejectedFolder holds the rows that don't fit the types of their columns.
+const rejectedFolder = "_rejected"
+
+// content gathers the rows of one file.
+type content interface {
+	// add adds a row and returns about how much memory it takes. If the row does not fit, it says why and adds nothing.
+	add(row *job.Row) (size int, err error)
+	// encode returns the file.
+	encode() ([]byte, error)
+}
+
+// pending is a file that is not staged yet.
+type pending struct {
+	content
+	rows int
+}
+
+// manifest lists the files of a batch. It appears when all of them are in their places.
+type manifest struct {
+	Version    int     `json:"version"`
+	Job        string  `json:"job"`
+	Generation string  `json:"generation"`
+	Region     string  `json:"region"`
+	Shard      uint32  `json:"shard"`
+	Epoch      uint64  `json:"epoch"`
+	Files      []entry `json:"files"`
+}
+
+type entry struct {
+	Path  string `json:"path"` // below the sink's path
+	Rows  int    `json:"rows"`
+	Bytes int    `json:"bytes"`
+}
+
+// outlet writes the rows of one generation and shard.
+type outlet struct {
+	store   store
+	spec    emit.Spec
+	sink    job.FilesSink
+	rejects *emit.Rejects
+	layout  *layout
+	token   string
+	named   int // how many files it has named
+
+	head head        // as it was last read or written
+	tag  objects.Tag // of that head; "" if there is none
+
+	batch
+}
+
+// batch is what was written since the last commit.
+type batch struct {
+	hours    map[int64]*pending // by the hour of the rows' window start
+	gathered int                // bytes in hours and aside
+	aside    []byte             // rejected rows that are not staged yet
+	rejected int
+	reason   string // for the last rejected row
+	moves    []move
+	files    []entry
+}
+
+func newOutlet(s store, spec emit.Spec, rejects *emit.Rejects) *outlet {
+	sink := spec.Sinks[0].(job.FilesSink)
+	return &outlet{store: s, spec: spec, sink: sink, rejects: rejects, layout: newLayout(spec, sink), token: strings.ToLower(rand.Text()[:16])}
+}
+
+func (o *outlet) key(below string) string { return o.sink.Path + "/" + below }
+
+// staging is the folder of the region's staged files. They have no extension, so that no pattern for data files matches them.
+func (o *outlet) staging() string {
+	return "_watershed/staged/" + o.spec.ID() + "/" + o.spec.Region + "/"
+}
+
+// heed refuses an epoch below the head's, and raises the head's.
+func (o *outlet) heed(h *head) error {
+	if o.spec.Epoch == 0 || o.spec.Job.Emit.EveryRegion {
+		return nil
+	}
+	if h.Epoch > o.spec.Epoch {
+		return &emit.EpochError{Epoch: h.Epoch}
+	}
+	h.Epoch = o.spec.Epoch
+	return nil
+}
+
+// open takes the right to write, and removes what earlier outlets have staged and not committed.
+func (o *outlet) open(ctx context.Context) error {
+	if o.spec.Epoch != 0 {
+		if err := o.layout.agree(ctx, o.store, o.key("_watershed/schema.json")); err != nil {
+			return err
+		}
+	}
+	// The list comes first. Afterwards it could have files of a later outlet, which that one is about to commit.
+	var left []string
+	err := o.store.List(ctx, o.key(o.staging()), func(i objects.Info) bool {
+		left = append(left, i.Key)
+		return true
+	})
+	if err != nil {
+		return err
+	}
+	if err := o.load(ctx); err != nil {
+		return err
+	}
+	err = o.update(ctx, func(h *head) error {
+		h.Regions[o.spec.Region] = writer{Token: o.token, Cursor: h.Regions[o.spec.Region].Cursor}
+		return o.heed(h)
+	})
+	if err != nil {
+		return err
+	}
+	return o.store.Delete(ctx, left)
+}
+
+// Gather implements emit.Paced.
+func (o *outlet) Gather() time.Duration { return time.Duration(o.sink.Every) * time.Millisecond }
+
+// Cursors implements emit.Outlet.
+func (o *outlet) Cursors(context.Context) ([]string, error) {
+	if c := o.head.Regions[o.spec.Region].Cursor; c != nil {
+		return []string{*c}, nil
+	}
+	return nil, nil
+}
+
+// noHour stands for the hour of rows without a window.
+const noHour = -1
+
+func hourOf(row *job.Row) int64 {
+	if row.Global() {
+		return noHour
+	}
+	start, _ := row.Bounds()
+	return start.Truncate(time.Hour).Unix()
+}
+
+// partition returns the folder of an hour, named as Hive names partitions. Rows without a window have none.
+func partition(hour int64) string {
+	if hour == noHour {
+		return ""
+	}
+	t := time.Unix(hour, 0).UTC()
+	return fmt.Sprintf("window_day=%s/window_hour=%02d", t.Format(time.DateOnly), t.Hour())
+}
+
+// Write implements emit.Outlet.
+func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
+	var file *pending
+	for i := range rows {
+		row := &rows[i]
+		if file == nil || row.Start != rows[i-1].Start {
+			file = o.fileOf(hourOf(row))
+		}
+		if size, err := file.add(row); err != nil {
+			o.reject(row, err)
+		} else {
+			file.rows, o.gathered = file.rows+1, o.gathered+size
+		}
+		if o.gathered >= maxGathered {
+			if err := o.stage(ctx); err != nil {
+				return err
+			}
+			file = nil
+		}
+	}
+	return nil
+}
+
+func (o *outlet) fileOf(hour int64) *pending {
+	if o.hours == nil {
+		o.hours = map[int64]*pending{}
+	}
+	if o.hours[hour] == nil {
+		o.hours[hour] = &pending{content: o.layout.content()}
+	}
+	return o.hours[hour]
+}
+
+// reject puts a row aside, to be committed with the batch.
+func (o *outlet) reject(row *job.Row, why error) {
+	before := len(o.aside)
+	o.rejected, o.reason = o.rejected+1, why.Error()
+	reason, _ := json.Marshal(o.reason) // a string always has a JSON form
+	o.aside = fmt.Appendf(o.aside, `{"reason":%s,"row":%s}`+"\n", reason, o.spec.AppendRanked(nil, row))
+	o.gathered += len(o.aside) - before
+}
+
+// name names a new file in a folder, and notes its move.
+func (o *outlet) name(folder, extension string) move {
+	o.named++
+	name := fmt.Sprintf("%d-%s-%06d", o.spec.Shard, o.token, o.named)
+	m := move{From: o.staging() + name, To: path.Join(folder, name+extension)}
+	o.moves = append(o.moves, m)
+	return m
+}
+
+func (o *outlet) upload(ctx context.Context, m move, body []byte) error {
+	return o.store.Upload(ctx, o.key(m.From), bytes.NewReader(body), int64(len(body)))
+}
+
+// stage writes the gathered rows to staged files.
+func (o *outlet) stage(ctx context.Context) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(atOnce)
+	for _, hour := range slices.Sorted(maps.Keys(o.hours)) {
+		file := o.hours[hour]
+		if file.rows == 0 {
+			continue
+		}
+		body, err := file.encode()
+		if err != nil {
+			return errors.Join(err, g.Wait())
+		}
+		m := o.name(partition(hour), "."+o.layout.Format)
+		o.files = append(o.files, entry{m.To, file.rows, len(body)})
+		g.Go(func() error { return o.upload(ctx, m, body) })
+	}
+	if aside := o.aside; len(aside) > 0 {
+		m := o.name(rejectedFolder, ".jsonl")
+		g.Go(func() error { return o.upload(ctx, m, aside) })
+	}
+	o.hours, o.aside, o.gathered = nil, nil, 0
+	return g.Wait()
+}
+
+// Commit implements emit.Outlet.
+func (o *outlet) Commit(ctx context.Context, cursor string) error {
+	if err := o.stage(ctx); err != nil {
+		return err
+	}
+	if len(o.files) > 0 {
+		body, err := json.Marshal(manifest{headVersion, o.spec.Job.Name, o.spec.Life(), o.spec.Region, o.spec.Shard, o.spec.Epoch, o.files})
+		if err == nil {
+			err = o.upload(ctx, o.name("_manifests", ".json"), append(body, '\n'))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	err := o.update(ctx, func(h *head) error {
+		if err := o.heed(h); err != nil {
+			return err
+		}
+		if h.Regions[o.spec.Region].Token != o.token {
+			return fmt.Errorf("%w: %s has another outlet's token", emit.ErrFenced, o.headKey())
+		}
+		h.Regions[o.spec.Region], h.Moves = writer{Token: o.token, Cursor: &cursor}, o.moves
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	o.rejects.Add(o.spec, o.rejected, o.sink.Target()+"/"+rejectedFolder, o.reason)
+	o.batch = batch{}
+	return nil
+}
+
+// Close implements emit.Outlet. Staged files stay, since a commit that failed may stand: the next outlet moves or removes them.
+func (o *outlet) Close() { o.batch = batch{} }

@@ -1,0 +1,176 @@
+// Package postgres writes rows to a table of a PostgreSQL database, each batch in one transaction with its cursor.
+//
+// Beside the table stand two of Watershed's own: one for cursors (cursor.go), and one for rows that the table can't take
+// (outlet.go). Values travel as arrays of text that the server casts, so a table may use any type that reads them.
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+const (
+	// within bounds one step at the database, including the wait for a connection.
+	within = 30 * time.Second
+	// connections is how many a node has for one table, unless the DSN has pool_max_conns.
+	connections = 4
+)
+
+// Opener opens the outlets of a node. It is safe for concurrent use.
+type Opener struct {
+	targets map[string]kafka.Secret
+	rejects *emit.Rejects
+
+	mu    sync.Mutex
+	pools map[poolKey]*pool
+}
+
+// poolKey gives each table its own connections, so that one that is locked holds up no other. It has the DSN itself, so that
+// outlets that open after a secret has changed use the new one.
+type poolKey struct{ dsn, target string }
+
+type pool struct {
+	*pgxpool.Pool
+	key   poolKey
+	users int
+}
+
+// New returns an opener. targets maps the names of databases to the secrets that hold their DSNs.
+func New(targets map[string]kafka.Secret, rejects *emit.Rejects) *Opener {
+	return &Opener{targets: targets, rejects: rejects, pools: map[poolKey]*pool{}}
+}
+
+// Check returns why this node can't write to a sink, as far as it knows without asking the database.
+func (o *Opener) Check(sink job.Sink) error {
+	_, _, err := o.configure(sink.(job.PostgresSink))
+	return err
+}
+
+// Open implements emit.Opener.
+func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
+	sink := spec.Sinks[0].(job.PostgresSink)
+	p, err := o.acquire(sink)
+	if err != nil {
+		return nil, err
+	}
+	out := &outlet{opener: o, pool: p, spec: spec, sink: sink}
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	if err := out.open(ctx); err != nil {
+		out.Close()
+		return nil, explain(err)
+	}
+	return out, nil
+}
+
+// secret returns the name of the secret with a sink's DSN. A job may name an environment variable, since only the operator
+// sets those. It may not name any file: others than the operator may be able to write one, and so choose the host.
+func (o *Opener) secret(sink job.PostgresSink) (kafka.Secret, error) {
+	named := kafka.Secret(sink.DSN)
+	switch {
+	case sink.DSN == "":
+		return emit.Lookup(o.targets, sink.Kind(), sink.Database)
+	case strings.HasPrefix(sink.DSN, "env:"), slices.Contains(slices.Collect(maps.Values(o.targets)), named):
+		return named, nil
+	}
+	return "", fmt.Errorf("%s is not the dsn of any of targets.postgres in the node's configuration", named)
+}
+
+// dsnForm keeps other secrets from being taken for a DSN, and sent to a default host.
+var dsnForm = regexp.MustCompile(`^postgres(ql)?://|(^|\s)(host|service)\s*=`)
+
+// configure reads a sink's DSN anew. Its errors never repeat the DSN.
+func (o *Opener) configure(sink job.PostgresSink) (dsn string, c *pgxpool.Config, err error) {
+	secret, err := o.secret(sink)
+	if err != nil {
+		return "", nil, err
+	}
+	if dsn, err = secret.Resolve(); err != nil {
+		return "", nil, err
+	}
+	if dsnForm.MatchString(dsn) {
+		c, _ = pgxpool.ParseConfig(dsn)
+	}
+	if c == nil {
+		return "", nil, fmt.Errorf("%s holds no DSN such as postgres://USER:PASSWORD@HOST/DATABASE, or one whose files can't be read", secret)
+	}
+	if !strings.Contains(dsn, "pool_max_conns") {
+		c.MaxConns = connections
+	}
+	c.ConnConfig.ConnectTimeout = cmp.Or(c.ConnConfig.ConnectTimeout, 10*time.Second)
+	params := c.ConnConfig.RuntimeParams
+	params["application_name"], params["client_encoding"] = cmp.Or(params["application_name"], "watershed"), "UTF8"
+	return dsn, c, nil
+}
+
+func (o *Opener) acquire(sink job.PostgresSink) (*pool, error) {
+	dsn, c, err := o.configure(sink)
+	if err != nil {
+		return nil, err
+	}
+	key := poolKey{dsn, sink.Target()}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.pools[key] == nil {
+		p, err := pgxpool.NewWithConfig(context.Background(), c) // connects when it is asked for a connection
+		if err != nil {
+			return nil, err
+		}
+		o.pools[key] = &pool{Pool: p, key: key}
+	}
+	o.pools[key].users++
+	return o.pools[key], nil
+}
+
+func (o *Opener) release(p *pool) {
+	o.mu.Lock()
+	p.users--
+	last := p.users == 0
+	if last {
+		delete(o.pools, p.key)
+	}
+	o.mu.Unlock()
+	if last {
+		p.Close()
+	}
+}
+
+// advice says what to do about the server's errors, by SQLSTATE.
+var advice = map[string]string{
+	"25006": "name the primary in the DSN, or all hosts with target_session_attrs=read-write",
+	"28P01": "correct the secret; the node reads it again at each try",
+	"3F000": "create the schema",
+	"42501": "the role needs SELECT, INSERT, UPDATE and DELETE on the tables, and CREATE on the schema while they are missing",
+	"53100": "make room on the database's disk",
+	"53300": "raise max_connections, or lower pool_max_conns in the DSN",
+}
+
+// explain adds what to do to an error, and makes one line of it.
+func explain(err error) error {
+	var refusal *pgconn.PgError
+	var connect *pgconn.ConnectError
+	switch {
+	case errors.As(err, &refusal) && advice[refusal.Code] != "":
+		return fmt.Errorf("%w: %s", refusal, advice[refusal.Code])
+	case errors.As(err, &connect):
+		return errors.New(strings.Join(strings.Fields(err.Error()), " "))
+	case errors.Is(err, context.DeadlineExceeded):
+		return fmt.Errorf("the database has not answered within %v; is the table locked? (%w)", within, err)
+	}
+	return err
+}

@@ -1,0 +1,218 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// rejectedTable holds the rows that a table can't take, as JSON. The column is text, since jsonb refuses \u0000.
+const (
+	rejectedTable   = "watershed_rejected"
+	rejectedColumns = `rejected_at timestamptz NOT NULL DEFAULT now(), job text NOT NULL, sink text NOT NULL, reason text NOT NULL, content text NOT NULL`
+)
+
+// begin begins a transaction whose commit is durable whatever the server's default is, and that ends if its node falls silent.
+var begin = pgx.TxOptions{BeginQuery: `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '60s';
+	SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`}
+
+// briefly bounds what is done after a failure.
+const briefly = 2 * time.Second
+
+// outlet writes the rows of one generation and shard. It holds a connection only while a transaction is open.
+type outlet struct {
+	opener *Opener
+	pool   *pool // nil when closed
+	spec   emit.Spec
+	sink   job.PostgresSink
+	table  *table
+	values int    // how many a row has
+	insert string // the statement
+	token  string
+	cursor *string // nil: none was written
+
+	tx       pgx.Tx // nil between transactions
+	rejected int    // rows in this transaction
+	reason   string // for the last of them
+}
+
+func (o *outlet) open(ctx context.Context) error {
+	o.table, o.values = newTable(o.spec.Job, o.sink), len(o.spec.Job.ValueColumns())
+	return pgx.BeginTxFunc(ctx, o.pool, begin, func(tx pgx.Tx) error {
+		if err := o.table.locate(ctx, tx); err != nil {
+			return err
+		}
+		if o.spec.Epoch == 0 { // it only ends the outlet before it
+			if there, err := exists(ctx, tx, o.table.beside(cursorsTable)); !there {
+				return err
+			}
+		} else if err := o.table.prepare(ctx, tx); err != nil {
+			return err
+		}
+		o.insert = o.table.insert()
+		return o.claim(ctx, tx)
+	})
+}
+
+// Cursors implements emit.Outlet.
+func (o *outlet) Cursors(context.Context) ([]string, error) {
+	if o.cursor == nil {
+		return nil, nil
+	}
+	return []string{*o.cursor}, nil
+}
+
+// begin makes sure that a transaction is open, and that this outlet has the right to write until it ends.
+func (o *outlet) begin(ctx context.Context) (err error) {
+	if o.tx != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	if o.tx, err = o.pool.BeginTx(ctx, begin); err != nil {
+		return err
+	}
+	return o.check(ctx, o.tx, "FOR UPDATE")
+}
+
+// Write implements emit.Outlet.
+func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
+	err := o.begin(ctx)
+	if err == nil {
+		err = o.write(ctx, o.table.latest(rows))
+	}
+	return o.failed(ctx, err)
+}
+
+// write adds rows to the transaction. If the table refuses their values, it halves them until it has the rows that are to blame.
+func (o *outlet) write(ctx context.Context, rows []*job.Row) error {
+	refusal, err := o.try(ctx, rows)
+	switch {
+	case refusal == nil:
+		return err
+	case len(rows) == 1:
+		return o.reject(ctx, rows[0], refusal)
+	}
+	if err := o.write(ctx, rows[:len(rows)/2]); err != nil {
+		return err
+	}
+	return o.write(ctx, rows[len(rows)/2:])
+}
+
+// try adds all of the rows to the transaction, or none. With a refusal the transaction goes on.
+func (o *outlet) try(ctx context.Context, rows []*job.Row) (refusal *pgconn.PgError, err error) {
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	var b pgx.Batch
+	b.Queue("SAVEPOINT rows")
+	o.queue(&b, rows)
+	b.Queue("RELEASE rows")
+	if err = o.tx.SendBatch(ctx, &b).Close(); !errors.As(err, &refusal) || !o.blamesRow(refusal) {
+		return nil, err
+	}
+	if _, err := o.tx.Exec(ctx, "ROLLBACK TO rows; RELEASE rows"); err != nil {
+		return nil, fmt.Errorf("%w (after %w)", err, refusal)
+	}
+	return refusal, nil
+}
+
+// blamesRow says whether the server refuses a row's values, and not the statement. Other errors hold all rows back until they
+// are mended: a missing partition, a foreign key, a trigger that fails.
+func (o *outlet) blamesRow(e *pgconn.PgError) bool {
+	switch e.Code {
+	case "21000", "54000": // two keys are equal as the column's type; a key is too long for the index
+		return true
+	case "23502": // NOT NULL
+		return slices.ContainsFunc(o.table.columns, func(c column) bool { return c.name == e.ColumnName })
+	case "23514": // CHECK; it has no name where a partition is missing
+		return e.ConstraintName != ""
+	}
+	return strings.HasPrefix(e.Code, "22") // data exceptions: out of range, too long, not of the type, NUL
+}
+
+// maxReason bounds the server's words for a rejected row, which may quote a value, in characters.
+const maxReason = 300
+
+// reject puts a row aside in the same transaction.
+func (o *outlet) reject(ctx context.Context, row *job.Row, refusal *pgconn.PgError) error {
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	if o.rejected == 0 { // a column may have been widened for just such rows
+		casts, err := o.table.inspect(ctx, o.tx)
+		if err != nil {
+			return err
+		}
+		if !slices.EqualFunc(casts, o.table.columns, func(cast string, c column) bool { return cast == c.cast }) {
+			return fmt.Errorf("table %s was altered", o.table)
+		}
+	}
+	o.rejected, o.reason = o.rejected+1, fmt.Sprintf("%.*s (SQLSTATE %s)", maxReason, refusal.Message, refusal.Code)
+	_, err := o.tx.Exec(ctx, `INSERT INTO `+o.table.beside(rejectedTable)+` (job, sink, reason, content) VALUES ($1, $2, $3, $4)`,
+		o.spec.Job.Name, o.sink.Target(), o.reason, string(o.spec.AppendRanked(nil, row)))
+	return err
+}
+
+// Commit implements emit.Outlet.
+func (o *outlet) Commit(ctx context.Context, cursor string) error {
+	if err := o.commit(ctx, cursor); err != nil {
+		return o.failed(ctx, err)
+	}
+	o.opener.rejects.Add(o.spec, o.rejected, o.table.beside(rejectedTable), o.reason)
+	o.tx, o.cursor, o.rejected = nil, &cursor, 0
+	return nil
+}
+
+func (o *outlet) commit(ctx context.Context, cursor string) error {
+	if err := o.begin(ctx); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	if err := o.store(ctx, cursor); err != nil {
+		return err
+	}
+	return o.tx.Commit(ctx)
+}
+
+// failed ends the transaction after an error, and returns what to tell. A later outlet ends this one's connection; then that
+// is the reason, and not the broken connection.
+func (o *outlet) failed(ctx context.Context, err error) error {
+	if err == nil {
+		return nil
+	}
+	o.rollback()
+	ctx, cancel := context.WithTimeout(ctx, briefly)
+	defer cancel()
+	var newer *emit.EpochError
+	if lost := o.check(ctx, o.pool, ""); errors.Is(lost, emit.ErrFenced) || errors.As(lost, &newer) {
+		return lost
+	}
+	return explain(err)
+}
+
+func (o *outlet) rollback() {
+	if o.tx != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), briefly)
+		defer cancel()
+		_ = o.tx.Rollback(ctx) // if it fails, the connection is closed, which does the same
+		o.tx, o.rejected = nil, 0
+	}
+}
+
+// Close implements emit.Outlet.
+func (o *outlet) Close() {
+	if o.pool != nil {
+		o.rollback()
+		o.opener.release(o.pool)
+		o.pool = nil
+	}
+}

@@ -1,0 +1,194 @@
+package postgres
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// Every statement here takes the epoch as $1 and the generation as $2, then one array of texts for each other column.
+const constants = 2
+
+// source returns a query over the arrays for some columns, which gives them their names and types.
+func source(columns []column) string {
+	var selected, arrays, names []string
+	for i, c := range columns {
+		selected = append(selected, fmt.Sprintf("c%d::%s AS %s", i, c.cast, quote(c.name)))
+		arrays = append(arrays, fmt.Sprintf("$%d::text[]", constants+1+i))
+		names = append(names, fmt.Sprintf("c%d", i))
+	}
+	return fmt.Sprintf("SELECT %s, $1::bigint AS epoch, $2::text AS generation FROM unnest(%s) AS u(%s)",
+		strings.Join(selected, ", "), strings.Join(arrays, ", "), strings.Join(names, ", "))
+}
+
+// insert returns the statement that adds rows. In a table of current rows they replace those that rank lower, and those of
+// another generation.
+func (t *table) insert() string {
+	var names, set []string
+	for _, c := range t.columns {
+		if names = append(names, c.name); !c.unique {
+			set = append(set, quote(c.name)+" = excluded."+quote(c.name))
+		}
+	}
+	sql := fmt.Sprintf("INSERT INTO %s AS t (%s) %s ON CONFLICT (%s) ", t, list(names), source(t.columns[:len(t.columns)-constants]), list(t.unique()))
+	if t.appends {
+		return sql + "DO NOTHING"
+	}
+	return sql + "DO UPDATE SET " + strings.Join(set, ", ") +
+		" WHERE excluded.generation <> t.generation OR (excluded.epoch, excluded.revision, excluded.complete) > (t.epoch, t.revision, t.complete)"
+}
+
+// remove returns the statement that deletes retracted rows. nulls has an n for each column of the identity that is null in
+// all of them: IS NOT DISTINCT FROM would do for any row, but uses no index.
+func (t *table) remove(nulls string) string {
+	columns := append(t.columns[:t.identity:t.identity], column{name: "revision", cast: "bigint"})
+	sql := fmt.Sprintf("DELETE FROM %s AS t USING (%s) AS r WHERE (r.generation <> t.generation OR (r.epoch, r.revision) >= (t.epoch, t.revision))", t, source(columns))
+	for i, c := range t.columns[:t.identity] {
+		if nulls[i] == 'n' {
+			sql += fmt.Sprintf(" AND t.%s IS NULL", quote(c.name))
+		} else {
+			sql += fmt.Sprintf(" AND t.%s = r.%[1]s", quote(c.name))
+		}
+	}
+	return sql
+}
+
+// arrays gathers the arguments of one statement, column by column.
+type arrays struct {
+	columns [][]pgtype.Text
+	next    int // the column that the next cell is for
+
+	// The rows of one window come together, and share these texts.
+	start, end int64
+	bounds     [2]pgtype.Text
+}
+
+func (a *arrays) add(cell pgtype.Text) {
+	if a.next == len(a.columns) {
+		a.columns = append(a.columns, nil)
+	}
+	a.columns[a.next] = append(a.columns[a.next], cell)
+	a.next++
+}
+
+func text(s string) pgtype.Text { return pgtype.Text{String: s, Valid: true} }
+
+func cell(c column, v crdt.Value) pgtype.Text {
+	switch k := v.Kind(); {
+	case k == crdt.KindNull:
+		return pgtype.Text{}
+	case (k == crdt.KindText || k == crdt.KindRaw) && !c.json():
+		return text(v.Text())
+	}
+	var buf [32]byte
+	return text(string(v.AppendJSON(buf[:0])))
+}
+
+// identify begins a row with its window and key.
+func (a *arrays) identify(t *table, row *job.Row) {
+	if a.columns == nil || row.Start != a.start || row.End != a.end {
+		a.start, a.end, a.bounds = row.Start, row.End, [2]pgtype.Text{}
+		if start, end := row.Bounds(); !row.Global() {
+			a.bounds = [2]pgtype.Text{text(start.Format(time.RFC3339Nano)), text(end.Format(time.RFC3339Nano))}
+		}
+	}
+	a.next = 0
+	a.add(a.bounds[0])
+	a.add(a.bounds[1])
+	for _, v := range row.KeyValues {
+		a.add(cell(t.columns[a.next], v))
+	}
+}
+
+// whole adds a row with all its columns. A retraction has no values.
+func (a *arrays) whole(t *table, values int, row *job.Row) {
+	a.identify(t, row)
+	for i := range values {
+		if row.Hidden {
+			a.add(pgtype.Text{})
+		} else {
+			a.add(cell(t.columns[a.next], row.Values[i]))
+		}
+	}
+	a.add(text(strconv.FormatUint(row.Revision, 10)))
+	a.add(text(strconv.FormatBool(row.Complete || row.Hidden)))
+	if t.appends {
+		a.add(text(strconv.FormatBool(row.Hidden)))
+	}
+}
+
+// nullsOf says which columns of a row's identity are null.
+func nullsOf(row *job.Row) string {
+	nulls := []byte("--")
+	if row.Global() {
+		nulls = []byte("nn")
+	}
+	for _, v := range row.KeyValues {
+		if nulls = append(nulls, '-'); v.IsNull() {
+			nulls[len(nulls)-1] = 'n'
+		}
+	}
+	return string(nulls)
+}
+
+// queue adds the statements for rows to a batch.
+func (o *outlet) queue(b *pgx.Batch, rows []*job.Row) {
+	var added arrays
+	removed := map[string]*arrays{}
+	for _, row := range rows {
+		if !row.Hidden || o.table.appends {
+			added.whole(o.table, o.values, row)
+			continue
+		}
+		nulls := nullsOf(row)
+		if removed[nulls] == nil {
+			removed[nulls] = new(arrays)
+		}
+		removed[nulls].identify(o.table, row)
+		removed[nulls].add(text(strconv.FormatUint(row.Revision, 10)))
+	}
+	queue := func(sql string, a *arrays) {
+		args := []any{o.spec.Epoch, o.spec.Life()}
+		for _, c := range a.columns {
+			args = append(args, pgtype.FlatArray[pgtype.Text](c))
+		}
+		b.Queue(sql, args...)
+	}
+	if added.columns != nil {
+		queue(o.insert, &added)
+	}
+	for nulls, a := range removed {
+		queue(o.table.remove(nulls), a)
+	}
+}
+
+// latest returns rows in their order. For a table of current rows it leaves out those whose identity comes again, since one
+// statement can't change a row twice.
+func (t *table) latest(rows []job.Row) []*job.Row {
+	type identity struct {
+		start, end int64
+		key        string
+	}
+	out := make([]*job.Row, 0, len(rows))
+	places := make(map[identity]int, len(rows))
+	for i := range rows {
+		row := &rows[i]
+		if !t.appends {
+			id := identity{row.Start, row.End, string(row.Key)}
+			if at, again := places[id]; again {
+				out[at] = row
+				continue
+			}
+			places[id] = len(out)
+		}
+		out = append(out, row)
+	}
+	return out
+}

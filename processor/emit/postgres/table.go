@@ -1,0 +1,236 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// shape is the type that a column gets in a new table, and the types that an existing one may have.
+type shape struct {
+	create string
+	takes  []string // nil: any
+}
+
+var (
+	numbers = []string{"smallint", "integer", "bigint", "numeric", "real", "double precision"}
+	texts   = []string{"text", "character varying"}
+	jsons   = []string{"jsonb", "json"}
+
+	timeShape  = shape{"timestamptz", []string{"timestamp with time zone", "timestamp without time zone"}}
+	countShape = shape{"bigint NOT NULL", []string{"bigint", "numeric"}}
+	flagShape  = shape{"boolean NOT NULL", []string{"boolean"}}
+	nameShape  = shape{"text NOT NULL", texts}
+)
+
+// shapeOf returns the shape of one of the job's columns. Keys are looked up, so one of no known type is text. A value of no
+// known type is JSON, which keeps numbers apart from texts.
+func shapeOf(t job.RowType, key bool) shape {
+	switch {
+	case t == job.RowBool:
+		return shape{"boolean", slices.Concat([]string{"boolean"}, texts, jsons)}
+	case t == job.RowInt:
+		return shape{"bigint", slices.Concat(numbers, texts, jsons)}
+	case t == job.RowFloat:
+		return shape{"double precision", slices.Concat(numbers[3:], texts, jsons)}
+	case t == job.RowNumber:
+		return shape{"numeric", slices.Concat(numbers, texts, jsons)}
+	case t == job.RowText || key:
+		return shape{create: "text"}
+	}
+	return shape{create: "jsonb"}
+}
+
+// column is a column that the outlet writes.
+type column struct {
+	name string
+	shape
+	unique bool   // is part of the unique index
+	cast   string // the type that the table has for it, without a length: a cast to varchar(n) would cut texts silently
+}
+
+func (c column) json() bool { return slices.Contains(jsons, c.cast) }
+
+// table is a sink's table. Its columns are the window's bounds, the key, the values, revision, complete, retracted (only
+// where versions are appended), epoch and generation.
+type table struct {
+	schema, name string
+	columns      []column
+	identity     int // how many of the first columns tell which row it is
+	appends      bool
+}
+
+func newTable(j *job.Job, sink job.PostgresSink) *table {
+	t := &table{schema: sink.Schema, name: sink.Table, appends: sink.Append}
+	add := func(name string, s shape, unique bool) {
+		t.columns = append(t.columns, column{name: name, shape: s, unique: unique})
+	}
+	add("window_start", timeShape, true)
+	add("window_end", timeShape, true)
+	for _, c := range j.KeyColumns() {
+		add(c.Name, shapeOf(c.Type, true), true)
+	}
+	t.identity = len(t.columns)
+	for _, c := range j.ValueColumns() {
+		add(c.Name, shapeOf(c.Type, false), false)
+	}
+	add("revision", countShape, t.appends)
+	add("complete", flagShape, t.appends)
+	if t.appends {
+		add("retracted", flagShape, true)
+	}
+	add("epoch", countShape, t.appends)
+	add("generation", nameShape, t.appends)
+	return t
+}
+
+func quote(names ...string) string { return pgx.Identifier(names).Sanitize() }
+
+// beside returns the quoted name of a table in the same schema.
+func (t *table) beside(name string) string { return quote(t.schema, name) }
+
+func (t *table) String() string { return t.beside(t.name) }
+
+// unique lists the columns of the unique index.
+func (t *table) unique() (names []string) {
+	for _, c := range t.columns {
+		if c.unique {
+			names = append(names, c.name)
+		}
+	}
+	return names
+}
+
+func list(names []string) string {
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = quote(name)
+	}
+	return strings.Join(quoted, ", ")
+}
+
+// locate finds the table's schema where the job names none, and refuses a server that can't hold the rows.
+func (t *table) locate(ctx context.Context, tx pgx.Tx) error {
+	var version int
+	var encoding, schema string
+	err := tx.QueryRow(ctx, `SELECT current_setting('server_version_num')::int, current_setting('server_encoding'),
+		coalesce((SELECT nspname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = to_regclass($1)), current_schema(), '')`,
+		quote(t.name)).Scan(&version, &encoding, &schema)
+	switch {
+	case err != nil:
+		return err
+	case version < 150000:
+		return fmt.Errorf("the server is PostgreSQL %d; 15 or later is needed", version/10000)
+	case encoding != "UTF8" && encoding != "SQL_ASCII":
+		return fmt.Errorf("the database has the encoding %s; UTF8 is needed", encoding)
+	case t.schema == "" && schema == "":
+		return errors.New("the role's search_path has no schema: write table: SCHEMA.TABLE")
+	case t.schema == "":
+		t.schema = schema
+	}
+	return nil
+}
+
+func exists(ctx context.Context, tx pgx.Tx, name string) (there bool, err error) {
+	err = tx.QueryRow(ctx, `SELECT to_regclass($1) IS NOT NULL`, name).Scan(&there)
+	return there, err
+}
+
+// ensure creates a table that is missing. It asks first, since CREATE needs a privilege even for a table that exists.
+func ensure(ctx context.Context, tx pgx.Tx, name, columns string) error {
+	if there, err := exists(ctx, tx, name); there || err != nil {
+		return err
+	}
+	// All shards come at once, and IF NOT EXISTS does not see a table that is being created.
+	_, err := tx.Exec(ctx, `SELECT pg_advisory_xact_lock(hashtext('watershed')); CREATE TABLE IF NOT EXISTS `+name+` (`+columns+`)`)
+	return err
+}
+
+// prepare creates what is missing, and checks the table.
+func (t *table) prepare(ctx context.Context, tx pgx.Tx) error {
+	var columns strings.Builder
+	for _, c := range t.columns {
+		fmt.Fprintf(&columns, "%s %s, ", quote(c.name), c.create)
+	}
+	if err := ensure(ctx, tx, t.String(), columns.String()+"UNIQUE NULLS NOT DISTINCT ("+list(t.unique())+")"); err != nil {
+		return err
+	}
+	casts, err := t.inspect(ctx, tx)
+	if err != nil {
+		return err
+	}
+	for i := range t.columns {
+		t.columns[i].cast = casts[i]
+	}
+	if err := ensure(ctx, tx, t.beside(cursorsTable), cursorsColumns); err != nil {
+		return err
+	}
+	return ensure(ctx, tx, t.beside(rejectedTable), rejectedColumns)
+}
+
+// found is a column as the database has it.
+type found struct {
+	Name, Type string
+	Required   bool // has to be given
+	Computed   bool // can't be given
+}
+
+// inspect returns the type of each of the outlet's columns, or all that is wrong with the table, as emit.ErrShape.
+func (t *table) inspect(ctx context.Context, tx pgx.Tx) (casts []string, err error) {
+	rows, _ := tx.Query(ctx, `SELECT attname, format_type(CASE typtype WHEN 'd' THEN typbasetype ELSE atttypid END, -1),
+		attnotnull AND NOT atthasdef AND attidentity = '', attgenerated <> '' OR attidentity = 'a'
+		FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped ORDER BY attnum`, t.String())
+	has, err := pgx.CollectRows(rows, pgx.RowToStructByPos[found])
+	if err != nil {
+		return nil, err
+	}
+	var wrong []string
+	for _, c := range t.columns {
+		i := slices.IndexFunc(has, func(f found) bool { return f.Name == c.name })
+		if i < 0 {
+			wrong = append(wrong, fmt.Sprintf("it lacks the column %s %s", quote(c.name), c.create))
+			continue
+		}
+		switch f := has[i]; {
+		case f.Computed:
+			wrong = append(wrong, fmt.Sprintf("its column %s is generated", quote(c.name)))
+		case c.takes != nil && !slices.Contains(c.takes, f.Type):
+			wrong = append(wrong, fmt.Sprintf("its column %s is %s, not %s", quote(c.name), f.Type, strings.Join(c.takes, " or ")))
+		}
+		casts = append(casts, has[i].Type)
+		has = slices.Delete(has, i, i+1)
+	}
+	for _, f := range has {
+		if f.Required {
+			wrong = append(wrong, fmt.Sprintf("its column %s needs a value, and the job has none", quote(f.Name)))
+		}
+	}
+	indexed, err := t.indexed(ctx, tx)
+	if err != nil {
+		return nil, err
+	}
+	if !indexed {
+		wrong = append(wrong, "it lacks UNIQUE NULLS NOT DISTINCT ("+list(t.unique())+")")
+	}
+	if len(wrong) > 0 {
+		return nil, fmt.Errorf("%w: table %s: %s; alter the table, or name another one", emit.ErrShape, t, strings.Join(wrong, "; "))
+	}
+	return casts, nil
+}
+
+// indexed says whether the table has the unique index, and no two rows with null in the same places can pass it.
+func (t *table) indexed(ctx context.Context, tx pgx.Tx) (ok bool, err error) {
+	err = tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_index i, LATERAL (
+			SELECT array_agg(attname::text) AS names, bool_and(attnotnull) AS never_null FROM pg_attribute
+			WHERE attrelid = indrelid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts-1])) c
+		WHERE indrelid = to_regclass($1) AND indisunique AND indisvalid AND indimmediate AND indpred IS NULL AND indexprs IS NULL
+		AND names @> $2 AND names <@ $2 AND (indnullsnotdistinct OR never_null))`, t.String(), t.unique()).Scan(&ok)
+	return ok, err
+}

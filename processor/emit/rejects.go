@@ -1,0 +1,39 @@
+package emit
+
+import (
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// Rejects counts and logs the rows that a target can't take, and that outlets have put aside. It is safe for concurrent use.
+type Rejects struct {
+	*prometheus.CounterVec
+	logger hclog.Logger
+
+	mu     sync.Mutex
+	logged time.Time
+}
+
+// NewRejects returns the count of a node.
+func NewRejects(logger hclog.Logger) *Rejects {
+	return &Rejects{logger: logger, CounterVec: prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "watershed_job_rejected_rows_total", Help: "Rows that a sink's target could not take, and that were put aside.",
+	}, []string{"job_name", "kind"})}
+}
+
+// Add counts rows that lie aside now, and logs where and why at most once a minute.
+func (r *Rejects) Add(spec Spec, rows int, where, why string) {
+	if rows == 0 {
+		return
+	}
+	r.WithLabelValues(spec.Job.Name, spec.Sinks[0].Kind()).Add(float64(rows))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if time.Since(r.logged) >= time.Minute {
+		r.logged = time.Now()
+		r.logger.Warn("a sink can't take some rows; they are put aside", "job", spec.Job.Name, "rows", rows, "in", where, "reason", why)
+	}
+}

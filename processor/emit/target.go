@@ -1,0 +1,41 @@
+package emit
+
+import (
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// Checker is an Opener that can tell, without calling anybody, that this node can't write to a sink.
+type Checker interface {
+	Check(sink job.Sink) error
+}
+
+// Lookup returns the target that a sink names, of those of its kind in the node's configuration.
+func Lookup[T any](targets map[string]T, kind, name string) (T, error) {
+	t, ok := targets[name]
+	switch {
+	case ok:
+		return t, nil
+	case len(targets) == 0:
+		return t, fmt.Errorf("the node's configuration has no targets.%s, so none named %q", kind, name)
+	}
+	return t, fmt.Errorf("targets.%s of the node's configuration has no %q, only %s", kind, name, strings.Join(slices.Sorted(maps.Keys(targets)), ", "))
+}
+
+// Life returns what tables, files and requests call the generation: its id and the job's tag. With the tag, a job that was
+// deleted and applied again has another one. Its revisions and epochs can't be compared with the earlier ones.
+func (s Spec) Life() string { return hex.EncodeToString(s.Generation[:]) + s.Tag }
+
+// AppendRanked appends the JSON of a row or its retraction, with epoch and generation as its last members.
+func (s Spec) AppendRanked(b []byte, row *job.Row) []byte {
+	b = s.Job.AppendSent(b, row)
+	b = strconv.AppendUint(append(b[:len(b)-1], `,"epoch":`...), s.Epoch, 10)
+	b = hex.AppendEncode(append(b, `,"generation":"`...), s.Generation[:])
+	return append(append(b, s.Tag...), `"}`...)
+}

@@ -1,0 +1,117 @@
+// Package webhook posts each version of a row to an HTTP endpoint, at least once, with a key by which the endpoint knows it again.
+//
+// An endpoint keeps no cursor, so after a failure the whole open batch is written again. The node remembers which of its rows
+// were delivered, and leaves those out. Only another node, or this one after a restart, repeats them.
+package webhook
+
+import (
+	"context"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// Target is an endpoint of the node's configuration.
+type Target struct {
+	URL           string       // or the name of a secret that holds it
+	Authorization kafka.Secret // "": no such header
+	SigningKey    kafka.Secret // "": requests are not signed
+}
+
+// Letters takes dead letters.
+type Letters interface {
+	// Send returns nil when the message is durable.
+	Send(ctx context.Context, m kafka.Message) error
+	Close()
+}
+
+// forgetAfter is how long the progress of a batch is kept that nobody goes on with.
+const forgetAfter = time.Hour
+
+// Opener opens the outlets of a node. It is safe for concurrent use.
+type Opener struct {
+	targets    map[string]Target
+	letters    Letters
+	rejects    *emit.Rejects
+	client     *http.Client
+	firstPause time.Duration
+
+	mu   sync.Mutex
+	left map[string]*progress // by outlets that were closed in the middle of a batch
+}
+
+// New returns an opener.
+func New(targets map[string]Target, letters Letters, rejects *emit.Rejects) *Opener {
+	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport.MaxIdleConnsPerHost = transport.MaxIdleConns
+	return &Opener{targets: targets, letters: letters, rejects: rejects, firstPause: firstPause, left: map[string]*progress{},
+		// A redirect would let the endpoint choose which address the node calls.
+		client: &http.Client{Transport: transport, Timeout: within, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
+}
+
+// Check implements emit.Checker.
+func (o *Opener) Check(sink job.Sink) error {
+	_, err := o.endpoint(sink)
+	return err
+}
+
+func (o *Opener) endpoint(sink job.Sink) (*endpoint, error) {
+	t, err := emit.Lookup(o.targets, sink.Kind(), sink.Target())
+	if err != nil {
+		return nil, err
+	}
+	return resolve(t, o.client)
+}
+
+// Open implements emit.Opener. It waits for the rest of the pause after a failure, so that the failure stays the reason why
+// rows are held.
+func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
+	out := &outlet{opener: o, spec: spec, sink: spec.Sinks[0].(job.WebhookSink)}
+	if out.progress = o.take(out.name()); spec.Epoch == 0 {
+		return out, nil
+	}
+	var err error
+	if wait := time.Until(out.notBefore); wait > 0 && !clock.Sleep(ctx, wait) {
+		err = ctx.Err()
+	} else {
+		out.endpoint, err = o.endpoint(out.sink)
+	}
+	if err != nil {
+		out.Close()
+		return nil, err
+	}
+	return out, nil
+}
+
+// take returns what the last outlet of a name has left.
+func (o *Opener) take(name string) *progress {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for other, p := range o.left {
+		if time.Since(p.leftAt) > forgetAfter {
+			delete(o.left, other)
+		}
+	}
+	p := o.left[name]
+	if delete(o.left, name); p == nil {
+		p = newProgress()
+	}
+	return p
+}
+
+func (o *Opener) leave(name string, p *progress) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	p.leftAt, o.left[name] = time.Now(), p
+}
+
+// Close closes idle connections, and the writer of dead letters.
+func (o *Opener) Close() {
+	o.client.CloseIdleConnections()
+	o.letters.Close()
+}

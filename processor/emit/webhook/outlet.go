@@ -1,0 +1,194 @@
+package webhook
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"math/rand/v2"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+const (
+	// lanes is how many requests an outlet has under way. The rows of one key take the same lane, and so keep their order.
+	lanes = 4
+	// The pause after a row's failure doubles from firstPause to maxPause.
+	firstPause, maxPause = 250 * time.Millisecond, 30 * time.Second
+	// quietTries is how often a row is tried before its failure is reported.
+	quietTries = 3
+	// maxRemembered bounds the rows of a batch that are remembered. Others are delivered again after a failure.
+	maxRemembered = 1 << 18
+)
+
+// id is the idempotency key of a version of a row.
+type id [16]byte
+
+func (i id) String() string { return hex.EncodeToString(i[:]) }
+
+// idOf hashes the job's name and the body, which has the row's identity and rank.
+func idOf(job string, body []byte) id {
+	sum := sha256.Sum256(append([]byte(job+"\n"), body...))
+	return id(sum[:16])
+}
+
+// progress is how far the open batch has come.
+type progress struct {
+	mu        sync.Mutex // held by the lanes
+	done      map[id]struct{}
+	failures  map[id]int
+	notBefore time.Time // the end of the pause after the last reported failure
+	leftAt    time.Time
+}
+
+func newProgress() *progress { return &progress{done: map[id]struct{}{}, failures: map[id]int{}} }
+
+func (p *progress) isDone(i id) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	_, done := p.done[i]
+	return done
+}
+
+func (p *progress) finish(i id) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if delete(p.failures, i); len(p.done) < maxRemembered {
+		p.done[i] = struct{}{}
+	}
+}
+
+// fail returns how often a row has failed now.
+func (p *progress) fail(i id) int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.failures) >= maxRemembered { // nearly all of them have been replaced by later versions
+		clear(p.failures)
+	}
+	p.failures[i]++
+	return p.failures[i]
+}
+
+func (p *progress) pause(d time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if until := time.Now().Add(d); until.After(p.notBefore) {
+		p.notBefore = until
+	}
+}
+
+// outlet posts the rows of one generation and shard while they are written.
+type outlet struct {
+	opener    *Opener
+	spec      emit.Spec
+	sink      job.WebhookSink
+	endpoint  *endpoint
+	*progress      // nil when closed
+	wrote     bool // since the last commit
+}
+
+func (o *outlet) name() string { return o.spec.ID() + " " + o.sink.Target() }
+
+// Cursors implements emit.Outlet.
+func (o *outlet) Cursors(context.Context) ([]string, error) { return []string{""}, nil }
+
+// Write implements emit.Outlet. It returns when each row is delivered or a dead letter, or when one has failed.
+func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
+	o.wrote = true
+	var queues [lanes][]*job.Row
+	for i := range rows {
+		lane := crc32.ChecksumIEEE(rows[i].Key) % lanes
+		queues[lane] = append(queues[lane], &rows[i])
+	}
+	var wg sync.WaitGroup
+	var errs [lanes]error
+	var failed atomic.Bool // requests under way are not cancelled: they would have to be repeated
+	for lane, queue := range queues {
+		wg.Go(func() {
+			for i := 0; i < len(queue) && !failed.Load(); i++ {
+				if errs[lane] = o.deliver(ctx, queue[i]); errs[lane] != nil {
+					failed.Store(true)
+				}
+			}
+		})
+	}
+	wg.Wait()
+	return cmp.Or(errs[:]...)
+}
+
+func (o *outlet) deliver(ctx context.Context, row *job.Row) error {
+	body := o.spec.AppendRanked(nil, row)
+	id := idOf(o.spec.Job.Name, body)
+	for !o.isDone(id) {
+		err := o.endpoint.post(ctx, o.spec.Job.Name, id.String(), body)
+		if err == nil {
+			o.finish(id)
+			break
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		tries, refused := o.fail(id), new(refusal)
+		errors.As(err, &refused)
+		pause := max(backoff(o.opener.firstPause, tries), refused.retryAfter)
+		if o.sink.DeadLetters != "" && (refused.final() || tries >= o.sink.Attempts) {
+			lost := o.giveUp(ctx, row, id, body, tries, err)
+			if lost == nil {
+				o.finish(id)
+				break
+			}
+			err = fmt.Errorf("%w, and the dead letter can't be written: %w", err, lost)
+		} else if tries < quietTries && pause <= time.Second && clock.Sleep(ctx, pause) {
+			continue
+		}
+		o.pause(pause)
+		return fmt.Errorf("%w (try %d of a row; the next in %v)", err, tries, pause.Round(100*time.Millisecond))
+	}
+	return nil
+}
+
+// backoff returns the pause after a number of failures. A part of it is random, so that shards don't come back all at once.
+func backoff(first time.Duration, failures int) time.Duration {
+	pause := min(first<<min(failures-1, 20), maxPause)
+	return pause - rand.N(pause/4+1)
+}
+
+// giveUp writes a row to the topic of dead letters.
+func (o *outlet) giveUp(ctx context.Context, row *job.Row, id id, body []byte, tries int, why error) error {
+	header := func(key, value string) crdt.Header { return crdt.Header{Key: key, Value: []byte(value)} }
+	err := o.opener.letters.Send(ctx, kafka.Message{Topic: o.sink.DeadLetters, Partition: kafka.AnyPartition,
+		Key: o.spec.Job.AppendKey(nil, row.KeyValues), Value: body,
+		Headers: []crdt.Header{header("job", o.spec.Job.Name), header("target", o.sink.Target()), header("idempotency_key", id.String()),
+			header("attempts", strconv.Itoa(tries)), header("reason", why.Error())}})
+	if err == nil {
+		o.opener.rejects.Add(o.spec, 1, "topic "+o.sink.DeadLetters, why.Error())
+	}
+	return err
+}
+
+// Commit implements emit.Outlet. A commit without rows comes before each new try of a batch, and so forgets nothing.
+func (o *outlet) Commit(context.Context, string) error {
+	if o.wrote {
+		o.progress, o.wrote = newProgress(), false
+	}
+	return nil
+}
+
+// Close implements emit.Outlet.
+func (o *outlet) Close() {
+	if p := o.progress; p != nil && len(p.done)+len(p.failures) > 0 {
+		o.opener.leave(o.name(), p)
+	}
+	o.progress = nil
+}

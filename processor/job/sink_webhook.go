@@ -1,0 +1,56 @@
+package job
+
+import (
+	"slices"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// WebhookSink is an HTTP endpoint that gets a request for each version of a row.
+type WebhookSink struct {
+	Endpoint string // the name of a target in the nodes' configuration
+	// DeadLetters is the topic for rows that the endpoint refuses, or that have failed Attempts times. Without it they wait.
+	DeadLetters string
+	Attempts    int
+}
+
+// Kind implements Sink.
+func (WebhookSink) Kind() string { return "webhook" }
+
+// Target implements Sink.
+func (s WebhookSink) Target() string { return s.Endpoint }
+
+// DeadLetters returns the topics that get what the job's webhooks don't take.
+func (e Emit) DeadLetters() (topics []string) {
+	for _, s := range e.Sinks {
+		if w, ok := s.(WebhookSink); ok && w.DeadLetters != "" {
+			topics = append(topics, w.DeadLetters)
+		}
+	}
+	return topics
+}
+
+func (p *parser) webhookSink(n *yaml.Node, what string) Sink {
+	m := p.Fields(n, what, "target", "dead_letters")
+	name, named := p.targetName(n, m, what)
+	s := WebhookSink{Endpoint: name}
+	if f := m["dead_letters"]; f.Given() {
+		what += ".dead_letters"
+		dm := p.Fields(f.Value, what, "topic", "attempts")
+		if topic, ok := p.Need(f.Value, dm, what, "topic", "a topic"); ok {
+			s.DeadLetters, ok = p.topic(topic, what+".topic")
+			if ok && slices.ContainsFunc(p.job.Inputs, func(in Input) bool { return in.Topic == s.DeadLetters }) {
+				p.Fail(topic, "another topic", "%s.topic is %s, which is a source of the job", what, s.DeadLetters)
+			}
+		}
+		attempts := int64(10)
+		if a := dm["attempts"]; a.Given() {
+			attempts, _ = p.Whole(a.Value, what+".attempts", 1, 100_000)
+		}
+		s.Attempts = int(attempts)
+	}
+	if !named {
+		return nil
+	}
+	return s
+}

@@ -1,0 +1,14 @@
+package region
+
+import (
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// checkSink returns why the parts can't write to a sink, as far as they know without calling anybody.
+func (p Parts) checkSink(sink job.Sink) error {
+	if c, ok := p.Sinks.(emit.Checker); ok {
+		return c.Check(sink)
+	}
+	return nil
+}
