@@ -53,7 +53,13 @@ func Run(ctx context.Context, command []string, tell func(Result)) error {
 			check(f.Name, c.name, func(ctx context.Context) (string, error) { return c.run(ctx, t, f) })
 		}
 	}
+	for _, f := range t.described.Folds {
+		for _, c := range foldChecks {
+			check(f.Name, c.name, func(ctx context.Context) (string, error) { return c.run(ctx, t, f) })
+		}
+	}
 	if t.described.Name == Name {
+		t.exactFolds(check)
 		for _, c := range exact {
 			check(c.function, c.name, func(ctx context.Context) (string, error) { return "", c.run(ctx, t) })
 		}
@@ -110,11 +116,12 @@ func (t *trial) describe(ctx context.Context) (string, error) {
 		return "", err
 	}
 	d := t.described
-	if d.Name == "" || len(d.Functions) == 0 {
-		return "", fmt.Errorf("it calls itself %q and has %d functions", d.Name, len(d.Functions))
+	all := slices.Concat(d.Functions, d.Folds)
+	if d.Name == "" || len(all) == 0 {
+		return "", fmt.Errorf("it calls itself %q and has %d functions", d.Name, len(all))
 	}
 	seen := make(map[string]bool)
-	for _, f := range d.Functions {
+	for _, f := range all {
 		switch {
 		case f.Name == "" || seen[f.Name]:
 			return "", fmt.Errorf("a function without a name, or two of the name %q", f.Name)

@@ -22,6 +22,7 @@ trap 'rm -f "$out" "$out".*' EXIT
   python3 -m pytest -q
   kept tests/conformance.py
   kept ../../../examples/processors/zones.py
+  kept ../../../examples/processors/cards.py
 )
 (
   cd typescript
@@ -40,5 +41,11 @@ trap 'rm -f "$out" "$out".*' EXIT
     [ -s "$out" ] || { echo "$processor: no rows"; exit 1; }
     [ -e "$out.first" ] || cp "$out" "$out.first"
     diff "$out.first" "$out" || { echo "$processor: other rows than zones.py"; exit 1; }
+  done
+
+  (cd ../.. && go build -o "$out.cards" ./examples/processors/cards)
+  for processor in cards.py cards.js "$out.cards"; do
+    "$watershed" run --job cards.yaml --input payments=payments.jsonl --processor "$processor" 2>"$out.said" | diff alerts.jsonl - ||
+      { cat "$out.said"; echo "$processor: other rows than alerts.jsonl"; exit 1; }
   done
 )

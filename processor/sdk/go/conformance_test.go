@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
+	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/watershed-db/watershed/processor/conformance"
 )
@@ -14,7 +17,8 @@ import (
 // TestMain makes a processor of this program where a test starts it as one.
 func TestMain(m *testing.M) {
 	if os.Getenv("WATERSHED_SOCKET") != "" {
-		Serve(conformance.Name, Map("echo", 1, echo), FlatMap("count", 2, count), Map("say", 1, say), Map("fail", 1, failing).MaxBatch(1000))
+		Serve(conformance.Name, Map("echo", 1, echo), FlatMap("count", 2, count), Map("say", 1, say), Map("fail", 1, failing).MaxBatch(1000),
+			Fold("script", 3, script))
 	}
 	os.Exit(m.Run())
 }
@@ -64,6 +68,70 @@ func failing(r failure) (failure, error) {
 		return r, fmt.Errorf("keep the answer: %w", &os.PathError{Op: "write", Path: "cache", Err: syscall.ENOSPC})
 	}
 	return r, nil
+}
+
+type tally struct {
+	Sum int64
+	Pad string
+}
+
+type order struct {
+	Do string
+	N  int64
+}
+
+type told struct {
+	What string
+	N    float64
+}
+
+func script(state *tally, e Event[order], out *Out[told]) error {
+	if e.Record == nil {
+		switch out.Give(told{"timer " + e.Timer, float64(e.Time)}); e.Timer {
+		case "loop":
+			out.Timer("loop", e.Time)
+		case "twice":
+			out.Timer("last", e.Time+10)
+		}
+		return nil
+	}
+	n := e.Record.N
+	switch do, name, _ := strings.Cut(e.Record.Do, " "); do {
+	case "add", "raise":
+		state.Sum += n
+		if out.Give(told{"sum", float64(state.Sum)}); do == "raise" {
+			out.Timer("never", n)
+			return errors.New("as told")
+		}
+	case "set":
+		out.Timer(name, n)
+	case "cancel":
+		out.Cancel(name)
+	case "forget":
+		out.Forget()
+	case "timers":
+		for i := range n {
+			out.Timer(fmt.Sprint(i), e.Time+1_000_000)
+		}
+	case "say":
+		out.Give(told{fmt.Sprint(e.Key["k"], map[bool]string{true: " late"}[e.Late]), float64(e.Time)})
+	case "grow":
+		state.Pad = strings.Repeat("x", int(n))
+	case "rows":
+		out.Rows = make([]told, n)
+	case "nan":
+		out.Give(told{"", math.NaN()})
+	case "sleep":
+		<-time.After(time.Duration(n) * time.Millisecond)
+	}
+	return nil
+}
+
+func TestAStateThatJSONWouldLoseIsAMistake(t *testing.T) {
+	f := Fold("f", 1, func(*struct{ sum int }, Event[order], *Out[told]) error { return nil })
+	if f.mistake == nil || !strings.Contains(f.mistake.Error(), "sum is not exported") {
+		t.Error(f.mistake)
+	}
 }
 
 func TestConformance(t *testing.T) {

@@ -25,7 +25,7 @@ import (
 //lint:ignore ST1012 it is no failure, as fs.SkipDir is none
 var Skip = errors.New("filtered")
 
-// Function is a function that a job can name. Map and FlatMap make one.
+// Function is a function that a job can name. Map, FlatMap and Fold make one.
 type Function struct {
 	name     string
 	version  uint16
@@ -33,6 +33,7 @@ type Function struct {
 	takes    []field
 	gives    []field
 	answer   func(*processorv1.MapRequest) (*processorv1.MapResponse, error)
+	fold     func(*processorv1.FoldRequest) (*processorv1.FoldResponse, error) // in the place of answer
 	mistake  error
 }
 

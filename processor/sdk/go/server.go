@@ -100,7 +100,11 @@ func (s *server) Describe(_ context.Context, _ *processorv1.DescribeRequest) (*p
 	out := &processorv1.DescribeResponse{Name: s.name, Sdk: "Go " + runtime.Version(), Build: s.build}
 	for _, name := range s.order {
 		f := s.functions[name]
-		out.Functions = append(out.Functions, &processorv1.Function{
+		list := &out.Functions
+		if f.fold != nil {
+			list = &out.Folds
+		}
+		*list = append(*list, &processorv1.Function{
 			Name: f.name, Version: uint32(f.version), Takes: describe(f.takes), Gives: describe(f.gives), MaxBatch: f.maxBatch,
 		})
 	}
@@ -138,7 +142,7 @@ func (s *server) answer(request *processorv1.MapRequest) (*processorv1.MapRespon
 	name := s.name + "." + request.Function
 	f, ok := s.functions[request.Function]
 	switch {
-	case !ok:
+	case !ok || f.answer == nil:
 		return nil, status.Errorf(codes.FailedPrecondition, "%s has no function %s", s.name, request.Function)
 	case request.Version != uint32(f.version) && !mutant.On("any-version-answers"):
 		return nil, status.Errorf(codes.FailedPrecondition, "%s has version %d here, and was called as version %d", name, f.version,

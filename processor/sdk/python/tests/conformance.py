@@ -2,9 +2,10 @@
 
 import errno
 import itertools
-from typing import NamedTuple, Optional
+import time
+from typing import Any, NamedTuple, Optional
 
-from watershed_processor import processor
+from watershed_processor import Event, Out, fold, processor
 
 
 class All(NamedTuple):
@@ -55,3 +56,50 @@ def fail(on: str) -> On:
         print("begun")
         all(itertools.repeat(True))  # never lets another thread run
     return On(on)
+
+
+class Order(NamedTuple):
+    do: str
+    n: int
+
+
+class Told(NamedTuple):
+    what: str
+    n: float
+
+
+@fold(version=3)
+def script(state: dict[str, Any], event: Event[Order], out: Out[Told]) -> None:
+    if event.record is None:
+        out.give(Told(f"timer {event.timer}", event.time))
+        if event.timer == "loop":
+            out.timer("loop", event.time)
+        if event.timer == "twice":
+            out.timer("last", event.time + 10)
+        return
+    (do, _, name), n = event.record.do.partition(" "), event.record.n
+    if do in ("add", "raise"):
+        state["sum"] = state.get("sum", 0) + n
+        out.give(Told("sum", state["sum"]))
+    if do == "raise":
+        out.timer("never", n)
+        raise ValueError("as told")
+    if do == "set":
+        out.timer(name, n)
+    elif do == "cancel":
+        out.cancel(name)
+    elif do == "forget":
+        out.forget()
+    elif do == "timers":
+        for i in range(n):
+            out.timer(str(i), event.time + 1_000_000)
+    elif do == "say":
+        out.give(Told(event.key["k"] + (" late" if event.late else ""), event.time))
+    elif do == "grow":
+        state["pad"] = "x" * n
+    elif do == "rows":
+        out.rows = [Told("", 0)] * n
+    elif do == "nan":
+        out.give(Told("", float("nan")))
+    elif do == "sleep":
+        time.sleep(n / 1000)

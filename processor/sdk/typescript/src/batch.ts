@@ -38,7 +38,7 @@ export function answer(served: Served, request: Request): Response {
   return { count, gives: served.gives.map(([, kind], i) => write(kind, given[i] as unknown[])), rows, refusals };
 }
 
-function read(name: string, kind: Kind<unknown>, column: Column, count: number): ArrayLike<unknown> {
+export function read(name: string, kind: Kind<unknown>, column: Column, count: number): ArrayLike<unknown> {
   const values = kind.read(column);
   if (values.length !== count)
     throw new Misfit(`${name}: ${values.length} values of ${kind.name} for ${count} records`);
@@ -52,7 +52,7 @@ function read(name: string, kind: Kind<unknown>, column: Column, count: number):
 }
 
 /** Makes the object that a function is called with. */
-function argument(served: Served, names: string[], columns: ArrayLike<unknown>[], record: number): object {
+export function argument(served: Served, names: string[], columns: ArrayLike<unknown>[], record: number): object {
   const out: Record<string, unknown> = {};
   for (let i = 0; i < names.length; i++) {
     const name = names[i] as string;
@@ -66,7 +66,7 @@ function argument(served: Served, names: string[], columns: ArrayLike<unknown>[]
   return out;
 }
 
-function append(served: Served, row: Record<string, unknown>, given: unknown[][]): void {
+export function append(served: Served, row: Record<string, unknown>, given: unknown[][]): void {
   if (typeof row !== "object" || row === null || row instanceof Promise) {
     throw new TypeError(`gave ${show(row)}, which is no row: want an object, a list of them, or null`);
   }
@@ -80,7 +80,7 @@ function append(served: Served, row: Record<string, unknown>, given: unknown[][]
   }
 }
 
-function write(kind: Kind<unknown>, values: unknown[]): Column {
+export function write(kind: Kind<unknown>, values: unknown[]): Column {
   if (!kind.nullable) return kind.write(values);
   const nulls: number[] = [];
   for (let row = 0; row < values.length; row++) {
@@ -100,7 +100,7 @@ function show(value: unknown): string {
 const ofData = new Set([-constants.errno.EOVERFLOW, -constants.errno.EINVAL]);
 
 /** Tells whether an error, or one that it came from, says something of the machine: another one might answer. */
-function ofMachine(error: unknown): boolean {
+export function ofMachine(error: unknown): boolean {
   for (let cause = error, i = 0; cause instanceof Error && i < 100; cause = cause.cause, i++) {
     const { errno, name, message } = cause as NodeJS.ErrnoException;
     if (typeof errno === "number" && !ofData.has(errno)) return true;
@@ -110,7 +110,7 @@ function ofMachine(error: unknown): boolean {
 }
 
 /** Cuts a reason to the 200 bytes that are kept of it. */
-function short(reason: string): string {
+export function short(reason: string): string {
   const bytes = Buffer.from(reason);
   return bytes.length <= 200 ? reason : bytes.toString("utf8", 0, 200).replace(/\uFFFD$/, "");
 }

@@ -28,7 +28,7 @@ export interface Served {
   maxBatch: number;
   takes: [string, Kind<unknown>][];
   gives: [string, Kind<unknown>][];
-  call: (record: never) => unknown;
+  call: (...taken: never[]) => unknown;
 }
 
 /**
@@ -39,6 +39,12 @@ export function processor<Takes extends Fields, Gives extends Fields>(
   options: Options<Takes, Gives>,
   call: (record: Row<Takes>) => Answer<Gives>,
 ): (record: Row<Takes>) => Answer<Gives> {
+  begin(declared(options, call));
+  return call;
+}
+
+/** Checks what an author says of a function or a fold. */
+export function declared(options: Options<Fields, Fields>, call: Served["call"]): Served {
   const { name, version, maxBatch = 0 } = options;
   const takes = Object.entries(options.takes);
   const gives = Object.entries(options.gives);
@@ -50,6 +56,5 @@ export function processor<Takes extends Fields, Gives extends Fields>(
   if (!Number.isInteger(maxBatch) || maxBatch < 0) fail(`maxBatch ${maxBatch}: want a number of records, or 0`);
   if (takes.length === 0 || gives.length === 0) fail("takes and gives need a field each");
   if (call.constructor.name !== "Function") fail("must be a plain function, without async and without yield");
-  begin({ name, version, maxBatch, takes, gives, call });
-  return call;
+  return { name, version, maxBatch, takes, gives, call };
 }

@@ -7,22 +7,32 @@ import { answer, Broken, Misfit } from "./batch.js";
 import { watershed } from "./contract.js";
 import type { Served } from "./function.js";
 import type { Kind } from "./kind.js";
+import { answerFold } from "./step.js";
 
-const { DescribeRequest, DescribeResponse, MapRequest, MapResponse } = watershed.processor.v1;
+const { DescribeRequest, DescribeResponse, FoldRequest, FoldResponse, MapRequest, MapResponse } =
+  watershed.processor.v1;
 type Described = watershed.processor.v1.IDescribeResponse;
 type Request = watershed.processor.v1.IMapRequest;
 type Response = watershed.processor.v1.IMapResponse;
+type ToFold = watershed.processor.v1.IFoldRequest;
+type Folded = watershed.processor.v1.IFoldResponse;
 
 const service = "/watershed.processor.v1.ProcessorService/";
 const largest = 64 << 20; // bytes of a request
 
 const functions = new Map<string, Served>();
+const folds = new Map<string, Served>();
 
 /** Serves a function where WATERSHED_SOCKET names a socket: there a node has started the program. */
-export function begin(served: Served): void {
+export function begin(served: Served, among = functions): void {
   const socket = process.env.WATERSHED_SOCKET;
-  if (functions.size === 0 && socket) setImmediate(serve, socket); // when the other functions are there too
-  functions.set(served.name, served);
+  if (functions.size + folds.size === 0 && socket) setImmediate(serve, socket); // when the other functions are there too
+  among.set(served.name, served);
+}
+
+/** Is `begin` for a fold. */
+export function beginFold(served: Served): void {
+  begin(served, folds);
 }
 
 function serve(socket: string): void {
@@ -49,8 +59,17 @@ function serve(socket: string): void {
         responseSerialize: (value: Response) => MapResponse.encode(value).finish() as Buffer,
         responseDeserialize: (bytes: Buffer) => MapResponse.decode(bytes),
       },
+      fold: {
+        path: `${service}Fold`,
+        requestStream: false,
+        responseStream: false,
+        requestSerialize: (value: ToFold) => FoldRequest.encode(value).finish() as Buffer,
+        requestDeserialize: (bytes: Buffer) => FoldRequest.decode(bytes),
+        responseSerialize: (value: Folded) => FoldResponse.encode(value).finish() as Buffer,
+        responseDeserialize: (bytes: Buffer) => FoldResponse.decode(bytes),
+      },
     },
-    { describe, map },
+    { describe, map, fold },
   );
   if (lstatSync(socket, { throwIfNoEntry: false })?.isSocket()) unlinkSync(socket); // of a process that was killed
   server.bindAsync(`unix:${socket}`, ServerCredentials.createInsecure(), (error) => {
@@ -63,9 +82,11 @@ const name = basename(process.argv[1] ?? "", extname(process.argv[1] ?? ""));
 
 const describe: handleUnaryCall<unknown, Described> = (_, callback) => {
   const fields = (of: [string, Kind<unknown>][]) => of.map(([name, kind]) => ({ name, type: kind.type }));
+  const described = (f: Served) => ({ ...f, takes: fields(f.takes), gives: fields(f.gives) });
   callback(null, {
     name,
-    functions: Array.from(functions.values(), (f) => ({ ...f, takes: fields(f.takes), gives: fields(f.gives) })),
+    functions: Array.from(functions.values(), described),
+    folds: Array.from(folds.values(), described),
     sdk: `Node.js ${process.version}`,
     build: createHash("sha256")
       .update(readFileSync(process.argv[1] ?? ""))
@@ -77,22 +98,35 @@ const describe: handleUnaryCall<unknown, Described> = (_, callback) => {
 const map: handleBidiStreamingCall<Request, Response> = (stream) => {
   stream.on("data", (request: Request) => {
     try {
-      stream.write(answer(called(request), request));
+      stream.write(answer(called(request, functions), request));
     } catch (error) {
-      if (error instanceof Broken) end(error.cause, "this error speaks of the machine, not of the record");
-      const code = error instanceof Other ? status.FAILED_PRECONDITION : status.INVALID_ARGUMENT;
-      if (!(error instanceof Other) && !(error instanceof Misfit)) end(error);
-      stream.emit("error", { code, details: `${name}.${request.function}: ${(error as Error).message}` });
+      stream.emit("error", failure(request, error));
     }
   });
   stream.on("end", () => stream.end());
 };
 
+const fold: handleUnaryCall<ToFold, Folded> = ({ request }, callback) => {
+  try {
+    callback(null, answerFold(called(request, folds), request));
+  } catch (error) {
+    callback(failure(request, error));
+  }
+};
+
+/** Returns the status for a request that is wrong. Any other error ends the process. */
+function failure(request: Request | ToFold, error: unknown): { code: status; details: string } {
+  if (error instanceof Broken) end(error.cause, "this error speaks of the machine, not of the record");
+  if (!(error instanceof Other) && !(error instanceof Misfit)) end(error);
+  const code = error instanceof Other ? status.FAILED_PRECONDITION : status.INVALID_ARGUMENT;
+  return { code, details: `${name}.${request.function}: ${error.message}` };
+}
+
 /** The request means another function, or another version, than there is. */
 class Other extends Error {}
 
-function called(request: Request): Served {
-  const served = functions.get(request.function ?? "");
+function called(request: Request | ToFold, among: Map<string, Served>): Served {
+  const served = among.get(request.function ?? "");
   if (!served) throw new Other("there is no such function");
   if (request.version !== served.version) {
     throw new Other(`has version ${served.version} here, and was called as version ${request.version}`);

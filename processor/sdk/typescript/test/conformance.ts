@@ -1,5 +1,5 @@
 /** The functions that `watershed processor test` knows the answers of. */
-import { bigint, bool, bytes, float, int, nullable, processor, text } from "watershed-processor";
+import { bigint, bool, bytes, float, fold, int, nullable, processor, text } from "watershed-processor";
 
 const all = {
   text: nullable(text),
@@ -29,3 +29,34 @@ processor({ name: "fail", version: 1, takes: { on: text }, gives: { on: text }, 
   }
   return { on };
 });
+
+fold(
+  { name: "script", version: 3, takes: { do: text, n: int }, gives: { what: text, n: float } },
+  (state: { sum?: number; pad?: string }, { key, time, record, timer, late }, out) => {
+    if (record === null) {
+      out.give({ what: `timer ${timer}`, n: time });
+      if (timer === "loop") out.timer("loop", time);
+      if (timer === "twice") out.timer("last", time + 10);
+      return;
+    }
+    const [what, name = ""] = record.do.split(" ");
+    const n = record.n;
+    if (what === "add" || what === "raise") {
+      state.sum = (state.sum ?? 0) + n;
+      out.give({ what: "sum", n: state.sum });
+    }
+    if (what === "raise") {
+      out.timer("never", n);
+      throw new Error("as told");
+    }
+    if (what === "set") out.timer(name, n);
+    if (what === "cancel") out.cancel(name);
+    if (what === "forget") out.forget();
+    if (what === "timers") for (let i = 0; i < n; i++) out.timer(`${i}`, time + 1_000_000);
+    if (what === "say") out.give({ what: `${key.k}${late ? " late" : ""}`, n: time });
+    if (what === "grow") state.pad = "x".repeat(n);
+    if (what === "rows") for (let i = 0; i < n; i++) out.give({ what: "", n: 0 });
+    if (what === "nan") out.give({ what: "", n: Number.NaN });
+    if (what === "sleep") Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, n);
+  },
+);

@@ -1,0 +1,82 @@
+package processor
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"reflect"
+	"slices"
+
+	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
+)
+
+// Event is what a fold is called for: a record, or a timer that has come.
+type Event[Record any] struct {
+	// Key has the members of the job's key by name: nil, bool, json.Number or string. It must not be changed.
+	Key map[string]any
+	// Time is in milliseconds of event time: the record's own, or what the timer was set for.
+	Time   int64
+	Record *Record // nil for a timer
+	Timer  string  // its name; empty for a record
+	Late   bool    // the record is folded after its time: later events may have come before it
+}
+
+// Out takes what one call of a fold does besides changing the state. A test makes an empty one, and looks at its fields.
+type Out[Row any] struct {
+	Rows      []Row
+	Timers    map[string]int64 // by name: a time, or Cancelled
+	Forgotten bool
+}
+
+// Cancelled stands in Out.Timers for a timer that is removed.
+const Cancelled = math.MinInt64
+
+// Give sends a row to the job's sinks.
+func (o *Out[Row]) Give(row Row) { o.Rows = append(o.Rows, row) }
+
+// Timer has the fold called when event time reaches at, which lies after Event.Time. Set again, a timer moves.
+func (o *Out[Row]) Timer(name string, at int64) {
+	if o.Timers == nil {
+		o.Timers = map[string]int64{}
+	}
+	o.Timers[name] = at
+}
+
+// Cancel removes a timer, if it is set.
+func (o *Out[Row]) Cancel(name string) { o.Timer(name, Cancelled) }
+
+// Forget drops the key's state and all its timers when the call ends. Rows are given all the same.
+func (o *Out[Row]) Forget() { o.Forgotten = true }
+
+// Fold makes a Function of one that gets each key's events in order, with a state and timers. Record and Row are structs as for Map,
+// without []byte. The state is zero at first, and is kept by encoding/json after every call. A call that returns an error or panics
+// changes nothing.
+//
+// Raise the version when the fold can't go on from older states.
+func Fold[State, Record, Row any](name string, version uint16, f func(state *State, event Event[Record], out *Out[Row]) error) Function {
+	made := define[Record, Row](name, version, nil)
+	made.answer = nil
+	made.fold = func(request *processorv1.FoldRequest) (*processorv1.FoldResponse, error) {
+		return answerFold(made.takes, made.gives, f, request)
+	}
+	if slices.ContainsFunc(slices.Concat(made.takes, made.gives), func(f field) bool { return f.kind == processorv1.Type_TYPE_BYTES }) {
+		made.mistake = errors.Join(made.mistake, fmt.Errorf("%s: the events and rows of a fold hold no []byte", name))
+	}
+	if lost := unexported(reflect.TypeFor[State]()); lost != "" {
+		made.mistake = errors.Join(made.mistake, fmt.Errorf("%s: the state's field %s is not exported, so JSON would not keep it", name, lost))
+	}
+	return made
+}
+
+// unexported returns a field that encoding/json leaves out of a struct without being told to, or nothing.
+func unexported(t reflect.Type) string {
+	if _, own := reflect.PointerTo(t).MethodByName("MarshalJSON"); own || t.Kind() != reflect.Struct {
+		return ""
+	}
+	for i := range t.NumField() {
+		if f := t.Field(i); !f.IsExported() && !f.Anonymous && f.Tag.Get("json") != "-" {
+			return f.Name
+		}
+	}
+	return ""
+}

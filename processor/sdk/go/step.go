@@ -1,0 +1,243 @@
+package processor
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"reflect"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
+)
+
+// The contract's bounds for folds.
+const (
+	maxState    = 64 << 10 // bytes
+	maxTimers   = 256
+	maxName     = 128       // bytes
+	maxGiven    = 128 << 10 // bytes of the rows of one call
+	lastTime    = 253402300799999
+	enoughBytes = 4 << 20 // of a response
+	enoughTime  = time.Second
+)
+
+func (s *server) Fold(_ context.Context, request *processorv1.FoldRequest) (*processorv1.FoldResponse, error) {
+	name := s.name + "." + request.Function
+	f := s.functions[request.Function]
+	switch {
+	case f.fold == nil:
+		return nil, status.Errorf(codes.FailedPrecondition, "%s has no fold %s", s.name, request.Function)
+	case request.Version != uint32(f.version) || len(request.Takes) != len(f.takes):
+		return nil, status.Errorf(codes.FailedPrecondition, "%s has version %d and takes %d fields here, and was called as version %d with %d", name,
+			f.version, len(f.takes), request.Version, len(request.Takes))
+	}
+	s.turn.Lock()
+	defer s.turn.Unlock()
+	response, err := f.fold(request)
+	if errors.As(err, new(machineError)) {
+		fail("%s ends: this error speaks of the machine, not of the event: %v", name, err)
+	}
+	if err != nil {
+		return nil, status.Errorf(codes.InvalidArgument, "%s: %v", name, err)
+	}
+	return response, nil
+}
+
+// step answers one request to a fold.
+type step[State, Record, Row any] struct {
+	takes, gives []field
+	fold         func(*State, Event[Record], *Out[Row]) error
+	request      *processorv1.FoldRequest
+	nulls        []map[uint32]bool
+	zero         []byte // the JSON of a state that need not be kept
+	response     *processorv1.FoldResponse
+	size         int
+	until        time.Time
+	enough       bool
+
+	// Of the key at hand, as the last call left them. The state is JSON, so that each call sees what a later request would bring.
+	state  []byte
+	timers map[string]int64
+}
+
+func answerFold[State, Record, Row any](takes, gives []field, fold func(*State, Event[Record], *Out[Row]) error,
+	request *processorv1.FoldRequest) (*processorv1.FoldResponse, error) {
+	count := 0
+	for _, k := range request.Keys {
+		count += int(k.Events)
+	}
+	if times, places := len(request.Times.GetInts()), len(request.Places.GetInts()); times != count || places != count {
+		return nil, fmt.Errorf("%d times and %d places for %d events", times, places, count)
+	}
+	if err := fits(takes, &processorv1.MapRequest{Count: uint32(count), Takes: request.Takes}); err != nil {
+		return nil, err
+	}
+	s := &step[State, Record, Row]{takes: takes, gives: gives, fold: fold, request: request, nulls: nullsOf(request.Takes),
+		response: &processorv1.FoldResponse{Times: &processorv1.Column{}}, until: time.Now().Add(enoughTime)}
+	s.zero, _ = json.Marshal(new(State)) // where that fails, each call says so
+	for range gives {
+		s.response.Gives = append(s.response.Gives, &processorv1.Column{})
+	}
+	for i, first := 0, 0; i < len(request.Keys) && !s.enough; i++ {
+		done, err := s.key(request.Keys[i], first)
+		if err != nil {
+			return nil, err
+		}
+		s.response.Keys, first = append(s.response.Keys, done), first+int(request.Keys[i].Events)
+	}
+	return s.response, nil
+}
+
+// key folds a key whose first event is the request's number first.
+func (s *step[State, Record, Row]) key(asked *processorv1.FoldKey, first int) (*processorv1.FoldedKey, error) {
+	var key map[string]any
+	d := json.NewDecoder(strings.NewReader(asked.Key))
+	if d.UseNumber(); d.Decode(&key) != nil {
+		return nil, fmt.Errorf("the key %.60q is no JSON object", asked.Key)
+	}
+	s.state, s.timers = asked.State, make(map[string]int64, len(asked.Timers))
+	for _, t := range asked.Timers {
+		s.timers[t.Name] = t.At
+	}
+	done, rows := &processorv1.FoldedKey{}, len(s.response.Times.Ints)
+	for !s.enough {
+		at, upto := first+int(done.Events), asked.End-1
+		if done.Events < asked.Events {
+			upto = s.request.Places.Ints[at]
+		}
+		var err error
+		name, due := s.firstTimer()
+		if name != "" && (due < upto || due == upto && !mutant.On("fold-event-before-its-timer")) {
+			delete(s.timers, name)
+			err = s.call(Event[Record]{Key: key, Time: due, Timer: name}, due)
+		} else if done.Events < asked.Events {
+			name, done.Events = "", done.Events+1
+			e := Event[Record]{Key: key, Time: s.request.Times.Ints[at], Record: new(Record), Late: s.request.Times.Ints[at] < upto}
+			if err = read(reflect.ValueOf(e.Record).Elem(), s.takes, s.request.Takes, s.nulls, at); err == nil {
+				err = s.call(e, upto)
+			}
+		} else {
+			break
+		}
+		if ofMachine(err) {
+			return nil, machineError{err}
+		}
+		if err != nil {
+			done.Refusals = append(done.Refusals, &processorv1.FoldRefusal{Event: max(done.Events, 1) - 1, Timer: name, Reason: short(err.Error())})
+			s.size += maxReason + maxName
+		}
+		s.enough = s.size > enoughBytes || time.Now().After(s.until)
+	}
+	for name, at := range s.timers {
+		done.Timers = append(done.Timers, &processorv1.Timer{Name: name, At: at})
+	}
+	done.State, done.Rows = s.state, uint32(len(s.response.Times.Ints)-rows)
+	s.size += len(s.state) + len(s.timers)*(maxName+16)
+	return done, nil
+}
+
+func (s *step[State, Record, Row]) firstTimer() (first string, due int64) {
+	for name, at := range s.timers {
+		if first == "" || at < due || at == due && name < first {
+			first, due = name, at
+		}
+	}
+	return first, due
+}
+
+// call calls the fold at the time now and keeps what it did, or returns why nothing of it counts.
+func (s *step[State, Record, Row]) call(e Event[Record], now int64) error {
+	var out Out[Row]
+	var text []byte
+	_, err := guarded(func(state *State, _ []Row) (_ []Row, err error) {
+		if len(s.state) > 0 {
+			if err := json.Unmarshal(s.state, state); err != nil {
+				return nil, fmt.Errorf("the state can't be read: %w", err)
+			}
+		}
+		if err = s.fold(state, e, &out); err == nil && !out.Forgotten {
+			text, err = json.Marshal(state)
+		}
+		return nil, err
+	}, new(State), nil)
+	if err != nil {
+		return err
+	}
+	if len(text) > maxState {
+		return fmt.Errorf("the state has %d bytes, more than %d", len(text), maxState)
+	}
+	size, err := given(s.gives, out.Rows)
+	if err != nil {
+		return err
+	}
+	timers := map[string]int64{}
+	if !out.Forgotten {
+		if timers, err = timed(s.timers, out.Timers, e.Time, now); err != nil {
+			return err
+		}
+	}
+	if s.state, s.timers = text, timers; bytes.Equal(text, s.zero) || string(text) == "{}" {
+		s.state = nil
+	}
+	for i := range out.Rows {
+		write(reflect.ValueOf(&out.Rows[i]).Elem(), s.gives, s.response.Gives, uint32(len(s.response.Times.Ints)))
+		s.response.Times.Ints = append(s.response.Times.Ints, now)
+	}
+	s.size += size + 8*len(out.Rows)
+	return nil
+}
+
+// given checks the rows of one call, and returns their size.
+func given[Row any](gives []field, rows []Row) (size int, err error) {
+	for i := range rows {
+		for _, f := range gives {
+			value := reflect.Indirect(reflect.ValueOf(&rows[i]).Elem().Field(f.index))
+			switch size += 8; value.Kind() {
+			case reflect.String:
+				size += value.Len()
+			case reflect.Float64:
+				if x := value.Float(); math.IsNaN(x) || math.IsInf(x, 0) {
+					return 0, fmt.Errorf("%s: %v is no finite number", f.name, x)
+				}
+			}
+		}
+	}
+	if size > maxGiven {
+		return 0, fmt.Errorf("gave more than %d bytes of rows", maxGiven)
+	}
+	return size, sound(gives, rows)
+}
+
+// timed returns the timers after a call for something of the time own, made at now.
+func timed(before, changes map[string]int64, own, now int64) (map[string]int64, error) {
+	if len(changes) == 0 {
+		return before, nil
+	}
+	timers := maps.Clone(before)
+	for name, at := range changes {
+		switch {
+		case at == Cancelled:
+			delete(timers, name)
+		case name == "" || len(name) > maxName || !utf8.ValidString(name):
+			return nil, fmt.Errorf("a timer's name is a text of 1 to %d bytes, not %.60q", maxName, name)
+		case at <= own || at > lastTime:
+			return nil, fmt.Errorf("the timer %s is set for %d: want milliseconds after the event's time, which is %d", name, at, own)
+		default:
+			timers[name] = max(at, now)
+		}
+	}
+	if len(timers) > maxTimers {
+		return nil, fmt.Errorf("the key has more than %d timers", maxTimers)
+	}
+	return timers, nil
+}

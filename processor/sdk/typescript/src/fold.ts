@@ -1,0 +1,24 @@
+import { declared, type Fields, type Options, type Row } from "./function.js";
+import { bytes } from "./kind.js";
+import type { Event, Out } from "./out.js";
+import { beginFold } from "./server.js";
+
+/** A fold. Its state is an object that is empty at first, is changed in place, and is kept as JSON after every call. */
+export type Fold<State, Takes extends Fields, Gives extends Fields> = (
+  state: Partial<State>,
+  event: Event<Row<Takes>>,
+  out: Out<Row<Gives>>,
+) => void;
+
+/** Lets jobs name a fold, and returns it as it is. Raise the version when it can't go on from older states. */
+export function fold<State extends object, Takes extends Fields, Gives extends Fields>(
+  options: Omit<Options<Takes, Gives>, "maxBatch">,
+  call: Fold<State, Takes, Gives>,
+): Fold<State, Takes, Gives> {
+  const served = declared(options, call);
+  if ([...served.takes, ...served.gives].some(([, kind]) => kind.type === bytes.type)) {
+    throw new TypeError(`fold ${served.name}: its events and rows hold no bytes`);
+  }
+  beginFold(served);
+  return call;
+}

@@ -1,0 +1,176 @@
+/** Answers a request to a fold: each key's events and timers in the order of time, one call for each. */
+import { append, argument, Broken, Misfit, ofMachine, read, short, write } from "./batch.js";
+import type { watershed } from "./contract.js";
+import type { Served } from "./function.js";
+import { int } from "./kind.js";
+import { type Event, Out } from "./out.js";
+
+type Request = watershed.processor.v1.IFoldRequest;
+type Response = watershed.processor.v1.IFoldResponse;
+type Asked = watershed.processor.v1.IFoldKey;
+type Folded = watershed.processor.v1.IFoldedKey;
+type Given = Record<string, unknown>;
+type Call = (state: object, event: Event<object>, out: Out<Given>) => unknown;
+
+const maxState = 64 << 10; // bytes
+const maxTimers = 256;
+const maxName = 128; // bytes
+const maxGiven = 128 << 10; // bytes of the rows of one call
+const lastTime = 253402300799999; // the end of the year 9999
+const enoughBytes = 4 << 20; // of a response
+const enoughMilliseconds = 1000;
+
+/** What is held of a key, as the last call left it. The state is JSON, so that each call sees what a later request would bring. */
+interface Held {
+  state: string;
+  timers: Map<string, number>;
+}
+
+export function answerFold(served: Served, request: Request): Response {
+  const step = new Step(served, request);
+  const keys: Folded[] = [];
+  let first = 0;
+  for (const asked of request.keys ?? []) {
+    keys.push(step.key(asked, first));
+    first += asked.events ?? 0;
+    if (step.enough) break;
+  }
+  const gives = served.gives.map(([, kind], i) => write(kind, step.given[i] as unknown[]));
+  return { keys, times: int.write(step.rowTimes), gives };
+}
+
+class Step {
+  readonly given: unknown[][];
+  readonly rowTimes: number[] = [];
+  enough = false;
+  private readonly served: Served;
+  private readonly times: ArrayLike<number>;
+  private readonly places: ArrayLike<number>;
+  private readonly names: string[];
+  private readonly columns: ArrayLike<unknown>[];
+  private readonly until = performance.now() + enoughMilliseconds;
+  private size = 0;
+
+  constructor(served: Served, request: Request) {
+    const count = (request.keys ?? []).reduce((sum, key) => sum + (key.events ?? 0), 0);
+    this.served = served;
+    this.times = read("times", int, request.times ?? {}, count) as ArrayLike<number>;
+    this.places = read("places", int, request.places ?? {}, count) as ArrayLike<number>;
+    this.names = served.takes.map(([name]) => name);
+    this.columns = served.takes.map(([name, kind], i) => read(name, kind, request.takes?.[i] ?? {}, count));
+    this.given = served.gives.map(() => []);
+  }
+
+  /** Folds a key whose first event is the request's number `first`. */
+  key(asked: Asked, first: number): Folded {
+    const key = parseKey(asked.key ?? "");
+    const timers = new Map((asked.timers ?? []).map((timer) => [timer.name ?? "", Number(timer.at)]));
+    const held = { state: Buffer.from(asked.state ?? []).toString(), timers };
+    const refusals = [];
+    const rows = this.rowTimes.length;
+    let taken = 0;
+    while (!this.enough) {
+      const at = first + taken;
+      const more = taken < (asked.events ?? 0);
+      const upto = more ? (this.places[at] as number) : Number(asked.end) - 1;
+      const [timer, due] = firstTimer(held.timers, upto);
+      if (timer === null && !more) break;
+      try {
+        if (timer === null) {
+          taken++;
+          const time = this.times[at] as number;
+          const record = argument(this.served, this.names, this.columns, at);
+          this.call(held, { key, time, record, timer, late: time < upto }, upto);
+        } else {
+          held.timers.delete(timer);
+          this.call(held, { key, time: due, record: null, timer, late: false }, due);
+        }
+      } catch (error) {
+        if (ofMachine(error)) throw new Broken("", { cause: error });
+        for (const column of this.given) column.length = this.rowTimes.length;
+        refusals.push({ event: timer === null ? taken - 1 : 0, timer, reason: short(String(error)) });
+        this.size += 200 + maxName;
+      }
+      this.enough = this.size > enoughBytes || performance.now() > this.until;
+    }
+    const state = Buffer.from(held.state);
+    this.size += state.length + held.timers.size * (maxName + 16);
+    const set = Array.from(held.timers, ([name, at]) => ({ name, at }));
+    return { state, timers: set, events: taken, rows: this.rowTimes.length - rows, refusals };
+  }
+
+  /** Calls the fold at the time `now`, and keeps what it did. Where it throws, the caller takes the rows back. */
+  private call(held: Held, event: Event<object>, now: number): void {
+    const state: object = held.state ? JSON.parse(held.state) : {};
+    const out = new Out<Given>();
+    (this.served.call as Call)(state, event, out);
+    let size = 0;
+    for (const row of out.rows) {
+      append(this.served, row, this.given);
+      for (const [name] of this.served.gives) size += sizeOf(name, row[name]);
+    }
+    if (size > maxGiven) throw new RangeError(`gave more than ${maxGiven} bytes of rows`);
+    const text = out.forgotten ? "{}" : JSON.stringify(state, plain);
+    if (Buffer.byteLength(text) > maxState) {
+      throw new RangeError(`the state has ${Buffer.byteLength(text)} bytes, more than ${maxState}`);
+    }
+    held.timers = out.forgotten ? new Map() : timed(held.timers, out.timers, event.time, now);
+    held.state = text === "{}" ? "" : text;
+    for (let i = 0; i < out.rows.length; i++) this.rowTimes.push(now);
+    this.size += size + 8 * out.rows.length;
+  }
+}
+
+function parseKey(text: string): Event<object>["key"] {
+  try {
+    return Object.freeze(JSON.parse(text));
+  } catch {
+    throw new Misfit("a key is no JSON");
+  }
+}
+
+/** Refuses what JSON would turn into something else without a word. */
+function plain(name: string, value: unknown): unknown {
+  if (value instanceof Map || value instanceof Set || (typeof value === "number" && !Number.isFinite(value))) {
+    throw new TypeError(`the state must be JSON: ${name} is ${String(value)}`);
+  }
+  return value;
+}
+
+function sizeOf(name: string, value: unknown): number {
+  if (typeof value === "number" && !Number.isFinite(value))
+    throw new RangeError(`${name}: ${value} is no finite number`);
+  return 8 + (typeof value === "string" ? Buffer.byteLength(value) : 0);
+}
+
+/** Returns the first timer that is due by a time, or null for its name. */
+function firstTimer(timers: Map<string, number>, upto: number): [string | null, number] {
+  let first: string | null = null;
+  let due = upto;
+  for (const [name, at] of timers) {
+    if (at < due || (at === due && (first === null || Buffer.from(name).compare(Buffer.from(first)) < 0))) {
+      first = name;
+      due = at;
+    }
+  }
+  return [first, due];
+}
+
+/** Returns the timers after a call for something of the time `own`, made at `now`. */
+function timed(before: Map<string, number>, changes: Map<string, number | null>, own: number, now: number) {
+  if (changes.size === 0) return before;
+  const timers = new Map(before);
+  for (const [name, at] of changes) {
+    if (at === null) {
+      timers.delete(name);
+    } else if (typeof name !== "string" || !name || !name.isWellFormed() || Buffer.byteLength(name) > maxName) {
+      throw new RangeError(`a timer's name is a text of 1 to ${maxName} bytes, not ${JSON.stringify(name)}`);
+    } else if (!Number.isInteger(at) || at <= own || at > lastTime) {
+      throw new RangeError(`the timer ${name} is set for ${at}: want milliseconds after event.time, which is ${own}`);
+    } else {
+      timers.set(name, Math.max(at, now));
+    }
+  }
+  if (timers.size > maxTimers) throw new RangeError(`the key has more than ${maxTimers} timers`);
+  return timers;
+}
