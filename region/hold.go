@@ -187,8 +187,12 @@ func (n *Node) openReplica(id int, first []group.Seat) error {
 
 // attach gives a replica the tasks that it has while it leads.
 func (n *Node) attach(r *replica.Replica) {
-	rows := n.rows(r, n.peers.attach(r))
-	owned := n.owners.attach(r, rows)
+	peers := n.peers.attach(r)
+	rows, folds := n.rows(r, peers), n.folds(r, peers)
+	owned := n.owners.attach(r, senders{rows, folds})
+	if n.o.Parts.Sinks != nil && n.o.Parts.Folds != nil {
+		r.Lead(func(ctx context.Context) { folds.Run(ctx, owned) })
+	}
 	if n.o.Parts.Sinks != nil {
 		r.Lead(func(ctx context.Context) { rows.Run(ctx, owned) })
 	}

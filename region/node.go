@@ -27,6 +27,7 @@ import (
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/emission"
+	"github.com/watershed-db/watershed/region/folding"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/metrics"
@@ -63,6 +64,8 @@ type Parts struct {
 	Prove peer.Prover
 	// Functions returns why the parts can't call a job's function, or nil; without it no job has one.
 	Functions func(context.Context, *job.Process) error
+	// Folds calls the folds of jobs; without it no job has one.
+	Folds Folds
 	// Held, if set, lists what the parts can't do although the node is ready, for people.
 	Held func() []string
 	// Run lists what runs for as long as the node does, such as its worker. An error, or a return before ctx ends, ends
@@ -122,6 +125,7 @@ type Node struct {
 	peers    *peers
 	owners   *owners
 	emitted  *emission.Metrics
+	folded   *folding.Metrics
 	objects  objects.Store // of checkpoints; nil without
 	prober   *probe.Prober
 	probing  func() // ends the prober
@@ -271,7 +275,7 @@ func (n *Node) wire() (err error) {
 	o := service.Options{
 		Config: c, Version: n.o.Version, Router: n.env.Router, Conns: n.env.Conns, Coordinator: leads, Carrier: n.carrier,
 		Logger: n.o.Logger.Named("service"), Registerer: n.metrics.Now, Bounds: n.bounds, Blank: n.blank, Founded: n.tellFounded,
-		Functions: n.o.Parts.Functions, Targets: n.o.Parts.checkSink, Awaits: n.entry.awaits, Found: n.found,
+		Functions: n.o.Parts.Functions, Folds: n.o.Parts.Folds, Targets: n.o.Parts.checkSink, Awaits: n.entry.awaits, Found: n.found,
 		Guard: n.env.Guard, ProbeKey: n.prober.Key(),
 	}
 	if o.Checkpoints, err = n.keepCheckpoints(); err != nil {
@@ -282,6 +286,7 @@ func (n *Node) wire() (err error) {
 	o.NotReady = n.notReady
 	o.Peers, o.Lag, o.Exchange = n.peers.server, n.peers.lag, n.owners.exchange
 	o.Addresses = func(region string) []string { return n.peers.directory.Addresses(crdt.RegionID(region)) }
+	n.folded = folding.NewMetrics(n.metrics.Now)
 	n.emitted = emission.NewMetrics(n.metrics.Now, n.metrics.Old)
 	for _, r := range n.local.All() {
 		n.attach(r)

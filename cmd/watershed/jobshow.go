@@ -32,6 +32,7 @@ type shownJSON struct {
 	Expired uint64 `json:"expired"` // records that were counted when the answering region had removed their windows
 	File    string `json:"file"`
 	output.Reflects
+	Fold *foldJSON `json:"fold,omitempty"`
 }
 
 // sourceJSON is how far the answering region has come in a source: the lowest point over its shards.
@@ -222,14 +223,15 @@ func newJobShow() *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("show %s: %w", args[0], err)
 		}
-		j := shownJSON{newJobJSON(answer.GetJob()), 0, string(answer.GetJob().GetFile()), output.NewReflects(answer.GetShards())}
+		j := shownJSON{newJobJSON(answer.GetJob()), 0, string(answer.GetJob().GetFile()), output.NewReflects(answer.GetShards()),
+			newFoldJSON(answer.GetShards())}
 		for _, s := range answer.GetShards() {
 			j.Expired += s.GetExpired()
 		}
 		if f != output.Table {
 			return output.Object(cmd.OutOrStdout(), f, j)
 		}
-		warn(cmd, j.Job, slices.Concat(j.Warnings, j.invalid(), j.in1970(), j.expired()))
+		warn(cmd, j.Job, slices.Concat(j.Warnings, j.invalid(), j.in1970(), j.expired(), j.Fold.warnings()))
 		return shownTables(cmd, j, newOpen(answer.GetJob(), j.Reflects), answer.GetShards())
 	})
 }
@@ -264,11 +266,18 @@ func shownTables(cmd *cobra.Command, j shownJSON, open openJSON, states []*water
 	if _, err := fmt.Fprintf(w, "\n%s\n\n", j.balance()); err != nil {
 		return fmt.Errorf("print: %w", err)
 	}
-	if err := printLines(cmd, open.lines()); err != nil {
+	lines := open.lines()
+	if j.Fold != nil {
+		lines[0] = foldLine(lines[0])
+	}
+	if err := printLines(cmd, lines); err != nil {
 		return err
 	}
 	if _, err := fmt.Fprintln(w); err != nil {
 		return fmt.Errorf("print: %w", err)
+	}
+	if j.Fold != nil {
+		return foldTable(w, states)
 	}
 	shards := output.NewTable(w, "SHARD", "APPLIED", "WATERMARK", "HORIZON", "CUT OFF FROM")
 	for _, s := range states {

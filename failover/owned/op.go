@@ -41,14 +41,15 @@ const (
 	Put    Kind = iota + 1 // the key has the value, if the row is as expected
 	Delete                 // the key has none, if the row is as expected
 	Sweep                  // of an owner: removes what has expired, and what is left of sessions and tables that ended
+	Step                   // of an owner: changes many rows of a table, if the row at Key is as expected
 )
 
 // String returns the kind in a word.
 func (k Kind) String() string {
-	if k < Put || k > Sweep {
+	if k < Put || k > Step {
 		return fmt.Sprintf("kind %d", uint8(k))
 	}
-	return [...]string{"put", "delete", "sweep"}[k-Put]
+	return [...]string{"put", "delete", "sweep", "step"}[k-Put]
 }
 
 // ExpectKind says what a write expects of the row that it replaces. The numbers are stored.
@@ -96,6 +97,8 @@ type Op struct {
 	Sessions []Session // Sweep: closed ones, of which nothing need be kept
 	Expired  []RowID   // Sweep: rows, removed if they have expired
 	Dropped  []RowID   // Sweep: rows of tables that are no more, removed whatever they are
+
+	Sets []Set // Step, which has Table, Key and Expect besides
 }
 
 // Names returns the id by which the ledger knows the operation: for a replay, that of the operation it does again.
@@ -109,6 +112,9 @@ func (o *Op) Names() ID {
 // Append appends the operation's bytes.
 func (o *Op) Append(b []byte) []byte {
 	b = binary.AppendUvarint(append(b, Version, byte(o.Kind)), uint64(o.Time))
+	if o.Kind == Step {
+		return o.appendStep(b)
+	}
 	if o.Kind == Sweep {
 		b = appendNumbers(b, uint64(o.Closed), uint64(len(o.Sessions)))
 		for _, s := range o.Sessions {
@@ -138,6 +144,8 @@ func DecodeOp(b []byte) (Op, error) {
 	switch o.Kind {
 	case Put, Delete:
 		r.write(&o)
+	case Step:
+		r.step(&o)
 	case Sweep:
 		o.Closed = r.millis()
 		o.Sessions = wire.List(&r.Reader, MaxSweep, r.session, nil)

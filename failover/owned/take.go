@@ -45,13 +45,16 @@ func (l *Log) Take(e Entry) Result {
 		l.set(l.state(string(keyHead)), l.head.encode())
 	}
 	if len(l.before) > 0 {
-		i := image{res.Outcome == Applied && !res.Again && op.Kind != Sweep, l.before}
+		i := image{res.Outcome == Applied && !res.Again && op.Kind != Sweep && op.Kind != Step, l.before}
 		l.set(beforeKey(e.Mark.Position), i.encode())
 	}
 	return res
 }
 
 func (l *Log) do(op Op, at ownership.Mark) Result {
+	if op.Kind == Step {
+		return l.step(op, at)
+	}
 	if op.Kind == Sweep {
 		l.sweep(op, at)
 		return Result{Outcome: Applied, At: at}

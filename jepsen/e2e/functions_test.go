@@ -39,7 +39,7 @@ func serveDigits() {
 			out = append(out, digit{string(d), in.N})
 		}
 		return out, nil
-	}), drawing(1), drawing(2))
+	}), drawing(1), drawing(2), mixes())
 }
 
 const digitsJob = `name: digits

@@ -36,6 +36,12 @@ func (s *Shard) Read() (Reading, error) {
 	return Reading{s, l, epoch, state.Confirmed()}, nil
 }
 
+// Confirmed returns the position up to which no later owner can cut the log off. It fails as Read does.
+func (s *Shard) Confirmed() (ownership.Position, error) {
+	r, err := s.Read()
+	return r.Confirmed, err
+}
+
 // End says whether what was read since Read may be told: this node has served the shard under one epoch all the while.
 func (r Reading) End() error {
 	if r.shard.current() != r.by {

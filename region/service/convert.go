@@ -96,7 +96,7 @@ func fromSource(p *watershedv1.SourcePoint) crdt.Source {
 func toShardState(r *replica.Replica, region string, st *shard.State, g *shard.Generation) *watershedv1.ShardState {
 	out := &watershedv1.ShardState{
 		Shard: uint32(r.Shard()), Region: region, AppliedIndex: st.Index, WatermarkMs: g.Watermark, HorizonMs: g.Horizon,
-		Generation: g.ID[:], StalenessMs: r.Staleness().Milliseconds(), Expired: g.Expired,
+		Generation: g.ID[:], StalenessMs: r.Staleness().Milliseconds(), Expired: g.Expired, Fold: toFoldState(r, g),
 	}
 	points := g.Points()
 	for _, s := range points.Sources() {

@@ -19,9 +19,6 @@ const cantCall = " can't call "
 
 // lacking returns which functions of a job this node can't call, and why.
 func (s *Server) lacking(ctx context.Context, j *job.Job) (problems []string) {
-	if j.Fold != nil {
-		return []string{"regions don't run a fold yet: watershed run does, over files"}
-	}
 	for _, in := range j.Inputs {
 		if in.Process == nil {
 			continue
@@ -34,7 +31,7 @@ func (s *Server) lacking(ctx context.Context, j *job.Job) (problems []string) {
 			problems = append(problems, fmt.Sprintf("node %s of region %s%s%s: %v", s.o.Node, s.o.Region, cantCall, in.Process.Call(), err))
 		}
 	}
-	return problems
+	return append(problems, s.lackingFold(ctx, j)...)
 }
 
 // callsAlready reports whether a job runs with the functions of a file. Only a pipe can get other ones.
@@ -50,7 +47,7 @@ func (s *Server) callsAlready(j *job.Job) bool {
 
 // lackingElsewhere asks a node of each other region whether it can call a job's functions: a region that can't would hold the windows of all.
 func (s jobService) lackingElsewhere(ctx context.Context, name string, j *job.Job) (problems []string) {
-	if s.callsAlready(j) || !slices.ContainsFunc(j.Inputs, func(in job.Input) bool { return in.Process != nil }) {
+	if s.callsAlready(j) || j.Fold == nil && !slices.ContainsFunc(j.Inputs, func(in job.Input) bool { return in.Process != nil }) {
 		return nil
 	}
 	var others []string

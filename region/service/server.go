@@ -57,6 +57,8 @@ type Options struct {
 	Coordinator *coordinator.Coordinator
 	// Functions returns why this node can't call a job's function, or nil. Without it no job has one.
 	Functions func(context.Context, *job.Process) error
+	// Folds is the same for folds.
+	Folds Folds
 	// Targets returns why this node can't write to a sink, or nil. It may be nil.
 	Targets func(job.Sink) error
 	Carrier *carrier.Carrier

@@ -37,6 +37,9 @@ type query struct {
 
 func (s *Server) query(ctx context.Context, scan *watershedv1.ScanRequest) (*query, error) {
 	g, err := s.generation(ctx, scan.GetSelection().GetJob())
+	if err == nil {
+		err = readable(g)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -17,7 +17,11 @@ func (s *Snapshot) Floor(g *Generation) (int64, error) {
 	if base == crdt.MaxTime {
 		return g.Horizon, nil // an infinite watermark fires windows and never moves the horizon
 	}
-	h := g.Job.Window.HorizonAt(base, g.Job.Retention)
+	unfolded, err := s.unfolded(g)
+	if err != nil {
+		return 0, err
+	}
+	h := g.Job.Window.HorizonAt(min(base, unfolded), g.Job.Retention)
 	if g.Job.Window.Kind != keyspace.Session || h <= g.Horizon {
 		return h, nil
 	}

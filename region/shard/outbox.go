@@ -6,13 +6,13 @@ import (
 	"github.com/watershed-db/watershed/region/outbox"
 )
 
-// Emits reports whether this region sends the rows of a generation to sinks.
+// Emits reports whether this region sends the rows of a generation to sinks by an outbox. A fold has none.
 func (s *State) Emits(g *Generation) bool {
 	return (s.Owns() || g.Job.Emit.EveryRegion && !s.removed) && g.Sends()
 }
 
 // Sends reports whether any region sends the rows of a generation to sinks.
-func (g *Generation) Sends() bool { return len(g.Job.Emit.Sinks) > 0 }
+func (g *Generation) Sends() bool { return g.Job.Fold == nil && len(g.Job.Emit.Sinks) > 0 }
 
 // outbox returns this command's Step on an outbox of a generation.
 func (a *applier) outbox(g *Generation, box *outbox.State) *outbox.Step {

@@ -488,6 +488,7 @@ type ShardState struct {
 	StalenessMs   int64                  `protobuf:"varint,8,opt,name=staleness_ms,json=stalenessMs,proto3" json:"staleness_ms,omitempty"` // since the replica last heard from its leader; 0 on the leader
 	Generation    []byte                 `protobuf:"bytes,9,opt,name=generation,proto3" json:"generation,omitempty"`
 	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"` // records that came below the horizon: they are in no row
+	Fold          *FoldState             `protobuf:"bytes,20,opt,name=fold,proto3" json:"fold,omitempty"`        // none for a job without a fold
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -592,6 +593,114 @@ func (x *ShardState) GetExpired() uint64 {
 	return 0
 }
 
+func (x *ShardState) GetFold() *FoldState {
+	if x != nil {
+		return x.Fold
+	}
+	return nil
+}
+
+// FoldState is how far a job's fold has come on a shard, by the steps that are confirmed.
+type FoldState struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Owner         string                 `protobuf:"bytes,1,opt,name=owner,proto3" json:"owner,omitempty"`                 // the region that folds
+	EndMs         int64                  `protobuf:"zigzag64,2,opt,name=end_ms,json=endMs,proto3" json:"end_ms,omitempty"` // the events before it are folded
+	Keys          uint64                 `protobuf:"varint,3,opt,name=keys,proto3" json:"keys,omitempty"`                  // with a state or a timer
+	Events        uint64                 `protobuf:"varint,4,opt,name=events,proto3" json:"events,omitempty"`              // folded or refused
+	Rows          uint64                 `protobuf:"varint,5,opt,name=rows,proto3" json:"rows,omitempty"`                  // given
+	Unsent        uint64                 `protobuf:"varint,6,opt,name=unsent,proto3" json:"unsent,omitempty"`              // of them, those that some sink is not known to have
+	Refused       uint64                 `protobuf:"varint,7,opt,name=refused,proto3" json:"refused,omitempty"`            // events and timers for which the fold raised an error
+	LastRefusal   string                 `protobuf:"bytes,8,opt,name=last_refusal,json=lastRefusal,proto3" json:"last_refusal,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FoldState) Reset() {
+	*x = FoldState{}
+	mi := &file_watershed_v1_state_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FoldState) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FoldState) ProtoMessage() {}
+
+func (x *FoldState) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_state_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FoldState.ProtoReflect.Descriptor instead.
+func (*FoldState) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *FoldState) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *FoldState) GetEndMs() int64 {
+	if x != nil {
+		return x.EndMs
+	}
+	return 0
+}
+
+func (x *FoldState) GetKeys() uint64 {
+	if x != nil {
+		return x.Keys
+	}
+	return 0
+}
+
+func (x *FoldState) GetEvents() uint64 {
+	if x != nil {
+		return x.Events
+	}
+	return 0
+}
+
+func (x *FoldState) GetRows() uint64 {
+	if x != nil {
+		return x.Rows
+	}
+	return 0
+}
+
+func (x *FoldState) GetUnsent() uint64 {
+	if x != nil {
+		return x.Unsent
+	}
+	return 0
+}
+
+func (x *FoldState) GetRefused() uint64 {
+	if x != nil {
+		return x.Refused
+	}
+	return 0
+}
+
+func (x *FoldState) GetLastRefusal() string {
+	if x != nil {
+		return x.LastRefusal
+	}
+	return ""
+}
+
 type Selection struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
@@ -607,7 +716,7 @@ type Selection struct {
 
 func (x *Selection) Reset() {
 	*x = Selection{}
-	mi := &file_watershed_v1_state_proto_msgTypes[5]
+	mi := &file_watershed_v1_state_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -619,7 +728,7 @@ func (x *Selection) String() string {
 func (*Selection) ProtoMessage() {}
 
 func (x *Selection) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[5]
+	mi := &file_watershed_v1_state_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -632,7 +741,7 @@ func (x *Selection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Selection.ProtoReflect.Descriptor instead.
 func (*Selection) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{5}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Selection) GetJob() string {
@@ -696,7 +805,7 @@ type KeyFilter struct {
 
 func (x *KeyFilter) Reset() {
 	*x = KeyFilter{}
-	mi := &file_watershed_v1_state_proto_msgTypes[6]
+	mi := &file_watershed_v1_state_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -708,7 +817,7 @@ func (x *KeyFilter) String() string {
 func (*KeyFilter) ProtoMessage() {}
 
 func (x *KeyFilter) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[6]
+	mi := &file_watershed_v1_state_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -721,7 +830,7 @@ func (x *KeyFilter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyFilter.ProtoReflect.Descriptor instead.
 func (*KeyFilter) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{6}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *KeyFilter) GetName() string {
@@ -754,7 +863,7 @@ type GetRequest struct {
 
 func (x *GetRequest) Reset() {
 	*x = GetRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[7]
+	mi := &file_watershed_v1_state_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -766,7 +875,7 @@ func (x *GetRequest) String() string {
 func (*GetRequest) ProtoMessage() {}
 
 func (x *GetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[7]
+	mi := &file_watershed_v1_state_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -779,7 +888,7 @@ func (x *GetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRequest.ProtoReflect.Descriptor instead.
 func (*GetRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{7}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetRequest) GetSelection() *Selection {
@@ -800,7 +909,7 @@ type GetResponse struct {
 
 func (x *GetResponse) Reset() {
 	*x = GetResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[8]
+	mi := &file_watershed_v1_state_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -812,7 +921,7 @@ func (x *GetResponse) String() string {
 func (*GetResponse) ProtoMessage() {}
 
 func (x *GetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[8]
+	mi := &file_watershed_v1_state_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -825,7 +934,7 @@ func (x *GetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResponse.ProtoReflect.Descriptor instead.
 func (*GetResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{8}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GetResponse) GetColumns() *Columns {
@@ -860,7 +969,7 @@ type ScanRequest struct {
 
 func (x *ScanRequest) Reset() {
 	*x = ScanRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[9]
+	mi := &file_watershed_v1_state_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -872,7 +981,7 @@ func (x *ScanRequest) String() string {
 func (*ScanRequest) ProtoMessage() {}
 
 func (x *ScanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[9]
+	mi := &file_watershed_v1_state_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -885,7 +994,7 @@ func (x *ScanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanRequest.ProtoReflect.Descriptor instead.
 func (*ScanRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{9}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ScanRequest) GetSelection() *Selection {
@@ -923,7 +1032,7 @@ type ScanResponse struct {
 
 func (x *ScanResponse) Reset() {
 	*x = ScanResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[10]
+	mi := &file_watershed_v1_state_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -935,7 +1044,7 @@ func (x *ScanResponse) String() string {
 func (*ScanResponse) ProtoMessage() {}
 
 func (x *ScanResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[10]
+	mi := &file_watershed_v1_state_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -948,7 +1057,7 @@ func (x *ScanResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanResponse.ProtoReflect.Descriptor instead.
 func (*ScanResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{10}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ScanResponse) GetPart() isScanResponse_Part {
@@ -1016,7 +1125,7 @@ type Rows struct {
 
 func (x *Rows) Reset() {
 	*x = Rows{}
-	mi := &file_watershed_v1_state_proto_msgTypes[11]
+	mi := &file_watershed_v1_state_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1028,7 +1137,7 @@ func (x *Rows) String() string {
 func (*Rows) ProtoMessage() {}
 
 func (x *Rows) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[11]
+	mi := &file_watershed_v1_state_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1041,7 +1150,7 @@ func (x *Rows) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rows.ProtoReflect.Descriptor instead.
 func (*Rows) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{11}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Rows) GetRows() []*Row {
@@ -1060,7 +1169,7 @@ type ScanSummary struct {
 
 func (x *ScanSummary) Reset() {
 	*x = ScanSummary{}
-	mi := &file_watershed_v1_state_proto_msgTypes[12]
+	mi := &file_watershed_v1_state_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1072,7 +1181,7 @@ func (x *ScanSummary) String() string {
 func (*ScanSummary) ProtoMessage() {}
 
 func (x *ScanSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[12]
+	mi := &file_watershed_v1_state_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1085,7 +1194,7 @@ func (x *ScanSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanSummary.ProtoReflect.Descriptor instead.
 func (*ScanSummary) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{12}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ScanSummary) GetShards() []*ShardState {
@@ -1104,7 +1213,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[13]
+	mi := &file_watershed_v1_state_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1116,7 +1225,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[13]
+	mi := &file_watershed_v1_state_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1129,7 +1238,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{13}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *WatchRequest) GetSelection() *Selection {
@@ -1150,7 +1259,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[14]
+	mi := &file_watershed_v1_state_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1162,7 +1271,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[14]
+	mi := &file_watershed_v1_state_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1175,7 +1284,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{14}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *WatchResponse) GetColumns() *Columns {
@@ -1211,7 +1320,7 @@ type WriteSession struct {
 
 func (x *WriteSession) Reset() {
 	*x = WriteSession{}
-	mi := &file_watershed_v1_state_proto_msgTypes[15]
+	mi := &file_watershed_v1_state_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1223,7 +1332,7 @@ func (x *WriteSession) String() string {
 func (*WriteSession) ProtoMessage() {}
 
 func (x *WriteSession) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[15]
+	mi := &file_watershed_v1_state_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1236,7 +1345,7 @@ func (x *WriteSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteSession.ProtoReflect.Descriptor instead.
 func (*WriteSession) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{15}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *WriteSession) GetBornMs() int64 {
@@ -1262,7 +1371,7 @@ type OpenSessionRequest struct {
 
 func (x *OpenSessionRequest) Reset() {
 	*x = OpenSessionRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[16]
+	mi := &file_watershed_v1_state_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1274,7 +1383,7 @@ func (x *OpenSessionRequest) String() string {
 func (*OpenSessionRequest) ProtoMessage() {}
 
 func (x *OpenSessionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[16]
+	mi := &file_watershed_v1_state_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1287,7 +1396,7 @@ func (x *OpenSessionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenSessionRequest.ProtoReflect.Descriptor instead.
 func (*OpenSessionRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{16}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *OpenSessionRequest) GetTable() string {
@@ -1311,7 +1420,7 @@ type OpenSessionResponse struct {
 
 func (x *OpenSessionResponse) Reset() {
 	*x = OpenSessionResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[17]
+	mi := &file_watershed_v1_state_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1323,7 +1432,7 @@ func (x *OpenSessionResponse) String() string {
 func (*OpenSessionResponse) ProtoMessage() {}
 
 func (x *OpenSessionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[17]
+	mi := &file_watershed_v1_state_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1336,7 +1445,7 @@ func (x *OpenSessionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenSessionResponse.ProtoReflect.Descriptor instead.
 func (*OpenSessionResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{17}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *OpenSessionResponse) GetSession() *WriteSession {
@@ -1392,7 +1501,7 @@ type OperationID struct {
 
 func (x *OperationID) Reset() {
 	*x = OperationID{}
-	mi := &file_watershed_v1_state_proto_msgTypes[18]
+	mi := &file_watershed_v1_state_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1404,7 +1513,7 @@ func (x *OperationID) String() string {
 func (*OperationID) ProtoMessage() {}
 
 func (x *OperationID) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[18]
+	mi := &file_watershed_v1_state_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1417,7 +1526,7 @@ func (x *OperationID) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperationID.ProtoReflect.Descriptor instead.
 func (*OperationID) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{18}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *OperationID) GetSession() *WriteSession {
@@ -1445,7 +1554,7 @@ type Version struct {
 
 func (x *Version) Reset() {
 	*x = Version{}
-	mi := &file_watershed_v1_state_proto_msgTypes[19]
+	mi := &file_watershed_v1_state_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1457,7 +1566,7 @@ func (x *Version) String() string {
 func (*Version) ProtoMessage() {}
 
 func (x *Version) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[19]
+	mi := &file_watershed_v1_state_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1470,7 +1579,7 @@ func (x *Version) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Version.ProtoReflect.Descriptor instead.
 func (*Version) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{19}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Version) GetEpoch() uint64 {
@@ -1515,7 +1624,7 @@ type WriteRequest struct {
 
 func (x *WriteRequest) Reset() {
 	*x = WriteRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[20]
+	mi := &file_watershed_v1_state_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1527,7 +1636,7 @@ func (x *WriteRequest) String() string {
 func (*WriteRequest) ProtoMessage() {}
 
 func (x *WriteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[20]
+	mi := &file_watershed_v1_state_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1540,7 +1649,7 @@ func (x *WriteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteRequest.ProtoReflect.Descriptor instead.
 func (*WriteRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{20}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *WriteRequest) GetTable() string {
@@ -1715,7 +1824,7 @@ type CompareAndSet struct {
 
 func (x *CompareAndSet) Reset() {
 	*x = CompareAndSet{}
-	mi := &file_watershed_v1_state_proto_msgTypes[21]
+	mi := &file_watershed_v1_state_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1727,7 +1836,7 @@ func (x *CompareAndSet) String() string {
 func (*CompareAndSet) ProtoMessage() {}
 
 func (x *CompareAndSet) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[21]
+	mi := &file_watershed_v1_state_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1740,7 +1849,7 @@ func (x *CompareAndSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompareAndSet.ProtoReflect.Descriptor instead.
 func (*CompareAndSet) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{21}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CompareAndSet) GetExpect() isCompareAndSet_Expect {
@@ -1814,7 +1923,7 @@ type Delete struct {
 
 func (x *Delete) Reset() {
 	*x = Delete{}
-	mi := &file_watershed_v1_state_proto_msgTypes[22]
+	mi := &file_watershed_v1_state_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1826,7 +1935,7 @@ func (x *Delete) String() string {
 func (*Delete) ProtoMessage() {}
 
 func (x *Delete) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[22]
+	mi := &file_watershed_v1_state_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1839,7 +1948,7 @@ func (x *Delete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delete.ProtoReflect.Descriptor instead.
 func (*Delete) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{22}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{23}
 }
 
 type WriteResponse struct {
@@ -1854,7 +1963,7 @@ type WriteResponse struct {
 
 func (x *WriteResponse) Reset() {
 	*x = WriteResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[23]
+	mi := &file_watershed_v1_state_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1866,7 +1975,7 @@ func (x *WriteResponse) String() string {
 func (*WriteResponse) ProtoMessage() {}
 
 func (x *WriteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[23]
+	mi := &file_watershed_v1_state_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1879,7 +1988,7 @@ func (x *WriteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteResponse.ProtoReflect.Descriptor instead.
 func (*WriteResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{23}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *WriteResponse) GetRegion() string {
@@ -1922,7 +2031,7 @@ type GetValueRequest struct {
 
 func (x *GetValueRequest) Reset() {
 	*x = GetValueRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[24]
+	mi := &file_watershed_v1_state_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1934,7 +2043,7 @@ func (x *GetValueRequest) String() string {
 func (*GetValueRequest) ProtoMessage() {}
 
 func (x *GetValueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[24]
+	mi := &file_watershed_v1_state_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1947,7 +2056,7 @@ func (x *GetValueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetValueRequest.ProtoReflect.Descriptor instead.
 func (*GetValueRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{24}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *GetValueRequest) GetTable() string {
@@ -1992,7 +2101,7 @@ type GetValueResponse struct {
 
 func (x *GetValueResponse) Reset() {
 	*x = GetValueResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[25]
+	mi := &file_watershed_v1_state_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2004,7 +2113,7 @@ func (x *GetValueResponse) String() string {
 func (*GetValueResponse) ProtoMessage() {}
 
 func (x *GetValueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[25]
+	mi := &file_watershed_v1_state_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2017,7 +2126,7 @@ func (x *GetValueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetValueResponse.ProtoReflect.Descriptor instead.
 func (*GetValueResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{25}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *GetValueResponse) GetValue() *TableValue {
@@ -2079,7 +2188,7 @@ type TableValue struct {
 
 func (x *TableValue) Reset() {
 	*x = TableValue{}
-	mi := &file_watershed_v1_state_proto_msgTypes[26]
+	mi := &file_watershed_v1_state_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2091,7 +2200,7 @@ func (x *TableValue) String() string {
 func (*TableValue) ProtoMessage() {}
 
 func (x *TableValue) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[26]
+	mi := &file_watershed_v1_state_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2104,7 +2213,7 @@ func (x *TableValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TableValue.ProtoReflect.Descriptor instead.
 func (*TableValue) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{26}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *TableValue) GetKey() *Value {
@@ -2193,7 +2302,7 @@ type Elements struct {
 
 func (x *Elements) Reset() {
 	*x = Elements{}
-	mi := &file_watershed_v1_state_proto_msgTypes[27]
+	mi := &file_watershed_v1_state_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2205,7 +2314,7 @@ func (x *Elements) String() string {
 func (*Elements) ProtoMessage() {}
 
 func (x *Elements) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[27]
+	mi := &file_watershed_v1_state_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2218,7 +2327,7 @@ func (x *Elements) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Elements.ProtoReflect.Descriptor instead.
 func (*Elements) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{27}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Elements) GetElements() [][]byte {
@@ -2240,7 +2349,7 @@ type ScanTableRequest struct {
 
 func (x *ScanTableRequest) Reset() {
 	*x = ScanTableRequest{}
-	mi := &file_watershed_v1_state_proto_msgTypes[28]
+	mi := &file_watershed_v1_state_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2252,7 +2361,7 @@ func (x *ScanTableRequest) String() string {
 func (*ScanTableRequest) ProtoMessage() {}
 
 func (x *ScanTableRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[28]
+	mi := &file_watershed_v1_state_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2265,7 +2374,7 @@ func (x *ScanTableRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanTableRequest.ProtoReflect.Descriptor instead.
 func (*ScanTableRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{28}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ScanTableRequest) GetTable() string {
@@ -2306,7 +2415,7 @@ type ScanTableResponse struct {
 
 func (x *ScanTableResponse) Reset() {
 	*x = ScanTableResponse{}
-	mi := &file_watershed_v1_state_proto_msgTypes[29]
+	mi := &file_watershed_v1_state_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2318,7 +2427,7 @@ func (x *ScanTableResponse) String() string {
 func (*ScanTableResponse) ProtoMessage() {}
 
 func (x *ScanTableResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_state_proto_msgTypes[29]
+	mi := &file_watershed_v1_state_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2331,7 +2440,7 @@ func (x *ScanTableResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScanTableResponse.ProtoReflect.Descriptor instead.
 func (*ScanTableResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_state_proto_rawDescGZIP(), []int{29}
+	return file_watershed_v1_state_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ScanTableResponse) GetValues() []*TableValue {
@@ -2385,7 +2494,7 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\x05chain\x18\b \x01(\fR\x05chain\x12\x12\n" +
 	"\x04last\x18\t \x01(\fR\x04last\x12\x16\n" +
 	"\x06counts\x18\n" +
-	" \x03(\x04R\x06counts\"\xcb\x02\n" +
+	" \x03(\x04R\x06counts\"\xf8\x02\n" +
 	"\n" +
 	"ShardState\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x16\n" +
@@ -2401,7 +2510,17 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"generation\x18\t \x01(\fR\n" +
 	"generation\x12\x18\n" +
 	"\aexpired\x18\n" +
-	" \x01(\x04R\aexpired\"\x9a\x02\n" +
+	" \x01(\x04R\aexpired\x12+\n" +
+	"\x04fold\x18\x14 \x01(\v2\x17.watershed.v1.FoldStateR\x04fold\"\xcd\x01\n" +
+	"\tFoldState\x12\x14\n" +
+	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x15\n" +
+	"\x06end_ms\x18\x02 \x01(\x12R\x05endMs\x12\x12\n" +
+	"\x04keys\x18\x03 \x01(\x04R\x04keys\x12\x16\n" +
+	"\x06events\x18\x04 \x01(\x04R\x06events\x12\x12\n" +
+	"\x04rows\x18\x05 \x01(\x04R\x04rows\x12\x16\n" +
+	"\x06unsent\x18\x06 \x01(\x04R\x06unsent\x12\x18\n" +
+	"\arefused\x18\a \x01(\x04R\arefused\x12!\n" +
+	"\flast_refusal\x18\b \x01(\tR\vlastRefusal\"\x9a\x02\n" +
 	"\tSelection\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12)\n" +
 	"\x03key\x18\x02 \x03(\v2\x17.watershed.v1.KeyFilterR\x03key\x12\x1c\n" +
@@ -2551,7 +2670,7 @@ func file_watershed_v1_state_proto_rawDescGZIP() []byte {
 }
 
 var file_watershed_v1_state_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_watershed_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_watershed_v1_state_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_watershed_v1_state_proto_goTypes = []any{
 	(Consistency)(0),            // 0: watershed.v1.Consistency
 	(*Value)(nil),               // 1: watershed.v1.Value
@@ -2559,93 +2678,95 @@ var file_watershed_v1_state_proto_goTypes = []any{
 	(*Columns)(nil),             // 3: watershed.v1.Columns
 	(*SourcePoint)(nil),         // 4: watershed.v1.SourcePoint
 	(*ShardState)(nil),          // 5: watershed.v1.ShardState
-	(*Selection)(nil),           // 6: watershed.v1.Selection
-	(*KeyFilter)(nil),           // 7: watershed.v1.KeyFilter
-	(*GetRequest)(nil),          // 8: watershed.v1.GetRequest
-	(*GetResponse)(nil),         // 9: watershed.v1.GetResponse
-	(*ScanRequest)(nil),         // 10: watershed.v1.ScanRequest
-	(*ScanResponse)(nil),        // 11: watershed.v1.ScanResponse
-	(*Rows)(nil),                // 12: watershed.v1.Rows
-	(*ScanSummary)(nil),         // 13: watershed.v1.ScanSummary
-	(*WatchRequest)(nil),        // 14: watershed.v1.WatchRequest
-	(*WatchResponse)(nil),       // 15: watershed.v1.WatchResponse
-	(*WriteSession)(nil),        // 16: watershed.v1.WriteSession
-	(*OpenSessionRequest)(nil),  // 17: watershed.v1.OpenSessionRequest
-	(*OpenSessionResponse)(nil), // 18: watershed.v1.OpenSessionResponse
-	(*OperationID)(nil),         // 19: watershed.v1.OperationID
-	(*Version)(nil),             // 20: watershed.v1.Version
-	(*WriteRequest)(nil),        // 21: watershed.v1.WriteRequest
-	(*CompareAndSet)(nil),       // 22: watershed.v1.CompareAndSet
-	(*Delete)(nil),              // 23: watershed.v1.Delete
-	(*WriteResponse)(nil),       // 24: watershed.v1.WriteResponse
-	(*GetValueRequest)(nil),     // 25: watershed.v1.GetValueRequest
-	(*GetValueResponse)(nil),    // 26: watershed.v1.GetValueResponse
-	(*TableValue)(nil),          // 27: watershed.v1.TableValue
-	(*Elements)(nil),            // 28: watershed.v1.Elements
-	(*ScanTableRequest)(nil),    // 29: watershed.v1.ScanTableRequest
-	(*ScanTableResponse)(nil),   // 30: watershed.v1.ScanTableResponse
+	(*FoldState)(nil),           // 6: watershed.v1.FoldState
+	(*Selection)(nil),           // 7: watershed.v1.Selection
+	(*KeyFilter)(nil),           // 8: watershed.v1.KeyFilter
+	(*GetRequest)(nil),          // 9: watershed.v1.GetRequest
+	(*GetResponse)(nil),         // 10: watershed.v1.GetResponse
+	(*ScanRequest)(nil),         // 11: watershed.v1.ScanRequest
+	(*ScanResponse)(nil),        // 12: watershed.v1.ScanResponse
+	(*Rows)(nil),                // 13: watershed.v1.Rows
+	(*ScanSummary)(nil),         // 14: watershed.v1.ScanSummary
+	(*WatchRequest)(nil),        // 15: watershed.v1.WatchRequest
+	(*WatchResponse)(nil),       // 16: watershed.v1.WatchResponse
+	(*WriteSession)(nil),        // 17: watershed.v1.WriteSession
+	(*OpenSessionRequest)(nil),  // 18: watershed.v1.OpenSessionRequest
+	(*OpenSessionResponse)(nil), // 19: watershed.v1.OpenSessionResponse
+	(*OperationID)(nil),         // 20: watershed.v1.OperationID
+	(*Version)(nil),             // 21: watershed.v1.Version
+	(*WriteRequest)(nil),        // 22: watershed.v1.WriteRequest
+	(*CompareAndSet)(nil),       // 23: watershed.v1.CompareAndSet
+	(*Delete)(nil),              // 24: watershed.v1.Delete
+	(*WriteResponse)(nil),       // 25: watershed.v1.WriteResponse
+	(*GetValueRequest)(nil),     // 26: watershed.v1.GetValueRequest
+	(*GetValueResponse)(nil),    // 27: watershed.v1.GetValueResponse
+	(*TableValue)(nil),          // 28: watershed.v1.TableValue
+	(*Elements)(nil),            // 29: watershed.v1.Elements
+	(*ScanTableRequest)(nil),    // 30: watershed.v1.ScanTableRequest
+	(*ScanTableResponse)(nil),   // 31: watershed.v1.ScanTableResponse
 }
 var file_watershed_v1_state_proto_depIdxs = []int32{
 	1,  // 0: watershed.v1.Row.key:type_name -> watershed.v1.Value
 	1,  // 1: watershed.v1.Row.values:type_name -> watershed.v1.Value
 	4,  // 2: watershed.v1.ShardState.points:type_name -> watershed.v1.SourcePoint
-	7,  // 3: watershed.v1.Selection.key:type_name -> watershed.v1.KeyFilter
-	0,  // 4: watershed.v1.Selection.consistency:type_name -> watershed.v1.Consistency
-	4,  // 5: watershed.v1.Selection.seen:type_name -> watershed.v1.SourcePoint
-	1,  // 6: watershed.v1.KeyFilter.value:type_name -> watershed.v1.Value
-	6,  // 7: watershed.v1.GetRequest.selection:type_name -> watershed.v1.Selection
-	3,  // 8: watershed.v1.GetResponse.columns:type_name -> watershed.v1.Columns
-	2,  // 9: watershed.v1.GetResponse.rows:type_name -> watershed.v1.Row
-	5,  // 10: watershed.v1.GetResponse.shard:type_name -> watershed.v1.ShardState
-	6,  // 11: watershed.v1.ScanRequest.selection:type_name -> watershed.v1.Selection
-	3,  // 12: watershed.v1.ScanResponse.columns:type_name -> watershed.v1.Columns
-	12, // 13: watershed.v1.ScanResponse.rows:type_name -> watershed.v1.Rows
-	13, // 14: watershed.v1.ScanResponse.summary:type_name -> watershed.v1.ScanSummary
-	2,  // 15: watershed.v1.Rows.rows:type_name -> watershed.v1.Row
-	5,  // 16: watershed.v1.ScanSummary.shards:type_name -> watershed.v1.ShardState
-	6,  // 17: watershed.v1.WatchRequest.selection:type_name -> watershed.v1.Selection
-	3,  // 18: watershed.v1.WatchResponse.columns:type_name -> watershed.v1.Columns
-	2,  // 19: watershed.v1.WatchResponse.rows:type_name -> watershed.v1.Row
-	5,  // 20: watershed.v1.WatchResponse.shard:type_name -> watershed.v1.ShardState
-	16, // 21: watershed.v1.OpenSessionResponse.session:type_name -> watershed.v1.WriteSession
-	16, // 22: watershed.v1.OperationID.session:type_name -> watershed.v1.WriteSession
-	1,  // 23: watershed.v1.WriteRequest.key:type_name -> watershed.v1.Value
-	16, // 24: watershed.v1.WriteRequest.session:type_name -> watershed.v1.WriteSession
-	22, // 25: watershed.v1.WriteRequest.compare_and_set:type_name -> watershed.v1.CompareAndSet
-	23, // 26: watershed.v1.WriteRequest.delete:type_name -> watershed.v1.Delete
-	19, // 27: watershed.v1.WriteRequest.observed:type_name -> watershed.v1.OperationID
-	20, // 28: watershed.v1.CompareAndSet.version:type_name -> watershed.v1.Version
-	20, // 29: watershed.v1.WriteResponse.version:type_name -> watershed.v1.Version
-	1,  // 30: watershed.v1.GetValueRequest.key:type_name -> watershed.v1.Value
-	0,  // 31: watershed.v1.GetValueRequest.consistency:type_name -> watershed.v1.Consistency
-	27, // 32: watershed.v1.GetValueResponse.value:type_name -> watershed.v1.TableValue
-	19, // 33: watershed.v1.GetValueResponse.observed:type_name -> watershed.v1.OperationID
-	1,  // 34: watershed.v1.TableValue.key:type_name -> watershed.v1.Value
-	1,  // 35: watershed.v1.TableValue.count:type_name -> watershed.v1.Value
-	28, // 36: watershed.v1.TableValue.elements:type_name -> watershed.v1.Elements
-	20, // 37: watershed.v1.TableValue.version:type_name -> watershed.v1.Version
-	1,  // 38: watershed.v1.ScanTableRequest.from:type_name -> watershed.v1.Value
-	0,  // 39: watershed.v1.ScanTableRequest.consistency:type_name -> watershed.v1.Consistency
-	27, // 40: watershed.v1.ScanTableResponse.values:type_name -> watershed.v1.TableValue
-	8,  // 41: watershed.v1.StateService.Get:input_type -> watershed.v1.GetRequest
-	10, // 42: watershed.v1.StateService.Scan:input_type -> watershed.v1.ScanRequest
-	14, // 43: watershed.v1.StateService.Watch:input_type -> watershed.v1.WatchRequest
-	17, // 44: watershed.v1.StateService.OpenSession:input_type -> watershed.v1.OpenSessionRequest
-	21, // 45: watershed.v1.StateService.Write:input_type -> watershed.v1.WriteRequest
-	25, // 46: watershed.v1.StateService.GetValue:input_type -> watershed.v1.GetValueRequest
-	29, // 47: watershed.v1.StateService.ScanTable:input_type -> watershed.v1.ScanTableRequest
-	9,  // 48: watershed.v1.StateService.Get:output_type -> watershed.v1.GetResponse
-	11, // 49: watershed.v1.StateService.Scan:output_type -> watershed.v1.ScanResponse
-	15, // 50: watershed.v1.StateService.Watch:output_type -> watershed.v1.WatchResponse
-	18, // 51: watershed.v1.StateService.OpenSession:output_type -> watershed.v1.OpenSessionResponse
-	24, // 52: watershed.v1.StateService.Write:output_type -> watershed.v1.WriteResponse
-	26, // 53: watershed.v1.StateService.GetValue:output_type -> watershed.v1.GetValueResponse
-	30, // 54: watershed.v1.StateService.ScanTable:output_type -> watershed.v1.ScanTableResponse
-	48, // [48:55] is the sub-list for method output_type
-	41, // [41:48] is the sub-list for method input_type
-	41, // [41:41] is the sub-list for extension type_name
-	41, // [41:41] is the sub-list for extension extendee
-	0,  // [0:41] is the sub-list for field type_name
+	6,  // 3: watershed.v1.ShardState.fold:type_name -> watershed.v1.FoldState
+	8,  // 4: watershed.v1.Selection.key:type_name -> watershed.v1.KeyFilter
+	0,  // 5: watershed.v1.Selection.consistency:type_name -> watershed.v1.Consistency
+	4,  // 6: watershed.v1.Selection.seen:type_name -> watershed.v1.SourcePoint
+	1,  // 7: watershed.v1.KeyFilter.value:type_name -> watershed.v1.Value
+	7,  // 8: watershed.v1.GetRequest.selection:type_name -> watershed.v1.Selection
+	3,  // 9: watershed.v1.GetResponse.columns:type_name -> watershed.v1.Columns
+	2,  // 10: watershed.v1.GetResponse.rows:type_name -> watershed.v1.Row
+	5,  // 11: watershed.v1.GetResponse.shard:type_name -> watershed.v1.ShardState
+	7,  // 12: watershed.v1.ScanRequest.selection:type_name -> watershed.v1.Selection
+	3,  // 13: watershed.v1.ScanResponse.columns:type_name -> watershed.v1.Columns
+	13, // 14: watershed.v1.ScanResponse.rows:type_name -> watershed.v1.Rows
+	14, // 15: watershed.v1.ScanResponse.summary:type_name -> watershed.v1.ScanSummary
+	2,  // 16: watershed.v1.Rows.rows:type_name -> watershed.v1.Row
+	5,  // 17: watershed.v1.ScanSummary.shards:type_name -> watershed.v1.ShardState
+	7,  // 18: watershed.v1.WatchRequest.selection:type_name -> watershed.v1.Selection
+	3,  // 19: watershed.v1.WatchResponse.columns:type_name -> watershed.v1.Columns
+	2,  // 20: watershed.v1.WatchResponse.rows:type_name -> watershed.v1.Row
+	5,  // 21: watershed.v1.WatchResponse.shard:type_name -> watershed.v1.ShardState
+	17, // 22: watershed.v1.OpenSessionResponse.session:type_name -> watershed.v1.WriteSession
+	17, // 23: watershed.v1.OperationID.session:type_name -> watershed.v1.WriteSession
+	1,  // 24: watershed.v1.WriteRequest.key:type_name -> watershed.v1.Value
+	17, // 25: watershed.v1.WriteRequest.session:type_name -> watershed.v1.WriteSession
+	23, // 26: watershed.v1.WriteRequest.compare_and_set:type_name -> watershed.v1.CompareAndSet
+	24, // 27: watershed.v1.WriteRequest.delete:type_name -> watershed.v1.Delete
+	20, // 28: watershed.v1.WriteRequest.observed:type_name -> watershed.v1.OperationID
+	21, // 29: watershed.v1.CompareAndSet.version:type_name -> watershed.v1.Version
+	21, // 30: watershed.v1.WriteResponse.version:type_name -> watershed.v1.Version
+	1,  // 31: watershed.v1.GetValueRequest.key:type_name -> watershed.v1.Value
+	0,  // 32: watershed.v1.GetValueRequest.consistency:type_name -> watershed.v1.Consistency
+	28, // 33: watershed.v1.GetValueResponse.value:type_name -> watershed.v1.TableValue
+	20, // 34: watershed.v1.GetValueResponse.observed:type_name -> watershed.v1.OperationID
+	1,  // 35: watershed.v1.TableValue.key:type_name -> watershed.v1.Value
+	1,  // 36: watershed.v1.TableValue.count:type_name -> watershed.v1.Value
+	29, // 37: watershed.v1.TableValue.elements:type_name -> watershed.v1.Elements
+	21, // 38: watershed.v1.TableValue.version:type_name -> watershed.v1.Version
+	1,  // 39: watershed.v1.ScanTableRequest.from:type_name -> watershed.v1.Value
+	0,  // 40: watershed.v1.ScanTableRequest.consistency:type_name -> watershed.v1.Consistency
+	28, // 41: watershed.v1.ScanTableResponse.values:type_name -> watershed.v1.TableValue
+	9,  // 42: watershed.v1.StateService.Get:input_type -> watershed.v1.GetRequest
+	11, // 43: watershed.v1.StateService.Scan:input_type -> watershed.v1.ScanRequest
+	15, // 44: watershed.v1.StateService.Watch:input_type -> watershed.v1.WatchRequest
+	18, // 45: watershed.v1.StateService.OpenSession:input_type -> watershed.v1.OpenSessionRequest
+	22, // 46: watershed.v1.StateService.Write:input_type -> watershed.v1.WriteRequest
+	26, // 47: watershed.v1.StateService.GetValue:input_type -> watershed.v1.GetValueRequest
+	30, // 48: watershed.v1.StateService.ScanTable:input_type -> watershed.v1.ScanTableRequest
+	10, // 49: watershed.v1.StateService.Get:output_type -> watershed.v1.GetResponse
+	12, // 50: watershed.v1.StateService.Scan:output_type -> watershed.v1.ScanResponse
+	16, // 51: watershed.v1.StateService.Watch:output_type -> watershed.v1.WatchResponse
+	19, // 52: watershed.v1.StateService.OpenSession:output_type -> watershed.v1.OpenSessionResponse
+	25, // 53: watershed.v1.StateService.Write:output_type -> watershed.v1.WriteResponse
+	27, // 54: watershed.v1.StateService.GetValue:output_type -> watershed.v1.GetValueResponse
+	31, // 55: watershed.v1.StateService.ScanTable:output_type -> watershed.v1.ScanTableResponse
+	49, // [49:56] is the sub-list for method output_type
+	42, // [42:49] is the sub-list for method input_type
+	42, // [42:42] is the sub-list for extension type_name
+	42, // [42:42] is the sub-list for extension extendee
+	0,  // [0:42] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_state_proto_init() }
@@ -2661,13 +2782,13 @@ func file_watershed_v1_state_proto_init() {
 		(*Value_Big)(nil),
 	}
 	file_watershed_v1_state_proto_msgTypes[1].OneofWrappers = []any{}
-	file_watershed_v1_state_proto_msgTypes[5].OneofWrappers = []any{}
-	file_watershed_v1_state_proto_msgTypes[10].OneofWrappers = []any{
+	file_watershed_v1_state_proto_msgTypes[6].OneofWrappers = []any{}
+	file_watershed_v1_state_proto_msgTypes[11].OneofWrappers = []any{
 		(*ScanResponse_Columns)(nil),
 		(*ScanResponse_Rows)(nil),
 		(*ScanResponse_Summary)(nil),
 	}
-	file_watershed_v1_state_proto_msgTypes[20].OneofWrappers = []any{
+	file_watershed_v1_state_proto_msgTypes[21].OneofWrappers = []any{
 		(*WriteRequest_Put)(nil),
 		(*WriteRequest_CompareAndSet)(nil),
 		(*WriteRequest_Delete)(nil),
@@ -2675,13 +2796,13 @@ func file_watershed_v1_state_proto_init() {
 		(*WriteRequest_Add)(nil),
 		(*WriteRequest_Remove)(nil),
 	}
-	file_watershed_v1_state_proto_msgTypes[21].OneofWrappers = []any{
+	file_watershed_v1_state_proto_msgTypes[22].OneofWrappers = []any{
 		(*CompareAndSet_Version)(nil),
 		(*CompareAndSet_Value)(nil),
 		(*CompareAndSet_Absent)(nil),
 	}
-	file_watershed_v1_state_proto_msgTypes[24].OneofWrappers = []any{}
-	file_watershed_v1_state_proto_msgTypes[26].OneofWrappers = []any{
+	file_watershed_v1_state_proto_msgTypes[25].OneofWrappers = []any{}
+	file_watershed_v1_state_proto_msgTypes[27].OneofWrappers = []any{
 		(*TableValue_Bytes)(nil),
 		(*TableValue_Count)(nil),
 		(*TableValue_Elements)(nil),
@@ -2692,7 +2813,7 @@ func file_watershed_v1_state_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_state_proto_rawDesc), len(file_watershed_v1_state_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   30,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,0 +1,71 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
+	"github.com/watershed-db/watershed/crdt"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// foldJSON is how far a job's fold has come, over all shards.
+type foldJSON struct {
+	FoldedTo    *string `json:"folded_to"` // the events before it are folded; null before the first step
+	Keys        uint64  `json:"keys"`
+	Events      uint64  `json:"events"`
+	Rows        uint64  `json:"rows"`
+	Unsent      uint64  `json:"unsent"`
+	Refused     uint64  `json:"refused"`
+	LastRefusal string  `json:"last_refusal"`
+}
+
+// newFoldJSON returns nil for a job without a fold.
+func newFoldJSON(states []*watershedv1.ShardState) *foldJSON {
+	if !slices.ContainsFunc(states, func(s *watershedv1.ShardState) bool { return s.GetFold() != nil }) {
+		return nil
+	}
+	out, end := new(foldJSON), int64(crdt.MaxTime)
+	for _, s := range states {
+		f := s.GetFold()
+		if f == nil {
+			end = crdt.MinTime
+			continue
+		}
+		end = min(end, f.GetEndMs())
+		out.Keys, out.Events, out.Refused = out.Keys+f.GetKeys(), out.Events+f.GetEvents(), out.Refused+f.GetRefused()
+		out.Rows, out.Unsent = out.Rows+f.GetRows(), out.Unsent+f.GetUnsent()
+		if f.GetLastRefusal() != "" {
+			out.LastRefusal = f.GetLastRefusal()
+		}
+	}
+	out.FoldedTo = output.TimeOrNull(end)
+	return out
+}
+
+// warnings tells of events that are counted in points, and that the fold left out.
+func (f *foldJSON) warnings() []string {
+	if f == nil || f.Refused == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("events and timers for which the fold raised an error: %d, such as %s", f.Refused, f.LastRefusal)}
+}
+
+// foldLine says of a fold what a line says of the windows that are open.
+var foldLine = strings.NewReplacer("no window has closed yet", "no event can be folded yet", "windows that end after", "events from", " are open", " on can't be folded yet").Replace
+
+// foldTable prints the shards of a job with a fold.
+func foldTable(w io.Writer, states []*watershedv1.ShardState) error {
+	t := output.NewTable(w, "SHARD", "OWNER", "WATERMARK", "FOLDED TO", "EVENTS", "REFUSED", "KEYS", "ROWS", "UNSENT")
+	number := func(n uint64) string { return strconv.FormatUint(n, 10) }
+	for _, s := range states {
+		if f := s.GetFold(); f != nil {
+			t.Add(number(uint64(s.GetShard())), f.GetOwner(), output.Time(s.GetWatermarkMs()), output.Time(f.GetEndMs()), number(f.GetEvents()),
+				number(f.GetRefused()), number(f.GetKeys()), number(f.GetRows()), number(f.GetUnsent()))
+		}
+	}
+	return t.Flush()
+}

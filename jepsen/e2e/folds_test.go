@@ -1,0 +1,270 @@
+package e2e
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	processor "github.com/watershed-db/watershed/processor/sdk/go"
+)
+
+type folded struct {
+	What string
+	Hash int64
+}
+
+// mix is what the fold makes of its state and a number: each row depends on all of the key's events before it, and on their order.
+func mix(hash, n int64) int64 { return (hash*31 + n) % 1_000_003 }
+
+const quietAfter = 700 // ms
+
+// mixes is a fold in a process that does not live long. It refuses multiples of 50, and forgets a key that has been quiet.
+func mixes() processor.Function {
+	called := 0
+	return processor.Fold("mixes", 1, func(hash *int64, e processor.Event[number], out *processor.Out[folded]) error {
+		if called++; called == 1500 {
+			os.Exit(9)
+		}
+		if e.Record == nil {
+			out.Give(folded{"quiet", *hash})
+			out.Forget()
+			return nil
+		}
+		if *hash = mix(*hash, e.Record.N); e.Record.N%50 == 0 {
+			return errors.New("a multiple of 50")
+		}
+		out.Give(folded{fmt.Sprint("late: ", e.Late), *hash})
+		out.Timer("quiet", e.Time+quietAfter)
+		return nil
+	})
+}
+
+const mixesJob = `name: mixes
+sources:
+  - {topic: numbers, format: json, time: {field: ts, unit: ms}, out_of_orderness: 100ms, idle_after: 1h, where: "n > 0", key: [k], takes: {n: int}}
+fold: {call: numbers.mixes, version: 1, every: 50ms, gives: {what: text, hash: int}}
+emit: {sinks: [{kafka: {topic: mixed}}]%s}
+`
+
+type mixed struct {
+	region                      string
+	key, offset, time, place, n int64
+}
+
+func (m mixed) line() string {
+	return fmt.Sprintf("{\"ts\":%d,\"k\":%d,\"n\":%d}\n", m.time, m.key, m.n)
+}
+
+const (
+	mixRounds = 6
+	mixRound  = 300 // records of a region in one round
+)
+
+// mixedLog draws the records of a region, some of them late. The last one only moves time on.
+func mixedLog(region string, seed uint64) (all []mixed) {
+	rng, watermark := rand.New(rand.NewPCG(seed, 0)), int64(0)
+	for offset := range int64(mixRounds * mixRound) {
+		m := mixed{region: region, offset: offset, key: rng.Int64N(40), time: 1000 + 20*offset - []int64{0, 0, 0, 60, 900}[rng.IntN(5)], n: 1 + rng.Int64N(1000)}
+		m.place, watermark = max(m.time, watermark), max(watermark, m.time-100)
+		all = append(all, m)
+	}
+	all[len(all)-1] = mixed{time: 1_000_000}
+	return all
+}
+
+// mixedByHand returns the rows of the fold over logs, sorted, and how many events it refuses.
+func mixedByHand(logs ...[]mixed) (rows []string, refused int) {
+	all := slices.DeleteFunc(slices.Concat(logs...), func(m mixed) bool { return m.n == 0 })
+	slices.SortFunc(all, func(a, b mixed) int {
+		return cmp.Or(cmp.Compare(a.key, b.key), cmp.Compare(a.place, b.place), cmp.Compare(a.time, b.time), cmp.Compare(a.region, b.region), cmp.Compare(a.offset, b.offset))
+	})
+	numbers := map[[2]int64]int{}
+	give := func(key, at int64, what string, hash int64) {
+		text := strings.Replace(time.UnixMilli(at).UTC().Format("2006-01-02T15:04:05.000Z"), ".000", "", 1)
+		rows = append(rows, fmt.Sprintf(`{"time":%q,"key":{"k":%d},"number":%d,"what":%q,"hash":%d}`, text, key, numbers[[2]int64{key, at}], what, hash))
+		numbers[[2]int64{key, at}]++
+	}
+	var hash, timer int64
+	for i, m := range all {
+		if m.n%50 == 0 {
+			refused++
+		} else {
+			hash, timer = mix(hash, m.n), max(m.time+quietAfter, m.place)
+			give(m.key, m.place, fmt.Sprint("late: ", m.place > m.time), hash)
+		}
+		if timer > 0 && (i+1 == len(all) || all[i+1].key != m.key || all[i+1].place >= timer) {
+			give(m.key, timer, "quiet", hash)
+			hash, timer = 0, 0
+		}
+	}
+	slices.Sort(rows)
+	return rows, refused
+}
+
+// mixing is a deployment that folds, and the logs that it is given round by round.
+type mixing struct {
+	*deployment
+	tr   *traffic
+	logs map[string][]mixed
+}
+
+func startMixing(t *testing.T, emit string, regions []string, flags ...string) *mixing {
+	t.Helper()
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := &mixing{logs: map[string][]mixed{}}
+	m.deployment = startDev(t, filepath.Join(t.TempDir(), "deployment"), append(flags, "--regions", strings.Join(regions, ","), "--shards", "2", "--partitions", "1",
+		"--job", writeJob(t, fmt.Sprintf(mixesJob, emit)), "--processor", self)...)
+	m.tr = newTraffic(t, m.deployment, nil)
+	for i, region := range regions {
+		m.logs[region] = mixedLog(region, uint64(i))
+	}
+	return m
+}
+
+func (m *mixing) round(i int, regions ...string) {
+	m.t.Helper()
+	for _, region := range regions {
+		var records []*kgo.Record
+		for _, x := range m.logs[region][i*mixRound : (i+1)*mixRound] {
+			records = append(records, &kgo.Record{Topic: "numbers", Value: []byte(x.line())})
+		}
+		if err := m.tr.clients[region].ProduceSync(m.t.Context(), records...).FirstErr(); err != nil {
+			m.t.Fatal(err)
+		}
+	}
+}
+
+// shown waits until a region's `job show` has a time before which all is folded, and no rows that are not sent.
+func (m *mixing) shown(region string, ms int64) (said string) {
+	m.t.Helper()
+	await(m.t, settleWithin, fmt.Sprint(region, " to fold and send up to ", ms), func() (bool, string) {
+		r := watershed(m.t, nil, append([]string{"job", "show", "mixes", "--output", "jsonl"}, m.endpoint(region)...)...)
+		said = string(r.stdout)
+		_, rest, _ := strings.Cut(said, `"folded_to":"`)
+		text, _, _ := strings.Cut(rest, `"`)
+		to, err := time.Parse(time.RFC3339, text)
+		return err == nil && to.UnixMilli() >= ms && strings.Contains(said, `"unsent":0,`), said + string(r.stderr)
+	})
+	return said
+}
+
+// sent returns the rows in the topics of regions, sorted, each with the epochs that it came under.
+func (m *mixing) sent(regions ...string) (rows []string, epochs map[string][]string) {
+	m.t.Helper()
+	epochs = map[string][]string{}
+	for _, region := range regions {
+		if err := m.tr.clients[region].ProduceSync(m.t.Context(), &kgo.Record{Topic: "mixed", Value: []byte("end")}).FirstErr(); err != nil {
+			m.t.Fatal(err)
+		}
+		m.tr.consume(region, settleWithin, "the rows of "+region, func(rec *kgo.Record) (bool, string) {
+			row := string(rec.Value)
+			if row != "end" {
+				rows, epochs[row] = append(rows, row), append(epochs[row], header(rec, "epoch"))
+			}
+			return row == "end", "its end has not come"
+		}, "mixed")
+	}
+	slices.Sort(rows)
+	return rows, epochs
+}
+
+func sameLines(t *testing.T, what string, got, want []string) {
+	t.Helper()
+	for i := range max(len(got), len(want)) {
+		if i >= min(len(got), len(want)) || got[i] != want[i] {
+			t.Fatalf("%s: %d rows, want %d; they part at\n%s\nwant\n%s", what, len(got), len(want), got[min(i, len(got)):min(i+3, len(got))], want[min(i, len(want)):min(i+3, len(want))])
+		}
+	}
+}
+
+// TestFoldsCountOnce: `run`, one region and two regions give the rows of the function applied by hand, while processors and nodes are killed and
+// the owner changes.
+func TestFoldsCountOnce(t *testing.T) {
+	t.Parallel()
+	binary(t)
+	const end = 999_900
+	t.Run("run", func(t *testing.T) {
+		self, _ := os.Executable()
+		args := []string{"run", "--job", writeJob(t, fmt.Sprintf(mixesJob, "")), "--processor", self, "--once"}
+		logs := [][]mixed{mixedLog(east, 0), mixedLog(west, 1)}
+		for _, log := range logs {
+			file, lines := filepath.Join(t.TempDir(), "numbers"), ""
+			for _, x := range log {
+				lines += x.line()
+			}
+			if err := os.WriteFile(file, []byte(lines), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			args = append(args, "--input", log[0].region+"/numbers="+file)
+		}
+		r := watershed(t, nil, args...)
+		want, refused := mixedByHand(logs...)
+		if said := string(r.stderr); r.status != 0 || !strings.Contains(said, fmt.Sprintf("%d of 3600 events are invalid", refused)) || !strings.Contains(said, "a multiple of 50") {
+			t.Fatalf("status %d: %s", r.status, said)
+		}
+		sameLines(t, "run", slices.Sorted(slices.Values(strings.Split(strings.TrimSpace(string(r.stdout)), "\n"))), want)
+	})
+	t.Run("one region", func(t *testing.T) {
+		t.Parallel()
+		m := startMixing(t, "", []string{east}, "--nodes", "3")
+		for i := range mixRounds {
+			if m.round(i, east); i%3 == 1 {
+				m.shown(east, int64(i)*mixRound*20)
+				node := (&deck{deployment: m.deployment, t: t}).leader(east, uint32(i%2))
+				m.kill(east, node)
+				m.restart(east, node)
+			}
+		}
+		want, refused := mixedByHand(m.logs[east])
+		if said := m.shown(east, end); !strings.Contains(said, fmt.Sprintf(`"keys":0,"events":1799,"rows":%d,"unsent":0,"refused":%d,`, len(want), refused)) {
+			t.Errorf("job show says %s", said)
+		}
+		got, _ := m.sent(east)
+		sameLines(t, "the topic", got, want)
+		watershed(t, nil, append([]string{"query", "mixes"}, m.endpoint(east)...)...).refused(t, 1, "has a fold, whose rows go to its sinks alone")
+		other := strings.NewReplacer("name: mixes", "name: other", "version: 1", "version: 2").Replace(fmt.Sprintf(mixesJob, ""))
+		watershed(t, nil, append([]string{"job", "apply", writeJob(t, other)}, m.endpoint(east)...)...).refused(t, 1, "can't call numbers.mixes", "version: 2")
+	})
+	t.Run("two regions", func(t *testing.T) {
+		t.Parallel()
+		m := startMixing(t, "", []string{east, west}, "--nodes", "1", "--witness", "witness")
+		m.round(0, east, west)
+		m.shown(east, 5000)
+		m.round(1, east, west)
+		must(t, append([]string{"owner", "flip", "--to", west, "--all"}, m.endpoint(east)...)...)
+		m.round(2, east, west)
+		m.shown(west, 15_000)
+		m.round(3, east, west)
+		m.killAll(west)
+		await(t, settleWithin, east+" to take over", func() (bool, string) {
+			said := string(watershed(t, nil, append([]string{"owner", "show", "--output", "jsonl"}, m.endpoint(east)...)...).stdout)
+			return serves(east)(said), said
+		})
+		m.round(4, east, west)
+		m.restartAll(west)
+		m.round(5, east, west)
+		m.shown(east, end)
+		m.shown(west, end)
+		got, epochs := m.sent(east, west)
+		for row, under := range epochs {
+			if slices.Sort(under); len(slices.Compact(slices.Clone(under))) < len(under) {
+				t.Errorf("%s was sent under the epochs %v", row, under)
+			}
+		}
+		want, _ := mixedByHand(m.logs[east], m.logs[west])
+		t.Logf("%d rows, of which %d came again after the takeover", len(want), len(got)-len(want))
+		sameLines(t, "both topics", slices.Compact(got), want)
+	})
+}

@@ -1,0 +1,261 @@
+// Package folding runs the folds of jobs: tasks of a shard's leader in the region that owns the shard. One folds step by step and writes
+// what came out into the owned log. One for each outlet sends the rows that are confirmed.
+package folding
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/failover/owned"
+	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/fold"
+	"github.com/watershed-db/watershed/region/foldlog"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// Replica is what folding needs of a shard's replica.
+type Replica interface {
+	State() *shard.State
+	Snapshot() (*shard.Snapshot, error)
+	Changed() <-chan struct{}
+	Config() *shard.Config
+	// Linearizable returns nil if this node leads the shard, and State reflects all that was acknowledged before the call.
+	Linearizable(ctx context.Context) error
+}
+
+// Owner is the owned log of the shard; *owner.Shard is one.
+type Owner interface {
+	// Confirmed returns up to where no later owner can cut the log off. It fails unless the region owns the shard and has a lease.
+	Confirmed() (ownership.Position, error)
+	// Write appends an entry and returns its owned.Result; with quorum, when it is confirmed.
+	Write(ctx context.Context, entry []byte, quorum bool) ([]byte, error)
+	// Raise makes the only region that is left own the shard with an epoch above one that a sink holds.
+	Raise(ctx context.Context, above ownership.Epoch) error
+}
+
+// Config describes a Folding.
+type Config struct {
+	Replica   Replica
+	Functions fold.Functions
+	Sinks     emit.Opener // completes the specs with Deployment and Tag
+	// Told returns the points that other regions have told of a generation.
+	Told func(id crdt.GenerationID) map[crdt.RegionID]crdt.Frontier
+	// Gone reports whether the registry has ended a generation of a job.
+	Gone func(id crdt.GenerationID, job string) bool
+	// Tell is told why a generation's fold or its rows wait, "" where they don't.
+	Tell    func(id crdt.GenerationID, why string)
+	Metrics *Metrics
+	Logger  hclog.Logger
+}
+
+const (
+	// lookEvery bounds how often the shard's state is looked at for jobs and owners.
+	lookEvery = 50 * time.Millisecond
+	// sweepEvery is how often the owner looks for the tables of folds whose jobs are gone, among at most maxTables.
+	sweepEvery = 10 * time.Second
+	maxTables  = 1 << 13
+	// writeWithin bounds the wait for an entry, so that whoever waits can say why.
+	writeWithin = 10 * time.Second
+	// Pauses between tries of what fails.
+	firstPause = 50 * time.Millisecond
+	maxPause   = 5 * time.Second
+)
+
+// Folding folds for one shard.
+type Folding struct {
+	c       Config
+	owner   Owner
+	running atomic.Bool
+	holds   chan *hold
+}
+
+// New returns the folding of a shard.
+func New(c Config) *Folding {
+	c.Logger = c.Logger.Named("fold").With("shard", c.Replica.Config().Shard)
+	return &Folding{c: c, holds: make(chan *hold)}
+}
+
+// Run folds while this node leads the shard: until ctx ends. It may be called again when it has returned.
+func (f *Folding) Run(ctx context.Context, owner Owner) {
+	f.owner = owner
+	f.running.Store(true)
+	defer f.running.Store(false)
+	var sweeping sync.WaitGroup
+	defer sweeping.Wait()
+	sweeping.Go(func() { f.sweeps(ctx) })
+	running := make(map[crdt.GenerationID]*runner)
+	defer func() {
+		for _, r := range running {
+			r.stop()
+		}
+	}()
+	for ctx.Err() == nil {
+		changed := f.c.Replica.Changed()
+		f.follow(ctx, running)
+		if h := f.await(ctx, changed); h != nil {
+			f.follow(ctx, running)
+			h.keep(ctx, running)
+		}
+	}
+}
+
+// await waits for a hold, or until a little after a change.
+func (f *Folding) await(ctx context.Context, changed <-chan struct{}) *hold {
+	var rested <-chan time.Time
+	for {
+		select {
+		case h := <-f.holds:
+			return h
+		case <-changed:
+			changed, rested = nil, time.After(lookEvery)
+		case <-rested:
+			return nil
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// follow keeps one runner for each fold while the region owns the shard. Another epoch or another file of the job gets a new one.
+func (f *Folding) follow(ctx context.Context, running map[crdt.GenerationID]*runner) {
+	st := f.c.Replica.State()
+	for id, r := range running {
+		if g := st.Generation(id); g == nil || g.Job != r.job || !st.Owns() || st.Epoch() != r.epoch {
+			r.stop()
+			delete(running, id)
+		}
+	}
+	if !st.Owns() {
+		return
+	}
+	for _, g := range st.Generations() {
+		if g.Job.Fold != nil && running[g.ID] == nil {
+			running[g.ID] = f.start(ctx, g, st.Epoch())
+		}
+	}
+}
+
+// hold is a demand that nothing more is folded or sent under the present epoch.
+type hold struct {
+	ctx   context.Context
+	still chan error    // buffered: the answer
+	over  chan struct{} // closed when folding may go on
+}
+
+// Hold stops folding and sending until release is called; the region calls it before it hands the shard over. When it returns nil, the
+// owned log says which rows the sinks have, so the next owner sends none of them again. Call release after an error too.
+func (f *Folding) Hold(ctx context.Context) (release func(), err error) {
+	if !f.running.Load() {
+		return func() {}, nil
+	}
+	h := &hold{ctx: ctx, still: make(chan error, 1), over: make(chan struct{})}
+	release = sync.OnceFunc(func() { close(h.over) })
+	select {
+	case f.holds <- h:
+		return release, <-h.still
+	case <-ctx.Done():
+		return release, fmt.Errorf("stop folding: %w", ctx.Err())
+	}
+}
+
+// keep carries a hold out, until it is over.
+func (h *hold) keep(ctx context.Context, running map[crdt.GenerationID]*runner) {
+	errs := make(chan error, len(running))
+	for _, r := range running {
+		go func() { errs <- r.finish(h.ctx) }()
+	}
+	var all error
+	for range running {
+		all = errors.Join(all, <-errs)
+	}
+	h.still <- all
+	for id, r := range running {
+		r.stop()
+		delete(running, id)
+	}
+	select {
+	case <-h.over:
+	case <-ctx.Done():
+	}
+}
+
+// reading calls do with a snapshot of the shard.
+func (f *Folding) reading(do func(*shard.Snapshot) error) (err error) {
+	snap, err := f.c.Replica.Snapshot()
+	if err != nil {
+		return fmt.Errorf("read the shard: %w", err)
+	}
+	defer func() { err = errors.Join(err, snap.Close()) }()
+	return do(snap)
+}
+
+// errOvertaken says that an entry was made from a state that is no more: an earlier one, whose end nobody saw, has come in between.
+var errOvertaken = errors.New("the owned log has changed meanwhile")
+
+// write appends an entry and returns where it stands.
+func (f *Folding) write(ctx context.Context, op *owned.Op, quorum bool) (ownership.Mark, error) {
+	ctx, cancel := context.WithTimeout(ctx, writeWithin)
+	defer cancel()
+	b, err := f.owner.Write(ctx, op.Append(nil), quorum)
+	if err != nil {
+		return ownership.Mark{}, fmt.Errorf("write to the owned log: %w", err)
+	}
+	res, err := owned.DecodeResult(b)
+	switch {
+	case err != nil:
+	case res.Outcome == owned.CompareFailed:
+		err = errOvertaken
+	case res.Outcome != owned.Applied:
+		err = fmt.Errorf("the owned log says of an entry: %v", res.Outcome)
+	}
+	return res.At, err
+}
+
+// sweeps removes what is left of the folds of deleted jobs, while the region owns the shard.
+func (f *Folding) sweeps(ctx context.Context) {
+	for clock.Sleep(ctx, clock.Next(sweepEvery)) {
+		for more := true; more && f.c.Replica.State().Owns(); {
+			var err error
+			if more, err = f.sweep(ctx); err != nil && ctx.Err() == nil {
+				f.c.Logger.Debug("the fold of a deleted job can't be removed", "error", err)
+			}
+		}
+	}
+}
+
+// sweep removes as much as one entry may, and reports whether there was anything.
+func (f *Folding) sweep(ctx context.Context) (bool, error) {
+	var op *owned.Op
+	err := f.reading(func(snap *shard.Snapshot) error {
+		r, err := snap.Owned()
+		if err != nil {
+			return err
+		}
+		tables, err := r.Tables(maxTables)
+		for i := 0; i < len(tables) && op == nil && err == nil; i++ {
+			id, ok := foldlog.GenerationOf(tables[i])
+			if !ok || snap.Generation(id) != nil {
+				continue
+			}
+			var v *foldlog.View
+			if v, err = foldlog.At(r, r.Held(), id); err == nil && f.c.Gone(id, v.Job) {
+				op, err = v.Remove()
+			}
+		}
+		return err
+	})
+	if err != nil || op == nil {
+		return false, err
+	}
+	_, err = f.write(ctx, op, true)
+	return err == nil, err
+}

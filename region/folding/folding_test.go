@@ -1,0 +1,251 @@
+package folding
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"go.uber.org/goleak"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/failover/owned"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// some returns n events from a time on, 10 ms apart.
+func some(from, n, keys, pad int) (events []event) {
+	for i := range n {
+		events = append(events, event{fmt.Sprint("k", (from+7*i)%keys), from + 10*i, pad})
+	}
+	return events
+}
+
+// Entries and commits fail before and after they stand, and leaders change, while steps are written in many entries.
+func TestEveryRowIsSentOnceThroughFaults(t *testing.T) {
+	t.Parallel()
+	r, s := newRig(t), &sink{}
+	rng, faults := rand.New(rand.NewPCG(1, 2)), 0
+	r.fails = func() bool {
+		fails := rng.IntN(12) == 0
+		if fails {
+			faults++
+		}
+		return fails
+	}
+	_, stop := r.lead(s)
+	const rounds = 16
+	for i := range rounds {
+		r.bring("a", some(1000*i, 30, 11, 40_000*(i%2))...)
+		r.bring("b", some(1000*i+5, 90, 17, 0)...)
+		r.pass(1000*i + 999)
+		if r.folded(1000*i + 999); i%3 == 1 {
+			stop()
+			_, stop = r.lead(s)
+		}
+	}
+	r.pass(100_000)
+	r.expect(100_000, s)
+	stop()
+	if h, _ := r.head(); faults < 10 || h.Events != rounds*122 || h.Keys != 18 {
+		t.Errorf("after %d faults: %d events, %d keys", faults, h.Events, h.Keys)
+	}
+}
+
+// Each entry of a step may be the last one of its leader.
+func TestAStepGoesOnAfterEachOfItsEntries(t *testing.T) {
+	t.Parallel()
+	r, s := newRig(t), &sink{}
+	r.bring("a", some(0, 60, 12, 40_000)...)
+	r.pass(5000)
+	leaders := 0
+	for h, _ := r.head(); h.Done.End < 5000; h, _ = r.head() {
+		// A leader that got no further than the one before makes one more entry: rows that went ahead of their keys are written again.
+		leaders++
+		before := len(r.entries)
+		limit := before + leaders
+		r.fails = func() bool { return len(r.entries) >= limit }
+		_, stop := r.lead(s)
+		r.await("entries", func() bool {
+			h, _ := r.head()
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			return len(r.entries) >= limit || h.Done.End == 5000
+		})
+		stop()
+	}
+	r.fails = nil
+	r.lead(s)
+	if r.expect(5000, s); leaders < 4 {
+		t.Errorf("%d leaders were enough", leaders)
+	}
+}
+
+func TestATakeoverTakesBackNothingThatWasSent(t *testing.T) {
+	t.Parallel()
+	r, s := newRig(t), &sink{}
+	_, stop := r.lead(s)
+	r.bring("a", some(0, 20, 3, 0)...)
+	r.pass(1000)
+	r.expect(1000, s)
+	r.alone.Store(true)
+	r.bring("a", some(1000, 20, 3, 0)...)
+	r.pass(2000)
+	r.folded(2000)
+	asked := r.asked.Load()
+	r.await("the sender to look twice", func() bool { return r.asked.Load() >= asked+2 })
+	stop()
+	r.takeOver()
+	r.alone.Store(false)
+	if h, _ := r.head(); h.Done.End != 1000 {
+		t.Fatalf("the new owner has folded up to %d", h.Done.End)
+	}
+	r.lead(s)
+	r.expect(2000, s)
+	snap, err := r.Snapshot()
+	r.check(err)
+	defer snap.Close()
+	log, err := snap.Owned()
+	r.check(err)
+	if sizes, err := log.Sizes(0); err != nil || sizes.Ledger > 0 {
+		t.Errorf("the ledger has %d entries: %v", sizes.Ledger, err)
+	}
+}
+
+func TestAFlipSendsNothingTwiceAndAsksNothingTwice(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	var sinks []*sink
+	for i := range 4 {
+		s := &sink{} // of another region: it has no cursor
+		sinks = append(sinks, s)
+		f, stop := r.lead(s)
+		r.bring("a", some(1000*i, 20, 3, 0)...)
+		r.pass(1000*i + 999)
+		r.await("rows", func() bool { return len(s.taken()) > 0 })
+		r.folded(1000*i + 999)
+		release, err := f.Hold(context.Background())
+		r.check(err)
+		stop()
+		release()
+		r.takeOver()
+	}
+	sinks = append(sinks, &sink{})
+	r.lead(sinks[4])
+	r.expect(3999, sinks...)
+	if n := r.function.events.Load(); n != 4*22-2 {
+		t.Errorf("the function was called for %d events", n)
+	}
+}
+
+func TestAnOwnerWaitsForWhatItsPredecessorHasFolded(t *testing.T) {
+	t.Parallel()
+	first, next, s := newRig(t), newRig(t), &sink{}
+	lost := append(some(0, 10, 2, 0), event{"k0", 3000, 0}, event{"k1", 3500, 0})
+	first.bring("a", event{"k0", 1000, 0})
+	first.bring("b", lost...)
+	_, stop := first.lead(&sink{})
+	first.folded(1000)
+	stop()
+	for _, entry := range first.entries {
+		if op, _ := owned.DecodeOp(entry); string(op.Key) == "h" { // and not what was sent
+			_, err := next.Write(context.Background(), entry, true)
+			next.check(err)
+		}
+	}
+	next.bring("a", event{"k0", 1000, 0}, event{"k1", 5000, 0})
+	next.must(&shard.Reach{Unreachable: []crdt.RegionID{"b"}, Excluded: []shard.Exclusion{{Generation: next.id, Regions: []crdt.RegionID{"b"}}}})
+	next.lead(s)
+	next.await("the owner to wait, or to go on", func() bool {
+		h, _ := next.head()
+		return strings.Contains(next.why.Load().(string), "b/events/0 up to offset 0, and an earlier owner has folded it up to 12") || h.Done.End > 1000
+	})
+	next.bring("b", lost...)
+	next.expect(5000, s)
+}
+
+func TestAnEntryOfAnEarlierHeadChangesNothing(t *testing.T) {
+	t.Parallel()
+	r, s := newRig(t), &sink{}
+	_, stop := r.lead(s)
+	for _, end := range []int{1000, 2000} {
+		r.bring("a", some(end-1000, 20, 3, 0)...)
+		r.pass(end)
+		r.folded(end)
+	}
+	stop()
+	_, err := r.Write(context.Background(), r.entries[0], true)
+	r.check(err)
+	if h, _ := r.head(); h.Done.End != 2000 {
+		t.Errorf("the fold is back at %d", h.Done.End)
+	}
+}
+
+func TestTheHorizonWaitsForTheFold(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	floor := func() int64 {
+		snap, err := r.Snapshot()
+		r.check(err)
+		defer snap.Close()
+		floor, err := snap.Floor(snap.Generation(r.id))
+		r.check(err)
+		return floor
+	}
+	r.pass(10_000)
+	_, stop := r.lead(&sink{})
+	r.folded(10_000)
+	r.alone.Store(true)
+	r.pass(50_000)
+	r.folded(50_000)
+	if stop(); floor() != 9000 {
+		t.Errorf("with a step up to 10 s confirmed, and a retention of 1 s, the floor is %d", floor())
+	}
+}
+
+func TestADeletedJobLeavesNothing(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	f, stop := r.lead(&sink{})
+	r.bring("a", some(0, 3000, 1501, 0)...)
+	r.pass(40_000)
+	r.folded(40_000)
+	stop()
+	r.must(&shard.DropGeneration{ID: r.id})
+	if more, err := f.sweep(context.Background()); more || err != nil {
+		t.Fatalf("a fold is removed that the registry has not ended: %v", err)
+	}
+	r.gone.Store(true)
+	for more := true; more; {
+		var err error
+		more, err = f.sweep(context.Background())
+		r.check(err)
+	}
+	snap, err := r.Snapshot()
+	r.check(err)
+	defer snap.Close()
+	log, err := snap.Owned()
+	r.check(err)
+	if head, err := log.HeadAt(log.Held()); err != nil || head.Rows > 0 {
+		t.Errorf("%d rows are left: %v", head.Rows, err)
+	}
+}
+
+// More keys than a step may hold have events of one time.
+func TestAStepIsPartedByKeys(t *testing.T) {
+	t.Parallel()
+	r, s := newRig(t), &sink{}
+	for i := range 12 {
+		var events []event
+		for k := range 100 {
+			events = append(events, event{fmt.Sprint(k, "-", i, strings.Repeat("k", 16_000)), 5, 0})
+		}
+		r.bring("a", events...)
+	}
+	r.pass(1000)
+	r.lead(s)
+	r.expect(1000, s)
+}

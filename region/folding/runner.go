@@ -1,0 +1,205 @@
+package folding
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/failover/owned"
+	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/foldlog"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+const (
+	// held is the position that stands for all that the region holds of the owned log.
+	held = ownership.Position(math.MaxInt64)
+	// recordEvery is how often the owned log is told how far the outlets have come. After a takeover the rest is sent again.
+	recordEvery = 500 * time.Millisecond
+	// complainEvery bounds how often one task logs what fails.
+	complainEvery = time.Minute
+)
+
+// runner has the tasks of one generation under one epoch.
+type runner struct {
+	*Folding
+	id     crdt.GenerationID
+	job    *job.Job
+	epoch  ownership.Epoch
+	logger hclog.Logger
+
+	cancel    context.CancelFunc // ends all tasks
+	quiet     context.CancelFunc // ends all but the senders
+	tasks     sync.WaitGroup
+	senders   []*sender
+	finishing chan struct{} // closed when senders are to end as soon as they know what their sinks have
+
+	mu struct {
+		sync.Mutex
+		sent       map[string]foldlog.Position // by outlet, of those that were asked
+		waits      map[string]string           // by task
+		complained map[string]time.Time
+	}
+}
+
+func (f *Folding) start(ctx context.Context, g *shard.Generation, epoch ownership.Epoch) *runner {
+	r := &runner{Folding: f, id: g.ID, job: g.Job, epoch: epoch, logger: f.c.Logger.With("job", g.Name), finishing: make(chan struct{})}
+	r.mu.sent, r.mu.waits, r.mu.complained = map[string]foldlog.Position{}, map[string]string{}, map[string]time.Time{}
+	f.c.Metrics.begin(g.Job.Name)
+	ctx, r.cancel = context.WithCancel(ctx)
+	for _, name := range g.Job.Emit.Outlets() {
+		s := &sender{runner: r, name: name, wake: make(chan struct{}, 1), ended: make(chan struct{})}
+		r.senders = append(r.senders, s)
+		r.tasks.Go(func() { s.run(ctx) })
+	}
+	working, quiet := context.WithCancel(ctx)
+	r.quiet = quiet
+	r.tasks.Go(func() { (&stepper{runner: r}).run(working) })
+	r.tasks.Go(func() { r.records(working) })
+	return r
+}
+
+// stop ends the tasks at once.
+func (r *runner) stop() {
+	r.cancel()
+	r.tasks.Wait()
+	for task := range r.mu.waits {
+		r.note(task, nil)
+	}
+	r.c.Metrics.end(r.job.Name, r.c.Replica.State().Generation(r.id) == nil)
+}
+
+// finish lets the senders end, and writes down how far they have come. The caller stops the runner afterwards.
+func (r *runner) finish(ctx context.Context) error {
+	r.quiet()
+	close(r.finishing)
+	var failed error
+	for _, s := range r.senders {
+		select {
+		case <-s.ended:
+			failed = errors.Join(failed, s.unsure)
+		case <-ctx.Done():
+			return fmt.Errorf("job %s: %s: %w", r.job.Name, s.name, ctx.Err())
+		}
+	}
+	if mutant.On("fold-flips-without-a-record") {
+		return nil
+	}
+	_, err := r.record(ctx)
+	if errors.Is(err, errOvertaken) { // by the entry that records was waiting for
+		_, err = r.record(ctx)
+	}
+	return errors.Join(failed, err)
+}
+
+// note keeps why a task waits, for `job show` and the metric; nil: it does not.
+func (r *runner) note(task string, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	before := len(r.mu.waits)
+	if err == nil {
+		delete(r.mu.waits, task)
+	} else {
+		r.mu.waits[task] = task + ": " + err.Error()
+	}
+	if before > 0 || err != nil {
+		r.c.Tell(r.id, strings.Join(slices.Sorted(maps.Values(r.mu.waits)), "; "))
+		r.c.Metrics.waiting.WithLabelValues(r.job.Name).Add(float64(min(len(r.mu.waits), 1) - min(before, 1)))
+	}
+}
+
+// seldom reports whether something may be logged now: once a minute.
+func (r *runner) seldom(what string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if time.Since(r.mu.complained[what]) < complainEvery {
+		return false
+	}
+	r.mu.complained[what] = time.Now()
+	return true
+}
+
+// failed notes why a task waits, and returns its next pause. It logs what has failed for some time: much passes by itself.
+func (r *runner) failed(task string, err error, pause time.Duration) time.Duration {
+	r.note(task, err)
+	if pause == maxPause && r.seldom(task) {
+		r.logger.Warn("a fold waits, and tries again", "for", task, "error", err)
+	}
+	if errors.Is(err, errSoon) {
+		return min(max(2*pause, firstPause), soonPause)
+	}
+	return min(max(2*pause, firstPause), maxPause)
+}
+
+// errSoon marks what costs nothing to try again, so that soonPause is the longest pause.
+var errSoon = errors.New("for now")
+
+const soonPause = 250 * time.Millisecond
+
+// confirmed returns up to where the owned log is confirmed, if this region may act as the owner.
+func (r *runner) confirmed() (ownership.Position, error) {
+	at, err := r.owner.Confirmed()
+	if err != nil {
+		return 0, fmt.Errorf("%w, %w", errSoon, err)
+	}
+	return at, nil
+}
+
+// viewing calls do with the fold as it stands at a position of the owned log.
+func (r *runner) viewing(at ownership.Position, do func(*foldlog.View) error) error {
+	return r.reading(func(snap *shard.Snapshot) error {
+		v, err := snap.Fold(r.id, at)
+		if err != nil {
+			return err
+		}
+		return do(v)
+	})
+}
+
+func (r *runner) sent() map[string]foldlog.Position {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return maps.Clone(r.mu.sent)
+}
+
+// records tells the owned log how far the outlets have come, whenever that has changed.
+func (r *runner) records(ctx context.Context) {
+	var recorded map[string]foldlog.Position
+	for clock.Sleep(ctx, clock.Next(recordEvery)) {
+		now := r.sent()
+		for more := !maps.Equal(now, recorded); more; {
+			var err error
+			if more, err = r.record(ctx); err == nil && !more {
+				recorded = now
+			} else if err != nil && ctx.Err() == nil {
+				r.logger.Debug("how far the rows are sent can't be written down", "error", err)
+			}
+		}
+	}
+}
+
+// record writes one entry of that, and reports whether more chunks are to be removed.
+func (r *runner) record(ctx context.Context) (more bool, err error) {
+	var op *owned.Op
+	sent := r.sent()
+	err = r.viewing(held, func(v *foldlog.View) (err error) {
+		op, more, err = v.Record(r.job.Emit.Outlets(), sent)
+		return err
+	})
+	if err == nil && op != nil {
+		_, err = r.write(ctx, op, false)
+	}
+	return more && err == nil, err
+}

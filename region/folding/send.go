@@ -1,0 +1,237 @@
+package folding
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/foldlog"
+)
+
+const (
+	// writeRows bounds the rows of one Write, and commitBytes about those of one transaction.
+	writeRows   = 1000
+	commitBytes = 4 << 20
+	// pollEvery is how often a sender looks whether entries were confirmed that this leader did not wait for.
+	pollEvery = 500 * time.Millisecond
+
+	// cursorForm is a sink's cursor: the last chunk that it has, and the entry which wrote that. The entry tells it from a chunk of that
+	// number in a history that was lost.
+	cursorForm = "fold 1 %d %d %d"
+)
+
+// sender sends a fold's confirmed rows through one outlet.
+type sender struct {
+	*runner
+	name  string
+	wake  chan struct{} // holds one when a step is confirmed
+	ended chan struct{}
+
+	outlet emit.Outlet
+	at     foldlog.Position   // of the sink
+	unsure error              // why the sink may be further than at; nil where it is not
+	looked ownership.Position // the owned log has no rows up to here that are not sent
+}
+
+var errNotAsked = errors.New("the sink has not said yet which rows it has")
+
+func (s *sender) run(ctx context.Context) {
+	defer close(s.ended)
+	defer s.close()
+	s.unsure = errNotAsked
+	for failing := time.Duration(0); ; {
+		pause, err := s.turn(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		wake := s.wake
+		if err != nil {
+			failing = s.failed(s.name, err, failing)
+			pause = failing
+		} else {
+			failing = 0
+			s.note(s.name, nil)
+		}
+		if pause != pollEvery || err != nil {
+			wake = nil
+		}
+		if !s.rest(ctx, pause, wake) {
+			return
+		}
+	}
+}
+
+// rest waits for the next turn, and reports false where there is none.
+func (s *sender) rest(ctx context.Context, pause time.Duration, wake <-chan struct{}) bool {
+	var wanted <-chan struct{}
+	if y, ok := s.outlet.(emit.Yielder); ok {
+		wanted = y.Wanted()
+	}
+	select {
+	case <-s.finishing:
+	default:
+		select {
+		case <-s.finishing:
+		case <-ctx.Done():
+			return false
+		case <-wanted:
+			s.close()
+			return true
+		case <-wake:
+			return true
+		case <-time.After(pause):
+			return true
+		}
+	}
+	if s.unsure != nil {
+		s.unsure = s.open(ctx)
+	}
+	return false
+}
+
+// turn sends one transaction, if there are rows, and returns how long to wait before the next turn.
+func (s *sender) turn(ctx context.Context) (pause time.Duration, err error) {
+	confirmed, err := s.confirmed()
+	if err != nil {
+		return 0, err
+	}
+	if s.unsure != nil {
+		if s.unsure = s.open(ctx); s.unsure != nil {
+			return 0, s.unsure
+		}
+	}
+	if mutant.On("fold-sends-what-is-not-confirmed") {
+		confirmed, s.looked = held, 0
+	}
+	if confirmed == s.looked {
+		return pollEvery, nil
+	}
+	rows, end, cursor, err := s.next(confirmed)
+	switch {
+	case err != nil:
+		return 0, err
+	case len(rows) == 0:
+		s.looked = confirmed
+		return pollEvery, nil
+	case s.outlet == nil: // it made room for another one
+		s.unsure = errNotAsked
+		return 0, nil
+	}
+	if s.unsure = s.commit(ctx, rows, cursor); s.unsure != nil {
+		s.close()
+		return 0, s.unsure
+	}
+	full := end.Bytes-s.at.Bytes >= commitBytes
+	s.reach(end)
+	s.c.Metrics.rows.WithLabelValues(s.job.Name).Add(float64(len(rows)))
+	if p, ok := s.outlet.(emit.Paced); ok && !full {
+		return p.Gather(), nil
+	}
+	return 0, nil
+}
+
+// next returns the rows of the next transaction, with the position and the cursor behind them.
+func (s *sender) next(confirmed ownership.Position) (rows []job.Row, end foldlog.Position, cursor string, err error) {
+	err = s.viewing(confirmed, func(v *foldlog.View) error {
+		for end = s.at; end.Chunks < v.Written.Chunks && end.Bytes-s.at.Bytes < commitBytes; {
+			c, by, ok, err := v.Chunk(end.Chunks)
+			if !ok {
+				s.unsure = errors.Join(fmt.Errorf("chunk %d of the rows is gone", end.Chunks), err)
+				return s.unsure
+			}
+			for i := range c.Rows {
+				row, err := c.Rows[i].Open(s.job)
+				if err != nil {
+					return err
+				}
+				rows = append(rows, row)
+			}
+			end, cursor = c.End, fmt.Sprintf(cursorForm, end.Chunks, uint64(by.Epoch), uint64(by.Position))
+		}
+		return nil
+	})
+	return rows, end, cursor, err
+}
+
+func (s *sender) commit(ctx context.Context, rows []job.Row, cursor string) error {
+	for some := range slices.Chunk(rows, writeRows) {
+		if err := s.outlet.Write(ctx, some); err != nil {
+			return err
+		}
+	}
+	return s.outlet.Commit(ctx, cursor)
+}
+
+// open takes the right to write from everyone else, and then finds out which rows the sink has.
+func (s *sender) open(ctx context.Context) error {
+	s.close()
+	cfg := s.c.Replica.Config()
+	outlet, err := s.c.Sinks.Open(ctx, emit.Spec{Region: string(cfg.Self), Job: s.job, Generation: s.id, Shard: uint32(cfg.Shard),
+		Epoch: uint64(s.epoch), Sinks: s.job.Emit.SinksOf(s.name)})
+	if newer := new(emit.EpochError); errors.As(err, &newer) {
+		return errors.Join(err, s.owner.Raise(ctx, ownership.Epoch(newer.Epoch)))
+	}
+	if err != nil {
+		return err
+	}
+	s.outlet = outlet
+	// A leader that was deposed before it took the outlet must not keep it; one deposed later loses it to the next one.
+	if err = s.c.Replica.Linearizable(ctx); err == nil {
+		var cursors []string
+		if cursors, err = outlet.Cursors(ctx); err == nil {
+			err = s.viewing(held, func(v *foldlog.View) error { return s.resume(v, cursors) })
+		}
+	}
+	if err != nil {
+		s.close()
+	}
+	return err
+}
+
+// resume goes on from the owned log's word or from the sink's cursors, whichever is further.
+func (s *sender) resume(v *foldlog.View, cursors []string) error {
+	sent, err := v.Sent()
+	if err != nil {
+		return err
+	}
+	s.looked = 0
+	s.reach(sent.Of(s.name))
+	for _, text := range cursors {
+		var number uint64
+		var by ownership.Mark
+		if _, err := fmt.Sscanf(text, cursorForm, &number, &by.Epoch, &by.Position); err != nil || mutant.On("fold-cursor-ignored") {
+			continue // the sink keeps none, or an operator has set it back
+		}
+		c, wrote, ok, err := v.Chunk(number)
+		if err != nil {
+			return err
+		}
+		if ok && wrote == by {
+			s.reach(c.End)
+		}
+	}
+	return nil
+}
+
+// reach notes that the sink has the rows before a position.
+func (s *sender) reach(at foldlog.Position) {
+	if at.Chunks > s.at.Chunks {
+		s.at = at
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.sent[s.name] = s.at
+}
+
+func (s *sender) close() {
+	if s.outlet != nil {
+		s.outlet.Close()
+		s.outlet = nil
+	}
+}

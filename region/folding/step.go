@@ -1,0 +1,290 @@
+package folding
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/failover/owned"
+	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor/fold"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/foldlog"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+const (
+	// A step ends early where it has stepBytes of events or stepKeys with timers. What can't be parted by time is parted by keys, at twice
+	// as many bytes.
+	stepBytes = 16 << 20
+	stepKeys  = 50_000
+	// firstSpan is the most event time that a step covers: timers that set themselves give rows all along. While the fold is behind and
+	// steps give fewer than fewRows, the span grows, up to lastSpan.
+	firstSpan = 60_000
+	lastSpan  = 1 << 48
+	fewRows   = 10_000
+	// maxWaiting is how many bytes of rows may wait for the sinks before no step is made.
+	maxWaiting = 256 << 20
+	// othersWithin is how long a step waits for other regions to hold its events.
+	othersWithin = 5 * time.Second
+
+	stepping = "the fold"
+)
+
+// stepper folds one generation.
+type stepper struct {
+	*runner
+	span  int64
+	level bool  // the last step has reached the watermark,
+	end   int64 // which was this
+}
+
+func (s *stepper) run(ctx context.Context) {
+	every, failing := time.Duration(s.job.Fold.Every)*time.Millisecond, time.Duration(0)
+	for pause := time.Duration(0); clock.Sleep(ctx, pause); {
+		began := time.Now()
+		if err := s.step(ctx); err != nil {
+			if ctx.Err() != nil {
+				return
+			}
+			failing = s.failed(stepping, err, failing)
+			s.level, pause = false, failing
+			continue
+		}
+		s.note(stepping, nil)
+		if failing, pause = 0, 0; s.level {
+			pause = every - time.Since(began)
+		}
+	}
+}
+
+// step makes the next step, or the rest of one that is written in part.
+func (s *stepper) step(ctx context.Context) error {
+	if g := s.c.Replica.State().Generation(s.id); g == nil || s.level && g.Partial <= s.end {
+		s.level = true
+		return nil
+	}
+	if _, err := s.confirmed(); err != nil { // a region that others may have left behind calls nothing
+		return err
+	}
+	var step *fold.Step
+	var expect owned.Expect
+	err := s.reading(func(snap *shard.Snapshot) error {
+		v, err := snap.Fold(s.id, held)
+		if err == nil {
+			expect = v.Expect
+			step, err = s.plan(snap, v)
+		}
+		return err
+	})
+	if err != nil || step == nil {
+		return err
+	}
+	s.awaitOthers(ctx, step.To)
+	rows := 0
+	for work, first := step.Work(), true; first || len(work) > 0; first = false {
+		batch, err := s.fold(ctx, work, step, expect)
+		if err != nil {
+			return err
+		}
+		if expect, err = s.enter(ctx, batch, expect); err != nil {
+			return err
+		}
+		rows += s.count(batch.Work)
+		clear(batch.Work)
+		work = work[len(batch.Work):]
+	}
+	s.c.Metrics.events.WithLabelValues(s.job.Name).Add(float64(step.Events))
+	if s.level = s.level && step.Limit == nil; s.level || rows >= fewRows {
+		s.span = firstSpan
+	} else {
+		s.span = min(4*s.span, lastSpan)
+	}
+	return nil
+}
+
+// plan gathers the next step; nil where time has not moved.
+func (s *stepper) plan(snap *shard.Snapshot, v *foldlog.View) (*fold.Step, error) {
+	g := snap.Generation(s.id)
+	if g == nil {
+		return nil, nil
+	}
+	s.end, s.span = min(g.Partial, fold.LastTime+1), max(s.span, firstSpan)
+	if s.level = v.Open == nil && s.end <= v.Done.End; s.level {
+		return nil, nil
+	}
+	sent, err := v.Sent()
+	if err != nil {
+		return nil, err
+	}
+	if waiting := v.Written.Bytes - sent.Least(s.job.Emit.Outlets()).Bytes; waiting > maxWaiting {
+		return nil, fmt.Errorf("%w, %d MiB of its rows wait for the sinks", errSoon, waiting>>20)
+	}
+	step := &fold.Step{From: v.Done, First: v.Next, MaxBytes: 2 * stepBytes}
+	if v.Open != nil {
+		step.To = *v.Open
+	} else {
+		step.To = v.Done.To(g.Points(), s.end)
+	}
+	for _, source := range s.awaited(snap.State, g, step.To) {
+		if at, _ := g.Point(source); at.Offset < step.To.Sources[source].Offset && !mutant.On("fold-passes-what-it-lacks") {
+			return nil, fmt.Errorf("%w, this region has %s up to offset %d, and an earlier owner has folded it up to %d", errSoon, source, at.Offset,
+				step.To.Sources[source].Offset)
+		}
+	}
+	if v.Open == nil {
+		if err := s.shorten(snap, g, v, step); err != nil {
+			return nil, err
+		}
+	}
+	if err := gather(snap, g, v, step); err != nil {
+		return nil, err
+	}
+	s.level = step.To.End >= s.end
+	return step, nil
+}
+
+// awaited lists the sources of a progress of which more may come. A seal or the removal of a region may have ended the others before
+// what was folded of them.
+func (s *stepper) awaited(st *shard.State, g *shard.Generation, p fold.Progress) (list []crdt.Source) {
+	members := st.Members(s.c.Replica.Config())
+	for source := range p.Sources {
+		if !g.Over(source) && slices.Contains(members, source.Region) {
+			list = append(list, source)
+		}
+	}
+	slices.SortFunc(list, crdt.CompareSources)
+	return list
+}
+
+// shorten keeps a new step within the span, and within the bound on keys with timers.
+func (s *stepper) shorten(snap *shard.Snapshot, g *shard.Generation, v *foldlog.View, step *fold.Step) error {
+	begin := step.From.End
+	if begin == crdt.MinTime {
+		begin = step.To.End
+		err := snap.Cells(g, crdt.MinTime, step.To.End, func(slot crdt.Slot, _ []byte) (bool, error) {
+			begin = slot.Time
+			return false, nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	step.To.End = min(step.To.End, begin+s.span)
+	keys := 0
+	return v.Due(step.To.End, func(at int64, _ []byte) bool {
+		if keys++; keys > stepKeys {
+			step.To.End = at + 1
+		}
+		return keys <= stepKeys
+	})
+}
+
+// gather fills a step with its events, and with the keys that are due. A new step ends earlier where it would have too many events.
+func gather(snap *shard.Snapshot, g *shard.Generation, v *foldlog.View, step *fold.Step) error {
+	last := crdt.MinTime
+	err := snap.Cells(g, max(step.From.Needs(step.To), g.Horizon)+1, step.To.End+job.FoldSlot-1, func(slot crdt.Slot, cell []byte) (bool, error) {
+		if v.Open == nil && slot.Time > last && last > step.From.End && (step.Bytes >= stepBytes || step.Limit != nil) {
+			step.To.End = last
+			return false, nil
+		}
+		last = slot.Time
+		return true, step.Add(slot.Key, cell)
+	})
+	if err != nil {
+		return err
+	}
+	return v.Due(step.To.End, func(_ int64, key []byte) bool {
+		step.Due(key)
+		return true
+	})
+}
+
+// awaitOthers waits a little until the regions that can be reached hold a step's events. Only a job that goes on without a lost region
+// needs that: an owner that lacks what its predecessor has folded must wait for it.
+func (s *stepper) awaitOthers(ctx context.Context, to fold.Progress) {
+	if !s.job.Emit.Partial {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, othersWithin)
+	defer cancel()
+	lacking := func() bool {
+		st := s.c.Replica.State()
+		g := st.Generation(s.id)
+		for region, points := range s.c.Told(s.id) {
+			if g != nil && !slices.Contains(st.Unreachable, region) && slices.ContainsFunc(s.awaited(st, g, to), func(source crdt.Source) bool {
+				return points[source].Offset < to.Sources[source].Offset
+			}) {
+				return true
+			}
+		}
+		return false
+	}
+	for lacking() && clock.Sleep(ctx, lookEvery) {
+	}
+}
+
+// fold folds the first keys of what is left of a step. It asks until it has all answers, and asks for none of them twice.
+func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, expect owned.Expect) (batch *foldlog.Batch, err error) {
+	err = s.viewing(held, func(v *foldlog.View) (err error) {
+		if v.Expect.Version != expect.Version {
+			return errOvertaken
+		}
+		batch, err = v.Load(work, step.To, step.Limit)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	folder := &fold.Folder{Job: s.job, Functions: s.c.Functions, MaxBytes: maxWaiting}
+	for pause := time.Duration(0); ; {
+		if err = folder.Fold(ctx, batch.Work, step.To.End); err == nil {
+			s.note(stepping, nil)
+			return batch, nil
+		}
+		if ctx.Err() != nil {
+			return nil, err
+		}
+		if pause = s.failed(stepping, err, pause); !clock.Sleep(ctx, pause) {
+			return nil, errors.Join(err, ctx.Err())
+		}
+	}
+}
+
+// enter writes a batch down, and returns what the next one must expect. It returns when all of it is confirmed.
+func (s *stepper) enter(ctx context.Context, batch *foldlog.Batch, expect owned.Expect) (owned.Expect, error) {
+	entries := batch.Entries(s.job)
+	for i, op := range entries {
+		op.Expect = expect
+		at, err := s.write(ctx, op, i == len(entries)-1)
+		if err != nil {
+			return expect, err
+		}
+		expect = owned.Expect{Kind: owned.AtVersion, Version: at}
+	}
+	for _, to := range s.senders {
+		select {
+		case to.wake <- struct{}{}:
+		default:
+		}
+	}
+	return expect, nil
+}
+
+// count counts what was refused in keys that are written down, and returns how many rows they gave.
+func (s *stepper) count(work []*fold.Work) (rows int) {
+	for _, w := range work {
+		if rows += len(w.Rows); len(w.Refusals) == 0 {
+			continue
+		}
+		s.c.Metrics.refused.WithLabelValues(s.job.Name).Add(float64(len(w.Refusals)))
+		if s.seldom("refusals") {
+			s.logger.Warn("the fold raised an error, and goes on; at most one is logged each minute", "for", w.Refusals[0].String())
+		}
+	}
+	return rows
+}

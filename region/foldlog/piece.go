@@ -1,0 +1,156 @@
+package foldlog
+
+import (
+	"strings"
+
+	"github.com/watershed-db/watershed/failover/owned"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor/fold"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+const (
+	// A Batch has at most so many keys, and about so many events and bytes of what is held of them.
+	batchKeys   = 4000
+	batchEvents = 20_000
+	batchBytes  = 4 << 20
+	// entryBytes is about how much a chunk holds of rows, and an entry of keys. With the last row or key that goes over it, and the head,
+	// an entry stays below owned.MaxEntry.
+	entryBytes = 256 << 10
+)
+
+// Batch is the first keys of what is left of a step, with what the log held of them.
+type Batch struct {
+	Work []*fold.Work
+
+	before []before // by Work
+	head   Head
+	table  owned.TableID
+	to     fold.Progress
+	next   []byte // the first key that is left for later; nil where the step ends with this batch
+}
+
+// before is how a key stood before it was folded.
+type before struct {
+	stored bool
+	due    int64
+	events int
+}
+
+// Load fills in what is held of the first keys of a step that goes to a progress. The step has no keys but these below limit; with a nil
+// limit it has no others at all.
+func (v *View) Load(work []*fold.Work, to fold.Progress, limit []byte) (*Batch, error) {
+	b := &Batch{head: v.Head, table: v.table, to: to, next: limit}
+	size, events := 0, 0
+	for i, w := range work {
+		if i == batchKeys || size >= batchBytes || events >= batchEvents {
+			b.next = w.Key
+			break
+		}
+		var k kept
+		e, err := v.get(keptKey(w.Key), k.read)
+		if err != nil {
+			return nil, err
+		}
+		w.Held, size, events = k.Held, size+len(w.Key)+len(k.State)+len(k.Timers)*fold.MaxName, events+len(w.Events)
+		b.Work, b.before = work[:i+1], append(b.before, before{e.Kind == owned.AtVersion, k.due, len(w.Events)})
+	}
+	return b, nil
+}
+
+// Entries returns the entries that write down a batch that was folded. The first one must expect the head that the batch was loaded at,
+// each other one the head of the entry before it. The log may end after any of them: a key's state and its rows count with the same head.
+func (b *Batch) Entries(j *job.Job) []*owned.Op {
+	p := &piece{table: b.table, head: b.head}
+	p.head.Job = j.Name
+	p.whole, p.chunk.End = p.head, p.head.Written
+	for i, w := range b.Work {
+		if p.size >= entryBytes {
+			p.end(b.to, w.Key)
+		}
+		p.key(w, b.before[i], b.to.End, j.Fold.ForgetAfter)
+	}
+	p.end(b.to, b.next)
+	return p.entries
+}
+
+// piece gathers whole keys for one entry. Rows that don't fit go ahead in entries of their own, and count only with that one.
+type piece struct {
+	table   owned.TableID
+	entries []*owned.Op
+	whole   Head // after the last piece
+	head    Head // with the keys that are gathered
+	sets    []owned.Set
+	size    int
+	chunk   Chunk
+	rows    int // bytes in chunk
+}
+
+func (p *piece) set(key, value []byte) {
+	p.sets, p.size = append(p.sets, owned.Set{Key: key, Value: value}), p.size+len(key)+len(value)+8
+}
+
+// key adds what became of a key in a step.
+func (p *piece) key(w *fold.Work, was before, end, forgetAfter int64) {
+	for _, row := range w.Rows {
+		if p.rows >= entryBytes {
+			p.entry(&p.whole, []owned.Set{p.seal()})
+		}
+		p.chunk.Rows, p.rows = append(p.chunk.Rows, row), p.rows+row.Size()
+	}
+	p.head.Events, p.head.Refused = p.head.Events+uint64(was.events), p.head.Refused+uint64(len(w.Refusals))
+	if n := len(w.Refusals); n > 0 {
+		text := w.Refusals[n-1].String()
+		p.head.LastRefusal = strings.ToValidUTF8(text[:min(len(text), maxText)], "")
+	}
+	now := kept{w.Held, w.Due(forgetAfter)}
+	// A key that is looked at too early costs little, and is rare. So a timer that every event moves on does not move the key each time.
+	stays := was.stored && !w.Empty() && was.due >= end && (was.due <= now.due || mutant.On("fold-due-never-earlier"))
+	if was.stored {
+		if p.head.Keys--; !stays {
+			p.set(dueKey(was.due, w.Key), nil)
+		}
+	}
+	switch {
+	case w.Empty():
+		if was.stored {
+			p.set(keptKey(w.Key), nil)
+		}
+		return
+	case stays:
+		now.due = was.due
+	default:
+		p.set(dueKey(now.due, w.Key), []byte{version})
+	}
+	p.head.Keys++
+	p.set(keptKey(w.Key), now.encode())
+}
+
+// seal ends the chunk, and begins the next one.
+func (p *piece) seal() owned.Set {
+	at := p.chunk.End
+	p.chunk.End = Position{at.Chunks + 1, at.Rows + uint64(len(p.chunk.Rows)), at.Bytes + uint64(p.rows)}
+	s := owned.Set{Key: chunkKey(at.Chunks), Value: p.chunk.encode()}
+	if p.chunk.Rows, p.rows = nil, 0; mutant.On("fold-rows-before-their-keys") {
+		p.whole.Written = p.chunk.End
+	}
+	return s
+}
+
+// end ends a piece of a step, before the key next. With nil it ends the step.
+func (p *piece) end(to fold.Progress, next []byte) {
+	if len(p.chunk.Rows) > 0 {
+		p.sets = append(p.sets, p.seal())
+	}
+	p.head.Written, p.head.Open, p.head.Next = p.chunk.End, &to, next
+	if next == nil {
+		p.head.Done, p.head.Open = to, nil
+	}
+	p.entry(&p.head, p.sets)
+	p.whole, p.sets, p.size = p.head, nil, 0
+}
+
+func (p *piece) entry(h *Head, sets []owned.Set) {
+	key := []byte{keyHead}
+	p.entries = append(p.entries, &owned.Op{Kind: owned.Step, Table: p.table, Key: key, Sets: append(sets, owned.Set{Key: key, Value: h.encode()})})
+}

@@ -1,0 +1,129 @@
+package foldlog
+
+import (
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/failover/owned"
+	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/processor/fold"
+)
+
+// ErrRecord says that a row of a fold's table can't be read.
+var ErrRecord = errors.New("malformed record of a fold")
+
+// View is a generation's fold at one position of the owned log. It is valid as long as its reader is, but for Head.
+type View struct {
+	Head
+	// Expect is what the next entry of a step must expect: this head.
+	Expect owned.Expect
+
+	view  *owned.View
+	table owned.TableID
+}
+
+// At returns a fold as it stands at a position. Steps go on from Reader.Held; only rows up to the confirmed position may be sent.
+func At(r *owned.Reader, at ownership.Position, id crdt.GenerationID) (*View, error) {
+	view, err := r.At(at)
+	if err != nil {
+		return nil, err
+	}
+	v := &View{Head: Head{Done: fold.Start()}, view: view, table: Table(id)}
+	v.Expect, err = v.get([]byte{keyHead}, v.Head.read)
+	return v, err
+}
+
+// get reads a row, if there is one, and returns the expectation that it meets.
+func (v *View) get(key []byte, read func(*wire.Reader)) (owned.Expect, error) {
+	row, ok, err := v.view.Get(v.table, key)
+	if err != nil || !ok {
+		return owned.Expect{Kind: owned.Absent}, err
+	}
+	return owned.Expect{Kind: owned.AtVersion, Version: row.Version}, decode(key, row.Value, read)
+}
+
+func decode(key, value []byte, read func(*wire.Reader)) error {
+	r := &wire.Reader{B: value}
+	r.Version(version, ErrRecord)
+	read(r)
+	if err := r.Done(); err != nil {
+		return fmt.Errorf("%w: %.40q: %w", ErrRecord, key, err)
+	}
+	return nil
+}
+
+// Due calls each with the keys that a step before end must look at, by time, until it returns false.
+func (v *View) Due(end int64, each func(at int64, key []byte) bool) error {
+	_, err := v.view.Scan(v.table, dueKey(v.Done.End, nil), math.MaxInt, func(key []byte, _ owned.Row) bool {
+		return key[0] == keyDue && len(key) >= dueSize && dueTime(key) < end && each(dueTime(key), key[dueSize:])
+	})
+	return err
+}
+
+// Sent returns which rows the sinks are known to have.
+func (v *View) Sent() (s Sent, err error) {
+	_, err = v.get([]byte{keySent}, s.read)
+	return s, err
+}
+
+// Chunk returns a chunk with the entry that wrote it; false where it is gone, or does not count yet.
+func (v *View) Chunk(number uint64) (c Chunk, by ownership.Mark, ok bool, err error) {
+	if number >= v.Written.Chunks {
+		return c, by, false, nil
+	}
+	e, err := v.get(chunkKey(number), c.read)
+	return c, e.Version, e.Kind == owned.AtVersion && err == nil, err
+}
+
+// Bounds of what one entry removes: the log keeps what it was until all regions have the entry.
+const (
+	removeRows  = 1024
+	removeBytes = 4 << 20
+	removeKeys  = 256 << 10
+)
+
+// Record returns the entry which notes how far the job's outlets have come, and removes chunks that all of them have; nil where there is
+// nothing to note. more says that chunks are left for the next one. known has positions that may be newer than the log's.
+func (v *View) Record(outlets []string, known map[string]Position) (op *owned.Op, more bool, err error) {
+	var old Sent
+	expect, err := v.get([]byte{keySent}, old.read)
+	if err != nil {
+		return nil, false, err
+	}
+	next, changed := Sent{Removed: old.Removed, Outlets: map[string]Position{}}, false
+	for _, name := range outlets {
+		if next.Outlets[name] = old.Of(name); known[name].Chunks > old.Of(name).Chunks {
+			next.Outlets[name], changed = known[name], true
+		}
+	}
+	op = &owned.Op{Kind: owned.Step, Table: v.table, Key: []byte{keySent}, Expect: expect}
+	least := next.Least(outlets)
+	for next.Removed.Chunks < least.Chunks && len(op.Sets) < removeRows && next.Removed.Bytes-old.Removed.Bytes < removeBytes {
+		c, _, ok, err := v.Chunk(next.Removed.Chunks)
+		if !ok {
+			return nil, false, errors.Join(fmt.Errorf("%w: chunk %d is missing", ErrRecord, next.Removed.Chunks), err)
+		}
+		op.Sets, next.Removed = append(op.Sets, owned.Set{Key: chunkKey(next.Removed.Chunks)}), c.End
+	}
+	if !changed && len(op.Sets) == 0 {
+		return nil, false, nil
+	}
+	op.Sets = append(op.Sets, owned.Set{Key: op.Key, Value: next.encode()})
+	return op, next.Removed.Chunks < least.Chunks, nil
+}
+
+// Remove returns an entry that removes some rows of a fold whose job is gone; nil where none is left.
+func (v *View) Remove() (*owned.Op, error) {
+	op, size, keys := &owned.Op{Kind: owned.Step, Table: v.table}, 0, 0
+	_, err := v.view.Scan(v.table, nil, math.MaxInt, func(key []byte, r owned.Row) bool {
+		op.Sets, size, keys = append(op.Sets, owned.Set{Key: key}), size+len(r.Value), keys+len(key)
+		return len(op.Sets) < removeRows && size < removeBytes && keys < removeKeys
+	})
+	if err != nil || len(op.Sets) == 0 {
+		return nil, err
+	}
+	return op, nil
+}

@@ -1,0 +1,54 @@
+package region
+
+import (
+	"context"
+	"errors"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/fold"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/folding"
+	"github.com/watershed-db/watershed/region/owner"
+	"github.com/watershed-db/watershed/region/peer"
+	"github.com/watershed-db/watershed/region/replica"
+)
+
+// Folds calls users' folds.
+type Folds interface {
+	fold.Functions
+	// CheckFold returns why a job's fold can't be called, or nil.
+	CheckFold(ctx context.Context, f *job.Fold) error
+}
+
+// folds returns what folds for a shard while this node leads it and Run runs.
+func (n *Node) folds(r *replica.Replica, p *peer.Shard) *folding.Folding {
+	return folding.New(folding.Config{Replica: r, Functions: n.o.Parts.Folds, Sinks: named{n}, Tell: r.Wait, Metrics: n.folded, Logger: n.o.Logger,
+		Gone: func(id crdt.GenerationID, job string) bool { return n.env.Router.State(0).Registry().Gone(id, job) },
+		Told: func(id crdt.GenerationID) map[crdt.RegionID]crdt.Frontier {
+			all := map[crdt.RegionID]crdt.Frontier{}
+			for _, v := range p.Peers() {
+				if all[v.Region] = nil; v.Told[id] != nil {
+					all[v.Region] = v.Told[id].Frontier
+				}
+			}
+			return all
+		},
+	})
+}
+
+// senders are the rows of windows and those of folds. Both stand still while a shard is handed over.
+type senders struct{ windows, folds owner.Rows }
+
+// Hold implements owner.Rows.
+func (s senders) Hold(ctx context.Context) (release func(), err error) {
+	var releaseFolds func()
+	held := make(chan error)
+	go func() {
+		var err error
+		releaseFolds, err = s.folds.Hold(ctx)
+		held <- err
+	}()
+	releaseWindows, err := s.windows.Hold(ctx)
+	err = errors.Join(err, <-held)
+	return func() { releaseWindows(); releaseFolds() }, err
+}

@@ -1,0 +1,57 @@
+package shard
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/foldlog"
+)
+
+// Fold returns a generation's fold at a position of the owned log; at one beyond its end, as the region holds it.
+func (s *Snapshot) Fold(id crdt.GenerationID, at ownership.Position) (*foldlog.View, error) {
+	r, err := s.Owned()
+	if err != nil {
+		return nil, err
+	}
+	return foldlog.At(r, at, id)
+}
+
+// Cells calls each with the slots of all origins whose times are in [from, to], in order, until it returns false or fails.
+func (s *Snapshot) Cells(g *Generation, from, to int64, each func(slot crdt.Slot, cell []byte) (bool, error)) (err error) {
+	if from > to {
+		return nil
+	}
+	var streams []job.Stream
+	for _, region := range g.Origins() {
+		it, failed := s.view.Iter(g.current(region), from, to)
+		if failed != nil {
+			return fmt.Errorf("read slots of %s: %w", g.Name, failed)
+		}
+		defer func() { err = errors.Join(err, it.Close()) }()
+		streams = append(streams, it)
+	}
+	all := job.MergeStreams(streams...)
+	for all.Next() {
+		if more, err := each(all.Slot(), all.Cell()); err != nil || !more {
+			return err
+		}
+	}
+	return all.Err()
+}
+
+// unfolded returns the least place of an event that a step may yet need, crdt.MaxTime for a job without a fold. A step that is not
+// confirmed may be cut off, and then the next owner needs its events.
+func (s *Snapshot) unfolded(g *Generation) (int64, error) {
+	if g.Job.Fold == nil || mutant.On("fold-does-not-hold-the-horizon") {
+		return crdt.MaxTime, nil
+	}
+	v, err := s.Fold(g.ID, s.own.Record.Confirmed)
+	if err != nil {
+		return 0, err
+	}
+	return v.Done.Needs(v.Done.To(g.Points(), v.Done.End)), nil
+}
