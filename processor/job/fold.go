@@ -106,14 +106,15 @@ func (p *parser) foldEmit(emit strict.Pair) {
 	}
 	for _, s := range p.job.Emit.Sinks {
 		if !takesFolded(s) {
-			p.Fail(emit.Key, "a sink that takes rows as JSON, such as kafka", "the sink %s %s can't take the rows of a fold", s.Kind(), s.Target())
+			p.Fail(emit.Key, "a kafka sink with rows as JSON", "the sink %s %s can't take the rows of a fold", s.Kind(), s.Target())
 		}
 	}
 }
 
 // takesFolded reports whether a sink can hold the rows of a fold, which have no window and of which a key may have many at one time.
 func takesFolded(s Sink) bool {
-	return s.Kind() == KafkaKind
+	kafka, ok := s.(KafkaSink)
+	return ok && !kafka.HasSchema()
 }
 
 // foldMembers returns the members that a source may have, given those that it has without a fold.

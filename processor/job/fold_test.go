@@ -23,6 +23,7 @@ func TestMistakesInAFold(t *testing.T) {
 		{"takes: {kind: text}", "aggregates: {n: count()}", `"aggregates"`},
 		{"takes: {kind: text}", "takes: {kind: text, amount: int}", "amount: int, an earlier source has float"},
 		{"{alert: text}", "{time: int}", `fold.gives has "time"`},
+		{"fold:", "emit: {sinks: [{kafka: {topic: out, format: avro}}]}\nfold:", "can't take the rows of a fold"},
 		{"cards.watch", "watch", `fold.call is "watch"`},
 		{"version: 1, ", "", `"version"`},
 	} {
