@@ -232,6 +232,11 @@ kafka:
                               # begin empty. A restored region needs a new member number in every region's files, see above
 #  alone: false                # true only if every region is lost, for the first one to be restored: docs/restore.md. Default: false
 
+# Traces of single records, from Kafka to the sinks: docs/traces.md. Without this section there are none.
+#traces:
+#  endpoint: "http://collector.example.org:4318"  # an OTLP/HTTP collector. Without a path: /v1/traces
+#  one_in: 10000               # of how many offsets of a partition one is traced; the same on all nodes of all regions. Default: 10000
+
 # The log, on standard error.
 #log:
 #  level: info                 # trace | debug | info | warn | error. Default: info

@@ -170,6 +170,7 @@ func (n *Node) openReplica(id int, first []group.Seat) error {
 		Timely:  func(c shard.Command) error { return n.peers.timely(keyspace.ShardID(id), c) },
 		Observe: func(c shard.Command, r shard.Result, took time.Duration) {
 			n.commands.Observe(keyspace.ShardID(id), c, r, took)
+			n.traceCommand(keyspace.ShardID(id), c, r, took)
 		},
 	})
 	if err != nil {

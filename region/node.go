@@ -37,6 +37,7 @@ import (
 	"github.com/watershed-db/watershed/region/probe"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/service"
+	"github.com/watershed-db/watershed/region/trace"
 	"github.com/watershed-db/watershed/region/workflow"
 )
 
@@ -52,6 +53,7 @@ type Env struct {
 	Registerer prometheus.Registerer
 	Old        prometheus.Registerer // of series that others in Registerer have taken the place of
 	Bounds     *limit.Set            // which shows what the node takes on
+	Tracer     *trace.Tracer         // nil without traces
 	Logger     hclog.Logger
 }
 
@@ -162,6 +164,9 @@ func Open(o Options) (node *Node, err error) {
 		return nil, err
 	}
 	if err := n.openBounds(); err != nil {
+		return nil, err
+	}
+	if err := n.openTraces(); err != nil {
 		return nil, err
 	}
 	if err := n.listen(); err != nil {
@@ -325,6 +330,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}()
 	running.Go(func() error { return n.pages.Serve(n.http) })
 	running.Go(func() error { return n.watchDisk(ctx) })
+	running.Go(func() error { return n.exportTraces(ctx) })
 	running.Go(func() error { return n.countStarts(ctx) })
 	running.Go(func() error {
 		n.announce(ctx)

@@ -12,7 +12,7 @@ import (
 
 // rows returns what sends a shard's rows while this node leads it and Run runs.
 func (n *Node) rows(r *replica.Replica, p *peer.Shard) *emission.Emission {
-	return emission.New(emission.Config{Replica: r, Sinks: named{n}, Others: p, Tell: r.Wait,
+	return emission.New(emission.Config{Replica: r, Sinks: named{n}, Others: p, Tell: r.Wait, Sent: n.traceBatch(r.Shard()),
 		Logger: n.o.Logger, Metrics: n.emitted})
 }
 

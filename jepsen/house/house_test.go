@@ -81,6 +81,7 @@ var may = map[string][]string{
 	"region/peer":            {"crdt", "crdt/table", "keyspace", "processor/job", "proto", "region/group", "region/limit", "region/router", "region/registry", "region/outbox", "region/shard", "region/tables", "region/members"},
 	"region/peer/peertest":   {"crdt", "processor/job", "proto", "region/group", "region/limit", "region/peer", "region/replica", "region/registry", "region/shard"},
 	"region/metrics":         {"crdt", "failover/ownership", "keyspace", "region/owner", "region/peer", "region/replica", "region/router", "region/shard", "region/tables"},
+	"region/trace":           {"crdt", "log", "processor"},
 	"region/upkeep":          {"crdt", "crdt/table", "region/peer", "region/registry", "region/shard", "region/tables"},
 	"region/emission":        {"crdt", "failover/ownership", "keyspace", "processor/emit", "processor/job", "region/outbox", "region/shard"},
 	"region/coordinator":     {"crdt", "keyspace", "keyspace/table", "log", "processor/job", "proto", "region/registry", "region/shard"},

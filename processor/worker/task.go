@@ -319,6 +319,9 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 		}
 		t.side.add(t.f.job, s.ID, r, v)
 	}
+	if tracer := t.f.w.config.Tracer; tracer != nil {
+		done = tracer.Reading(t.f.id, t.f.job.Name, s.ID, records, done)
+	}
 	var err error
 	if f.looked == nil {
 		err = s.reader.ReadAll(records, done)

@@ -141,6 +141,7 @@ type Config struct {
 	// Catalogs are the schema registries. Without that of its origin, a source waits at the first record that names a schema.
 	Catalogs processor.Catalogs
 
+	Tracer  Tracer // nil: no record is traced
 	Logger  hclog.Logger
 	Metrics *Metrics // nil: counted, but not exported
 }

@@ -67,6 +67,7 @@ func (c Config) problems() []problem {
 	k.tuning(c)
 	k.memory(c)
 	k.checkpoints(c.Checkpoints)
+	k.traces(c.Traces)
 	k.limits(c.Limits, c.Store.MinFree)
 	return k.list
 }

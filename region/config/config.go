@@ -49,6 +49,7 @@ type Config struct {
 	// Checkpoints says where the region's state is kept beside its nodes; nowhere where URL is empty.
 	Checkpoints Checkpoints `yaml:"checkpoints,omitempty"`
 	Limits      Limits      `yaml:"limits,omitempty"`
+	Traces      Traces      `yaml:"traces,omitempty"`
 	Log         Log         `yaml:"log,omitempty"`
 }
 

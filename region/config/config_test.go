@@ -189,6 +189,7 @@ func TestRules(t *testing.T) {
 		"witness of one":       {two, "member: 2,", "member: 2, witness: true,", `regions has 2 entries; expected two regions that hold data`},
 		"witness owner":        {two, "{name: a, member: 1}", "{name: a, member: 1, witness: true}", `owner is "a", a witness`},
 		"owner":                {small, "shards: 2", "shards: 2\nowner: z", `n.yaml:6:8: owner is "z"`},
+		"traces":               {small, "node: n1", "node: n1\ntraces: {endpoint: 'collector:4318'}", `traces.endpoint is not the address of a collector; expected http://`},
 		"no node":              {small, "node: n1\n", "", `node is missing; expected this node's id, in the file or as --node ID`},
 		"join":                 {small, "node: n1", "node: n1\njoin: maybe", `join is the text "maybe"; expected true, false or auto`},
 		"auto, not listed":     {small, "node: n1", "node: n2\njoin: auto", `node is "n2"; expected the id of one of nodes, or the section advertise`},

@@ -47,6 +47,7 @@ type Config struct {
 	Others  Others      // nil: there are none
 	// Tell is told why rows of a generation wait, "" where they don't. Nil: nobody asks.
 	Tell    func(id crdt.GenerationID, why string)
+	Sent    func(Batch) // nil, or told of each batch that is through
 	Logger  hclog.Logger
 	Metrics *Metrics // nil: counted and not shown
 }

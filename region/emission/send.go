@@ -58,6 +58,7 @@ func (r *runner) batch(ctx context.Context) error {
 			r.own.end, r.own.at = crdt.MinTime, nil
 		}
 		w := &writer{ctx: ctx, outlet: r.outlet, g: g, epoch: r.cursor.Epoch, there: r.there, settled: g.Settled(r.own.end, r.own.at)}
+		defer r.tell(w, snap.Index, time.Now())
 		next := r.cursor
 		next.N, next.Index, next.Bounded = g.Outbox.Last, snap.Index, false
 		last, err := w.send(snap)

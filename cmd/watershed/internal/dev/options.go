@@ -51,6 +51,8 @@ type Options struct {
 	SchemaRegistries []config.SchemaRegistry
 	// Targets are where jobs may send rows, beside Kafka. Folders that are missing are created.
 	Targets config.Targets
+	// Traces says where all nodes export traces. Default: nowhere.
+	Traces config.Traces
 	// LogBytes is how much of a shard's Raft log is kept for nodes that lag behind. Default: DefaultLogBytes
 	LogBytes config.Size
 	// FlushInterval is how long records gather before a worker sends them on. Default: the node's default.
@@ -103,6 +105,9 @@ var ErrOptions = errors.New("wrong option")
 func (o Options) validate() error {
 	if o.Data == "" {
 		return fmt.Errorf("%w: the data folder has no name", ErrOptions)
+	}
+	if err := o.Traces.Validate(); err != nil {
+		return fmt.Errorf("%w: %w", ErrOptions, err)
 	}
 	if len(o.Regions) > MaxRegions {
 		return fmt.Errorf("%w: %d regions; at most %d fit on one machine", ErrOptions, len(o.Regions), MaxRegions)

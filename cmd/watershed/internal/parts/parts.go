@@ -71,7 +71,12 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 		return nil // ctx has ended
 	}
 	client := n.kafka.client
+	var tracer worker.Tracer
+	if env.Tracer != nil {
+		tracer = env.Tracer
+	}
 	w, err := worker.New(worker.Config{
+		Tracer: tracer,
 		Region: worker.RegionConfig{ID: n.config.RegionID(), Link: &link.Link{
 			Deployment: n.config.Deployment, Node: n.config.Node, Router: env.Router, Conns: env.Conns,
 			Logger: env.Logger.Named("link"),

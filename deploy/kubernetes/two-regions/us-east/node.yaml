@@ -11,6 +11,7 @@ kafka: {brokers: ["kafka.us-east.example.org:9092"]}
 
 join: auto
 data: /var/lib/watershed/node
+memory: 1800MiB # a tenth below the container's limit
 
 # The nodes that found the region. Leave the list as it is when you scale: further pods use `advertise`.
 nodes:

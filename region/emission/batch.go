@@ -1,0 +1,26 @@
+package emission
+
+import (
+	"time"
+
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// Batch describes a batch that its sinks have got.
+type Batch struct {
+	Generation *shard.Generation
+	Index      uint64 // up to which its rows reflect the shard's log
+	End        int64  // up to which windows are sent with it
+	Rows       int    // may be 0
+	Sinks      []job.Sink
+	Began      time.Time
+}
+
+// tell tells Config.Sent of the open batch, if that is through.
+func (r *runner) tell(w *writer, index uint64, began time.Time) {
+	o := w.g.Outbox
+	if r.e.c.Sent != nil && r.outlet != nil && r.cursor.N == o.Last && r.cursor.Index == index {
+		r.e.c.Sent(Batch{Generation: w.g, Index: index, End: max(o.Open.To, o.Full), Rows: w.sent, Sinks: r.spec.Sinks, Began: began})
+	}
+}
