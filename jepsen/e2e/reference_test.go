@@ -90,6 +90,7 @@ func TestJobsAndTablesPages(t *testing.T) {
 	}
 	d := startDev(t, filepath.Join(t.TempDir(), "try"), "--nodes", "1", "--shards", "2", "--job", "../../examples/surge/surge.yaml")
 	endpoint := "WATERSHED_ENDPOINT=" + d.Regions[east].GRPC[0]
+	watershed(t, nil, append([]string{"job", "apply", "../../examples/formats/registry.yaml"}, d.endpoint(east)...)...).refused(t, 1, "has no schema registry")
 	openPage(t, "tables.md", "table.yaml", endpoint).run(nil)
 	if tables := d.tables(east); !strings.Contains(tables, "drivers:owned") {
 		t.Errorf("the tables are %s", tables)

@@ -2,7 +2,9 @@
 package encode
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -18,7 +20,7 @@ import (
 )
 
 // FromJSON returns a function that appends the record of type t which a JSON object spells. Avro's unions may be written plainly or as Avro's
-// JSON does; Protobuf is written as its JSON mapping says.
+// JSON does, and its timestamps as numbers or in RFC 3339; Protobuf is written as its JSON mapping says.
 func FromJSON(s *schema.Schema, t *schema.Type) (func(b, object []byte) ([]byte, error), error) {
 	if s.Format == schema.Protobuf {
 		d, err := Descriptor(s, t)
@@ -38,9 +40,17 @@ func FromJSON(s *schema.Schema, t *schema.Type) (func(b, object []byte) ([]byte,
 		return nil, err
 	}
 	return func(b, object []byte) ([]byte, error) {
+		if !json.Valid(object) {
+			return b, errors.New("not JSON")
+		}
 		var v any
-		if err := compiled.DecodeJSON(object, &v); err != nil {
-			return b, err
+		if compiled.DecodeJSON(object, &v) != nil { // it reads Avro's own JSON, which has no texts for timestamps
+			d := json.NewDecoder(bytes.NewReader(object))
+			d.UseNumber()
+			v = nil
+			if err := d.Decode(&v); err != nil {
+				return b, err
+			}
 		}
 		return compiled.AppendEncode(b, v)
 	}, nil

@@ -30,6 +30,11 @@ func (r SchemaRegistry) Serves(own string) []string {
 	return r.Regions
 }
 
+// HasSchemaRegistry reports whether a registry serves the topics of the node's own region.
+func (c Config) HasSchemaRegistry() bool {
+	return slices.ContainsFunc(c.SchemaRegistries, func(r SchemaRegistry) bool { return slices.Contains(r.Serves(c.Region), c.Region) })
+}
+
 func (k *checker) schemaRegistries(c Config) {
 	k.refuse(c.Witness() && len(c.SchemaRegistries) > 0, "schema_registries", "nothing in a witness region", "is given")
 	var served []string

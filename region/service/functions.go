@@ -17,8 +17,12 @@ import (
 // cantCall is in every problem of a job whose function a region lacks.
 const cantCall = " can't call "
 
-// lacking returns which functions of a job this node can't call, and why.
+// lacking returns which functions of a job this node can't call, and why; and whether it lacks a schema registry that the job needs.
 func (s *Server) lacking(ctx context.Context, j *job.Job) (problems []string) {
+	if c := s.o.Config; j.NeedsRegistry() && !c.Witness() && !c.HasSchemaRegistry() {
+		problems = append(problems, fmt.Sprintf("node %s of region %s has no schema registry, which the job needs: "+
+			"add schema_registries to the configuration of every node, or --schema-registry to watershed dev", s.o.Node, s.o.Region))
+	}
 	for _, in := range j.Inputs {
 		if in.Process == nil {
 			continue
