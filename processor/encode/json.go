@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/bufbuild/protocompile"
+	"github.com/twmb/avro"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -44,7 +45,7 @@ func FromJSON(s *schema.Schema, t *schema.Type) (func(b, object []byte) ([]byte,
 			return b, errors.New("not JSON")
 		}
 		var v any
-		if compiled.DecodeJSON(object, &v) != nil { // it reads Avro's own JSON, which has no texts for timestamps
+		if compiled.DecodeJSON(object, &v, avro.TaggedUnions()) != nil { // it reads Avro's own JSON, which has no texts for timestamps
 			d := json.NewDecoder(bytes.NewReader(object))
 			d.UseNumber()
 			v = nil

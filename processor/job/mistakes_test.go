@@ -200,7 +200,7 @@ func TestMistakesPeopleMake(t *testing.T) {
 			`len, lower, max, min, round, string, trim, upper, or $["net amount"] for a field whose name has spaces or signs`},
 		{file("[{c: b}]", "'a > 1'", "{n: count()}"), "6:11: a part of sources[0].key is a mapping; expected a list of fields such as [channel], " +
 			`or names and expressions such as {cell: "geohash(lat, lon, 6)"}`},
-		{strings.Replace(file("[a]", "'a > 1'", "{n: count()}"), "json", "tsv", 1), `4:13: sources[0].format is "tsv" (did you mean "csv"?); expected json | csv`},
+		{strings.Replace(file("[a]", "'a > 1'", "{n: count()}"), "json", "tsv", 1), `4:13: sources[0].format is "tsv" (did you mean "csv"?); expected json | csv | avro | protobuf`},
 		{file("{c: geohash(lat, lon, 6)}", "'a > 1'", "{n: count()}"),
 			`6:14: sources[0].key.c: YAML ends the value at the comma; expected quotes around it: "geohash(lat, lon, 6)"`},
 		{file("[a]", "\u00a0'a > 1'", "{n: count()}"),
