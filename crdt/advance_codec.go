@@ -26,11 +26,11 @@ func CompareSlots(a, b Slot) int {
 // as runs of (difference to the time before, length less one); n classes, or 1 byte where all are zero; n lengths of
 // keys; n lengths of cells; the keys; the cells.
 func (a *Advance) AppendTo(b []byte) []byte {
-	answers := answered(a.Ranges)
-	b = appendVersion(b, answers)
+	version := versionOf(a.Ranges)
+	b = append(b, byte(version))
 	b = append(b, a.Generation[:]...)
 	b = wire.AppendBytes(b, a.Origin)
-	b = appendRanges(b, a.Ranges, answers)
+	b = appendRanges(b, a.Ranges, version)
 	b = appendUvarint(b, uint64(len(a.Deltas)))
 	if len(a.Deltas) == 0 {
 		return b
@@ -55,7 +55,7 @@ func (a *Advance) AppendTo(b []byte) []byte {
 // appendRanges appends, for each range: input, topic (a 0 for that of the range before), partition, incarnation, from's
 // offset, chain and answers, if any range has them, and to with offset and watermark as differences to from's offset and the watermark before.
 // The region is the origin.
-func appendRanges(b []byte, ranges []Range, answers bool) []byte {
+func appendRanges(b []byte, ranges []Range, version pointVersion) []byte {
 	b = appendUvarint(b, uint64(len(ranges)))
 	topic, watermark := "", int64(0)
 	for i := range ranges {
@@ -71,26 +71,27 @@ func appendRanges(b []byte, ranges []Range, answers bool) []byte {
 		b = appendUvarint(b, uint64(x.Source.Incarnation))
 		b = appendUvarint(b, uint64(x.From.Offset))
 		b = append(b, x.From.Chain[:]...)
-		if answers {
+		if version >= answeredVersion {
 			b = append(b, x.From.Answers[:]...)
 		}
-		b = appendPoint(b, x.To, x.From.Offset, watermark, answers)
+		b = appendPoint(b, x.To, x.From.Offset, watermark, version)
 		watermark = x.To.Watermark
 	}
 	return b
 }
 
-// answered reports whether any of the ranges has answers.
-func answered(ranges []Range) bool {
+// versionOf returns the least version that holds all ranges.
+func versionOf(ranges []Range) pointVersion {
+	version := plainVersion
 	for i := range ranges {
-		if ranges[i].From.Answers != (Hash{}) || ranges[i].To.Answers != (Hash{}) {
-			return true
+		if version = max(version, ranges[i].To.version()); ranges[i].From.Answers != (Hash{}) {
+			version = max(version, answeredVersion)
 		}
 	}
-	return false
+	return version
 }
 
-func (r *reader) ranges(origin RegionID, answers bool) []Range {
+func (r *reader) ranges(origin RegionID, version pointVersion) []Range {
 	n := r.Size()
 	if n == 0 {
 		return nil
@@ -111,10 +112,10 @@ func (r *reader) ranges(origin RegionID, answers bool) []Range {
 		x.Source.Incarnation = uint32(r.below(1 << 32))
 		x.From.Offset = int64(r.below(1 << 63))
 		x.From.Chain = r.Take16()
-		if answers {
+		if version >= answeredVersion {
 			x.From.Answers = r.Take16()
 		}
-		x.To = r.point(x.From.Offset, watermark, answers)
+		x.To = r.point(x.From.Offset, watermark, version)
 		watermark = x.To.Watermark
 		ranges = append(ranges, x)
 	}
@@ -197,13 +198,11 @@ func (r *reader) classes(deltas []Delta) {
 func DecodeAdvance(b []byte) (*Advance, error) {
 	r := open(b)
 	a := new(Advance)
-	answers := r.answers()
+	version := r.pointVersion()
 	copy(a.Generation[:], r.Take(len(a.Generation)))
 	a.Origin = RegionID(r.region())
-	a.Ranges = r.ranges(a.Origin, answers)
-	if answers && !r.Failed() && !answered(a.Ranges) {
-		r.Fail("ranges without answers in the version of those that have them")
-	}
+	a.Ranges = r.ranges(a.Origin, version)
+	r.leastVersion(version, versionOf(a.Ranges))
 	a.Deltas = r.deltas()
 	err := r.Done()
 	if err == nil {
@@ -315,7 +314,7 @@ func (a *Advance) checkOrder() error {
 
 // AppendTo appends x's encoding: version, generation, origin, copy, horizon, frontier.
 func (x *Install) AppendTo(b []byte) []byte {
-	b = append(b, plainVersion)
+	b = append(b, byte(plainVersion))
 	b = append(b, x.Generation[:]...)
 	b = wire.AppendBytes(b, x.Origin)
 	b = appendUvarint(b, uint64(x.Copy))
@@ -328,7 +327,7 @@ func (x *Install) AppendTo(b []byte) []byte {
 func DecodeInstall(b []byte) (*Install, error) {
 	r := open(b)
 	x := new(Install)
-	if r.answers() {
+	if r.pointVersion() != plainVersion && !r.Failed() {
 		r.Fail("an install has answers in its frontier alone")
 	}
 	copy(x.Generation[:], r.Take(len(x.Generation)))

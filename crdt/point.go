@@ -123,6 +123,8 @@ type Point struct {
 	// apart from Chain, which whoever reads the log can compute without the function.
 	Answers Hash
 	Counts  Counts
+	// Passed is how many of the invalid records were passed over by a verdict. A shard sees by it whether a worker knew of the verdicts.
+	Passed uint32
 }
 
 // Mark is the part of a Point that identifies a prefix: what an Advance's `from` carries.

@@ -125,41 +125,54 @@ func (r *reader) topic() []byte {
 	return b
 }
 
-// The first byte of points, frontiers and Advances. Without Answers they are of the plain version, which builds that know no functions read.
-const plainVersion, answeredVersion = 1, 2
+// pointVersion is the first byte of points, frontiers and Advances. It is the least one that holds their points, so that builds which know no
+// functions, or no verdicts, read whatever they can work with.
+type pointVersion byte
 
-// appendVersion appends the version of what has answers or not.
-func appendVersion(b []byte, answers bool) []byte {
-	if answers {
-		return append(b, answeredVersion)
+const (
+	plainVersion    pointVersion = iota + 1
+	answeredVersion              // with Answers
+	passedVersion                // with Passed too
+)
+
+// version returns the least version that holds the point.
+func (p *Point) version() pointVersion {
+	switch {
+	case p.Passed > 0:
+		return passedVersion
+	case p.Answers != Hash{}:
+		return answeredVersion
 	}
-	return append(b, plainVersion)
+	return plainVersion
 }
 
-// answers takes a version byte, and reports whether what follows has Answers.
-func (r *reader) answers() bool {
-	if len(r.B) > 0 && r.B[0] == plainVersion {
-		r.B = r.B[1:]
-		return false
+// pointVersion takes a version byte.
+func (r *reader) pointVersion() pointVersion {
+	if len(r.B) > 0 && r.B[0] >= byte(plainVersion) && r.B[0] < byte(passedVersion) {
+		return pointVersion(r.Byte())
 	}
-	r.version(answeredVersion)
-	return true
+	r.version(byte(passedVersion))
+	return passedVersion
 }
 
-// AppendPoint appends p: version, offset, watermark, chain, last, answers if there are any, counts.
+// leastVersion fails unless what was read in a version needs that version: each value has one encoding.
+func (r *reader) leastVersion(read, needed pointVersion) {
+	if read != needed && !r.Failed() {
+		r.Fail("points of version %d in version %d", needed, read)
+	}
+}
+
+// AppendPoint appends p.
 func AppendPoint(b []byte, p Point) []byte {
-	answers := p.Answers != Hash{}
-	return appendPoint(appendVersion(b, answers), p, 0, 0, answers)
+	return appendPoint(append(b, byte(p.version())), p, 0, 0, p.version())
 }
 
 // DecodePoint decodes one whole point. It fails with ErrEncoding.
 func DecodePoint(b []byte) (Point, error) {
 	r := open(b)
-	answers := r.answers()
-	p := r.point(0, 0, answers)
-	if answers && p.Answers == (Hash{}) {
-		r.Fail("a point without answers in the version of one that has them")
-	}
+	version := r.pointVersion()
+	p := r.point(0, 0, version)
+	r.leastVersion(version, p.version())
 	if err := r.Done(); err != nil {
 		return Point{}, fmt.Errorf("point: %w", err)
 	}
@@ -168,13 +181,16 @@ func DecodePoint(b []byte) (Point, error) {
 
 // appendPoint appends p with its offset and watermark as differences. The records counted are written as what they
 // differ from the offset, most often little.
-func appendPoint(b []byte, p Point, offset, watermark int64, answers bool) []byte {
+func appendPoint(b []byte, p Point, offset, watermark int64, version pointVersion) []byte {
 	b = appendVarint(b, p.Offset-offset)
 	b = appendVarint(b, p.Watermark-watermark)
 	b = append(b, p.Chain[:]...)
 	b = append(b, p.Last[:]...)
-	if answers {
+	if version >= answeredVersion {
 		b = append(b, p.Answers[:]...)
+	}
+	if version >= passedVersion {
+		b = appendUvarint(b, uint64(p.Passed))
 	}
 	rest := uint64(p.Offset)
 	for o := Filtered; o < Outcomes; o++ {
@@ -184,13 +200,16 @@ func appendPoint(b []byte, p Point, offset, watermark int64, answers bool) []byt
 	return appendVarint(b, int64(rest-p.Counts[Counted]))
 }
 
-func (r *reader) point(offset, watermark int64, answers bool) (p Point) {
+func (r *reader) point(offset, watermark int64, version pointVersion) (p Point) {
 	p.Offset = offset + r.Varint()
 	p.Watermark = watermark + r.Varint()
 	p.Chain = r.Take16()
 	p.Last = r.Take16()
-	if answers {
+	if version >= answeredVersion {
 		p.Answers = r.Take16()
+	}
+	if version >= passedVersion {
+		p.Passed = uint32(r.below(1 << 32))
 	}
 	rest := uint64(p.Offset)
 	for o := Filtered; o < Outcomes; o++ {
@@ -216,22 +235,21 @@ func (f Frontier) Sources() []Source {
 
 // AppendFrontier appends f: version, number of sources, then source and point of each in CompareSources order.
 func AppendFrontier(b []byte, f Frontier) []byte {
-	answers := f.answered()
-	b = appendUvarint(appendVersion(b, answers), uint64(len(f)))
+	version := f.version()
+	b = appendUvarint(append(b, byte(version)), uint64(len(f)))
 	for _, s := range f.Sources() {
-		b = appendPoint(AppendSource(b, s), f[s], 0, 0, answers)
+		b = appendPoint(AppendSource(b, s), f[s], 0, 0, version)
 	}
 	return b
 }
 
-// answered reports whether any point has answers.
-func (f Frontier) answered() bool {
+// version returns the least version that holds all points.
+func (f Frontier) version() pointVersion {
+	version := plainVersion
 	for _, p := range f {
-		if p.Answers != (Hash{}) {
-			return true
-		}
+		version = max(version, p.version())
 	}
-	return false
+	return version
 }
 
 // DecodeFrontier decodes one whole frontier. It fails with ErrEncoding. The frontier is never nil and keeps nothing of b.
@@ -245,7 +263,7 @@ func DecodeFrontier(b []byte) (Frontier, error) {
 }
 
 func (r *reader) frontier() Frontier {
-	answers := r.answers()
+	version := r.pointVersion()
 	n := r.Size()
 	f := make(Frontier, min(n, 1024))
 	var last Source
@@ -254,11 +272,9 @@ func (r *reader) frontier() Frontier {
 		if i > 0 && CompareSources(last, s) >= 0 {
 			r.Fail("sources out of order")
 		}
-		f[s] = r.point(0, 0, answers)
+		f[s] = r.point(0, 0, version)
 		last = s
 	}
-	if answers && !r.Failed() && !f.answered() {
-		r.Fail("points without answers in the version of those that have them")
-	}
+	r.leastVersion(version, f.version())
 	return f
 }

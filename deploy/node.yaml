@@ -141,7 +141,7 @@ kafka:
                               # waits for goes at once: one that names the records of its events in `seen`.
 #  empty_interval: 1s          # how often a shard hears of progress in a source that did not touch its keys. Default: 1s
 
-# Programs with functions that jobs call (`process` in a job's source). A job needs them on every node of every region, in one build: use
+# Programs with functions that jobs call (`process` in a job's source). Put them on every node of every region, in one build: use
 # the same image everywhere. Entries may have the same functions in different versions, so that old and new jobs run side by side.
 #processors:
 #  - command: [python3, -m, watershed_processor, zones.py]

@@ -2,6 +2,7 @@ package processor
 
 import (
 	"context"
+	"slices"
 	"unsafe"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -24,6 +25,8 @@ type made struct {
 	hash crdt.Hash // of the answer
 	// exploded says that the rows are of an array's elements, and no function was asked.
 	exploded bool
+	// passed says that a verdict stands in the place of an answer.
+	passed bool
 }
 
 // madeRow is what one row counts for.
@@ -78,8 +81,19 @@ func SheetFields(p *job.Process) (takes, gives []sheet.Field) {
 
 var sheetTypes = [...]sheet.Type{job.Text: sheet.Text, job.Integer: sheet.Int, job.Float: sheet.Float, job.Boolean: sheet.Bool}
 
+// Passed is why a record is invalid that a verdict has passed over.
+const Passed = "it ends its processor, so the regions have agreed to pass it over"
+
+// PassOver names the records of the next Look that a verdict has passed over, by their rising numbers. The function is not asked about them.
+func (l *Looked) PassOver(numbers []int) { l.passed = numbers }
+
 // wait notes that the record looked at last waits for its answer.
 func (s *Scout) wait(to *Looked, number int) {
+	if _, passed := slices.BinarySearch(to.passed, number); passed {
+		l := &to.looks[number]
+		l.made, l.decision.Outcome, l.decision.Reason = &made{passed: true}, crdt.Invalid, Passed
+		return
+	}
 	a := &to.asked
 	for i, v := range s.call.takes {
 		s.call.takes[i] = own(to, v)

@@ -122,6 +122,9 @@ func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 	}
 	if l.made != nil && !l.made.exploded && !mutant.On("answers-forgotten") {
 		o.point.Answered(l.made.hash)
+		if l.made.passed {
+			o.point.Passed++
+		}
 	}
 	o.point.Step(offset, l.hash, watermark, v.Outcome)
 	return v, nil

@@ -28,7 +28,8 @@ type Looked struct {
 	bytes    []byte // keys and texts; none is written twice before the next Look
 	decimals decode.Decimals
 	asked    asked
-	lent     bool // Take has left records to Feed.FoldWaiting
+	passed   []int // see PassOver
+	lent     bool  // Take has left records to Feed.FoldWaiting
 }
 
 // Scout returns a Scout for the reader's source.

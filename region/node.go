@@ -301,6 +301,7 @@ func (n *Node) wire() (err error) {
 	n.showBounds()
 	n.server = service.New(o)
 	first.Lead(n.server.Workflows.KeepFormat)
+	first.Lead(func(ctx context.Context) { n.server.Workflows.KeepVerdicts(ctx, leads) })
 	n.pages = service.NewPages(n.metrics, n.server.NotReady, n.held, n.env.Guard, n.o.Logger)
 	return nil
 }

@@ -22,6 +22,9 @@ type digit struct {
 // serveDigits makes this process a processor, one that does not live long: in the middle of a batch it ends. Its function gives a row for each
 // digit of a number, none for multiples of 7, and refuses those of 11.
 func serveDigits() {
+	if log := os.Getenv(faultLogEnv); log != "" {
+		serveFrail(log)
+	}
 	called := 0
 	processor.Serve("numbers", processor.FlatMap("digits", 1, func(in number) ([]digit, error) {
 		if called++; called == 5000 {

@@ -73,7 +73,11 @@ func TestAPipeThroughKills(t *testing.T) {
 	pipeThroughKills(t)
 }
 
+// TestAPipeOnRealKafka is the same as a series, which jepsen/processors.sh runs.
 func TestAPipeOnRealKafka(t *testing.T) {
+	if os.Getenv(pipeKillsEnv) == "" {
+		t.Skipf("a series of its own: %s is how many nodes it kills", pipeKillsEnv)
+	}
 	_, flags := realKafkaOf(t.Context(), t, east)
 	pipeThroughKills(t, flags...)
 }
@@ -115,12 +119,12 @@ func pipeThroughKills(t *testing.T, flags ...string) {
 	}
 	want := drawnCounts(total)
 	await(t, settleWithin, "the pipe to be through", func() (bool, string) {
-		got, said := d.counts(east, "pipe", "draws")
+		got, said := countsAt(t, "pipe", "draws", d.endpoint(east)...)
 		return got == want, fmt.Sprintf("%+v, want %+v: %s", got, want, said)
 	})
 	readDrawn(t, cl, want)
 	await(t, settleWithin, "the job to have all rows, and a window to close", func() (bool, string) {
-		got, said := d.counts(east, "job", "drawn")
+		got, said := countsAt(t, "job", "drawn", d.endpoint(east)...)
 		closed := watershed(t, nil, append([]string{"query", "drawn", "--closed", "--output", "jsonl"}, d.endpoint(east)...)...).stdout
 		return got == counts{Counted: 2 * want.Written} && len(closed) > 0, fmt.Sprintf("%+v: %s", got, said)
 	})
@@ -144,9 +148,9 @@ func drawnCounts(records int) (c counts) {
 	return c
 }
 
-// counts adds up what `job show` or `pipe show` says of all sources.
-func (d *deployment) counts(region, kind, name string) (sum counts, said string) {
-	r := watershed(d.t, nil, append([]string{kind, "show", name, "--output", "jsonl"}, d.endpoint(region)...)...)
+// countsAt adds up what `job show` or `pipe show` says of all sources.
+func countsAt(t *testing.T, kind, name string, endpoint ...string) (sum counts, said string) {
+	r := watershed(t, nil, append([]string{kind, "show", name, "--output", "jsonl"}, endpoint...)...)
 	var shown struct{ Sources []counts }
 	if err := json.Unmarshal(r.stdout, &shown); err != nil {
 		return sum, fmt.Sprintf("%v: %s", err, r.stderr)

@@ -140,6 +140,7 @@ func (p *parser) from(n *yaml.Node, in *Input, unknown *scope) *scope {
 		}
 	}
 	s := p.recordScope(n, m, "from", in)
+	p.unwrap(m, "from", in, s)
 	if d := m["idle_after"]; d.Given() {
 		in.IdleAfter, _ = p.Duration(d.Value, "from.idle_after", 1)
 	}
@@ -189,6 +190,10 @@ func (p *parser) kept(n *yaml.Node, s *scope, in *Input) {
 		}
 		name, ok := p.Text(item, "a member of keep", expected)
 		if !ok {
+			continue
+		}
+		if _, _, own := s.ownType([]string{name}); own {
+			p.Fail(item, "a field of the record's value", "keep has %s: rows have the key, timestamp and headers of their record anyway", strict.Shorten(name))
 			continue
 		}
 		path, field := []string{name}, 0

@@ -22,6 +22,8 @@ type Process struct {
 	Version   uint16 // of the function's meaning, from 1
 	Takes     []Taken
 	Gives     []Column
+	// Recorded says that its answers are written down, as a pipe's are: they may depend on more than the record.
+	Recorded bool
 
 	// Fields are what key and aggregates are evaluated over, in the place of Input.Fields: first all of Gives, then the fields of the
 	// record that they read besides. Record has the index in Input.Fields of each of the latter.
@@ -69,7 +71,7 @@ func (p *parser) process(m strict.Pair, what string, s *scope, in *Input) *scope
 	if n.Kind != yaml.MappingNode {
 		return s
 	}
-	f := new(Process)
+	f := &Process{Recorded: p.job.Pipe != nil}
 	in.Process = f
 	if c, ok := p.Need(n, fields, what, "call", callExpected); ok {
 		if text, ok := p.Text(c, what+".call", callExpected); ok {

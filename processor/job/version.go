@@ -153,6 +153,7 @@ func (j *Job) Builtins() []Pinned {
 	j.windowPins(use)
 	if j.Pipe != nil {
 		use("pipe")
+		use("record") // a later file of the pipe may name $key and the like
 	}
 	for _, in := range j.Inputs {
 		use("format." + in.Format.String())

@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor"
-	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
@@ -24,8 +23,7 @@ type Maker struct {
 	job     *job.Job
 	input   *job.Input
 	source  crdt.Source
-	decoder decode.Decoder
-	row     *decode.Row
+	decoder *processor.Decoder
 	hasher  crdt.Hasher
 	takes   []sheet.Field
 	gives   [][]byte // the name of each field that the function gives, as JSON and with its colon
@@ -49,11 +47,11 @@ type fate struct {
 // NewMaker returns the Maker of a source.
 func NewMaker(j *job.Job, source crdt.Source) (*Maker, error) {
 	in := &j.Inputs[0]
-	decoder, err := processor.NewDecoder(in)
+	decoder, err := processor.NewDecoder(in, source)
 	if err != nil {
 		return nil, fmt.Errorf("topic %s: %w", in.Topic, err)
 	}
-	m := &Maker{job: j, input: in, source: source, decoder: decoder, row: decode.NewRow(len(in.Fields))}
+	m := &Maker{job: j, input: in, source: source, decoder: decoder}
 	m.takes, _ = processor.SheetFields(in.Process)
 	for _, g := range in.Process.Gives {
 		m.gives = append(m.gives, appendName(nil, g.Name))
@@ -86,11 +84,12 @@ func (m *Maker) Look(records []log.Record) *Poll {
 
 // look fills takes with the arguments of a record that is to be asked about. An error says why the record is invalid.
 func (m *Maker) look(r *log.Record, takes []crdt.Value) (_ crdt.Outcome, kept []byte, err error) {
-	if err := m.decoder.Decode(r.Value, m.row); err != nil {
+	row, err := m.decoder.Decode(r)
+	if err != nil {
 		return 0, nil, err
 	}
 	if w := m.input.Where; w != nil {
-		pass, err := w.Eval(m.row.Values)
+		pass, err := w.Eval(row.Values)
 		switch {
 		case err != nil:
 			return 0, nil, err
@@ -105,7 +104,7 @@ func (m *Maker) look(r *log.Record, takes []crdt.Value) (_ crdt.Outcome, kept []
 			takes[i] = crdt.Text(ID(m.source, r.Offset))
 			continue
 		}
-		v, err := t.Program.Eval(m.row.Values)
+		v, err := t.Program.Eval(row.Values)
 		if err != nil {
 			return 0, nil, err
 		}
@@ -114,7 +113,7 @@ func (m *Maker) look(r *log.Record, takes []crdt.Value) (_ crdt.Outcome, kept []
 	if m.input.Format == job.JSON {
 		kept, err = appendCopied(nil, m.job.Pipe.Keep, r.Value)
 	} else {
-		kept, err = appendDecoded(nil, m.job.Pipe.Keep, m.row)
+		kept, err = appendDecoded(nil, m.job.Pipe.Keep, row)
 	}
 	return crdt.Counted, kept, err
 }
@@ -129,18 +128,6 @@ func (p *Poll) Asked() *sheet.Sheet {
 
 // Offset returns the offset of the record that is a row of Asked.
 func (p *Poll) Offset(row int) int64 { return p.records[p.numbers[row]].Offset }
-
-// Refuse makes the record invalid that is a row of Asked, and removes that row.
-func (p *Poll) Refuse(row int, reason string) {
-	p.fates[p.numbers[row]] = fate{outcome: crdt.Invalid, reason: reason}
-	rest := make([]int, 0, p.asked.Rows)
-	for i := range p.asked.Rows {
-		if i != row {
-			rest = append(rest, i)
-		}
-	}
-	p.asked, p.numbers = p.asked.Pick(rest), slices.Delete(p.numbers, row, row+1)
-}
 
 // Make returns the messages for a poll that follows the point at, and the point after it. answer is the function's answer to Asked, nil if
 // nothing was asked. The messages share bytes with the records.

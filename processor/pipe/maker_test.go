@@ -69,7 +69,7 @@ side_outputs: {invalid: {topic: bad}}
 }
 
 func TestMessagesOfJSON(t *testing.T) {
-	got, counts := made(t, `format: json, where: "n != 9"`, "[big, pos.lat, list, gone]",
+	got, counts := made(t, `format: json, where: "n != 9 and $key == 'key' and $headers.h == '1' and $timestamp == 77 and $partition == 3"`, "[big, pos.lat, list, gone]",
 		`{"n":2,"big":123456789012345678901234.50,"pos":{"lat":1.10,"lon":2},"list":[1, {"a":null}],"other":1}`,
 		`{"n":0}`, `{"n":9}`, `{"n":-1}`, `{"n":`, `{"n":1,"pos":7}`, `{"n":1,"pos":{}}`)
 	want := `out/3 77 key {"big":123456789012345678901234.50,"pos":{"lat":1.10},"list":[1, {"a":null}],"id":"east/in/0/3/10"} h=1 source=east/in/3 offset=10 row=0

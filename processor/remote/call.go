@@ -24,7 +24,7 @@ const (
 	maxBatchBytes = 1 << 20
 	firstBatch    = 100
 	aPace         = 100 * time.Millisecond
-	maxTries      = 3 // of one record alone
+	maxTries      = 3 // of one record, each in a fresh process
 )
 
 // ErrFunction is returned where the processor lacks the function that a job calls, or has another one of that name.
@@ -41,7 +41,7 @@ func (p *Processor) Call(ctx context.Context, process *job.Process, records *she
 	if err != nil {
 		return nil, err
 	}
-	q := &query{p: p, process: process, most: maxBatch}
+	q := &query{p: p, process: process, records: records, most: maxBatch}
 	if f.MaxBatch > 0 {
 		q.most = min(q.most, int(f.MaxBatch))
 	}
@@ -119,6 +119,7 @@ func Fields(list []*processorv1.Field) (out []sheet.Field) {
 type query struct {
 	p       *Processor
 	process *job.Process
+	records *sheet.Sheet // of the Call
 	gives   []sheet.Field
 	most    int // records in a batch
 }
@@ -159,22 +160,17 @@ func unanswered(err error) bool {
 
 func tooLarge(err error) bool { return status.Code(err) == codes.ResourceExhausted }
 
-// search asks about a batch without an answer in halves, with little time for each, until one record is alone. That has all the time, several
-// times.
+// search asks about a batch without an answer in halves, with little time for each, until one record is alone. That has all the time.
 func (q *query) search(ctx context.Context, batch *sheet.Sheet, first int) (*sheet.Answer, error) {
 	if batch.Rows == 1 {
-		for try := 1; ; try++ {
-			a, err := q.once(ctx, batch, q.p.cfg.Deadline)
-			if !unanswered(err) || ctx.Err() != nil {
-				return a, err
-			}
-			if mutant.On("silence-as-a-refusal") {
-				return sheet.NewAnswer(q.gives, 1, make([]sheet.Column, len(q.gives)), []uint32{0}, []sheet.Refusal{{Reason: err.Error()}})
-			}
-			if try == maxTries {
-				return nil, q.blame(first, err)
-			}
+		a, err := q.once(ctx, batch, q.p.cfg.Deadline)
+		if !unanswered(err) || ctx.Err() != nil {
+			return a, err
 		}
+		if mutant.On("silence-as-a-refusal") {
+			return sheet.NewAnswer(q.gives, 1, make([]sheet.Column, len(q.gives)), []uint32{0}, []sheet.Refusal{{Reason: err.Error()}})
+		}
+		return q.try(ctx, batch, first, err)
 	}
 	middle := batch.Rows / 2
 	var halves []*sheet.Answer
@@ -190,16 +186,6 @@ func (q *query) search(ctx context.Context, batch *sheet.Sheet, first int) (*she
 		halves = append(halves, a)
 	}
 	return sheet.Join(halves), nil
-}
-
-// blame says what has no answer: a record, or the processor where it has never answered any.
-func (q *query) blame(record int, err error) error {
-	q.p.mu.Lock()
-	defer q.p.mu.Unlock()
-	if !q.p.mu.answered[q.process.Function] {
-		return err
-	}
-	return &sheet.Fault{Record: record, What: fmt.Sprintf("the processor answers other records, and not this one, asked %d times: %v", maxTries, err)}
 }
 
 // once sends a batch and waits for its answer.
@@ -221,6 +207,7 @@ func (q *query) once(ctx context.Context, batch *sheet.Sheet, deadline time.Dura
 		out, err := read(a.response, q.gives, batch.Rows)
 		if err == nil {
 			q.p.answered(q.process.Function, batch.Rows, a.took)
+			q.p.keepWitness(q.process.Function, batch, out)
 		}
 		return out, err
 	case <-ctx.Done():
@@ -232,7 +219,6 @@ func (q *query) once(ctx context.Context, batch *sheet.Sheet, deadline time.Dura
 func (p *Processor) answered(function string, records int, took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.mu.answered[function] = true
 	fits := int(float64(records) * float64(aPace) / float64(max(took, time.Microsecond)))
 	p.mu.paces[function] = max(1, min(fits, maxBatch, 4*max(records, p.mu.paces[function])))
 }

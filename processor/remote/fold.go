@@ -33,6 +33,7 @@ func (p *Processor) serveFolds(ctx context.Context, client processorv1.Processor
 	for ctx.Err() == nil {
 		select {
 		case c := <-p.folds:
+			p.folded.Add(1)
 			err := c.ask(ctx, client, p.cfg)
 			if err != nil && !resumable(err) {
 				end()

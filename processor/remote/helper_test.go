@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"go.uber.org/goleak"
 	"google.golang.org/grpc"
@@ -71,6 +72,9 @@ type server struct {
 }
 
 func (s *server) Describe(context.Context, *processorv1.DescribeRequest) (*processorv1.DescribeResponse, error) {
+	if os.Getenv("START") == "briefly" {
+		time.AfterFunc(50*time.Millisecond, func() { os.Exit(4) })
+	}
 	n, text := processorv1.Type_TYPE_INT, processorv1.Type_TYPE_TEXT
 	return &processorv1.DescribeResponse{Name: "tests", Functions: []*processorv1.Function{{Name: "act", Version: 2,
 		Takes: []*processorv1.Field{{Name: "n", Type: n}, {Name: "what", Type: text}},

@@ -9,6 +9,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor/sheet"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
@@ -36,6 +38,8 @@ type Config struct {
 	Memory     uint64
 	// Output gets the lines that the processes print. It must not block.
 	Output func(line string)
+	// Ended is told why a process has ended that will be started again: "start" if it never served, else "deadline" or "exit". It may be nil.
+	Ended func(cause string)
 }
 
 // Usual is what the environment of processors says on every node, so that functions answer alike.
@@ -47,19 +51,26 @@ const (
 	startDeadline = time.Minute
 	firstPause    = 100 * time.Millisecond // before a process is started again, twice as much each time,
 	longestPause  = 30 * time.Second       // up to this
+	briefLife     = 10 * time.Second       // a process that ends by itself within it waits for such a pause
 	maxAnswer     = 16 << 20               // bytes
 )
 
 // ErrDown is returned where no process answers.
 var ErrDown = errors.New("the processor does not run")
 
+// errUnasked says that a process has ended while it had no batch.
+var errUnasked = errors.New("it ended without being asked anything")
+
 // Processor has functions in processes that it keeps running.
 type Processor struct {
-	cfg   Config
-	calls chan *call
-	folds chan *foldCall
-	stop  context.CancelFunc
-	all   sync.WaitGroup
+	cfg    Config
+	calls  chan *call
+	folds  chan *foldCall
+	folded atomic.Uint64 // how many of those a process has taken
+	// trials holds a value while a record is tried in a process of its own.
+	trials chan struct{}
+	stop   context.CancelFunc
+	all    sync.WaitGroup
 
 	mu struct {
 		sync.Mutex
@@ -68,7 +79,7 @@ type Processor struct {
 		serving   int   // processes
 		down      error // why the process that was started last did not come to serve
 		paces     map[string]int
-		answered  map[string]bool // functions that have answered
+		witnesses map[string]*sheet.Sheet // by function: a record that it has answered
 	}
 }
 
@@ -78,8 +89,8 @@ func Start(cfg Config) *Processor {
 		cfg.Deadline = defaultDeadline
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	p := &Processor{cfg: cfg, calls: make(chan *call), folds: make(chan *foldCall), stop: stop}
-	p.mu.changed, p.mu.paces, p.mu.answered = make(chan struct{}), make(map[string]int), make(map[string]bool)
+	p := &Processor{cfg: cfg, calls: make(chan *call), folds: make(chan *foldCall), trials: make(chan struct{}, 1), stop: stop}
+	p.mu.changed, p.mu.paces, p.mu.witnesses = make(chan struct{}), make(map[string]int), make(map[string]*sheet.Sheet)
 	for range max(cfg.Processes, 1) {
 		p.all.Go(func() { p.keep(ctx) })
 	}
@@ -167,12 +178,19 @@ func (p *Processor) tell(d *processorv1.DescribeResponse, down error) {
 func (p *Processor) keep(ctx context.Context) {
 	pause := firstPause
 	for ctx.Err() == nil {
+		began := time.Now()
 		described, err := p.live(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		if described { // what ended it may be a record: that is found the sooner without pauses
+		if p.cfg.Ended != nil {
+			p.cfg.Ended(cause(described, err))
+		}
+		if described {
 			p.tell(nil, nil)
+		}
+		// What ended it may be a record: that is found the sooner without pauses. One that ends by itself at once is as if it did not start.
+		if described && (!errors.Is(err, errUnasked) || time.Since(began) > briefLife || mutant.On("restarts-without-a-pause")) {
 			pause = firstPause
 			continue
 		}
@@ -182,6 +200,17 @@ func (p *Processor) keep(ctx context.Context) {
 		}
 		pause = min(2*pause, longestPause)
 	}
+}
+
+// cause returns the word for why a process has ended, see Config.Ended.
+func cause(served bool, err error) string {
+	switch {
+	case !served:
+		return "start"
+	case errors.Is(err, errLate):
+		return "deadline"
+	}
+	return "exit"
 }
 
 // live is one life of a process, and of the connection to it. It reports whether the process has served, and why it does no more.
@@ -222,6 +251,7 @@ func (p *Processor) live(closing context.Context) (served bool, err error) {
 	if err != nil {
 		return false, fate(fmt.Errorf("it does not serve: %w", err))
 	}
+	folded := p.folded.Load()
 	p.tell(d, nil)
 	p.all.Go(func() { p.serveFolds(ctx, client, cancel) })
 	for {
@@ -231,7 +261,9 @@ func (p *Processor) live(closing context.Context) (served bool, err error) {
 			reply(failed[1:], &noAnswer{err})
 			continue
 		}
-		err = fate(err)
+		if err = fate(err); len(failed) == 0 && p.folded.Load() == folded {
+			err = fmt.Errorf("%w: %w", errUnasked, err)
+		}
 		reply(failed, &noAnswer{err})
 		return true, err
 	}

@@ -3,11 +3,13 @@ package remote
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sheet"
+	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
 // Set is the processors of a node. Several may have functions of one name in different versions.
@@ -30,6 +32,35 @@ func (s Set) Call(ctx context.Context, process *job.Process, records *sheet.Shee
 		return nil, err
 	}
 	return p.Call(ctx, process, records)
+}
+
+// Functions returns the builds of the functions that can be called now, by job.Process.Signature. It leaves out processors that don't start.
+func (s Set) Functions() map[string]string {
+	out := make(map[string]string)
+	for _, p := range slices.Backward(s) { // the first one is asked
+		p.mu.Lock()
+		d, down := p.mu.described, p.mu.serving == 0 && p.mu.down != nil
+		p.mu.Unlock()
+		for _, f := range d.GetFunctions() {
+			has := job.Process{Processor: d.Name, Function: f.Name, Version: uint16(f.Version), Gives: columns(f.Gives)}
+			for _, c := range columns(f.Takes) {
+				has.Takes = append(has.Takes, job.Taken{Column: c})
+			}
+			if !down {
+				out[has.Signature()] = d.Build
+			}
+		}
+	}
+	return out
+}
+
+// columns returns fields that a processor has told as a job file declares them.
+func columns(list []*processorv1.Field) (out []job.Column) {
+	types := map[sheet.Type]job.Type{sheet.Text: job.Text, sheet.Int: job.Integer, sheet.Float: job.Float, sheet.Bool: job.Boolean}
+	for _, f := range Fields(list) {
+		out = append(out, job.Column{Name: f.Name, Type: types[f.Type]})
+	}
+	return out
 }
 
 // startsWithin is how long Check waits for processors that start.

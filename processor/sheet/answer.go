@@ -215,6 +215,8 @@ func Join(parts []*Answer) *Answer {
 type Fault struct {
 	Record int
 	What   string
+	// Proved says that the record has ended several fresh processes, each of which had just answered another record.
+	Proved bool
 }
 
 // Error implements error.

@@ -127,6 +127,16 @@ func (s *Sheet) Pick(rows []int) *Sheet {
 	return out
 }
 
+// Copy returns a sheet of one of the rows that shares no bytes with s.
+func (s *Sheet) Copy(row int) *Sheet {
+	out, values := New(s.Fields), make([]crdt.Value, len(s.Fields))
+	for i := range values {
+		values[i] = s.Value(row, i).Clone()
+	}
+	out.Append(values)
+	return out
+}
+
 // check returns what is wrong with a column's shape, or nothing.
 func (c *Column) check(t Type, rows int) string {
 	lengths := [...]int{Text: len(c.Texts), Int: len(c.Ints), Float: len(c.Floats), Bool: len(c.Bools)}

@@ -37,6 +37,7 @@ type asker struct {
 	process   *job.Process        // nil where only schemas are asked for
 	schemas   *schemas            // nil where records name none
 	scout     *processor.Scout
+	passed    map[log.Partition][]int64 // offsets of records that it is not asked about
 	logger    hclog.Logger
 	metrics   *Metrics
 	until     time.Time              // before which it is not asked
@@ -55,7 +56,7 @@ func (t *task) newAsker(s *source) (*asker, error) {
 		return nil, err
 	}
 	a := &asker{functions: t.f.w.config.Functions, process: in.Process, schemas: schemas, scout: scout, metrics: t.f.w.metrics, limit: pollLimit,
-		logger: t.logger}
+		passed: t.f.passedOf(s.ID.Input), logger: t.logger}
 	if in.Process != nil {
 		a.limit, a.logger = firstPoll, t.logger.With("function", in.Process.Call())
 	}
@@ -78,7 +79,7 @@ func (a *asker) rest(ctx context.Context) bool {
 	return clock.Sleep(ctx, time.Until(a.until))
 }
 
-// look looks at the records of a poll, and asks until the function has answered. It fails only when ctx ends. Without a function it
+// look looks at the records of a poll, and asks until the function has answered. It fails when ctx ends, or with a suspect. Without a function it
 // only looks up their schemas, and returns nil.
 func (a *asker) look(ctx context.Context, batches []log.Batch) (*processor.Looked, error) {
 	if err := a.lookUp(ctx, batches); err != nil || a.process == nil {
@@ -91,12 +92,14 @@ func (a *asker) look(ctx context.Context, batches []log.Batch) (*processor.Looke
 		a.scout.Partitions = append(a.scout.Partitions, slices.Repeat([]int32{b.Index}, len(b.Records))...)
 	}
 	looked := new(processor.Looked)
+	looked.PassOver(passedIn(batches, a.passed))
 	a.scout.Look(records, looked)
 	asked := looked.Asked()
 	if asked == nil {
 		return looked, nil
 	}
 	for pause := firstPause; ; pause = min(2*pause, maxAskPause) {
+		began := time.Now()
 		answer, err := call(ctx, a.functions, a.process, asked, a.metrics)
 		if err == nil {
 			a.trouble.Store(nil)
@@ -107,7 +110,10 @@ func (a *asker) look(ctx context.Context, batches []log.Batch) (*processor.Looke
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		err = named(err, looked, batches)
+		if x := suspectOf(err, looked, batches); x != nil {
+			x.took = time.Since(began)
+			return nil, x
+		}
 		why := fmt.Sprintf("its function has not answered: %v", err)
 		if was := a.trouble.Swap(&why); was == nil || *was != why {
 			a.logger.Warn("a function does not answer; its sources wait", "error", err)
@@ -155,22 +161,6 @@ func nextPoll(limit int, answer *sheet.Answer) int {
 		fits = pollLimit
 	}
 	return max(1, min(fits, 4*limit, pollLimit))
-}
-
-// named adds to an error that is about one record which one that is.
-func named(err error, looked *processor.Looked, batches []log.Batch) error {
-	var fault *sheet.Fault
-	if !errors.As(err, &fault) {
-		return err
-	}
-	number := looked.Record(fault.Record)
-	for _, b := range batches {
-		if number < len(b.Records) {
-			return fmt.Errorf("record %s/%d@%d: %w", b.Topic, b.Index, b.Records[number].Offset, err)
-		}
-		number -= len(b.Records)
-	}
-	return err
 }
 
 // waits says why the function has not answered, "" where it has.

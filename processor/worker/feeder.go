@@ -51,6 +51,8 @@ type feeder struct {
 		expired map[crdt.Source]expiry
 
 		upstream map[crdt.Source][]Upstream // see Assigned
+		passed   map[crdt.Source][]int64    // see Assigned
+		suspects map[crdt.Source]*suspect
 	}
 }
 
@@ -62,6 +64,8 @@ type stood struct {
 	idle   bool
 	waits  string
 	heard  time.Time // when the last record came
+
+	unanswered bool // it waits for its function
 }
 
 // expiry counts a source's records that were counted when their windows were gone. A record that is read again counts once.
@@ -86,7 +90,7 @@ func newFeeder(w *Worker, j *job.Job, a Assigned) *feeder {
 	}
 	f.mu.holds, f.mu.expired, f.mu.left = holds{}, make(map[crdt.Source]expiry), make(map[uint16]leftOut)
 	f.mu.changed = make(chan struct{})
-	f.mu.batch = maxBatch
+	f.mu.batch, f.mu.passed, f.mu.suspects = maxBatch, a.Passed, make(map[crdt.Source]*suspect)
 	f.mu.parked = make(map[int]bool)
 	f.mu.at, f.mu.reads, f.mu.stopped = make(map[crdt.Source]stood), make(map[crdt.Source]bool), make(map[crdt.Source]string)
 	f.mu.sources, f.mu.read, f.mu.upstream = bySource(a.Sources), a.Read, a.Upstream
@@ -124,6 +128,7 @@ func (f *feeder) assign(a Assigned) bool {
 		f.againLocked()
 	}
 	f.mu.read, f.mu.upstream = a.Read, a.Upstream
+	f.passLocked(a.Passed)
 	return true
 }
 
@@ -340,7 +345,9 @@ func (f *feeder) report(out []Report) []Report {
 			Expired: f.mu.expired[s].records}
 		if at, ok := f.mu.at[s]; ok {
 			r.Offset, r.Read, r.LogEnd, r.Idle, r.Waits = at.offset, at.read.Beyond(at.offset), at.end, at.idle, at.waits
+			r.Unanswered = at.unanswered
 		}
+		f.accuseLocked(&r)
 		out = append(out, r)
 	}
 	return out

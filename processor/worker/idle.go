@@ -55,7 +55,9 @@ func (t *task) askEnds(ctx context.Context) ends {
 	for _, s := range t.sources {
 		partitions = append(partitions, partition(s.ID))
 		for _, u := range upstream[s.ID] {
-			partitions = append(partitions, u.Partition)
+			if u.Through >= 0 { // else its topic may not exist
+				partitions = append(partitions, u.Partition)
+			}
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, endsWithin)

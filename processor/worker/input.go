@@ -69,8 +69,10 @@ func readInput(ctx context.Context, r Reader, input int, ask *asker, out chan<- 
 		}
 		f := fetched{input: input, batches: batches, ack: make(chan struct{})}
 		if ask != nil {
-			if f.looked, err = ask.look(ctx, batches); err != nil {
-				return nil // ctx has ended
+			if f.looked, err = ask.look(ctx, batches); ctx.Err() != nil {
+				return nil
+			} else if err != nil {
+				return err
 			}
 		}
 		select {

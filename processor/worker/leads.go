@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"slices"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -30,9 +31,9 @@ func Leads(ctx context.Context, from Log, s crdt.Source, start, to crdt.Mark, lo
 }
 
 // LeadsAsking is Leads for a source whose job has a function or a schema registry: a region at the later mark has read the same records and had the same answers. It
-// waits while the function does not answer.
+// waits while the function does not answer. passed are the offsets of the records that verdicts have passed over.
 func LeadsAsking(ctx context.Context, from Log, j *job.Job, functions processor.Functions, catalogs processor.Catalogs,
-	s crdt.Source, start, to crdt.Mark, logger hclog.Logger) (bool, error) {
+	s crdt.Source, passed []int64, start, to crdt.Mark, logger hclog.Logger) (bool, error) {
 	feed := processor.NewFeed(j, crdt.GenerationID{}, s.Region, 1)
 	first := crdt.Point{Offset: start.Offset, Watermark: crdt.MinTime, Chain: start.Chain, Answers: start.Answers}
 	if _, err := feed.Add(s, layoutOf(j, s, catalogs), []crdt.Point{first}); err != nil {
@@ -47,23 +48,25 @@ func LeadsAsking(ctx context.Context, from Log, j *job.Job, functions processor.
 		return false, err
 	}
 	ask := &asker{functions: functions, process: j.Inputs[s.Input].Process, scout: scout, logger: logger, metrics: NewMetrics(nil),
-		schemas: schemasOf(&j.Inputs[s.Input], s.Region, catalogs)}
+		schemas: schemasOf(&j.Inputs[s.Input], s.Region, catalogs), passed: map[log.Partition][]int64{partition(s): passed}}
 	at := start
 	err = follow(ctx, from, s, start, logger, func(batches []log.Batch) (bool, error) {
+		batches, beyond := slices.Clone(batches), false
+		for i := range batches { // a record behind the mark may be one that has no answer
+			if n := slices.IndexFunc(batches[i].Records, func(r log.Record) bool { return r.Offset >= to.Offset }); n >= 0 {
+				batches[i].Records, beyond = batches[i].Records[:n], true
+			}
+		}
 		looked, err := ask.look(ctx, batches)
 		if err != nil {
 			return false, err
 		}
 		next := 0
 		for _, b := range batches {
-			n := 0
-			for n < len(b.Records) && b.Records[n].Offset < to.Offset {
-				n++
-			}
 			if ignore := func(*log.Record, processor.Decision) {}; looked == nil {
-				err = reader.ReadAll(b.Records[:n], ignore)
+				err = reader.ReadAll(b.Records, ignore)
 			} else {
-				err = reader.TakeAll(b.Records[:n], looked, next, ignore)
+				err = reader.TakeAll(b.Records, looked, next, ignore)
 			}
 			if err != nil {
 				return false, err
@@ -72,7 +75,7 @@ func LeadsAsking(ctx context.Context, from Log, j *job.Job, functions processor.
 		}
 		p, _ := feed.Point(s)
 		at = p.Mark()
-		return at.Offset >= to.Offset, nil
+		return beyond || at.Offset >= to.Offset, nil
 	})
 	return err == nil && at == to, err
 }

@@ -37,7 +37,7 @@ func (t *task) openAll(ctx context.Context, group *errgroup.Group) error {
 			}
 			t.askers[input] = ask
 			group.Go(func() error {
-				t.fail(readInput(ctx, r, input, ask, t.fetched))
+				t.fail(t.accuse(input, readInput(ctx, r, input, ask, t.fetched)))
 				return nil
 			})
 		}
@@ -53,7 +53,7 @@ func (t *task) openAll(ctx context.Context, group *errgroup.Group) error {
 		})
 	}
 	for _, s := range t.sources {
-		t.reopen(s, 0)
+		t.reopen(s, t.restFor(s.ID))
 	}
 	return nil
 }

@@ -28,6 +28,8 @@ const (
 	renewEvery = time.Hour
 )
 
+var errUnanswered = errors.New("its function has not answered")
+
 // piping works one source of a pipe: it reads, asks and writes, and has connections of its own, so that it waits for no other source. It begins at
 // the cursor in Kafka. The shards learn of its points afterwards.
 type piping struct {
@@ -40,10 +42,11 @@ type piping struct {
 
 	mu struct {
 		sync.Mutex
-		silence            // counts only what is committed as taken
-		point   crdt.Point // committed; First until a cursor was read
-		reads   bool
-		trouble string // why it does not go on
+		silence               // counts only what is committed as taken
+		point      crdt.Point // committed; First until a cursor was read
+		reads      bool
+		trouble    string // why it does not go on
+		unanswered bool   // the trouble is its function
 	}
 }
 
@@ -95,7 +98,7 @@ func (p *piping) waitsFor(err error) {
 		p.mu.trouble = why
 		p.logger.Warn("a pipe's source waits; retrying", "error", err)
 	}
-	p.mu.reads = false
+	p.mu.reads, p.mu.unanswered = false, errors.Is(err, errUnanswered)
 }
 
 // work goes on from the cursor until something fails.
@@ -200,7 +203,7 @@ func (p *piping) pump(ctx context.Context, r Reader, maker *pipe.Maker, w *pipe.
 		poll := maker.Look(records)
 		answer, err := p.ask(ctx, poll)
 		if err != nil {
-			return fmt.Errorf("its function has not answered: %w", err)
+			return fmt.Errorf("%w: %w", errUnanswered, err)
 		}
 		var messages []kafka.Message
 		messages, at = maker.Make(at, poll, answer)
@@ -229,6 +232,7 @@ func (p *piping) ask(ctx context.Context, poll *pipe.Poll) (*sheet.Answer, error
 	began := time.Now()
 	answer, err := call(ctx, p.f.w.config.Functions, p.f.job.Inputs[0].Process, asked, p.f.w.metrics)
 	if fault, ok := errors.AsType[*sheet.Fault](err); ok {
+		p.limit = max(1, fault.Record) // the next try commits the records before it, so that they are not asked about again and again
 		return nil, fmt.Errorf("record %s@%d: %w", partition(p.ID), poll.Offset(fault.Record), err)
 	}
 	if err != nil {

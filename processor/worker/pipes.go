@@ -101,6 +101,7 @@ func (p *piping) note(asked time.Time, end log.End, known bool) bool {
 	reads, trouble := p.mu.reads, p.mu.trouble != ""
 	switch {
 	case trouble:
+		at.unanswered = p.mu.unanswered
 	case reads:
 		at.idle, at.waits = p.mu.rest(now) == idle, p.mu.waits(now)
 	default:

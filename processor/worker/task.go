@@ -420,7 +420,7 @@ func (t *task) note(offsets map[crdt.Source]int64) {
 		case !s.open:
 			at.waits = "its log can't be read yet"
 		case t.askers[int(s.ID.Input)].waits() != "":
-			at.waits = t.askers[int(s.ID.Input)].waits()
+			at.waits, at.unanswered = t.askers[int(s.ID.Input)].waits(), true
 		default:
 			at.waits = s.waits(t.judged)
 		}

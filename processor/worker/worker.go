@@ -80,6 +80,8 @@ type Assigned struct {
 	Pinned     []job.Pinned // versions of built-ins that the file is read with
 	Sources    []Source
 	Read       map[crdt.Source]Reading // how far logs were read before, if that is known
+	// Passed has the rising offsets of the records that verdicts have passed over.
+	Passed map[crdt.Source][]int64
 	// Upstream has the logs whose records come to a source through pipes.
 	Upstream map[crdt.Source][]Upstream
 	// Suffix ends the names of the job's consumer groups and transactions, after the job's name or the generation. Old jobs
@@ -118,6 +120,8 @@ type Report struct {
 	Expired    uint64 // records that were counted when their windows were gone
 	Reads      bool   // the log fits and is being read
 	Stopped    string // why the source can't be worked: its log does not fit the point
+	Unanswered bool   // it waits for its function
+	Suspect    *int64 // the offset of a record that is proved to end the processor; nil for none
 }
 
 // Config describes a worker. Zero fields get the defaults that their comments name.

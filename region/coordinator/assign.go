@@ -23,8 +23,10 @@ func CompareTasks(a, b Task) int {
 // generation than another worker. Within this rule, the workers' numbers of tasks per generation, and in total, differ as
 // little as possible. Without workers, no task is assigned.
 //
+// A task that among names goes to one of the workers that it lists for it, of which there must be one. That comes before the rules above.
+//
 // The assignment is best effort: no result depends on which worker reads a source.
-func Assign(tasks []Task, workers []string, now map[Task]string) map[Task]string {
+func Assign(tasks []Task, workers []string, now map[Task]string, among map[Task][]string) map[Task]string {
 	out := make(map[Task]string, len(tasks))
 	if len(workers) == 0 {
 		return out
@@ -38,14 +40,15 @@ func Assign(tasks []Task, workers []string, now map[Task]string) map[Task]string
 		for to < len(tasks) && tasks[to].Generation == tasks[from].Generation {
 			to++
 		}
-		assignGeneration(tasks[from:to], workers, now, total, out)
+		assignGeneration(tasks[from:to], workers, now, among, total, out)
 		from = to
 	}
 	return out
 }
 
 // assignGeneration assigns the tasks of one generation. total counts each worker's tasks of earlier generations.
-func assignGeneration(tasks []Task, workers []string, now map[Task]string, total map[string]int, out map[Task]string) {
+func assignGeneration(tasks []Task, workers []string, now map[Task]string, among map[Task][]string, total map[string]int, out map[Task]string) {
+	may := func(t Task, w string) bool { return among[t] == nil || slices.Contains(among[t], w) }
 	own := make(map[string][]Task, len(workers))
 	for _, w := range workers {
 		own[w] = nil
@@ -53,7 +56,7 @@ func assignGeneration(tasks []Task, workers []string, now map[Task]string, total
 	var free []Task
 	for _, t := range tasks {
 		w, ok := now[t]
-		if _, alive := own[w]; ok && alive {
+		if _, alive := own[w]; ok && alive && may(t, w) {
 			own[w] = append(own[w], t)
 		} else {
 			free = append(free, t)
@@ -65,17 +68,14 @@ func assignGeneration(tasks []Task, workers []string, now map[Task]string, total
 			cmp.Compare(a, b))
 	}
 	for _, t := range free {
-		w := slices.MinFunc(workers, fewer)
+		allowed := among[t]
+		if allowed == nil {
+			allowed = workers
+		}
+		w := slices.MinFunc(allowed, fewer)
 		own[w] = append(own[w], t)
 	}
-	for {
-		least, most := slices.MinFunc(workers, fewer), slices.MaxFunc(workers, fewer)
-		if len(own[most])-len(own[least]) < 2 {
-			break
-		}
-		last := len(own[most]) - 1
-		own[least] = append(own[least], own[most][last])
-		own[most] = own[most][:last]
+	for moveOne(slices.SortedFunc(slices.Values(workers), fewer), own, may) {
 	}
 	for _, w := range workers {
 		total[w] += len(own[w])
@@ -83,4 +83,23 @@ func assignGeneration(tasks []Task, workers []string, now map[Task]string, total
 			out[t] = w
 		}
 	}
+}
+
+// moveOne moves one task to a worker that has at least two fewer than its own, and reports whether there was such a task. workers are in the order
+// of their numbers of tasks.
+func moveOne(workers []string, own map[string][]Task, may func(Task, string) bool) bool {
+	for _, most := range slices.Backward(workers) {
+		for _, least := range workers {
+			if len(own[most])-len(own[least]) < 2 {
+				break
+			}
+			for i, t := range slices.Backward(own[most]) {
+				if may(t, least) {
+					own[least], own[most] = append(own[least], t), slices.Delete(own[most], i, i+1)
+					return true
+				}
+			}
+		}
+	}
+	return false
 }

@@ -32,9 +32,9 @@ func TestAssignKeepsBalanceAndPlaces(t *testing.T) {
 			return out
 		}
 		before := workers("before ")
-		first := Assign(tasks, before, nil)
+		first := Assign(tasks, before, nil, nil)
 		after := workers("after ")
-		second := Assign(rapid.Permutation(tasks).Draw(t, "order"), rapid.Permutation(after).Draw(t, "workers"), first)
+		second := Assign(rapid.Permutation(tasks).Draw(t, "order"), rapid.Permutation(after).Draw(t, "workers"), first, nil)
 		if len(after) == 0 {
 			if len(second) != 0 {
 				t.Fatalf("assigned %v to nobody", second)
@@ -61,7 +61,7 @@ func TestAssignKeepsBalanceAndPlaces(t *testing.T) {
 				t.Fatalf("generation %x: from %d to %d sources a worker", g, least, most)
 			}
 		}
-		if again := Assign(tasks, after, second); !maps.Equal(again, second) {
+		if again := Assign(tasks, after, second, nil); !maps.Equal(again, second) {
 			t.Fatalf("a second call moved sources: %v, then %v", second, again)
 		}
 	})
@@ -72,8 +72,8 @@ func TestAssignMovesOnlyWhatALostWorkerHad(t *testing.T) {
 	for p := range 6 {
 		tasks = append(tasks, task(1, p))
 	}
-	first := Assign(tasks, []string{"a", "b", "c"}, nil)
-	second := Assign(tasks, []string{"a", "b"}, first)
+	first := Assign(tasks, []string{"a", "b", "c"}, nil, nil)
+	second := Assign(tasks, []string{"a", "b"}, first, nil)
 	for _, x := range tasks {
 		if first[x] != "c" && second[x] != first[x] {
 			t.Errorf("%v moved from %s to %s though its worker lives", x.Source, first[x], second[x])

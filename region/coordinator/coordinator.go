@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/verdict"
 )
 
 // Shards gives access to the region's shards. router.Router implements it.
@@ -201,7 +202,11 @@ func (c *Coordinator) todo(id keyspace.ShardID, reg *registry.Registry) (list []
 	if c.told[id] == reg {
 		return nil, true
 	}
-	return Everything(reg, c.o.Region), true
+	list = Everything(reg, c.o.Region)
+	if len(reg.Verdicts()) == 0 && reg.VerdictAt() != (crdt.GenerationID{}) && c.o.Shards.State(0).Format >= verdict.Format {
+		list = append(list, verdict.NewTell(reg)) // the shard may know of a case whose entry was taken back
+	}
+	return list, true
 }
 
 // propose reports whether a command took effect.

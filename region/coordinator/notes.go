@@ -23,12 +23,15 @@ type notes struct {
 	shared []string // warnings for all jobs: see Coordinator.shared
 	silent string   // why the log tells nothing about topics; "" if it does
 	logged map[string]time.Time
+
+	undecided map[crdt.GenerationID][]string // about records that end their processors
 }
 
 func (n *notes) clear() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.of, n.shared, n.silent, n.logged = map[crdt.GenerationID][]string{}, nil, "", map[string]time.Time{}
+	n.undecided = nil
 }
 
 // judge replaces the warnings of a generation.
@@ -70,11 +73,12 @@ func (n *notes) warn(id crdt.GenerationID, what string, args ...any) {
 	}
 }
 
-// Warnings lists the problems with a generation's topics, as this node's coordinator last saw them.
+// Warnings lists the problems with a generation's topics and functions, as this node's coordinator last saw them.
 func (c *Coordinator) Warnings(id crdt.GenerationID) []string {
+	functions := append(c.functionWarnings(id), c.verdictWarnings(id)...)
 	c.notes.mu.Lock()
 	defer c.notes.mu.Unlock()
-	list := slices.Concat(c.notes.of[id], c.notes.shared)
+	list := slices.Concat(c.notes.of[id], c.notes.shared, functions, c.notes.undecided[id])
 	if c.notes.silent != "" {
 		list = append(list, c.notes.silent)
 	}

@@ -31,6 +31,7 @@ type worker struct {
 	session *session  // the latest; a new one replaces it
 	gone    time.Time // when the session ended; zero while it lasts
 	heard   time.Time // when the worker last sent a report
+	ability
 }
 
 // session is one stream of a worker.
@@ -55,6 +56,7 @@ type SourceStatus struct {
 	Copied  bool // another region's source, read from the copy of its log
 	Reads   bool // its log fits and is being read
 	Expired uint64
+	Suspect *int64 // the offset of a record that is proved to end the processor; nil for none
 }
 
 // Work serves a worker's session on the leader of shard 0. On other nodes it redirects the worker there.
@@ -125,11 +127,13 @@ func (c *Coordinator) join(name string) (context.Context, *session) {
 	if c.mu.lead.Err() != nil {
 		return nil, nil
 	}
+	var before ability
 	if w := c.mu.members[name]; w != nil {
 		w.session.wake() // it ends
+		before = w.ability
 	}
 	s := &session{make(chan struct{}, 1)}
-	c.mu.members[name] = &worker{session: s, heard: time.Now()}
+	c.mu.members[name] = &worker{session: s, heard: time.Now(), ability: before}
 	return c.mu.lead, s
 }
 
@@ -163,6 +167,7 @@ func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.Worke
 	c.mu.Lock()
 	if w := c.mu.members[name]; w != nil {
 		w.heard = time.Now()
+		w.tell(w.heard, r)
 	}
 	c.mu.Unlock()
 	for _, sr := range r.GetSources() {
@@ -173,7 +178,10 @@ func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.Worke
 		task := Task{crdt.GenerationID(sr.GetGeneration()), source}
 		known := c.take(task, SourceStatus{name, sr.GetLogEnd(), sr.GetOffset(), max(sr.GetRead(), sr.GetOffset()), sr.GetIdle(),
 			strings.ToValidUTF8(sr.GetWaits()[:min(len(sr.GetWaits()), maxReason)], ""), sr.GetStopped(),
-			source.Region != c.o.Region, sr.GetReads(), sr.GetExpired()})
+			source.Region != c.o.Region, sr.GetReads(), sr.GetExpired(), sr.Suspect})
+		if known && sr.GetUnanswered() {
+			c.unanswered(name, task)
+		}
 		switch {
 		case known && sr.GetReads() && source.Region == c.o.Region:
 			c.resume(ctx, task)
@@ -305,7 +313,7 @@ func (c *Coordinator) assign() {
 	if stage, _ := reg.Region(c.o.Region); stage > registry.Member || state.Removed() {
 		tasks = nil // this region takes no new records
 	}
-	next := Assign(tasks, slices.Collect(maps.Keys(c.mu.members)), c.mu.assigned)
+	next := Assign(tasks, slices.Collect(maps.Keys(c.mu.members)), c.mu.assigned, c.candidatesLocked(state, tasks))
 	for t, s := range c.mu.reported {
 		_, away := lost[t]
 		if next[t] != s.Worker && !(away && next[t] == "" && s.Stopped != "") { // until its region is back, keep the reason why a copy can't be used
@@ -364,6 +372,7 @@ func (c *Coordinator) assignment(name string, s *session) (*regionv1.Assignment,
 			if c.mu.assigned[Task{e.Generation, sp.Source}] == name {
 				s := &regionv1.AssignedSource{
 					Source: crdt.AppendSource(nil, sp.Source), First: crdt.AppendPoint(nil, sp.Point), TopicId: sp.TopicID,
+					Passed: c.mu.registry.Passed(e.Generation, sp.Source),
 				}
 				if i, ok := slices.BinarySearchFunc(read, registry.LogOf(sp.Source), compareReading); ok {
 					s.ReadFrom, s.ReadTo = read[i].from, read[i].to
@@ -378,6 +387,7 @@ func (c *Coordinator) assignment(name string, s *session) (*regionv1.Assignment,
 			if t.Generation == e.Generation && t.Source.Region != c.o.Region && c.mu.assigned[t] == name {
 				part.Sources = append(part.Sources, &regionv1.AssignedSource{
 					Source: crdt.AppendSource(nil, t.Source), First: crdt.AppendPoint(nil, crdt.Point{}),
+					Passed: c.mu.registry.Passed(e.Generation, t.Source),
 				})
 			}
 		}

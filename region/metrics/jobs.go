@@ -22,6 +22,8 @@ var (
 		"Window end up to which retention has removed windows on a shard that this node leads; 0 before it has removed any.", "job_name")
 	jobWaiting = gauge("watershed_job_waiting_rows",
 		"Rows that changed after they were planned or sent, on shards that this node leads.", "job_name")
+	jobVerdicts = gauge("watershed_job_verdicts",
+		"Records that end their processor, by what the regions have found: open, passed or dismissed.", "job_name", "finding")
 	jobSlowest = gauge("watershed_job_slowest_source_timestamp_seconds",
 		"Watermark of the source that the job's windows wait for, 0 before it has one; nothing while no source has anything to wait for.",
 		"job_name", "origin", "topic", "partition")
@@ -74,6 +76,7 @@ func Jobs(r *router.Router, commands *Commands) prometheus.Collector {
 			stands.add(st)
 			if here.Shard() == 0 {
 				slowest(out, here.Config(), st)
+				verdicts(out, st)
 			}
 		}
 		stands.tell(out, jobWatermark, jobHorizon, jobWaiting)
@@ -111,6 +114,19 @@ func slowest(out chan<- prometheus.Metric, c *shard.Config, st *shard.State) {
 			partition = strconv.Itoa(int(source.Partition))
 		}
 		jobSlowest.tell(out, since1970(at), g.Name, string(source.Region), source.Topic, partition)
+	}
+}
+
+// verdicts tells how many verdicts each job has.
+func verdicts(out chan<- prometheus.Metric, st *shard.State) {
+	for _, e := range st.Registry().Jobs() {
+		counts := map[string]float64{}
+		for _, v := range st.Registry().VerdictsOf(e.Generation) {
+			counts[v.Finding.String()]++
+		}
+		for finding, n := range counts {
+			jobVerdicts.tell(out, n, e.Name, finding)
+		}
 	}
 }
 

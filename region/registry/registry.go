@@ -28,7 +28,8 @@ const (
 	RegionAdded // or it stays after all
 	RegionLeaves
 	RegionRemoved
-	LogSealed // File is the encoded Seal
+	LogSealed      // File is the encoded Seal
+	VerdictEntered // File is the encoded Verdict
 )
 
 // Entry is one entry of the registry, in the order of the owner region's shard 0. Entries are immutable.
@@ -106,7 +107,7 @@ func DecodeEntry(b []byte) (Entry, error) {
 func (r *Reader) Entry() (e Entry) {
 	e.Epoch, e.Position = r.Uvarint(), r.Uvarint()
 	op := r.Byte()
-	if e.Op = EntryOp(op &^ (pinsNewer | pinsThird | pinsFourth | tagged)); e.Op < JobAdded || e.Op > LogSealed || op >= tagged && e.Op > JobDeleted {
+	if e.Op = EntryOp(op &^ (pinsNewer | pinsThird | pinsFourth | tagged)); e.Op < JobAdded || e.Op > VerdictEntered || op >= tagged && e.Op > JobDeleted {
 		r.Fail("registry entry of kind %d", op)
 	}
 	e.Generation, e.Name, e.File = r.Take16(), r.Text(MaxName), r.Bytes(MaxFile)
@@ -121,6 +122,10 @@ func (r *Reader) Entry() (e Entry) {
 	}
 	if op >= tagged {
 		e.Tag = r.Tag()
+	}
+	if e.Op == VerdictEntered && r.Err == nil {
+		_, err := e.verdict()
+		r.Check(err)
 	}
 	if e.Op == LogSealed {
 		value := Reader{wire.Reader{B: e.File}}
@@ -172,6 +177,7 @@ type Registry struct {
 	// The ids of the last entries about a table, a region and a seal, or that of the first entry of the last epoch where that one is later.
 	tableAt          table.ID
 	regionAt, sealAt crdt.GenerationID
+	verdicts         verdicts
 }
 
 // New returns a registry without entries.
@@ -236,7 +242,7 @@ func (r *Registry) Stopped(id crdt.GenerationID) []Stopped { return r.stopped[id
 // Clone returns a registry that may be changed.
 func (r *Registry) Clone() *Registry {
 	return &Registry{slices.Clip(r.entries), maps.Clone(r.live), maps.Clone(r.decided), maps.Clone(r.stopped),
-		maps.Clone(r.tables), maps.Clone(r.regions), maps.Clone(r.seals), r.tableAt, r.regionAt, r.sealAt}
+		maps.Clone(r.tables), maps.Clone(r.regions), maps.Clone(r.seals), r.tableAt, r.regionAt, r.sealAt, r.verdicts}
 }
 
 // Next returns the entry that follows the last one, with an id of its own.
@@ -253,7 +259,7 @@ func (r *Registry) Enter(e Entry) {
 	}
 	if last < e.Epoch { // its owner may have lacked entries that shards here were told of: they are told all again
 		at := GenerationOf(e.Epoch, e.Position)
-		r.tableAt, r.regionAt, r.sealAt = table.ID(at), at, at
+		r.tableAt, r.regionAt, r.sealAt, r.verdicts.at = table.ID(at), at, at, at
 	}
 	r.entries = append(r.entries, e)
 	switch e.Op {
@@ -267,6 +273,8 @@ func (r *Registry) Enter(e Entry) {
 		r.regions[crdt.RegionID(e.Name)], r.regionAt = Stage(slices.Index(stageOps[:], e.Op)), e.Generation
 	case LogSealed:
 		r.enterSeal(e)
+	case VerdictEntered:
+		r.enterVerdict(e)
 	}
 }
 

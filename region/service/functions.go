@@ -17,14 +17,38 @@ import (
 // cantCall is in every problem of a job whose function a region lacks.
 const cantCall = " can't call "
 
-// lacking returns which functions of a job this node can't call, and why; and whether it lacks a schema registry that the job needs.
-func (s *Server) lacking(ctx context.Context, j *job.Job) (problems []string) {
+// lacking returns which functions of a job no node of this region can call. Where this node lacks one, it asks the coordinator, which knows what
+// the others have.
+func (s jobService) lacking(ctx context.Context, name string, j *job.Job) (problems []string) {
+	problems = s.lackingHere(ctx, j)
+	if j.Fold != nil || !slices.ContainsFunc(problems, func(p string) bool { return strings.Contains(p, cantCall) }) {
+		return problems // a fold runs wherever a shard is led
+	}
+	_ = s.atCoordinator(ctx, func(ctx context.Context, there watershedv1.JobServiceClient) error { // without its answer, this node's stands
+		if there == nil {
+			return nil
+		}
+		answer, err := there.Validate(ctx, &watershedv1.ValidateJobRequest{FileName: name, File: j.File})
+		lacks := slices.ContainsFunc(answer.GetWarnings(), func(w string) bool { return strings.Contains(w, cantCall) })
+		if err == nil && len(answer.GetProblems()) == 0 && !lacks {
+			problems = slices.DeleteFunc(problems, func(p string) bool { return strings.Contains(p, cantCall) })
+		}
+		return err
+	})
+	if len(problems) == 0 {
+		return nil
+	}
+	return problems
+}
+
+// lackingHere returns which functions of a job this node can't call and knows no other node to have, and why; and whether it lacks a schema registry that the job needs.
+func (s *Server) lackingHere(ctx context.Context, j *job.Job) (problems []string) {
 	if c := s.o.Config; j.NeedsRegistry() && !c.Witness() && !c.HasSchemaRegistry() {
 		problems = append(problems, fmt.Sprintf("node %s of region %s has no schema registry, which the job needs: "+
 			"add schema_registries to the configuration of every node, or --schema-registry to watershed dev", s.o.Node, s.o.Region))
 	}
 	for _, in := range j.Inputs {
-		if in.Process == nil {
+		if in.Process == nil || s.o.Coordinator.Has(in.Process) {
 			continue
 		}
 		err := errors.New("it has no processors")

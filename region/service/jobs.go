@@ -49,7 +49,7 @@ func (s jobService) check(ctx context.Context, name string, file []byte) (j *job
 	if err != nil {
 		return nil, strings.Split(err.Error(), "\n"), nil
 	}
-	lacking := s.lacking(ctx, j)
+	lacking := s.lacking(ctx, name, j)
 	if lacking != nil && !s.callsAlready(j) {
 		return nil, lacking, nil
 	}

@@ -90,6 +90,10 @@ func (a *applier) advance(c *Advance) {
 		outcome = Refused
 		a.end(Refused, "it goes beyond a seal")
 	}
+	if why := a.barredByVerdict(c); outcome == Applied && why != "" {
+		outcome = Refused
+		a.end(Refused, "%s", why)
+	}
 	switch outcome {
 	case Mismatch:
 		a.res.Sources = mismatched

@@ -70,7 +70,8 @@ func examples(tb testing.TB) []Command {
 		&members.Tell{At: id, Regions: []registry.RegionStage{{Region: "b", Stage: registry.Removed}, {Region: "c", Stage: registry.Member}}}), append(sealExamples(),
 		&outbox.Inherit{Generation: id, Epoch: 2<<16 | 1, Step: outbox.InheritMarks, Since: 9, Full: 20, Partial: 30, Shown: 40, At: points, Marks: []outbox.Mark{{End: 20, Key: keyOf("k")}}}, &outbox.Unsent{Generation: id, N: 4}, &SourceResumed{id, s}, &tables.Sweep{Floor: 1300},
 		&JobApplyTagged{JobApply{1 << 16, "count", []byte("file"), [32]byte{4}, j.Builtins()}, registry.Tag{7}},
-		&outbox.For{Outlet: "postgres db/t", Command: &outbox.Plan{Generation: id, N: 4, To: 70}})...)...)
+		&outbox.For{Outlet: "postgres db/t", Command: &outbox.Plan{Generation: id, N: 4, To: 70}},
+		verdictExamples()[0], verdictExamples()[1])...)...)
 }
 
 func TestEveryCommandComesBack(t *testing.T) {

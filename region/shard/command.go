@@ -75,6 +75,8 @@ const (
 	KindTableSweep
 	KindJobApplyTagged
 	KindOutlet
+	KindEnterVerdict
+	KindTellVerdicts
 	kindEnd // one above the greatest
 )
 

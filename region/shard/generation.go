@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/region/outbox"
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/tables"
+	"github.com/watershed-db/watershed/region/verdict"
 )
 
 // ErrInvalid marks a command from outside whose content the shard can't hold.
@@ -125,6 +126,9 @@ func (c *Config) Validate(s *State, cmd Command) error {
 		for _, e := range cmd.Entries {
 			if err := s.checkPins(e.Name, e.Pinned); err != nil {
 				return err
+			}
+			if s.Format < verdict.Format && e.Op == registry.VerdictEntered {
+				return fmt.Errorf("%w: a verdict, which format %d brings, in force is %d", ErrInvalid, verdict.Format, s.Format)
 			}
 			if s.Format < 2 && e.Tag != (registry.Tag{}) {
 				return fmt.Errorf("%w: job %s has a tag, which format 2 brings, in force is %d", ErrInvalid, e.Name, s.Format)

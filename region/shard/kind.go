@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/region/ownedlog"
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/tables"
+	"github.com/watershed-db/watershed/region/verdict"
 )
 
 // rule is what there is to know of a kind of command, besides its type.
@@ -109,6 +110,8 @@ var rules = [Kinds]rule{
 	KindTableSweep:       onTables(2, "table_sweep", (*tables.Step).Sweep),
 	KindJobApplyTagged:   ruleFor(2, "job_apply_tagged", func(a *applier, c *JobApplyTagged) { a.jobApply(&c.JobApply, c.Tag) }),
 	KindOutlet:           ruleFor(5, "outlet", func(a *applier, c *outbox.For) { a.onOutlet(c.Outlet, c.Command) }),
+	KindEnterVerdict:     ruleFor(verdict.Format, "enter_verdict", (*applier).enterVerdict),
+	KindTellVerdicts:     ruleFor(verdict.Format, "tell_verdicts", (*applier).tellVerdicts),
 }
 
 // kinds has the kind of each type of command.

@@ -28,6 +28,7 @@ import (
 //	'b' ..., 'w' ...                          of region/tables
 //	'o' ...                                   of region/ownedlog
 //	'e'                                       of region/members
+//	'V'                                       the verdicts that the shard was told of
 //	's', 'x' ...                              of region/seals
 //
 // Integers in names are big-endian; window ends have their sign bit inverted.
@@ -43,6 +44,7 @@ const (
 	nameMark       = 'h'
 	nameEntry      = 'r'
 	nameDecided    = 'c'
+	nameVerdicts   = 'V'
 	nameStopped    = 't'
 )
 

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/seals"
 	"github.com/watershed-db/watershed/region/tables"
+	"github.com/watershed-db/watershed/region/verdict"
 )
 
 // JobApplyTagged is a JobApply whose job gets a tag, if it is a new one.
@@ -234,7 +235,7 @@ func (a *applier) tableDrop(c *UnregisterTable) {
 	a.entered(r, live)
 }
 
-// Untold lists the commands that tell the shard what a registry says of tables, regions and seals, where that has changed since the
+// Untold lists the commands that tell the shard what a registry says of tables, regions, seals and verdicts, where that has changed since the
 // shard was told.
 func (s *State) Untold(r *registry.Registry) (list []Command) {
 	if registry.Earlier(s.tables.Told.At(), r.TableAt()) {
@@ -245,6 +246,9 @@ func (s *State) Untold(r *registry.Registry) (list []Command) {
 	}
 	if s.seals.Before(r.SealAt()) {
 		list = append(list, seals.NewTell(r))
+	}
+	if s.verdicts.Lacks(r) {
+		list = append(list, verdict.NewTell(r))
 	}
 	return list
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/seals"
 	"github.com/watershed-db/watershed/region/tables"
+	"github.com/watershed-db/watershed/region/verdict"
 )
 
 // State is what a shard holds beside its slots. A State that was handed out never changes: applying a command makes the
@@ -30,6 +31,7 @@ type State struct {
 	registry    *registry.Registry
 	regions     *members.State
 	seals       *seals.State
+	verdicts    verdict.Tell
 	notes       map[string]KeptNote // replaced, never changed
 	tables      *tables.State       // never nil
 }

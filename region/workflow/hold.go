@@ -68,6 +68,9 @@ func (w *Runner) holdAt(ctx context.Context, region string, log crdt.Source, in 
 // and says where it stands in it.
 func (w *Runner) HoldLog(ctx context.Context, log crdt.Source, in *peerv1.HoldLogRequest) (*peerv1.HoldLogResponse, error) {
 	out := &peerv1.HoldLogResponse{}
+	if id := in.GetHear(); id != nil {
+		return w.hear(ctx, id)
+	}
 	if in.GetFinish() {
 		return out, w.finishHere(ctx, log)
 	}

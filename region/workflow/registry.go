@@ -21,6 +21,7 @@ import (
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/verdict"
 )
 
 const (
@@ -122,6 +123,8 @@ func (w *Runner) Enter(ctx context.Context, command shard.Command) (shard.Result
 	case *shard.ChangeRegion:
 		c.Epoch = epoch
 	case *shard.SealLog:
+		c.Epoch = epoch
+	case *verdict.Enter:
 		c.Epoch = epoch
 	default:
 		return shard.Result{}, status.Errorf(codes.InvalidArgument, "a %T is no registry command", command)

@@ -43,6 +43,8 @@ type Link struct {
 	Router     *router.Router
 	Conns      *router.Conns // the caller closes it
 	Logger     hclog.Logger
+	// Functions returns the builds of the users' functions that the worker can call, by signature. It may be nil.
+	Functions func() map[string]string
 }
 
 var _ worker.Region = (*Link)(nil)
@@ -227,11 +229,16 @@ func receive(ctx context.Context, stream grpc.BidiStreamingClient[regionv1.Worke
 }
 
 func (l *Link) encode(revision uint64, reports []worker.Report) *regionv1.WorkerReport {
-	m := &regionv1.WorkerReport{Deployment: l.Deployment, Worker: l.Node, Revision: revision}
+	m := &regionv1.WorkerReport{Deployment: l.Deployment, Worker: l.Node, Revision: revision, TellsFunctions: l.Functions != nil}
+	if l.Functions != nil {
+		for signature, build := range l.Functions() {
+			m.Functions = append(m.Functions, &regionv1.WorkerFunction{Signature: signature, Build: build})
+		}
+	}
 	for _, r := range reports {
 		m.Sources = append(m.Sources, &regionv1.SourceReport{Generation: r.Generation[:],
-			Source: crdt.AppendSource(nil, r.Source), LogEnd: r.LogEnd, Idle: r.Idle, Reads: r.Reads, Offset: r.Offset, Read: r.Read, Waits: r.Waits,
-			Expired: r.Expired,
+			Source: crdt.AppendSource(nil, r.Source), LogEnd: r.LogEnd, Idle: r.Idle, Reads: r.Reads, Offset: r.Offset, Read: r.Read, Waits: strings.ToValidUTF8(r.Waits, ""),
+			Expired: r.Expired, Suspect: r.Suspect, Unanswered: r.Unanswered,
 			Stopped: strings.ToValidUTF8(r.Stopped[:min(len(r.Stopped), shard.MaxReason)], "")})
 	}
 	return m
@@ -241,7 +248,8 @@ func (l *Link) encode(revision uint64, reports []worker.Report) *regionv1.Worker
 func decode(a *regionv1.Assignment) ([]worker.Assigned, error) {
 	var out []worker.Assigned
 	for _, j := range a.GetJobs() {
-		w := worker.Assigned{File: j.GetFile(), Suffix: j.GetSuffix(), Upstream: map[crdt.Source][]worker.Upstream{}}
+		w := worker.Assigned{File: j.GetFile(), Suffix: j.GetSuffix(), Upstream: map[crdt.Source][]worker.Upstream{},
+			Passed: map[crdt.Source][]int64{}}
 		for _, p := range j.GetPinned() {
 			w.Pinned = append(w.Pinned, job.Pinned{Name: p.GetName(), Version: uint16(p.GetVersion())})
 		}
@@ -266,6 +274,9 @@ func decode(a *regionv1.Assignment) ([]worker.Assigned, error) {
 				copy(topic[:], raw)
 			}
 			groups[id.Region] = append(groups[id.Region], worker.Source{ID: id, First: first, Topic: topic})
+			if len(s.GetPassed()) > 0 {
+				w.Passed[id] = s.GetPassed()
+			}
 			for _, u := range s.GetUpstream() {
 				w.Upstream[id] = append(w.Upstream[id], worker.Upstream{Pipe: u.GetPipe(), Through: u.GetThrough(),
 					Partition: log.Partition{Topic: u.GetTopic(), Index: u.GetPartition()}})

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/link"
 	"github.com/watershed-db/watershed/crdt"
@@ -27,12 +28,14 @@ type Node struct {
 	rejects    *emit.Rejects
 	processors remote.Set
 	catalogs   Catalogs
+	restarts   *prometheus.CounterVec        // of their processes
 	router     atomic.Pointer[router.Router] // set when the node runs
 }
 
 // New returns the parts of a node. They are not connected yet; its processors start.
 func New(c config.Config, logger hclog.Logger) *Node {
-	n := &Node{config: c, processors: startProcessors(c.Processors, logger.Named("processor")),
+	restarts := newRestarts()
+	n := &Node{config: c, restarts: restarts, processors: startProcessors(c.Processors, restarts, logger.Named("processor")),
 		kafka: &cluster{config: KafkaConfig(c.Kafka), logger: logger.Named("kafka"), up: make(chan struct{})}}
 	var err error
 	if n.catalogs, err = NewCatalogs(c.SchemaRegistries, c.Region); err != nil { // the check of the configuration finds the same
@@ -67,6 +70,7 @@ func (n *Node) Close() {
 func (n *Node) work(ctx context.Context, env *region.Env) error {
 	n.router.Store(env.Router)
 	env.Registerer.MustRegister(n.rejects)
+	env.Registerer.MustRegister(n.restarts)
 	if err := n.kafka.connect(ctx); err != nil {
 		return nil // ctx has ended
 	}
@@ -79,7 +83,7 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 		Tracer: tracer,
 		Region: worker.RegionConfig{ID: n.config.RegionID(), Link: &link.Link{
 			Deployment: n.config.Deployment, Node: n.config.Node, Router: env.Router, Conns: env.Conns,
-			Logger: env.Logger.Named("link"),
+			Logger: env.Logger.Named("link"), Functions: n.processors.Functions,
 		}},
 		Kafka: client, Copies: n.kafka.copies(client), Shards: n.config.Shards, Group: fmt.Sprintf("watershed-%s", n.config.Deployment),
 		Memory: int64(n.config.Worker.Memory), FlushInterval: n.config.Worker.FlushInterval.D(),

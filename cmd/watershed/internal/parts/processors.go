@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strconv"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
@@ -13,11 +15,16 @@ import (
 	"github.com/watershed-db/watershed/region/config"
 )
 
+func newRestarts() *prometheus.CounterVec {
+	return prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_processor_restarts_total",
+		Help: "Processes that have ended, by the number of their entry in processors, from 0: before they served (start), at a deadline, or by themselves (exit)."}, []string{"processor", "cause"})
+}
+
 // startProcessors starts the programs whose functions jobs may call. They get no more of the node's environment than its PATH: what else they
 // could see would differ between nodes, and may be secret.
-func startProcessors(list []config.Processor, logger hclog.Logger) remote.Set {
+func startProcessors(list []config.Processor, restarts *prometheus.CounterVec, logger hclog.Logger) remote.Set {
 	var out remote.Set
-	for _, p := range list {
+	for i, p := range list {
 		env := append([]string{"PATH=" + os.Getenv("PATH")}, remote.Usual...)
 		for name, value := range p.Env {
 			env = append(env, name+"="+value)
@@ -26,6 +33,7 @@ func startProcessors(list []config.Processor, logger hclog.Logger) remote.Set {
 		out = append(out, remote.Start(remote.Config{
 			Command: p.Command, Folder: p.Folder, Env: env, Processes: p.Processes, Deadline: p.Deadline.D(),
 			Background: true, Memory: uint64(p.Memory), Output: func(line string) { told.Info("a processor says", "line", line) },
+			Ended: func(cause string) { restarts.WithLabelValues(strconv.Itoa(i), cause).Inc() },
 		}))
 	}
 	return out

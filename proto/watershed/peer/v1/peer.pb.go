@@ -1677,11 +1677,13 @@ func (x *OwnStateResponse) GetRows() []byte {
 }
 
 type HoldLogRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
-	Log           []byte                 `protobuf:"bytes,2,opt,name=log,proto3" json:"log,omitempty"`        // crdt.AppendSource, of input 0
-	Look          bool                   `protobuf:"varint,3,opt,name=look,proto3" json:"look,omitempty"`     // hold nothing, and tell of the log alone
-	Finish        bool                   `protobuf:"varint,4,opt,name=finish,proto3" json:"finish,omitempty"` // hold nothing, and take all that the region's copy of the log holds
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Hello  *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
+	Log    []byte                 `protobuf:"bytes,2,opt,name=log,proto3" json:"log,omitempty"`        // crdt.AppendSource, of input 0
+	Look   bool                   `protobuf:"varint,3,opt,name=look,proto3" json:"look,omitempty"`     // hold nothing, and tell of the log alone
+	Finish bool                   `protobuf:"varint,4,opt,name=finish,proto3" json:"finish,omitempty"` // hold nothing, and take all that the region's copy of the log holds
+	// The id of the registry entry that opened the case of a record in the log. Hold nothing but that record, and tell where every shard stands in its source.
+	Hear          []byte `protobuf:"bytes,5,opt,name=hear,proto3" json:"hear,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1742,6 +1744,13 @@ func (x *HoldLogRequest) GetFinish() bool {
 		return x.Finish
 	}
 	return false
+}
+
+func (x *HoldLogRequest) GetHear() []byte {
+	if x != nil {
+		return x.Hear
+	}
+	return nil
 }
 
 type HoldLogResponse struct {
@@ -2280,12 +2289,13 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\bposition\x18\x03 \x01(\x04R\bposition\">\n" +
 	"\x10OwnStateResponse\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\fR\x06digest\x12\x12\n" +
-	"\x04rows\x18\x02 \x01(\fR\x04rows\"~\n" +
+	"\x04rows\x18\x02 \x01(\fR\x04rows\"\x92\x01\n" +
 	"\x0eHoldLogRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x10\n" +
 	"\x03log\x18\x02 \x01(\fR\x03log\x12\x12\n" +
 	"\x04look\x18\x03 \x01(\bR\x04look\x12\x16\n" +
-	"\x06finish\x18\x04 \x01(\bR\x06finish\"\xa9\x01\n" +
+	"\x06finish\x18\x04 \x01(\bR\x06finish\x12\x12\n" +
+	"\x04hear\x18\x05 \x01(\fR\x04hear\"\xa9\x01\n" +
 	"\x0fHoldLogResponse\x12/\n" +
 	"\x04ends\x18\x01 \x03(\v2\x1b.watershed.peer.v1.SealedAtR\x04ends\x12\x18\n" +
 	"\astopped\x18\x02 \x01(\tR\astopped\x12\x19\n" +

@@ -1745,13 +1745,15 @@ func (x *PlacementResponse) GetAwaits() bool {
 }
 
 type WorkerReport struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Deployment    string                 `protobuf:"bytes,1,opt,name=deployment,proto3" json:"deployment,omitempty"`
-	Worker        string                 `protobuf:"bytes,2,opt,name=worker,proto3" json:"worker,omitempty"`      // node id
-	Revision      uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"` // of the assignment it follows
-	Sources       []*SourceReport        `protobuf:"bytes,4,rep,name=sources,proto3" json:"sources,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Deployment     string                 `protobuf:"bytes,1,opt,name=deployment,proto3" json:"deployment,omitempty"`
+	Worker         string                 `protobuf:"bytes,2,opt,name=worker,proto3" json:"worker,omitempty"`      // node id
+	Revision       uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"` // of the assignment it follows
+	Sources        []*SourceReport        `protobuf:"bytes,4,rep,name=sources,proto3" json:"sources,omitempty"`
+	TellsFunctions bool                   `protobuf:"varint,5,opt,name=tells_functions,json=tellsFunctions,proto3" json:"tells_functions,omitempty"` // older builds don't, and may have any
+	Functions      []*WorkerFunction      `protobuf:"bytes,6,rep,name=functions,proto3" json:"functions,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *WorkerReport) Reset() {
@@ -1812,6 +1814,73 @@ func (x *WorkerReport) GetSources() []*SourceReport {
 	return nil
 }
 
+func (x *WorkerReport) GetTellsFunctions() bool {
+	if x != nil {
+		return x.TellsFunctions
+	}
+	return false
+}
+
+func (x *WorkerReport) GetFunctions() []*WorkerFunction {
+	if x != nil {
+		return x.Functions
+	}
+	return nil
+}
+
+// WorkerFunction is a user's function that a worker can call.
+type WorkerFunction struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Signature     string                 `protobuf:"bytes,1,opt,name=signature,proto3" json:"signature,omitempty"` // job.Process.Signature
+	Build         string                 `protobuf:"bytes,2,opt,name=build,proto3" json:"build,omitempty"`         // what its processor calls its code
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkerFunction) Reset() {
+	*x = WorkerFunction{}
+	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkerFunction) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkerFunction) ProtoMessage() {}
+
+func (x *WorkerFunction) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkerFunction.ProtoReflect.Descriptor instead.
+func (*WorkerFunction) Descriptor() ([]byte, []int) {
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *WorkerFunction) GetSignature() string {
+	if x != nil {
+		return x.Signature
+	}
+	return ""
+}
+
+func (x *WorkerFunction) GetBuild() string {
+	if x != nil {
+		return x.Build
+	}
+	return ""
+}
+
 type SourceReport struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Generation    []byte                 `protobuf:"bytes,1,opt,name=generation,proto3" json:"generation,omitempty"`
@@ -1820,17 +1889,19 @@ type SourceReport struct {
 	Idle          bool                   `protobuf:"varint,4,opt,name=idle,proto3" json:"idle,omitempty"`
 	Stopped       string                 `protobuf:"bytes,5,opt,name=stopped,proto3" json:"stopped,omitempty"` // why, when the log does not fit the point
 	Offset        int64                  `protobuf:"varint,6,opt,name=offset,proto3" json:"offset,omitempty"`
-	Read          int64                  `protobuf:"varint,7,opt,name=read,proto3" json:"read,omitempty"`        // how far the log was read, behind the markers of transactions that follow the record before offset; 0: not told
-	Reads         bool                   `protobuf:"varint,8,opt,name=reads,proto3" json:"reads,omitempty"`      // the log has shown that it fits the point, and is being read
-	Waits         string                 `protobuf:"bytes,9,opt,name=waits,proto3" json:"waits,omitempty"`       // why it is not idle though it may bring nothing
-	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"` // records that were counted when retention had removed their windows
+	Read          int64                  `protobuf:"varint,7,opt,name=read,proto3" json:"read,omitempty"`              // how far the log was read, behind the markers of transactions that follow the record before offset; 0: not told
+	Reads         bool                   `protobuf:"varint,8,opt,name=reads,proto3" json:"reads,omitempty"`            // the log has shown that it fits the point, and is being read
+	Waits         string                 `protobuf:"bytes,9,opt,name=waits,proto3" json:"waits,omitempty"`             // why it is not idle though it may bring nothing
+	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`       // records that were counted when retention had removed their windows
+	Suspect       *int64                 `protobuf:"varint,11,opt,name=suspect,proto3,oneof" json:"suspect,omitempty"` // the offset of a record that is proved to end the processor
+	Unanswered    bool                   `protobuf:"varint,12,opt,name=unanswered,proto3" json:"unanswered,omitempty"` // it waits for its function
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SourceReport) Reset() {
 	*x = SourceReport{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1842,7 +1913,7 @@ func (x *SourceReport) String() string {
 func (*SourceReport) ProtoMessage() {}
 
 func (x *SourceReport) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1855,7 +1926,7 @@ func (x *SourceReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceReport.ProtoReflect.Descriptor instead.
 func (*SourceReport) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{26}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SourceReport) GetGeneration() []byte {
@@ -1928,6 +1999,20 @@ func (x *SourceReport) GetExpired() uint64 {
 	return 0
 }
 
+func (x *SourceReport) GetSuspect() int64 {
+	if x != nil && x.Suspect != nil {
+		return *x.Suspect
+	}
+	return 0
+}
+
+func (x *SourceReport) GetUnanswered() bool {
+	if x != nil {
+		return x.Unanswered
+	}
+	return false
+}
+
 type Assignment struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
@@ -1939,7 +2024,7 @@ type Assignment struct {
 
 func (x *Assignment) Reset() {
 	*x = Assignment{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1951,7 +2036,7 @@ func (x *Assignment) String() string {
 func (*Assignment) ProtoMessage() {}
 
 func (x *Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1964,7 +2049,7 @@ func (x *Assignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
 func (*Assignment) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{27}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Assignment) GetRevision() uint64 {
@@ -2001,7 +2086,7 @@ type JobAssignment struct {
 
 func (x *JobAssignment) Reset() {
 	*x = JobAssignment{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2013,7 +2098,7 @@ func (x *JobAssignment) String() string {
 func (*JobAssignment) ProtoMessage() {}
 
 func (x *JobAssignment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2026,7 +2111,7 @@ func (x *JobAssignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobAssignment.ProtoReflect.Descriptor instead.
 func (*JobAssignment) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{28}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *JobAssignment) GetGeneration() []byte {
@@ -2074,7 +2159,7 @@ type PinnedVersion struct {
 
 func (x *PinnedVersion) Reset() {
 	*x = PinnedVersion{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2086,7 +2171,7 @@ func (x *PinnedVersion) String() string {
 func (*PinnedVersion) ProtoMessage() {}
 
 func (x *PinnedVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2099,7 +2184,7 @@ func (x *PinnedVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinnedVersion.ProtoReflect.Descriptor instead.
 func (*PinnedVersion) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{29}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *PinnedVersion) GetName() string {
@@ -2124,13 +2209,14 @@ type AssignedSource struct {
 	ReadFrom      int64                  `protobuf:"varint,4,opt,name=read_from,json=readFrom,proto3" json:"read_from,omitempty"` // from here on
 	ReadTo        int64                  `protobuf:"varint,5,opt,name=read_to,json=readTo,proto3" json:"read_to,omitempty"`       // up to here a worker has found no record, only markers of transactions
 	Upstream      []*Upstream            `protobuf:"bytes,6,rep,name=upstream,proto3" json:"upstream,omitempty"`
+	Passed        []int64                `protobuf:"varint,7,rep,packed,name=passed,proto3" json:"passed,omitempty"` // rising offsets of the records that verdicts have passed over
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AssignedSource) Reset() {
 	*x = AssignedSource{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2142,7 +2228,7 @@ func (x *AssignedSource) String() string {
 func (*AssignedSource) ProtoMessage() {}
 
 func (x *AssignedSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2155,7 +2241,7 @@ func (x *AssignedSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignedSource.ProtoReflect.Descriptor instead.
 func (*AssignedSource) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{30}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *AssignedSource) GetSource() []byte {
@@ -2200,6 +2286,13 @@ func (x *AssignedSource) GetUpstream() []*Upstream {
 	return nil
 }
 
+func (x *AssignedSource) GetPassed() []int64 {
+	if x != nil {
+		return x.Passed
+	}
+	return nil
+}
+
 // Upstream is a log whose records come to a source's log through pipes.
 type Upstream struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2213,7 +2306,7 @@ type Upstream struct {
 
 func (x *Upstream) Reset() {
 	*x = Upstream{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2225,7 +2318,7 @@ func (x *Upstream) String() string {
 func (*Upstream) ProtoMessage() {}
 
 func (x *Upstream) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2238,7 +2331,7 @@ func (x *Upstream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Upstream.ProtoReflect.Descriptor instead.
 func (*Upstream) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{31}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Upstream) GetPipe() string {
@@ -2283,7 +2376,7 @@ type UploadRequest struct {
 
 func (x *UploadRequest) Reset() {
 	*x = UploadRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2295,7 +2388,7 @@ func (x *UploadRequest) String() string {
 func (*UploadRequest) ProtoMessage() {}
 
 func (x *UploadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2308,7 +2401,7 @@ func (x *UploadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadRequest.ProtoReflect.Descriptor instead.
 func (*UploadRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{32}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *UploadRequest) GetDeployment() string {
@@ -2367,7 +2460,7 @@ type UploadResponse struct {
 
 func (x *UploadResponse) Reset() {
 	*x = UploadResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2379,7 +2472,7 @@ func (x *UploadResponse) String() string {
 func (*UploadResponse) ProtoMessage() {}
 
 func (x *UploadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2392,7 +2485,7 @@ func (x *UploadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadResponse.ProtoReflect.Descriptor instead.
 func (*UploadResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{33}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *UploadResponse) GetOutcome() UploadOutcome {
@@ -2447,7 +2540,7 @@ type VouchRequest struct {
 
 func (x *VouchRequest) Reset() {
 	*x = VouchRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2459,7 +2552,7 @@ func (x *VouchRequest) String() string {
 func (*VouchRequest) ProtoMessage() {}
 
 func (x *VouchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2472,7 +2565,7 @@ func (x *VouchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VouchRequest.ProtoReflect.Descriptor instead.
 func (*VouchRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{34}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *VouchRequest) GetDeployment() string {
@@ -2498,7 +2591,7 @@ type VouchResponse struct {
 
 func (x *VouchResponse) Reset() {
 	*x = VouchResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2510,7 +2603,7 @@ func (x *VouchResponse) String() string {
 func (*VouchResponse) ProtoMessage() {}
 
 func (x *VouchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2523,7 +2616,7 @@ func (x *VouchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VouchResponse.ProtoReflect.Descriptor instead.
 func (*VouchResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{35}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *VouchResponse) GetKnown() bool {
@@ -2687,14 +2780,19 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x05holds\x18\x02 \x01(\bR\x05holds\x12\x16\n" +
 	"\x06starts\x18\x03 \x01(\x04R\x06starts\x12\x18\n" +
 	"\afounded\x18\x04 \x01(\fR\afounded\x12\x16\n" +
-	"\x06awaits\x18\x05 \x01(\bR\x06awaits\"\x9f\x01\n" +
+	"\x06awaits\x18\x05 \x01(\bR\x06awaits\"\x8b\x02\n" +
 	"\fWorkerReport\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
 	"deployment\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\tR\x06worker\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12;\n" +
-	"\asources\x18\x04 \x03(\v2!.watershed.region.v1.SourceReportR\asources\"\xff\x01\n" +
+	"\asources\x18\x04 \x03(\v2!.watershed.region.v1.SourceReportR\asources\x12'\n" +
+	"\x0ftells_functions\x18\x05 \x01(\bR\x0etellsFunctions\x12A\n" +
+	"\tfunctions\x18\x06 \x03(\v2#.watershed.region.v1.WorkerFunctionR\tfunctions\"D\n" +
+	"\x0eWorkerFunction\x12\x1c\n" +
+	"\tsignature\x18\x01 \x01(\tR\tsignature\x12\x14\n" +
+	"\x05build\x18\x02 \x01(\tR\x05build\"\xca\x02\n" +
 	"\fSourceReport\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\fR\n" +
@@ -2708,7 +2806,13 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x05reads\x18\b \x01(\bR\x05reads\x12\x14\n" +
 	"\x05waits\x18\t \x01(\tR\x05waits\x12\x18\n" +
 	"\aexpired\x18\n" +
-	" \x01(\x04R\aexpired\"{\n" +
+	" \x01(\x04R\aexpired\x12\x1d\n" +
+	"\asuspect\x18\v \x01(\x03H\x00R\asuspect\x88\x01\x01\x12\x1e\n" +
+	"\n" +
+	"unanswered\x18\f \x01(\bR\n" +
+	"unansweredB\n" +
+	"\n" +
+	"\b_suspect\"{\n" +
 	"\n" +
 	"Assignment\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x126\n" +
@@ -2724,14 +2828,15 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x06suffix\x18\x05 \x01(\tR\x06suffix\"=\n" +
 	"\rPinnedVersion\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
-	"\aversion\x18\x02 \x01(\rR\aversion\"\xca\x01\n" +
+	"\aversion\x18\x02 \x01(\rR\aversion\"\xe2\x01\n" +
 	"\x0eAssignedSource\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\fR\x06source\x12\x14\n" +
 	"\x05first\x18\x02 \x01(\fR\x05first\x12\x19\n" +
 	"\btopic_id\x18\x03 \x01(\tR\atopicId\x12\x1b\n" +
 	"\tread_from\x18\x04 \x01(\x03R\breadFrom\x12\x17\n" +
 	"\aread_to\x18\x05 \x01(\x03R\x06readTo\x129\n" +
-	"\bupstream\x18\x06 \x03(\v2\x1d.watershed.region.v1.UpstreamR\bupstream\"l\n" +
+	"\bupstream\x18\x06 \x03(\v2\x1d.watershed.region.v1.UpstreamR\bupstream\x12\x16\n" +
+	"\x06passed\x18\a \x03(\x03R\x06passed\"l\n" +
 	"\bUpstream\x12\x12\n" +
 	"\x04pipe\x18\x01 \x01(\tR\x04pipe\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x1c\n" +
@@ -2804,7 +2909,7 @@ func file_watershed_region_v1_region_proto_rawDescGZIP() []byte {
 }
 
 var file_watershed_region_v1_region_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_watershed_region_v1_region_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
+var file_watershed_region_v1_region_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
 var file_watershed_region_v1_region_proto_goTypes = []any{
 	(Outcome)(0),                // 0: watershed.region.v1.Outcome
 	(UploadOutcome)(0),          // 1: watershed.region.v1.UploadOutcome
@@ -2834,72 +2939,74 @@ var file_watershed_region_v1_region_proto_goTypes = []any{
 	(*PlacementRequest)(nil),    // 25: watershed.region.v1.PlacementRequest
 	(*PlacementResponse)(nil),   // 26: watershed.region.v1.PlacementResponse
 	(*WorkerReport)(nil),        // 27: watershed.region.v1.WorkerReport
-	(*SourceReport)(nil),        // 28: watershed.region.v1.SourceReport
-	(*Assignment)(nil),          // 29: watershed.region.v1.Assignment
-	(*JobAssignment)(nil),       // 30: watershed.region.v1.JobAssignment
-	(*PinnedVersion)(nil),       // 31: watershed.region.v1.PinnedVersion
-	(*AssignedSource)(nil),      // 32: watershed.region.v1.AssignedSource
-	(*Upstream)(nil),            // 33: watershed.region.v1.Upstream
-	(*UploadRequest)(nil),       // 34: watershed.region.v1.UploadRequest
-	(*UploadResponse)(nil),      // 35: watershed.region.v1.UploadResponse
-	(*VouchRequest)(nil),        // 36: watershed.region.v1.VouchRequest
-	(*VouchResponse)(nil),       // 37: watershed.region.v1.VouchResponse
-	(*v1.ScanRequest)(nil),      // 38: watershed.v1.ScanRequest
-	(*v1.ShardState)(nil),       // 39: watershed.v1.ShardState
-	(*v1.Row)(nil),              // 40: watershed.v1.Row
-	(*v1.TableValue)(nil),       // 41: watershed.v1.TableValue
-	(*v1.GetValueResponse)(nil), // 42: watershed.v1.GetValueResponse
+	(*WorkerFunction)(nil),      // 28: watershed.region.v1.WorkerFunction
+	(*SourceReport)(nil),        // 29: watershed.region.v1.SourceReport
+	(*Assignment)(nil),          // 30: watershed.region.v1.Assignment
+	(*JobAssignment)(nil),       // 31: watershed.region.v1.JobAssignment
+	(*PinnedVersion)(nil),       // 32: watershed.region.v1.PinnedVersion
+	(*AssignedSource)(nil),      // 33: watershed.region.v1.AssignedSource
+	(*Upstream)(nil),            // 34: watershed.region.v1.Upstream
+	(*UploadRequest)(nil),       // 35: watershed.region.v1.UploadRequest
+	(*UploadResponse)(nil),      // 36: watershed.region.v1.UploadResponse
+	(*VouchRequest)(nil),        // 37: watershed.region.v1.VouchRequest
+	(*VouchResponse)(nil),       // 38: watershed.region.v1.VouchResponse
+	(*v1.ScanRequest)(nil),      // 39: watershed.v1.ScanRequest
+	(*v1.ShardState)(nil),       // 40: watershed.v1.ShardState
+	(*v1.Row)(nil),              // 41: watershed.v1.Row
+	(*v1.TableValue)(nil),       // 42: watershed.v1.TableValue
+	(*v1.GetValueResponse)(nil), // 43: watershed.v1.GetValueResponse
 }
 var file_watershed_region_v1_region_proto_depIdxs = []int32{
 	0,  // 0: watershed.region.v1.AdvanceResponse.outcome:type_name -> watershed.region.v1.Outcome
 	12, // 1: watershed.region.v1.ProposeResponse.result:type_name -> watershed.region.v1.Result
-	38, // 2: watershed.region.v1.ReadRequest.scan:type_name -> watershed.v1.ScanRequest
-	39, // 3: watershed.region.v1.ReadResponse.state:type_name -> watershed.v1.ShardState
-	40, // 4: watershed.region.v1.ReadResponse.rows:type_name -> watershed.v1.Row
-	41, // 5: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
-	42, // 6: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
-	39, // 7: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
+	39, // 2: watershed.region.v1.ReadRequest.scan:type_name -> watershed.v1.ScanRequest
+	40, // 3: watershed.region.v1.ReadResponse.state:type_name -> watershed.v1.ShardState
+	41, // 4: watershed.region.v1.ReadResponse.rows:type_name -> watershed.v1.Row
+	42, // 5: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
+	43, // 6: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
+	40, // 7: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
 	21, // 8: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
 	22, // 9: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
-	28, // 10: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
-	30, // 11: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
-	32, // 12: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
-	31, // 13: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
-	33, // 14: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
-	1,  // 15: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
-	6,  // 16: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
-	8,  // 17: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
-	10, // 18: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
-	13, // 19: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
-	15, // 20: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
-	2,  // 21: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
-	17, // 22: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
-	19, // 23: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
-	23, // 24: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
-	4,  // 25: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
-	25, // 26: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
-	27, // 27: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
-	34, // 28: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
-	36, // 29: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
-	7,  // 30: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
-	9,  // 31: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
-	11, // 32: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
-	14, // 33: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
-	16, // 34: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
-	3,  // 35: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
-	18, // 36: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
-	20, // 37: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
-	24, // 38: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
-	5,  // 39: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
-	26, // 40: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
-	29, // 41: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
-	35, // 42: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
-	37, // 43: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
-	30, // [30:44] is the sub-list for method output_type
-	16, // [16:30] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	29, // 10: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
+	28, // 11: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
+	31, // 12: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
+	33, // 13: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
+	32, // 14: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
+	34, // 15: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
+	1,  // 16: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
+	6,  // 17: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
+	8,  // 18: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
+	10, // 19: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
+	13, // 20: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
+	15, // 21: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
+	2,  // 22: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
+	17, // 23: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
+	19, // 24: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
+	23, // 25: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
+	4,  // 26: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
+	25, // 27: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
+	27, // 28: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
+	35, // 29: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
+	37, // 30: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
+	7,  // 31: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
+	9,  // 32: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
+	11, // 33: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
+	14, // 34: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
+	16, // 35: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
+	3,  // 36: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
+	18, // 37: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
+	20, // 38: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
+	24, // 39: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
+	5,  // 40: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
+	26, // 41: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
+	30, // 42: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
+	36, // 43: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
+	38, // 44: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
+	31, // [31:45] is the sub-list for method output_type
+	17, // [17:31] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_watershed_region_v1_region_proto_init() }
@@ -2909,13 +3016,14 @@ func file_watershed_region_v1_region_proto_init() {
 	}
 	file_watershed_region_v1_region_proto_msgTypes[5].OneofWrappers = []any{}
 	file_watershed_region_v1_region_proto_msgTypes[13].OneofWrappers = []any{}
+	file_watershed_region_v1_region_proto_msgTypes[27].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_region_v1_region_proto_rawDesc), len(file_watershed_region_v1_region_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   36,
+			NumMessages:   37,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -1,0 +1,90 @@
+package remote
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/watershed-db/watershed/processor/sheet"
+)
+
+// TestWhoIsAtFault: a record is proved to end the processor only where fresh processes answer another one.
+func TestWhoIsAtFault(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		before   int // records that are answered first
+		records  int
+		die      []int
+		recorded bool
+		want     string
+	}{
+		{name: "one of many", records: 4, die: []int{2}, want: "proved"},
+		{name: "alone, after others", before: 1, records: 1, die: []int{0}, want: "proved"},
+		{name: "alone", records: 1, die: []int{0}, want: "named"},
+		{name: "in a pipe", before: 1, records: 4, die: []int{2}, recorded: true, want: "named"},
+		{name: "all", records: 3, die: []int{0, 1, 2}, want: "no record"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			p, process, acts := start(t, Config{}), act(t), map[int]string{}
+			process.Recorded = c.recorded
+			if c.before > 0 {
+				if _, err := p.Call(t.Context(), process, records(c.before, nil)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			for _, n := range c.die {
+				acts[n] = "die"
+			}
+			_, err := p.Call(t.Context(), process, records(c.records, acts))
+			got := "no record"
+			if fault, ok := errors.AsType[*sheet.Fault](err); ok && fault.Record == c.die[0] {
+				got = map[bool]string{true: "proved", false: "named"}[fault.Proved]
+			}
+			if err == nil || got != c.want || !strings.Contains(err.Error(), "goodbye") {
+				t.Errorf("%s: %v; want %s", got, err, c.want)
+			}
+		})
+	}
+}
+
+// TestWhatANodeTellsOfItsProcessors: the functions by the signatures that jobs have, and why processes end.
+func TestWhatANodeTellsOfItsProcessors(t *testing.T) {
+	var mu sync.Mutex
+	var causes []string
+	set := Set{start(t, Config{Env: []string{"ONCE=" + t.TempDir() + "/once"}, Ended: func(cause string) {
+		mu.Lock()
+		defer mu.Unlock()
+		causes = append(causes, cause)
+	}})}
+	if err := set.Check(t.Context(), act(t)); err != nil {
+		t.Fatal(err)
+	}
+	if _, has := set.Functions()[act(t).Signature()]; !has {
+		t.Errorf("%q is not among %q", act(t).Signature(), set.Functions())
+	}
+	if _, err := set.Call(t.Context(), act(t), records(1, map[int]string{0: "die"})); !errors.Is(err, ErrDown) || len(set.Functions()) > 0 {
+		t.Errorf("a processor that does not start again has %q: %v", set.Functions(), err)
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	if !slices.Equal(slices.Compact(causes), []string{"exit", "start"}) {
+		t.Errorf("processes have ended by %q", causes)
+	}
+}
+
+// TestAProcessorThatEndsAtOnce counts as one that does not start, so that it is started again after growing pauses, and gets no sources.
+func TestAProcessorThatEndsAtOnce(t *testing.T) {
+	p := start(t, Config{Env: []string{"START=briefly"}})
+	for lives := 0; lives < 20; lives++ {
+		p.mu.Lock()
+		down, changed := p.mu.down, p.mu.changed
+		p.mu.Unlock()
+		if errors.Is(down, errUnasked) {
+			return
+		}
+		<-changed
+	}
+	t.Error("it is started again and again, and never said to be down")
+}

@@ -1,0 +1,58 @@
+package coordinator
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/region/registry"
+)
+
+// Suspects lists the records that workers have proved to end their processors, as cases to open.
+func (c *Coordinator) Suspects() (list []registry.Verdict) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for t, s := range c.mu.reported {
+		if s.Suspect != nil && *s.Suspect >= 0 {
+			reason := strings.ToValidUTF8(s.Waits[:min(len(s.Waits), registry.MaxVerdictReason)], "")
+			list = append(list, registry.Verdict{Generation: t.Generation, Source: t.Source, Offset: *s.Suspect, Finding: registry.Open, Reason: reason})
+		}
+	}
+	slices.SortFunc(list, registry.CompareVerdicts)
+	return list
+}
+
+// Undecided replaces the warnings about records that end their processors and are not decided.
+func (c *Coordinator) Undecided(warnings map[crdt.GenerationID][]string) {
+	c.notes.mu.Lock()
+	c.notes.undecided = warnings
+	c.notes.mu.Unlock()
+	for id, list := range warnings {
+		for _, w := range list {
+			c.notes.warn(id, w)
+		}
+	}
+}
+
+// verdictWarnings says how many of a job's records were passed over, and which sources wait at a record that can't be.
+func (c *Coordinator) verdictWarnings(id crdt.GenerationID) (out []string) {
+	var last registry.Verdict
+	n := 0
+	for _, v := range c.registry().VerdictsOf(id) {
+		switch waits := c.Status(Task{id, v.Source}).Suspect; {
+		case v.Finding == registry.Passed:
+			if n++; v.Time >= last.Time {
+				last = v
+			}
+		case v.Finding == registry.Dismissed && waits != nil && *waits == v.Offset:
+			out = append(out, fmt.Sprintf("record %s@%d ends its processor here, but has been answered before, so it can't be passed over: "+
+				"does this node's processor have less memory or time, or other code?", v.Source, v.Offset))
+		}
+	}
+	if n > 0 {
+		out = append(out, fmt.Sprintf("records that end the processor are passed over, and count as invalid: %d so far; the last one is %s@%d (%s)",
+			n, last.Source, last.Offset, last.Reason))
+	}
+	return out
+}

@@ -1,0 +1,164 @@
+package workflow
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/clock"
+	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
+	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/verdict"
+)
+
+// This file has the regions agree on records that end their processor; region/verdict has the rules.
+
+const (
+	// hearEvery is the pause between two looks for cases, and hearWithin bounds the work on one.
+	hearEvery, hearWithin = 500 * time.Millisecond, 20 * time.Second
+	// hearAgain is the pause after a look that left something undone.
+	hearAgain = 3 * time.Second
+)
+
+// Suspects knows the records that the region's workers have found to end their processors; coordinator.Coordinator is one.
+type Suspects interface {
+	// Suspects lists them as cases to open.
+	Suspects() []registry.Verdict
+	// Undecided is told why records are not decided yet, by generation.
+	Undecided(map[crdt.GenerationID][]string)
+}
+
+// KeepVerdicts opens a case for each suspect, and decides all open cases, whoever opened them. It is a task of shard 0's leader.
+func (w *Runner) KeepVerdicts(ctx context.Context, workers Suspects) {
+	for pause := hearEvery; clock.Sleep(ctx, pause); {
+		undecided := map[crdt.GenerationID][]string{}
+		try := func(v registry.Verdict, step func(context.Context, registry.Verdict) error) {
+			trying, cancel := context.WithTimeout(ctx, hearWithin)
+			defer cancel()
+			if err := step(trying, v); err != nil {
+				undecided[v.Generation] = append(undecided[v.Generation],
+					fmt.Sprintf("record %s@%d ends its processor, and is not passed over yet: %s", v.Source, v.Offset, status.Convert(err).Message()))
+			}
+		}
+		for _, v := range workers.Suspects() {
+			try(v, w.openCase)
+		}
+		for _, v := range w.registry().Verdicts() {
+			if v.Finding == registry.Open {
+				try(v, w.decideCase)
+			}
+		}
+		if workers.Undecided(undecided); len(undecided) > 0 {
+			pause = hearAgain
+		} else {
+			pause = hearEvery
+		}
+	}
+}
+
+// openCase enters a case, but only if it can be decided at once: while it is open, shards refuse the record even if the function answers it.
+func (w *Runner) openCase(ctx context.Context, v registry.Verdict) error {
+	v.Time = time.Now().UnixMilli()
+	if err := verdict.Admit(w.registry(), v); errors.Is(err, verdict.ErrEntered) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	regions := w.Holders()
+	answering := w.answering(ctx, regions)
+	for _, r := range regions {
+		if !slices.ContainsFunc(answering, func(x config.Region) bool { return x.Name == r.Name }) {
+			return fmt.Errorf("every region has to agree, and %s does not answer", r.Name)
+		}
+	}
+	if w.CommonFormat(ctx) < verdict.Format {
+		return fmt.Errorf("that needs format %d in every region (watershed upgrade)", verdict.Format)
+	}
+	_, err := w.enterVerdict(ctx, v)
+	return err
+}
+
+// enterVerdict reports whether it was this call that entered the verdict.
+func (w *Runner) enterVerdict(ctx context.Context, v registry.Verdict) (entered bool, err error) {
+	result, err := w.Submit(ctx, &verdict.Enter{Verdict: v})
+	if err == nil && result.Outcome != shard.Applied && result.Outcome != shard.Duplicate {
+		err = errors.New(result.Reason)
+	}
+	return err == nil && result.Outcome == shard.Applied, err
+}
+
+// decideCase asks every region where its shards stand, and enters the finding.
+func (w *Runner) decideCase(ctx context.Context, v registry.Verdict) error {
+	reg, regions := w.registry(), w.Holders()
+	var points []crdt.Point
+	for i, a := range Each(regions, All, func(r config.Region) ([]registry.Stand, error) {
+		answer, err := w.holdAt(ctx, r.Name, registry.LogOf(v.Source), &peerv1.HoldLogRequest{Hear: v.Case[:]})
+		if err != nil {
+			return nil, err
+		}
+		return decodeStands(answer.GetEnds())
+	}) {
+		if a.Err != nil {
+			return fmt.Errorf("every region has to agree, and %s has not: %s", regions[i].Name, status.Convert(a.Err).Message())
+		}
+		for _, s := range a.Value {
+			points = append(points, s.Point)
+		}
+	}
+	v.Finding = verdict.Decide(reg, v, points)
+	entered, err := w.enterVerdict(ctx, v)
+	if entered {
+		w.Logger.Warn("the regions have agreed on a record that ends its processor", "source", v.Source, "offset", v.Offset,
+			"finding", v.Finding.String(), "reason", v.Reason)
+	}
+	return err
+}
+
+// hear is this region's part in deciding a case, which the id of its entry names. It tells every shard of the case, and then returns where the
+// shards stand in the record's source.
+func (w *Runner) hear(ctx context.Context, id []byte) (*peerv1.HoldLogResponse, error) {
+	if len(id) != len(crdt.GenerationID{}) {
+		return nil, status.Error(codes.InvalidArgument, "the id of no entry")
+	}
+	var tell *verdict.Tell
+	if !w.awaitRegistry(ctx, func(r *registry.Registry) bool {
+		tell = verdict.NewTell(r)
+		return r.Holds(binary.BigEndian.Uint64(id), binary.BigEndian.Uint64(id[8:]))
+	}) {
+		return nil, status.Error(codes.Unavailable, "the case has not arrived")
+	}
+	i := slices.IndexFunc(tell.Verdicts, func(v registry.Verdict) bool { return v.Case == crdt.GenerationID(id) })
+	if i < 0 {
+		return nil, status.Error(codes.NotFound, "its job is gone")
+	}
+	v, out := tell.Verdicts[i], &peerv1.HoldLogResponse{}
+	for _, a := range Each(w.shardIDs(), holdAtOnce, func(id keyspace.ShardID) ([]registry.Stand, error) {
+		result, err := w.Router.Propose(ctx, id, tell)
+		if err == nil && result.Outcome != shard.Applied && result.Outcome != shard.Duplicate {
+			err = fmt.Errorf("shard %d: %v %s", id, result.Outcome, result.Reason)
+		}
+		if err != nil {
+			return nil, err
+		}
+		at, err := w.Router.Points(ctx, id, v.Generation) // a shard that does not know the source has taken nothing of it
+		return []registry.Stand{{Shard: id, Generation: v.Generation, SourcePoint: crdt.SourcePoint{Source: v.Source, Point: at.Points[v.Source]}}}, err
+	}) {
+		if a.Err != nil {
+			return nil, a.Err
+		}
+		for _, s := range a.Value {
+			out.Ends = append(out.Ends, encodeStand(s))
+		}
+	}
+	return out, nil
+}
