@@ -1,12 +1,14 @@
 package decode
 
 import (
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
 
@@ -187,6 +189,28 @@ func TestRecordsOfSchemas(t *testing.T) {
 			if got := told(d, row, record); got != c.want {
 				t.Errorf("%s as %s, %s: got %s, want %s", c.writer, c.reader, c.object, got, c.want)
 			}
+		}
+	}
+}
+
+// TestADescriptorIsItsText: registries tell a Protobuf schema in either form, and points must not differ by that.
+func TestADescriptorIsItsText(t *testing.T) {
+	for _, c := range binaryCases {
+		text := schemaOf(t, c.writer)
+		if text.Format != schema.Protobuf {
+			continue
+		}
+		d, err := encode.Descriptor(text, text.Types[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		b, err := proto.Marshal(protodesc.ToFileDescriptorProto(d.ParentFile()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		s, err := schema.Parse(schema.Protobuf, []schema.File{{Text: base64.StdEncoding.EncodeToString(b)}})
+		if err != nil || s.Types[0].Written() != text.Types[0].Written() {
+			t.Errorf("%s: another type as a descriptor: %v", c.writer, err)
 		}
 	}
 }

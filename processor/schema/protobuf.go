@@ -1,12 +1,14 @@
 package schema
 
 import (
+	"encoding/base64"
 	"errors"
 	"maps"
 	"strings"
 
 	"github.com/bufbuild/protocompile/parser"
 	"github.com/bufbuild/protocompile/reporter"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/descriptorpb"
 )
 
@@ -14,6 +16,12 @@ import (
 const maxNesting = 200
 
 func parseProtobufFile(f File) (*descriptorpb.FileDescriptorProto, error) {
+	// Confluent's clients register a descriptor in base64, and Apicurio tells it as it came. No source text is base64: it has a semicolon or a brace.
+	if b, err := base64.StdEncoding.DecodeString(f.Text); err == nil && len(b) > 0 {
+		if d := new(descriptorpb.FileDescriptorProto); (proto.UnmarshalOptions{RecursionLimit: maxNesting}).Unmarshal(b, d) == nil {
+			return d, nil
+		}
+	}
 	open := 0
 	for _, c := range []byte(f.Text) {
 		if c == '{' {
@@ -53,7 +61,7 @@ func parseProtobuf(files []File) (top []*Type, err error) {
 		if err != nil {
 			return nil, err
 		}
-		explicit := d.GetSyntax() != "proto3" && feature(d.GetOptions().GetUninterpretedOption(), "field_presence") != "IMPLICIT"
+		explicit := d.GetSyntax() != "proto3" && presence(d.GetOptions()) != "IMPLICIT"
 		top = l.declare(d.GetPackage(), d.GetMessageType(), d.GetEnumType(), explicit)
 	}
 	for _, m := range l.messages {
@@ -70,10 +78,18 @@ func parseProtobuf(files []File) (top []*Type, err error) {
 	return top, nil
 }
 
-// feature returns what the options of an edition say of a feature.
-func feature(options []*descriptorpb.UninterpretedOption, name string) string {
-	for _, o := range options {
-		if parts := o.GetName(); len(parts) == 2 && parts[0].GetNamePart() == "features" && parts[1].GetNamePart() == name {
+type options interface {
+	GetFeatures() *descriptorpb.FeatureSet
+	GetUninterpretedOption() []*descriptorpb.UninterpretedOption
+}
+
+// presence returns what the options of a file or field say of the feature field_presence, or nothing.
+func presence(of options) string {
+	if p := of.GetFeatures().GetFieldPresence(); p != 0 {
+		return p.String()
+	}
+	for _, o := range of.GetUninterpretedOption() {
+		if parts := o.GetName(); len(parts) == 2 && parts[0].GetNamePart() == "features" && parts[1].GetNamePart() == "field_presence" {
 			return o.GetIdentifierValue()
 		}
 	}
@@ -123,8 +139,8 @@ var scalarKinds = map[descriptorpb.FieldDescriptorProto_Type]Kind{1: Double, 2: 
 
 func (l *linker) field(m declared, f *descriptorpb.FieldDescriptorProto) Field {
 	out := Field{Name: f.GetName(), Number: f.GetNumber(), Optional: m.explicit}
-	if presence := feature(f.GetOptions().GetUninterpretedOption(), "field_presence"); presence != "" {
-		out.Optional = presence != "IMPLICIT"
+	if own := presence(f.GetOptions()); own != "" {
+		out.Optional = own != "IMPLICIT"
 	}
 	if kind, ok := scalarKinds[f.GetType()]; ok && f.Type != nil {
 		out.Type = &Type{Kind: kind}
