@@ -47,6 +47,11 @@ func (k *looker) explode(l *look) (crdt.Outcome, string) {
 			return crdt.Invalid, fmt.Sprintf("the keys and texts of the elements of %s take more than %d bytes", k.input.Explode, maxExploded)
 		}
 	}
+	for f, slot := range from.slots { // a Sight is to hear of the fields that any element had
+		if k.input.Fields[f].Item && k.row.States[f] == decode.Absent && from.row.Items.Had(slot) {
+			k.row.States[f] = decode.Present
+		}
+	}
 	if rows == nil {
 		return crdt.Filtered, ""
 	}

@@ -187,7 +187,7 @@ func (a *account) warnings(known bool) []string {
 		return out
 	}
 	for i, seen := range a.sight.Fields {
-		if name := a.input.Fields[i].Name; !seen {
+		if name := a.input.Fields[i].Name; !seen && (!a.input.Fields[i].Item || a.counts.timed > 0) { // elements are read behind the time
 			out = append(out, fmt.Sprintf("no record of %s has the field %s%s", a.input.Topic, name, strict.DidYouMean(name, names(a.sample))))
 		}
 	}

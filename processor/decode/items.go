@@ -1,6 +1,10 @@
 package decode
 
-import "github.com/watershed-db/watershed/crdt"
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+)
 
 // MaxItems bounds the elements of an array that is exploded.
 const MaxItems = 10_000
@@ -18,6 +22,16 @@ type Items struct {
 
 // Clear drops the elements.
 func (t *Items) Clear() { t.N, t.values, t.states = 0, t.values[:0], t.states[:0] }
+
+// Had reports whether any element has the field of a slot.
+func (t *Items) Had(slot int) bool {
+	for i := slices.Index(t.Slots, slot); i >= 0 && i < len(t.states); i += len(t.Slots) {
+		if t.states[i] != Absent {
+			return true
+		}
+	}
+	return false
+}
 
 // keepItem moves the fields of the element that was just decoded to Items. It reports whether there was room.
 func (r *Row) keepItem() bool {

@@ -1,0 +1,59 @@
+package bounded
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/twmb/avro"
+	"github.com/twmb/avro/ocf"
+
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// TestAnAvroFileNeedsNoRegistry: it has its own schema. The elements of its arrays count alike however often the run flushes, and a field that only
+// the first element has draws no warning. Records that name a schema end the run.
+func TestAnAvroFileNeedsNoRegistry(t *testing.T) {
+	j, err := job.Parse("job", []byte(`{name: j, window: {tumbling: 1s}, sources: [{topic: t, format: avro, explode: items, time: at, key: [$partition],
+aggregates: {n: count(), a: sum(items.a), first: first(items.b), last: last(items.b)}}]}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var file strings.Builder
+	w, err := ocf.NewWriter(&file, avro.MustParse(`{"type":"record","name":"R","fields":[{"name":"at","type":{"type":"long","logicalType":"timestamp-millis"}},
+{"name":"items","type":{"type":"array","items":{"type":"map","values":"long"}}}]}`))
+	for i := 0; i < 3 && err == nil; i++ {
+		err = w.Encode(map[string]any{"at": 5, "items": []map[string]int{{"a": 10, "b": 2 * i}, {"b": 2*i + 1}}})
+	}
+	if err != nil || w.Close() != nil {
+		t.Fatal(err)
+	}
+	run := func(content string, flush int) (rows string, err error) {
+		name := filepath.Join(t.TempDir(), "f")
+		if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
+			return "", err
+		}
+		r, err := New(Config{Job: j, Inputs: []Input{{DefaultRegion, "t", name}}, RecordTime: log.NoTimestamp, FlushRecords: flush})
+		if err == nil {
+			_, err = r.Read(t.Context())
+		}
+		if err != nil {
+			return "", err
+		}
+		err = r.Rows(func(row *job.Row) error { rows += string(j.AppendRow(nil, row, false)); return nil })
+		return rows + fmt.Sprint(r.Warnings()), err
+	}
+	for flush := range 3 {
+		if rows, err := run(file.String(), flush); err != nil || !strings.HasSuffix(rows, `{"$partition":0},"n":6,"a":30,"first":0,"last":5}[]`) {
+			t.Errorf("flushes after %d: %s, %v", flush, rows, err)
+		}
+	}
+	if _, err := run("\x00\x00\x00\x05\x00\x00\x00\x00\x07", 0); !errors.Is(err, processor.ErrNoCatalog) {
+		t.Errorf("a record with an id: %v", err)
+	}
+}
