@@ -32,6 +32,8 @@ type pair struct {
 	owner *peertest.Region
 	now   int64              // event time
 	times map[string][]int64 // of all records, by key
+	// tables are the sinks of a second outlet, which the job has with an even seed.
+	tables map[crdt.RegionID]*sink
 
 	mu       sync.Mutex
 	emission map[crdt.RegionID]*Emission
@@ -46,6 +48,9 @@ func newPairOf(t *testing.T, seed uint64, file string) *pair {
 	t.Helper()
 	p := &pair{t: t, rng: rand.New(rand.NewPCG(seed, 1)), id: registry.GenerationOf(1<<16|1, 1), emission: map[crdt.RegionID]*Emission{},
 		sinks: map[crdt.RegionID]*sink{"a": mortal(seed), "b": mortal(seed + 1)}}
+	if seed%2 == 0 {
+		file, p.tables = withSinks(file, kafkaSink, tableSink), map[crdt.RegionID]*sink{"a": mortal(seed + 2), "b": mortal(seed + 3)}
+	}
 	p.world = peertest.New(t, peertest.Options{Lead: p.emit}, "a", "b")
 	p.owner, p.times = p.world.Region("a"), map[string][]int64{}
 	var err error
@@ -53,6 +58,9 @@ func newPairOf(t *testing.T, seed uint64, file string) *pair {
 		t.Fatal(err)
 	}
 	for _, r := range p.world.Regions {
+		if p.tables != nil {
+			r.Must(&shard.Raise{Format: shard.Format})
+		}
 		s := source(r.Name)
 		r.Must(&shard.AddGeneration{ID: p.id, Name: "counts", File: []byte(file), Meaning: p.j.Meaning()},
 			&shard.AddSources{Generation: p.id, Origin: r.Name, Sources: []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 0)}}})
@@ -68,7 +76,7 @@ func mortal(seed uint64) *sink {
 
 // emit is a task of a region's leader.
 func (p *pair) emit(ctx context.Context, r *peertest.Region) {
-	e := New(Config{Replica: r.Replica, Sinks: p.sinks[r.Name], Others: r.Shard})
+	e := New(Config{Replica: r.Replica, Sinks: byOutlet{job.KafkaKind: p.sinks[r.Name], table: p.tables[r.Name]}, Others: r.Shard})
 	p.mu.Lock()
 	p.emission[r.Name] = e
 	p.mu.Unlock()
@@ -163,13 +171,17 @@ func (p *pair) settle() {
 		})
 	}
 	p.world.Await("the owner knows how far the other region has sent", func() bool {
-		return p.owner.Shard.Shown(p.generation(p.owner)) == p.generation(p.other(p.owner)).Outbox.Shown
+		return p.owner.Shard.Shown(p.generation(p.owner)) == p.generation(p.other(p.owner)).Shown()
 	})
 	p.owner.Must(&shard.Reach{}) // any command has it look
 	p.world.Await("all is sent", func() bool {
 		g := p.generation(p.owner)
-		o := g.Outbox
-		return o.From == "" && o.Theirs >= p.owner.Shard.Shown(g) && o.Open == nil && o.Pending == 0 && o.Full == lastEnd(p.j, g.Watermark)
+		for _, o := range g.Outboxes() {
+			if o.From != "" || o.Theirs < p.owner.Shard.Shown(g) || o.Open != nil || o.Pending > 0 || o.Full != lastEnd(p.j, g.Watermark) {
+				return false
+			}
+		}
+		return true
 	})
 }
 
@@ -188,10 +200,13 @@ func (v version) above(o version) bool {
 	return v.revision > o.revision || v.revision == o.revision && v.complete && !o.complete
 }
 
-// versions returns what all sinks hold, by identity.
-func (p *pair) versions() map[string][]version {
-	all := map[string][]version{}
-	for _, s := range p.sinks {
+// versions returns what the sinks of an outlet hold in all regions, by identity.
+func (p *pair) versions(outlet string) map[string][]version {
+	all, sinks := map[string][]version{}, p.sinks
+	if outlet == table {
+		sinks = p.tables
+	}
+	for _, s := range sinks {
 		s.mu.Lock()
 		for i, text := range s.values {
 			id, rest, _ := strings.Cut(text, ` "`)
@@ -210,12 +225,19 @@ func (p *pair) versions() map[string][]version {
 // checkLast demands that the highest version of every row is what the shard holds, and that those which having hides are taken back.
 func (p *pair) checkLast() {
 	p.t.Helper()
+	for _, outlet := range p.j.Emit.Outlets() {
+		p.checkLastOf(outlet)
+	}
+}
+
+func (p *pair) checkLastOf(outlet string) {
+	p.t.Helper()
 	snap, err := p.owner.Replica.Snapshot()
 	if err != nil {
 		p.t.Fatal(err)
 	}
 	defer snap.Close()
-	g, all, rows := snap.Generation(p.id), p.versions(), 0
+	g, all, rows := snap.Generation(p.id).For(outlet), p.versions(outlet), 0
 	err = snap.Rows(g, job.Span{From: crdt.MinTime, To: g.Outbox.Full, Hidden: true}, func(row *job.Row) error {
 		rows++
 		want := short(p.j.AppendRow(nil, row, true))
@@ -251,13 +273,15 @@ func TestPlannedFlipsRepeatNothing(t *testing.T) {
 			}
 			p.settle()
 			p.checkLast()
-			for id, list := range p.versions() {
-				seen := map[string]version{}
-				for _, v := range list {
-					if o, twice := seen[v.value]; twice {
-						t.Errorf("%s is there twice: %+v, %+v", id, o, v)
+			for _, outlet := range p.j.Emit.Outlets() {
+				for id, list := range p.versions(outlet) {
+					seen := map[string]version{}
+					for _, v := range list {
+						if o, twice := seen[v.value]; twice {
+							t.Errorf("%s is there twice: %+v, %+v", id, o, v)
+						}
+						seen[v.value] = v
 					}
-					seen[v.value] = v
 				}
 			}
 		})

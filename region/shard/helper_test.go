@@ -147,6 +147,10 @@ func dump(tb testing.TB, s *Snapshot) string {
 			dumpOrigin(tb, &b, s, g, region)
 		}
 		dumpOutbox(tb, &b, s, g)
+		for _, o := range g.outlets {
+			fmt.Fprintf(&b, "  sink %s\n", o.Outlet)
+			dumpOutbox(tb, &b, s, g.For(o.Outlet))
+		}
 	}
 	return b.String()
 }

@@ -39,6 +39,9 @@ func (a *applier) changeOwner(former crdt.RegionID) {
 
 // accounts reports whether changes of rows are marked in an outbox: for the sink, or for the next owner.
 func accounts(box *outbox.Step) bool {
+	if box.Outlet != "" && mutant.On("outlet-misses-changes") {
+		return false
+	}
 	return box.Until > 0 && !mutant.On("former-owner-marks-nothing") || box.Emits
 }
 

@@ -22,6 +22,7 @@ import (
 //
 // With takeovers a region also becomes the owner behind a cut, and the former one sends on; it may own the shard again above an epoch
 // that it never took an entry of. Then versions are repeated, and the last one is still what the shard holds.
+// In half of the runs the job has two more sinks, which are down from beginning to end.
 func TestOwnerSimulation(t *testing.T) {
 	for _, takeovers := range []bool{false, true} {
 		for seed := range uint64(40) {
@@ -43,6 +44,7 @@ type ownerWorld struct {
 	rng       *rand.Rand
 	job       *job.Job
 	id        crdt.GenerationID
+	outlet    string // that the regions send by; any other one of the job is down
 	regions   [2]*ownerRegion
 	owner     int // behind a cut: the one before
 	takeovers bool
@@ -86,13 +88,22 @@ func newOwnerWorld(t *testing.T, seed uint64, takeovers bool) *ownerWorld {
 	if takeovers { // rows that a region has sent on are taken back by its successor's leader, which has no part here
 		having = ""
 	}
-	file := jobFile("{tumbling: 10ms}", having, "allowed_lateness: 80ms", withSink)
+	sinks, outlet := withSink, job.KafkaKind
+	if seed%4 >= 2 {
+		sinks = "emit: {sinks: [{kafka: {topic: out}}, {postgres: {dsn: 'env:D', table: t}}, {postgres: {dsn: 'env:D', table: u}}]}"
+	}
+	if seed%4 == 2 {
+		outlet = "postgres env:D/u"
+	}
+	file := jobFile("{tumbling: 10ms}", having, "allowed_lateness: 80ms", sinks)
 	w := &ownerWorld{t: t, rng: rand.New(rand.NewPCG(seed, 3)), job: mustJob(t, file), id: registry.GenerationOf(1, 1), takeovers: takeovers,
-		sent: map[simRow][]sentVersion{}}
+		outlet: outlet, sent: map[simRow][]sentVersion{}}
 	for i, name := range []crdt.RegionID{"a", "b"} {
 		r := &ownerRegion{w: w, fs: vfs.NewCrashableMem(), cfg: Config{Self: name, Regions: []crdt.RegionID{"a", "b"}, Shards: 1, Owner: i == 0}}
 		r.m = openMachine(t, r.cfg, r.fs)
-		if takeovers || seed%2 == 0 {
+		if sinks != withSink {
+			r.must(&Raise{5})
+		} else if takeovers || seed%2 == 0 {
 			r.must(&Raise{2})
 		}
 		r.must(&AddGeneration{ID: w.id, Name: "count", File: file, Meaning: w.job.Meaning()})
@@ -107,6 +118,12 @@ func newOwnerWorld(t *testing.T, seed uint64, takeovers bool) *ownerWorld {
 
 func (r *ownerRegion) must(c Command) Result {
 	r.w.t.Helper()
+	if inner, ok := c.(outbox.Command); ok && r.w.outlet != job.KafkaKind {
+		switch c.(type) {
+		case *outbox.Plan, *outbox.Done, *outbox.Inherit, *outbox.Unsent:
+			c = &outbox.For{Outlet: r.w.outlet, Command: inner}
+		}
+	}
 	r.raft = append(r.raft, Encode(c))
 	res := r.m.Apply(uint64(len(r.raft)), r.raft[len(r.raft)-1]).(Result)
 	if res.Outcome != Applied {
@@ -115,7 +132,7 @@ func (r *ownerRegion) must(c Command) Result {
 	return res
 }
 
-func (r *ownerRegion) generation() *Generation { return r.m.State().Generation(r.w.id) }
+func (r *ownerRegion) generation() *Generation { return r.m.State().Generation(r.w.id).For(r.w.outlet) }
 
 func (w *ownerWorld) step() {
 	x := w.rng.IntN(2)
@@ -253,7 +270,7 @@ func (r *ownerRegion) gather() *sentBatch {
 		r.w.t.Fatal(err)
 	}
 	defer s.Close()
-	g := s.Generation(r.w.id)
+	g := s.Generation(r.w.id).For(r.w.outlet)
 	o, b := g.Outbox, &sentBatch{index: s.Index, rows: map[simRow]sentVersion{}}
 	if b.marks, err = s.DirtyMarks(g, outbox.MaxMarks); err != nil {
 		r.w.t.Fatal(err)
@@ -288,7 +305,7 @@ func (r *ownerRegion) inherit(from *ownerRegion) bool {
 			r.w.t.Fatal(err)
 		}
 		defer s.Close()
-		a, err := s.Account(r.w.id, "kafka", uint64(st.Epoch()), at)
+		a, err := s.Account(r.w.id, r.w.outlet, uint64(st.Epoch()), at)
 		if err != nil {
 			return nil
 		}
@@ -340,7 +357,7 @@ func (w *ownerWorld) finish() {
 		w.t.Fatal(err)
 	}
 	defer s.Close()
-	g := s.Generation(w.id)
+	g := s.Generation(w.id).For(w.outlet)
 	err = s.Rows(g, job.Span{From: crdt.MinTime, To: g.Outbox.Full, Hidden: true}, func(row *job.Row) error {
 		id, last := simRow{row.Start, row.End, string(row.Key)}, sentVersion{retracted: true}
 		seen := map[sentVersion]bool{}
