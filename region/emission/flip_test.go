@@ -2,6 +2,7 @@ package emission
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
@@ -342,6 +343,31 @@ func TestATakeoverTakesBackWhatHavingHides(t *testing.T) {
 	want := []string{`-.010 x "revision":2,"retracted":true`, `-.010 y "n":1,"revision":1,"complete":true`}
 	p.world.Await("the next owner has sent what there is", func() bool { return len(p.sinks["b"].taken()) == len(want) })
 	check(t, p.sinks["b"], want...)
+}
+
+// A sink that is down in the middle of a batch keeps neither the shard from being handed over, nor the other sink from getting each
+// version once from the next owner.
+func TestAFlipWithASinkThatIsDown(t *testing.T) {
+	p := newPair(t, 0)
+	a, b := p.world.Region("a"), p.world.Region("b")
+	p.tables["a"].set(errors.New("no route"))
+	p.now = 15
+	p.record(a, "x", 5)
+	p.record(b, "y", 6)
+	p.world.Await("Kafka has both rows, and the table's batch is open", func() bool {
+		return len(p.sinks["a"].taken()) == 2 && p.generation(a).For(table).Outbox.Open != nil
+	})
+	p.flip()
+	p.now = 25
+	p.record(a, "x", 15)
+	p.record(b, "y", 16)
+	p.settle()
+	rows := []string{`-.010 x "n":1,"revision":1,"complete":true`, `-.010 y "n":1,"revision":1,"complete":true`,
+		`.010-.020 x "n":1,"revision":1,"complete":true`, `.010-.020 y "n":1,"revision":1,"complete":true`}
+	check(t, p.sinks["a"], rows[:2]...)
+	check(t, p.sinks["b"], rows[2:]...)
+	check(t, p.tables["a"])
+	check(t, p.tables["b"], rows...)
 }
 
 // some produces a few records.

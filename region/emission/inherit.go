@@ -39,6 +39,8 @@ func (nobody) Account(context.Context, crdt.RegionID, crdt.GenerationID, string,
 const (
 	// accountWithin bounds how long the former owner may take to tell what it has sent, while it can be reached.
 	accountWithin = 30 * time.Second
+	// accountSlow is from when on `job show` tells of that wait.
+	accountSlow = 2 * time.Second
 	// accountPause is between two questions.
 	accountPause = 25 * time.Millisecond
 	// inheritBytes is about how much of marks one command takes over.
@@ -113,13 +115,16 @@ func (h *heir) take(ctx context.Context) error {
 
 // ask asks until there is an answer, the region is lost, or ctx ends. Without points it is about the cursors alone.
 func (h *heir) ask(ctx context.Context, at crdt.Frontier) (*shard.Account, error) {
-	for {
+	for began := time.Now(); ; {
 		a, err := h.e.c.Others.Account(ctx, h.from, h.id, h.sink, uint64(h.epoch), at)
 		if err == nil || errors.Is(err, shard.ErrNoAccount) {
 			return a, err
 		}
 		if gone := h.gone(); gone != nil {
 			return nil, errors.Join(gone, err)
+		}
+		if time.Since(began) > accountSlow {
+			h.hold(fmt.Errorf("region %s, the owner before, has yet to say what it has sent: %w", h.from, err))
 		}
 		if !clock.Sleep(ctx, accountPause) {
 			return nil, err
