@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"testing"
 
 	"google.golang.org/grpc/codes"
@@ -84,4 +85,22 @@ func TestANewNodeDeniesNothing(t *testing.T) {
 	if _, err := state.GetValue(t.Context(), value); status.Code(err) != codes.NotFound {
 		t.Errorf("a table that there is none of: %v", err)
 	}
+}
+
+// The groups' own configurations have a node at the address that it was added with.
+func TestANewNodeGetsTheAddressOfOneThatHasMoved(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, 1)
+	c.carried(0, 3)
+	c.stop(1)
+	old, l := c.config.Nodes[1], listeners(t)
+	c.config.Nodes = slices.Clone(c.config.Nodes)
+	c.config.Nodes[1] = config.Node{ID: old.ID, Raft: l.Raft.Addr().String(), GRPC: l.GRPC.Addr().String(), HTTP: l.HTTP.Addr().String()}
+	c.admit(0, c.config.Nodes[1])
+	c.start(1, l)
+	old.ID = "n3"
+	c.config.Nodes, c.nodes, c.config.Join = append(c.config.Nodes, old), append(c.nodes, nil), config.JoinYes
+	c.start(3, Listeners{})
+	c.admit(0, old)
+	c.carried(0, 4)
 }

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -128,6 +129,13 @@ func (g *Group) Alter(ctx context.Context, what Alter, id, address string, index
 	}
 	deadline, _ := ctx.Deadline()
 	timeout := max(time.Until(deadline), time.Millisecond)
+	if moved, ok := g.movedFrom(now, address); ok && what == AddNonvoter {
+		// Raft refuses an address twice. For a member, AddNonvoter changes only the address.
+		err := g.await(ctx, func() raft.Future {
+			return g.raft.AddNonvoter(raft.ServerID(moved.ID), raft.ServerAddress(moved.Address), index, timeout)
+		})
+		return cmp.Or(g.proposeError(err), fmt.Errorf("shard %d: %w: %s has got its new address first", g.shard, ErrConfiguration, moved.ID))
+	}
 	server, at := raft.ServerID(id), raft.ServerAddress(address)
 	err = g.await(ctx, func() raft.Future {
 		switch what {
@@ -142,6 +150,16 @@ func (g *Group) Alter(ctx context.Context, what Alter, id, address string, index
 		}
 	})
 	return g.proposeError(err)
+}
+
+// movedFrom returns the member that a configuration still has at an address which it has left, with its present address.
+func (g *Group) movedFrom(m Membership, address string) (Member, bool) {
+	for _, s := range m.Seats {
+		if now := g.host.book.member(s.ID, s.Address); s.Address == address && now.Address != address {
+			return now, true
+		}
+	}
+	return Member{}, false
 }
 
 // allows refuses a change that is for another configuration, or changes nothing.
