@@ -59,7 +59,7 @@ func Restore(ctx context.Context, c config.Config, logger hclog.Logger) error {
 	}
 	which := c.Checkpoints.Restore
 	if marked == nil {
-		if which == "" || c.Join == config.JoinAuto && c.Joins() { // such a node gets everything from the restored ones
+		if which == "" {
 			return nil
 		}
 		if found != nil {
@@ -134,6 +134,11 @@ func begin(ctx context.Context, c config.Config, which string, logger hclog.Logg
 	if node := serving(ctx, c, guard); node != "" {
 		logger.Warn("the region serves: this node gets what it holds, and not a checkpoint", "answered", node)
 		return folderError(c.Data, forget(c.Data))
+	}
+	if err := checkRestore(ctx, c); errors.Is(err, ErrNoRestore) {
+		return errors.Join(err, folderError(c.Data, forget(c.Data)))
+	} else if err != nil {
+		return err
 	}
 	if c.Checkpoints.Alone {
 		if err := lost(ctx, c, guard); err != nil {

@@ -79,6 +79,10 @@ func openNode(ctx context.Context, c config.Config, logger hclog.Logger) error {
 		logger.Info("ignoring checkpoints.restore: the node has data", "data", c.Data)
 		err = nil
 	}
+	if errors.Is(err, region.ErrNoRestore) {
+		logger.Warn("ignoring checkpoints.restore", "reason", err)
+		err = nil
+	}
 	if err != nil {
 		return err
 	}
