@@ -64,7 +64,7 @@ func (s *statefulSet) shows(p *pod, field string) {
 func oneRegion(t *testing.T) *statefulSet {
 	t.Helper()
 	kafka, _ := broker(t, "")
-	return newStatefulSet(t, "base", map[string]string{"kafka.example.org:9092": kafka.ListenAddrs()[0], "shards: 8": "shards: 3"})
+	return newStatefulSet(t, "base", t.TempDir(), map[string]string{"kafka.example.org:9092": kafka.ListenAddrs()[0], "shards: 8": "shards: 3"})
 }
 
 // TestAStatefulSetLives: docs/kubernetes.md, under writes.
@@ -84,6 +84,8 @@ func TestAStatefulSetLives(t *testing.T) {
 	s.ready(p[:3]...)
 	s.shows(p[1], `"zone":"us-east-1b"`)
 	s.shows(p[2], `"zone":"zone-2"`)
+	watershed(t, nil, "topology", "--endpoint", p[0].ports["7401"]).refused(t, 1, "set WATERSHED_ACCESS")
+	shell(t, s.volumes["access"], shellEnvironment(t), "WATERSHED_ACCESS=ana watershed topology --endpoint "+p[0].ports["7401"])
 	whole := s.counting()
 
 	s.lose(p[1])
@@ -192,13 +194,20 @@ func TestNoPodFoundsARegionThatWasThere(t *testing.T) {
 	if said := s.must(s.pods[3], "table", "get", "visits", "home"); said != "5\n" {
 		t.Errorf("the restored counter is %s", said)
 	}
+
+	s.must(p[0], "checkpoint", "now")
+	s.lose(s.pods...) // and checkpoints.restore is still in the file
+	s.start(p...)
+	s.waits(awaitsFounding, p...)
+	s.logs(p[0], "has run as member 2")
 }
 
 // TestTwoStatefulSetsMeet: deploy/kubernetes/two-regions. One pod of each region stands for its load balancer.
 func TestTwoStatefulSetsMeet(t *testing.T) {
 	t.Parallel()
 	outside := map[string]string{"shards: 8": "shards: 3"}
-	a, b := newStatefulSet(t, "two-regions/"+east, outside), newStatefulSet(t, "two-regions/"+west, outside)
+	desk := t.TempDir()
+	a, b := newStatefulSet(t, "two-regions/"+east, desk, outside), newStatefulSet(t, "two-regions/"+west, desk, outside)
 	for name, s := range map[string]*statefulSet{east: a, west: b} {
 		kafka, _ := broker(t, "")
 		outside["kafka."+name+".example.org:9092"], outside["watershed."+name+".example.org:7401"] = kafka.ListenAddrs()[0], s.pods[2].ports["7401"]

@@ -73,11 +73,11 @@ type pod struct {
 	output     *child.Tail
 }
 
-// newStatefulSet reads the manifests, with the node.yaml of one folder. No pod runs yet.
-func newStatefulSet(t testing.TB, folder string, outside map[string]string) *statefulSet {
+// newStatefulSet reads the manifests, with the node.yaml of one folder, and with Secrets that are made at the operator's desk. No pod runs yet.
+func newStatefulSet(t testing.TB, folder, desk string, outside map[string]string) *statefulSet {
 	t.Helper()
-	binary(t)
-	s := &statefulSet{t: t, config: readManifest(t, folder, "node.yaml"), outside: outside, volumes: map[string]string{}}
+	s := &statefulSet{t: t, config: readManifest(t, folder, "node.yaml"), outside: outside}
+	s.volumes = makeSecrets(t, desk, regexp.MustCompile(`(?m)^region: (.*)$`).FindStringSubmatch(s.config)[1])
 	documents := yaml.NewDecoder(strings.NewReader(readManifest(t, "base", "statefulset.yaml")))
 	for len(s.spec.Containers) == 0 {
 		var object struct {
@@ -92,6 +92,24 @@ func newStatefulSet(t testing.TB, folder string, outside map[string]string) *sta
 		s.pods = append(s.pods, s.newPod(fmt.Sprintf("watershed-%d", i), fmt.Sprintf("zone-%d", i%3)))
 	}
 	return s
+}
+
+// makeSecrets runs the manual's commands in a folder, and returns what stands for the volumes of the Secrets. A second region gets only a
+// certificate.
+func makeSecrets(t testing.TB, desk, region string) map[string]string {
+	t.Helper()
+	_, err := os.Stat(filepath.Join(desk, "tokens.yaml"))
+	for _, line := range printed(sections(t, "kubernetes.md")["Install a region"]) {
+		if err == nil && !strings.Contains(line, east) {
+			continue
+		}
+		cmd := exec.Command(binary(t), strings.Fields(strings.ReplaceAll(line, east, region))[1:]...)
+		cmd.Dir, cmd.Env = desk, environment()
+		if said, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v: %s", line, err, said)
+		}
+	}
+	return map[string]string{"tls": filepath.Join(desk, region), "access": desk}
 }
 
 func readManifest(t testing.TB, folder, name string) string {

@@ -55,7 +55,8 @@ spec:
             - name: ZONE # empty before Kubernetes 1.35, and then each node is its own zone
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
-            - {name: WATERSHED_ENDPOINT, value: "localhost:7401"} # for kubectl exec
+            - {name: WATERSHED_ENDPOINT, value: "localhost:7401"} # these two are for kubectl exec
+            - {name: WATERSHED_ACCESS, value: /etc/watershed/tls}
           ports:
             - {name: raft, containerPort: 7400}
             - {name: probes, containerPort: 7400, protocol: UDP}
@@ -87,9 +88,15 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/watershed}
             - {name: config, mountPath: /etc/watershed/config, readOnly: true}
+            - {name: tls, mountPath: /etc/watershed/tls, readOnly: true} # no subPath: that would never be renewed
+            - {name: access, mountPath: /etc/watershed/access, readOnly: true}
       volumes:
         - name: config
           configMap: {name: watershed}
+        - name: tls
+          secret: {secretName: watershed-tls, defaultMode: 0440}
+        - name: access
+          secret: {secretName: watershed-access, defaultMode: 0440}
   volumeClaimTemplates:
     - metadata:
         name: data

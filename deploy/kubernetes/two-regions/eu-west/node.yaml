@@ -21,4 +21,7 @@ nodes:
 advertise: {raft: "{node}.watershed-nodes:7400", grpc: "{node}.watershed-nodes:7401", http: "{node}.watershed-nodes:7402"}
 listen: {raft: ":7400", grpc: ":7401", http: ":7402"}
 
+tls: {mode: require, ca: /etc/watershed/tls/ca.crt, cert: /etc/watershed/tls/tls.crt, key: /etc/watershed/tls/tls.key}
+access: {tokens: /etc/watershed/access/tokens.yaml}
+
 log: {format: json}
