@@ -108,6 +108,8 @@ func TestEveryMetricIsInTheRunbook(t *testing.T) {
 		}
 	}
 	delete(there, "watershed_processor") // a package of Python
+	delete(there, "watershed_cursors")   // tables in PostgreSQL
+	delete(there, "watershed_rejected")
 	for name := range there {
 		if !now[name] && !old[name] {
 			t.Errorf("%s is not in the runbook", name)
