@@ -16,7 +16,7 @@ func (n *Node) rows(r *replica.Replica, p *peer.Shard) *emission.Emission {
 		Logger: n.o.Logger, Metrics: n.emitted})
 }
 
-// named completes the specs of outlets with what the node knows: the deployment's name and the job's tag.
+// named completes the specs of outlets with what the node knows: the deployment's name and the job's tag, before any that the spec has.
 type named struct{ n *Node }
 
 // errNoEntry says that this node has not received the job's registry entry yet, which has the name for the job's transactions.
@@ -28,6 +28,6 @@ func (s named) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
 	if !known {
 		return nil, errNoEntry
 	}
-	spec.Deployment, spec.Tag = s.n.o.Config.Deployment, tag.Suffix()
+	spec.Deployment, spec.Tag = s.n.o.Config.Deployment, tag.Suffix()+spec.Tag
 	return s.n.o.Parts.Sinks.Open(ctx, spec)
 }

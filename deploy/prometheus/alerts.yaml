@@ -62,7 +62,7 @@ groups:
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#windows-stay-open
 
       - alert: WatershedRowsWait
-        expr: sum by (job, region, job_name, reason) (watershed_job_held_shards) > 0
+        expr: sum by (job, region, job_name, reason) (watershed_job_held_shards or watershed_fold_waiting_shards) > 0
         for: 5m
         labels: {severity: page}
         annotations:

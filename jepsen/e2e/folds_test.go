@@ -4,11 +4,15 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -52,7 +56,8 @@ const mixesJob = `name: mixes
 sources:
   - {topic: numbers, format: json, time: {field: ts, unit: ms}, out_of_orderness: 100ms, idle_after: 1h, where: "n > 0", key: [k], takes: {n: int}}
 fold: {call: numbers.mixes, version: 1, every: 50ms, gives: {what: text, hash: int}}
-emit: {sinks: [{kafka: {topic: mixed}}]%s}
+side_outputs: {invalid: {topic: refused}}
+emit: {sinks: [{kafka: {topic: mixed}}%s}
 `
 
 type mixed struct {
@@ -180,6 +185,25 @@ func (m *mixing) sent(regions ...string) (rows []string, epochs map[string][]str
 	return rows, epochs
 }
 
+// refusedOnce reads the side output until it has named each refused event of a region, and none twice.
+func (m *mixing) refusedOnce(region string) {
+	m.t.Helper()
+	left := map[string]bool{}
+	for _, x := range m.logs[region] {
+		if x.n > 0 && x.n%50 == 0 {
+			left[fmt.Sprintf(`"%s/numbers/0","offset":%d,"timer":null,"reason":"a multiple of 50"}`, region, x.offset)] = true
+		}
+	}
+	m.tr.consume(region, settleWithin, "the refused events", func(rec *kgo.Record) (bool, string) {
+		_, told, _ := strings.Cut(string(rec.Value), `"source":`)
+		if !left[told] {
+			m.t.Errorf("the side output has %s", rec.Value)
+		}
+		delete(left, told)
+		return len(left) == 0, fmt.Sprintf("%d are missing", len(left))
+	}, "refused")
+}
+
 func sameLines(t *testing.T, what string, got, want []string) {
 	t.Helper()
 	for i := range max(len(got), len(want)) {
@@ -197,7 +221,7 @@ func TestFoldsCountOnce(t *testing.T) {
 	const end = 999_900
 	t.Run("run", func(t *testing.T) {
 		self, _ := os.Executable()
-		args := []string{"run", "--job", writeJob(t, fmt.Sprintf(mixesJob, "")), "--processor", self, "--once"}
+		args := []string{"run", "--job", writeJob(t, fmt.Sprintf(mixesJob, "]")), "--processor", self, "--once"}
 		logs := [][]mixed{mixedLog(east, 0), mixedLog(west, 1)}
 		for _, log := range logs {
 			file, lines := filepath.Join(t.TempDir(), "numbers"), ""
@@ -218,7 +242,15 @@ func TestFoldsCountOnce(t *testing.T) {
 	})
 	t.Run("one region", func(t *testing.T) {
 		t.Parallel()
-		m := startMixing(t, "", []string{east}, "--nodes", "3")
+		var posted sync.Map
+		hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			if body, err := io.ReadAll(r.Body); err == nil {
+				row, _, _ := strings.Cut(string(body), `,"epoch":`)
+				posted.Store(row+"}", true)
+			}
+		}))
+		t.Cleanup(hook.Close)
+		m := startMixing(t, ", {webhook: {target: hook}}]", []string{east}, "--nodes", "3", "--target", "webhook:hook="+hook.URL)
 		for i := range mixRounds {
 			if m.round(i, east); i%3 == 1 {
 				m.shown(east, int64(i)*mixRound*20)
@@ -233,13 +265,20 @@ func TestFoldsCountOnce(t *testing.T) {
 		}
 		got, _ := m.sent(east)
 		sameLines(t, "the topic", got, want)
+		got = nil
+		for row := range posted.Range {
+			got = append(got, row.(string))
+		}
+		slices.Sort(got)
+		sameLines(t, "the webhook", got, want)
+		m.refusedOnce(east)
 		watershed(t, nil, append([]string{"query", "mixes"}, m.endpoint(east)...)...).refused(t, 1, "has a fold, whose rows go to its sinks alone")
-		other := strings.NewReplacer("name: mixes", "name: other", "version: 1", "version: 2").Replace(fmt.Sprintf(mixesJob, ""))
+		other := strings.NewReplacer("name: mixes", "name: other", "version: 1", "version: 2").Replace(fmt.Sprintf(mixesJob, "]"))
 		watershed(t, nil, append([]string{"job", "apply", writeJob(t, other)}, m.endpoint(east)...)...).refused(t, 1, "can't call numbers.mixes", "version: 2")
 	})
 	t.Run("two regions", func(t *testing.T) {
 		t.Parallel()
-		m := startMixing(t, "", []string{east, west}, "--nodes", "1", "--witness", "witness")
+		m := startMixing(t, "]", []string{east, west}, "--nodes", "1", "--witness", "witness")
 		m.round(0, east, west)
 		m.shown(east, 5000)
 		m.round(1, east, west)
@@ -266,5 +305,27 @@ func TestFoldsCountOnce(t *testing.T) {
 		want, _ := mixedByHand(m.logs[east], m.logs[west])
 		t.Logf("%d rows, of which %d came again after the takeover", len(want), len(got)-len(want))
 		sameLines(t, "both topics", slices.Compact(got), want)
+	})
+	t.Run("without a lost owner", func(t *testing.T) {
+		t.Parallel()
+		m := startMixing(t, "], unreachable: {partial: 1s}", []string{east, west}, "--nodes", "1", "--witness", "witness")
+		m.round(0, east, west)
+		m.shown(west, 5000)
+		m.round(1, east, west)
+		m.killAll(east)
+		m.round(2, east, west)
+		m.round(3, east, west)
+		m.shown(west, 20_000)
+		m.restartAll(east)
+		m.round(4, east, west)
+		m.shown(east, 29_000)
+		m.round(5, east, west)
+		_, refused := mixedByHand(m.logs[east], m.logs[west])
+		m.shown(west, end)
+		got, _ := m.sent(east, west)
+		all := strings.Join(slices.Compact(got), "")
+		if events, late := strings.Count(all, `"late: `), strings.Count(all, `"late: true`); events != 3598-refused || late < 3598/5+mixRound/2 {
+			t.Errorf("%d events have a row, of which %d are late; want %d, and the lost region's to be late", events, late, 3598-refused)
+		}
 	})
 }

@@ -138,7 +138,7 @@ var scripts = []struct {
 		"100 timer a 100; 100 Zürich late 30; 100 Zürich 100; no state"},
 	{"an error changes nothing, and neither does a timer that is not later than what sets it",
 		[]order{{1, 0, "add", 1}, {2, 0, "raise", 500}, {3, 0, "set a", 3}, {4, 0, "set loop", 5}, {6, 0, "add", 1}},
-		"1 sum 1; 6 sum 2; refused 1 2 loop"},
+		"1 sum 1; 6 sum 2; refused 1 2 loop@5"},
 	{"too much state, too many rows or timers, and what is no number are refused",
 		[]order{{1, 0, "grow", 66_000}, {2, 0, "rows", 8193}, {3, 0, "timers", 257}, {4, 0, "nan", 0}, {5, 0, "set " + strings.Repeat("n", 129), 9},
 			{6, 0, "set a", 1 << 50}, {7, 0, "grow", 65_000}, {8, 0, "add", 1}},
@@ -182,7 +182,7 @@ func (t *trial) play(ctx context.Context, f *processorv1.Function, orders []orde
 		}
 		k = response.Keys[0]
 		for _, x := range k.Refusals {
-			if refused = append(refused, x.Timer); x.Timer == "" {
+			if refused = append(refused, fmt.Sprint(x.Timer, "@", x.At)); x.Timer == "" {
 				refused[len(refused)-1] = fmt.Sprint(first + int(x.Event))
 			}
 		}

@@ -70,6 +70,7 @@ func (h *Held) Read(r *wire.Reader) {
 type Refusal struct {
 	Event  *crdt.Event // nil for a timer
 	Timer  string
+	Time   int64 // the event's place, or the timer's time
 	Reason string
 }
 

@@ -18,13 +18,15 @@ type Row struct {
 	Time   int64  // the place of the event that gave it, or the time of the timer
 	Number uint32 // among the key's rows of that time, from 0
 	Values []byte // by crdt.AppendValues
+	// Refusal says that the fold did not give the row: it tells of an error, and is a row of job.Job.Refusals.
+	Refusal bool
 }
 
 // maxValues bounds a row's Values: an encoded value takes up to 11 bytes where MaxGiven counts 8.
 const maxValues = MaxGiven + 3*job.MaxProcessFields
 
 // Size returns about how many bytes the row takes, and no less than its encoding does.
-func (r *Row) Size() int { return len(r.Key) + len(r.Values) + 24 }
+func (r *Row) Size() int { return len(r.Key) + len(r.Values) + 25 }
 
 // CompareRows orders rows by time, key and number.
 func CompareRows(a, b Row) int {
@@ -34,12 +36,28 @@ func CompareRows(a, b Row) int {
 // Append appends the encoding.
 func (r Row) Append(b []byte) []byte {
 	b = binary.AppendVarint(wire.AppendBytes(b, r.Key), r.Time)
-	return wire.AppendBytes(binary.AppendUvarint(b, uint64(r.Number)), r.Values)
+	return wire.AppendBool(wire.AppendBytes(binary.AppendUvarint(b, uint64(r.Number)), r.Values), r.Refusal)
 }
 
 // ReadRow takes what Append has appended. The row shares the reader's bytes.
 func ReadRow(r *wire.Reader) Row {
-	return Row{r.Bytes(keyspace.MaxUserKey), r.Varint(), r.Uint32(), r.Bytes(maxValues)}
+	return Row{r.Bytes(keyspace.MaxUserKey), r.Varint(), r.Uint32(), r.Bytes(maxValues), r.Bool()}
+}
+
+// RefusalRows returns a row for each of the key's refusals.
+func (w *Work) RefusalRows() []Row {
+	rows := make([]Row, len(w.Refusals))
+	for i, r := range w.Refusals {
+		source, offset, timer := crdt.Null(), crdt.Null(), crdt.Text(r.Timer)
+		if r.Event != nil {
+			source, offset, timer = crdt.Text(r.Event.Source.String()), crdt.Int(r.Event.Offset), crdt.Null()
+		}
+		rows[i] = Row{Key: w.Key, Time: r.Time, Values: crdt.AppendValues(nil, source, offset, timer, crdt.Text(r.Reason)), Refusal: true}
+		if i > 0 && rows[i-1].Time == r.Time {
+			rows[i].Number = rows[i-1].Number + 1
+		}
+	}
+	return rows
 }
 
 // Open returns the row as a job prints and sends it.

@@ -45,8 +45,8 @@ const (
 	foldTakesExpected = "the fields of the fold's events and their types such as {amount: float, country: text}"
 )
 
-// foldRowMembers are the members that every row of a fold has.
-var foldRowMembers = []string{"time", "key", "number"}
+// foldRowMembers are the members that every row of a fold has, or gets from a sink.
+var foldRowMembers = []string{"time", "key", "number", "epoch", "generation"}
 
 // fold reads the fold of a job, in the place of its window.
 func (p *parser) fold(m map[string]strict.Pair) {
@@ -83,7 +83,7 @@ func (p *parser) fold(m map[string]strict.Pair) {
 	if g, ok := p.Need(n, fields, "fold", "gives", givesExpected); ok {
 		for _, c := range p.typed(g, "fold.gives", givesExpected) {
 			if slices.Contains(foldRowMembers, c.Name) {
-				p.Fail(c.at.Key, "another name", "fold.gives has %q, as every row of a fold has", c.Name)
+				p.Fail(c.at.Key, "another name", "fold.gives has %q, as the rows of a fold have besides", c.Name)
 			}
 			f.Gives = append(f.Gives, c.Column)
 		}
@@ -106,15 +106,50 @@ func (p *parser) foldEmit(emit strict.Pair) {
 	}
 	for _, s := range p.job.Emit.Sinks {
 		if !takesFolded(s) {
-			p.Fail(emit.Key, "a kafka sink with rows as JSON", "the sink %s %s can't take the rows of a fold", s.Kind(), s.Target())
+			p.Fail(emit.Key, "a sink that takes JSON: kafka, webhook, or files with format: jsonl", "the sink %s %s can't take the rows of a fold", s.Kind(), s.Target())
 		}
 	}
 }
 
 // takesFolded reports whether a sink can hold the rows of a fold, which have no window and of which a key may have many at one time.
 func takesFolded(s Sink) bool {
-	kafka, ok := s.(KafkaSink)
-	return ok && !kafka.HasSchema()
+	switch s := s.(type) {
+	case KafkaSink:
+		return !s.HasSchema()
+	case FilesSink:
+		return !s.Parquet
+	case WebhookSink:
+		return true
+	}
+	return false
+}
+
+// RefusalsOutlet names the outlet that tells side_outputs.invalid what a fold has refused.
+const RefusalsOutlet = "side_outputs.invalid"
+
+// FoldOutlets returns the names of all outlets of a job with a fold.
+func (j *Job) FoldOutlets() []string {
+	if j.SideOutputs.Invalid == "" {
+		return j.Emit.Outlets()
+	}
+	return append(j.Emit.Outlets(), RefusalsOutlet)
+}
+
+// Refusals returns a job whose rows say what this one's fold has refused, and whose sink is side_outputs.invalid.
+func (j *Job) Refusals() *Job {
+	other, f := *j, *j.Fold
+	f.Gives = []Column{{"source", Text}, {"offset", Integer}, {"timer", Text}, {"reason", Text}}
+	other.Fold, other.Emit = &f, Emit{Sinks: []Sink{KafkaSink{Topic: j.SideOutputs.Invalid}}}
+	return &other
+}
+
+// columnsOfRows describes the Values of a fold's rows.
+func (f *Fold) columnsOfRows() []RowColumn {
+	columns := []RowColumn{{"number", RowInt}}
+	for _, g := range f.Gives {
+		columns = append(columns, RowColumn{g.Name, [...]RowType{Text: RowText, Integer: RowInt, Float: RowFloat, Boolean: RowBool}[g.Type]})
+	}
+	return columns
 }
 
 // foldMembers returns the members that a source may have, given those that it has without a fold.

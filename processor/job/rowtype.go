@@ -44,6 +44,9 @@ func (j *Job) KeyColumns() []RowColumn {
 
 // ValueColumns describes Row.Values.
 func (j *Job) ValueColumns() []RowColumn {
+	if j.Fold != nil {
+		return j.Fold.columnsOfRows()
+	}
 	var columns []RowColumn
 	for _, a := range j.Aggregates {
 		columns = append(columns, RowColumn{a.Name, a.rowType()})

@@ -219,12 +219,13 @@ func readFolded(r *processorv1.FoldResponse, gives []sheet.Field, parts []fold.P
 func refusalsOf(k *processorv1.FoldedKey, p *fold.Part) (list []fold.Refusal, err error) {
 	cut := func(s string, n int) string { return strings.ToValidUTF8(s[:min(len(s), n)], "") }
 	for _, x := range k.GetRefusals() {
-		r := fold.Refusal{Timer: cut(x.GetTimer(), fold.MaxName), Reason: cut(x.GetReason(), maxReason)}
+		r := fold.Refusal{Time: x.GetAt(), Timer: cut(x.GetTimer(), fold.MaxName), Reason: cut(x.GetReason(), maxReason)}
 		if r.Timer == "" {
 			if int(x.GetEvent()) >= min(int(k.GetEvents()), len(p.Events)) {
 				return nil, fmt.Errorf("event %d is refused, and was not taken", x.GetEvent())
 			}
 			r.Event = &p.Events[x.GetEvent()]
+			r.Time = r.Event.Place
 		}
 		list = append(list, r)
 	}

@@ -26,7 +26,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		refused: counter("watershed_fold_refused_total", "Events and timers for which the fold raised an error."),
 		rows:    counter("watershed_fold_sent_rows_total", "Rows of the fold that a sink has taken, once for each outlet."),
 		waiting: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_fold_waiting_shards",
-			Help: "Shards that this node leads and whose fold or rows wait; job show says why."}, job),
+			Help: "Shards that this node leads and whose fold or rows wait; job show says why.", ConstLabels: prometheus.Labels{"reason": "fold"}}, job),
 	}
 	if r != nil {
 		r.MustRegister(m.events, m.refused, m.rows, m.waiting)

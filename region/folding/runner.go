@@ -59,8 +59,8 @@ func (f *Folding) start(ctx context.Context, g *shard.Generation, epoch ownershi
 	r.mu.sent, r.mu.waits, r.mu.complained = map[string]foldlog.Position{}, map[string]string{}, map[string]time.Time{}
 	f.c.Metrics.begin(g.Job.Name)
 	ctx, r.cancel = context.WithCancel(ctx)
-	for _, name := range g.Job.Emit.Outlets() {
-		s := &sender{runner: r, name: name, wake: make(chan struct{}, 1), ended: make(chan struct{})}
+	for _, name := range g.Job.FoldOutlets() {
+		s := r.sender(name)
 		r.senders = append(r.senders, s)
 		r.tasks.Go(func() { s.run(ctx) })
 	}
@@ -195,7 +195,7 @@ func (r *runner) record(ctx context.Context) (more bool, err error) {
 	var op *owned.Op
 	sent := r.sent()
 	err = r.viewing(held, func(v *foldlog.View) (err error) {
-		op, more, err = v.Record(r.job.Emit.Outlets(), sent)
+		op, more, err = v.Record(r.job.FoldOutlets(), sent)
 		return err
 	})
 	if err == nil && op != nil {

@@ -30,6 +30,7 @@ const (
 type sender struct {
 	*runner
 	name  string
+	spec  emit.Spec
 	wake  chan struct{} // holds one when a step is confirmed
 	ended chan struct{}
 
@@ -37,6 +38,17 @@ type sender struct {
 	at     foldlog.Position   // of the sink
 	unsure error              // why the sink may be further than at; nil where it is not
 	looked ownership.Position // the owned log has no rows up to here that are not sent
+}
+
+func (r *runner) sender(name string) *sender {
+	cfg := r.c.Replica.Config()
+	s := &sender{runner: r, name: name, wake: make(chan struct{}, 1), ended: make(chan struct{}), spec: emit.Spec{Region: string(cfg.Self), Job: r.job,
+		Generation: r.id, Shard: uint32(cfg.Shard), Epoch: uint64(r.epoch), Sinks: r.job.Emit.SinksOf(name)}}
+	if name == job.RefusalsOutlet { // a second outlet to Kafka needs an ID of its own
+		s.spec.Job, s.spec.Tag = r.job.Refusals(), "-refusals"
+		s.spec.Sinks = s.spec.Job.Emit.Sinks
+	}
+	return s
 }
 
 var errNotAsked = errors.New("the sink has not said yet which rows it has")
@@ -116,6 +128,9 @@ func (s *sender) turn(ctx context.Context) (pause time.Duration, err error) {
 	switch {
 	case err != nil:
 		return 0, err
+	case len(rows) == 0 && end != s.at: // the chunks are for other outlets
+		s.reach(end)
+		return 0, nil
 	case len(rows) == 0:
 		s.looked = confirmed
 		return pollEvery, nil
@@ -129,7 +144,9 @@ func (s *sender) turn(ctx context.Context) (pause time.Duration, err error) {
 	}
 	full := end.Bytes-s.at.Bytes >= commitBytes
 	s.reach(end)
-	s.c.Metrics.rows.WithLabelValues(s.job.Name).Add(float64(len(rows)))
+	if s.name != job.RefusalsOutlet {
+		s.c.Metrics.rows.WithLabelValues(s.job.Name).Add(float64(len(rows)))
+	}
 	if p, ok := s.outlet.(emit.Paced); ok && !full {
 		return p.Gather(), nil
 	}
@@ -146,7 +163,10 @@ func (s *sender) next(confirmed ownership.Position) (rows []job.Row, end foldlog
 				return s.unsure
 			}
 			for i := range c.Rows {
-				row, err := c.Rows[i].Open(s.job)
+				if c.Rows[i].Refusal != (s.name == job.RefusalsOutlet) {
+					continue
+				}
+				row, err := c.Rows[i].Open(s.spec.Job)
 				if err != nil {
 					return err
 				}
@@ -171,9 +191,7 @@ func (s *sender) commit(ctx context.Context, rows []job.Row, cursor string) erro
 // open takes the right to write from everyone else, and then finds out which rows the sink has.
 func (s *sender) open(ctx context.Context) error {
 	s.close()
-	cfg := s.c.Replica.Config()
-	outlet, err := s.c.Sinks.Open(ctx, emit.Spec{Region: string(cfg.Self), Job: s.job, Generation: s.id, Shard: uint32(cfg.Shard),
-		Epoch: uint64(s.epoch), Sinks: s.job.Emit.SinksOf(s.name)})
+	outlet, err := s.c.Sinks.Open(ctx, s.spec)
 	if newer := new(emit.EpochError); errors.As(err, &newer) {
 		return errors.Join(err, s.owner.Raise(ctx, ownership.Epoch(newer.Epoch)))
 	}

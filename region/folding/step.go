@@ -121,7 +121,7 @@ func (s *stepper) plan(snap *shard.Snapshot, v *foldlog.View) (*fold.Step, error
 	if err != nil {
 		return nil, err
 	}
-	if waiting := v.Written.Bytes - sent.Least(s.job.Emit.Outlets()).Bytes; waiting > maxWaiting {
+	if waiting := v.Written.Bytes - sent.Least(s.job.FoldOutlets()).Bytes; waiting > maxWaiting {
 		return nil, fmt.Errorf("%w, %d MiB of its rows wait for the sinks", errSoon, waiting>>20)
 	}
 	step := &fold.Step{From: v.Done, First: v.Next, MaxBytes: 2 * stepBytes}

@@ -68,6 +68,9 @@ func (b *Batch) Entries(j *job.Job) []*owned.Op {
 		if p.size >= entryBytes {
 			p.end(b.to, w.Key)
 		}
+		if p.add(w.Rows); j.SideOutputs.Invalid != "" {
+			p.add(w.RefusalRows())
+		}
 		p.key(w, b.before[i], b.to.End, j.Fold.ForgetAfter)
 	}
 	p.end(b.to, b.next)
@@ -90,14 +93,21 @@ func (p *piece) set(key, value []byte) {
 	p.sets, p.size = append(p.sets, owned.Set{Key: key, Value: value}), p.size+len(key)+len(value)+8
 }
 
-// key adds what became of a key in a step.
-func (p *piece) key(w *fold.Work, was before, end, forgetAfter int64) {
-	for _, row := range w.Rows {
+// add adds rows of the key that comes next.
+func (p *piece) add(rows []fold.Row) {
+	for _, row := range rows {
 		if p.rows >= entryBytes {
 			p.entry(&p.whole, []owned.Set{p.seal()})
 		}
 		p.chunk.Rows, p.rows = append(p.chunk.Rows, row), p.rows+row.Size()
+		if !row.Refusal {
+			p.chunk.End.Rows++
+		}
 	}
+}
+
+// key adds what became of a key in a step.
+func (p *piece) key(w *fold.Work, was before, end, forgetAfter int64) {
 	p.head.Events, p.head.Refused = p.head.Events+uint64(was.events), p.head.Refused+uint64(len(w.Refusals))
 	if n := len(w.Refusals); n > 0 {
 		text := w.Refusals[n-1].String()
@@ -129,7 +139,7 @@ func (p *piece) key(w *fold.Work, was before, end, forgetAfter int64) {
 // seal ends the chunk, and begins the next one.
 func (p *piece) seal() owned.Set {
 	at := p.chunk.End
-	p.chunk.End = Position{at.Chunks + 1, at.Rows + uint64(len(p.chunk.Rows)), at.Bytes + uint64(p.rows)}
+	p.chunk.End = Position{at.Chunks + 1, at.Rows, at.Bytes + uint64(p.rows)}
 	s := owned.Set{Key: chunkKey(at.Chunks), Value: p.chunk.encode()}
 	if p.chunk.Rows, p.rows = nil, 0; mutant.On("fold-rows-before-their-keys") {
 		p.whole.Written = p.chunk.End

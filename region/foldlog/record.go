@@ -63,7 +63,7 @@ func dueKey(at int64, key []byte) []byte {
 
 func dueTime(key []byte) int64 { return int64(binary.BigEndian.Uint64(key)&(1<<56-1)) - timeBias }
 
-// Position is a place in the sequence of a fold's rows on one shard: what lies before it.
+// Position is a place in the sequence of a fold's rows on one shard: what lies before it. Rows does not count those that tell of refusals.
 type Position struct{ Chunks, Rows, Bytes uint64 }
 
 func (p Position) append(b []byte) []byte { return appendNumbers(b, p.Chunks, p.Rows, p.Bytes) }

@@ -133,7 +133,11 @@ func (s *step[State, Record, Row]) key(asked *processorv1.FoldKey, first int) (*
 			return nil, machineError{err}
 		}
 		if err != nil {
-			done.Refusals = append(done.Refusals, &processorv1.FoldRefusal{Event: max(done.Events, 1) - 1, Timer: name, Reason: short(err.Error())})
+			refusal := &processorv1.FoldRefusal{Timer: name, At: due, Reason: short(err.Error())}
+			if name == "" {
+				refusal.Event, refusal.At = done.Events-1, 0
+			}
+			done.Refusals = append(done.Refusals, refusal)
 			s.size += maxReason + maxName
 		}
 		s.enough = s.size > enoughBytes || time.Now().After(s.until)

@@ -69,14 +69,16 @@ class FoldKey(_message.Message):
     def __init__(self, key: _Optional[str] = ..., state: _Optional[bytes] = ..., timers: _Optional[_Iterable[_Union[Timer, _Mapping]]] = ..., events: _Optional[int] = ..., end: _Optional[int] = ...) -> None: ...
 
 class FoldRefusal(_message.Message):
-    __slots__ = ["event", "reason", "timer"]
+    __slots__ = ["at", "event", "reason", "timer"]
+    AT_FIELD_NUMBER: _ClassVar[int]
     EVENT_FIELD_NUMBER: _ClassVar[int]
     REASON_FIELD_NUMBER: _ClassVar[int]
     TIMER_FIELD_NUMBER: _ClassVar[int]
+    at: int
     event: int
     reason: str
     timer: str
-    def __init__(self, event: _Optional[int] = ..., timer: _Optional[str] = ..., reason: _Optional[str] = ...) -> None: ...
+    def __init__(self, event: _Optional[int] = ..., timer: _Optional[str] = ..., reason: _Optional[str] = ..., at: _Optional[int] = ...) -> None: ...
 
 class FoldRequest(_message.Message):
     __slots__ = ["function", "keys", "places", "takes", "times", "version"]

@@ -62,7 +62,7 @@ class Step:
                 name = min(name for name, when in held.timers.items() if when == due)
                 del held.timers[name]
                 if reason := self.call(held, Event(held.key, due, None, name), due):
-                    refusals.append(FoldRefusal(timer=name, reason=short(reason)))
+                    refusals.append(FoldRefusal(timer=name, at=due, reason=short(reason)))
             elif taken < asked.events:
                 own = self.times[at]
                 event = Event(held.key, own, self.fold.record(*self.records[at]), None, own < upto)

@@ -234,6 +234,7 @@ export namespace watershed {
                 event?: (number|null);
                 timer?: (string|null);
                 reason?: (string|null);
+                at?: (number|Long|null);
             }
 
             class FoldRefusal implements IFoldRefusal {
@@ -241,6 +242,7 @@ export namespace watershed {
                 public event: number;
                 public timer: string;
                 public reason: string;
+                public at: (number|Long);
                 public static encode(message: watershed.processor.v1.IFoldRefusal, writer?: $protobuf.Writer): $protobuf.Writer;
                 public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.FoldRefusal;
             }

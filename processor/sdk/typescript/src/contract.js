@@ -1305,6 +1305,8 @@ export const watershed = $root.watershed = (() => {
 
                 FoldRefusal.prototype.reason = "";
 
+                FoldRefusal.prototype.at = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+
                 FoldRefusal.encode = function encode(message, writer, q) {
                     if (!writer)
                         writer = $Writer.create();
@@ -1318,6 +1320,8 @@ export const watershed = $root.watershed = (() => {
                         writer.uint32(/* id 2, wireType 2 =*/18).string(message.timer);
                     if (message.reason != null && Object.hasOwnProperty.call(message, "reason"))
                         writer.uint32(/* id 3, wireType 2 =*/26).string(message.reason);
+                    if (message.at != null && Object.hasOwnProperty.call(message, "at"))
+                        writer.uint32(/* id 4, wireType 0 =*/32).int64(message.at);
                     return writer;
                 };
 
@@ -1354,6 +1358,10 @@ export const watershed = $root.watershed = (() => {
                             }
                         case 3: {
                                 message.reason = reader.string();
+                                break;
+                            }
+                        case 4: {
+                                message.at = reader.int64();
                                 break;
                             }
                         default:

@@ -88,7 +88,8 @@ class Step {
       } catch (error) {
         if (ofMachine(error)) throw new Broken("", { cause: error });
         for (const column of this.given) column.length = this.rowTimes.length;
-        refusals.push({ event: timer === null ? taken - 1 : 0, timer, reason: short(String(error)) });
+        const reason = short(String(error));
+        refusals.push(timer === null ? { event: taken - 1, reason } : { timer, at: due, reason });
         this.size += 200 + maxName;
       }
       this.enough = this.size > enoughBytes || performance.now() > this.until;

@@ -961,6 +961,7 @@ type FoldRefusal struct {
 	Event         uint32                 `protobuf:"varint,1,opt,name=event,proto3" json:"event,omitempty"` // among the key's, where timer is empty
 	Timer         string                 `protobuf:"bytes,2,opt,name=timer,proto3" json:"timer,omitempty"`
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"` // the first 200 bytes are kept
+	At            int64                  `protobuf:"varint,4,opt,name=at,proto3" json:"at,omitempty"`        // of the timer
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1014,6 +1015,13 @@ func (x *FoldRefusal) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *FoldRefusal) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
 }
 
 var File_watershed_processor_v1_processor_proto protoreflect.FileDescriptor
@@ -1084,11 +1092,12 @@ const file_watershed_processor_v1_processor_proto_rawDesc = "" +
 	"\x06timers\x18\x02 \x03(\v2\x1d.watershed.processor.v1.TimerR\x06timers\x12\x16\n" +
 	"\x06events\x18\x03 \x01(\rR\x06events\x12\x12\n" +
 	"\x04rows\x18\x04 \x01(\rR\x04rows\x12?\n" +
-	"\brefusals\x18\x05 \x03(\v2#.watershed.processor.v1.FoldRefusalR\brefusals\"Q\n" +
+	"\brefusals\x18\x05 \x03(\v2#.watershed.processor.v1.FoldRefusalR\brefusals\"a\n" +
 	"\vFoldRefusal\x12\x14\n" +
 	"\x05event\x18\x01 \x01(\rR\x05event\x12\x14\n" +
 	"\x05timer\x18\x02 \x01(\tR\x05timer\x12\x16\n" +
-	"\x06reason\x18\x03 \x01(\tR\x06reason*h\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x0e\n" +
+	"\x02at\x18\x04 \x01(\x03R\x02at*h\n" +
 	"\x04Type\x12\x14\n" +
 	"\x10TYPE_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tTYPE_TEXT\x10\x01\x12\f\n" +
