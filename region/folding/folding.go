@@ -125,21 +125,22 @@ func (f *Folding) await(ctx context.Context, changed <-chan struct{}) *hold {
 	}
 }
 
-// follow keeps one runner for each fold while the region owns the shard. Another epoch or another file of the job gets a new one.
+// follow keeps one runner for each fold. Another epoch or another file of the job gets a new one.
 func (f *Folding) follow(ctx context.Context, running map[crdt.GenerationID]*runner) {
 	st := f.c.Replica.State()
+	epoch := st.Epoch()
+	if !st.Owns() {
+		epoch = 0
+	}
 	for id, r := range running {
-		if g := st.Generation(id); g == nil || g.Job != r.job || !st.Owns() || st.Epoch() != r.epoch {
+		if g := st.Generation(id); g == nil || g.Job != r.job || epoch != r.epoch {
 			r.stop()
 			delete(running, id)
 		}
 	}
-	if !st.Owns() {
-		return
-	}
 	for _, g := range st.Generations() {
 		if g.Job.Fold != nil && running[g.ID] == nil {
-			running[g.ID] = f.start(ctx, g, st.Epoch())
+			running[g.ID] = f.start(ctx, g, epoch)
 		}
 	}
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/owned"
+	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/region/ownedlog"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -181,6 +183,25 @@ func TestAnEntryOfAnEarlierHeadChangesNothing(t *testing.T) {
 	r.check(err)
 	if h, _ := r.head(); h.Done.End != 2000 {
 		t.Errorf("the fold is back at %d", h.Done.End)
+	}
+}
+
+func TestARegionThatLostTheShardEndsItsTransaction(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	left := &outlet{}
+	s := &sink{writer: left}
+	r.must(&ownedlog.Change{Revision: r.State().Ownership().Revision, Command: ownership.Command{Kind: ownership.Promise, Epoch: ownership.EpochOf(2, 2)}})
+	r.pass(1000)
+	r.pass(2000)
+	_, stop := r.lead(s)
+	r.await("the outlet to be taken from the lost leader", func() bool {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		return s.writer != left
+	})
+	if stop(); r.function.events.Load() > 0 {
+		t.Error("a region folds that does not own the shard")
 	}
 }
 

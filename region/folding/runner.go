@@ -32,7 +32,7 @@ const (
 	complainEvery = time.Minute
 )
 
-// runner has the tasks of one generation under one epoch.
+// runner has the tasks of one generation under one epoch; with 0, in a region that does not own the shard.
 type runner struct {
 	*Folding
 	id     crdt.GenerationID
@@ -59,16 +59,36 @@ func (f *Folding) start(ctx context.Context, g *shard.Generation, epoch ownershi
 	r.mu.sent, r.mu.waits, r.mu.complained = map[string]foldlog.Position{}, map[string]string{}, map[string]time.Time{}
 	f.c.Metrics.begin(g.Job.Name)
 	ctx, r.cancel = context.WithCancel(ctx)
+	working, quiet := context.WithCancel(ctx)
+	if r.quiet = quiet; epoch == 0 {
+		r.tasks.Go(func() { r.abort(working) })
+		return r
+	}
 	for _, name := range g.Job.FoldOutlets() {
 		s := r.sender(name)
 		r.senders = append(r.senders, s)
 		r.tasks.Go(func() { s.run(ctx) })
 	}
-	working, quiet := context.WithCancel(ctx)
-	r.quiet = quiet
 	r.tasks.Go(func() { (&stepper{runner: r}).run(working) })
 	r.tasks.Go(func() { r.records(working) })
 	return r
+}
+
+// abort ends the transactions that a leader may have left open when the region lost the shard. Consumers would wait until they time out.
+func (r *runner) abort(ctx context.Context) {
+	for _, name := range r.job.FoldOutlets() {
+		spec := r.sender(name).spec
+		for pause := firstPause; spec.Sinks[0].Kind() == job.KafkaKind; pause = min(2*pause, maxPause) {
+			outlet, err := r.c.Sinks.Open(ctx, spec)
+			if err == nil {
+				outlet.Close()
+				break
+			}
+			if !clock.Sleep(ctx, pause) {
+				return
+			}
+		}
+	}
 }
 
 // stop ends the tasks at once.
