@@ -22,6 +22,7 @@ type openJSON struct {
 	Watermark *string    `json:"watermark"` // windows that end later are open
 	Idle      int        `json:"idle"`      // number of sources that time does not wait for
 	WaitsFor  []heldJSON `json:"waits_for"`
+	folds     bool       // the job has a fold, and no windows
 }
 
 // heldJSON is a source that holds back a job's time.
@@ -98,7 +99,12 @@ const maxHeld = 5
 // lines are the text output.
 func (o openJSON) lines() []string {
 	first := "no window has closed yet"
-	if o.Watermark != nil {
+	switch {
+	case o.folds && o.Watermark != nil:
+		first = fmt.Sprintf("events from %s on can't be folded yet", *o.Watermark)
+	case o.folds:
+		first = "no event can be folded yet"
+	case o.Watermark != nil:
 		first = fmt.Sprintf("windows that end after %s are open", *o.Watermark)
 	}
 	switch {
@@ -214,6 +220,7 @@ func newExplain() *cobra.Command {
 			return fmt.Errorf("explain %s: %w", args[0], err)
 		}
 		open := newOpen(answer.GetJob(), output.NewReflects(answer.GetShards()))
+		open.folds = newFoldJSON(answer.GetShards()) != nil
 		open.ask(ctx, c)
 		if f != output.Table {
 			return output.Object(cmd.OutOrStdout(), f, open)

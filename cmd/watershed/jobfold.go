@@ -5,7 +5,6 @@ import (
 	"io"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
 	"github.com/watershed-db/watershed/crdt"
@@ -53,9 +52,6 @@ func (f *foldJSON) warnings() []string {
 	}
 	return []string{fmt.Sprintf("events and timers for which the fold raised an error: %d, such as %s", f.Refused, f.LastRefusal)}
 }
-
-// foldLine says of a fold what a line says of the windows that are open.
-var foldLine = strings.NewReplacer("no window has closed yet", "no event can be folded yet", "windows that end after", "events from", " are open", " on can't be folded yet").Replace
 
 // foldTable prints the shards of a job with a fold.
 func foldTable(w io.Writer, states []*watershedv1.ShardState) error {

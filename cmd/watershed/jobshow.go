@@ -266,11 +266,8 @@ func shownTables(cmd *cobra.Command, j shownJSON, open openJSON, states []*water
 	if _, err := fmt.Fprintf(w, "\n%s\n\n", j.balance()); err != nil {
 		return fmt.Errorf("print: %w", err)
 	}
-	lines := open.lines()
-	if j.Fold != nil {
-		lines[0] = foldLine(lines[0])
-	}
-	if err := printLines(cmd, lines); err != nil {
+	open.folds = j.Fold != nil
+	if err := printLines(cmd, open.lines()); err != nil {
 		return err
 	}
 	if _, err := fmt.Fprintln(w); err != nil {

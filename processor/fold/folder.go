@@ -35,6 +35,8 @@ type Folder struct {
 	Functions Functions
 	// MaxBytes bounds the rows that one Fold gathers; 0 for no bound.
 	MaxBytes int
+	// Unanswered, if set, is told of each call without an answer. Finding its cause can take many deadlines.
+	Unanswered func(error)
 }
 
 // Fold brings keys up to a time: it folds their events, whose places lie before end, fires their timers before end, and forgets those
@@ -61,6 +63,9 @@ func (f *Folder) Fold(ctx context.Context, work []*Work, end int64) error {
 		replies, err := f.Functions.Fold(ctx, f.Job, parts)
 		if err == nil {
 			err = checkReplies(parts, replies)
+		}
+		if f.Unanswered != nil && errors.Is(err, ErrNoAnswer) {
+			f.Unanswered(fmt.Errorf("%s is asked again: %w", f.Job.Fold.Call(), err))
 		}
 		switch {
 		case err == nil:

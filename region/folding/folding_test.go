@@ -205,6 +205,20 @@ func TestARegionThatLostTheShardEndsItsTransaction(t *testing.T) {
 	}
 }
 
+func TestAnEventWithoutAnAnswerHoldsTheFoldAndIsNamed(t *testing.T) {
+	t.Parallel()
+	r, s := newRig(t), &sink{}
+	r.function.broken.Store(true)
+	r.bring("a", append(some(0, 20, 3, 0), event{"k1", 500, 1})...)
+	r.pass(1000)
+	r.lead(s)
+	r.await("the event to be named", func() bool { return strings.Contains(r.why.Load().(string), "the event at a/events/0 offset 20") })
+	r.function.broken.Store(false)
+	if r.expect(1000, s); r.why.Load() != "" {
+		t.Errorf("the fold still says %q", r.why.Load())
+	}
+}
+
 func TestTheHorizonWaitsForTheFold(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)

@@ -42,7 +42,10 @@ emit: {sinks: [{kafka: {topic: out}}], unreachable: {partial: 1ms}}
 
 // chain is a fold that never answers the same twice: each row has a number that it draws, and the one of the key's row before. So the rows
 // in a sink show whether they are of one history. Every second event of a key sets a timer, and its pad is how large its row and state are.
-type chain struct{ events atomic.Int64 }
+type chain struct {
+	events atomic.Int64
+	broken atomic.Bool // it has no answer for an event with the pad 1
+}
 
 func (c *chain) Fold(_ context.Context, j *job.Job, parts []fold.Part) (replies []fold.Reply, _ error) {
 	pad := make([]crdt.Value, 1)
@@ -66,6 +69,9 @@ func (c *chain) Fold(_ context.Context, j *job.Job, parts []fold.Part) (replies 
 			fire(e.Place)
 			if err := j.Fold.Values(&e, pad); err != nil {
 				return nil, err
+			}
+			if c.broken.Load() && pad[0].Int() == 1 {
+				return nil, fold.ErrNoAnswer
 			}
 			n, size = n+1, int(pad[0].Int())
 			if give("event", e.Place); n%2 == 0 {

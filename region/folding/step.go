@@ -240,7 +240,7 @@ func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, 
 	if err != nil {
 		return nil, err
 	}
-	folder := &fold.Folder{Job: s.job, Functions: s.c.Functions, MaxBytes: maxWaiting}
+	folder := &fold.Folder{Job: s.job, Functions: s.c.Functions, MaxBytes: maxWaiting, Unanswered: func(err error) { s.note(stepping, err) }}
 	for pause := time.Duration(0); ; {
 		if err = folder.Fold(ctx, batch.Work, step.To.End); err == nil {
 			s.note(stepping, nil)
@@ -249,6 +249,7 @@ func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, 
 		if ctx.Err() != nil {
 			return nil, err
 		}
+		folder.Unanswered = nil // err says more
 		if pause = s.failed(stepping, err, pause); !clock.Sleep(ctx, pause) {
 			return nil, errors.Join(err, ctx.Err())
 		}
