@@ -287,7 +287,7 @@ func FuzzProtobuf(f *testing.F) {
 		m := dynamicpb.NewMessage(descriptor)
 		got := told(d, row, append([]byte{}, record...))
 		// The library keeps a field of the wrong type as an unknown one.
-		if proto.Unmarshal(record, m) != nil || strings.Contains(got, "is not of its type") {
+		if !libraryReads(record, m) || strings.Contains(got, "is not of its type") {
 			return
 		}
 		var want []string
@@ -298,6 +298,12 @@ func FuzzProtobuf(f *testing.F) {
 			t.Fatalf("%q: got %s, want %s", record, got, want)
 		}
 	})
+}
+
+// libraryReads reports whether the library takes a record. It panics at a map entry whose key comes again with another type.
+func libraryReads(record []byte, m proto.Message) bool {
+	defer func() { _ = recover() }()
+	return proto.Unmarshal(record, m) == nil
 }
 
 func reflected(m protoreflect.Message, path []string) string {
