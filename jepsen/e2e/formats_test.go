@@ -61,6 +61,7 @@ func TestFormatsPage(t *testing.T) {
 		}
 		flags := strings.Fields(strings.NewReplacer("examples/", "../../examples/", "$REGISTRY", registry).Replace(line))[4:]
 		d = startDev(t, filepath.Join(page.dir, "try"), append(flags, "--regions", east, "--nodes", "1", "--shards", "1", "--partitions", "1")...)
+		page.env = append(page.env, "WATERSHED_ENDPOINT="+d.Regions[east].GRPC[0])
 		return true
 	})
 	const swiss = `"key":{"country":"CH"},"orders":2,"revenue":43.5,"coupons":1`
