@@ -161,9 +161,9 @@ func newPipeShow() *cobra.Command {
 			return output.Object(cmd.OutOrStdout(), f, p)
 		}
 		warn(cmd, p.Pipe, p.Warnings)
-		if err := printLines(cmd, []string{fmt.Sprintf("pipe %s writes from %s to %s, through %s version %d", p.Pipe, p.From, p.To, p.Function,
-			p.Version), ""}); err != nil {
-			return err
+		if _, err := fmt.Fprintf(cmd.OutOrStdout(), "pipe %s writes from %s to %s, through %s version %d\n\n", output.Printable(p.Pipe), p.From, p.To,
+			p.Function, p.Version); err != nil {
+			return fmt.Errorf("print: %w", err)
 		}
 		t := output.NewTable(cmd.OutOrStdout(), "SOURCE", "OFFSET", "BEHIND", "WRITTEN", "FILTERED", "INVALID", "WORKER", "STATE")
 		for _, s := range p.Sources {

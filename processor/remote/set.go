@@ -91,7 +91,7 @@ func (s Set) find(process *job.Process) (*Processor, error) {
 			others = append(others, err.Error())
 			continue
 		}
-		why := "it starts"
+		why := "it is still starting"
 		if down != nil {
 			why = down.Error()
 		}

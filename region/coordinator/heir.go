@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -104,7 +105,7 @@ func orphans(state *shard.State, unfinished []crdt.Source) map[Task]int64 {
 		return at
 	}
 	for _, g := range state.Generations() {
-		if g.Job.Pipe != nil {
+		if g.Job.Pipe != nil && !mutant.On("pipe-has-an-heir") {
 			continue // its cursor lies in its own region: two regions would write two answers to one record
 		}
 		for _, region := range g.Origins() {

@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/shard"
 )
 
 func pipeOf(t *testing.T, id byte, from, to string, partitions int32) livePipe {
@@ -47,5 +48,22 @@ func TestUpstreams(t *testing.T) {
 	}
 	if way := circle(pipeOf(t, 4, "a", "c", 1).job, pipes); way != nil {
 		t.Errorf("a second way to a topic is a circle: %q", way)
+	}
+}
+
+// TestAPipeHasNoHeir: of a lost region's sources only those of jobs are continued.
+func TestAPipeHasNoHeir(t *testing.T) {
+	f, p := newFixture(t, "b"), pipeOf(t, 1, "events", "out", 0)
+	id, source := f.apply(""), crdt.Source{Region: "b", Topic: "events"}
+	f.propose(&shard.Raise{Format: shard.Format})
+	f.propose(&shard.AddGeneration{ID: id, Name: "toy", File: jobFile("")})
+	f.propose(&shard.AddGeneration{ID: p.id, Name: p.job.Name, File: p.job.File, Pinned: p.job.Builtins()})
+	for _, g := range []crdt.GenerationID{id, p.id} {
+		f.propose(&shard.AddSources{Generation: g, Origin: "b", Sources: []crdt.SourcePoint{{Source: source, Point: crdt.FirstPoint(source, 0)}}})
+	}
+	f.propose(&shard.Reach{Unreachable: []crdt.RegionID{"b"}})
+	at := orphans(f.shards.State(0), nil)
+	if _, ofTheJob := at[Task{id, source}]; !ofTheJob || len(at) != 1 {
+		t.Errorf("the orphans are %v", at)
 	}
 }

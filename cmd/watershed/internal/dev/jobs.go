@@ -128,7 +128,8 @@ func (d *Deployment) applyJob(ctx context.Context, f jobFile) error {
 			}
 			return nil
 		}
-		if c := status.Code(err); c != codes.Unavailable && c != codes.DeadlineExceeded {
+		starts := strings.Contains(status.Convert(err).Message(), "it is still starting") // a processor that loads a model; no code says so
+		if c := status.Code(err); c != codes.Unavailable && c != codes.DeadlineExceeded && !starts {
 			return fmt.Errorf("apply %s: %s", f.name, status.Convert(err).Message())
 		}
 		if !clock.Sleep(ctx, retryPause) {
