@@ -202,11 +202,11 @@ func knock(t *testing.T, conn *grpc.ClientConn, method string, send bool) codes.
 	defer cancel()
 	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method, grpc.ForceCodec(noise{}), grpc.WaitForReady(true))
 	if err == nil && send {
-		_ = stream.SendMsg(nil) // the answer tells
+		_ = stream.SendMsg(noise{}) // the answer tells
 		_ = stream.CloseSend()
 	}
 	for err == nil {
-		err = stream.RecvMsg(nil)
+		err = stream.RecvMsg(new(noise))
 	}
 	if errors.Is(err, io.EOF) {
 		return codes.OK
