@@ -63,6 +63,21 @@ func TestNamesThatCannotBeColumns(t *testing.T) {
 	}
 }
 
+func TestWhichSinksTakeAFold(t *testing.T) {
+	for _, c := range [][3]string{
+		{"alert", "{postgres: {target: db, table: t}}", "can't take the rows of a fold"},
+		{"alert", "{files: {target: lake}}", "can't take the rows of a fold"},
+		{"alert", "{webhook: {target: hook}}", "<nil>"},
+		{"epoch", "{webhook: {target: hook}}", `the member "epoch" twice`},
+	} {
+		_, err := Parse("j.yaml", fmt.Appendf(nil, "{name: j, sources: [{topic: in, format: json, time: ts, key: [k], takes: {x: float}}], "+
+			"fold: {call: a.b, version: 1, gives: {%s: text}}, emit: {sinks: [%s]}}", c[0], c[1]))
+		if !strings.Contains(fmt.Sprint(err), c[2]) {
+			t.Errorf("%s: %v, want %s", c[1], err, c[2])
+		}
+	}
+}
+
 // Each kind's page has the fields that are taken, and no others.
 func TestPagesOfSinks(t *testing.T) {
 	for _, kind := range []string{"postgres", "files", "webhook"} {

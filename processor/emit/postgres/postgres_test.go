@@ -130,7 +130,7 @@ func TestBadDays(t *testing.T) {
 	for name, test := range map[string]func(*database){
 		"names and values": namesAndValues, "null keys": nullKeys, "wrong shape": wrongShape, "rows that do not fit": misfits,
 		"errors that are not a row's": holds, "rights and passwords": rights, "TLS": encrypted, "a job applied again": appliedAgain,
-		"all shards at once": allAtOnce,
+		"all shards at once": allAtOnce, "sessions": sessions,
 	} {
 		t.Run(name, func(t *testing.T) { test(empty(t, s)) })
 	}
@@ -278,6 +278,27 @@ func appliedAgain(d *database) {
 	spec.Tag = "-ffff"
 	d.must(d.send(spec, count("x", 1)))
 	d.want("SELECT n, right(generation, 5) FROM out", "1|-ffff")
+}
+
+// sessions has a later owner that does not know which bounds were sent.
+func sessions(d *database) {
+	spec := emittest.Spec(d, counts, out)
+	var err error
+	spec.Job, err = job.Parse("sessions.yaml", []byte(strings.Replace(string(spec.Job.File), "tumbling", "session", 1)))
+	d.must(err)
+	session := func(k string, from, to int, revision uint64, retracted bool) job.Row {
+		row := emittest.Typed(from, revision, crdt.Text(k), crdt.Int(int64(revision)))
+		row.End, row.Hidden = row.Start+int64(to-from)*60_000, retracted
+		return row
+	}
+	const all = "SELECT string_agg(k || to_char(window_start, ' MI-') || to_char(window_end, 'MI'), ', ' ORDER BY k, window_start) FROM out"
+	d.must(d.send(spec, session("x", 0, 1, 1, false), session("x", 2, 3, 1, false), session("x", 4, 5, 1, false), session("x", 6, 8, 5, false),
+		session("y", 0, 1, 1, false), session("y", 2, 3, 1, false), session("y", 4, 6, 1, false)))
+	d.must(d.send(spec, session("x", 0, 1, 3, true), session("x", 2, 3, 3, true), session("x", 0, 3, 3, false), session("x", 6, 9, 4, true)))
+	d.want(all, "x 50-53, x 54-55, x 56-58, y 50-51, y 52-53, y 54-56")
+	spec.Region, spec.Epoch = "b", 2<<16|2
+	d.must(d.send(spec, session("x", 1, 4, 2, false), session("x", 6, 8, 1, false), session("y", 1, 5, 1, true)))
+	d.want(all, "x 51-54, x 54-55, x 56-58, y 50-51, y 54-56")
 }
 
 func allAtOnce(d *database) {

@@ -47,17 +47,26 @@ func (t *table) insert() string {
 
 // remove returns the statement that deletes retracted rows. nulls has an n for each column of the identity that is null in
 // all of them: IS NOT DISTINCT FROM would do for any row, but uses no index.
+//
+// After a takeover the sender does not know which bounds a session had. So a session also removes the lower ones that it
+// overlaps, and a retraction the lower ones within its bounds.
 func (t *table) remove(nulls string) string {
-	columns := append(t.columns[:t.identity:t.identity], column{name: "revision", cast: "bigint"})
-	sql := fmt.Sprintf("DELETE FROM %s AS t USING (%s) AS r WHERE (r.generation <> t.generation OR (r.epoch, r.revision) >= (t.epoch, t.revision))", t, source(columns))
+	columns := append(t.columns[:t.identity:t.identity], column{name: "revision", cast: "bigint"}, column{name: "retracted", cast: "boolean"})
+	var equal []string
 	for i, c := range t.columns[:t.identity] {
 		if nulls[i] == 'n' {
-			sql += fmt.Sprintf(" AND t.%s IS NULL", quote(c.name))
+			equal = append(equal, fmt.Sprintf("t.%s IS NULL", quote(c.name)))
 		} else {
-			sql += fmt.Sprintf(" AND t.%s = r.%[1]s", quote(c.name))
+			equal = append(equal, fmt.Sprintf("t.%s = r.%[1]s", quote(c.name)))
 		}
 	}
-	return sql
+	const ranks = "(r.generation <> t.generation OR (r.epoch, r.revision) %s (t.epoch, t.revision))"
+	which := fmt.Sprintf("%s AND %s AND r.retracted AND "+ranks, equal[0], equal[1], ">=")
+	if t.sessions {
+		which = fmt.Sprintf(`t.window_end > r.window_start AND t.window_start < r.window_end AND CASE WHEN %s AND %s THEN %s
+			ELSE (NOT r.retracted OR t.window_start >= r.window_start AND t.window_end <= r.window_end) AND `+ranks+" END", equal[0], equal[1], which, ">")
+	}
+	return fmt.Sprintf("DELETE FROM %s AS t USING (%s) AS r WHERE %s", t, source(columns), strings.Join(append(equal[2:], which), " AND "))
 }
 
 // arrays gathers the arguments of one statement, column by column.
@@ -144,8 +153,9 @@ func (o *outlet) queue(b *pgx.Batch, rows []*job.Row) {
 	removed := map[string]*arrays{}
 	for _, row := range rows {
 		if !row.Hidden || o.table.appends {
-			added.whole(o.table, o.values, row)
-			continue
+			if added.whole(o.table, o.values, row); !o.table.sessions {
+				continue
+			}
 		}
 		nulls := nullsOf(row)
 		if removed[nulls] == nil {
@@ -153,6 +163,7 @@ func (o *outlet) queue(b *pgx.Batch, rows []*job.Row) {
 		}
 		removed[nulls].identify(o.table, row)
 		removed[nulls].add(text(strconv.FormatUint(row.Revision, 10)))
+		removed[nulls].add(text(strconv.FormatBool(row.Hidden)))
 	}
 	queue := func(sql string, a *arrays) {
 		args := []any{o.spec.Epoch, o.spec.Life()}

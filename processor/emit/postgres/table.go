@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -65,10 +66,11 @@ type table struct {
 	columns      []column
 	identity     int // how many of the first columns tell which row it is
 	appends      bool
+	sessions bool // a row replaces those that it overlaps
 }
 
 func newTable(j *job.Job, sink job.PostgresSink) *table {
-	t := &table{schema: sink.Schema, name: sink.Table, appends: sink.Append}
+	t := &table{schema: sink.Schema, name: sink.Table, appends: sink.Append, sessions: j.Window.Kind == keyspace.Session && !sink.Append}
 	add := func(name string, s shape, unique bool) {
 		t.columns = append(t.columns, column{name: name, shape: s, unique: unique})
 	}
@@ -104,6 +106,9 @@ func (t *table) unique() (names []string) {
 		if c.unique {
 			names = append(names, c.name)
 		}
+	}
+	if t.sessions { // so that it finds a key's latest sessions
+		return append(names[2:], "window_end", "window_start")
 	}
 	return names
 }
