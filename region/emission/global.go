@@ -21,7 +21,7 @@ func (w *writer) global(snap *shard.Snapshot, marks []outbox.Mark, from int64) e
 			return nil
 		case !row.Hidden:
 			return w.add(row)
-		case o.Shown == crdt.MinTime: // nobody has sent anything
+		case o.Shown == crdt.MinTime && !w.exposed: // nobody has sent anything
 			return w.takeBack(row)
 		}
 		return w.retract(row)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -41,9 +42,11 @@ type runner struct {
 	fenced    int           // how often the right to write was taken from a leader that led on
 	fencedAt  time.Time     // the last time
 
-	closed time.Time         // when the last plan was made that closes windows
-	cut    bool              // the last plan had no room for all windows
-	seen   *shard.Generation // as it was when a change last woke the runner
+	closed time.Time // when the last plan was made that closes windows
+	// exposed is the number of a batch that readers may have seen although it does not stand, since the sink keeps no cursor.
+	exposed uint64
+	cut     bool              // the last plan had no room for all windows
+	seen    *shard.Generation // as it was when a change last woke the runner
 }
 
 // sent is the window end up to which the region has sent everything under an epoch, and where the shard stood then. It is void under a
@@ -332,6 +335,9 @@ func (r *runner) begin(ctx context.Context) error {
 	found, err := r.outlet.Cursors(ctx)
 	if err != nil {
 		return err
+	}
+	if g.Outbox.Open != nil && slices.Contains(found, "") && !mutant.On("exposed-row-stays") {
+		r.exposed = g.Outbox.Last
 	}
 	c, begin, err := stand(st, g, found)
 	if errors.Is(err, ErrNewerEpoch) {

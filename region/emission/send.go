@@ -59,6 +59,7 @@ func (r *runner) batch(ctx context.Context) error {
 		}
 		w := &writer{ctx: ctx, outlet: r.outlet, g: g, epoch: r.cursor.Epoch, there: r.there, settled: g.Settled(r.own.end, r.own.at)}
 		defer r.tell(w, snap.Index, time.Now())
+		w.exposed = r.exposed == g.Outbox.Last
 		next := r.cursor
 		next.N, next.Index, next.Bounded = g.Outbox.Last, snap.Index, false
 		last, err := w.send(snap)
@@ -164,11 +165,14 @@ type writer struct {
 	// settled is the window end up to which everything was sent for good under the present epoch, as this leader knows.
 	settled int64
 	there   *there
-	rows    []job.Row
-	keys    []byte       // what rows point into
-	values  []crdt.Value // the same
-	sent    int
-	lost    lost
+	// exposed says that readers may have seen an earlier try of this batch, so that what has gone since must be retracted. Marks
+	// name those rows. blind says that there are more marks than the batch lists: then every hidden row is retracted.
+	exposed, blind bool
+	rows           []job.Row
+	keys           []byte       // what rows point into
+	values         []crdt.Value // the same
+	sent           int
+	lost           lost
 	// writing is the time that the outlet has taken, scanning the time that it took to find the sessions that have ended.
 	writing, scanning time.Duration
 }
@@ -189,7 +193,7 @@ func (w *writer) send(snap *shard.Snapshot) (last *outbox.Mark, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if all { // else the batch covers marks of these windows that are not listed here
+	if w.blind = w.exposed && !all; all { // else the batch covers marks of these windows that are not listed here
 		from = max(from, w.settled)
 	}
 	switch {
@@ -215,7 +219,7 @@ func (w *writer) windows(snap *shard.Snapshot, marks []outbox.Mark, from, full i
 	o := w.g.Outbox
 	if o.Open.To > from {
 		marked := max(o.Full, o.Partial) // above it no marks name rows that `having` no longer passes
-		err := snap.Rows(w.g, job.Span{From: from, To: o.Open.To, Hidden: o.Shown > marked || w.there != nil}, func(row *job.Row) error {
+		err := snap.Rows(w.g, job.Span{From: from, To: o.Open.To, Hidden: o.Shown > marked || w.there != nil || w.blind}, func(row *job.Row) error {
 			switch {
 			case row.Hidden && (row.End <= marked || row.End > o.Shown):
 				return w.takeBack(row)
@@ -232,7 +236,7 @@ func (w *writer) windows(snap *shard.Snapshot, marks []outbox.Mark, from, full i
 	}
 	for _, m := range marks {
 		scanned := m.End > from && m.End <= o.Open.To
-		if scanned && m.End > o.Partial {
+		if scanned && m.End > o.Partial && !w.exposed {
 			continue // the scan has just sent it, and nobody has seen the row before
 		}
 		if err := w.mark(snap, m, scanned, full); err != nil {
@@ -267,9 +271,9 @@ func (w *writer) add(row *job.Row) error { return w.put(*row, false) }
 // retract sends the retraction of a row.
 func (w *writer) retract(row *job.Row) error { return w.put(*row, true) }
 
-// takeBack retracts a hidden row that the sink was found to hold, though the state does not know that it was sent.
+// takeBack retracts a hidden row that the sink was found to hold, or may hold, though the state does not know that it was sent.
 func (w *writer) takeBack(row *job.Row) error {
-	if w.there == nil || !w.there.knows(w.idOf(row)) {
+	if !w.blind && (w.there == nil || !w.there.knows(w.idOf(row))) {
 		return nil
 	}
 	return w.retract(row)

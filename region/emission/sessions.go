@@ -24,7 +24,7 @@ func (w *writer) sessions(snap *shard.Snapshot, marks []outbox.Mark, from, full 
 	o := w.g.Outbox
 	for _, m := range marks {
 		scanned := m.End > from && m.End <= o.Open.To
-		if scanned && m.End > o.Partial {
+		if scanned && m.End > o.Partial && !w.exposed {
 			continue // nobody has seen a row with these bounds
 		}
 		if err := w.session(snap, m, scanned, full); err != nil {

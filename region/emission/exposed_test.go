@@ -1,0 +1,76 @@
+package emission
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// endpoint is a sink without transactions or a cursor: its reader sees each row that is written.
+type endpoint struct {
+	sink
+	spec emit.Spec
+}
+
+func (e *endpoint) Open(_ context.Context, spec emit.Spec) (emit.Outlet, error) {
+	e.spec = spec
+	return e, nil
+}
+
+func (e *endpoint) Cursors(context.Context) ([]string, error) { return []string{""}, nil }
+func (e *endpoint) Commit(context.Context, string) error      { return nil }
+func (e *endpoint) Close()                                    {}
+
+func (e *endpoint) Write(_ context.Context, rows []job.Row) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for i := range rows {
+		e.values = append(e.values, short(e.spec.Job.AppendSent(nil, &rows[i])))
+	}
+	return e.fail
+}
+
+// A window's first batch fails after its reader has seen a row, and `having` hides that row before the next try.
+func TestARowOfAFailedBatchIsRetracted(t *testing.T) {
+	for _, changed := range []int{0, markBatch} { // other rows, whose marks come first
+		m, e := newMachine(t), &endpoint{}
+		e.set(errors.New("down"))
+		for range 3 {
+			m.advance("a", "never seen", 5, 5)
+		}
+		m.advance("a", "x", 5, 15)
+		m.advance("b", "x", 5, 15)
+		run := func(what string, until func() bool) {
+			ctx, cancel := context.WithCancel(t.Context())
+			done := make(chan struct{})
+			go func() {
+				defer close(done)
+				New(Config{Replica: m, Sinks: e}).Run(ctx, nil)
+			}()
+			defer func() { cancel(); <-done }()
+			await(t, what, until)
+		}
+		run("the row is seen", func() bool { return len(e.taken()) > 0 })
+		a := crdt.Advance{Generation: m.id, Origin: "a"}
+		for i := range changed {
+			a.Deltas = append(a.Deltas, m.delta("a", fmt.Sprintf("%06d", i), 5))
+		}
+		a.Deltas = append(a.Deltas, m.delta("a", "x", 5))
+		m.take(a, 15)
+		e.set(nil)
+		run("the window is sent", func() bool { return m.settled(10) })
+		retracted := func(k string) bool {
+			return slices.ContainsFunc(e.taken(), func(row string) bool { return strings.Contains(row, " "+k+" ") && strings.Contains(row, "retracted") })
+		}
+		if !retracted("x") || changed == 0 && retracted("never seen") {
+			t.Errorf("with %d other changes: x is retracted: %v; a row that nobody has seen: %v", changed, retracted("x"), retracted("never seen"))
+		}
+	}
+}
