@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/parquet-go/parquet-go"
 
@@ -39,6 +40,12 @@ func newTable(l *layout) *table { return &table{layout: l, cells: make([][]cell,
 
 func (t *table) add(row *job.Row) (int, error) {
 	before := len(t.text)
+	if n := len(t.ranks); n == cap(t.ranks) { // append alone grows long slices by a quarter, and copies them five times over
+		t.ranks = slices.Grow(t.ranks, max(2*n, 64))
+		for i := range t.cells {
+			t.cells[i] = slices.Grow(t.cells[i], max(2*n, 64))
+		}
+	}
 	for i, c := range t.layout.Columns {
 		v := crdt.Null()
 		if keys := len(row.KeyValues); i < keys {
@@ -65,10 +72,7 @@ func (t *table) convert(to string, v crdt.Value) (c cell, ok bool) {
 	case kind == crdt.KindNull:
 		return cell{}, true
 	case to == "bool":
-		if v.Bool() {
-			c.bits = 1
-		}
-		ok = kind == crdt.KindBool
+		c.bits, ok = uint64(bit(v.Bool())), kind == crdt.KindBool
 	case to == "int":
 		v = v.Canonical() // makes an integer of a whole float
 		c.bits, ok = uint64(v.Int()), v.Kind() == crdt.KindInt
@@ -89,55 +93,108 @@ func (t *table) convert(to string, v crdt.Value) (c cell, ok bool) {
 	return c, ok
 }
 
-// field is a column of the file, and how to get its value in a row.
+// field is a column of the file. fill sets values to those of the rows from one on: a loop for each column, since a call for each
+// value costs more than the library takes to write it.
 type field struct {
-	name  string
-	node  parquet.Node
-	value func(row int) parquet.Value
+	name string
+	node parquet.Node
+	fill func(values []parquet.Value, from int)
+}
+
+// defined marks a value of an optional column as not null.
+func defined(v parquet.Value) parquet.Value { return v.Level(0, 1, 0) }
+
+// repeating returns a fill for a column whose value seldom changes from row to row.
+func repeating(ranks []rank, of func(*rank) int64, value func(int64) parquet.Value) func([]parquet.Value, int) {
+	return func(values []parquet.Value, from int) {
+		last := of(&ranks[from])
+		v := value(last)
+		for i := range values {
+			if n := of(&ranks[from+i]); n != last {
+				last, v = n, value(n)
+			}
+			values[i] = v
+		}
+	}
 }
 
 // fields returns the file's columns in order. Their encodings are those that every reader knows.
 func (t *table) fields() []field {
 	repeats := func(n parquet.Node) parquet.Node { return parquet.Encoded(n, &parquet.RLEDictionary) }
 	bound := func(name string, of func(*rank) int64) field {
-		return field{name, parquet.Optional(repeats(parquet.Timestamp(parquet.Microsecond))), func(i int) parquet.Value {
-			if t.ranks[i].global {
+		return field{name, parquet.Optional(repeats(parquet.Timestamp(parquet.Microsecond))), repeating(t.ranks, of, func(at int64) parquet.Value {
+			if t.ranks[0].global { // then all rows of the file are
 				return parquet.NullValue()
 			}
-			return parquet.Int64Value(of(&t.ranks[i]))
+			return defined(parquet.Int64Value(at))
+		})}
+	}
+	flag := func(name string, of func(*rank) int64) field {
+		return field{name, parquet.Leaf(parquet.BooleanType), repeating(t.ranks, of, func(n int64) parquet.Value { return parquet.BooleanValue(n != 0) })}
+	}
+	constant := func(name string, node parquet.Node, v parquet.Value) field {
+		return field{name, repeats(node), func(values []parquet.Value, _ int) {
+			for i := range values {
+				values[i] = v
+			}
 		}}
 	}
 	fields := []field{bound("window_start", func(r *rank) int64 { return r.start }), bound("window_end", func(r *rank) int64 { return r.end })}
 	for i, c := range t.layout.Columns {
 		fields = append(fields, t.field(c, t.cells[i]))
 	}
-	flag, life := parquet.Leaf(parquet.BooleanType), parquet.ByteArrayValue([]byte(t.layout.spec.Life()))
 	return append(fields,
-		field{"revision", parquet.Int(64), func(i int) parquet.Value { return parquet.Int64Value(int64(t.ranks[i].revision)) }},
-		field{"complete", flag, func(i int) parquet.Value { return parquet.BooleanValue(t.ranks[i].complete) }},
-		field{"retracted", flag, func(i int) parquet.Value { return parquet.BooleanValue(t.ranks[i].retracted) }},
-		field{"epoch", repeats(parquet.Int(64)), func(int) parquet.Value { return parquet.Int64Value(int64(t.layout.spec.Epoch)) }},
-		field{"generation", repeats(parquet.String()), func(int) parquet.Value { return life }})
+		field{"revision", parquet.Int(64), func(values []parquet.Value, from int) {
+			for i := range values {
+				values[i] = parquet.Int64Value(int64(t.ranks[from+i].revision))
+			}
+		}},
+		flag("complete", func(r *rank) int64 { return bit(r.complete) }), flag("retracted", func(r *rank) int64 { return bit(r.retracted) }),
+		constant("epoch", parquet.Int(64), parquet.Int64Value(int64(t.layout.spec.Epoch))),
+		constant("generation", parquet.String(), parquet.ByteArrayValue([]byte(t.layout.spec.Life()))))
+}
+
+func bit(b bool) int64 {
+	if b {
+		return 1
+	}
+	return 0
 }
 
 func (t *table) field(c column, cells []cell) field {
 	node := parquet.String()
-	value := func(c cell) parquet.Value { return parquet.ByteArrayValue(t.text[c.bits : c.bits+uint64(c.size)]) }
 	switch c.Type {
 	case "bool":
-		node, value = parquet.Leaf(parquet.BooleanType), func(c cell) parquet.Value { return parquet.BooleanValue(c.bits != 0) }
+		node = parquet.Leaf(parquet.BooleanType)
 	case "int":
-		node, value = parquet.Int(64), func(c cell) parquet.Value { return parquet.Int64Value(int64(c.bits)) }
+		node = parquet.Int(64)
 	case "float":
-		node, value = parquet.Leaf(parquet.DoubleType), func(c cell) parquet.Value { return parquet.DoubleValue(math.Float64frombits(c.bits)) }
+		node = parquet.Leaf(parquet.DoubleType)
 	case "json":
 		node = parquet.JSON()
 	}
-	return field{c.Name, parquet.Optional(parquet.Encoded(node, &parquet.Plain)), func(i int) parquet.Value {
-		if !cells[i].set {
-			return parquet.NullValue()
+	kind := node.Type().Kind()
+	return field{c.Name, parquet.Optional(parquet.Encoded(node, &parquet.Plain)), func(values []parquet.Value, from int) {
+		cells := cells[from : from+len(values)]
+		for i, c := range cells {
+			switch kind {
+			case parquet.Boolean:
+				values[i] = parquet.BooleanValue(c.bits != 0)
+			case parquet.Int64:
+				values[i] = parquet.Int64Value(int64(c.bits))
+			case parquet.Double:
+				values[i] = parquet.DoubleValue(math.Float64frombits(c.bits))
+			default:
+				values[i] = parquet.ByteArrayValue(t.text[c.bits : c.bits+uint64(c.size)])
+			}
 		}
-		return value(cells[i])
+		for i, c := range cells {
+			if c.set {
+				values[i] = defined(values[i])
+			} else {
+				values[i] = parquet.NullValue()
+			}
+		}
 	}}
 }
 
@@ -162,21 +219,14 @@ func schemaOf(fields []field) *parquet.Schema {
 func (t *table) encode() ([]byte, error) {
 	var out bytes.Buffer
 	fields := t.fields()
-	w := parquet.NewWriter(&out, schemaOf(fields), parquet.Compression(&parquet.Snappy), parquet.DataPageVersion(1))
-	values := make([]parquet.Value, 0, 1024)
-	for at, to := range w.ColumnWriters() {
-		f := fields[at]
-		optional := f.node.Optional()
-		for i := range t.ranks {
-			v, defined := f.value(i), 0
-			if optional && !v.IsNull() {
-				defined = 1
-			}
-			if values = append(values, v.Level(0, defined, at)); len(values) == cap(values) || i == len(t.ranks)-1 {
-				if _, err := to.WriteRowValues(values); err != nil {
-					return nil, fmt.Errorf("encode the column %s: %w", f.name, err)
-				}
-				values = values[:0]
+	w := parquet.NewWriter(&out, schemaOf(fields), parquet.Compression(&parquet.Snappy), parquet.DataPageVersion(1), parquet.WriteBufferSize(0))
+	buffer := make([]parquet.Value, 1024)
+	for i, to := range w.ColumnWriters() {
+		for from := 0; from < len(t.ranks); from += len(buffer) {
+			values := buffer[:min(len(buffer), len(t.ranks)-from)]
+			fields[i].fill(values, from)
+			if _, err := to.WriteRowValues(values); err != nil {
+				return nil, fmt.Errorf("encode the column %s: %w", fields[i].name, err)
 			}
 		}
 	}
