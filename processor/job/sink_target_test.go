@@ -67,6 +67,7 @@ func TestWhichSinksTakeAFold(t *testing.T) {
 	for _, c := range [][3]string{
 		{"alert", "{postgres: {target: db, table: t}}", "can't take the rows of a fold"},
 		{"alert", "{files: {target: lake}}", "can't take the rows of a fold"},
+		{"alert", "{files: {target: lake, format: jsonl}}", "<nil>"},
 		{"alert", "{webhook: {target: hook}}", "<nil>"},
 		{"epoch", "{webhook: {target: hook}}", `the member "epoch" twice`},
 	} {

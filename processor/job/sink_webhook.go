@@ -34,6 +34,11 @@ func (p *parser) webhookSink(n *yaml.Node, what string) Sink {
 	m := p.Fields(n, what, "target", "dead_letters")
 	name, named := p.targetName(n, m, what)
 	s := WebhookSink{Endpoint: name}
+	for _, own := range []string{"epoch", "generation"} {
+		if p.hasValue(own) {
+			p.Fail(n, "other names for values than epoch and generation", "the requests of %s would have the member %q twice", what, own)
+		}
+	}
 	if f := m["dead_letters"]; f.Given() {
 		what += ".dead_letters"
 		dm := p.Fields(f.Value, what, "topic", "attempts")
@@ -53,4 +58,12 @@ func (p *parser) webhookSink(n *yaml.Node, what string) Sink {
 		return nil
 	}
 	return s
+}
+
+// hasValue says whether the job's rows have a value of a name.
+func (p *parser) hasValue(name string) bool {
+	j := p.job
+	return slices.ContainsFunc(j.Aggregates, func(a Aggregate) bool { return a.Name == name }) ||
+		slices.ContainsFunc(j.Derived, func(d Derived) bool { return d.Name == name }) ||
+		j.Fold != nil && slices.ContainsFunc(j.Fold.Gives, func(c Column) bool { return c.Name == name })
 }

@@ -66,7 +66,7 @@ type table struct {
 	columns      []column
 	identity     int // how many of the first columns tell which row it is
 	appends      bool
-	sessions bool // a row replaces those that it overlaps
+	sessions     bool // a row replaces those that it overlaps
 }
 
 func newTable(j *job.Job, sink job.PostgresSink) *table {

@@ -196,6 +196,23 @@ func TestDeadLetters(t *testing.T) {
 	}
 }
 
+// A key may have many rows of a fold at one time. Each has its own idempotency key.
+func TestRowsOfAFold(t *testing.T) {
+	r, s := receive(t), spec(t, "")
+	var err error
+	s.Job, err = job.Parse("fold.yaml", []byte(`{name: test, sources: [{topic: in, format: json, time: ts, key: [k], takes: {x: float}}],
+		fold: {call: a.b, version: 1, gives: {alert: text}}, emit: {sinks: [{webhook: {target: hook}}]}}`))
+	r.want(err, "")
+	row := func(number int64) job.Row {
+		return emittest.Typed(0, 0, crdt.Text("x"), crdt.Int(number), crdt.Text("hot"))
+	}
+	r.want(emittest.Send(t, r.opener(), s, "1", row(0), row(1)), "")
+	if got := r.of("x"); len(got) != 2 || !strings.Contains(got[1].body, `"number":1,"alert":"hot","epoch":65537,`) ||
+		got[0].header.Get("Idempotency-Key") == got[1].header.Get("Idempotency-Key") {
+		t.Errorf("the requests are %v", got)
+	}
+}
+
 func TestRedirectsAreNotFollowed(t *testing.T) {
 	r, elsewhere := receive(t), receive(t)
 	r.refuse("x", 307, "Location", elsewhere.target.URL)
