@@ -106,6 +106,9 @@ func (o Options) validate() error {
 	if o.Data == "" {
 		return fmt.Errorf("%w: the data folder has no name", ErrOptions)
 	}
+	if o.Traces.OneIn != 0 && o.Traces.Endpoint == "" {
+		return fmt.Errorf("%w: --traces-one-in needs --traces URL", ErrOptions)
+	}
 	if err := o.Traces.Validate(); err != nil {
 		return fmt.Errorf("%w: %w", ErrOptions, err)
 	}
