@@ -36,6 +36,10 @@ func TestWindowsOfEveryKindAreSent(t *testing.T) {
 		k.checkBalance(east, aside)
 	}
 	beside(nil)
+	for _, l := range loads { // so that the late records of the next step find sessions that were sent
+		await(t, settleWithin, "the first rows of "+l.job, func() (bool, string) { return len(k.versions()[l.job]) > 0, "there are none" })
+	}
+	k.checkStanding(loads, false)
 	beside(func() { must(t, append([]string{"owner", "flip", "--to", west, "--all"}, k.endpoint(east)...)...) })
 	beside(func() { k.killAll(west); k.restartAll(west) })
 	k.owned(west, east, west)
