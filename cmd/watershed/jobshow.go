@@ -112,7 +112,7 @@ func (j jobJSON) invalid() (warnings []string) {
 	inputs := map[uint32]counts{}
 	for _, s := range j.Sources {
 		c := inputs[s.Input]
-		c.all += s.Events
+		c.all += s.Counted + s.Filtered + s.Late + s.Implausible + s.Invalid
 		c.invalid += s.Invalid
 		inputs[s.Input] = c
 	}
