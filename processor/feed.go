@@ -45,16 +45,17 @@ type fed struct {
 	source crdt.Source
 	layout decode.Layout
 	op     *Operator
-	lanes  []lane // by shard
-	high   int64  // the greatest offset of a `taken`: from there on no lane needs a look
-	scout  *Scout // for ReadAll
+	shards []shardPoints // by shard
+	high   int64         // the greatest offset of a `taken`: from there on no shard needs a look
+	scout  *Scout        // for ReadAll
 	looked Looked
 }
 
-type lane struct{ from, taken crdt.Point }
+// shardPoints are the two points that a feed keeps of a source and a shard.
+type shardPoints struct{ from, taken crdt.Point }
 
 // to returns the point up to which a shard's batch holds the source, which stands at cur.
-func (l *lane) to(cur crdt.Point) crdt.Point {
+func (l *shardPoints) to(cur crdt.Point) crdt.Point {
 	if l.taken.Offset > cur.Offset {
 		return l.taken
 	}
@@ -98,7 +99,7 @@ func (f *Feed) Add(source crdt.Source, layout decode.Layout, points []crdt.Point
 	}
 	s := &fed{source: source, layout: layout}
 	for _, p := range points {
-		s.lanes = append(s.lanes, lane{p, p})
+		s.shards = append(s.shards, shardPoints{p, p})
 	}
 	least, err := f.least(source, points)
 	if err != nil {
@@ -137,9 +138,9 @@ func (f *Feed) least(source crdt.Source, points []crdt.Point) (crdt.Point, error
 // lookUpTo sets s.high.
 func (s *fed) lookUpTo(parked []bool) {
 	s.high = 0
-	for i := range s.lanes {
+	for i := range s.shards {
 		if !parked[i] {
-			s.high = max(s.high, s.lanes[i].taken.Offset)
+			s.high = max(s.high, s.shards[i].taken.Offset)
 		}
 	}
 }
@@ -229,7 +230,7 @@ func (r Reader) fold(offset int64, fold func(*Batch, *Operator)) (expired bool) 
 	if len(f.batches) > 1 {
 		shard = int(keyspace.ShardOf(s.op.slot.Key, len(f.batches)))
 	}
-	if offset < s.lanes[shard].taken.Offset || f.parked[shard] {
+	if offset < s.shards[shard].taken.Offset || f.parked[shard] {
 		return false
 	}
 	b := f.batches[shard]
@@ -257,8 +258,8 @@ func (r Reader) settle(offset int64, l *look) (Decision, error) {
 
 // check compares the points that a step passes over or reaches with the one that it reaches.
 func (s *fed) check(before, after crdt.Point, parked []bool) error {
-	for i := range s.lanes {
-		p := s.lanes[i].taken
+	for i := range s.shards {
+		p := s.shards[i].taken
 		if parked[i] || p.Offset <= before.Offset || p.Offset > after.Offset || p == after {
 			continue
 		}
@@ -301,7 +302,7 @@ func (f *Feed) Moved(shard int) bool {
 		return false
 	}
 	for _, s := range f.sources {
-		if s.lanes[shard].to(s.op.point).Offset > s.lanes[shard].from.Offset {
+		if s.shards[shard].to(s.op.point).Offset > s.shards[shard].from.Offset {
 			return true
 		}
 	}
@@ -315,8 +316,8 @@ func (f *Feed) Unsent(source crdt.Source) bool {
 		return false
 	}
 	s := f.sources[i]
-	for shard := range s.lanes {
-		if l := &s.lanes[shard]; !f.parked[shard] && l.to(s.op.point).Offset > l.from.Offset {
+	for shard := range s.shards {
+		if l := &s.shards[shard]; !f.parked[shard] && l.to(s.op.point).Offset > l.from.Offset {
 			return true
 		}
 	}
@@ -332,7 +333,7 @@ func (f *Feed) Flush(shard int) *crdt.Advance {
 	}
 	a := &crdt.Advance{Generation: f.generation, Origin: f.origin}
 	for _, s := range f.sources {
-		l := &s.lanes[shard]
+		l := &s.shards[shard]
 		to := l.to(s.op.point)
 		if to.Offset == l.from.Offset {
 			continue
@@ -361,13 +362,13 @@ func (f *Feed) Reset(shard int, points crdt.Frontier) (back []Rewind, misfits []
 	for _, s := range f.sources {
 		p, ok := points[s.source]
 		if !ok {
-			p = s.lanes[shard].from
+			p = s.shards[shard].from
 		}
 		cur := s.op.point
-		for i := range s.lanes {
-			s.lanes[i].taken = s.lanes[i].to(cur)
+		for i := range s.shards {
+			s.shards[i].taken = s.shards[i].to(cur)
 		}
-		s.lanes[shard] = lane{p, p}
+		s.shards[shard] = shardPoints{p, p}
 		switch {
 		case p.Offset < cur.Offset:
 			s.op.point = p
@@ -391,7 +392,7 @@ func (f *Feed) Remove(source crdt.Source) ([]Rewind, error) {
 	f.sources = slices.Delete(f.sources, i, i+1)
 	least := make(crdt.Frontier)
 	for shard := range f.batches {
-		moved := s.lanes[shard].to(s.op.point).Offset > s.lanes[shard].from.Offset
+		moved := s.shards[shard].to(s.op.point).Offset > s.shards[shard].from.Offset
 		if f.parked[shard] || !moved || f.batches[shard].Len() == 0 {
 			continue
 		}

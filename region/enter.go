@@ -34,16 +34,16 @@ const (
 	seatWithin = 500 * time.Millisecond
 )
 
-// entry is how a node comes into its region whose replicas hold nothing: none of them takes part in its group before it is known that
+// arrival is how a node whose replicas hold nothing comes into its region: none of them takes part in its group before it is known that
 // nothing was forgotten, or that the group doesn't count on it. placement.Enter decides.
-type entry struct {
+type arrival struct {
 	mu    sync.Mutex
 	heard map[string]placement.Heard // by node, since this one was started; nil where the node has come in
 	held  bool                       // no operator has permitted yet that the region is founded, see found.go
 }
 
 // await has a node come in that holds nothing.
-func (e *entry) await(c config.Config) {
+func (e *arrival) await(c config.Config) {
 	e.heard, e.held = map[string]placement.Heard{}, c.Join == config.JoinAuto && !mutant.On("founds-unasked")
 	for _, x := range c.Nodes {
 		if x.ID != c.Node {
@@ -53,7 +53,7 @@ func (e *entry) await(c config.Config) {
 }
 
 // note takes up what was heard of a node.
-func (e *entry) note(node string, h placement.Heard) {
+func (e *arrival) note(node string, h placement.Heard) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if was, ok := e.heard[node]; ok {
@@ -62,14 +62,14 @@ func (e *entry) note(node string, h placement.Heard) {
 }
 
 // waits says whether the node has yet to come in.
-func (e *entry) waits() bool {
+func (e *arrival) waits() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.heard != nil
 }
 
 // awaits reports whether the node waits for an operator to found the region. With permit it ends that wait.
-func (e *entry) awaits(permit bool) bool {
+func (e *arrival) awaits(permit bool) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.held = e.held && !permit
@@ -77,7 +77,7 @@ func (e *entry) awaits(permit bool) bool {
 }
 
 // decide returns what follows from what was heard, and the nodes that have not answered.
-func (e *entry) decide(held bool) (way placement.Entry, silent []string) {
+func (e *arrival) decide(held bool) (way placement.Entry, silent []string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	var others []placement.Heard
@@ -93,7 +93,7 @@ func (e *entry) decide(held bool) (way placement.Entry, silent []string) {
 	return placement.Enter(others), silent
 }
 
-func (e *entry) end() {
+func (e *arrival) end() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.heard, e.held = nil, false

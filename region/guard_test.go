@@ -224,7 +224,7 @@ func TestEveryMethodAsEveryRole(t *testing.T) {
 		refusal codes.Code
 	}
 	nothing := func(access.Row) bool { return false }
-	from := func(kind access.Standing) func(access.Row) bool {
+	from := func(kind access.Relation) func(access.Row) bool {
 		return func(r access.Row) bool { return r.From&kind != 0 }
 	}
 	guessed := s.token("guessed", secure.Operator)

@@ -118,7 +118,7 @@ type Node struct {
 	founding *placement.Table        // what the region began with; of no use on a node that joined
 	local    *router.Local
 	carrier  *carrier.Carrier
-	entry    entry
+	entry    arrival
 	opened   chan struct{}  // has a value after a replica was opened
 	keeping  sync.WaitGroup // replicas that are begun or deleted
 	expelled chan struct{}  // closed when another node says that this one was removed

@@ -13,7 +13,7 @@ func (n *Node) openProbe() (err error) {
 	c := n.o.Config
 	o := probe.Options{
 		Deployment: c.Deployment, Region: c.Region, Node: c.Node, Listen: n.host.Addr().String(),
-		Peers: n.probed, Groups: n.standings, Room: n.disk.State, Stalled: n.host.Stalled, Campaign: n.campaign,
+		Peers: n.probed, Groups: n.candidacies, Room: n.disk.State, Stalled: n.host.Stalled, Campaign: n.campaign,
 		Lost:   n.lost,
 		Logger: n.o.Logger.Named("probe"), Sign: n.env.Guard.Mode().DialsTLS(),
 	}
@@ -46,8 +46,8 @@ func (n *Node) probed() map[string]string {
 	return peers
 }
 
-// standings tells how the groups on this node stand.
-func (n *Node) standings() []probe.Candidacy {
+// candidacies tells what the groups on this node bring to an election.
+func (n *Node) candidacies() []probe.Candidacy {
 	out := make([]probe.Candidacy, 0, n.local.Shards())
 	for shard := range uint32(n.local.Shards()) {
 		g := n.host.Group(shard)

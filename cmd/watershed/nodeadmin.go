@@ -62,7 +62,7 @@ func (a *nodeAdmin) await(ctx context.Context, cmd *cobra.Command, c *client.Cli
 		if err == nil && state == until && p.GetDone() >= max(plan, p.GetPlan()) {
 			return out, nil
 		}
-		if now := standing(t, out); err == nil && now != said && (state != removed || until == removed) { // if not, the node that answers has yet to hear of it
+		if now := progressOf(t, out); err == nil && now != said && (state != removed || until == removed) { // if not, the node that answers has yet to hear of it
 			said = now
 			tell(now)
 		}
@@ -77,8 +77,8 @@ func (a *nodeAdmin) await(ctx context.Context, cmd *cobra.Command, c *client.Cli
 	}
 }
 
-// standing describes the progress of a node's change, and lists nodes of its region that are down: plans that need them wait.
-func standing(t *watershedv1.TopologyResponse, n *watershedv1.NodeResponse) string {
+// progressOf describes the progress of a node's change, and lists nodes of its region that are down: plans that need them wait.
+func progressOf(t *watershedv1.TopologyResponse, n *watershedv1.NodeResponse) string {
 	p := n.GetPlacement()
 	said := fmt.Sprintf("node %s is %s, plan %d of %d is done", n.GetNode().GetId(), n.GetNode().GetState(), p.GetDone(), p.GetPlan())
 	for _, r := range t.GetRegions() {

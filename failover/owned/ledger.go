@@ -50,7 +50,7 @@ type conflict struct {
 }
 
 func (c conflict) encode() []byte {
-	b := binary.AppendUvarint(appendMark([]byte{Version, c.flags}, c.mark), uint64(c.by))
+	b := binary.AppendUvarint(ownership.AppendMark([]byte{Version, c.flags}, c.mark), uint64(c.by))
 	b = wire.AppendBytes(binary.AppendUvarint(b, uint64(c.aside)), c.reason)
 	return wire.AppendBytes(wire.AppendBytes(b, c.payload), c.before)
 }

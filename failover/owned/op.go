@@ -126,7 +126,7 @@ func (o *Op) Append(b []byte) []byte {
 	b = append(wire.AppendBytes(append(b, o.Table[:]...), o.Key), byte(o.Expect.Kind))
 	switch o.Expect.Kind {
 	case AtVersion:
-		b = appendMark(b, o.Expect.Version)
+		b = ownership.AppendMark(b, o.Expect.Version)
 	case EqualValue:
 		b = wire.AppendBytes(b, o.Expect.Value)
 	}
@@ -246,9 +246,9 @@ func (r Result) Append(b []byte) []byte {
 	if r.Again {
 		f |= flagAgain
 	}
-	b = appendMark(append(b, Version, byte(r.Outcome), f), r.At)
+	b = ownership.AppendMark(append(b, Version, byte(r.Outcome), f), r.At)
 	if r.Stands {
-		b = appendMark(b, r.Version)
+		b = ownership.AppendMark(b, r.Version)
 	}
 	return b
 }

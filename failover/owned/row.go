@@ -122,7 +122,7 @@ func (r Row) encode() []byte {
 	default:
 		b = append(b, Version, 0)
 	}
-	b = appendMark(b, r.Version)
+	b = ownership.AppendMark(b, r.Version)
 	if r.Expires > 0 && !r.deleted {
 		b = binary.AppendUvarint(b, uint64(r.Expires))
 	}

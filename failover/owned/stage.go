@@ -23,7 +23,7 @@ func (s staged) append(b []byte) []byte {
 	if s.copy == 0 {
 		return b
 	}
-	b = append(appendMark(b, s.mark), s.digest[:]...)
+	b = append(ownership.AppendMark(b, s.mark), s.digest[:]...)
 	b = binary.AppendUvarint(b, uint64(s.chunks))
 	whole := byte(0)
 	if s.whole {

@@ -18,7 +18,7 @@ type Set struct {
 func (o *Op) appendStep(b []byte) []byte {
 	b = append(wire.AppendBytes(append(b, o.Table[:]...), o.Key), byte(o.Expect.Kind))
 	if o.Expect.Kind == AtVersion {
-		b = appendMark(b, o.Expect.Version)
+		b = ownership.AppendMark(b, o.Expect.Version)
 	}
 	return wire.AppendList(b, o.Sets, func(s Set, b []byte) []byte { return wire.AppendBytes(wire.AppendBytes(b, s.Key), s.Value) })
 }

@@ -239,7 +239,7 @@ type Turn struct {
 // turn notes the head of the state at a control entry. It is the region's own, and stays where the entry is cut off.
 func (l *Log) turn(at ownership.Mark) {
 	slot := string([]byte{keyTurn, byte(l.local.turns % keptTurns)})
-	l.set(slot, wire.AppendBytes(appendMark([]byte{Version}, at), l.head.encode()))
+	l.set(slot, wire.AppendBytes(ownership.AppendMark([]byte{Version}, at), l.head.encode()))
 	l.local.turns++
 }
 

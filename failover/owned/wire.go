@@ -11,10 +11,6 @@ import (
 // value has one encoding alone.
 const Version = 1
 
-func appendMark(b []byte, m ownership.Mark) []byte {
-	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(m.Epoch)), uint64(m.Position))
-}
-
 func appendNumbers(b []byte, list ...uint64) []byte {
 	for _, n := range list {
 		b = binary.AppendUvarint(b, n)

@@ -32,7 +32,7 @@ func (c Command) Encode() []byte {
 	case Append:
 		b = appendWrite(b, c.Write)
 	case Install:
-		b = appendControls(appendMark(appendNumbers(b, c.Epoch), c.Mark), []Control{c.Control})
+		b = appendControls(AppendMark(appendNumbers(b, c.Epoch), c.Mark), []Control{c.Control})
 	}
 	return b
 }
@@ -75,7 +75,7 @@ const flagOK = 1
 func (m Message) AppendTo(b []byte) []byte {
 	b = append(b, Version, byte(m.Kind), bit(m.OK, flagOK))
 	b = appendNumbers(appendNumbers(b, m.From, m.To), m.Epoch, m.Promised, m.Released)
-	b = appendMark(appendNumbers(b, m.Number), m.Mark)
+	b = AppendMark(appendNumbers(b, m.Number), m.Mark)
 	switch m.Kind {
 	case Entries:
 		b = appendNumbers(appendWrite(b, m.Write), uint64(m.Stamp), m.Led)

@@ -26,7 +26,8 @@ func appendNumbers[T ~uint16 | ~uint64](b []byte, list ...T) []byte {
 	return b
 }
 
-func appendMark(b []byte, m Mark) []byte {
+// AppendMark appends the encoding of a mark.
+func AppendMark(b []byte, m Mark) []byte {
 	return appendNumbers(appendNumbers(b, m.Epoch), m.Position)
 }
 
@@ -54,11 +55,11 @@ func bit(on bool, mask byte) byte {
 }
 
 func appendControls(b []byte, list []Control) []byte {
-	return wire.AppendList(b, list, func(c Control, b []byte) []byte { return appendConfig(appendMark(b, c.Mark), c.Config) })
+	return wire.AppendList(b, list, func(c Control, b []byte) []byte { return appendConfig(AppendMark(b, c.Mark), c.Config) })
 }
 
 func appendWrite(b []byte, w Write) []byte {
-	b = appendControls(appendMark(appendNumbers(b, w.Epoch), w.Prev), w.Control)
+	b = appendControls(AppendMark(appendNumbers(b, w.Epoch), w.Prev), w.Control)
 	return appendNumbers(b, w.Last, w.Confirmed, w.Floor)
 }
 

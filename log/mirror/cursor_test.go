@@ -46,7 +46,7 @@ func TestCursorReadsTheOrigin(t *testing.T) {
 		var records, entries []log.Record
 		next, position, last := int64(0), int64(0), crdt.Hash{}
 		mark := func(to int64) {
-			entries = append(entries, marked(origin, Mark{From: next, Next: to, End: to, Offset: position, Last: last}))
+			entries = append(entries, marked(origin, Progress{From: next, Next: to, End: to, Offset: position, Last: last}))
 			next = to
 		}
 		mark(0)
@@ -89,16 +89,16 @@ func TestCursorStops(t *testing.T) {
 		want    error
 	}{
 		"a hole":                          {log.Position{}, []log.Record{full[0], full[2]}, []int64{4}, log.ErrRecordsGone},
-		"a hole behind a mark":            {log.Position{}, []log.Record{full[0], marked(origin, Mark{From: 6, Next: 7, Offset: 5})}, []int64{4}, log.ErrRecordsGone},
+		"a hole behind a mark":            {log.Position{}, []log.Record{full[0], marked(origin, Progress{From: 6, Next: 7, Offset: 5})}, []int64{4}, log.ErrRecordsGone},
 		"begins above a first point":      {log.Position{Offset: 4}, full[1:], nil, log.ErrRecordsGone},
 		"begins above":                    {log.Position{Offset: 3, Last: crdt.Hash{1}}, full[1:], nil, log.ErrRecordsGone},
 		"another record before":           {log.Position{Offset: 5, Last: hashOf(other)}, full, nil, log.ErrRewritten},
-		"another record before, marked":   {log.Position{Offset: 5, Last: hashOf(other)}, []log.Record{marked(origin, Mark{From: 5, Next: 5, Offset: 5, Last: hashOf(record(4))})}, nil, log.ErrRewritten},
+		"another record before, marked":   {log.Position{Offset: 5, Last: hashOf(other)}, []log.Record{marked(origin, Progress{From: 5, Next: 5, Offset: 5, Last: hashOf(record(4))})}, nil, log.ErrRewritten},
 		"no record before":                {log.Position{Offset: 6, Last: crdt.Hash{1}}, full, nil, log.ErrRewritten},
-		"no record before, marked":        {log.Position{Offset: 6, Last: crdt.Hash{1}}, []log.Record{marked(origin, Mark{From: 5, Next: 6, Offset: 5})}, nil, log.ErrRewritten},
+		"no record before, marked":        {log.Position{Offset: 6, Last: crdt.Hash{1}}, []log.Record{marked(origin, Progress{From: 5, Next: 6, Offset: 5})}, nil, log.ErrRewritten},
 		"record before gone, id unknown":  {log.Position{Offset: 5, Last: crdt.Hash{1}}, full[1:], nil, log.ErrRecordsGone},
 		"record before gone, id known":    {log.Position{Offset: 5, Last: crdt.Hash{1}, TopicID: origin.TopicID}, full[1:], []int64{6, 7}, nil},
-		"copy begins there, id known":     {log.Position{Offset: 5, Last: crdt.Hash{1}, TopicID: origin.TopicID}, []log.Record{marked(origin, Mark{From: 5, Next: 5, Offset: 5}), full[1]}, []int64{6}, nil},
+		"copy begins there, id known":     {log.Position{Offset: 5, Last: crdt.Hash{1}, TopicID: origin.TopicID}, []log.Record{marked(origin, Progress{From: 5, Next: 5, Offset: 5}), full[1]}, []int64{6}, nil},
 		"copy is behind":                  {log.Position{Offset: 9, Last: crdt.Hash{1}}, full, nil, nil},
 		"made again":                      {log.Position{}, []log.Record{full[0], copied(made, 0, record(5))}, []int64{4}, log.ErrTopicReplaced},
 		"not the recorded topic":          {log.Position{TopicID: made.TopicID}, full, nil, log.ErrTopicReplaced},

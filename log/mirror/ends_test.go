@@ -29,7 +29,7 @@ func TestEndsAreAskedForTogether(t *testing.T) {
 	grow := func(p int32, end int64) {
 		o := origin
 		o.Index = p
-		writeTo(t, client, log.Partition{Topic: Topic(o.Region, o.Topic), Index: p}, marked(o, Mark{From: end, Next: end, End: end, Offset: end}))
+		writeTo(t, client, log.Partition{Topic: Topic(o.Region, o.Topic), Index: p}, marked(o, Progress{From: end, Next: end, End: end, Offset: end}))
 	}
 	for p := range int32(partitions) {
 		list = append(list, log.Partition{Topic: origin.Topic, Index: p})

@@ -92,33 +92,33 @@ func ParseOrigin(b []byte) (Origin, error) {
 	return o, nil
 }
 
-// Mark is the content of a progress mark (see MarkHeader).
-type Mark struct {
+// Progress is the content of a progress mark (see MarkHeader).
+type Progress struct {
 	From, Next, End, Heard int64
 	Offset                 int64
 	Last                   crdt.Hash
 }
 
 // Append appends the text of a MarkHeader.
-func (m Mark) Append(b []byte) []byte {
+func (m Progress) Append(b []byte) []byte {
 	for _, n := range [...]int64{m.From, m.Next, m.End, m.Heard, m.Offset} {
 		b = append(strconv.AppendInt(b, n, 10), ' ')
 	}
 	return hex.AppendEncode(b, m.Last[:])
 }
 
-// parseMark parses a MarkHeader.
-func parseMark(b []byte) (Mark, error) {
-	var m Mark
+// parseProgress parses a MarkHeader.
+func parseProgress(b []byte) (Progress, error) {
+	var m Progress
 	rest, ok := b, true
 	for _, n := range [...]*int64{&m.From, &m.Next, &m.End, &m.Heard, &m.Offset} {
 		*n, rest, ok = number(rest, ok)
 	}
 	if !ok || len(rest) != hex.EncodedLen(len(m.Last)) || m.From < 0 || m.Next < m.From || m.Offset < 0 || m.Offset > m.From {
-		return Mark{}, fmt.Errorf("%w: %s is %.100q", ErrFormat, MarkHeader, b)
+		return Progress{}, fmt.Errorf("%w: %s is %.100q", ErrFormat, MarkHeader, b)
 	}
 	if _, err := hex.Decode(m.Last[:], rest); err != nil {
-		return Mark{}, fmt.Errorf("%w: %s is %.100q", ErrFormat, MarkHeader, b)
+		return Progress{}, fmt.Errorf("%w: %s is %.100q", ErrFormat, MarkHeader, b)
 	}
 	return m, nil
 }
@@ -157,12 +157,12 @@ func number(b []byte, ok bool) (n int64, rest []byte, fine bool) {
 
 // entry is one record of a copy's own log: a record of the origin, or a mark.
 type entry struct {
-	origin []byte // the text of its OriginHeader
-	mark   bool
-	from   int64 // the first offset of the origin that the entry covers
-	next   int64 // the offset after the last one
-	record log.Record
-	Mark   // set in marks only
+	origin   []byte // the text of its OriginHeader
+	mark     bool
+	from     int64 // the first offset of the origin that the entry covers
+	next     int64 // the offset after the last one
+	record   log.Record
+	Progress // set in marks only
 }
 
 // parseEntry parses a record of a copy, and shares its bytes. ok is false if no mirror wrote the record.
@@ -184,11 +184,11 @@ func parseEntry(r *log.Record) (e entry, ok bool, err error) {
 			e.record.Headers = nil
 		}
 	case MarkHeader:
-		m, err := parseMark(last.Value)
+		m, err := parseProgress(last.Value)
 		if err != nil {
 			return entry{}, false, err
 		}
-		e.mark, e.from, e.next, e.Mark = true, m.From, m.Next, m
+		e.mark, e.from, e.next, e.Progress = true, m.From, m.Next, m
 	default:
 		return entry{}, false, fmt.Errorf("%w: %s stands before %.100q", ErrFormat, OriginHeader, last.Key)
 	}

@@ -24,7 +24,7 @@ func copied(o Origin, from int64, r log.Record) log.Record {
 	return r
 }
 
-func marked(o Origin, m Mark) log.Record {
+func marked(o Origin, m Progress) log.Record {
 	return log.Record{Headers: []crdt.Header{{Key: OriginHeader, Value: o.Append(nil)}, {Key: MarkHeader, Value: m.Append(nil)}}}
 }
 
@@ -50,9 +50,9 @@ func TestEntriesComeBack(t *testing.T) {
 		if o, err := ParseOrigin(e.origin); err != nil || o != origin {
 			t.Errorf("%+v comes back as %+v, %v", origin, o, err)
 		}
-		m := Mark{From: from, Next: r.Offset, End: r.Offset + 1, Heard: 5, Offset: from, Last: crdt.Hash{7}}
+		m := Progress{From: from, Next: r.Offset, End: r.Offset + 1, Heard: 5, Offset: from, Last: crdt.Hash{7}}
 		in = marked(origin, m)
-		if e, ok, err = parseEntry(&in); err != nil || !ok || !e.mark || e.Mark != m || e.from != from || e.next != r.Offset {
+		if e, ok, err = parseEntry(&in); err != nil || !ok || !e.mark || e.Progress != m || e.from != from || e.next != r.Offset {
 			t.Errorf("%+v comes back as %+v, %v, %v", m, e, ok, err)
 		}
 	})
@@ -76,7 +76,7 @@ func TestParseRefuses(t *testing.T) {
 	}
 	for _, text := range []string{"", "1 2 3 4 1", "2 1 3 4 1 " + zeroID, "1 2 3 4 2 " + zeroID, "1 2 3 4 -1 " + zeroID,
 		"1 2 3 4 1 " + zeroID + "0", "1 2 3 4 1 x" + zeroID[1:]} {
-		if _, err := parseMark([]byte(text)); !errors.Is(err, ErrFormat) {
+		if _, err := parseProgress([]byte(text)); !errors.Is(err, ErrFormat) {
 			t.Errorf("mark %q: %v", text, err)
 		}
 	}
@@ -87,7 +87,7 @@ const zeroID = "00000000000000000000000000000000"
 // FuzzEntry: arbitrary headers are parsed without a panic, and what is accepted is written back the same.
 func FuzzEntry(f *testing.F) {
 	f.Add(origin.Append(nil), place{1, 2, 3}.append(nil), false)
-	f.Add(origin.Append(nil), Mark{From: 1, Next: 2, End: 3, Heard: 4, Offset: 1}.Append(nil), true)
+	f.Add(origin.Append(nil), Progress{From: 1, Next: 2, End: 3, Heard: 4, Offset: 1}.Append(nil), true)
 	f.Fuzz(func(t *testing.T, first, second []byte, mark bool) {
 		r := log.Record{Headers: []crdt.Header{{Key: OriginHeader, Value: first}, {Key: RecordHeader, Value: second}}}
 		if mark {
@@ -106,8 +106,8 @@ func FuzzEntry(f *testing.F) {
 			t.Fatalf("%q %q is %+v", first, second, e)
 		}
 		if mark {
-			if m, err := parseMark(e.Append(nil)); err != nil || m != e.Mark {
-				t.Errorf("%q is %+v", second, e.Mark)
+			if m, err := parseProgress(e.Append(nil)); err != nil || m != e.Progress {
+				t.Errorf("%q is %+v", second, e.Progress)
 			}
 		} else if p, err := parsePlace(place{e.from, e.record.Offset, e.record.Timestamp}.append(nil)); err != nil || p.offset != e.next-1 {
 			t.Errorf("%q is %+v", second, p)

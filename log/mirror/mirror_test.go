@@ -362,14 +362,14 @@ func TestWhatStandsInACopyBinds(t *testing.T) {
 	at := records[9].Offset + 1
 	for i, c := range []struct {
 		origin Origin
-		mark   Mark
+		mark   Progress
 		want   error
 	}{
-		{region, Mark{From: at, Next: at, Offset: at, Last: hashOf(records[9])}, ErrOtherOrigin},
-		{id, Mark{From: at, Next: at, Offset: at, Last: hashOf(records[9])}, log.ErrTopicReplaced},
-		{right, Mark{From: at, Next: at, Offset: at, Last: hashOf(records[8])}, log.ErrRewritten},
-		{right, Mark{From: at + 5, Next: at + 5, Offset: at + 5, Last: hashOf(records[9])}, log.ErrTruncated},
-		{right, Mark{From: at, Next: at, Offset: at, Last: hashOf(records[9])}, nil},
+		{region, Progress{From: at, Next: at, Offset: at, Last: hashOf(records[9])}, ErrOtherOrigin},
+		{id, Progress{From: at, Next: at, Offset: at, Last: hashOf(records[9])}, log.ErrTopicReplaced},
+		{right, Progress{From: at, Next: at, Offset: at, Last: hashOf(records[8])}, log.ErrRewritten},
+		{right, Progress{From: at + 5, Next: at + 5, Offset: at + 5, Last: hashOf(records[9])}, log.ErrTruncated},
+		{right, Progress{From: at, Next: at, Offset: at, Last: hashOf(records[9])}, nil},
 	} {
 		to := newRegion(t, "eu-west")
 		to.topic(t, Topic(a.Region, p.Topic), 1)

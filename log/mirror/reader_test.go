@@ -121,7 +121,7 @@ func TestReaderFindsPositionsByOrigin(t *testing.T) {
 				r := record(at(i))
 				entries, next, last = append(entries, copied(o, next, r)), r.Offset+1, hashOf(r)
 			}
-			entries = append(entries, marked(o, Mark{From: next, Next: next + 1, End: next + 5, Heard: 9, Offset: next, Last: last}))
+			entries = append(entries, marked(o, Progress{From: next, Next: next + 1, End: next + 5, Heard: 9, Offset: next, Last: last}))
 			write(t, client, entries...)
 			next++
 		}
@@ -162,7 +162,7 @@ func TestACommittedEndThatWentBack(t *testing.T) {
 	if _, err := client.CreateTopic(t.Context(), Topic(origin.Region, origin.Topic), origin.Index+1, 1, nil); err != nil {
 		t.Fatal(err)
 	}
-	write(t, client, marked(origin, Mark{From: 7, Next: 7, End: 7, Offset: 7}))
+	write(t, client, marked(origin, Progress{From: 7, Next: 7, End: 7, Offset: 7}))
 	span, err := c.span(t.Context(), origin.Partition)
 	if err != nil {
 		t.Fatal(err)
@@ -183,9 +183,9 @@ func TestProgressIsToldOnce(t *testing.T) {
 	r := &Reader{progress: true, names: map[log.Partition]log.Partition{of: origin.Partition},
 		cursors: map[log.Partition]*cursor{origin.Partition: newCursor(origin.Region, log.Position{Partition: origin.Partition})}}
 	for i, c := range []struct {
-		mark Mark
+		mark Progress
 		next int64 // 0 for nothing
-	}{{Mark{}, 0}, {Mark{Next: 10}, 10}, {Mark{Next: 10}, 0}, {Mark{From: 10, Next: 10, End: 99}, 0}, {Mark{From: 10, Next: 12}, 12}} {
+	}{{Progress{}, 0}, {Progress{Next: 10}, 10}, {Progress{Next: 10}, 0}, {Progress{From: 10, Next: 10, End: 99}, 0}, {Progress{From: 10, Next: 12}, 12}} {
 		r.batches = nil
 		r.take(&log.Batch{Partition: of, Records: []log.Record{marked(origin, c.mark)}})
 		if len(r.batches) != min(int(c.next), 1) || c.next > 0 && r.batches[0].Next != c.next {

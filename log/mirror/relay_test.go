@@ -136,7 +136,7 @@ func TestCopiesOfTwoHistories(t *testing.T) {
 	other.Value = []byte("another")
 	o := Origin{Region: a.Region, Partition: p, TopicID: id.TopicID}
 	writeTo(t, b.Client, log.Partition{Topic: Topic(a.Region, p.Topic)}, copied(o, 0, other),
-		marked(o, Mark{From: end, Next: end + 50, End: end + 50, Offset: other.Offset + 1, Last: hashOf(other)}))
+		marked(o, Progress{From: end, Next: end + 50, End: end + 50, Offset: other.Offset + 1, Last: hashOf(other)}))
 	m, _ := a.mirrorTo(t, c, relayed(b), p.Topic)
 	a.broker.Close()
 	await(t, "the copy to stop", func() bool { return stateOf(m) == Stopped })

@@ -57,7 +57,7 @@ func (t *tape) record(to []kafka.Message, r *log.Record) ([]kafka.Message, error
 // mark appends a mark which says that all offsets below next are copied or hold no record.
 func (t *tape) mark(to []kafka.Message, next, end, heard int64) []kafka.Message {
 	first := len(t.headers)
-	m := Mark{From: t.next, Next: max(t.next, next), End: max(end, next), Heard: heard, Offset: t.position, Last: t.last}
+	m := Progress{From: t.next, Next: max(t.next, next), End: max(end, next), Heard: heard, Offset: t.position, Last: t.last}
 	t.headers = append(t.headers, crdt.Header{Key: OriginHeader, Value: t.name},
 		crdt.Header{Key: MarkHeader, Value: t.text(m.Append)})
 	t.next = m.Next

@@ -249,7 +249,7 @@ func TestNothingIsSentToNobody(t *testing.T) {
 	}
 }
 
-// Those under way on one shard are never further apart than a lane is wide, whatever is asked at once.
+// Those under way on one shard are never further apart than a sequence is wide, whatever is asked at once.
 func TestWritesUnderWayAreBounded(t *testing.T) {
 	w, x := world{}, counters("east")
 	w.tabled(t, a, x)
@@ -308,7 +308,7 @@ func TestNoTwoWritesHaveOneNumber(t *testing.T) {
 	const writers, each = 16, 5000
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	s, k := &writeSession{lanes: map[laneKey]*lane{}}, laneKey{}
+	s, k := &writeSession{sequences: map[sequenceKey]*sequence{}}, sequenceKey{}
 	var given sync.Map
 	var all sync.WaitGroup
 	for range writers {
@@ -327,7 +327,7 @@ func TestNoTwoWritesHaveOneNumber(t *testing.T) {
 		})
 	}
 	all.Wait()
-	if last := s.lanes[k].last; !t.Failed() && last != writers*each {
+	if last := s.sequences[k].last; !t.Failed() && last != writers*each {
 		t.Errorf("%d writes, numbered up to %d", writers*each, last)
 	}
 }

@@ -56,18 +56,18 @@ type writeSession struct {
 	life    time.Duration
 	retired bool // under writer.mu
 
-	mu    sync.Mutex
-	clock table.Clock
-	lanes map[laneKey]*lane
+	mu        sync.Mutex
+	clock     table.Clock
+	sequences map[sequenceKey]*sequence
 }
 
-// laneKey names operations that are numbered together.
-type laneKey struct {
+// sequenceKey names operations that are numbered together.
+type sequenceKey struct {
 	shard uint32
 	owned bool
 }
 
-type lane struct {
+type sequence struct {
 	last    uint64          // number that was given
 	pending map[uint64]bool // under way
 	fewer   chan struct{}   // closed when one of them is done
@@ -92,7 +92,7 @@ func (c *Client) open(ctx context.Context, name string) (tableInfo, *writeSessio
 	s := &writeSession{
 		id:     table.SessionID{Born: out.GetSession().GetBornMs(), Nonce: out.GetSession().GetNonce()},
 		region: out.GetRegion(), began: began, life: time.Duration(out.GetLifeMs()) * time.Millisecond,
-		lanes: map[laneKey]*lane{}, clock: table.Clock{MaxAhead: maxAhead},
+		sequences: map[sequenceKey]*sequence{}, clock: table.Clock{MaxAhead: maxAhead},
 	}
 	return info, s, nil
 }
@@ -140,14 +140,14 @@ func (w *writer) retire(s *writeSession, name string) {
 	delete(w.tables, name)
 }
 
-// next gives a number, when those under way on the lane are near enough.
-func (s *writeSession) next(ctx context.Context, k laneKey) (uint64, error) {
+// next gives a number, when those under way on the sequence are near enough.
+func (s *writeSession) next(ctx context.Context, k sequenceKey) (uint64, error) {
 	for {
 		s.mu.Lock()
-		l := s.lanes[k]
+		l := s.sequences[k]
 		if l == nil {
-			l = &lane{pending: map[uint64]bool{}, fewer: make(chan struct{})}
-			s.lanes[k] = l
+			l = &sequence{pending: map[uint64]bool{}, fewer: make(chan struct{})}
+			s.sequences[k] = l
 		}
 		oldest := l.last + 1
 		for n := range l.pending {
@@ -173,10 +173,10 @@ func (s *writeSession) next(ctx context.Context, k laneKey) (uint64, error) {
 	}
 }
 
-func (s *writeSession) done(k laneKey, n uint64) {
+func (s *writeSession) done(k sequenceKey, n uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	l := s.lanes[k]
+	l := s.sequences[k]
 	delete(l.pending, n)
 	close(l.fewer)
 	l.fewer = make(chan struct{})
@@ -239,7 +239,7 @@ func (t *Table) once(ctx context.Context, in *watershedv1.WriteRequest, element 
 			}
 		}
 	}
-	k := laneKey{table.ShardOf(info.id, crdt.Text(in.GetKey().GetText()).AppendKey(nil), info.shards), info.owned()}
+	k := sequenceKey{table.ShardOf(info.id, crdt.Text(in.GetKey().GetText()).AppendKey(nil), info.shards), info.owned()}
 	if in.Sequence, err = s.next(ctx, k); err != nil {
 		return nil, err
 	}

@@ -26,15 +26,15 @@ type caller struct {
 
 type callerKey struct{}
 
-// Standings tells what another region is to this one.
-type Standings func(region string) Standing
+// Relations tells what another region is to this one.
+type Relations func(region string) Relation
 
 // nodeHeaders begins the names of the headers that count from nodes alone.
 const nodeHeaders = "watershed-"
 
 // Admit judges a gRPC call by its headers. It returns the call's context, or a status. A stream's context ends when the
 // caller's token does. Admit does not wait.
-func (g *Guard) Admit(ctx context.Context, method string, header metadata.MD, isStream bool, standings Standings) (context.Context, error) {
+func (g *Guard) Admit(ctx context.Context, method string, header metadata.MD, isStream bool, relations Relations) (context.Context, error) {
 	if g.id == nil {
 		return ctx, nil
 	}
@@ -42,7 +42,7 @@ func (g *Guard) Admit(ctx context.Context, method string, header metadata.MD, is
 	if !known { // by this code newer builds tell what an older one lacks
 		return ctx, status.Errorf(codes.Unimplemented, "unknown method %.100q", method)
 	}
-	c, err := g.judge(ctx, grpcPort, method[strings.LastIndexByte(method, '.')+1:], row, header["authorization"], standings)
+	c, err := g.judge(ctx, grpcPort, method[strings.LastIndexByte(method, '.')+1:], row, header["authorization"], relations)
 	if err != nil || c.role == "" {
 		return ctx, err
 	}
@@ -73,7 +73,7 @@ func withoutNodeHeaders(ctx context.Context, header metadata.MD) context.Context
 }
 
 // judge returns who calls, or why the call is refused.
-func (g *Guard) judge(ctx context.Context, port, what string, row Row, authorization []string, standings Standings) (caller, error) {
+func (g *Guard) judge(ctx context.Context, port, what string, row Row, authorization []string, relations Relations) (caller, error) {
 	p, _ := secure.PeerOf(ctx)
 	switch {
 	case row.Least == Anybody:
@@ -86,7 +86,7 @@ func (g *Guard) judge(ctx context.Context, port, what string, row Row, authoriza
 	if err != nil {
 		return c, g.refuse(port, p, codes.Unauthenticated, err)
 	}
-	if err := g.permit(c, what, row, standings); err != nil {
+	if err := g.permit(c, what, row, relations); err != nil {
 		return c, g.refuse(port, p, codes.PermissionDenied, err)
 	}
 	return c, nil
@@ -116,7 +116,7 @@ func (g *Guard) identify(port string, p secure.Peer, authorization []string) (ca
 }
 
 // permit returns why a caller may not do what has a row.
-func (g *Guard) permit(c caller, what string, row Row, standings Standings) error {
+func (g *Guard) permit(c caller, what string, row Row, relations Relations) error {
 	if c.role != secure.Node {
 		switch {
 		case c.role.Includes(row.Least) || mutant.On("role-not-checked"):
@@ -129,15 +129,15 @@ func (g *Guard) permit(c caller, what string, row Row, standings Standings) erro
 	if c.region == g.o.Self.Region || mutant.On("other-region-as-own") {
 		return nil
 	}
-	standing := Holder
-	if standings != nil {
-		standing = standings(c.region)
+	relation := Holder
+	if relations != nil {
+		relation = relations(c.region)
 	}
-	if row.From&standing != 0 {
+	if row.From&relation != 0 {
 		return nil
 	}
-	is := map[Standing]string{Holder: "another region", Witness: "a witness", Removed: "a region that was removed", Stranger: "a region that is no member"}
-	return fmt.Errorf("%s is a node of %s, and may not call %s", c.name, is[standing], what)
+	is := map[Relation]string{Holder: "another region", Witness: "a witness", Removed: "a region that was removed", Stranger: "a region that is no member"}
+	return fmt.Errorf("%s is a node of %s, and may not call %s", c.name, is[relation], what)
 }
 
 // Claims returns a status unless the certificate of a call is that of a node of a region, and of a node's name; "" is not

@@ -141,9 +141,9 @@ func (p *process) start() *process {
 	raw, err := net.Listen("tcp", "127.0.0.1:0")
 	must(p.t, err)
 	p.address = raw.Addr().String()
-	standings := func(region string) Standing { return map[string]Standing{"b": Holder, "gone": Removed}[region] }
+	relations := func(region string) Relation { return map[string]Relation{"b": Holder, "gone": Removed}[region] }
 	s := grpc.NewServer(grpc.Creds(secure.ServerCredentials()), grpc.InTapHandle(func(ctx context.Context, call *tap.Info) (context.Context, error) {
-		return p.Admit(ctx, call.FullMethodName, call.Header, true, standings)
+		return p.Admit(ctx, call.FullMethodName, call.Header, true, relations)
 	}), grpc.UnknownServiceHandler(func(_ any, s grpc.ServerStream) error {
 		err := s.SendMsg(wrapperspb.String(strings.Join(metadata.ValueFromIncomingContext(s.Context(), "watershed-hops"), "")))
 		if method, _ := grpc.MethodFromServerStream(s); strings.HasSuffix(method, "/Watch") {

@@ -7,18 +7,18 @@ type Row struct {
 	// Least is the lowest role of people and programs that may: Anybody, or secure.Node for none of them.
 	Least secure.Role
 	// From lists the other regions whose nodes may, for themselves or for their callers.
-	From Standing
+	From Relation
 }
 
 // Anybody is the role of a caller who shows nothing.
 const Anybody secure.Role = "anybody"
 
-// Standing is what another region is to this one. As a set of bits it lists kinds of regions.
-type Standing uint8
+// Relation is what another region is to this one. As a set of bits it lists kinds of regions.
+type Relation uint8
 
 // A region that the configuration does not name is a Stranger.
 const (
-	Holder  Standing = 1 << iota // it holds data
+	Holder  Relation = 1 << iota // it holds data
 	Witness                      // it votes, and gets no rows
 	Removed                      // it calls Peer only to be told so
 	Stranger

@@ -34,7 +34,7 @@ type livePipe struct {
 func pipesOf(state *shard.State) (list []livePipe) {
 	for _, e := range state.Registry().Jobs() {
 		if g := state.Generation(e.Generation); g != nil && g.Job.Pipe != nil {
-			list = append(list, livePipe{g.ID, g.Job, standing(state.Registry(), g.ID)})
+			list = append(list, livePipe{g.ID, g.Job, liveSources(state.Registry(), g.ID)})
 		}
 	}
 	return list

@@ -93,7 +93,7 @@ func (c *Coordinator) keepReadings(ctx context.Context, reg *registry.Registry) 
 	}
 	read := map[crdt.Source]bool{}
 	for _, e := range reg.Jobs() {
-		for _, d := range standing(reg, e.Generation) {
+		for _, d := range liveSources(reg, e.Generation) {
 			read[registry.LogOf(d.Source)] = true
 		}
 	}
@@ -130,7 +130,7 @@ func (c *Coordinator) Reaches(ctx context.Context) map[crdt.Source]Reach {
 	reg := c.registry()
 	read := map[string]map[crdt.Source]bool{} // logs by topic
 	for _, e := range reg.Jobs() {
-		for _, d := range standing(reg, e.Generation) {
+		for _, d := range liveSources(reg, e.Generation) {
 			if read[d.Source.Topic] == nil {
 				read[d.Source.Topic] = map[crdt.Source]bool{}
 			}

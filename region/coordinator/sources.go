@@ -80,10 +80,10 @@ func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
 	}
 	var read []registry.Decided // by any job
 	for id := range jobs {
-		read = append(read, standing(reg, id)...)
+		read = append(read, liveSources(reg, id)...)
 	}
 	for id, j := range jobs {
-		if !fresh && len(standing(reg, id)) > 0 {
+		if !fresh && len(liveSources(reg, id)) > 0 {
 			continue // a new job does not wait for the next look, new partitions do
 		}
 		c.notes.judge(id, problems(j, known, read, c.o.Region))
@@ -127,8 +127,8 @@ func problems(j *job.Job, known map[string]Topic, decided []registry.Decided, re
 	return append(out, unwritable(j, known, region)...)
 }
 
-// standing returns the decided sources whose logs are still read. Sealed ones have gone on as another incarnation.
-func standing(reg *registry.Registry, id crdt.GenerationID) []registry.Decided {
+// liveSources returns the decided sources whose logs are still read. Sealed ones have gone on as another incarnation.
+func liveSources(reg *registry.Registry, id crdt.GenerationID) []registry.Decided {
 	return slices.DeleteFunc(slices.Clone(reg.Decided(id)), func(d registry.Decided) bool {
 		return reg.Seal(registry.LogOf(d.Source)) != nil
 	})
@@ -149,7 +149,7 @@ func replaced(name string, t Topic, decided []registry.Decided) bool {
 func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, id crdt.GenerationID, j *job.Job,
 	known map[string]Topic, read []registry.Decided,
 ) error {
-	decided, whole := standing(reg, id), true
+	decided, whole := liveSources(reg, id), true
 	var missing []crdt.Source
 	names := map[string]bool{}
 	for _, in := range j.Inputs {

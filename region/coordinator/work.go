@@ -340,7 +340,7 @@ func tasksOf(state *shard.State) []Task {
 	var out []Task
 	reg := state.Registry()
 	for _, e := range reg.Jobs() {
-		for _, sp := range standing(reg, e.Generation) {
+		for _, sp := range liveSources(reg, e.Generation) {
 			t := Task{e.Generation, sp.Source}
 			if why := stopped(reg, t); why == "" ||
 				state.Format >= resumeFormat && log.Mends(why) && !state.Seals().Held(registry.LogOf(t.Source)) {

@@ -89,7 +89,7 @@ func (a *ages) ask(id string) {
 	a.terms.ask(raft.ServerID(id), nodeWide, to)
 	answer := <-to
 	var refused refusal
-	older := errors.As(answer.err, &refused) && verdict(refused) == refusedShard
+	older := errors.As(answer.err, &refused) && admission(refused) == refusedShard
 	later := errors.Is(answer.err, errNotAsked) || answer.err == nil && answer.term == notCounted
 	old := answer.err == nil && !later && answer.term > 0 && a.cfg.Behind(id, answer.term) && !mutant.On("old-copy-votes")
 	if old {

@@ -157,7 +157,7 @@ func (g *Group) gone(peer string) bool {
 		return false
 	}
 	var refused refusal
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.As(err, &refused) && verdict(refused) == refusedShard
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.As(err, &refused) && admission(refused) == refusedShard
 }
 
 // rank is this node's place in the order in which the survivors of peer campaign. It differs from shard to shard, so that

@@ -150,7 +150,7 @@ func (m *listener) framed(conn net.Conn) net.Conn {
 	})
 }
 
-func (m *listener) judge(conn net.Conn, p preface, err error) (verdict, *stream) {
+func (m *listener) judge(conn net.Conn, p preface, err error) (admission, *stream) {
 	switch {
 	case errors.Is(err, errPrefaceVersion):
 		return refusedVersion, nil
@@ -183,7 +183,7 @@ func isOf(conn net.Conn, node string) bool {
 	return name == "" || name == node
 }
 
-func (m *listener) refuse(conn net.Conn, p preface, v verdict, err error) {
+func (m *listener) refuse(conn net.Conn, p preface, v admission, err error) {
 	m.refused[v].Add(1)
 	if v == refusedShard { // usual while a node starts or stops
 		return

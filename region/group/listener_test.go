@@ -67,7 +67,7 @@ func TestWrongConnectionsAreRefused(t *testing.T) {
 		name  string
 		self  preface
 		shard uint32
-		want  verdict
+		want  admission
 	}{
 		{"right", right, 1, accepted},
 		{"deployment", preface{Deployment: "other", Region: "eu", Node: "b"}, 1, refusedDeployment},
@@ -118,7 +118,7 @@ func TestGarbageIsRefused(t *testing.T) {
 	server := testListener(t, preface{Deployment: "d"})
 	for _, test := range []struct {
 		garbage string
-		want    verdict
+		want    admission
 	}{
 		{"GET / HTTP/1.1\r\n\r\n", refusedFrame},
 		{prefaceMagics[prefaceRaft] + "\x09\x00\x00", refusedVersion},
@@ -133,8 +133,8 @@ func TestGarbageIsRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		var answer [1]byte
-		if _, err := io.ReadFull(conn, answer[:]); err != nil || verdict(answer[0]) != test.want {
-			t.Fatalf("%q: answer %v, %v", test.garbage, verdict(answer[0]), err)
+		if _, err := io.ReadFull(conn, answer[:]); err != nil || admission(answer[0]) != test.want {
+			t.Fatalf("%q: answer %v, %v", test.garbage, admission(answer[0]), err)
 		}
 	}
 }

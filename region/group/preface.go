@@ -19,7 +19,7 @@ import (
 //	11            deployment, region, node: each one byte of length and as many bytes
 //	end-4   4     CRC-32C of the above, big-endian
 //
-// The listener answers with one byte, a verdict, before anything else is sent; where that is refusedVersion, with its own
+// The listener answers with one byte, an admission, before anything else is sent; where that is refusedVersion, with its own
 // version behind it. All that follows travels in frames.
 type preface struct {
 	Deployment string
@@ -45,11 +45,11 @@ const (
 	maxPrefaceBody = 4 + 3*(1+MaxName) + 4
 )
 
-// verdict is the listener's answer to a preface.
-type verdict byte
+// admission is the listener's answer to a preface.
+type admission byte
 
 const (
-	accepted verdict = iota
+	accepted admission = iota
 	refusedVersion
 	refusedFrame
 	refusedDeployment
@@ -60,7 +60,7 @@ const (
 )
 
 // String says why in a few words.
-func (v verdict) String() string {
+func (v admission) String() string {
 	switch v {
 	case accepted:
 		return "accepted"
@@ -79,7 +79,7 @@ func (v verdict) String() string {
 	case refusedCertificate:
 		return "the certificate is of another node"
 	default:
-		return fmt.Sprintf("verdict %d", byte(v))
+		return fmt.Sprintf("admission %d", byte(v))
 	}
 }
 

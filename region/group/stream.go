@@ -31,10 +31,10 @@ type dialError struct {
 func (e *dialError) Error() string { return fmt.Sprintf("dial %s: %v", e.address, e.err) }
 func (e *dialError) Unwrap() error { return e.err }
 
-// refusal is a listener's verdict other than accepted.
-type refusal verdict
+// refusal is a listener's answer other than accepted.
+type refusal admission
 
-func (r refusal) Error() string { return "refused: " + verdict(r).String() }
+func (r refusal) Error() string { return "refused: " + admission(r).String() }
 
 // advertised is an address as the members know it.
 type advertised string
@@ -232,7 +232,7 @@ func (s *stream) introduce(conn net.Conn, timeout time.Duration, kind prefaceKin
 	if _, err := io.ReadFull(conn, answer[:]); err != nil {
 		return fmt.Errorf("await answer to the first frame: %w", err)
 	}
-	switch v := verdict(answer[0]); v {
+	switch v := admission(answer[0]); v {
 	case accepted:
 	case refusedVersion:
 		if _, err := io.ReadFull(conn, answer[:]); err != nil {

@@ -126,7 +126,7 @@ func (t *transport) install(id raft.ServerID, target raft.ServerAddress, args *r
 	needs := func() { t.holds.need(id, args.LastLogIndex) }
 	err = t.sendTables(id, target, args.Term, manifest, s, needs)
 	var refused refusal
-	if errors.As(err, &refused) && verdict(refused) == refusedFrame { // it knows no such connections
+	if errors.As(err, &refused) && admission(refused) == refusedFrame { // it knows no such connections
 		end, err := t.turn(needs)
 		if err != nil {
 			return err
@@ -200,7 +200,7 @@ func (t *transport) sendTables(id raft.ServerID, target raft.ServerAddress, term
 func endsSending(err error) bool {
 	var refused refusal
 	if errors.As(err, &refused) {
-		return verdict(refused) != refusedShard // which is usual while a node starts
+		return admission(refused) != refusedShard // which is usual while a node starts
 	}
 	return errors.Is(err, errSnapshotRefused) || errors.Is(err, ErrCorrupt)
 }

@@ -29,31 +29,31 @@ var (
 		"job_name", "origin", "topic", "partition")
 )
 
-// standing is how shards stand in a job, taken together.
-type standing struct {
+// jobTimes are the times of a job over several shards, and the rows that wait there.
+type jobTimes struct {
 	watermark, horizon int64
 	waiting            int
 }
 
-// standings are those of jobs, by name.
-type standings map[string]standing
+// timesByJob are those of jobs, by name.
+type timesByJob map[string]jobTimes
 
 // add takes up another shard.
-func (all standings) add(st *shard.State) {
+func (all timesByJob) add(st *shard.State) {
 	for _, g := range st.Generations() {
 		if g.Job.Pipe != nil {
 			continue // it has no windows
 		}
 		s, known := all[g.Name]
 		if !known {
-			s = standing{watermark: crdt.MaxTime, horizon: crdt.MinTime}
+			s = jobTimes{watermark: crdt.MaxTime, horizon: crdt.MinTime}
 		}
-		all[g.Name] = standing{min(s.watermark, g.Watermark), max(s.horizon, g.Horizon), s.waiting + g.Pending()}
+		all[g.Name] = jobTimes{min(s.watermark, g.Watermark), max(s.horizon, g.Horizon), s.waiting + g.Pending()}
 	}
 }
 
 // tell tells them by three families. Those have the labels given, and the job's name as the last one.
-func (all standings) tell(out chan<- prometheus.Metric, watermark, horizon, waiting family, labels ...string) {
+func (all timesByJob) tell(out chan<- prometheus.Metric, watermark, horizon, waiting family, labels ...string) {
 	for name, s := range all {
 		of := append(slices.Clone(labels), name)
 		if s.watermark != crdt.MaxTime {
@@ -67,19 +67,19 @@ func (all standings) tell(out chan<- prometheus.Metric, watermark, horizon, wait
 // Jobs collects how jobs stand.
 func Jobs(r *router.Router, commands *Commands) prometheus.Collector {
 	return collector(func(out chan<- prometheus.Metric) {
-		stands := standings{}
+		times := timesByJob{}
 		for _, here := range r.Local().All() {
 			if !here.IsLeader() {
 				continue
 			}
 			st := here.State()
-			stands.add(st)
+			times.add(st)
 			if here.Shard() == 0 {
 				slowest(out, here.Config(), st)
 				verdicts(out, st)
 			}
 		}
-		stands.tell(out, jobWatermark, jobHorizon, jobWaiting)
+		times.tell(out, jobWatermark, jobHorizon, jobWaiting)
 		for name, t := range commands.of(func() map[crdt.GenerationID]string { return live(r) }) {
 			for o, n := range t.counts {
 				jobRecords.tell(out, float64(n), name, crdt.Outcome(o).String())

@@ -81,9 +81,9 @@ var (
 func ShardJobs(r *router.Router) prometheus.Collector {
 	return collector(func(out chan<- prometheus.Metric) {
 		for _, here := range r.Local().All() {
-			stands := standings{}
-			stands.add(here.State())
-			stands.tell(out, shardJobWatermark, shardJobHorizon, shardJobWaiting, number(here))
+			times := timesByJob{}
+			times.add(here.State())
+			times.tell(out, shardJobWatermark, shardJobHorizon, shardJobWaiting, number(here))
 		}
 	})
 }

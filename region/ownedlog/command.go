@@ -107,7 +107,9 @@ func readMember(r *registry.Reader) ownership.MemberID {
 	return ownership.MemberID(r.UvarintTo(1<<16 - 1))
 }
 
-func (c *Stage) AppendBody(b []byte) []byte { return append(appendMark(b, c.Mark), c.Digest[:]...) }
+func (c *Stage) AppendBody(b []byte) []byte {
+	return append(ownership.AppendMark(b, c.Mark), c.Digest[:]...)
+}
 
 func (c *Stage) ReadBody(r *registry.Reader) { c.Mark, c.Digest = readMark(r), r.Take16() }
 
@@ -124,15 +126,11 @@ func (c *Unstage) AppendBody(b []byte) []byte { return binary.AppendUvarint(b, u
 func (c *Unstage) ReadBody(r *registry.Reader) { c.Copy = r.Uint32() }
 
 func (c *Discard) AppendBody(b []byte) []byte {
-	return wire.AppendBytes(appendMark(b, c.Mark), c.Reason)
+	return wire.AppendBytes(ownership.AppendMark(b, c.Mark), c.Reason)
 }
 
 func (c *Discard) ReadBody(r *registry.Reader) {
 	c.Mark, c.Reason = readMark(r), r.Text(owned.MaxReason)
-}
-
-func appendMark(b []byte, m ownership.Mark) []byte {
-	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(m.Epoch)), uint64(m.Position))
 }
 
 func readMark(r *registry.Reader) ownership.Mark {

@@ -362,16 +362,16 @@ func TestWhatWaitsIsBounded(t *testing.T) {
 	if n := len(l.in.inbox); n != maxInbox {
 		t.Errorf("%d messages wait", n)
 	}
-	lane := newLane(nil, &l.stats.dropped)
+	courier := newCourier(nil, &l.stats.dropped)
 	l.stats.dropped.Store(0)
 	for range 100 {
-		lane.put(0, ownership.Message{Kind: ownership.Entries}, big)
+		courier.put(0, ownership.Message{Kind: ownership.Entries}, big)
 	}
 	if n := l.stats.dropped.Load(); n < 84 {
 		t.Errorf("%d messages wait to be sent", 100-n)
 	}
-	lane.put(0, ownership.Message{Kind: ownership.Vote}, nil)
-	if last := lane.mu.messages[len(lane.mu.messages)-1]; len(last.Entries) > 0 {
+	courier.put(0, ownership.Message{Kind: ownership.Vote}, nil)
+	if last := courier.mu.messages[len(courier.mu.messages)-1]; len(last.Entries) > 0 {
 		t.Error("a vote is held up by entries")
 	}
 }

@@ -63,12 +63,12 @@ type Exchange struct {
 
 	mu struct {
 		sync.Mutex
-		ended bool
-		lanes map[route]*lane
+		ended    bool
+		couriers map[route]*courier
 	}
 }
 
-// route is where a lane leads, and on whose behalf.
+// route is where a courier leads, and on whose behalf.
 type route struct {
 	to   string // a region's name, or the address of a node of the own region
 	near bool
@@ -82,11 +82,11 @@ func NewExchange(o ExchangeOptions) *Exchange {
 	}
 	x := &Exchange{o: o}
 	x.ctx, x.end = context.WithCancel(context.Background())
-	x.mu.lanes = map[route]*lane{}
+	x.mu.couriers = map[route]*courier{}
 	return x
 }
 
-// Close ends all lanes. What waits is dropped.
+// Close ends all couriers. What waits is dropped.
 func (x *Exchange) Close() {
 	x.mu.Lock()
 	x.mu.ended = true
@@ -107,39 +107,39 @@ func (x *Exchange) Taken() uint64 { return x.taken.Load() }
 
 // Send has a message of this region brought to another region's leader of a shard.
 func (x *Exchange) Send(to crdt.RegionID, id keyspace.ShardID, m ownership.Message, entries [][]byte) {
-	if l := x.lane(route{to: string(to), from: x.o.Self}); l != nil {
+	if l := x.courier(route{to: string(to), from: x.o.Self}); l != nil {
 		x.sent.Add(1)
 		l.put(uint32(id), m, entries)
 	}
 }
 
-// maxLanes bounds the lanes of a node: to each region, and from each region to each node of the own one.
-const maxLanes = 1 << 12
+// maxCouriers bounds the couriers of a node: to each region, and from each region to each node of the own one.
+const maxCouriers = 1 << 12
 
-func (x *Exchange) lane(r route) *lane {
+func (x *Exchange) courier(r route) *courier {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	l := x.mu.lanes[r]
+	l := x.mu.couriers[r]
 	if l != nil || x.mu.ended {
 		return l
 	}
-	if len(x.mu.lanes) >= maxLanes {
+	if len(x.mu.couriers) >= maxCouriers {
 		x.dropped.Add(1)
 		return nil
 	}
-	l = newLane(&peerv1.OwnRequest{Hello: x.o.Hello(r.from), Forwarded: r.near}, &x.dropped)
+	l = newCourier(&peerv1.OwnRequest{Hello: x.o.Hello(r.from), Forwarded: r.near}, &x.dropped)
 	l.heard = x.o.Wall.Hear
 	l.conn = func(address string) (*grpc.ClientConn, error) { return x.o.Conn(r.to, address) }
 	l.forget, l.addresses = x.o.Forget, func() []string { return x.o.Directory.Addresses(crdt.RegionID(r.to)) }
 	if r.near {
 		l.conn, l.forget, l.addresses = x.o.Near, func(string) {}, func() []string { return []string{r.to} }
 	}
-	x.mu.lanes[r] = l
+	x.mu.couriers[r] = l
 	x.running.Go(func() { l.run(x.ctx) })
 	return l
 }
 
-// Own serves another node's lane.
+// Own serves another node's courier.
 func (x *Exchange) Own(stream grpc.BidiStreamingServer[peerv1.OwnRequest, peerv1.OwnResponse]) error {
 	first, err := stream.Recv()
 	if err != nil {
@@ -158,7 +158,7 @@ func (x *Exchange) Own(stream grpc.BidiStreamingServer[peerv1.OwnRequest, peerv1
 	}
 }
 
-// receive takes what a lane brings, until it ends.
+// receive takes what a courier brings, until it ends.
 func (x *Exchange) receive(stream grpc.BidiStreamingServer[peerv1.OwnRequest, peerv1.OwnResponse], first *peerv1.OwnRequest) (err error) {
 	from := crdt.RegionID(first.GetHello().GetRegion())
 	for m := first; ; {
@@ -234,7 +234,7 @@ func (x *Exchange) deliver(from crdt.RegionID, id uint32, m ownership.Message, e
 		x.dropped.Add(1)
 		return
 	}
-	if l := x.lane(route{to: leader, near: true, from: from}); l != nil {
+	if l := x.courier(route{to: leader, near: true, from: from}); l != nil {
 		l.put(id, m, entries)
 	}
 }

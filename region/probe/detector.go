@@ -44,10 +44,10 @@ type Detector struct {
 
 // peer is what was heard of another node.
 type peer struct {
-	heard   time.Time // when last; moved on where this node itself was late
-	graced  bool      // it was, since
-	last    Packet
-	standOf map[uint32]Candidacy // last.Groups by shard
+	heard       time.Time // when last; moved on where this node itself was late
+	graced      bool      // it was, since
+	last        Packet
+	candidacyOf map[uint32]Candidacy // last.Groups by shard
 }
 
 // watch is what a Detector remembers of a group without a leader.
@@ -75,14 +75,14 @@ func (d *Detector) Heard(now time.Time, p Packet) {
 	}
 	var stand map[uint32]Candidacy
 	if was != nil && slices.Equal(was.last.Groups, p.Groups) { // as in most probes
-		stand = was.standOf
+		stand = was.candidacyOf
 	} else {
 		stand = make(map[uint32]Candidacy, len(p.Groups))
 		for _, g := range p.Groups {
 			stand[g.Shard] = g
 		}
 	}
-	d.peers[p.Node] = &peer{heard: now, last: p, standOf: stand}
+	d.peers[p.Node] = &peer{heard: now, last: p, candidacyOf: stand}
 }
 
 // Dead says whether a node has been heard of, and not for DeadAfter. One that was never heard of is unknown.
@@ -155,7 +155,7 @@ func (d *Detector) term(now time.Time, g *Candidacy) uint64 {
 	term := g.Term
 	for node, p := range d.peers {
 		if !d.silent(now, node) {
-			term = max(term, p.standOf[g.Shard].Term)
+			term = max(term, p.candidacyOf[g.Shard].Term)
 		}
 	}
 	return term
@@ -166,7 +166,7 @@ func (d *Detector) term(now time.Time, g *Candidacy) uint64 {
 func (d *Detector) asked(now time.Time, g *Candidacy, term uint64) bool {
 	members, gone := []*Candidacy{g}, 0
 	for node, p := range d.peers {
-		switch s, ok := p.standOf[g.Shard]; {
+		switch s, ok := p.candidacyOf[g.Shard]; {
 		case !ok || !s.Votes:
 		case now.Sub(p.heard) < askedFor && !p.last.Stalled:
 			s.Asks = s.Asks || s.Leads && node != g.Leader // it was elected, and this node has yet to hear that from itself
@@ -201,7 +201,7 @@ func (d *Detector) lost(now time.Time, g *Candidacy) bool {
 	if d.silent(now, g.Leader) {
 		return true
 	}
-	if s, ok := p.standOf[g.Shard]; ok && !s.Leads && s.Term >= g.Term {
+	if s, ok := p.candidacyOf[g.Shard]; ok && !s.Leads && s.Term >= g.Term {
 		return true // it says itself that it doesn't lead
 	}
 	return slices.Contains(p.last.Views, View{Node: d.self, Dead: true}) // the way there is cut
@@ -225,7 +225,7 @@ func (d *Detector) turn(now time.Time, g *Candidacy, w *watch) bool {
 	}
 	willing, before := 1, 0
 	for node, p := range d.peers {
-		s, member := p.standOf[g.Shard]
+		s, member := p.candidacyOf[g.Shard]
 		if !member || !s.Votes || d.silent(now, node) || node == g.Leader && s.Leads {
 			continue
 		}

@@ -75,7 +75,7 @@ func (w *world) run(d time.Duration) {
 	}
 }
 
-// set changes a group's standing on a node.
+// set changes a group's candidacy on a node.
 func (w *world) set(node string, change func(*Candidacy)) {
 	for i := range w.groups[node] {
 		change(&w.groups[node][i])

@@ -29,14 +29,14 @@ type event struct {
 
 type voter struct {
 	*Detector
-	name     string
-	standing Candidacy
-	votedIn  uint64
-	outdone  uint64        // the last term at which somebody asked whose log ends before this one's
-	asks     bool          // it is a candidate
-	timer    time.Duration // when Raft would ask for votes by itself
-	down     bool
-	sequence uint64
+	name      string
+	candidacy Candidacy
+	votedIn   uint64
+	outdone   uint64        // the last term at which somebody asked whose log ends before this one's
+	asks      bool          // it is a candidate
+	timer     time.Duration // when Raft would ask for votes by itself
+	down      bool
+	sequence  uint64
 }
 
 // newVoting returns a group whose leader, the last of the named members, has just died.
@@ -44,7 +44,7 @@ func newVoting(seed uint64, takes time.Duration, names ...string) *voting {
 	v := &voting{r: rand.New(rand.NewPCG(seed, 0)), takes: takes}
 	lead := names[len(names)-1]
 	for _, name := range names {
-		m := &voter{Detector: NewDetector(name, DefaultTiming()), name: name, standing: Candidacy{
+		m := &voter{Detector: NewDetector(name, DefaultTiming()), name: name, candidacy: Candidacy{
 			Term: 5, LastTerm: 5, LastIndex: 100 + v.r.Uint64N(2), Voters: len(names), Votes: true, Follows: name != lead, Leads: name == lead, Leader: lead,
 		}}
 		v.members = append(v.members, m)
@@ -66,9 +66,9 @@ func (v *voting) tick(m *voter) {
 	if m.down {
 		return
 	}
-	own, now := []Candidacy{m.standing}, start.Add(v.now)
+	own, now := []Candidacy{m.candidacy}, start.Add(v.now)
 	asks := len(m.Tick(now, own, false, v.r.Float64())) > 0
-	if !m.standing.Leads && v.now >= m.timer {
+	if !m.candidacy.Leads && v.now >= m.timer {
 		v.timeout(m)
 	}
 	m.sequence++
@@ -86,14 +86,14 @@ func (v *voting) tick(m *voter) {
 // timeout has a member's Raft ask whether it would get votes, and then for them.
 func (v *voting) timeout(m *voter) {
 	v.rest(m)
-	s := &m.standing
+	s := &m.candidacy
 	if l := s.Leader; l != "" && !slices.ContainsFunc(v.members, func(o *voter) bool { return o.name == l && o.down }) {
 		return
 	}
 	s.Leader, m.asks = "", true
 	term, would := s.Term, 1
 	for _, o := range v.members {
-		if o != m && !o.down && o.standing.Leader == "" && o.standing.Term <= term+1 && ahead(&o.standing, s) <= 0 {
+		if o != m && !o.down && o.candidacy.Leader == "" && o.candidacy.Term <= term+1 && ahead(&o.candidacy, s) <= 0 {
 			would++
 		}
 	}
@@ -109,7 +109,7 @@ func (v *voting) timeout(m *voter) {
 // ask has a member ask for votes.
 func (v *voting) ask(m *voter) {
 	v.asked++
-	s := &m.standing
+	s := &m.candidacy
 	s.Term, s.Leader, s.Asks, m.asks = s.Term+1, "", true, true
 	term, votes, refused := s.Term, 1, 0
 	refuse := func() {
@@ -129,7 +129,7 @@ func (v *voting) ask(m *voter) {
 		}
 		sent := time.Duration(v.r.Float64() * float64(v.takes) / 2)
 		v.after(sent, func() {
-			granted, at := v.vote(o, s, term), o.standing.Term
+			granted, at := v.vote(o, s, term), o.candidacy.Term
 			v.after(v.takes-sent, func() {
 				switch {
 				case s.Term != term || !m.asks:
@@ -149,14 +149,14 @@ func (v *voting) ask(m *voter) {
 
 // follow has a member ask for votes that knows by its broken connections that the leader's process has ended: see Group.watchPeers.
 func (v *voting) follow(m *voter, rank int, leader string, term uint64, began time.Duration) {
-	s := &m.standing
+	s := &m.candidacy
 	if s.Leads || m.asks || s.Leader != "" && s.Leader != leader {
 		return
 	}
 	newest := s.Term
 	for _, o := range v.members {
 		if newest == term && rank > 0 && !o.down {
-			newest = o.standing.Term
+			newest = o.candidacy.Term
 		}
 	}
 	hopeless := m.outdone == s.Term && len(v.members)-2 <= len(v.members)/2
@@ -170,7 +170,7 @@ func (v *voting) follow(m *voter, rank int, leader string, term uint64, began ti
 
 // vote asks a member for its vote.
 func (v *voting) vote(m *voter, candidate *Candidacy, term uint64) bool {
-	s := &m.standing
+	s := &m.candidacy
 	if term > s.Term {
 		s.Term, s.Follows, s.Leads, s.Asks, s.Leader, m.asks = term, true, false, false, "", false
 	}
@@ -187,12 +187,12 @@ func (v *voting) vote(m *voter, candidate *Candidacy, term uint64) bool {
 
 // lead has a member lead, and the others hear of it by and by.
 func (v *voting) lead(m *voter) {
-	m.standing.Leads, m.standing.Follows, m.standing.Asks, m.standing.Leader, m.asks = true, false, false, m.name, false
+	m.candidacy.Leads, m.candidacy.Follows, m.candidacy.Asks, m.candidacy.Leader, m.asks = true, false, false, m.name, false
 	for _, o := range v.members {
 		if o != m {
 			v.after(v.takes/2, func() {
-				if s := &o.standing; s.Term <= m.standing.Term {
-					s.Term, s.Follows, s.Leads, s.Asks, s.Leader, o.asks = m.standing.Term, true, false, false, m.name, false
+				if s := &o.candidacy; s.Term <= m.candidacy.Term {
+					s.Term, s.Follows, s.Leads, s.Asks, s.Leader, o.asks = m.candidacy.Term, true, false, false, m.name, false
 				}
 			})
 		}
@@ -220,7 +220,7 @@ func (v *voting) run(within time.Duration) (time.Duration, bool) {
 		v.step()
 		now := ""
 		for _, m := range v.members {
-			if m.standing.Leads && !m.down {
+			if m.candidacy.Leads && !m.down {
 				now = m.name
 			}
 		}
@@ -244,7 +244,7 @@ func TestElectionsEnd(t *testing.T) {
 				v := newVoting(seed, takes, []string{"a", "b", "c", "d", "e"}[:size]...)
 				v.run(2 * time.Second)
 				lost, leader := v.now, v.members[size-1]
-				switch s := &leader.standing; seed % 3 {
+				switch s := &leader.candidacy; seed % 3 {
 				case 0:
 					for rank, m := range v.members[:size-1] {
 						v.after(time.Duration(rank)*120*time.Millisecond, func() { v.follow(m, rank, leader.name, s.Term, v.now) })

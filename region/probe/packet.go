@@ -42,7 +42,7 @@ type View struct {
 //	1         1 where the node's disk has stalled, else 0
 //	name      of the sender
 //	varint    number of views; each a name and one byte, 1 for dead
-//	varint    number of standings; each shard, term, last term, last index, voters, flags, leader: 0 for none, 1 for the
+//	varint    number of candidacies; each shard, term, last term, last index, voters, flags, leader: 0 for none, 1 for the
 //	          sender, else 2 + the place among the views. A sender that is named and does not lead asks for votes
 //	4         CRC-32C of the above
 type Packet struct {
@@ -163,9 +163,9 @@ func Decode(raw []byte) (Packet, error) {
 		p.Views = append(p.Views, View{Node: d.name(), Dead: d.byte(1) == 1})
 	}
 	groups := d.number(MaxGroups)
-	p.Groups = slices.Grow(p.Groups, min(int(groups), len(d.rest)/7)) // a standing takes 7 bytes or more
+	p.Groups = slices.Grow(p.Groups, min(int(groups), len(d.rest)/7)) // a candidacy takes 7 bytes or more
 	for range groups {
-		p.Groups = append(p.Groups, d.standing(&p))
+		p.Groups = append(p.Groups, d.candidacy(&p))
 	}
 	if d.bad || len(d.rest) != 0 || p.Node == "" {
 		return Packet{}, ErrPacket
@@ -215,7 +215,7 @@ func (d *decoder) name() string {
 	return string(d.take(n))
 }
 
-func (d *decoder) standing(p *Packet) Candidacy {
+func (d *decoder) candidacy(p *Packet) Candidacy {
 	const all = 1<<64 - 1
 	g := Candidacy{
 		Shard: uint32(d.number(1<<32 - 1)), Term: d.number(all), LastTerm: d.number(all), LastIndex: d.number(all),

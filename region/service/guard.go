@@ -18,8 +18,8 @@ import (
 	"github.com/watershed-db/watershed/region/registry"
 )
 
-// standing tells what another region is to this one.
-func (s *Server) standing(region string) access.Standing {
+// relation tells what another region is to this one.
+func (s *Server) relation(region string) access.Relation {
 	r, member := s.o.Member(region)
 	switch stage, _ := s.o.Router.State(0).Registry().Region(crdt.RegionID(region)); {
 	case stage == registry.Removed:

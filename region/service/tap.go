@@ -23,7 +23,7 @@ type place struct{}
 // time, so it must not wait.
 func (s *Server) tap(ctx context.Context, call *tap.Info) (context.Context, error) {
 	unary := s.isUnary[call.FullMethodName]
-	ctx, err := s.o.Guard.Admit(ctx, call.FullMethodName, call.Header, !unary, s.standing)
+	ctx, err := s.o.Guard.Admit(ctx, call.FullMethodName, call.Header, !unary, s.relation)
 	if err != nil {
 		return ctx, err
 	}

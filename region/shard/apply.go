@@ -230,7 +230,7 @@ func (a *applier) finish() {
 
 // moved writes a source's record.
 func (a *applier) moved(g *Generation, st SourceState) {
-	a.Set(standingKey(g.ID, st.Source), st.append(nil))
+	a.Set(sourceKey(g.ID, st.Source), st.append(nil))
 }
 
 // keep writes a mark among the last KeptMarks of its source.

@@ -61,7 +61,7 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	l := loader{st: st, v: v}
 	l.scan(nameGeneration, l.generation)
 	l.scan(nameOrigin, l.origin)
-	l.scan(nameStanding, l.standing)
+	l.scan(nameSource, l.source)
 	l.scanName(outbox.Key(), func(name, value *registry.Reader) { l.of(name).Outbox.Load(name, value) })
 	l.scanName(outbox.OutletKey(), l.outletMark)
 	l.scan(nameEntry, l.entry)
@@ -138,7 +138,7 @@ func (l *loader) origin(name, value *registry.Reader) {
 	g.origins[crdt.RegionID(name.Rest())] = origin
 }
 
-func (l *loader) standing(name, value *registry.Reader) {
+func (l *loader) source(name, value *registry.Reader) {
 	g := l.of(name)
 	st := SourceState{Source: name.Source()}
 	st.read(value)

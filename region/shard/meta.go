@@ -40,7 +40,7 @@ const (
 	nameGeneration = 'g'
 	nameFile       = 'f'
 	nameOrigin     = 'k'
-	nameStanding   = 'p'
+	nameSource     = 'p'
 	nameMark       = 'h'
 	nameEntry      = 'r'
 	nameDecided    = 'c'
@@ -79,7 +79,7 @@ func sourceName(kind byte, id crdt.GenerationID, s *crdt.Source) []byte {
 	return b
 }
 
-func standingKey(id crdt.GenerationID, s crdt.Source) []byte { return sourceName(nameStanding, id, &s) }
+func sourceKey(id crdt.GenerationID, s crdt.Source) []byte { return sourceName(nameSource, id, &s) }
 
 func decidedKey(id crdt.GenerationID, s *crdt.Source) []byte { return sourceName(nameDecided, id, s) }
 
@@ -96,7 +96,7 @@ func entryKey(position uint64) []byte {
 // generationPrefixes lists what the names of all that is kept of a generation begin with, but for what the registry keeps.
 func generationPrefixes(id crdt.GenerationID) [][]byte {
 	var list [][]byte
-	for _, kind := range [...]byte{nameGeneration, nameFile, nameOrigin, nameStanding, nameMark} {
+	for _, kind := range [...]byte{nameGeneration, nameFile, nameOrigin, nameSource, nameMark} {
 		list = append(list, name(kind, id[:]))
 	}
 	return append(list, outbox.Key(id[:]...))

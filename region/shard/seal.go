@@ -91,7 +91,7 @@ func (a *applier) void(g *Generation, region crdt.RegionID) {
 // forgetPoints drops all points of an origin.
 func (a *applier) forgetPoints(g *Generation, origin *originState) {
 	for _, st := range origin.sources {
-		a.Set(standingKey(g.ID, st.Source), nil)
+		a.Set(sourceKey(g.ID, st.Source), nil)
 		a.Clear(keyspace.PrefixRange(sourceName(nameMark, g.ID, &st.Source)))
 	}
 	origin.sources = nil

@@ -76,8 +76,8 @@ func (l *sinkLog) take(rec *kgo.Record) error {
 	return nil
 }
 
-// standing returns the final rows.
-func (l *sinkLog) standing() map[rowID]string {
+// final returns the final rows.
+func (l *sinkLog) final() map[rowID]string {
 	out := make(map[rowID]string, len(l.rows))
 	for id, r := range l.rows {
 		if !r.retracted {
@@ -153,7 +153,7 @@ func awaitSink(ctx context.Context, brokers map[string][]string, want map[rowID]
 				return false, err
 			}
 		}
-		d = compare(want, l.standing())
+		d = compare(want, l.final())
 		return d.none(), nil
 	})
 	if err != nil && l.records > 0 {

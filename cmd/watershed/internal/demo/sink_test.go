@@ -21,7 +21,7 @@ func TestSinkKeepsWhatRanksHighest(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		rows := l.standing()
+		rows := l.final()
 		for _, got := range rows {
 			if got != head+want {
 				t.Errorf("%s, want %s", got, want)

@@ -192,7 +192,7 @@ func (r *run) checkSink(ctx context.Context, v *Verdict, want map[rowID]string) 
 	if err != nil {
 		return err
 	}
-	v.Sink = SinkVerdict{Records: l.records, Rows: len(l.standing()), Equal: d.none()}
+	v.Sink = SinkVerdict{Records: l.records, Rows: len(l.final()), Equal: d.none()}
 	if !d.none() {
 		v.problem("the topics %s differ from what a query shows: %s", sinkTopic, d)
 	}

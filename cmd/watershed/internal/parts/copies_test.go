@@ -46,7 +46,7 @@ func copyOf(t *testing.T, life uint32, marks ...string) *kafka.Client {
 	return client
 }
 
-func mark(next int64) string { return string(mirror.Mark{Next: next, End: next}.Append(nil)) }
+func mark(next int64) string { return string(mirror.Progress{Next: next, End: next}.Append(nil)) }
 
 // If a copy is damaged, only its partition stops, and the others of its region are still read. The search for a position skips
 // the damaged place.

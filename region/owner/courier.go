@@ -17,10 +17,10 @@ import (
 )
 
 const (
-	// Bounds of what waits for a lane; what comes on top is dropped, which members bear.
-	maxLaneBytes    = 16 << 20
-	maxLaneMessages = 1 << 13
-	maxLaneLeases   = 1 << 10 // messages, each of up to ownership.MaxLeases shards: as many as may tick apart under load
+	// Bounds of what waits for a courier; what comes on top is dropped, which members bear.
+	maxCourierBytes    = 16 << 20
+	maxCourierMessages = 1 << 13
+	maxCourierLeases   = 1 << 10 // messages, each of up to ownership.MaxLeases shards: as many as may tick apart under load
 	// requestBytes is about how much one message of the stream carries.
 	requestBytes = 2 << 20
 	// linger is how long leases wait for those of other shards, to go in one message.
@@ -29,12 +29,12 @@ const (
 	unheard = 600 * time.Millisecond
 	// openWithin is the same for its first, for which a connection may have to be made.
 	openWithin = 1500 * time.Millisecond
-	// lanePause is between tries of a region of which no node answers.
-	lanePause = 50 * time.Millisecond
+	// courierPause is between tries of a region of which no node answers.
+	courierPause = 50 * time.Millisecond
 )
 
-// lane carries messages to one region, by whichever of its nodes answers, or to one node of the own region.
-type lane struct {
+// courier carries messages to one region, by whichever of its nodes answers, or to one node of the own region.
+type courier struct {
 	addresses func() []string
 	conn      func(address string) (*grpc.ClientConn, error)
 	forget    func(address string)
@@ -52,12 +52,12 @@ type lane struct {
 	wake chan struct{}
 }
 
-func newLane(first *peerv1.OwnRequest, dropped *atomic.Uint64) *lane {
-	return &lane{first: first, dropped: dropped, wake: make(chan struct{}, 1)}
+func newCourier(first *peerv1.OwnRequest, dropped *atomic.Uint64) *courier {
+	return &courier{first: first, dropped: dropped, wake: make(chan struct{}, 1)}
 }
 
 // put has a message wait to be sent.
-func (l *lane) put(shard uint32, m ownership.Message, entries [][]byte) {
+func (l *courier) put(shard uint32, m ownership.Message, entries [][]byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if m.Kind == ownership.Ask || m.Kind == ownership.Grant {
@@ -69,7 +69,7 @@ func (l *lane) put(shard uint32, m ownership.Message, entries [][]byte) {
 			size += len(e)
 		}
 		// What has no entries is let in past the bytes: votes and acknowledgements are what makes room again.
-		if len(l.mu.messages) >= maxLaneMessages || len(entries) > 0 && l.mu.bytes+size > maxLaneBytes {
+		if len(l.mu.messages) >= maxCourierMessages || len(entries) > 0 && l.mu.bytes+size > maxCourierBytes {
 			l.dropped.Add(1)
 			return
 		}
@@ -81,13 +81,13 @@ func (l *lane) put(shard uint32, m ownership.Message, entries [][]byte) {
 	}
 }
 
-func (l *lane) putLease(shard ownership.ShardID, m ownership.Message) {
+func (l *courier) putLease(shard ownership.ShardID, m ownership.Message) {
 	for i := range l.mu.leases {
 		if l.mu.leases[i].Put(shard, m) {
 			return
 		}
 	}
-	if len(l.mu.leases) >= maxLaneLeases { // the oldest are of least use
+	if len(l.mu.leases) >= maxCourierLeases { // the oldest are of least use
 		l.dropped.Add(uint64(len(l.mu.leases[0].Shards)))
 		l.mu.leases = l.mu.leases[1:]
 	}
@@ -97,7 +97,7 @@ func (l *lane) putLease(shard ownership.ShardID, m ownership.Message) {
 }
 
 // take returns what one message of the stream carries of what waits, nil where nothing does.
-func (l *lane) take() *peerv1.OwnRequest {
+func (l *courier) take() *peerv1.OwnRequest {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.mu.leases) == 0 && len(l.mu.messages) == 0 {
@@ -126,18 +126,18 @@ func (l *lane) take() *peerv1.OwnRequest {
 }
 
 // urgent says whether anything waits that leases should not hold up.
-func (l *lane) urgent() bool {
+func (l *courier) urgent() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.mu.messages) > 0
 }
 
 // run keeps a stream open until ctx ends.
-func (l *lane) run(ctx context.Context) {
+func (l *courier) run(ctx context.Context) {
 	for next := 0; ctx.Err() == nil; next++ {
 		addresses := l.addresses()
 		if len(addresses) == 0 {
-			if !clock.Sleep(ctx, lanePause) {
+			if !clock.Sleep(ctx, courierPause) {
 				return
 			}
 			continue
@@ -151,7 +151,7 @@ func (l *lane) run(ctx context.Context) {
 		if status.Code(err) == codes.PermissionDenied && !clock.Sleep(ctx, removedRest) { // that does not pass soon
 			return
 		}
-		if (next+1)%len(addresses) == 0 && !clock.Sleep(ctx, lanePause) {
+		if (next+1)%len(addresses) == 0 && !clock.Sleep(ctx, courierPause) {
 			return
 		}
 	}
@@ -161,7 +161,7 @@ func (l *lane) run(ctx context.Context) {
 var errUnheard = errors.New("the node does not answer")
 
 // stream sends to one node until it fails.
-func (l *lane) stream(ctx context.Context, address string) error {
+func (l *courier) stream(ctx context.Context, address string) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	conn, err := l.conn(address)
