@@ -41,7 +41,7 @@ func newRun() *cobra.Command {
 		Long: "Run a job over files and print its rows, one JSON object per line, sorted by window end, window start and key.\n" +
 			"Each --input is one partition of its topic, in the order given. gzip and zstd files are unpacked, and - is\n" +
 			"standard input. If any input fails, nothing is printed. If events are missing from the rows, standard error ends\n" +
-			"with a line for each reason, which says what would include them.",
+			"with a line for each reason, which says what would include them. The rows of a fold are sorted by time and key.",
 		Example: "  watershed run --job zones.yaml --input rides=rides.jsonl --processor zones.py\n" +
 			"  watershed run --job edits.yaml --input edits=wiki-edits.jsonl.gz --stats stats.json\n" +
 			"  watershed run --job rides.yaml --input us-east/rides=east.csv --input eu-west/rides=west.csv",
