@@ -122,8 +122,7 @@ func compareProducers(ctx context.Context, address, file string, n, rounds int) 
 	if _, err := client.CreateTopic(ctx, name, partitions, 1, nil); err != nil {
 		return err
 	}
-	outlet, err := topic.NewOpener(client, hclog.NewNullLogger()).Open(ctx, emit.Spec{Deployment: region, Job: j, Epoch: 1,
-		Sinks: []job.Sink{job.KafkaSink{Topic: name}}})
+	outlet, err := openTopic(ctx, client, emit.Spec{Deployment: region, Job: j, Epoch: 1, Sinks: []job.Sink{job.KafkaSink{Topic: name}}})
 	if err != nil {
 		return err
 	}
@@ -155,6 +154,20 @@ func compareProducers(ctx context.Context, address, file string, n, rounds int) 
 	fmt.Printf("| rows/s of the outlet | %s |\n| of franz-go alone, with finished records | %s |\n| the outlet's share, %% | %s |\n",
 		spreadOf(rates[0]), spreadOf(rates[1]), spreadOf(ratios))
 	return nil
+}
+
+// openTopic opens an outlet and has it commit a cursor, as soon as a broker that has just started has its coordinators.
+func openTopic(ctx context.Context, client *kafka.Client, spec emit.Spec) (o emit.Outlet, err error) {
+	opener := topic.NewOpener(client, hclog.NewNullLogger())
+	late := await(ctx, startWithin, func() (bool, error) {
+		if o, err = opener.Open(ctx, spec); err == nil {
+			if err = o.Commit(ctx, "0"); err != nil {
+				o.Close()
+			}
+		}
+		return err == nil, nil
+	})
+	return o, errors.Join(err, late)
 }
 
 // sinkRows returns rows of jobs/live.yaml, and their records.

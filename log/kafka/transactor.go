@@ -187,7 +187,11 @@ func (t *Transactor) queue(ctx context.Context, messages []Message) error {
 	ctx, cancel := stepContext(ctx)
 	q := queued{newCall(len(messages)), make([]kgo.Record, len(messages)), cancel}
 	for i := range messages {
-		messages[i].into(&q.records[i])
+		m := messages[i]
+		if i > 0 && len(m.Headers) > 0 && len(m.Headers) == len(messages[i-1].Headers) && &m.Headers[0] == &messages[i-1].Headers[0] {
+			m.Headers, q.records[i].Headers = nil, q.records[i-1].Headers // the rows of a batch share theirs
+		}
+		m.into(&q.records[i])
 		t.cl.Produce(ctx, &q.records[i], q.promise)
 	}
 	t.queued = append(t.queued, q)

@@ -14,6 +14,9 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
+// The buffer for the next rows has room for what the last ones took, rowSlack bytes more each, and at most maxRowGuess.
+const rowSlack, maxRowGuess = 8, 4096
+
 // messages makes a record of each row for each topic. Its key is the JSON of the row's key and chooses the partition, so the rows of
 // one identity keep their order. Its value is the row, its headers are job, generation (hexadecimal) and epoch.
 func (o *outlet) messages(rows []job.Row) []kafka.Message {
@@ -24,7 +27,7 @@ func (o *outlet) messages(rows []job.Row) []kafka.Message {
 		{Key: "epoch", Value: strconv.AppendUint(nil, o.spec.Epoch, 10)},
 	}
 	messages := make([]kafka.Message, 0, len(rows)*len(o.sinks))
-	var b []byte
+	b := make([]byte, 0, len(rows)*o.rowBytes)
 	for i := range rows {
 		at := len(b)
 		b = j.AppendKey(b, rows[i].KeyValues)
@@ -39,6 +42,7 @@ func (o *outlet) messages(rows []job.Row) []kafka.Message {
 				Value: b[key:len(b):len(b)], Headers: headers})
 		}
 	}
+	o.rowBytes = min(len(b)/max(len(rows), 1)+rowSlack, maxRowGuess)
 	return messages
 }
 

@@ -37,12 +37,13 @@ func NewOpener(client *kafka.Client, logger hclog.Logger) *Opener {
 
 // outlet writes under the spec's ID, which is its transactional id and the consumer group of its cursor.
 type outlet struct {
-	opener  *Opener
-	spec    emit.Spec
-	sinks   []job.KafkaSink
-	formats formats
-	t       *kafka.Transactor
-	close   sync.Once
+	opener   *Opener
+	rowBytes int // what the next row is expected to take
+	spec     emit.Spec
+	sinks    []job.KafkaSink
+	formats  formats
+	t        *kafka.Transactor
+	close    sync.Once
 }
 
 // Open implements emit.Opener.
