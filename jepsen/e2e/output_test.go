@@ -16,6 +16,8 @@ type emitted struct {
 	row
 	epoch uint64
 	value string
+	// retracted says that it takes the row back; it ranks as a complete one.
+	retracted bool
 }
 
 // follows says whether e ranks above another row of its identity.
@@ -102,7 +104,7 @@ func (k *deck) checkSink(job, topic string) {
 	k.t.Logf("%d records in %s for %d closed rows", records, topic, len(want))
 	now := k.closed(job)
 	for id, e := range last {
-		if now[id] != e.value && e.complete {
+		if now[id] != e.value && e.complete && !(e.retracted && now[id] == "") {
 			k.t.Errorf("%s was emitted as complete; a query gives %q", e.value, now[id])
 		}
 	}
@@ -118,7 +120,11 @@ func identity(r row) string {
 
 func (k *deck) parseEmitted(rec *kgo.Record, job string) emitted {
 	k.t.Helper()
-	e := emitted{row: parseRow(k.t, rec.Value), epoch: k.epochOf(rec), value: string(rec.Value)}
+	e, raw := emitted{epoch: k.epochOf(rec), value: string(rec.Value)}, rec.Value
+	if before, ok := strings.CutSuffix(e.value, `"retracted":true}`); ok { // a row changed that having hides, as after a region was out of reach
+		e.retracted, raw = true, []byte(before+`"complete":true}`)
+	}
+	e.row = parseRow(k.t, raw)
 	if header(rec, "job") != job || len(header(rec, "generation")) != 32 {
 		k.t.Errorf("headers %v, want those of job %s", rec.Headers, job)
 	}
