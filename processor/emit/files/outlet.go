@@ -30,7 +30,7 @@ const rejectedFolder = "_rejected"
 type content interface {
 	// add adds a row and returns about how much memory it takes. If the row does not fit, it says why and adds nothing.
 	add(row *job.Row) (size int, err error)
-	// encode returns the file.
+	// encode returns the file. Nothing is called after it.
 	encode() ([]byte, error)
 }
 

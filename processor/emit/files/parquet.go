@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync"
 
 	"github.com/parquet-go/parquet-go"
 
@@ -36,7 +37,17 @@ type cell struct {
 
 const rankBytes, cellBytes = 32, 16
 
-func newTable(l *layout) *table { return &table{layout: l, cells: make([][]cell, len(l.Columns))} }
+// spare has tables that were encoded, for their memory: to allocate it anew takes as long as to fill it.
+var spare = sync.Pool{New: func() any { return new(table) }}
+
+func newTable(l *layout) *table {
+	t := spare.Get().(*table)
+	if len(t.cells) != len(l.Columns) {
+		*t = table{cells: make([][]cell, len(l.Columns))}
+	}
+	t.layout, t.ranks, t.text = l, t.ranks[:0], t.text[:0]
+	return t
+}
 
 func (t *table) add(row *job.Row) (int, error) {
 	before := len(t.text)
@@ -217,6 +228,7 @@ func schemaOf(fields []field) *parquet.Schema {
 }
 
 func (t *table) encode() ([]byte, error) {
+	defer spare.Put(t)
 	var out bytes.Buffer
 	fields := t.fields()
 	w := parquet.NewWriter(&out, schemaOf(fields), parquet.Compression(&parquet.Snappy), parquet.DataPageVersion(1), parquet.WriteBufferSize(0))
