@@ -40,8 +40,8 @@ const (
 	MinioEnv = "WATERSHED_MINIO"
 )
 
-// readyWithin is for the server to answer.
-const readyWithin = 20 * time.Second
+// readyWithin is for the server to answer, on a machine that does other things too.
+const readyWithin = 2 * time.Minute
 
 // binary returns the server's path. It builds it where it is not there yet, which takes minutes the first time.
 var binary = sync.OnceValues(func() (string, error) {
