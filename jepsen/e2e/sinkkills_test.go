@@ -88,7 +88,10 @@ func TestSinksThroughKills(t *testing.T) {
 	const shards = 3
 	c := newCrew(t, address, shards, targetsOf(t, sinks), "a", "b", "c")
 	file := strings.Replace(killsJob, "SINKS", strings.Join(items, ", "), 1)
-	c.apply(east, writeJob(t, file))
+	await(t, settleWithin, "the format that the sinks need", func() (bool, string) { // a new region raises it by itself, soon
+		r := watershed(t, nil, append([]string{"job", "apply", writeJob(t, file), "--timeout", "60s"}, c.endpoint(east)...)...)
+		return r.status == 0, string(r.stderr)
+	})
 
 	crash := func(m *member) { c.crash(m); c.ready(m) }
 	victims := map[string]func(){
