@@ -178,7 +178,7 @@ func (r *ownerRegion) pull(from *ownerRegion, n int) {
 
 // crash loses what was not synced, and what the leader knew but for what its sink has.
 func (r *ownerRegion) crash() {
-	was, clone := image(r.w.t, r.m), r.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: r.w.rng.IntN(101), RNG: r.w.rng})
+	was, clone := image(r.w.t, r.m), crashed(r.fs, r.w.rng)
 	closeMachine(r.w.t, r.m)
 	r.fs, r.m = clone, openMachine(r.w.t, r.cfg, clone)
 	for i := r.m.AppliedIndex(); i < uint64(len(r.raft)); i++ {

@@ -185,8 +185,8 @@ func (sh *simShard) pull(y *simShard, now bool) bool {
 		sh.joinHorizon(c.H)
 	case *AddSources:
 		sh.submit(c)
-	case *Install:
-		if !sh.bring(y, c.Origin, sortedPoints(c.To), now) {
+	case *Install: // a seal may have voided it since; region/peer looks at where the peer stands now
+		if to := sortedPoints(c.To); !sh.bring(y, c.Origin, to, now) && !w.seals.passes(sh, y, to) {
 			return false
 		}
 	case *Advance:

@@ -6,8 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/region/tables"
@@ -299,7 +297,7 @@ func (w *tableWorld) raise(r *tableRegion) {
 func (r *tableRegion) crash() {
 	w := r.w
 	w.stats["crash"]++
-	clone := r.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: w.rng.IntN(101), RNG: w.rng})
+	clone := crashed(r.fs, w.rng)
 	was := image(w.t, r.m)
 	closeMachine(w.t, r.m)
 	r.fs, r.m = clone, openMachine(w.t, w.config(r), clone)

@@ -281,7 +281,7 @@ func (sh *simShard) keepsHistory(before crdt.Frontier, back bool) {
 // crash loses what was not synced, opens what is left and replays the log: it must come to what it was.
 func (sh *simShard) crash() {
 	w := sh.w
-	clone := sh.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: w.rng.IntN(101), RNG: w.rng})
+	clone := crashed(sh.fs, w.rng)
 	was := image(w.t, sh.m)
 	closeMachine(w.t, sh.m)
 	sh.fs = clone
@@ -420,4 +420,10 @@ func (w *world) tellReach() {
 		}
 		sh.submit(c)
 	})
+}
+
+// crashed returns what a crash leaves of a file system. How many blocks were not synced depends on the database's goroutines, so they
+// get random numbers of their own: else the same seed would go on differently from run to run.
+func crashed(fs *vfs.MemFS, rng *rand.Rand) *vfs.MemFS {
+	return fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rng.IntN(101), RNG: rand.New(rand.NewPCG(rng.Uint64(), 0))})
 }
