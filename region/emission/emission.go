@@ -131,15 +131,11 @@ func (e *Emission) Run(ctx context.Context, owner Owner) {
 				delete(running, n)
 			}
 		}
-		for _, g := range st.Generations() {
-			for outlet := range g.Outboxes() {
-				if n := (name{g.ID, outlet}); running[n] == nil && concerns(st, n.in(st)) {
-					running[n] = e.start(ctx, n, g.Name)
-				}
-			}
-		}
+		e.startAll(ctx, st, running)
 		select {
 		case h := <-e.holds:
+			st = e.c.Replica.State()
+			e.startAll(ctx, st, running) // the region may have become the owner just now, and has to inherit first
 			e.keep(ctx, st, running, h)
 		case <-changed:
 		case <-e.ended:
@@ -148,6 +144,17 @@ func (e *Emission) Run(ctx context.Context, owner Owner) {
 		}
 		if !clock.Sleep(ctx, restEvery) {
 			return
+		}
+	}
+}
+
+// startAll starts a runner for each outlet that needs one and has none.
+func (e *Emission) startAll(ctx context.Context, st *shard.State, running map[name]*runner) {
+	for _, g := range st.Generations() {
+		for outlet := range g.Outboxes() {
+			if n := (name{g.ID, outlet}); running[n] == nil && concerns(st, n.in(st)) {
+				running[n] = e.start(ctx, n, g.Name)
+			}
 		}
 	}
 }

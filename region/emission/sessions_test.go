@@ -202,12 +202,11 @@ func (p *pair) checkSessions(gap int64, overlap bool) {
 	}
 }
 
-// checkOnce demands that no version is there twice, but for retractions of what having n % 3 != 0 hides: a new owner may repeat those.
 func (p *pair) checkOnce() {
 	p.t.Helper()
 	seen := map[string]bool{}
 	for _, v := range p.told() {
-		if seen[v.text] && (!v.retracted || v.revision%3 != 0) {
+		if seen[v.text] {
 			p.t.Errorf("%s is there twice", v.text)
 		}
 		seen[v.text] = true

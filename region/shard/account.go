@@ -14,9 +14,10 @@ import (
 // at or below the cursors, as they stand at its points, except those that Marks names. So the next owner sends what has changed
 // since, and nothing twice.
 type Account struct {
-	Full, Partial, Shown int64 // as in its Outbox
-	Points               crdt.Frontier
-	Marks                []outbox.Mark // their Index is not used
+	Full, Partial int64 // as in its Outbox
+	Shown         int64 // of all its outlets, see mostShown
+	Points        crdt.Frontier
+	Marks         []outbox.Mark // their Index is not used
 }
 
 // Check fails if the account contradicts itself or is too big for an Inherit.
@@ -53,12 +54,24 @@ func (s *Snapshot) Account(id crdt.GenerationID, outlet string, epoch uint64, at
 	case !g.Reached(at):
 		return nil, fmt.Errorf("%w: the region is behind", ErrAccountLater)
 	}
-	a := &Account{Full: g.Outbox.Full, Partial: g.Outbox.Partial, Shown: g.Outbox.Shown, Points: g.Points()}
+	a := &Account{Full: g.Outbox.Full, Partial: g.Outbox.Partial, Shown: s.Generation(id).mostShown(), Points: g.Points()}
 	var err error
 	if len(at) > 0 {
 		a.Marks, err = s.DirtyMarks(g, outbox.MaxMarks)
 	}
 	return a, err
+}
+
+// mostShown returns the most that Shown can come to in a region that plans no more batches. Regions tell each other one Shown for all
+// outlets. If an account named less, the next owner would take the difference for news, and retract hidden rows a second time.
+func (g *Generation) mostShown() int64 {
+	most := g.Shown()
+	for _, box := range g.Outboxes() {
+		if box.Open != nil {
+			most = max(most, box.Open.To)
+		}
+	}
+	return most
 }
 
 // Reached says whether the shard stands at or above points, of all their sources.
