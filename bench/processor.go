@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -81,7 +82,7 @@ func measureProcessors(ctx context.Context, args []string) error {
 		{"Go", []string{binary}, []string{os.Args[0], "zones", count}},
 	}
 	fmt.Printf("load %s, %d records, %d a batch, %d rounds\n", load(), *records, *batch, *rounds)
-	fmt.Println("| million records/s per core | bare loop | over gRPC | of the bare loop |")
+	fmt.Println("| million records/s per core | bare loop | over gRPC | of the bare loop | delay at half load, p50 / p99 ms |")
 	for _, l := range languages {
 		var bare, served, share []float64
 		for range *rounds {
@@ -93,24 +94,33 @@ func measureProcessors(ctx context.Context, args []string) error {
 			if err != nil {
 				return err
 			}
-			few, err := serveRecords(ctx, l.serve, folder, *batch, *records/10)
+			few, err := serve(ctx, l.serve, folder, flood(*batch, *records/10))
 			if err != nil {
 				return fmt.Errorf("%s: %w", l.name, err)
 			}
-			all, err := serveRecords(ctx, l.serve, folder, *batch, *records)
+			all, err := serve(ctx, l.serve, folder, flood(*batch, *records))
 			if err != nil {
 				return fmt.Errorf("%s: %w", l.name, err)
 			}
 			each := float64(all-few) / (0.9 * float64(*records)) // without the start
 			bare, served, share = append(bare, 1e3/alone), append(served, 1e3/each), append(share, 100*alone/each)
 		}
-		fmt.Printf("| %s | %v | %v | %v%% |\n", l.name, spreadOf(bare), spreadOf(served), spreadOf(share))
+		var delays []time.Duration
+		if _, err := serve(ctx, l.serve, folder, steady(*batch, spreadOf(served).median*1e6/2, &delays)); err != nil {
+			return fmt.Errorf("%s: %w", l.name, err)
+		}
+		slices.Sort(delays)
+		fmt.Printf("| %s | %v | %v | %v%% | %.1f / %.1f |\n", l.name, spreadOf(bare), spreadOf(served), spreadOf(share),
+			delays[len(delays)/2].Seconds()*1e3, delays[len(delays)*99/100].Seconds()*1e3)
 	}
 	return nil
 }
 
-// serveRecords has a processor answer records, two batches under way, and returns the processor time that it took in all.
-func serveRecords(ctx context.Context, command []string, folder string, batch, records int) (time.Duration, error) {
+// caller sends batches to a processor.
+type caller func(processorv1.ProcessorService_MapClient) error
+
+// serve starts a processor for a caller, and returns the processor time that it took in all.
+func serve(ctx context.Context, command []string, folder string, call caller) (time.Duration, error) {
 	socket := filepath.Join(folder, "socket")
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Env = append(os.Environ(), "WATERSHED_SOCKET="+socket)
@@ -122,14 +132,14 @@ func serveRecords(ctx context.Context, command []string, folder string, batch, r
 	if err := cmd.Start(); err != nil {
 		return 0, err
 	}
-	err = ask(ctx, socket, batch, records)
+	err = ask(ctx, socket, call)
 	input.Close()
 	cmd.Wait() // a signal may have ended it
 	os.Remove(socket)
 	return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), err
 }
 
-func ask(ctx context.Context, socket string, batch, records int) error {
+func ask(ctx context.Context, socket string, call caller) error {
 	conn, err := grpc.NewClient("unix:"+socket, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		return err
@@ -139,28 +149,77 @@ func ask(ctx context.Context, socket string, batch, records int) error {
 	if err != nil {
 		return err
 	}
-	request := &processorv1.MapRequest{Function: "zone", Version: 1, Count: uint32(batch)}
+	return call(stream)
+}
+
+// zonesOf returns a batch of random records for the function.
+func zonesOf(records int) *processorv1.MapRequest {
+	request := &processorv1.MapRequest{Function: "zone", Version: 1, Count: uint32(records)}
 	for range 3 {
 		column := &processorv1.Column{}
-		for range batch {
+		for range records {
 			column.Floats = append(column.Floats, rand.Float64()*180-90)
 		}
 		request.Takes = append(request.Takes, column)
 	}
-	const underWay = 2
-	for i := range records/batch + underWay {
-		if i >= underWay {
-			if response, err := stream.Recv(); err != nil || response.Count != request.Count {
-				return errors.Join(errors.New("a batch was not answered"), err)
+	return request
+}
+
+func answered(stream processorv1.ProcessorService_MapClient, request *processorv1.MapRequest) error {
+	if response, err := stream.Recv(); err != nil || response.Count != request.Count {
+		return errors.Join(errors.New("a batch was not answered"), err)
+	}
+	return nil
+}
+
+// flood sends records as fast as they are answered, two batches under way.
+func flood(batch, records int) caller {
+	return func(stream processorv1.ProcessorService_MapClient) error {
+		const underWay = 2
+		request := zonesOf(batch)
+		for i := range records/batch + underWay {
+			if i >= underWay {
+				if err := answered(stream, request); err != nil {
+					return err
+				}
+			}
+			if i < records/batch {
+				if err := stream.Send(request); err != nil && err != io.EOF {
+					return err
+				}
 			}
 		}
-		if i < records/batch {
+		return nil
+	}
+}
+
+// steady lets records arrive at a rate. Each batch has all that have arrived since the last one was sent, as a worker's has. After a
+// warm-up it notes the time from arrival to answer of every hundredth record.
+func steady(batch int, rate float64, delays *[]time.Duration) caller {
+	return func(stream processorv1.ProcessorService_MapClient) error {
+		const warm, take, sample = 2 * time.Second, 5 * time.Second, 100
+		request := zonesOf(batch)
+		began := time.Now()
+		for done := 0; time.Since(began) < warm+take; {
+			n := min(max(int(time.Since(began).Seconds()*rate)-done, 1), batch)
+			request.Count = uint32(n)
+			for _, column := range request.Takes {
+				column.Floats = column.Floats[:n]
+			}
 			if err := stream.Send(request); err != nil && err != io.EOF {
 				return err
 			}
+			if err := answered(stream, request); err != nil {
+				return err
+			}
+			now := time.Since(began)
+			for i := (done + sample - 1) / sample * sample; i < done+n && now > warm; i += sample {
+				*delays = append(*delays, now-time.Duration(float64(i)/rate*float64(time.Second)))
+			}
+			done += n
 		}
+		return nil
 	}
-	return nil
 }
 
 // bareZones is the loop in Go, with the function of examples/processors/zones.
