@@ -97,7 +97,7 @@ func TestJobsAndTablesPages(t *testing.T) {
 	}
 	openPage(t, "sinks.md", "", endpoint).run(func(line string) bool {
 		if line != "watershed job show JOB" {
-			return false
+			return strings.Contains(line, "--endpoint E") // askInstead plays these
 		}
 		must(t, append([]string{"job", "show", "surge"}, d.endpoint(east)...)...)
 		return true
