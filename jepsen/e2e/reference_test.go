@@ -96,10 +96,10 @@ func TestJobsAndTablesPages(t *testing.T) {
 		t.Errorf("the tables are %s", tables)
 	}
 	openPage(t, "sinks.md", "", endpoint).run(func(line string) bool {
-		if line != "watershed job show JOB" {
+		if line != "watershed job show JOB" && line != "watershed explain JOB" {
 			return strings.Contains(line, "--endpoint E") // askInstead plays these
 		}
-		must(t, append([]string{"job", "show", "surge"}, d.endpoint(east)...)...)
+		must(t, append(strings.Fields(strings.Replace(line, "JOB", "surge", 1))[1:], d.endpoint(east)...)...)
 		return true
 	})
 }
