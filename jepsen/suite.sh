@@ -13,8 +13,8 @@ esac
 alone='/(deploy|jepsen/e2e|jepsen/kafka|log/kafka)$'
 # Tests of regions mostly wait for elections, leases and each other: six at once keep one core busy.
 # shellcheck disable=SC2046 # lists of packages
-go test -p 2 -parallel 6 -timeout 10m $(go list ./... | grep -vE "$alone")
+go test -p 3 -parallel 6 -timeout 10m $(go list ./... | grep -vE "$alone")
 # Every wait in them has a bound of its own; that of the whole is for a machine that does other things too. They build the
 # binary that they try, which the cache of results does not see: so they run anew.
 # shellcheck disable=SC2046
-go test -count=1 -p 1 -timeout 40m $(go list ./... | grep -E "$alone")
+go test -count=1 -p 1 -parallel 3 -timeout 40m $(go list ./... | grep -E "$alone")
