@@ -47,8 +47,8 @@ func TestAnOldCopySendsNothingTwice(t *testing.T) {
 	await(t, "window 10 is sent", func() bool { return m.settled(10) })
 	m.advance("a", "x", 7, 15)
 	await(t, "a change is sent", func() bool { return m.settled(10) && len(s.taken()) == 3 })
-	m.advance("a", "z", 12, 25)
-	m.advance("a", "w", 13, 25)
+	m.advance("a", "z", 12, 15)
+	m.advance("a", "w", 13, 25) // closes the window, which is sent at once
 	await(t, "window 20 is sent", func() bool { return m.settled(20) && len(s.taken()) == 5 })
 	stop()
 
