@@ -213,7 +213,7 @@ func pipesAreNoJobs(t *testing.T, d *deployment) {
 	run("pipe", "apply", changed("topic: drawn", "topic: other")).refused(t, 1, "to.topic changed")
 	run("pipe", "apply", changed("name: draws", "name: drawn")).refused(t, 1, "can't share a name")
 	run("pipe", "apply", changed("name: draws", "name: back", "topic: drawn", "topic: lots", "topic: lots", "topic: drawn")).refused(t, 1, "without end")
-	if jobs, pipes := string(run("job", "list").stdout), string(run("pipe", "list").stdout); strings.Contains(jobs, "draws") || !strings.Contains(pipes, "draw2") {
+	if jobs, pipes := string(run("job", "list").stdout), string(run("pipe", "list").stdout); strings.Contains(jobs, `"job":"draws"`) || !strings.Contains(pipes, "draw2") {
 		t.Errorf("jobs: %s\npipes: %s", jobs, pipes)
 	}
 	must(t, append([]string{"pipe", "delete", "draws"}, d.endpoint(east)...)...)
