@@ -319,7 +319,13 @@ func TestFoldsCountOnce(t *testing.T) {
 		m.restartAll(east)
 		m.round(4, east, west)
 		m.shown(east, 29_000)
-		m.round(5, east, west)
+		// Late events are folded when time moves next. So the owner must have them before the last round ends time.
+		m.round(5, east)
+		await(t, settleWithin, "the owner to have the lost region's events", func() (bool, string) {
+			got, said := countsAt(t, "job", "mixes", m.endpoint(west)...)
+			return got.Counted+got.Late+got.Filtered+got.Invalid == (2*mixRounds-1)*mixRound, said
+		})
+		m.round(5, west)
 		_, refused := mixedByHand(m.logs[east], m.logs[west])
 		m.shown(west, end)
 		got, _ := m.sent(east, west)
