@@ -133,11 +133,16 @@ func (c *cluster) deleteTopic(t *testing.T, topic string) {
 // recreate deletes a topic and creates it again. The cluster may still be busy with the deletion.
 func (c *cluster) recreate(t *testing.T, topic string) {
 	t.Helper()
+	before, err := c.adm.ListTopics(t.Context(), topic)
+	if err != nil {
+		t.Fatal(err)
+	}
 	c.deleteTopic(t, topic)
-	for {
-		made, err := c.client.CreateTopic(t.Context(), topic, 1, 1, nil)
-		if err == nil && made {
-			return
+	for made := false; ; {
+		if !made {
+			made, err = c.client.CreateTopic(t.Context(), topic, 1, 1, nil)
+		} else if now, err := c.adm.ListTopics(t.Context(), topic); err == nil && now[topic].Err == nil && now[topic].ID != before[topic].ID {
+			return // until the broker has heard of the new topic, it appends records to the old one
 		}
 		if t.Context().Err() != nil {
 			t.Fatalf("make %s again: %v", topic, err)
