@@ -135,7 +135,7 @@ var promotions = map[schema.Kind][]schema.Kind{
 }
 
 // sameSense reports whether values of a writer's logical type can be read as a reader's. A plain number or plain bytes can stand for either, as
-// registries allow, but for a decimal: its scale would be a guess.
+// registries allow, except a decimal: its scale would be a guess.
 func sameSense(writer, reader schema.Logical) bool {
 	if writer == schema.Decimal || reader == schema.Decimal {
 		return writer == reader

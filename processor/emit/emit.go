@@ -21,7 +21,7 @@ type Spec struct {
 	Tag   string
 	Shard uint32
 	// Epoch is the one that rows are sent under. With 0 the outlet writes nothing: it only ends the region's earlier outlet and reads
-	// the cursor, whichever region owns the shard by now.
+	// the cursor, whichever region owns the shard now.
 	Epoch uint64
 	// Sinks are the job's sinks that share the outlet: one, or all Kafka topics.
 	Sinks []job.Sink

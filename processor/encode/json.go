@@ -57,7 +57,7 @@ func FromJSON(s *schema.Schema, t *schema.Type) (func(b, object []byte) ([]byte,
 	}, nil
 }
 
-// Descriptor returns the library's form of a Protobuf message. Unlike reading, it needs every file that the schema imports, but for those of
+// Descriptor returns the library's form of a Protobuf message. Unlike reading, it needs every file that the schema imports, except those of
 // google.protobuf.
 func Descriptor(s *schema.Schema, t *schema.Type) (protoreflect.MessageDescriptor, error) {
 	find := protocompile.ResolverFunc(func(name string) (protocompile.SearchResult, error) {

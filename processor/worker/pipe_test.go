@@ -65,7 +65,7 @@ func (b *bench) committed(topic string, partition int32) (out []log.Record) {
 	return out
 }
 
-// pipedOnce checks that the pipe has written the two rows of each record below an offset, once and in order, but for those that skip names.
+// pipedOnce checks that the pipe has written the two rows of each record below an offset, once and in order, except those that skip names.
 func (b *bench) pipedOnce(end int, skip func(offset int) bool) {
 	b.t.Helper()
 	for partition := range int32(2) {

@@ -25,7 +25,7 @@ func (f *poisoned) Call(ctx context.Context, p *job.Process, asked *sheet.Sheet)
 	return f.twice.Call(ctx, p, asked)
 }
 
-// onePoison is event, but for offset 20 of partition 1.
+// onePoison is event, except at offset 20 of partition 1.
 func onePoison(i int) string {
 	if i == 41 {
 		return `{"ts":1041,"k":"poison"}`

@@ -35,7 +35,7 @@ type runner struct {
 	committed time.Time     // when the cursor was last written or read
 	planned   time.Time     // when the last plan was made
 	scanning  time.Duration // what the last search for sessions took
-	own       sent          // when that was most: a state join has everything sent again, but for what was settled
+	own       sent          // when that was most: a state join sends everything again, except what was settled
 	back      back          // what retractHidden has come to
 	ended     bool          // the region does not emit the job, and nothing of it is on its way
 	held      string        // the reason under which the metrics say that nothing can be sent

@@ -15,7 +15,7 @@ import (
 // ErrRecord says that a row of a fold's table can't be read.
 var ErrRecord = errors.New("malformed record of a fold")
 
-// View is a generation's fold at one position of the owned log. It is valid as long as its reader is, but for Head.
+// View is a generation's fold at one position of the owned log. It is valid as long as its reader is; Head stays valid after that.
 type View struct {
 	Head
 	// Expect is what the next entry of a step must expect: this head.

@@ -47,7 +47,7 @@ func TestRowsWithSchemas(t *testing.T) {
 	var want []string
 	for i, format := range []job.Format{job.Avro, job.JSON, job.Protobuf, job.Avro} {
 		if i == 3 {
-			status.Store(http.StatusServiceUnavailable) // the id is known by now
+			status.Store(http.StatusServiceUnavailable) // the id is known already
 		}
 		s.Sinks = []job.Sink{job.KafkaSink{Topic: "out", Format: format}}
 		o = open(t, k, s)
