@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -13,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/watershed-db/watershed/jepsen/port"
 	"github.com/watershed-db/watershed/jepsen/s3"
 	"github.com/watershed-db/watershed/proto/client"
 )
@@ -164,14 +164,11 @@ func (c *checkpoints) sent(ctx context.Context) (sum float64, err error) {
 func (c *checkpoints) restore(ctx context.Context, watershed, dir string) error {
 	var ports [3]string
 	for i := range ports {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		p, err := port.Reserve()
 		if err != nil {
 			return err
 		}
-		ports[i] = l.Addr().String()
-		if err := l.Close(); err != nil {
-			return err
-		}
+		ports[i] = port.Address(p)
 	}
 	config := filepath.Join(dir, "node.yaml")
 	text := fmt.Sprintf("deployment: dev\nregion: %s\nnode: other\ndata: %s\nshards: %d\nregions: [{name: %s, member: 2}]\n"+

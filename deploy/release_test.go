@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -28,6 +27,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 
+	"github.com/watershed-db/watershed/jepsen/port"
 	"github.com/watershed-db/watershed/log/embedded"
 )
 
@@ -225,12 +225,9 @@ func serveFrom(t *testing.T, root string, c v1.Config) {
 	defer broker.Close()
 	values := []string{"data: ./watershed-node", "data: /var/lib/watershed", "127.0.0.1:9092", broker.Addrs()[0]}
 	var page string
-	for _, port := range []string{"7400", "7401", "7402"} {
-		free, err := net.Listen("tcp", "127.0.0.1:0")
-		ok(t, err)
-		page = free.Addr().String()
-		ok(t, free.Close())
-		values = append(values, "127.0.0.1:"+port, page)
+	for _, usual := range []string{"7400", "7401", "7402"} {
+		page = port.Address(port.For(t))
+		values = append(values, "127.0.0.1:"+usual, page)
 	}
 	ok(t, os.WriteFile(filepath.Join(root, "etc/watershed/node.yaml"), []byte(strings.NewReplacer(values...).Replace(read(t, "node.yaml"))), 0o644))
 

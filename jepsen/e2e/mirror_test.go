@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -20,6 +19,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/jepsen/child"
 	"github.com/watershed-db/watershed/jepsen/kafka"
+	"github.com/watershed-db/watershed/jepsen/port"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/embedded"
 	client "github.com/watershed-db/watershed/log/kafka"
@@ -105,14 +105,8 @@ func TestMirrorOfALostRegion(t *testing.T) {
 		t.Cleanup(b.Close)
 		return b, b.Addrs()[0]
 	}
-	spare, addr := start()
-	spare.Close()
-	_, text, _ := strings.Cut(addr, ":")
-	port, err := strconv.Atoi(text)
-	if err != nil {
-		t.Fatal(err)
-	}
-	origin, originAddr := start(port)
+	originPort := port.For(t)
+	origin, originAddr := start(originPort)
 	_, southAddr := start()
 	_, westAddr := start()
 	m := newMirrored(t, originAddr, southAddr)
@@ -141,7 +135,7 @@ func TestMirrorOfALostRegion(t *testing.T) {
 		now := last.reached()
 		return now >= reached, fmt.Sprintf("%d of %d", now, reached)
 	})
-	start(port)
+	start(originPort)
 	write()
 	for i := range int32(mirroredPartitions) {
 		sameLog(t, m.east, last.west, east, log.Partition{Topic: mirroredTopic, Index: i})

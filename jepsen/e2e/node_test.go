@@ -2,20 +2,19 @@ package e2e
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/watershed-db/watershed/jepsen/child"
+	"github.com/watershed-db/watershed/jepsen/port"
 )
 
 // node is a region of one node, run by `watershed node` as in production.
@@ -31,26 +30,10 @@ type node struct {
 	output           *child.Tail
 }
 
-// given holds the addresses that freeAddress has returned: what is to listen there may not yet.
-var given sync.Map
-
-// freeAddress returns an address that nothing listens on, another one at every call, below those that systems give to
-// outgoing connections.
+// freeAddress returns an address that is reserved for the test.
 func freeAddress(t testing.TB) string {
 	t.Helper()
-	for range 100 {
-		address := net.JoinHostPort("127.0.0.1", strconv.Itoa(11000+rand.IntN(3500)))
-		if l, err := net.Listen("tcp", address); err == nil {
-			if err := l.Close(); err != nil {
-				t.Fatal(err)
-			}
-			if _, taken := given.LoadOrStore(address, true); !taken {
-				return address
-			}
-		}
-	}
-	t.Fatal("no port is free")
-	return ""
+	return port.Address(port.For(t))
 }
 
 // newNode makes up a node that does not run yet.

@@ -7,7 +7,6 @@ import (
 	"embed"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
@@ -20,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/watershed-db/watershed/jepsen/child"
+	"github.com/watershed-db/watershed/jepsen/port"
 )
 
 //go:embed kafka.sh pom.xml log4j2.properties
@@ -30,9 +30,6 @@ const (
 	FlagEnv = "WATERSHED_REAL_KAFKA"
 	// stopTimeout is how long a broker may take to stop cleanly before it is killed.
 	stopTimeout = 30 * time.Second
-	// firstPort and ports are the range that ports are chosen from: below those that the kernel gives to outgoing
-	// connections, which could take a broker's port while it is down.
-	firstPort, ports = 20000, 10000
 )
 
 // Available says whether real brokers can be run here, and why not.
@@ -111,7 +108,7 @@ func (b *Broker) writeScripts() error {
 	return nil
 }
 
-// choosePorts takes the folder's ports, or two that are free.
+// choosePorts takes the folder's ports, or reserves new ones.
 func (b *Broker) choosePorts() error {
 	name := filepath.Join(b.options.DataDir, "ports")
 	if content, err := os.ReadFile(name); err == nil {
@@ -121,32 +118,16 @@ func (b *Broker) choosePorts() error {
 		return nil
 	}
 	var err error
-	if b.port, err = freePort(); err != nil {
-		return err
+	ports := []*int{&b.port, &b.control}
+	if len(b.options.Users) > 0 {
+		ports = append(ports, &b.login)
 	}
-	for b.control = b.port; b.control == b.port; {
-		if b.control, err = freePort(); err != nil {
-			return err
-		}
-	}
-	for len(b.options.Users) > 0 && (b.login == 0 || b.login == b.port || b.login == b.control) {
-		if b.login, err = freePort(); err != nil {
+	for _, p := range ports {
+		if *p, err = port.Reserve(); err != nil {
 			return err
 		}
 	}
 	return os.WriteFile(name, fmt.Appendln(nil, b.port, b.control, b.login), 0o644)
-}
-
-func freePort() (int, error) {
-	var err error
-	for range 100 {
-		port := firstPort + rand.IntN(ports)
-		var l net.Listener
-		if l, err = net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port))); err == nil {
-			return port, l.Close()
-		}
-	}
-	return 0, fmt.Errorf("find a free port: %w", err)
 }
 
 // run starts the process and waits until the broker answers.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"os/user"
@@ -19,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/watershed-db/watershed/jepsen/child"
+	"github.com/watershed-db/watershed/jepsen/port"
 	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
@@ -113,12 +113,11 @@ func unprivileged() (*syscall.Credential, error) {
 }
 
 func (s *Server) create() error {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
+	var err error
+	if s.port, err = port.Reserve(); err != nil {
 		return err
 	}
-	s.port = l.Addr().(*net.TCPAddr).Port
-	if err := errors.Join(l.Close(), s.own(s.dir)); err != nil {
+	if err := s.own(s.dir); err != nil {
 		return err
 	}
 	password, err := s.Put("password", []byte(Password))

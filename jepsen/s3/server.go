@@ -9,18 +9,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/watershed-db/watershed/jepsen/child"
+	"github.com/watershed-db/watershed/jepsen/port"
 )
 
 // Module is what `go install` is given where the server is not there yet.
@@ -91,11 +89,11 @@ type Server struct {
 
 // Start runs a server with an empty bucket, or on what an earlier one left in dir, and waits until it answers.
 func Start(ctx context.Context, dir string) (*Server, error) {
-	addr, err := freeAddress()
+	p, err := port.Reserve()
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{dir: dir, addr: addr}
+	s := &Server{dir: dir, addr: port.Address(p)}
 	for _, d := range [...]string{s.data(), s.sidecar()} {
 		if err := os.MkdirAll(d, 0o755); err != nil {
 			return nil, fmt.Errorf("start S3 server: %w", err)
@@ -179,17 +177,3 @@ func answers(addr string) error {
 
 // Kill ends the server as kill -9 does. It may be called twice.
 func (s *Server) Kill() { s.process.Kill() }
-
-// freeAddress returns an address below those that systems give to outgoing connections.
-func freeAddress() (string, error) {
-	const firstPort, ports = 15000, 4000
-	var err error
-	for range 100 {
-		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(firstPort+rand.IntN(ports)))
-		var l net.Listener
-		if l, err = net.Listen("tcp", addr); err == nil {
-			return addr, l.Close()
-		}
-	}
-	return "", fmt.Errorf("find a free port: %w", err)
-}

@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/goleak"
+
+	"github.com/watershed-db/watershed/jepsen/port"
 )
 
 // childEnv makes the test binary a broker: DIR PORT.
@@ -58,18 +60,8 @@ func startChild(t *testing.T, dir string, port int) (*exec.Cmd, string) {
 	return cmd, strings.TrimSpace(line)
 }
 
-func freePort(t *testing.T) int {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
-}
-
 func TestSurvivesKill(t *testing.T) {
-	dir, port := t.TempDir(), freePort(t)
+	dir, port := t.TempDir(), port.For(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	const rounds, perRound = 3, 50
@@ -114,7 +106,7 @@ func TestSurvivesKill(t *testing.T) {
 }
 
 func TestSecondBrokerIsRefused(t *testing.T) {
-	dir, port := t.TempDir(), freePort(t)
+	dir, port := t.TempDir(), port.For(t)
 	b, err := Start(Config{DataDir: dir, Ports: []int{port}})
 	if err != nil {
 		t.Fatal(err)

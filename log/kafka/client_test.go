@@ -27,6 +27,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/goleak"
 
+	"github.com/watershed-db/watershed/jepsen/port"
 	"github.com/watershed-db/watershed/log/embedded"
 	"github.com/watershed-db/watershed/log/kafka"
 )
@@ -46,22 +47,11 @@ func portOf(t *testing.T, addr string) int {
 	return n
 }
 
-// closedAddr is an address on which nothing listens.
-func closedAddr(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
-
 func TestDialSaysThatNobodyAnswers(t *testing.T) {
 	var out bytes.Buffer
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
-	addr := closedAddr(t)
+	addr := port.Address(port.For(t))
 	_, err := kafka.Dial(ctx, kafka.Config{Brokers: []string{addr}},
 		hclog.New(&hclog.LoggerOptions{Output: &out, Level: hclog.Warn}))
 	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), addr) ||
@@ -74,7 +64,7 @@ func TestDialSaysThatNobodyAnswers(t *testing.T) {
 }
 
 func TestDialWaitsForTheBroker(t *testing.T) {
-	addr := closedAddr(t)
+	addr := port.Address(port.For(t))
 	started := make(chan *embedded.Broker, 1)
 	logged := make(chan struct{}, 100)
 	go func() {
@@ -185,7 +175,7 @@ func TestConfigValidate(t *testing.T) {
 // and the producer recovers by itself.
 func TestProducerOutlivesItsBroker(t *testing.T) {
 	dir := t.TempDir()
-	b, err := embedded.Start(embedded.Config{DataDir: dir})
+	b, err := embedded.Start(embedded.Config{DataDir: dir, Ports: []int{port.For(t)}})
 	if err != nil {
 		t.Fatal(err)
 	}

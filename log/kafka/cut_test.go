@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/jepsen/port"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/embedded"
 	"github.com/watershed-db/watershed/log/kafka"
@@ -30,16 +31,16 @@ type restartable struct {
 
 func TestCutLogEmbedded(t *testing.T) {
 	dir := t.TempDir()
-	b, err := embedded.Start(embedded.Config{DataDir: dir})
+	config := embedded.Config{DataDir: dir, Ports: []int{port.For(t)}}
+	b, err := embedded.Start(config)
 	if err != nil {
 		t.Fatal(err)
 	}
-	port := portOf(t, b.Addrs()[0])
 	t.Cleanup(func() { b.Close() })
 	testCutLog(t, restartable{addr: b.Addrs()[0], dir: dir,
 		stop: func(*testing.T) { b.Close() },
 		start: func(t *testing.T) {
-			if b, err = embedded.Start(embedded.Config{DataDir: dir, Ports: []int{port}}); err != nil {
+			if b, err = embedded.Start(config); err != nil {
 				t.Fatal(err)
 			}
 		}})

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/jepsen/port"
 	"github.com/watershed-db/watershed/keyspace"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/group"
@@ -80,7 +81,7 @@ func newFleet(t *testing.T, size int) *fleet {
 
 func listen(t *testing.T) net.Listener {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", port.Address(port.For(t)))
 	if err != nil {
 		t.Fatal(err)
 	}

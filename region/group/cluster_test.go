@@ -12,6 +12,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"go.uber.org/goleak"
+
+	"github.com/watershed-db/watershed/jepsen/port"
 )
 
 const patience = 2 * time.Minute
@@ -54,7 +56,7 @@ func testConfigs(t testing.TB, size int, adjust func(*Config)) ([]Config, []net.
 	listeners := make([]net.Listener, size)
 	var members []Member
 	for i := range size {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		l, err := net.Listen("tcp", port.Address(port.For(t)))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -10,12 +10,14 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/watershed-db/watershed/jepsen/port"
 )
 
 // enter starts a node more, which knows the others and waits to be added.
 func (c *cluster) enter(id string) int {
 	c.t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", port.Address(port.For(c.t)))
 	if err != nil {
 		c.t.Fatal(err)
 	}
