@@ -37,7 +37,7 @@ type cursor struct {
 	Member ownership.MemberID // whose shard numbered the batch: a restored region is a new member and counts anew
 	N      uint64             // of the plan
 	Index  uint64             // of the view that its rows were made from
-	// Last is the last of the dirty marks that the batch covers, where it does not cover all; a hash stands for the key.
+	// Last is the last of the dirty rows that the batch covers, where it does not cover all; a hash stands for the key.
 	Bounded bool
 	End     int64
 	Key     [8]byte

@@ -1,9 +1,9 @@
 // Package emission sends the rows of closed windows to a job's sinks: a task of a shard's leader in a region that emits.
 //
 // Each outlet of a job has a runner and an outbox of its own, so that no sink waits for another.
-// What is to be sent stands in the outbox as references: a cursor over window ends, and marks of rows that
+// What is to be sent stands in the outbox as references: a cursor over window ends, and dirty rows: rows that
 // changed behind it. A batch is planned by a command, made from one view at or after the plan, written to
-// the sink in one transaction with a cursor that names batch and view, and recorded as done; marks that are younger than
+// the sink in one transaction with a cursor that names batch and view, and recorded as done; dirty rows that are younger than
 // the view stay. Whoever leads next, and a leader whose transaction had an unknown end, first takes the right to write from
 // everyone else and reads the cursor: it says whether the open batch was written. So no row is lost or written twice.
 package emission
@@ -53,12 +53,12 @@ type Config struct {
 }
 
 const (
-	// batchRows bounds the rows of one Write, markBatch the dirty marks of one plan, and batchSlots about the slots of its
+	// batchRows bounds the rows of one Write, dirtyBatch the dirty rows of one plan, and batchSlots about the slots of its
 	// windows, but for those of a single one.
 	batchRows  = 1000
-	markBatch  = 4096
+	dirtyBatch = 4096
 	batchSlots = 100_000
-	// maxDone bounds the keys of the marks that one plan takes and one command clears, in bytes.
+	// maxDone bounds the keys of the dirty rows that one plan takes and one command clears, in bytes.
 	maxDone = 8 << 20
 	// gather is the least time between two batches of changed rows, and between two batches of closed windows.
 	gather = 200 * time.Millisecond

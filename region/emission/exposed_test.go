@@ -39,7 +39,7 @@ func (e *endpoint) Write(_ context.Context, rows []job.Row) error {
 
 // A window's first batch fails after its reader has seen a row, and `having` hides that row before the next try.
 func TestARowOfAFailedBatchIsRetracted(t *testing.T) {
-	for _, changed := range []int{0, markBatch} { // other rows, whose marks come first
+	for _, changed := range []int{0, dirtyBatch} { // other rows, whose marks come first
 		m, e := newMachine(t), &endpoint{}
 		e.set(errors.New("down"))
 		for range 3 {

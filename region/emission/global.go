@@ -11,8 +11,8 @@ import (
 )
 
 // global is windows for a global window with a trigger. The first batch has all rows, and so has the first one after the cursor was taken
-// back; the others have the rows that marks name.
-func (w *writer) global(snap *shard.Snapshot, marks []outbox.Mark, from int64) error {
+// back; the others have the dirty rows.
+func (w *writer) global(snap *shard.Snapshot, dirty []outbox.DirtyRow, from int64) error {
 	o, all := w.g.Outbox, job.Everything()
 	all.Hidden = true
 	send := func(row *job.Row) error {
@@ -32,7 +32,7 @@ func (w *writer) global(snap *shard.Snapshot, marks []outbox.Mark, from int64) e
 		}
 		return nil
 	}
-	for _, m := range marks {
+	for _, m := range dirty {
 		if err := snap.RowsOf(w.g, m.Key, all, send); err != nil {
 			return fmt.Errorf("send a row that changed: %w", err)
 		}

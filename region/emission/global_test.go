@@ -73,7 +73,7 @@ func TestAGlobalWindowKeepsItsPace(t *testing.T) {
 		t.Errorf("a change waits for %v", pace())
 	}
 	a := crdt.Advance{Generation: m.id, Origin: "a"}
-	for i := range outbox.MaxMarks / 2 {
+	for i := range outbox.MaxDirty / 2 {
 		a.Deltas = append(a.Deltas, m.delta("a", fmt.Sprintf("%06d", i), 5))
 	}
 	if m.take(a, 5); pace() != 0 {

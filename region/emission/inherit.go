@@ -43,7 +43,7 @@ const (
 	accountSlow = 2 * time.Second
 	// accountPause is between two questions.
 	accountPause = 25 * time.Millisecond
-	// inheritBytes is about how much of marks one command takes over.
+	// inheritBytes is about how much of dirty rows one command takes over.
 	inheritBytes = 1 << 20
 )
 
@@ -76,7 +76,7 @@ func (h *heir) waits(st *shard.State) bool {
 }
 
 // take takes over the former owner's cursors first. Once the former owner stands at or above the points where this shard began to mark
-// changes, it takes over the marks: together both lists name exactly the rows that have changed since they were sent.
+// changes, it takes over the dirty rows: together both lists name exactly the rows that have changed since they were sent.
 func (h *heir) take(ctx context.Context) error {
 	first, err := h.ask(ctx, nil)
 	if err != nil {
@@ -95,17 +95,17 @@ func (h *heir) take(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if last.Full < first.Full || last.Partial < first.Partial { // it has forgotten marks since
+	if last.Full < first.Full || last.Partial < first.Partial { // it has forgotten dirty rows since
 		return h.take(ctx)
 	}
-	c := &outbox.Inherit{Step: outbox.InheritMarks, Since: begun}
+	c := &outbox.Inherit{Step: outbox.InheritDirty, Since: begun}
 	size := 0
-	for _, m := range last.Marks {
-		if c.Marks, size = append(c.Marks, m), size+len(m.Key)+8; size >= inheritBytes {
+	for _, m := range last.Dirty {
+		if c.Dirty, size = append(c.Dirty, m), size+len(m.Key)+8; size >= inheritBytes {
 			if _, err := h.propose(ctx, c); err != nil {
 				return err
 			}
-			c.Marks, size = nil, 0
+			c.Dirty, size = nil, 0
 		}
 	}
 	c.Step = outbox.InheritEnd
@@ -173,7 +173,7 @@ func (h *heir) propose(ctx context.Context, c *outbox.Inherit) (uint64, error) {
 }
 
 // maxBack bounds the rows that one command has taken back: with those that may wait already it leaves room for others in the outbox.
-const maxBack = outbox.MaxMarks / 2
+const maxBack = outbox.MaxDirty / 2
 
 // back is where retractHidden goes on, under an epoch, in a window with more rows to retract than one command takes: behind this row.
 type back struct {
@@ -201,8 +201,8 @@ func (r *runner) retractHidden(ctx context.Context, st *shard.State, shown int64
 			if !row.Hidden || done || row.Start >= shown {
 				return nil
 			}
-			c.Marks = append(c.Marks, outbox.MarkOf(g.Job, row))
-			if size += len(row.Key); size < inheritBytes && len(c.Marks) < r.e.back {
+			c.Dirty = append(c.Dirty, outbox.DirtyRowOf(g.Job, row))
+			if size += len(row.Key); size < inheritBytes && len(c.Dirty) < r.e.back {
 				return nil
 			}
 			c.Shown, last = min(row.End, shown)-1, back{c.Epoch, row.Start, row.End, slices.Clone(row.Key)}
@@ -210,8 +210,8 @@ func (r *runner) retractHidden(ctx context.Context, st *shard.State, shown int64
 		})
 	})
 	if err == nil || errors.Is(err, enough) {
-		if len(c.Marks) > 0 { // not all is sent there any more: should the marks be forgotten, a scan must find what they name
-			r.own.end = min(r.own.end, c.Marks[0].End-1)
+		if len(c.Dirty) > 0 { // not all is sent there any more: should the dirty rows be forgotten, a scan must find what they name
+			r.own.end = min(r.own.end, c.Dirty[0].End-1)
 		}
 		err = r.propose(ctx, c)
 	}

@@ -110,8 +110,8 @@ func (r *runner) close(ctx context.Context) error {
 	return nil
 }
 
-// closing returns the command that clears the marks that a batch covered: those no younger than its view that lie in its windows, or at
-// or before the last mark that it took. If its windows have more marks than one command clears, the rest is sent again.
+// closing returns the command that clears the dirty rows that a batch covered: those no younger than its view that lie in its windows, or at
+// or before the last dirty row that it took. If its windows have more dirty rows than one command clears, the rest is sent again.
 func closing(snap *shard.Snapshot, g *shard.Generation, c cursor) (*outbox.Done, error) {
 	open := g.Outbox.Open
 	if open == nil || g.Outbox.Last != c.N {
@@ -121,39 +121,39 @@ func closing(snap *shard.Snapshot, g *shard.Generation, c cursor) (*outbox.Done,
 	if g.Outbox.Pending == 0 {
 		return done, nil
 	}
-	marks, err := snap.DirtyMarks(g, outbox.MaxMarks)
+	dirty, err := snap.DirtyRows(g, outbox.MaxDirty)
 	if err != nil {
 		return nil, err
 	}
 	from, size, taken := begin(g, open.Partial), 0, true
-	for _, m := range marks {
+	for _, m := range dirty {
 		taken = taken && !(c.Bounded && m.End > c.End)
 		covered := taken || m.End > from && m.End <= open.To
 		taken = taken && !(c.Bounded && m.End == c.End && hashKey(m.Key) == c.Key)
 		if covered && m.Index <= c.Index && size+sizeOf(m) <= maxDone {
-			done.Marks, size = append(done.Marks, m), size+sizeOf(m)
+			done.Dirty, size = append(done.Dirty, m), size+sizeOf(m)
 		}
 	}
 	return done, nil
 }
 
-// sizeOf returns about what a mark takes in a command.
-func sizeOf(m outbox.Mark) int { return len(m.Key) + 2*8 }
+// sizeOf returns about what a dirty row takes in a command.
+func sizeOf(m outbox.DirtyRow) int { return len(m.Key) + 2*8 }
 
-// firstMarks lists the first dirty marks of a view, at most as many as one command clears. all says that there are no others.
-func firstMarks(snap *shard.Snapshot, g *shard.Generation) (marks []outbox.Mark, all bool, err error) {
-	most := markBatch
+// firstDirty lists the first dirty rows of a view, at most as many as one command clears. all says that there are no others.
+func firstDirty(snap *shard.Snapshot, g *shard.Generation) (dirty []outbox.DirtyRow, all bool, err error) {
+	most := dirtyBatch
 	if g.Job.Trigger.Set() { // the same keys change all the time: the first ones must not keep the others waiting
-		most = outbox.MaxMarks + 1
+		most = outbox.MaxDirty + 1
 	}
-	marks, err = snap.DirtyMarks(g, most)
+	dirty, err = snap.DirtyRows(g, most)
 	size := 0
-	for i, m := range marks {
+	for i, m := range dirty {
 		if size += sizeOf(m); size > maxDone {
-			return marks[:i], false, err
+			return dirty[:i], false, err
 		}
 	}
-	return marks, len(marks) < most, err
+	return dirty, len(dirty) < most, err
 }
 
 // writer gathers the rows of a batch and writes them to an outlet.
@@ -165,8 +165,8 @@ type writer struct {
 	// settled is the window end up to which everything was sent for good under the present epoch, as this leader knows.
 	settled int64
 	there   *there
-	// exposed says that readers may have seen an earlier try of this batch, so that what has gone since must be retracted. Marks
-	// name those rows. blind says that there are more marks than the batch lists: then every hidden row is retracted.
+	// exposed says that readers may have seen an earlier try of this batch, so that what has gone since must be retracted. Those
+	// rows are dirty. blind says that there are more dirty rows than the batch lists: then every hidden row is retracted.
 	exposed, blind bool
 	rows           []job.Row
 	keys           []byte       // what rows point into
@@ -177,32 +177,32 @@ type writer struct {
 	writing, scanning time.Duration
 }
 
-// send writes what the open plan and the dirty marks of one view refer to. It returns the last mark that it took, nil if that
+// send writes what the open plan and the dirty rows of one view refer to. It returns the last dirty row that it took, nil if that
 // is all of them.
 //
 // Of a window that was not sent complete yet, rows go out only as long as they are incomplete: once its end has passed, the
 // plan that sends it whole has them all, and no row is there twice.
-func (w *writer) send(snap *shard.Snapshot) (last *outbox.Mark, err error) {
+func (w *writer) send(snap *shard.Snapshot) (last *outbox.DirtyRow, err error) {
 	o := w.g.Outbox
 	from := begin(w.g, o.Open.Partial)
 	full := o.Full // up to which windows have been sent complete when this batch is done
 	if !o.Open.Partial {
 		full = max(full, o.Open.To)
 	}
-	marks, all, err := firstMarks(snap, w.g)
+	dirty, all, err := firstDirty(snap, w.g)
 	if err != nil {
 		return nil, err
 	}
-	if w.blind = w.exposed && !all; all { // else the batch covers marks of these windows that are not listed here
+	if w.blind = w.exposed && !all; all { // else the batch covers dirty rows of these windows that are not listed here
 		from = max(from, w.settled)
 	}
 	switch {
 	case w.g.Job.Trigger.Set():
-		err = w.global(snap, marks, from)
+		err = w.global(snap, dirty, from)
 	case w.g.Job.Window.Kind == keyspace.Session:
-		err = w.sessions(snap, marks, from, full)
+		err = w.sessions(snap, dirty, from, full)
 	default:
-		err = w.windows(snap, marks, from, full)
+		err = w.windows(snap, dirty, from, full)
 	}
 	if err == nil {
 		err = w.write()
@@ -210,15 +210,15 @@ func (w *writer) send(snap *shard.Snapshot) (last *outbox.Mark, err error) {
 	if err != nil || all {
 		return nil, err
 	}
-	return &marks[len(marks)-1], nil
+	return &dirty[len(dirty)-1], nil
 }
 
-// windows sends the rows of the windows that end above from, up to the plan's end, and those that marks name. Windows up to full have
+// windows sends the rows of the windows that end above from, up to the plan's end, and the dirty ones. Windows up to full have
 // been sent complete when the batch is done.
-func (w *writer) windows(snap *shard.Snapshot, marks []outbox.Mark, from, full int64) error {
+func (w *writer) windows(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, full int64) error {
 	o := w.g.Outbox
 	if o.Open.To > from {
-		marked := max(o.Full, o.Partial) // above it no marks name rows that `having` no longer passes
+		marked := max(o.Full, o.Partial) // above it, rows that `having` no longer passes are not dirty
 		err := snap.Rows(w.g, job.Span{From: from, To: o.Open.To, Hidden: o.Shown > marked || w.there != nil || w.blind}, func(row *job.Row) error {
 			switch {
 			case row.Hidden && (row.End <= marked || row.End > o.Shown):
@@ -234,21 +234,21 @@ func (w *writer) windows(snap *shard.Snapshot, marks []outbox.Mark, from, full i
 			return fmt.Errorf("send windows up to %d: %w", o.Open.To, err)
 		}
 	}
-	for _, m := range marks {
+	for _, m := range dirty {
 		scanned := m.End > from && m.End <= o.Open.To
 		if scanned && m.End > o.Partial && !w.exposed {
 			continue // the scan has just sent it, and nobody has seen the row before
 		}
-		if err := w.mark(snap, m, scanned, full); err != nil {
+		if err := w.sendDirty(snap, m, scanned, full); err != nil {
 			return fmt.Errorf("send what changed of the window that ends at %d: %w", m.End, err)
 		}
 	}
 	return nil
 }
 
-// mark sends the present row of a mark, or retracts the row if it is gone. In windows that a scan has just sent only retractions are
+// sendDirty sends a dirty row as it is now, or retracts the row if it is gone. In windows that a scan has just sent only retractions are
 // left to do.
-func (w *writer) mark(snap *shard.Snapshot, m outbox.Mark, scanned bool, full int64) error {
+func (w *writer) sendDirty(snap *shard.Snapshot, m outbox.DirtyRow, scanned bool, full int64) error {
 	return snap.RowsOf(w.g, m.Key, job.Span{From: m.End - 1, To: m.End, Hidden: true}, func(row *job.Row) error {
 		switch {
 		case row.End != m.End:

@@ -19,10 +19,10 @@ type lost struct {
 
 func (l *lost) add(key []byte, end int64) { *l = lost{l.sessions + 1, key, end} }
 
-// sessions is windows for a session window. Marks go first, so that sessions are retracted before the one comes that they have become.
-func (w *writer) sessions(snap *shard.Snapshot, marks []outbox.Mark, from, full int64) error {
+// sessions is windows for a session window. Dirty rows go first, so that sessions are retracted before the one comes that they have become.
+func (w *writer) sessions(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, full int64) error {
 	o := w.g.Outbox
-	for _, m := range marks {
+	for _, m := range dirty {
 		scanned := m.End > from && m.End <= o.Open.To
 		if scanned && m.End > o.Partial && !w.exposed {
 			continue // nobody has seen a row with these bounds
@@ -51,14 +51,14 @@ func (w *writer) sessions(snap *shard.Snapshot, marks []outbox.Mark, from, full 
 	return nil
 }
 
-// session sends the session that a mark names. If that has grown or merged since, it is retracted, with the revision of what it has become.
-func (w *writer) session(snap *shard.Snapshot, m outbox.Mark, scanned bool, full int64) error {
+// session sends the session that a dirty row names. If that has grown or merged since, it is retracted, with the revision of what it has become.
+func (w *writer) session(snap *shard.Snapshot, m outbox.DirtyRow, scanned bool, full int64) error {
 	key, start, ok := m.Session()
 	if !ok {
 		return fmt.Errorf("%w: the mark %x names no session", shard.ErrInvalid, m.Key)
 	}
 	span := job.Span{Hidden: true, Lost: func(key []byte, end int64) {
-		if end == m.End && !scanned { // else another mark, or a scan, counts it
+		if end == m.End && !scanned { // else another dirty row, or a scan, counts it
 			w.lost.add(key, end)
 		}
 	}}

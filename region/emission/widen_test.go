@@ -28,8 +28,8 @@ type pieces struct {
 }
 
 func (p pieces) Propose(ctx context.Context, c shard.Command) (shard.Result, error) {
-	if c, ok := c.(*outbox.Inherit); ok && len(c.Marks) > p.most {
-		p.t.Errorf("a command holds %d marks", len(c.Marks))
+	if c, ok := c.(*outbox.Inherit); ok && len(c.Dirty) > p.most {
+		p.t.Errorf("a command holds %d marks", len(c.Dirty))
 	}
 	return p.machine.Propose(ctx, c)
 }
@@ -84,7 +84,7 @@ func TestWhatIsTakenBackIsNotForgotten(t *testing.T) {
 	for name, forget := range map[string]func(m *machine){
 		"one mark too many": func(m *machine) {
 			a := crdt.Advance{Generation: m.id, Origin: "a"}
-			for i := range outbox.MaxMarks {
+			for i := range outbox.MaxDirty {
 				a.Deltas = append(a.Deltas, m.delta("a", fmt.Sprintf("%06d", i), 95))
 			}
 			m.take(a, 115)

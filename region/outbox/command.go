@@ -22,11 +22,11 @@ type Done struct {
 	Generation crdt.GenerationID
 	N          uint64
 	Index      uint64
-	Marks      []Mark // which dirty marks the batch covered; their own Index is not used
+	Dirty      []DirtyRow // which dirty rows the batch covered; their own Index is not used
 }
 
-// Mark is a window and key whose row changed after it was planned or sent. The Key of a session ends with its start, see Session.
-type Mark struct {
+// DirtyRow is a window and key whose row changed after it was planned or sent. The Key of a session ends with its start, see Session.
+type DirtyRow struct {
 	End   int64
 	Key   []byte
 	Index uint64 // the applied index of the last change
@@ -39,8 +39,8 @@ type InheritStep uint8
 const (
 	// InheritCursors begins with the cursors of the former owner's Account: from here on changes are marked.
 	InheritCursors InheritStep = iota + 1
-	// InheritMarks takes marks over.
-	InheritMarks
+	// InheritDirty takes dirty rows over.
+	InheritDirty
 	// InheritEnd takes the last ones over, and has the region send.
 	InheritEnd
 	// InheritNothing gives up: the region sends everything above the horizon.
@@ -58,7 +58,7 @@ type Inherit struct {
 	Since                uint64
 	Full, Partial, Shown int64
 	At                   []crdt.SourcePoint
-	Marks                []Mark
+	Dirty                []DirtyRow
 }
 
 // Unsent closes plan N, of which nothing has reached a sink, where the region sends no more.
@@ -82,24 +82,24 @@ func (c *Plan) ReadBody(r *registry.Reader) {
 }
 
 func (c *Done) AppendBody(b []byte) []byte {
-	return appendMarks(binary.AppendUvarint(binary.AppendUvarint(append(b, c.Generation[:]...), c.N), c.Index), c.Marks)
+	return appendDirty(binary.AppendUvarint(binary.AppendUvarint(append(b, c.Generation[:]...), c.N), c.Index), c.Dirty)
 }
 
 func (c *Done) ReadBody(r *registry.Reader) {
-	c.Generation, c.N, c.Index, c.Marks = r.Take16(), r.Uvarint(), r.Uvarint(), readMarks(r)
+	c.Generation, c.N, c.Index, c.Dirty = r.Take16(), r.Uvarint(), r.Uvarint(), readDirty(r)
 }
 
 func (c *Inherit) AppendBody(b []byte) []byte {
 	b = binary.AppendUvarint(append(b, c.Generation[:]...), uint64(c.Epoch))
 	b = binary.AppendUvarint(append(b, byte(c.Step)), c.Since)
 	b = binary.AppendVarint(binary.AppendVarint(binary.AppendVarint(b, c.Full), c.Partial), c.Shown)
-	return appendMarks(registry.AppendSourcePoints(b, c.At), c.Marks)
+	return appendDirty(registry.AppendSourcePoints(b, c.At), c.Dirty)
 }
 
 func (c *Inherit) ReadBody(r *registry.Reader) {
 	c.Generation, c.Epoch, c.Step, c.Since = r.Take16(), ownership.Epoch(r.Uvarint()), InheritStep(r.Byte()), r.Uvarint()
 	c.Full, c.Partial, c.Shown = r.Varint(), r.Varint(), r.Varint()
-	c.At, c.Marks = r.SourcePoints(), readMarks(r)
+	c.At, c.Dirty = r.SourcePoints(), readDirty(r)
 	if c.Step < InheritCursors || c.Step > InheritShown {
 		r.Fail("step %d", c.Step)
 	}
@@ -114,10 +114,10 @@ func (c *Unsent) AppendBody(b []byte) []byte {
 
 func (c *Unsent) ReadBody(r *registry.Reader) { c.Generation, c.N = r.Take16(), r.Uvarint() }
 
-func appendMarks(b []byte, list []Mark) []byte {
-	return wire.AppendList(b, list, func(m Mark, b []byte) []byte { return wire.AppendBytes(binary.AppendVarint(b, m.End), m.Key) })
+func appendDirty(b []byte, list []DirtyRow) []byte {
+	return wire.AppendList(b, list, func(m DirtyRow, b []byte) []byte { return wire.AppendBytes(binary.AppendVarint(b, m.End), m.Key) })
 }
 
-func readMarks(r *registry.Reader) []Mark {
-	return wire.List(&r.Reader, MaxMarks, func() Mark { return Mark{End: r.Varint(), Key: r.Bytes(MaxMarkKey)} }, nil)
+func readDirty(r *registry.Reader) []DirtyRow {
+	return wire.List(&r.Reader, MaxDirty, func() DirtyRow { return DirtyRow{End: r.Varint(), Key: r.Bytes(MaxDirtyKey)} }, nil)
 }

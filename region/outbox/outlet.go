@@ -23,19 +23,19 @@ func NewFor(outlet string, index uint64) State {
 	return o
 }
 
-// nameOfOutlet is to the marks of a named outlet what nameOf is to Kafka's. The outlet's Hash stands behind the generation.
+// nameOfOutlet is to the dirty rows of a named outlet what nameOf is to Kafka's. The outlet's Hash stands behind the generation.
 const nameOfOutlet = 'D'
 
-// OutletKey returns what the names of the marks of a generation's named outlets begin with; of all for none.
+// OutletKey returns what the names of the dirty rows of a generation's named outlets begin with; of all for none.
 func OutletKey(id ...byte) []byte { return keyspace.MetaKey([]byte{nameOfOutlet}, id) }
 
-// Hash stands for the outlet in the names of its marks.
+// Hash stands for the outlet in the names of its dirty rows.
 func (o *State) Hash() [16]byte {
 	sum := sha256.Sum256([]byte(o.Outlet))
 	return [16]byte(sum[:])
 }
 
-// Key returns what the names of the outbox's marks begin with.
+// Key returns what the names of the outbox's dirty rows begin with.
 func (o *State) Key(id crdt.GenerationID) []byte {
 	if o.Outlet == "" {
 		return Key(id[:]...)
@@ -44,7 +44,7 @@ func (o *State) Key(id crdt.GenerationID) []byte {
 	return append(OutletKey(id[:]...), hash[:]...)
 }
 
-// AppendList appends the outboxes of named outlets, without their marks.
+// AppendList appends the outboxes of named outlets, without their dirty rows.
 func AppendList(b []byte, list []State) []byte {
 	return wire.AppendList(b, list, func(o State, b []byte) []byte { return o.Append(wire.AppendBytes(b, o.Outlet)) })
 }

@@ -1,4 +1,4 @@
-// Package outbox is what a shard's replicas know of a generation's rows that the sinks must still be told of: cursors, and marks of rows
+// Package outbox is what a shard's replicas know of a generation's rows that the sinks must still be told of: cursors, and dirty rows: rows
 // that have changed since, never rows. It is pure: the shard's machine hands commands over in order, and keeps what they write.
 package outbox
 
@@ -16,9 +16,9 @@ import (
 	"github.com/watershed-db/watershed/region/registry"
 )
 
-// MaxMarks bounds the dirty marks of a generation. One more, and the cursors go back below the oldest mark instead: everything above
+// MaxDirty bounds the dirty rows of a generation. One more, and the cursors go back below the oldest dirty row instead: everything above
 // them is sent again, and sinks pass over what they have.
-const MaxMarks = 1 << 16
+const MaxDirty = 1 << 16
 
 // State is the outbox of one outlet of a generation. In a region that does not emit the job the cursors stand still; one that emitted it before goes on
 // marking changes for the region that took over.
@@ -42,8 +42,8 @@ type State struct {
 	Last uint64
 	Open *OpenPlan
 
-	marks *marks // shared by all versions of the generation: only the applying goroutine may look inside
-	// Pending is the number of dirty marks, Oldest the least window end among them.
+	dirty *dirtySet // shared by all versions of the generation: only the applying goroutine may look inside
+	// Pending is the number of dirty rows, Oldest the least window end among them.
 	Pending int
 	Oldest  int64
 }
@@ -51,7 +51,7 @@ type State struct {
 // New returns the outbox of a generation of which nothing was sent.
 func New() State {
 	return State{Full: crdt.MinTime, Partial: crdt.MinTime, Shown: crdt.MinTime, Theirs: crdt.MinTime,
-		marks: &marks{map[window]uint64{}, map[int64]int{}}}
+		dirty: &dirtySet{map[window]uint64{}, map[int64]int{}}}
 }
 
 // OpenPlan is a batch under way.
@@ -80,10 +80,10 @@ func below(end int64) int64 {
 	return end - 1
 }
 
-// marks are the dirty marks of a generation: window end and key to the applied index of the last change.
-type marks struct {
+// dirtySet holds the dirty rows of a generation: window end and key to the applied index of the last change.
+type dirtySet struct {
 	index map[window]uint64
-	ends  map[int64]int // marks of each window end
+	ends  map[int64]int // dirty rows of each window end
 }
 
 // window is a window of one key.
@@ -92,25 +92,25 @@ type window struct {
 	key string
 }
 
-func (m *marks) put(k window, index uint64) {
+func (m *dirtySet) put(k window, index uint64) {
 	if _, ok := m.index[k]; !ok {
 		m.ends[k.end]++
 	}
 	m.index[k] = index
 }
 
-func (m *marks) delete(k window) {
+func (m *dirtySet) delete(k window) {
 	delete(m.index, k)
 	if m.ends[k.end]--; m.ends[k.end] == 0 {
 		delete(m.ends, k.end)
 	}
 }
 
-// Note brings the figures up to the marks.
+// Note brings the figures up to the dirty rows.
 func (o *State) Note() {
-	o.Pending, o.Oldest = len(o.marks.index), 0
+	o.Pending, o.Oldest = len(o.dirty.index), 0
 	if o.Pending > 0 {
-		o.Oldest = slices.Min(slices.Collect(maps.Keys(o.marks.ends)))
+		o.Oldest = slices.Min(slices.Collect(maps.Keys(o.dirty.ends)))
 	}
 }
 
@@ -118,40 +118,40 @@ func (o *State) Note() {
 // with its sign bit inverted, and a key, the index of the last change.
 const nameOf = 'd'
 
-// Key returns what the names of the marks of a generation's Kafka outlet begin with; of all for none.
+// Key returns what the names of the dirty rows of a generation's Kafka outlet begin with; of all for none.
 func Key(id ...byte) []byte { return keyspace.MetaKey([]byte{nameOf}, id) }
 
-func (o *State) markKey(id crdt.GenerationID, end int64, key string) []byte {
+func (o *State) dirtyKey(id crdt.GenerationID, end int64, key string) []byte {
 	return append(binary.BigEndian.AppendUint64(o.Key(id), uint64(end)^1<<63), key...)
 }
 
-// Load takes a stored mark, by what its name has behind the generation.
+// Load takes a stored dirty row, by what its name has behind the generation.
 func (o *State) Load(name, value *registry.Reader) {
 	end := int64(name.Fixed64() ^ 1<<63)
-	o.marks.put(window{end, string(name.Rest())}, value.Uvarint())
+	o.dirty.put(window{end, string(name.Rest())}, value.Uvarint())
 }
 
-// Marks lists the marks in a view of the store, in order of window end and key, at most limit.
-func (o *State) Marks(view *keyspace.View, id crdt.GenerationID, limit int) ([]Mark, error) {
-	var list []Mark
+// DirtyRows lists the dirty rows in a view of the store, in order of window end and key, at most limit.
+func (o *State) DirtyRows(view *keyspace.View, id crdt.GenerationID, limit int) ([]DirtyRow, error) {
+	var list []DirtyRow
 	var bad error
 	from, to := keyspace.PrefixRange(o.Key(id))
 	err := view.Scan(from, to, func(key, value []byte) bool {
 		index, n := binary.Uvarint(value)
 		if rest := key[len(from):]; n > 0 && len(rest) >= 8 && len(list) < limit {
 			end := int64(binary.BigEndian.Uint64(rest) ^ 1<<63)
-			list = append(list, Mark{end, append([]byte{}, rest[8:]...), index})
+			list = append(list, DirtyRow{end, append([]byte{}, rest[8:]...), index})
 			return true
 		}
 		if n <= 0 {
-			bad = fmt.Errorf("%w: dirty mark %x", registry.ErrState, key)
+			bad = fmt.Errorf("%w: dirty row %x", registry.ErrState, key)
 		}
 		return false
 	})
 	return list, errors.Join(err, bad)
 }
 
-// Append appends all but the marks.
+// Append appends all but the dirty rows.
 func (o *State) Append(b []byte) []byte {
 	b = binary.AppendUvarint(binary.AppendVarint(binary.AppendVarint(b, o.Full), o.Partial), o.Last)
 	b = wire.AppendBool(b, o.Open != nil)

@@ -45,24 +45,24 @@ type Step struct {
 	Epoch                       ownership.Epoch // that the region has promised
 }
 
-func (s *Step) mark(k window) {
-	if _, ok := s.marks.index[k]; !ok && len(s.marks.index) >= MaxMarks {
+func (s *Step) markDirty(k window) {
+	if _, ok := s.dirty.index[k]; !ok && len(s.dirty.index) >= MaxDirty {
 		s.Rewind(below(min(s.Oldest, k.end)))
 		return
 	}
-	s.marks.put(k, s.Index)
-	s.Set(s.markKey(s.Generation, k.end, k.key), binary.AppendUvarint(nil, s.Index))
+	s.dirty.put(k, s.Index)
+	s.Set(s.dirtyKey(s.Generation, k.end, k.key), binary.AppendUvarint(nil, s.Index))
 	if s.Pending == 0 || k.end < s.Oldest {
 		s.Oldest = k.end
 	}
-	s.Pending = len(s.marks.index)
+	s.Pending = len(s.dirty.index)
 }
 
-// Rewind takes the cursors back to t, forgets all marks, and cancels the open plan: whatever ends above t is sent again.
+// Rewind takes the cursors back to t, forgets all dirty rows, and cancels the open plan: whatever ends above t is sent again.
 func (s *Step) Rewind(t int64) {
 	if s.Pending > 0 {
 		_, end := keyspace.PrefixRange(s.Key(s.Generation))
-		s.Wipe(s.markKey(s.Generation, crdt.MinTime, ""), end)
+		s.Wipe(s.dirtyKey(s.Generation, crdt.MinTime, ""), end)
 	}
 	if s.Open != nil {
 		s.Shown = max(s.Shown, s.Open.To)
@@ -71,20 +71,20 @@ func (s *Step) Rewind(t int64) {
 		s.Theirs = max(s.Theirs, s.Shown)
 	}
 	s.Full, s.Partial, s.Open = min(s.Full, t), min(s.Partial, t), nil
-	clear(s.marks.index)
-	clear(s.marks.ends)
+	clear(s.dirty.index)
+	clear(s.dirty.ends)
 	s.Note()
 }
 
-// Forget removes the marks of windows that end at or below the horizon.
+// Forget removes the dirty rows of windows that end at or below the horizon.
 func (s *Step) Forget() {
 	if s.Pending == 0 || s.Oldest > s.Horizon {
 		return
 	}
-	s.Clear(s.markKey(s.Generation, crdt.MinTime, ""), s.markKey(s.Generation, s.Horizon+1, ""))
-	for k := range s.marks.index {
+	s.Clear(s.dirtyKey(s.Generation, crdt.MinTime, ""), s.dirtyKey(s.Generation, s.Horizon+1, ""))
+	for k := range s.dirty.index {
 		if k.end <= s.Horizon {
-			s.marks.delete(k)
+			s.dirty.delete(k)
 		}
 	}
 	s.Note()
@@ -96,7 +96,7 @@ func (s *Step) Plan(c *Plan) {
 	if c.Partial {
 		cursor, limit = max(s.Full, s.Partial), s.PartialWatermark
 	}
-	if s.Job.Trigger.Set() || cursor == GlobalEnd { // marks may be inherited from a region that still had the trigger
+	if s.Job.Trigger.Set() || cursor == GlobalEnd { // dirty rows may be inherited from a region that still had the trigger
 		limit = GlobalEnd
 	}
 	switch {
@@ -138,11 +138,11 @@ func (s *Step) Done(c *Done) {
 	}
 	s.Changed, s.Partial, s.Open = true, max(s.Partial, open.To), nil
 	s.Shown = max(s.Shown, s.Partial)
-	for _, m := range c.Marks {
+	for _, m := range c.Dirty {
 		k := window{m.End, string(m.Key)}
-		if index, ok := s.marks.index[k]; ok && (index <= c.Index || mutant.On("done-clears-newer")) {
-			s.marks.delete(k)
-			s.Set(s.markKey(s.Generation, k.end, k.key), nil)
+		if index, ok := s.dirty.index[k]; ok && (index <= c.Index || mutant.On("done-clears-newer")) {
+			s.dirty.delete(k)
+			s.Set(s.dirtyKey(s.Generation, k.end, k.key), nil)
 		}
 	}
 	s.Note()
@@ -205,7 +205,7 @@ func (s *Step) Inherit(c *Inherit) {
 		s.Refuse("the region does not send under epoch %v", c.Epoch)
 	case waits == (c.Step == InheritShown):
 		s.Refuse("the region waits to send: %v", waits)
-	case (c.Step == InheritMarks || c.Step == InheritEnd) && c.Since != s.Since:
+	case (c.Step == InheritDirty || c.Step == InheritEnd) && c.Since != s.Since:
 		s.Refuse("cursors were taken over at index %d", s.Since)
 	case !s.Sources.Reached(at) && !mutant.On("inherits-from-behind"):
 		s.Refuse("the shard is behind")
@@ -234,9 +234,9 @@ func (s *Step) takeOver(c *Inherit) {
 		s.From, s.Since = "", 0
 	}
 	s.Shown, s.Theirs = max(s.Shown, c.Shown, s.Partial), max(s.Theirs, c.Shown)
-	for _, m := range c.Marks {
+	for _, m := range c.Dirty {
 		if m.End > s.Horizon && m.End <= s.Partial { // a scan is to come of what lies above
-			s.mark(window{m.End, string(m.Key)})
+			s.markDirty(window{m.End, string(m.Key)})
 		}
 	}
 }

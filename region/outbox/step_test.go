@@ -56,7 +56,7 @@ func (g *generation) do(want string, command func(s *Step)) {
 	for key, value := range g.Values {
 		stored.Load(&registry.Reader{Reader: wire.Reader{B: []byte(key[len(Key(id[:]...)):])}}, &registry.Reader{Reader: wire.Reader{B: []byte(value)}})
 	}
-	if stored.Note(); in.Done() != nil || fmt.Sprint(stored.marks, stored.Pending, stored.Oldest) != fmt.Sprint(g.box.marks, g.box.Pending, g.box.Oldest) {
+	if stored.Note(); in.Done() != nil || fmt.Sprint(stored.dirty, stored.Pending, stored.Oldest) != fmt.Sprint(g.box.dirty, g.box.Pending, g.box.Oldest) {
 		g.T.Errorf("command %d: stored are %+v, want %+v: %v", g.index, stored, g.box, in.Err)
 	}
 }
@@ -70,7 +70,7 @@ func plan(n uint64, to int64) func(s *Step) {
 	return func(s *Step) { s.Plan(&Plan{Generation: id, N: n, To: to}) }
 }
 
-func done(n, index uint64, marks ...Mark) func(s *Step) {
+func done(n, index uint64, marks ...DirtyRow) func(s *Step) {
 	return func(s *Step) { s.Done(&Done{id, n, index, marks}) }
 }
 
@@ -89,14 +89,14 @@ func TestARowThatChangesWhileItIsSentIsSentAgain(t *testing.T) {
 	g.do("", change(10))
 	end := g.box.Oldest
 	g.do("its rows must be of an index", done(1, 1))
-	g.do("", done(1, view, Mark{End: end, Key: []byte("k")}))
+	g.do("", done(1, view, DirtyRow{End: end, Key: []byte("k")}))
 	if g.box.Full != 20 || g.box.Pending != 1 || g.box.Sent() != end-1 {
 		t.Errorf("%+v, sent up to %d", g.box, g.box.Sent())
 	}
 	g.do("", plan(2, 20))
 	view = g.index
 	g.do("", func(*Step) {})
-	g.do("", done(2, view, Mark{End: end, Key: []byte("k")}))
+	g.do("", done(2, view, DirtyRow{End: end, Key: []byte("k")}))
 	if g.box.Pending != 0 || g.box.Sent() != 20 {
 		t.Errorf("%+v, sent up to %d", g.box, g.box.Sent())
 	}

@@ -9,31 +9,31 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// GlobalEnd stands for the end of a global window with a trigger, in cursors and marks. A cursor below it says that all rows are to
-// be sent, and one at it that marks name the rest.
+// GlobalEnd stands for the end of a global window with a trigger, in cursors and dirty rows. A cursor below it says that all rows are to
+// be sent, and one at it that only the dirty ones are.
 const GlobalEnd = crdt.MaxTime - 1
 
-// startSize is the size of a session's start in the key of its mark.
+// startSize is the size of a session's start in the key of its dirty row.
 const startSize = 8
 
-// MaxMarkKey bounds the Key of a Mark.
-const MaxMarkKey = keyspace.MaxUserKey + startSize
+// MaxDirtyKey bounds the Key of a DirtyRow.
+const MaxDirtyKey = keyspace.MaxUserKey + startSize
 
-// MarkOf returns the mark of a job's row, with a Key of its own.
-func MarkOf(j *job.Job, row *job.Row) Mark {
+// DirtyRowOf returns the dirty row of a job's row, with a Key of its own.
+func DirtyRowOf(j *job.Job, row *job.Row) DirtyRow {
 	if j.Window.Kind == keyspace.Session {
-		return Mark{End: row.End, Key: sessionKey(row.Key, row.Start)}
+		return DirtyRow{End: row.End, Key: sessionKey(row.Key, row.Start)}
 	}
-	return Mark{End: min(row.End, GlobalEnd), Key: append([]byte{}, row.Key...)}
+	return DirtyRow{End: min(row.End, GlobalEnd), Key: append([]byte{}, row.Key...)}
 }
 
-// sessionKey returns the Key of a session's mark. Later starts sort first, so a session comes after those that it has swallowed.
+// sessionKey returns the Key of a session's dirty row. Later starts sort first, so a session comes after those that it has swallowed.
 func sessionKey(key []byte, start int64) []byte {
 	return binary.BigEndian.AppendUint64(key[:len(key):len(key)], uint64(^start)^1<<63)
 }
 
-// Session takes the Key of a session's mark apart. It is false for one that is too short.
-func (m Mark) Session() (key []byte, start int64, ok bool) {
+// Session takes the Key of a session's dirty row apart. It is false for one that is too short.
+func (m DirtyRow) Session() (key []byte, start int64, ok bool) {
 	n := len(m.Key) - startSize
 	if n < 0 {
 		return nil, 0, false
@@ -69,7 +69,7 @@ func (s *Step) touchWindows(slot crdt.Slot) {
 	w, planned := &s.Job.Window, s.planned()
 	for end, last := w.Windows(slot.Time, slot.Class); end <= planned; end = w.NextEnd(end) {
 		if end > s.Horizon {
-			s.mark(window{end, string(slot.Key)})
+			s.markDirty(window{end, string(slot.Key)})
 		}
 		if end >= last {
 			return
@@ -84,7 +84,7 @@ func (s *Step) touchGlobal(deltas []crdt.Delta, stored keyspace.Lookup) error {
 			return err
 		}
 		if fires {
-			s.mark(window{GlobalEnd, string(deltas[i].Slot.Key)})
+			s.markDirty(window{GlobalEnd, string(deltas[i].Slot.Key)})
 		}
 	}
 	return nil
@@ -131,7 +131,7 @@ func (s *Step) touchKey(key []byte, deltas []*crdt.Delta, stored keyspace.Lookup
 		}
 		r, ok := trail.Run(time, s.planned())
 		if *followed = r.Tail; ok && r.End > s.Horizon {
-			s.mark(window{r.End, string(sessionKey(key, r.Start))})
+			s.markDirty(window{r.End, string(sessionKey(key, r.Start))})
 		}
 	}
 	old, now := int64(crdt.MinTime), int64(crdt.MinTime)

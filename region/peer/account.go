@@ -82,12 +82,12 @@ func (s *Shard) account(ctx context.Context, from crdt.RegionID, address string,
 			}
 		}
 		for _, c := range m.Changed {
-			a.Marks = append(a.Marks, outbox.Mark{End: c.WindowEnd, Key: c.Key})
+			a.Dirty = append(a.Dirty, outbox.DirtyRow{End: c.WindowEnd, Key: c.Key})
 		}
 		switch {
 		case a.Points == nil:
 			return nil, fmt.Errorf("%w: an account without a head", ErrProtocol)
-		case m.End || len(a.Marks) > outbox.MaxMarks:
+		case m.End || len(a.Dirty) > outbox.MaxDirty:
 			return a, a.Check()
 		}
 	}
@@ -122,7 +122,7 @@ func (s *Server) Account(in *peerv1.AccountRequest, stream grpc.ServerStreamingS
 	out := &peerv1.AccountResponse{Head: &peerv1.AccountHead{Full: a.Full, Partial: a.Partial, Shown: a.Shown,
 		Points: crdt.AppendFrontier(nil, a.Points)}}
 	size := 0
-	for _, m := range a.Marks {
+	for _, m := range a.Dirty {
 		out.Changed = append(out.Changed, &peerv1.ChangedRow{WindowEnd: m.End, Key: m.Key})
 		if size += len(m.Key) + 16; size >= chunkBytes {
 			if err := stream.Send(out); err != nil {

@@ -36,7 +36,7 @@ func TestAnAccountOfWhatWasSent(t *testing.T) {
 		t.Errorf("another epoch took over, and it tells %+v, %v", a, err)
 	}
 	a, err := ask(epoch, nil)
-	if err != nil || a.Full != 3000 || a.Partial != 3000 || len(a.Marks) > 0 || a.Points[peertest.Source("b", 0)].Offset != 40 {
+	if err != nil || a.Full != 3000 || a.Partial != 3000 || len(a.Dirty) > 0 || a.Points[peertest.Source("b", 0)].Offset != 40 {
 		t.Fatalf("%+v, %v", a, err)
 	}
 	const changed = 3000
@@ -48,8 +48,8 @@ func TestAnAccountOfWhatWasSent(t *testing.T) {
 		at[s] = c.Ranges[0].To
 		owner.Must(c)
 	}
-	if a, err = ask(epoch, at); err != nil || len(a.Marks) != changed {
-		t.Fatalf("%d rows of %d have changed: %v", len(a.Marks), changed, err)
+	if a, err = ask(epoch, at); err != nil || len(a.Dirty) != changed {
+		t.Fatalf("%d rows of %d have changed: %v", len(a.Dirty), changed, err)
 	}
 	s := peertest.Source("b", 0)
 	at[s] = at[s].After(40, crdt.Hash{1}, 9000, crdt.Counted)

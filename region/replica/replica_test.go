@@ -135,7 +135,7 @@ func TestProposeRefusesWhatIsMalformed(t *testing.T) {
 		t.Fatal(err)
 	}
 	// What no replica can read would end them all, again after each start.
-	_, err = r.Propose(t.Context(), &outbox.Done{Generation: crdt.GenerationID{15: 1}, Marks: make([]outbox.Mark, outbox.MaxMarks+1)})
+	_, err = r.Propose(t.Context(), &outbox.Done{Generation: crdt.GenerationID{15: 1}, Dirty: make([]outbox.DirtyRow, outbox.MaxDirty+1)})
 	if !errors.Is(err, shard.ErrInvalid) {
 		t.Fatal(err)
 	}

@@ -11,22 +11,22 @@ import (
 )
 
 // Account is what a former owner tells the next one about the rows of a generation that it has sent: all rows of windows that end
-// at or below the cursors, as they stand at its points, except those that Marks names. So the next owner sends what has changed
+// at or below the cursors, as they stand at its points, except those that Dirty names. So the next owner sends what has changed
 // since, and nothing twice.
 type Account struct {
 	Full, Partial int64 // as in its Outbox
 	Shown         int64 // of all its outlets, see mostShown
 	Points        crdt.Frontier
-	Marks         []outbox.Mark // their Index is not used
+	Dirty         []outbox.DirtyRow // their Index is not used
 }
 
 // Check fails if the account contradicts itself or is too big for an Inherit.
 func (a *Account) Check() error {
-	if a.Full == crdt.MaxTime || a.Partial < a.Full || len(a.Points) > registry.MaxSources || len(a.Marks) > outbox.MaxMarks {
-		return fmt.Errorf("%w: cursors %d and %d, %d sources, %d changes", ErrInvalid, a.Full, a.Partial, len(a.Points), len(a.Marks))
+	if a.Full == crdt.MaxTime || a.Partial < a.Full || len(a.Points) > registry.MaxSources || len(a.Dirty) > outbox.MaxDirty {
+		return fmt.Errorf("%w: cursors %d and %d, %d sources, %d changes", ErrInvalid, a.Full, a.Partial, len(a.Points), len(a.Dirty))
 	}
-	for _, m := range a.Marks {
-		if len(m.Key) > outbox.MaxMarkKey {
+	for _, m := range a.Dirty {
+		if len(m.Key) > outbox.MaxDirtyKey {
 			return fmt.Errorf("%w: a key of %d bytes", ErrInvalid, len(m.Key))
 		}
 	}
@@ -41,7 +41,7 @@ var (
 )
 
 // Account returns what this region has sent by an outlet before the owner of an epoch took over from it, as it stands at or above some points;
-// without its Marks where there are none. What it says once stays true, of any replica and however old.
+// without its Dirty where there are none. What it says once stays true, of any replica and however old.
 func (s *Snapshot) Account(id crdt.GenerationID, outlet string, epoch uint64, at crdt.Frontier) (*Account, error) {
 	g, next := s.Generation(id).For(outlet), ownership.Epoch(epoch)
 	switch {
@@ -57,7 +57,7 @@ func (s *Snapshot) Account(id crdt.GenerationID, outlet string, epoch uint64, at
 	a := &Account{Full: g.Outbox.Full, Partial: g.Outbox.Partial, Shown: s.Generation(id).mostShown(), Points: g.Points()}
 	var err error
 	if len(at) > 0 {
-		a.Marks, err = s.DirtyMarks(g, outbox.MaxMarks)
+		a.Dirty, err = s.DirtyRows(g, outbox.MaxDirty)
 	}
 	return a, err
 }

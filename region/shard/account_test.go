@@ -22,7 +22,7 @@ func (sc *scenario) accountCommand(verb string, a *args) Command {
 		c.Partial = max(c.Partial, c.Full)
 		for _, w := range a.words {
 			end, key, _ := strings.Cut(w, "/")
-			c.Marks = append(c.Marks, outbox.Mark{End: a.int(end), Key: keyOf(key)})
+			c.Dirty = append(c.Dirty, outbox.DirtyRow{End: a.int(end), Key: keyOf(key)})
 		}
 		return c
 	case "unsent":
@@ -55,7 +55,7 @@ func account(s *Snapshot, a *args) string {
 	for _, sp := range sortedPoints(x.Points) {
 		fmt.Fprintf(&b, " %s/%d:%d", sp.Source.Region, sp.Source.Partition, sp.Point.Offset)
 	}
-	for _, m := range x.Marks {
+	for _, m := range x.Dirty {
 		fmt.Fprintf(&b, " %s/%s", timeText(m.End), keyName(m.Key))
 	}
 	return b.String() + "\n"

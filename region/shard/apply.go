@@ -92,7 +92,7 @@ type touchedOrigin struct {
 
 // apply is the state machine: from a state, the rows beside it and the command at index, the next state, what to write, what to answer, and
 // what watchers may want to know. raw is the command's encoding, for the chain. The state given stays as it is, but for
-// the dirty marks behind its outboxes, which only the newest state may use.
+// the dirty rows behind its outboxes, which only the newest state may use.
 func apply(cfg *Config, st *State, stored rows, index uint64, raw []byte, c Command) (*State, Writes, Result, Change) {
 	next := *st
 	next.Index = index

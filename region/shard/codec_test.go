@@ -54,7 +54,7 @@ func examples(tb testing.TB) []Command {
 		&StageAbandon{id, "a", 3},
 		&Install{install, 2, marks},
 		&outbox.Plan{Generation: id, N: 4, Partial: true, To: 70},
-		&outbox.Done{Generation: id, N: 4, Index: 1234, Marks: []outbox.Mark{{End: 20, Key: keyOf("k")}, {End: crdt.MaxTime, Key: keyOf("l")}}},
+		&outbox.Done{Generation: id, N: 4, Index: 1234, Dirty: []outbox.DirtyRow{{End: 20, Key: keyOf("k")}, {End: crdt.MaxTime, Key: keyOf("l")}}},
 		&JobApply{1 << 16, "count", []byte("file"), [32]byte{4}, j.Builtins()},
 		&JobDelete{1 << 16, "count"},
 		&RegistryCopy{[]registry.Entry{entry, taggedEntry, tableEntry}},
@@ -68,7 +68,7 @@ func examples(tb testing.TB) []Command {
 		&tables.Tell{At: table.IDOf(1<<16, 9), Live: []tables.Live{drivers, {ID: table.IDOf(1<<16, 9), Def: table.Def{Name: "set", Type: table.Set, MaxBytes: 1}}}},
 	}, append(append(append(exampleOwn(), tableExamples()...), &ChangeRegion{1 << 16, "c", registry.Leaving},
 		&members.Tell{At: id, Regions: []registry.RegionStage{{Region: "b", Stage: registry.Removed}, {Region: "c", Stage: registry.Member}}}), append(sealExamples(),
-		&outbox.Inherit{Generation: id, Epoch: 2<<16 | 1, Step: outbox.InheritMarks, Since: 9, Full: 20, Partial: 30, Shown: 40, At: points, Marks: []outbox.Mark{{End: 20, Key: keyOf("k")}}}, &outbox.Unsent{Generation: id, N: 4}, &SourceResumed{id, s}, &tables.Sweep{Floor: 1300},
+		&outbox.Inherit{Generation: id, Epoch: 2<<16 | 1, Step: outbox.InheritDirty, Since: 9, Full: 20, Partial: 30, Shown: 40, At: points, Dirty: []outbox.DirtyRow{{End: 20, Key: keyOf("k")}}}, &outbox.Unsent{Generation: id, N: 4}, &SourceResumed{id, s}, &tables.Sweep{Floor: 1300},
 		&JobApplyTagged{JobApply{1 << 16, "count", []byte("file"), [32]byte{4}, j.Builtins()}, registry.Tag{7}},
 		&outbox.For{Outlet: "postgres db/t", Command: &outbox.Plan{Generation: id, N: 4, To: 70}},
 		verdictExamples()[0], verdictExamples()[1])...)...)

@@ -212,7 +212,7 @@ func dumpOutbox(tb testing.TB, b *strings.Builder, s *Snapshot, g *Generation) {
 		fmt.Fprintf(b, " until epoch %v", o.Until)
 	}
 	b.WriteByte('\n')
-	marks, err := s.DirtyMarks(g, outbox.MaxMarks)
+	marks, err := s.DirtyRows(g, outbox.MaxDirty)
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -63,7 +63,7 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	l.scan(nameOrigin, l.origin)
 	l.scan(nameSource, l.source)
 	l.scanName(outbox.Key(), func(name, value *registry.Reader) { l.of(name).Outbox.Load(name, value) })
-	l.scanName(outbox.OutletKey(), l.outletMark)
+	l.scanName(outbox.OutletKey(), l.outletDirtyRow)
 	l.scan(nameEntry, l.entry)
 	l.scan(nameDecided, l.decided)
 	l.scan(nameStopped, l.stopped)

@@ -223,7 +223,7 @@ func TestObserve(t *testing.T) {
 	}
 }
 
-// TestMarksAreBounded: one dirty mark too many takes the cursors back instead, below all that changed, and cancels the plan under way.
+// TestMarksAreBounded: one dirty row too many takes the cursors back instead, below all that changed, and cancels the plan under way.
 func TestMarksAreBounded(t *testing.T) {
 	m := openMachine(t, twoRegions(), vfs.NewMem())
 	defer closeMachine(t, m)
@@ -233,7 +233,7 @@ func TestMarksAreBounded(t *testing.T) {
 		&outbox.Plan{Generation: id, N: 2, To: 20}} {
 		m.Apply(uint64(i+4), Encode(c))
 	}
-	keys := make([]string, outbox.MaxMarks)
+	keys := make([]string, outbox.MaxDirty)
 	for i := range keys {
 		keys[i] = fmt.Sprint("key-", i)
 	}
@@ -242,8 +242,8 @@ func TestMarksAreBounded(t *testing.T) {
 		full.Deltas[i].Slot.Time = 20
 	}
 	m.Apply(8, Encode(full))
-	if o := m.State().Generation(id).Outbox; o.Pending != outbox.MaxMarks || o.Full != 20 || o.Sent() != 19 {
-		t.Fatalf("with %d marks: %+v", outbox.MaxMarks, o)
+	if o := m.State().Generation(id).Outbox; o.Pending != outbox.MaxDirty || o.Full != 20 || o.Sent() != 19 {
+		t.Fatalf("with %d marks: %+v", outbox.MaxDirty, o)
 	}
 	m.Apply(9, Encode(step(t, j, 2, "one more", "and one")))
 	o := m.State().Generation(id).Outbox
@@ -255,7 +255,7 @@ func TestMarksAreBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	if marks, err := s.DirtyMarks(s.Generation(id), 10); err != nil || len(marks) != o.Pending {
+	if marks, err := s.DirtyRows(s.Generation(id), 10); err != nil || len(marks) != o.Pending {
 		t.Fatalf("stored marks %v, %v", marks, err)
 	}
 }

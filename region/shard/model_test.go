@@ -309,14 +309,14 @@ func (f *fuzzer) outbox() {
 		f.rt.Fatal(err)
 	}
 	defer s.Close()
-	marks, err := s.DirtyMarks(g, 3)
+	marks, err := s.DirtyRows(g, 3)
 	if err != nil {
 		f.rt.Fatal(err)
 	}
 	if f.int("late", 0, 1) == 0 {
 		f.advance()
 	}
-	f.apply(&outbox.Done{Generation: f.id, N: g.Outbox.Last, Index: s.Index, Marks: marks})
+	f.apply(&outbox.Done{Generation: f.id, N: g.Outbox.Last, Index: s.Index, Dirty: marks})
 }
 
 // crash opens what a crash now would leave, replays the log, and goes on with it now and then.

@@ -78,7 +78,7 @@ func (g *Generation) Shown() int64 {
 	return shown
 }
 
-// Pending returns the number of dirty marks in all outboxes.
+// Pending returns the number of dirty rows in all outboxes.
 func (g *Generation) Pending() int {
 	n := g.Outbox.Pending
 	for i := range g.outlets {
@@ -155,8 +155,8 @@ func (a *applier) onOutlet(outlet string, c outbox.Command) {
 	}
 }
 
-// outletMark takes a stored mark of a named outlet.
-func (l *loader) outletMark(name, value *registry.Reader) {
+// outletDirtyRow takes a stored mark of a named outlet.
+func (l *loader) outletDirtyRow(name, value *registry.Reader) {
 	g, hash := l.of(name), name.Take16()
 	for i := range g.outlets {
 		if g.outlets[i].Hash() == hash {

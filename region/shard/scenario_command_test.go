@@ -45,7 +45,7 @@ func (sc *scenario) command(verb string, a *args) Command {
 		c := &outbox.Done{Generation: a.generation(), N: uint64(a.int(a.next())), Index: sc.at}
 		for _, w := range a.words {
 			end, key, _ := strings.Cut(w, "/")
-			c.Marks = append(c.Marks, outbox.Mark{End: a.int(end), Key: keyOf(key)})
+			c.Dirty = append(c.Dirty, outbox.DirtyRow{End: a.int(end), Key: keyOf(key)})
 		}
 		return c
 	case "check":

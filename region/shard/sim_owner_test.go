@@ -79,7 +79,7 @@ type sentVersion struct {
 type sentBatch struct {
 	index   uint64
 	rows    map[simRow]sentVersion
-	marks   []outbox.Mark
+	marks   []outbox.DirtyRow
 	written bool
 }
 
@@ -257,7 +257,7 @@ func (r *ownerRegion) emit(other *ownerRegion) bool {
 		}
 		r.batch.written = true
 	default:
-		r.must(&outbox.Done{Generation: r.w.id, N: o.Last, Index: r.batch.index, Marks: r.batch.marks})
+		r.must(&outbox.Done{Generation: r.w.id, N: o.Last, Index: r.batch.index, Dirty: r.batch.marks})
 		r.batch = nil
 	}
 	return true
@@ -272,11 +272,11 @@ func (r *ownerRegion) gather() *sentBatch {
 	defer s.Close()
 	g := s.Generation(r.w.id).For(r.w.outlet)
 	o, b := g.Outbox, &sentBatch{index: s.Index, rows: map[simRow]sentVersion{}}
-	if b.marks, err = s.DirtyMarks(g, outbox.MaxMarks); err != nil {
+	if b.marks, err = s.DirtyRows(g, outbox.MaxDirty); err != nil {
 		r.w.t.Fatal(err)
 	}
 	err = s.Rows(g, job.Span{From: crdt.MinTime, To: o.Open.To, Hidden: true}, func(row *job.Row) error {
-		marked := slices.ContainsFunc(b.marks, func(m outbox.Mark) bool { return m.End == row.End && string(m.Key) == string(row.Key) })
+		marked := slices.ContainsFunc(b.marks, func(m outbox.DirtyRow) bool { return m.End == row.End && string(m.Key) == string(row.Key) })
 		if row.End <= o.Full && !marked || row.End > o.Full && row.Hidden && row.End > o.Shown {
 			return nil
 		}
@@ -327,7 +327,7 @@ func (r *ownerRegion) inherit(from *ownerRegion) bool {
 		c.Step, c.Full, c.Partial, c.Shown, c.At = outbox.InheritCursors, r.first.Full, r.first.Partial, r.first.Shown, sortedPoints(r.first.Points)
 		r.begun = r.must(c).Index
 	case r.last != nil && r.generation().Reached(r.last.Points):
-		c.Step, c.Since, c.Marks, c.At = outbox.InheritEnd, r.begun, r.last.Marks, sortedPoints(r.last.Points)
+		c.Step, c.Since, c.Dirty, c.At = outbox.InheritEnd, r.begun, r.last.Dirty, sortedPoints(r.last.Points)
 		r.must(c)
 		r.first, r.last, r.begun, r.batch = nil, nil, 0, nil
 	default:

@@ -279,7 +279,7 @@ type simValue struct {
 type simBatch struct {
 	n, index uint64
 	rows     map[simRow]simValue
-	marks    []outbox.Mark
+	marks    []outbox.DirtyRow
 }
 
 func rowOf(r *job.Row) (simRow, simValue) {
@@ -310,7 +310,7 @@ func (sh *simShard) emit() bool {
 		for id, v := range sh.view.rows {
 			sh.send(id, v)
 		}
-		w.need(sh.submit(&outbox.Done{Generation: w.gen, N: sh.view.n, Index: sh.view.index, Marks: sh.view.marks}).Outcome == Applied, "%s: done is refused", sh.name())
+		w.need(sh.submit(&outbox.Done{Generation: w.gen, N: sh.view.n, Index: sh.view.index, Dirty: sh.view.marks}).Outcome == Applied, "%s: done is refused", sh.name())
 		sh.view = nil
 	}
 	return true
@@ -326,12 +326,12 @@ func (sh *simShard) gather() *simBatch {
 	if o.Open.Partial {
 		from = max(o.Full, o.Partial)
 	}
-	marks, err := s.DirtyMarks(g, w.rng.IntN(5)+1)
-	w.need(err == nil, "dirty marks: %v", err)
+	marks, err := s.DirtyRows(g, w.rng.IntN(5)+1)
+	w.need(err == nil, "dirty rows: %v", err)
 	b := &simBatch{n: o.Last, index: s.Index, rows: map[simRow]simValue{}, marks: marks}
 	err = s.Rows(g, job.Everything(), func(r *job.Row) error {
 		id, v := rowOf(r)
-		if r.End > from && r.End <= o.Open.To || slices.ContainsFunc(marks, func(m outbox.Mark) bool {
+		if r.End > from && r.End <= o.Open.To || slices.ContainsFunc(marks, func(m outbox.DirtyRow) bool {
 			return m.End == r.End && string(m.Key) == id.key
 		}) {
 			b.rows[id] = v

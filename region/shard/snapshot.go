@@ -51,9 +51,9 @@ func (s *Snapshot) Slots(g *Generation, origin crdt.RegionID, from, to int64,
 	return nil
 }
 
-// DirtyMarks lists the dirty marks of a generation's Outbox in order of window end and key, at most limit.
-func (s *Snapshot) DirtyMarks(g *Generation, limit int) ([]outbox.Mark, error) {
-	return g.Outbox.Marks(s.view, g.ID, limit)
+// DirtyRows lists the dirty rows of a generation's Outbox in order of window end and key, at most limit.
+func (s *Snapshot) DirtyRows(g *Generation, limit int) ([]outbox.DirtyRow, error) {
+	return g.Outbox.DirtyRows(s.view, g.ID, limit)
 }
 
 // Before returns the greatest mark at or below an offset that the shard has stood at in a source; not ok where none is kept
