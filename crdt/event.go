@@ -18,9 +18,6 @@ type Event struct {
 	Values string
 }
 
-// Late reports whether the event is folded after its own time.
-func (e *Event) Late() bool { return e.Place > e.Time }
-
 // CompareEvents orders events as they are folded: by place, then as records.
 func CompareEvents(a, b Event) int {
 	if a.Place != b.Place {

@@ -1,6 +1,7 @@
 package crdt
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"strconv"
@@ -25,9 +26,6 @@ func NewNotation(decimal byte, thousands rune) Notation {
 
 // RawIn returns an untyped text of a file that writes numbers in a notation.
 func RawIn(s string, n Notation) Value { return Value{kind: KindRaw, bits: uint64(n), text: s} }
-
-// Notation returns how the file of a KindRaw value writes numbers.
-func (v Value) Notation() Notation { return Notation(v.bits) }
 
 // Spelled returns the number that an untyped text spells, and whether it spells one: digits with an optional sign are an
 // integer (KindBig beyond 64 bits), decimal fractions and exponents a float. It makes no error, so it costs little for a text
@@ -154,9 +152,7 @@ var alikes = map[rune]string{' ': "\u00a0\u202f\u2009", '\'': "\u2019"}
 // plain writes a number of the notation with a decimal point and without separators of thousands.
 func (n Notation) plain(s string) (string, bool) {
 	decimal, thousands := byte(n), rune(n>>8)
-	if decimal == 0 {
-		decimal = '.'
-	}
+	decimal = cmp.Or(decimal, '.')
 	if decimal == EitherDecimal {
 		if decimal = '.'; strings.IndexByte(s, ',') >= 0 {
 			decimal = ','

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync/atomic"
 
@@ -244,11 +245,7 @@ func appendDeletions(b *pebble.Batch, t *table) error {
 func appendSlots(b *pebble.Batch, t *table) error {
 	var key, value []byte
 	for c, ct := range t.copies {
-		times := make([]int64, 0, len(ct.times))
-		for time := range ct.times {
-			times = append(times, time)
-		}
-		slices.Sort(times)
+		times := slices.Sorted(maps.Keys(ct.times))
 		key = appendCopy(key[:0], c)
 		prefix := len(key)
 		for _, time := range times {
@@ -256,7 +253,7 @@ func appendSlots(b *pebble.Batch, t *table) error {
 			if err != nil {
 				return err
 			}
-			for i := range r.entries {
+			for i := range r.summands {
 				if i%2 == 1 && mutant.On("half-a-table-written") {
 					continue
 				}

@@ -191,7 +191,7 @@ func (c *tableCursor) enter(at int) {
 }
 
 func (c *tableCursor) next() {
-	if c.i++; c.i == len(c.run.entries) {
+	if c.i++; c.i == len(c.run.summands) {
 		c.enter(c.at + 1)
 	}
 }
@@ -202,7 +202,7 @@ func (c *tableCursor) seek(time int64, tail []byte) {
 	if !found || !c.valid() {
 		return
 	}
-	if c.i = c.run.search(tail); c.i == len(c.run.entries) {
+	if c.i = c.run.search(tail); c.i == len(c.run.summands) {
 		c.enter(at + 1)
 	}
 }

@@ -10,21 +10,21 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// run is slots of one time in ascending order of their tails, each once. It never changes. Its entries hold no pointers, so the garbage
+// run is slots of one time in ascending order of their tails, each once. It never changes. Its summands hold no pointers, so the garbage
 // collector does not look at them.
 type run struct {
-	data    []byte // the tail and the encoded cell of each entry
-	entries []entry
+	data     []byte // the tail and the encoded cell of each summand
+	summands []summand
 }
 
-// entry is the sum of what some commands added to a slot.
-type entry struct {
+// summand is the sum of what some commands added to a slot.
+type summand struct {
 	lo, hi     uint64 // applied indexes of the first and the last of them
-	tail, cell int    // where they begin in the run's data; the cell ends where the next entry begins
+	tail, cell int    // where they begin in the run's data; the cell ends where the next summand begins
 }
 
-// entryBytes is the size of an entry, and runBytes that of a run without any.
-const entryBytes, runBytes = 32, 64
+// summandBytes is the size of a summand, and runBytes that of a run without any.
+const summandBytes, runBytes = 32, 64
 
 // runOf copies the longest run that deltas begin with.
 func runOf(deltas []crdt.Delta, index uint64) run {
@@ -32,11 +32,11 @@ func runOf(deltas []crdt.Delta, index uint64) run {
 	for ; n < len(deltas) && (n == 0 || ascends(deltas[n-1].Slot, deltas[n].Slot)); n++ {
 		size += len(deltas[n].Slot.Key) + classSize + len(deltas[n].Cell)
 	}
-	r := run{data: make([]byte, 0, size), entries: make([]entry, n)}
-	for i := range r.entries {
+	r := run{data: make([]byte, 0, size), summands: make([]summand, n)}
+	for i := range r.summands {
 		tail := len(r.data)
 		r.data = appendTail(r.data, deltas[i].Slot)
-		r.entries[i] = entry{index, index, tail, len(r.data)}
+		r.summands[i] = summand{index, index, tail, len(r.data)}
 		r.data = append(r.data, deltas[i].Cell...)
 	}
 	return r
@@ -54,21 +54,21 @@ func ascends(a, b crdt.Slot) bool {
 	return len(a.Key) == len(b.Key) && a.Class < b.Class
 }
 
-func (r *run) size() int64 { return int64(runBytes + len(r.data) + entryBytes*len(r.entries)) }
+func (r *run) size() int64 { return int64(runBytes + len(r.data) + summandBytes*len(r.summands)) }
 
-func (r *run) tail(i int) []byte { return r.data[r.entries[i].tail:r.entries[i].cell] }
+func (r *run) tail(i int) []byte { return r.data[r.summands[i].tail:r.summands[i].cell] }
 
 func (r *run) operand(i int) operand {
-	e, end := &r.entries[i], len(r.data)
-	if i+1 < len(r.entries) {
-		end = r.entries[i+1].tail
+	e, end := &r.summands[i], len(r.data)
+	if i+1 < len(r.summands) {
+		end = r.summands[i+1].tail
 	}
 	return operand{e.lo, e.hi, r.data[e.cell:end:end]}
 }
 
-// search returns the number of the first entry whose tail is at or above tail.
+// search returns the number of the first summand whose tail is at or above tail.
 func (r *run) search(tail []byte) int {
-	return sort.Search(len(r.entries), func(i int) bool { return bytes.Compare(r.tail(i), tail) >= 0 })
+	return sort.Search(len(r.summands), func(i int) bool { return bytes.Compare(r.tail(i), tail) >= 0 })
 }
 
 // timeTable is what a table holds of one copy's slots of one time: a run for each command, until a reader merges them. Commands bring
@@ -104,7 +104,7 @@ func (tt *timeTable) merged() (run, error) {
 func (tt *timeTable) find(tail []byte) (o operand, ok bool, err error) {
 	var sum adder
 	for _, r := range tt.all() {
-		if i := r.search(tail); i < len(r.entries) && bytes.Equal(r.tail(i), tail) {
+		if i := r.search(tail); i < len(r.summands) && bytes.Equal(r.tail(i), tail) {
 			if err := sum.add(r.operand(i)); err != nil {
 				return o, false, err
 			}
@@ -155,13 +155,13 @@ func mergeRuns(runs []run) (run, error) {
 	size, count := 0, 0
 	next := make(heads, len(runs))
 	for i := range runs {
-		size, count = size+len(runs[i].data), count+len(runs[i].entries)
+		size, count = size+len(runs[i].data), count+len(runs[i].summands)
 		next[i] = head{tail: runs[i].tail(0), run: i}
 	}
 	for i := len(next)/2 - 1; i >= 0; i-- {
 		next.sink(i)
 	}
-	out := run{data: make([]byte, 0, size), entries: make([]entry, 0, count)}
+	out := run{data: make([]byte, 0, size), summands: make([]summand, 0, count)}
 	var sum adder
 	for len(next) > 0 {
 		tail := next[0].tail
@@ -170,22 +170,22 @@ func mergeRuns(runs []run) (run, error) {
 			if err := sum.add(r.operand(h.at)); err != nil {
 				return run{}, fmt.Errorf("add to slot %x: %w", tail, err)
 			}
-			if h.at++; h.at < len(r.entries) {
+			if h.at++; h.at < len(r.summands) {
 				h.tail = r.tail(h.at)
 			} else {
 				*h, next = next[len(next)-1], next[:len(next)-1]
 			}
 		}
-		out.entries = append(out.entries, entry{sum.first.lo, sum.hi, len(out.data), len(out.data) + len(tail)})
+		out.summands = append(out.summands, summand{sum.first.lo, sum.hi, len(out.data), len(out.data) + len(tail)})
 		out.data = sum.appendTo(append(out.data, tail...))
 	}
-	if 2*len(out.entries) < count { // the runs had most slots in common
-		out = run{slices.Clone(out.data), slices.Clone(out.entries)}
+	if 2*len(out.summands) < count { // the runs had most slots in common
+		out = run{slices.Clone(out.data), slices.Clone(out.summands)}
 	}
 	return out, nil
 }
 
-// head is the next entry of a run that is being merged.
+// head is the next summand of a run that is being merged.
 type head struct {
 	tail    []byte
 	run, at int

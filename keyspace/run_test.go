@@ -44,8 +44,8 @@ func TestRunsAddUpAsAMapDoes(t *testing.T) {
 			same("found", tail, got)
 		}
 		r := must[run](t)(tt.merged())
-		if len(r.entries) != len(tails) {
-			t.Fatalf("%d slots, want %d", len(r.entries), len(tails))
+		if len(r.summands) != len(tails) {
+			t.Fatalf("%d slots, want %d", len(r.summands), len(tails))
 		}
 		for i, tail := range tails {
 			if string(r.tail(i)) != tail {

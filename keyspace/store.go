@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -52,15 +53,9 @@ func (o Options) withDefaults() (Options, error) {
 	if o.FS == nil {
 		o.FS = vfs.Default
 	}
-	if o.Logger == nil {
-		o.Logger = hclog.NewNullLogger()
-	}
-	if o.TableBytes == 0 {
-		o.TableBytes = 16 << 20
-	}
-	if o.MaxAge == 0 {
-		o.MaxAge = 5 * time.Second
-	}
+	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
+	o.TableBytes = cmp.Or(o.TableBytes, 16<<20)
+	o.MaxAge = cmp.Or(o.MaxAge, 5*time.Second)
 	return o, nil
 }
 

@@ -93,7 +93,7 @@ func (t *table) add(c *copyTable, deltas []crdt.Delta, index uint64) {
 		tt.runs = append(tt.runs, r)
 		tt.bytes += r.size()
 		t.bytes += r.size()
-		deltas = deltas[len(r.entries):]
+		deltas = deltas[len(r.summands):]
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -142,11 +143,7 @@ func (v *View) overlay(from, to []byte) (map[string]metaOp, []string) {
 			over[key] = op
 		}
 	}
-	keys := make([]string, 0, len(over))
-	for key := range over {
-		keys = append(keys, key)
-	}
-	slices.Sort(keys)
+	keys := slices.Sorted(maps.Keys(over))
 	return over, keys
 }
 

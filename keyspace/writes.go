@@ -73,12 +73,6 @@ func (w *Writes) DeleteRange(from, to []byte) {
 	w.ops = append(w.ops, write{kind: writeDeleteRange, key: from, value: to})
 }
 
-// Reset empties w for the next command and keeps its memory.
-func (w *Writes) Reset(index uint64) {
-	clear(w.ops)
-	*w = Writes{Index: index, ops: w.ops[:0]}
-}
-
 // check finds what Apply must not meet half way: keys of other kinds or that are too long.
 func (w *Writes) check() error {
 	for i := range w.ops {

@@ -15,7 +15,7 @@ import (
 type Batch struct {
 	schema  *crdt.Schema
 	table   []uint64 // open addressing, a power of two: the hash's high half and index+1 into slots; 0 where free
-	slots   []entry
+	slots   []slotCell
 	short   *crdt.Tallies // nil where cells can't be kept in short
 	tallies []uint64      // one for each of slots
 	keys    []byte        // current block of the entries' keys, and of those that were drained: no byte is written twice
@@ -37,7 +37,7 @@ type contribution struct {
 // spare are empty cells of one schema, for the next content of any batch that shares them.
 type spare []*crdt.Cell
 
-type entry struct {
+type slotCell struct {
 	hash uint64
 	slot crdt.Slot
 	cell *crdt.Cell // nil while the slot's tally holds it all
@@ -45,12 +45,12 @@ type entry struct {
 }
 
 const (
-	entrySize  = 80       // of an entry and its part of the table, in bytes
-	keyStart   = 512      // keys are copied into blocks, the first one of this size,
-	keyBlock   = 64 << 10 // each of twice the last one's up to this one
-	tableStart = 64
-	keepSlots  = 1024 // so many slots are kept for the next content, however few this one had
-	keepCells  = 1024 // so many cells are kept for the batches that share them
+	slotCellSize = 80       // of a slotCell and its part of the table, in bytes
+	keyStart     = 512      // keys are copied into blocks, the first one of this size,
+	keyBlock     = 64 << 10 // each of twice the last one's up to this one
+	tableStart   = 64
+	keepSlots    = 1024 // so many slots are kept for the next content, however few this one had
+	keepCells    = 1024 // so many cells are kept for the batches that share them
 	// touchAhead is how many records' memory is looked at before they are added.
 	touchAhead = 64
 	// measureEach is how many records a cell takes between two measurements, but for its first ones.
@@ -146,7 +146,7 @@ func (b *Batch) add(c *contribution) {
 	}
 }
 
-func (b *Batch) measure(e *entry) {
+func (b *Batch) measure(e *slotCell) {
 	size := e.cell.Size()
 	b.bytes += size - e.size
 	e.size = size
@@ -173,9 +173,9 @@ func (b *Batch) find(h uint64, s crdt.Slot) int {
 	if len(b.slots) == cap(b.slots) {
 		b.slots = slices.Grow(b.slots, max(len(b.slots), 16)) // twice as many: append takes smaller steps, and copies more
 	}
-	b.slots = append(b.slots, entry{hash: h, slot: s})
+	b.slots = append(b.slots, slotCell{hash: h, slot: s})
 	b.table[i] = h>>32<<32 | uint64(len(b.slots))
-	b.bytes += entrySize + len(s.Key)
+	b.bytes += slotCellSize + len(s.Key)
 	if len(b.slots)*4 > len(b.table)*3 {
 		b.grow()
 	}

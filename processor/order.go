@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// place stands for an entry of a batch while entries are put in order: little enough that most comparisons look at nothing else.
+// place stands for an slotCell of a batch while entries are put in order: little enough that most comparisons look at nothing else.
 type place struct {
 	time  int64
 	start uint64 // of the key, behind what all keys begin with
@@ -17,7 +17,7 @@ type place struct {
 }
 
 // inOrder returns the numbers of entries in the order of crdt.CompareSlots.
-func inOrder(entries []entry) []place {
+func inOrder(entries []slotCell) []place {
 	if len(entries) == 0 {
 		return nil
 	}

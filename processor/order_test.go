@@ -13,7 +13,7 @@ import (
 func TestInOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		common := rapid.SliceOfN(rapid.ByteRange(0, 1), 0, 10).Draw(t, "common")
-		entries := make([]entry, rapid.IntRange(0, 60).Draw(t, "entries"))
+		entries := make([]slotCell, rapid.IntRange(0, 60).Draw(t, "entries"))
 		want := make([]crdt.Slot, len(entries))
 		for i := range entries {
 			key := append(slices.Clone(common), rapid.SliceOfN(rapid.ByteRange(0, 1), 0, 12).Draw(t, "key")...)

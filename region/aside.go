@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/watershed-db/watershed/keyspace/durable"
 )
 
 // A folder that is an old copy is kept within itself, since a volume's own folder can't be renamed: all that was in it moves to a folder of
@@ -70,7 +72,7 @@ func finishAside(dir, begun string, err error) (string, error) {
 			return "", err
 		}
 		if name == identityFile {
-			if err := syncFolder(dir); err != nil {
+			if err := durable.SyncFolder(dir); err != nil {
 				return "", err
 			}
 		}
@@ -79,5 +81,5 @@ func finishAside(dir, begun string, err error) (string, error) {
 	if err := os.Rename(filepath.Join(dir, begun), filepath.Join(dir, kept)); err != nil {
 		return "", err
 	}
-	return kept, errors.Join(syncFolder(filepath.Join(dir, kept)), syncFolder(dir))
+	return kept, errors.Join(durable.SyncFolder(filepath.Join(dir, kept)), durable.SyncFolder(dir))
 }

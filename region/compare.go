@@ -39,17 +39,17 @@ func compare(ctx context.Context, env *Env, r *replica.Replica, index uint64, ch
 		})
 	}
 	asking.Wait()
-	verdict := upkeep.Judge(chain, told, len(now.Seats))
+	found := upkeep.Judge(chain, told, len(now.Seats))
 	for _, other := range told {
-		if other != chain && verdict != upkeep.Wrong {
+		if other != chain && found != upkeep.Wrong {
 			env.Logger.Error("replicas differ", "shard", r.Shard(), "index", index, "here", fmt.Sprintf("%x", chain),
-				"elsewhere", fmt.Sprintf("%x", other), "known which is right", verdict == upkeep.Right)
+				"elsewhere", fmt.Sprintf("%x", other), "known which is right", found == upkeep.Right)
 		}
 	}
-	if verdict == upkeep.Wrong {
+	if found == upkeep.Wrong {
 		r.Out(fmt.Errorf("%w: chain %x at index %d is not that of a majority", shard.ErrDiverged, chain, index))
 	}
-	return verdict
+	return found
 }
 
 func askChain(ctx context.Context, env *Env, r *replica.Replica, address string, index uint64) (chain crdt.Hash, ok bool) {

@@ -77,7 +77,7 @@ func (e *arrival) awaits(permit bool) bool {
 }
 
 // decide returns what follows from what was heard, and the nodes that have not answered.
-func (e *arrival) decide(held bool) (way placement.Entry, silent []string) {
+func (e *arrival) decide(held bool) (way placement.Way, silent []string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	var others []placement.Heard
@@ -226,7 +226,7 @@ func (n *Node) meet(ctx context.Context) error {
 }
 
 // come has the node come into the region in the way that was decided.
-func (n *Node) come(way placement.Entry) error {
+func (n *Node) come(way placement.Way) error {
 	c := n.o.Config
 	if way == placement.Founds {
 		if err := writeWhole(c.Data, foundsTemp, foundsFile, nil); err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/watershed-db/watershed/keyspace/durable"
 	"github.com/watershed-db/watershed/region/config"
 )
 
@@ -103,16 +104,7 @@ func openFolder(c config.Config) (lock *os.File, err error) {
 }
 
 // lockData locks a data folder for this process, until the returned file is closed.
-func lockData(dir string) (*os.File, error) {
-	lock, err := os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	if err := unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		return nil, errors.Join(err, lock.Close())
-	}
-	return lock, nil
-}
+func lockData(dir string) (*os.File, error) { return durable.Lock(filepath.Join(dir, lockName), 0o600) }
 
 // readIdentity returns nil for a folder that nothing was kept in yet.
 func readIdentity(dir string) (*identity, error) {
@@ -204,30 +196,7 @@ func writeIdentity(dir string, id identity) error {
 
 // writeWhole writes a file of a folder, durably: it is either the old one or the new one.
 func writeWhole(dir, tempName, name string, b []byte) error {
-	temp := filepath.Join(dir, tempName)
-	f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(b)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return errors.Join(err, os.Remove(temp))
-	}
-	if err := os.Rename(temp, filepath.Join(dir, name)); err != nil {
-		return err
-	}
-	return syncFolder(dir)
-}
-
-func syncFolder(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return durable.Replace(filepath.Join(dir, name), filepath.Join(dir, tempName), b, 0o600)
 }
 
 // folderError puts a name to what the file system says.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/region/checkpoint"
 	"github.com/watershed-db/watershed/region/config"
 )
@@ -50,11 +51,9 @@ func Follow(ctx context.Context, c config.Config, logger hclog.Logger, told func
 }
 
 func follow(ctx context.Context, f *checkpoint.Follower, every time.Duration, logger hclog.Logger, told func(id uint64)) error {
-	tick := time.NewTicker(every)
-	defer tick.Stop()
 	var logged time.Time
 	last := uint64(0)
-	for {
+	for range clock.Rounds(ctx, every) {
 		cut, err := f.Step(ctx)
 		switch {
 		case ctx.Err() != nil:
@@ -69,10 +68,6 @@ func follow(ctx context.Context, f *checkpoint.Follower, every time.Duration, lo
 				told(cut.ID)
 			}
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return nil
-		}
 	}
+	return nil
 }

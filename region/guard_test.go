@@ -367,10 +367,10 @@ func TestNobodySpeaksForAnother(t *testing.T) {
 	s.must(err)
 	_, err = witness.Nodes(t.Context(), &peerv1.NodesRequest{Hello: hello("b")})
 	denied("a call", err)
-	lane, err := witness.Own(t.Context())
+	stream, err := witness.Own(t.Context())
 	s.must(err)
-	s.must(lane.Send(&peerv1.OwnRequest{Hello: hello("b")}))
-	_, err = lane.Recv()
+	s.must(stream.Send(&peerv1.OwnRequest{Hello: hello("b")}))
+	_, err = stream.Recv()
 	denied("a stream", err)
 
 	n1 := regionv1.NewShardServiceClient(s.dial(s.certificate(nodeName("a", "n1")), address))

@@ -16,6 +16,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/durable"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/group"
@@ -212,7 +213,7 @@ func (n *Node) dropReplica(id int) error {
 	if err := os.Rename(n.shardFolder(id), n.shardFolder(id)+goneSuffix); err != nil {
 		return fmt.Errorf("drop shard %d: %w", id, err)
 	}
-	if err := syncFolder(filepath.Dir(n.shardFolder(id))); err != nil {
+	if err := durable.SyncFolder(filepath.Dir(n.shardFolder(id))); err != nil {
 		return err
 	}
 	return n.deleteDropped(id)

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/router"
 )
@@ -58,9 +59,7 @@ func (p *peers) learn(ctx context.Context, every time.Duration) {
 	}
 	l := &learner{peers: p}
 	l.load()
-	tick := time.NewTicker(every)
-	defer tick.Stop()
-	for round := 0; ; round++ {
+	for round := range clock.Rounds(ctx, every) {
 		var asking sync.WaitGroup
 		within, cancel := context.WithTimeout(ctx, every) // of a region that is gone nothing is learned in longer either
 		for _, region := range p.directory.Regions() {
@@ -72,11 +71,6 @@ func (p *peers) learn(ctx context.Context, every time.Duration) {
 		asking.Wait()
 		cancel()
 		l.save()
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
 	}
 }
 

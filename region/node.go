@@ -51,9 +51,8 @@ type Env struct {
 	Conns      *router.Conns // to nodes of any region
 	Guard      *access.Guard
 	Registerer prometheus.Registerer
-	Old        prometheus.Registerer // of series that others in Registerer have taken the place of
-	Bounds     *limit.Set            // which shows what the node takes on
-	Tracer     *trace.Tracer         // nil without traces
+	Bounds     *limit.Set    // which shows what the node takes on
+	Tracer     *trace.Tracer // nil without traces
 	Logger     hclog.Logger
 }
 
@@ -140,12 +139,10 @@ type Node struct {
 // Open takes hold of the node's folder and ports and starts its replicas. Nothing is served yet. Every error is one line,
 // and leaves the folder as it was.
 func Open(o Options) (node *Node, err error) {
-	if o.Logger == nil {
-		o.Logger = hclog.NewNullLogger()
-	}
+	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	n := &Node{o: o, metrics: metrics.NewRegistries(o.Version), commands: metrics.NewCommands(o.Config.RegionID()), expelled: make(chan struct{}),
 		opened: make(chan struct{}, 1)}
-	n.env = &Env{Config: o.Config, Conns: router.NewConns(), Registerer: n.metrics.Now, Old: n.metrics.Old, Logger: o.Logger}
+	n.env = &Env{Config: o.Config, Conns: router.NewConns(), Registerer: n.metrics.Now, Logger: o.Logger}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, n.Close())

@@ -1,6 +1,7 @@
 package strict
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -24,9 +25,7 @@ func ParseDuration(s string) (int64, error) {
 			return 0, fmt.Errorf("%q is no whole number of days", Shorten(before))
 		}
 		days, rest = int64(n), after
-		if rest == "" {
-			rest = "0"
-		}
+		rest = cmp.Or(rest, "0")
 	}
 	d, err := time.ParseDuration(rest)
 	if err != nil {

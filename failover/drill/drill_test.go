@@ -152,7 +152,7 @@ func played(t *testing.T) (*Drill, *History) {
 	}
 	for i := range 100 {
 		if at := time.Duration(i) * 50 * time.Millisecond; at < 2*second || at > 3*second {
-			h.Lane("values", "a <b>").Add(at)
+			h.WritersOf("values", "a <b>").Add(at)
 		}
 	}
 	h.Wait(2*second, 3*second)
@@ -196,7 +196,7 @@ func TestJudge(t *testing.T) {
 func TestPage(t *testing.T) {
 	d, h := played(t)
 	h.Steps[1].Err = "<i>no</i>"
-	h.Lane("values", "silent")
+	h.WritersOf("values", "silent")
 	var b strings.Builder
 	if err := d.Judge(time.Now(), h, Findings{Counts: []Count{{Kind: "values"}}}).Page(&b); err != nil {
 		t.Fatal(err)

@@ -1,6 +1,9 @@
 package drill
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 const (
 	firstWidth = 100 * time.Millisecond
@@ -15,9 +18,7 @@ type Series struct {
 
 // Add counts one event.
 func (s *Series) Add(at time.Duration) {
-	if s.Width == 0 {
-		s.Width = firstWidth
-	}
+	s.Width = cmp.Or(s.Width, firstWidth)
 	for at/s.Width >= maxCounts {
 		s.double()
 	}
@@ -38,8 +39,8 @@ func (s *Series) double() {
 	s.Width, s.Counts = 2*s.Width, half
 }
 
-// Lane is what writers of one kind in one region had acknowledged.
-type Lane struct {
+// Writers is what writers of one kind in one region had acknowledged.
+type Writers struct {
 	Kind   string
 	Region string
 	Series
@@ -57,8 +58,8 @@ type Played struct {
 
 // History is what happened while a drill played. It is used by one goroutine at a time.
 type History struct {
-	Steps []Played
-	Lanes []*Lane
+	Steps   []Played
+	Writers []*Writers
 }
 
 // Begin adds a step that begins, and returns its place in Steps.
@@ -67,15 +68,15 @@ func (h *History) Begin(s Step, at time.Duration) int {
 	return len(h.Steps) - 1
 }
 
-// Lane returns the lane of a kind in a region, made where it is missing.
-func (h *History) Lane(kind, region string) *Lane {
-	for _, l := range h.Lanes {
+// WritersOf returns the writers of a kind in a region, and adds them if they are missing.
+func (h *History) WritersOf(kind, region string) *Writers {
+	for _, l := range h.Writers {
 		if l.Kind == kind && l.Region == region {
 			return l
 		}
 	}
-	l := &Lane{Kind: kind, Region: region}
-	h.Lanes = append(h.Lanes, l)
+	l := &Writers{Kind: kind, Region: region}
+	h.Writers = append(h.Writers, l)
 	return l
 }
 

@@ -34,9 +34,9 @@ const (
 	pictureWidth = 1000
 	left         = 150 // of the time axis
 	right        = 10
-	laneHeight   = 34
-	laneGap      = 12
-	markHeight   = 16 // of a row of step numbers
+	stripHeight  = 34
+	stripGap     = 12
+	labelHeight  = 16 // of a row of step numbers
 	markWidth    = 22 // that a step's number needs
 	leastGap     = 3  // steps of a series without anything that make a gap
 	mostTicks    = 12
@@ -47,20 +47,20 @@ type picture struct {
 	Width, Height, Left, Bottom float64
 	Under                       float64 // where the times stand
 	Top                         float64 // below the numbers of steps
-	Marks                       []mark
-	Lanes                       []lane
+	Labels                      []stepLabel
+	Strips                      []strip
 	Ticks                       []tick
 }
 
-// mark is a step on the time axis.
-type mark struct {
+// stepLabel is a step on the time axis.
+type stepLabel struct {
 	Number       int
 	X, Y, TextX  float64
 	Text         string
 	Failed, Calm bool // Calm: it is no fault
 }
 
-type lane struct {
+type strip struct {
 	Label, Region          string
 	Top, Middle, Y, Height float64 // Y is that of its base line
 	Path                   string
@@ -101,14 +101,14 @@ func draw(r *Report) picture {
 		}
 		rows[row] = at + markWidth
 		verb, _, _ := strings.Cut(s.Step, " ")
-		p.Marks = append(p.Marks, mark{i + 1, at, float64(row*markHeight) + markHeight - 4, at + 3, s.Step, s.Error != "",
+		p.Labels = append(p.Labels, stepLabel{i + 1, at, float64(row*labelHeight) + labelHeight - 4, at + 3, s.Step, s.Error != "",
 			!Verb(strings.TrimSuffix(verb, ":")).disturbs()})
 	}
-	p.Top = float64(len(rows)*markHeight) + 4
+	p.Top = float64(len(rows)*labelHeight) + 4
 	y := p.Top
 	for _, l := range r.Timeline {
-		y += laneHeight + laneGap
-		p.Lanes = append(p.Lanes, newLane(l, y, x))
+		y += stripHeight + stripGap
+		p.Strips = append(p.Strips, newStrip(l, y, x))
 	}
 	p.Bottom = y + 4
 	p.Height = p.Bottom + 22
@@ -131,8 +131,8 @@ func tickStep(end float64) float64 {
 	return 4 * 3600 * 1000
 }
 
-func newLane(l ReportedLane, base float64, x func(float64) float64) lane {
-	out := lane{Label: l.Kind, Region: l.Region, Top: base - laneHeight, Middle: base - laneHeight/2, Y: base, Height: laneHeight}
+func newStrip(l ReportedWriters, base float64, x func(float64) float64) strip {
+	out := strip{Label: l.Kind, Region: l.Region, Top: base - stripHeight, Middle: base - stripHeight/2, Y: base, Height: stripHeight}
 	most, sum := 1, 0
 	for _, n := range l.Acknowledged {
 		most, sum = max(most, n), sum+n
@@ -157,7 +157,7 @@ func newLane(l ReportedLane, base float64, x func(float64) float64) lane {
 			end(i)
 			begun = true
 		}
-		fmt.Fprintf(&path, "V%.1fH%.1f", base-laneHeight*float64(n)/float64(most), x(float64(i+1)*l.Width))
+		fmt.Fprintf(&path, "V%.1fH%.1f", base-stripHeight*float64(n)/float64(most), x(float64(i+1)*l.Width))
 	}
 	end(len(l.Acknowledged))
 	fmt.Fprintf(&path, "V%.1fZ", base)

@@ -20,14 +20,14 @@ type Findings struct {
 
 // Report is a drill, judged. Times are milliseconds since it began.
 type Report struct {
-	Drill    string         `json:"drill"`
-	OK       bool           `json:"ok"`
-	Started  time.Time      `json:"started"`
-	Checks   []Check        `json:"checks"`
-	Problems []string       `json:"problems"`
-	Steps    []ReportedStep `json:"steps"`
-	Counts   []Count        `json:"writes"`
-	Timeline []ReportedLane `json:"timeline"`
+	Drill    string            `json:"drill"`
+	OK       bool              `json:"ok"`
+	Started  time.Time         `json:"started"`
+	Checks   []Check           `json:"checks"`
+	Problems []string          `json:"problems"`
+	Steps    []ReportedStep    `json:"steps"`
+	Counts   []Count           `json:"writes"`
+	Timeline []ReportedWriters `json:"timeline"`
 }
 
 // Check is an expectation and what was found.
@@ -49,8 +49,8 @@ type ReportedStep struct {
 	Error  string  `json:"error,omitempty"`
 }
 
-// ReportedLane is what writers of one kind in one region had acknowledged, in steps of the same width.
-type ReportedLane struct {
+// ReportedWriters is what writers of one kind in one region had acknowledged, in steps of the same width.
+type ReportedWriters struct {
 	Kind         string  `json:"kind"`
 	Region       string  `json:"region"`
 	Width        float64 `json:"width_ms"`
@@ -74,10 +74,10 @@ func (d *Drill) Judge(started time.Time, h *History, f Findings) *Report {
 	if n := len(d.Steps) - len(h.Steps); n > 0 {
 		r.Problems = append(r.Problems, fmt.Sprintf("%d steps were not played", n))
 	}
-	lanes := slices.Clone(h.Lanes)
-	slices.SortStableFunc(lanes, func(a, b *Lane) int { return strings.Compare(b.Kind, a.Kind) }) // values first
-	for _, l := range lanes {
-		r.Timeline = append(r.Timeline, ReportedLane{l.Kind, l.Region, millis(cmp.Or(l.Width, firstWidth)), append([]int{}, l.Counts...)})
+	writers := slices.Clone(h.Writers)
+	slices.SortStableFunc(writers, func(a, b *Writers) int { return strings.Compare(b.Kind, a.Kind) }) // values first
+	for _, l := range writers {
+		r.Timeline = append(r.Timeline, ReportedWriters{l.Kind, l.Region, millis(cmp.Or(l.Width, firstWidth)), append([]int{}, l.Counts...)})
 	}
 	if loaded {
 		r.Checks = d.Expect.checks(h, f)

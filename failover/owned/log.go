@@ -3,6 +3,7 @@ package owned
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt/wire"
@@ -88,11 +89,7 @@ func (l *Log) Close(w Writes) error {
 	for _, prefix := range l.cleared {
 		w.Clear([]byte(prefix), successor(prefix))
 	}
-	keys := make([]string, 0, len(l.own))
-	for k := range l.own {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
+	keys := slices.Sorted(maps.Keys(l.own))
 	for _, k := range keys {
 		w.Set([]byte(k), l.own[k])
 	}

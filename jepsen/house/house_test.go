@@ -20,15 +20,16 @@ var may = map[string][]string{
 	"proto":        {},
 	"proto/client": {"crdt", "crdt/table", "proto", "region/secure"},
 
-	"crdt":            {"crdt/wire"},
-	"crdt/wire":       {},
-	"crdt/table":      {"crdt", "crdt/wire"},
-	"keyspace":        {"crdt"},
-	"keyspace/clock":  {},
-	"keyspace/mutant": {},
-	"keyspace/table":  {"crdt", "crdt/table", "keyspace", "strict"},
-	"log":             {"crdt"},
-	"strict":          {},
+	"crdt":             {"crdt/wire"},
+	"crdt/wire":        {},
+	"crdt/table":       {"crdt", "crdt/wire"},
+	"keyspace":         {"crdt"},
+	"keyspace/clock":   {},
+	"keyspace/durable": {},
+	"keyspace/mutant":  {},
+	"keyspace/table":   {"crdt", "crdt/table", "keyspace", "strict"},
+	"log":              {"crdt"},
+	"strict":           {},
 
 	"processor":         {"processor/schema", "crdt", "keyspace", "log", "processor/job", "processor/decode", "processor/sheet", "processor/zone"},
 	"processor/fold":    {"crdt", "crdt/wire", "keyspace", "processor/job"},
@@ -121,7 +122,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"keyspace/clock", "keyspace/mutant"}
+var everywhere = []string{"keyspace/clock", "keyspace/durable", "keyspace/mutant"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}
@@ -250,7 +251,7 @@ func TestBannedImports(t *testing.T) {
 			if path == "log" || path == "log/slog" {
 				t.Errorf("%s imports %q: log through go-hclog", s.path, path)
 			}
-			clocked := path == "math/rand" || path == "math/rand/v2" || path == "net"
+			clocked := path == "math/rand" || path == "math/rand/v2" || path == "net" || path == module+"keyspace/durable"
 			if clocked && !s.test() && slices.Contains(pure, s.room()) {
 				t.Errorf("%s imports %q: the core is pure", s.path, path)
 			}

@@ -63,9 +63,9 @@ func checkKey(key string, ops []history.Operation, within time.Duration) (found 
 // nobody saw, since one that is overwritten at once can't be told from one that never was. Each of those would double the orders
 // that are to be tried.
 func operations(ops []history.Operation, versions names) (list []porcupine.Operation) {
-	lanes, read, unnamed := 0, map[string]bool{}, false
+	clients, read, unnamed := 0, map[string]bool{}, false
 	for _, o := range ops {
-		lanes = max(lanes, o.Client+1)
+		clients = max(clients, o.Client+1)
 		read[o.Value] = read[o.Value] || o.Kind == history.Get
 		unnamed = unnamed || o.Outcome == history.Differs && o.Version != "" && versions[o.Version] == "" // it may be any of them
 	}
@@ -78,8 +78,8 @@ func operations(ops []history.Operation, versions names) (list []porcupine.Opera
 			if o.Kind != history.Delete && !read[o.Value] && !unnamed {
 				continue
 			}
-			x.ClientId, x.Return = lanes, math.MaxInt64
-			lanes++
+			x.ClientId, x.Return = clients, math.MaxInt64
+			clients++
 		}
 		list = append(list, x)
 	}

@@ -221,13 +221,13 @@ func (o *Oracle) read(src Source, part Partition, points map[Source]int64, res *
 		if !seen || at > greatest {
 			greatest, seen = at, true
 		}
-		e, verdict := in.judge(env)
-		if verdict == "filtered" {
+		e, outcome := in.judge(env)
+		if outcome == "filtered" {
 			res.Stats.Filtered++
-			res.Filtered = append(res.Filtered, Aside{Source: src, Offset: rec.Offset, Reason: verdict})
+			res.Filtered = append(res.Filtered, Aside{Source: src, Offset: rec.Offset, Reason: outcome})
 			continue
 		}
-		if verdict == "invalid" {
+		if outcome == "invalid" {
 			aside("invalid", &res.Stats.Invalid)
 			continue
 		}
@@ -246,7 +246,7 @@ func (o *Oracle) read(src Source, part Partition, points map[Source]int64, res *
 	return counted, nil
 }
 
-// judge takes a record through where, key and arguments; the verdict is "", "filtered" or "invalid".
+// judge takes a record through where, key and arguments; the outcome is "", "filtered" or "invalid".
 func (in *source) judge(env func(string) Value) (*event, string) {
 	if in.where != nil {
 		v, err := in.where(env)

@@ -3,6 +3,7 @@ package clock
 
 import (
 	"context"
+	"iter"
 	"time"
 )
 
@@ -22,4 +23,32 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 // node costs is mostly that it is woken.
 func Next(every time.Duration) time.Duration {
 	return every - time.Duration(time.Now().UnixNano())%every
+}
+
+// Ticks yields the time once in every interval, until ctx ends. Ticks that pass while the loop's body runs count as one.
+func Ticks(ctx context.Context, every time.Duration) iter.Seq[time.Time] {
+	return func(yield func(time.Time) bool) {
+		tick := time.NewTicker(every)
+		defer tick.Stop()
+		for await(ctx, tick) && yield(time.Now()) {
+		}
+	}
+}
+
+// Rounds is Ticks with a first round at once. It yields the number of the round, from 0.
+func Rounds(ctx context.Context, every time.Duration) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		tick := time.NewTicker(every)
+		defer tick.Stop()
+		for n := 0; yield(n) && await(ctx, tick); n++ {
+		}
+	}
+}
+
+func await(ctx context.Context, tick *time.Ticker) bool {
+	select {
+	case <-ctx.Done():
+	case <-tick.C:
+	}
+	return ctx.Err() == nil
 }

@@ -4,6 +4,7 @@
 package embedded
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +17,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/sys/unix"
+
+	"github.com/watershed-db/watershed/keyspace/durable"
 )
 
 var (
@@ -49,9 +51,7 @@ type Broker struct {
 // Start starts a broker. It returns once it listens.
 func Start(config Config) (*Broker, error) {
 	logger := config.Logger
-	if logger == nil {
-		logger = hclog.NewNullLogger()
-	}
+	logger = cmp.Or(logger, hclog.NewNullLogger())
 	ports := config.Ports
 	if len(ports) == 0 {
 		ports = []int{0}
@@ -166,15 +166,11 @@ func lockDir(dir string) (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("make data folder: %w", err)
 	}
-	f, err := os.OpenFile(filepath.Join(dir, "LOCK"), os.O_CREATE|os.O_RDWR, 0o644)
-	if err != nil {
-		return nil, fmt.Errorf("lock data folder: %w", err)
+	f, err := durable.Lock(filepath.Join(dir, "LOCK"), 0o644)
+	if errors.Is(err, durable.ErrLocked) {
+		return nil, fmt.Errorf("%s: %w", dir, ErrLocked)
 	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		_ = f.Close()
-		if errors.Is(err, unix.EWOULDBLOCK) {
-			return nil, fmt.Errorf("%s: %w", dir, ErrLocked)
-		}
+	if err != nil {
 		return nil, fmt.Errorf("lock data folder %s: %w", dir, err)
 	}
 	return f, nil

@@ -9,6 +9,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/watershed-db/watershed/keyspace/durable"
 )
 
 // FormerID is the id that all embedded brokers had once. It tells none from another.
@@ -45,18 +47,5 @@ func identify(dir string) error {
 	if b, err = json.Marshal(meta); err != nil {
 		return err
 	}
-	return replace(name, b)
-}
-
-// replace writes a file whole or not at all.
-func replace(name string, content []byte) error {
-	f, err := os.OpenFile(name+".tmp", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o644)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), name)
+	return durable.Replace(name, name+".tmp", b, 0o644)
 }

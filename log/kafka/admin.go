@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -216,9 +217,7 @@ func asLogError(err error) error {
 // the topic can be looked up: brokers learn of it a moment after the controller has created it.
 func (c *Client) CreateTopic(ctx context.Context, name string, partitions int32, replicas int16,
 	configs map[string]string) (made bool, err error) {
-	if replicas == 0 {
-		replicas = -1
-	}
+	replicas = cmp.Or(replicas, -1)
 	settings := make(map[string]*string, len(configs))
 	for k, v := range configs {
 		settings[k] = &v

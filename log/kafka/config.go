@@ -3,6 +3,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -96,9 +97,7 @@ func (c Config) options() ([]kgo.Opt, error) {
 		return nil, err
 	}
 	id := c.ClientID
-	if id == "" {
-		id = "watershed"
-	}
+	id = cmp.Or(id, "watershed")
 	opts := []kgo.Opt{
 		kgo.SeedBrokers(c.Brokers...),
 		kgo.ClientID(id),

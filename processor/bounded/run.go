@@ -3,6 +3,7 @@
 package bounded
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -145,9 +146,7 @@ func New(cfg Config) (*Run, error) {
 	if r.cfg.Open == nil {
 		r.cfg.Open = OpenFile
 	}
-	if r.cfg.FlushBytes == 0 {
-		r.cfg.FlushBytes = defaultFlushBytes
-	}
+	r.cfg.FlushBytes = cmp.Or(r.cfg.FlushBytes, defaultFlushBytes)
 	return r, nil
 }
 

@@ -1,6 +1,7 @@
 package encode
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -147,9 +148,7 @@ func (r *Rows) protobufSchema() string {
 	fields := func(columns []job.RowColumn, first int) (out string) {
 		for i, c := range columns {
 			typ := map[job.RowType]string{job.RowBool: "optional bool", job.RowInt: "optional int64", job.RowFloat: "optional double", job.RowText: "optional string"}[c.Type]
-			if typ == "" {
-				typ = ".watershed.Value"
-			}
+			typ = cmp.Or(typ, ".watershed.Value")
 			out += fmt.Sprintf("  %s %s = %d;\n", typ, job.SchemaName(c.Name), first+i)
 		}
 		return out

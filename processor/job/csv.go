@@ -40,9 +40,8 @@ func (o *CSVOptions) decimal() byte {
 }
 
 const (
-	maxNulls    = 100
-	maxSkip     = 10_000
-	csvExpected = `such as {separator: ";", decimal: ",", thousands: ".", nulls: ["NULL"], encoding: windows-1252, skip: 2}`
+	maxNulls = 100
+	maxSkip  = 10_000
 )
 
 // csv reads how a source writes its records.

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strconv"
@@ -8,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/expr-lang/expr/ast"
+
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/strict"
 )
@@ -83,9 +85,7 @@ func (c *compiler) call(n *ast.CallNode) node {
 		return c.broken()
 	}
 	most := f.most
-	if most == 0 {
-		most = maxArguments
-	}
+	most = cmp.Or(most, maxArguments)
 	if len(n.Arguments) < f.least || len(n.Arguments) > most {
 		c.fail(n, f.usage, "%s with %d arguments", id.Value, len(n.Arguments))
 		return c.broken()

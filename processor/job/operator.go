@@ -1,11 +1,13 @@
 package job
 
 import (
+	"cmp"
 	"math"
 	"math/bits"
 	"strings"
 
 	"github.com/expr-lang/expr/ast"
+
 	"github.com/watershed-db/watershed/crdt"
 )
 
@@ -90,9 +92,7 @@ func (c *compiler) binary(n *ast.BinaryNode) node {
 		a, b = c.truth(a), c.truth(b)
 		out.typ = boolType | nulls
 		op := map[string]string{"and": "&&", "or": "||"}[n.Operator]
-		if op == "" {
-			op = n.Operator
-		}
+		op = cmp.Or(op, n.Operator)
 		out.canon = "(" + op + " " + a.canon + " " + b.canon + ")"
 		out.eval = logic(a.eval, b.eval, op == "||", c.fault(n, "%s of what is neither true nor false", op))
 	case "==", "!=":

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -10,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"google.golang.org/grpc"
 
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/secure"
 )
@@ -49,9 +51,7 @@ func OfNode(c config.Config, logger hclog.Logger) (*Guard, error) {
 
 // Open reads the files, and follows them until Close.
 func Open(o Options) (g *Guard, err error) {
-	if o.Logger == nil {
-		o.Logger = hclog.NewNullLogger()
-	}
+	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -93,14 +93,7 @@ func Open(o Options) (g *Guard, err error) {
 func (g *Guard) Close() { g.close() }
 
 func (g *Guard) follow(ctx context.Context) {
-	tick := time.NewTicker(lookEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for range clock.Ticks(ctx, lookEvery) {
 		g.id.Look(g.lookAtTokens())
 		g.judgeStreams()
 		if g.Mode().TakesPlain() && g.files.Due("mode") {

@@ -21,6 +21,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/durable"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/region/checkpoint/objects"
 )
@@ -280,12 +281,12 @@ func fetchCut(ctx context.Context, store objects.Store, c *Cut, dir string, logg
 		if err := files.Wait(); err != nil {
 			return fmt.Errorf("fetch shard %d of checkpoint %d: %w", i, c.ID, err)
 		}
-		if err := syncDir(to); err != nil {
+		if err := durable.SyncFolder(to); err != nil {
 			return fmt.Errorf("fetch checkpoint: %w", err)
 		}
 		logger.Debug("a shard's checkpoint was fetched", "shard", i, "index", m.Index, "files", len(m.Files), "bytes", m.Bytes())
 	}
-	return syncDir(dir)
+	return durable.SyncFolder(dir)
 }
 
 // prepareDir creates a shard's folder, and removes files that are not in the manifest.

@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/region/checkpoint/objects"
 )
 
@@ -85,24 +87,16 @@ const (
 
 // NewKeeper returns a Keeper that is not running.
 func NewKeeper(o KeeperOptions) *Keeper {
-	if o.HandOver == 0 {
-		o.HandOver = max(4*o.Interval, leastHandOver)
-	}
-	if o.SweepEvery == 0 {
-		o.SweepEvery = defaultSweep
-	}
-	if o.Grace == 0 {
-		o.Grace = DefaultGrace
-	}
+	o.HandOver = cmp.Or(o.HandOver, max(4*o.Interval, leastHandOver))
+	o.SweepEvery = cmp.Or(o.SweepEvery, defaultSweep)
+	o.Grace = cmp.Or(o.Grace, DefaultGrace)
 	if o.Now == nil {
 		o.Now = time.Now
 	}
 	if o.Present == nil {
 		o.Present = func() []string { return o.Scope.Nodes }
 	}
-	if o.Logger == nil {
-		o.Logger = hclog.NewNullLogger()
-	}
+	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	if o.Metrics == nil {
 		o.Metrics = NewMetrics()
 	}
@@ -115,14 +109,7 @@ func (k *Keeper) Run(ctx context.Context) {
 	k.forget()
 	defer k.o.Metrics.ends()
 	k.look(ctx)
-	tick := time.NewTicker(k.o.Interval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for range clock.Ticks(ctx, k.o.Interval) {
 		_, err := k.round(ctx, false)
 		if ctx.Err() == nil {
 			k.tell(err)

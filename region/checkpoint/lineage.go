@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"sync"
+
+	"github.com/watershed-db/watershed/keyspace/durable"
 )
 
 // Lineage records, in a file on the node, which history of the region the node's state belongs to. Names and numbers can be
@@ -80,36 +81,8 @@ func (l *Lineage) begin() (string, error) {
 }
 
 func (l *Lineage) write(id string) error {
-	next := l.path + ".new"
-	err := writeSynced(next, encode(lineageFile{FormatVersion, id}))
-	if err == nil {
-		err = os.Rename(next, l.path)
-	}
-	if err == nil {
-		err = syncDir(filepath.Dir(l.path))
-	}
-	if err != nil {
+	if err := durable.Replace(l.path, l.path+".new", encode(lineageFile{FormatVersion, id}), 0o644); err != nil {
 		return fmt.Errorf("write lineage: %w", err)
 	}
 	return nil
-}
-
-func writeSynced(path string, b []byte) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(b)
-	if err == nil {
-		err = f.Sync()
-	}
-	return errors.Join(err, f.Close())
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

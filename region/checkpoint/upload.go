@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -96,12 +97,8 @@ type fileID struct {
 
 // NewUploader returns an Uploader, and empties its folder.
 func NewUploader(o UploaderOptions) (*Uploader, error) {
-	if o.Grace == 0 {
-		o.Grace = DefaultGrace
-	}
-	if o.Look == 0 {
-		o.Look = defaultLook
-	}
+	o.Grace = cmp.Or(o.Grace, DefaultGrace)
+	o.Look = cmp.Or(o.Look, defaultLook)
 	if o.Now == nil {
 		o.Now = time.Now
 	}

@@ -235,9 +235,7 @@ func (d *decoder) whole(n *yaml.Node, err error, path string) bool {
 // mapping fills a struct. A field is required unless its tag has omitempty.
 func (d *decoder) mapping(n *yaml.Node, v reflect.Value, path string) {
 	what := path
-	if what == "" {
-		what = "the configuration"
-	}
+	what = cmp.Or(what, "the configuration")
 	fields, required, names := fieldsOf(v)
 	if n.Kind != yaml.MappingNode {
 		d.fail(n, "a mapping with "+strings.Join(names, ", "), "%s is %s", what, kindOf(n))

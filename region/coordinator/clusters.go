@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/region/registry"
 )
 
@@ -54,9 +55,7 @@ func sharedBy(a, b crdt.RegionID, cluster string) string {
 
 // watchClusters updates the warnings about shared clusters until ctx ends. They are shown for all jobs.
 func (c *Coordinator) watchClusters(ctx context.Context) {
-	tick := time.NewTicker(clustersEvery)
-	defer tick.Stop()
-	for {
+	for range clock.Rounds(ctx, clustersEvery) {
 		found := c.shared(ctx)
 		if ctx.Err() != nil {
 			return
@@ -66,11 +65,6 @@ func (c *Coordinator) watchClusters(ctx context.Context) {
 		c.notes.mu.Unlock()
 		for _, s := range found {
 			c.notes.warn(crdt.GenerationID{}, s)
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -88,9 +89,7 @@ func New(o Options) *Coordinator {
 			*d.field = d.fallback
 		}
 	}
-	if o.Logger == nil {
-		o.Logger = hclog.NewNullLogger()
-	}
+	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	if o.Clusters == nil {
 		o.Clusters = func(context.Context) map[crdt.RegionID]string { return nil }
 	}

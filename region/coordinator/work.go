@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/log"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/registry"
@@ -266,15 +267,8 @@ func (c *Coordinator) stop(ctx context.Context, t Task, reason string) {
 
 // assignLoop updates the assignment whenever the registry or the workers change.
 func (c *Coordinator) assignLoop(ctx context.Context) {
-	pause := time.NewTicker(min(c.o.Grace/4, 100*time.Millisecond))
-	defer pause.Stop()
-	for {
+	for range clock.Rounds(ctx, min(c.o.Grace/4, 100*time.Millisecond)) {
 		c.assign()
-		select {
-		case <-ctx.Done():
-			return
-		case <-pause.C:
-		}
 	}
 }
 

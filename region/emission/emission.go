@@ -9,6 +9,7 @@
 package emission
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
@@ -92,9 +93,7 @@ type Emission struct {
 
 // New returns the emission of a shard.
 func New(c Config) *Emission {
-	if c.Logger == nil {
-		c.Logger = hclog.NewNullLogger()
-	}
+	c.Logger = cmp.Or(c.Logger, hclog.NewNullLogger())
 	if c.Metrics == nil {
 		c.Metrics = NewMetrics(nil, nil)
 	}

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -110,9 +111,7 @@ type Config struct {
 // withDefaults returns a copy whose zero fields are filled in.
 func (c Config) withDefaults() Config {
 	c.Members = slices.Clone(c.Members)
-	if c.Logger == nil {
-		c.Logger = hclog.NewNullLogger()
-	}
+	c.Logger = cmp.Or(c.Logger, hclog.NewNullLogger())
 	orDuration(&c.HeartbeatTimeout, 3*time.Second)
 	orDuration(&c.ElectionTimeout, c.HeartbeatTimeout)
 	orDuration(&c.LeaderLeaseTimeout, c.HeartbeatTimeout/2)
@@ -126,15 +125,9 @@ func (c Config) withDefaults() Config {
 	orUint(&c.TrailingEntries, 16<<10)
 	orUint(&c.TrailingBytes, 64<<20)
 	orUint(&c.HoldBytes, 512<<20)
-	if c.MaxCommand == 0 {
-		c.MaxCommand = 16 << 20
-	}
-	if c.MaxUnderWay == 0 {
-		c.MaxUnderWay = 64 << 20
-	}
-	if c.MaxBacklog == 0 {
-		c.MaxBacklog = 64 << 20
-	}
+	c.MaxCommand = cmp.Or(c.MaxCommand, 16<<20)
+	c.MaxUnderWay = cmp.Or(c.MaxUnderWay, 64<<20)
+	c.MaxBacklog = cmp.Or(c.MaxBacklog, 64<<20)
 	if c.Listen == "" {
 		if self, ok := c.member(c.NodeID); ok {
 			c.Listen = self.Address

@@ -61,7 +61,7 @@ func open(cfg Config) (host *Host, err error) {
 			err = errors.Join(err, h.closeStores())
 		}
 	}()
-	if err = checkMark(cfg.Dir); err != nil {
+	if err = checkDamaged(cfg.Dir); err != nil {
 		return nil, err
 	}
 	listener := cfg.Listener

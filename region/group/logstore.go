@@ -42,9 +42,7 @@ type LogStoreConfig struct {
 
 // OpenLogStore opens or makes the log store in dir.
 func OpenLogStore(dir string, cfg LogStoreConfig) (*LogStore, error) {
-	if cfg.Logger == nil {
-		cfg.Logger = hclog.NewNullLogger()
-	}
+	cfg.Logger = cmp.Or(cfg.Logger, hclog.NewNullLogger())
 	orDuration(&cfg.Timeout, 10*time.Second)
 	return openLogStore(dir, cfg.FS, 0, cfg.Logger, newGuard(cfg.Timeout, cfg.Timeout, cfg.Fatal))
 }

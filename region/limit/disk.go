@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 const (
@@ -52,14 +54,7 @@ func NewDisk(path string, floor uint64, stat func(string) (Space, error), logger
 
 // Run looks at the disk until ctx ends. While a look hangs, the last one counts.
 func (d *Disk) Run(ctx context.Context) {
-	tick := time.NewTicker(lookEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for range clock.Ticks(ctx, lookEvery) {
 		if s, err := d.stat(d.path); err == nil {
 			d.note(s)
 		}

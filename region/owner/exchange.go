@@ -1,6 +1,7 @@
 package owner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -77,9 +78,7 @@ type route struct {
 
 // NewExchange returns an Exchange. Close ends it.
 func NewExchange(o ExchangeOptions) *Exchange {
-	if o.Logger == nil {
-		o.Logger = hclog.NewNullLogger()
-	}
+	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	x := &Exchange{o: o}
 	x.ctx, x.end = context.WithCancel(context.Background())
 	x.mu.couriers = map[route]*courier{}

@@ -49,7 +49,6 @@ type handover struct {
 type leading struct {
 	*Shard
 	ctx      context.Context
-	led      uint64
 	term     uint64
 	last     time.Duration // of the clock; never goes back
 	state    ownership.State
@@ -87,7 +86,7 @@ type leading struct {
 // lead returns what a node begins with that has just become the shard's leader.
 func (s *Shard) lead(ctx context.Context, own ownedlog.State, led uint64) *leading {
 	l := &leading{
-		Shard: s, ctx: ctx, led: led, term: led >> 16, last: s.o.Clock.Now(), revision: own.Revision,
+		Shard: s, ctx: ctx, term: led >> 16, last: s.o.Clock.Now(), revision: own.Revision,
 		origins: map[ownership.MemberID]crdt.RegionID{}, heard: map[ownership.MemberID]time.Duration{},
 		stood: map[crdt.RegionID]stood{}, proofs: make(chan struct{}, 1),
 	}

@@ -1,6 +1,7 @@
 package owner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -125,12 +126,8 @@ type Shard struct {
 
 // New returns a Shard. Run drives it.
 func New(o Options) *Shard {
-	if o.Logger == nil {
-		o.Logger = hclog.NewNullLogger()
-	}
-	if o.Tail == 0 {
-		o.Tail = defaultTail
-	}
+	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
+	o.Tail = cmp.Or(o.Tail, defaultTail)
 	id := o.Replica.Config().Shard
 	return &Shard{o: o, id: id, logger: o.Logger.With("shard", id), begun: make(chan struct{}), wake: make(chan struct{}, 1)}
 }

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,7 +31,6 @@ type Server struct {
 	id       Identity
 	shard    func(number uint32) (*Shard, group.Member)
 	address  func(node string) string
-	logger   hclog.Logger
 	queue    *limit.Limit
 	refused  *refusals
 	entries  atomic.Uint64
@@ -47,11 +47,9 @@ type Server struct {
 func NewServer(id Identity, shard func(number uint32) (*Shard, group.Member), address func(node string) string,
 	queue *limit.Limit, logger hclog.Logger,
 ) *Server {
-	if logger == nil {
-		logger = hclog.NewNullLogger()
-	}
+	logger = cmp.Or(logger, hclog.NewNullLogger())
 	return &Server{
-		id: id, shard: shard, address: address, logger: logger, queue: queue, refused: newRefusals(logger), quit: make(chan struct{}),
+		id: id, shard: shard, address: address, queue: queue, refused: newRefusals(logger), quit: make(chan struct{}),
 	}
 }
 

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -26,9 +27,7 @@ type Shard struct {
 
 // New returns a Shard. It does nothing before Run.
 func New(o Options) *Shard {
-	if o.Logger == nil {
-		o.Logger = hclog.NewNullLogger()
-	}
+	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	o.Timing = o.Timing.withDefaults()
 	s := &Shard{o: o, logger: o.Logger.With("shard", o.Replica.Config().Shard)}
 	s.teller = &teller{replica: o.Replica, every: o.Timing.Standings}

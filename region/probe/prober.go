@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,9 +73,7 @@ const warnAfter = 10 * time.Second
 
 // Open listens. Nothing is sent before Run.
 func Open(o Options) (*Prober, error) {
-	if o.Logger == nil {
-		o.Logger = hclog.NewNullLogger()
-	}
+	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	if o.Timing == (Timing{}) {
 		o.Timing = DefaultTiming()
 	}

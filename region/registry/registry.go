@@ -63,7 +63,7 @@ const pinsNewer, pinsThird, pinsFourth = 0x40, 0x20, 0x10
 // pinsFifth is the mark of format 5. No bit is left for it, and no older build takes these two together.
 const pinsFifth = pinsThird | pinsFourth
 
-func markOf(pins []job.Pinned) byte {
+func pinFlags(pins []job.Pinned) byte {
 	switch format := FormatOf(pins); {
 	case format < 2:
 		return 0
@@ -79,7 +79,7 @@ func markOf(pins []job.Pinned) byte {
 
 // AppendTo appends the entry's encoding.
 func (e Entry) AppendTo(b []byte) []byte {
-	op := byte(e.Op) | markOf(e.Pinned)
+	op := byte(e.Op) | pinFlags(e.Pinned)
 	if e.Tag != (Tag{}) {
 		op |= tagged
 	}
@@ -117,7 +117,7 @@ func (r *Reader) Entry() (e Entry) {
 		}
 		return e
 	}
-	if e.Meaning, e.Pinned = r.Take32(), r.Pins(); r.Err == nil && op&(pinsNewer|pinsThird|pinsFourth) != markOf(e.Pinned) {
+	if e.Meaning, e.Pinned = r.Take32(), r.Pins(); r.Err == nil && op&(pinsNewer|pinsThird|pinsFourth) != pinFlags(e.Pinned) {
 		r.Fail("registry entry of kind %d with the pins of another format", op)
 	}
 	if op >= tagged {

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -87,9 +88,7 @@ type reign struct {
 // Open opens the shard's store and joins its group. Where the store is damaged, or was when it was last open, the replica
 // is there all the same, but out: see Damage.
 func Open(o Options) (*Replica, error) {
-	if o.Logger == nil {
-		o.Logger = hclog.NewNullLogger()
-	}
+	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	r := &Replica{o: o, id: o.Shard.Shard, hasRoom: o.Room, logger: o.Logger.With("shard", o.Shard.Shard), quit: make(chan struct{}),
 		entries: semaphore.NewWeighted(entriesAtOnce)}
 	r.mu.changed = make(chan struct{})

@@ -18,13 +18,13 @@ import (
 // handshakeWithin bounds a handshake.
 const handshakeWithin = 5 * time.Second
 
-// verdicts is the protocol (ALPN) of connections that an Identity dials. After the handshake each end sends its verdict on the other's
+// admission is the protocol (ALPN) of connections that an Identity dials. After the handshake each end sends its answer to the other's
 // certificate: two bytes of length, big-endian, and a text that is empty for yes. Then the port's own protocol begins. TLS itself would
 // say only "bad certificate", and the one who has to mend it would not know why.
-const verdicts = "watershed/1"
+const admission = "watershed/1"
 
-// maxVerdict bounds the text of a verdict.
-const maxVerdict = 1024
+// maxAnswer bounds the text of an answer.
+const maxAnswer = 1024
 
 // baseConfig returns what all TLS connections have in common. No session is resumed, so each handshake shows a certificate anew.
 func baseConfig(protocols ...string) *tls.Config {
@@ -74,17 +74,17 @@ type Refusal struct{ error }
 // Unwrap returns the reason.
 func (r Refusal) Unwrap() error { return r.error }
 
-// exchange sends this end's verdict and reads the other's. It returns a Refusal unless both are yes.
+// exchange sends this end's answer and reads the other's. It returns a Refusal unless both are yes.
 func (c *conn) exchange(own error) error {
 	var text string
 	if own != nil {
 		text = own.Error()
-		text = text[:min(len(text), maxVerdict)]
+		text = text[:min(len(text), maxAnswer)]
 	}
 	_, err := c.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(text))), text...))
 	var other string
-	if err == nil { // also after a no: closing with unread bytes resets the connection, and the verdict may get lost
-		other, err = readVerdict(c)
+	if err == nil { // also after a no: closing with unread bytes resets the connection, and the answer may get lost
+		other, err = readAnswer(c)
 	}
 	switch {
 	case own != nil:
@@ -97,15 +97,15 @@ func (c *conn) exchange(own error) error {
 	return nil
 }
 
-// readVerdict reads a verdict, and makes its text fit for a log.
-func readVerdict(r io.Reader) (string, error) {
+// readAnswer reads an answer, and makes its text fit for a log.
+func readAnswer(r io.Reader) (string, error) {
 	var size [2]byte
 	if _, err := io.ReadFull(r, size[:]); err != nil {
 		return "", err
 	}
 	n := binary.BigEndian.Uint16(size[:])
-	if n > maxVerdict {
-		return "", fmt.Errorf("a verdict of %d bytes, at most %d are read", n, maxVerdict)
+	if n > maxAnswer {
+		return "", fmt.Errorf("an answer of %d bytes, at most %d are read", n, maxAnswer)
 	}
 	text := make([]byte, n)
 	if _, err := io.ReadFull(r, text); err != nil {

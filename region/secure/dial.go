@@ -45,7 +45,7 @@ func (id *Identity) Dial(ctx context.Context, raw net.Conn, region string) (net.
 
 func (id *Identity) introduce(c *conn, region string) error {
 	k := id.keys.Get()
-	config := baseConfig(verdicts)
+	config := baseConfig(admission)
 	// TLS proves that the other end has the key of the certificate that it shows. know checks the certificate before anything is sent.
 	config.InsecureSkipVerify = true
 	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return k.own, nil }
@@ -61,7 +61,7 @@ func (id *Identity) introduce(c *conn, region string) error {
 	}
 	c.Conn = secured
 	state := secured.ConnectionState()
-	if state.NegotiatedProtocol != verdicts {
+	if state.NegotiatedProtocol != admission {
 		return Refusal{errors.New("the other end is no node: does a proxy end TLS on the way?")}
 	}
 	id.know(c, k, state.PeerCertificates, x509.ExtKeyUsageServerAuth)

@@ -53,9 +53,7 @@ type keys struct {
 
 // Load reads the files. It fails if others would refuse the certificate.
 func Load(o Options) (id *Identity, err error) {
-	if o.Logger == nil {
-		o.Logger = hclog.NewNullLogger()
-	}
+	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	if o.Now == nil {
 		o.Now = time.Now
 	}

@@ -175,7 +175,7 @@ func (l *Listener) handshake(c *conn) error {
 		return l.admit(c.peer)
 	}
 	k := l.id.keys.Get()
-	config := baseConfig(verdicts)
+	config := baseConfig(admission)
 	if l.port.Protocol != "" {
 		config.NextProtos = append(config.NextProtos, l.port.Protocol)
 	}
@@ -188,7 +188,7 @@ func (l *Listener) handshake(c *conn) error {
 	c.Conn = secured
 	state := secured.ConnectionState()
 	l.id.know(c, k, state.PeerCertificates, x509.ExtKeyUsageClientAuth)
-	if state.NegotiatedProtocol != verdicts {
+	if state.NegotiatedProtocol != admission {
 		return l.admit(c.peer)
 	}
 	if c.peer.Refused != nil {

@@ -95,10 +95,10 @@ func TestAFileCountsWhenItIsSteady(t *testing.T) {
 	}
 }
 
-func FuzzReadVerdict(f *testing.F) {
+func FuzzReadAnswer(f *testing.F) {
 	f.Add([]byte("\x00\x04a\n\x1bb"))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		if text, _ := readVerdict(bytes.NewReader(raw)); strings.ContainsFunc(text, unicode.IsControl) {
+		if text, _ := readAnswer(bytes.NewReader(raw)); strings.ContainsFunc(text, unicode.IsControl) {
 			t.Errorf("%q", text)
 		}
 	})

@@ -1,6 +1,7 @@
 package secure
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"slices"
@@ -166,9 +167,7 @@ func (s Names) Of(uris []*url.URL) (Name, error) {
 	for _, r := range s.Rules {
 		if r.URI == uri {
 			n := Name{Trust: uris[0].Host, Deployment: s.Deployment, Region: r.Region, Role: r.Role, Name: r.Name}
-			if n.Region == "" {
-				n.Region = NoRegion
-			}
+			n.Region = cmp.Or(n.Region, NoRegion)
 			return n, nil
 		}
 	}

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -121,9 +122,7 @@ func Listen(what, address string) (net.Listener, error) {
 
 // New returns a Server that is not serving yet.
 func New(o Options) *Server {
-	if o.Logger == nil {
-		o.Logger = hclog.NewNullLogger()
-	}
+	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	s := &Server{o: o, metrics: newCallMetrics(o.Registerer), wholes: make(chan struct{}, maxWholes)}
 	s.Workflows = &workflow.Runner{Config: o.Config, Router: o.Router, Coordinator: o.Coordinator, Calls: s, Logger: o.Logger}
 	s.health = healthService{health.NewServer(), func() bool { return s.NotReady() == "" }}

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -20,9 +21,7 @@ type tableService struct {
 }
 
 func parseTable(name string, file []byte) (d table.Def, problems []string) {
-	if name == "" {
-		name = "table.yaml"
-	}
+	name = cmp.Or(name, "table.yaml")
 	d, err := table.Parse(name, file)
 	if err != nil {
 		problems = strings.Split(err.Error(), "\n")

@@ -1,6 +1,7 @@
 package upkeep
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -52,18 +53,12 @@ const (
 
 // Run keeps up a shard until ctx ends: while this node leads it.
 func Run(ctx context.Context, o Options) {
-	if o.UnreachableAfter == 0 {
-		o.UnreachableAfter = 3 * time.Second
-	}
-	if o.Every == 0 {
-		o.Every = 200 * time.Millisecond
-	}
+	o.UnreachableAfter = cmp.Or(o.UnreachableAfter, 3*time.Second)
+	o.Every = cmp.Or(o.Every, 200*time.Millisecond)
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if o.Logger == nil {
-		o.Logger = hclog.NewNullLogger()
-	}
+	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	logger := o.Logger.With("shard", o.Replica.Config().Shard)
 	d := &Decider{UnreachableAfter: o.UnreachableAfter, CheckEvery: o.CheckEvery}
 	timer := time.NewTimer(0)

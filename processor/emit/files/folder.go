@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/durable"
 	"github.com/watershed-db/watershed/region/checkpoint/objects"
 )
 
@@ -52,15 +53,7 @@ func (f folder) ensure(dir string) error {
 	if err := os.Mkdir(dir, 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return syncFolder(filepath.Dir(dir))
-}
-
-func syncFolder(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return durable.SyncFolder(filepath.Dir(dir))
 }
 
 func tagOf(body []byte) objects.Tag {
@@ -114,7 +107,7 @@ func (f folder) Replace(ctx context.Context, key string, body []byte, old object
 	if err := os.Rename(path+".new", path); err != nil {
 		return "", err
 	}
-	return tagOf(body), syncFolder(filepath.Dir(path))
+	return tagOf(body), durable.SyncFolder(filepath.Dir(path))
 }
 
 // lockFile locks a file until it is closed, or the process ends.
@@ -159,7 +152,7 @@ func (f folder) Upload(_ context.Context, key string, body io.ReaderAt, size int
 	if err := writeFile(path, io.NewSectionReader(body, 0, size)); err != nil {
 		return err
 	}
-	return syncFolder(filepath.Dir(path))
+	return durable.SyncFolder(filepath.Dir(path))
 }
 
 // Move implements store.
@@ -175,7 +168,7 @@ func (f folder) Move(_ context.Context, from, to string) error {
 		}
 		err = fmt.Errorf("move %s: %w", from, objects.ErrNotFound)
 	}
-	if err := syncFolder(dir); err != nil { // also after a move by a process that was killed before this
+	if err := durable.SyncFolder(dir); err != nil { // also after a move by a process that was killed before this
 		return err
 	}
 	return err

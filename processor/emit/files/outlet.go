@@ -42,16 +42,16 @@ type pending struct {
 
 // manifest lists the files of a batch. It appears when all of them are in their places.
 type manifest struct {
-	Version    int     `json:"version"`
-	Job        string  `json:"job"`
-	Generation string  `json:"generation"`
-	Region     string  `json:"region"`
-	Shard      uint32  `json:"shard"`
-	Epoch      uint64  `json:"epoch"`
-	Files      []entry `json:"files"`
+	Version    int      `json:"version"`
+	Job        string   `json:"job"`
+	Generation string   `json:"generation"`
+	Region     string   `json:"region"`
+	Shard      uint32   `json:"shard"`
+	Epoch      uint64   `json:"epoch"`
+	Files      []listed `json:"files"`
 }
 
-type entry struct {
+type listed struct {
 	Path  string `json:"path"` // below the sink's path
 	Rows  int    `json:"rows"`
 	Bytes int    `json:"bytes"`
@@ -81,7 +81,7 @@ type batch struct {
 	rejected int
 	reason   string // for the last rejected row
 	moves    []move
-	files    []entry
+	files    []listed
 }
 
 func newOutlet(s store, spec emit.Spec, rejects *emit.Rejects) *outlet {
@@ -237,7 +237,7 @@ func (o *outlet) stage(ctx context.Context) error {
 			return errors.Join(err, g.Wait())
 		}
 		m := o.name(partition(hour), "."+o.layout.Format)
-		o.files = append(o.files, entry{m.To, file.rows, len(body)})
+		o.files = append(o.files, listed{m.To, file.rows, len(body)})
 		g.Go(func() error { return o.upload(ctx, m, body) })
 	}
 	if aside := o.aside; len(aside) > 0 {

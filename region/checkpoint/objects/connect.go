@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -52,10 +53,8 @@ func Open(ctx context.Context, o Options) (*S3, error) {
 		if c.BaseEndpoint == nil {
 			return
 		}
-		c.UsePathStyle = true // servers of other makes have no host name for each bucket
-		if c.Region == "" {
-			c.Region = "us-east-1" // what they take unless they were told otherwise
-		}
+		c.UsePathStyle = true                    // servers of other makes have no host name for each bucket
+		c.Region = cmp.Or(c.Region, "us-east-1") // what they take unless they were told otherwise
 	})
 	stream := s3.New(client.Options(), func(c *s3.Options) {
 		c.HTTPClient = &http.Client{Transport: streamTransport, CheckRedirect: stay}

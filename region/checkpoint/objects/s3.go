@@ -2,6 +2,7 @@ package objects
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,15 +30,9 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	if o.Attempts == 0 {
-		o.Attempts = 3
-	}
-	if o.Within == 0 {
-		o.Within = 30 * time.Second
-	}
-	if o.PartBytes == 0 {
-		o.PartBytes = 8 << 20
-	}
+	o.Attempts = cmp.Or(o.Attempts, 3)
+	o.Within = cmp.Or(o.Within, 30*time.Second)
+	o.PartBytes = cmp.Or(o.PartBytes, 8<<20)
 	return o
 }
 

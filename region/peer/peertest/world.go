@@ -3,6 +3,7 @@
 package peertest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -64,9 +65,7 @@ type Region struct {
 // New starts regions of these names, in sorted order, and links each to all others.
 func New(t testing.TB, o Options, names ...string) *World {
 	t.Helper()
-	if o.Logger == nil {
-		o.Logger = hclog.NewNullLogger()
-	}
+	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	w := &World{t: t, ways: map[[2]string]*Proxy{}}
 	listeners := map[string]net.Listener{}
 	for _, name := range names {

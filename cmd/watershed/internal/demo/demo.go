@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -72,12 +73,8 @@ type run struct {
 // temporary folder is kept if something is wrong.
 func Run(ctx context.Context, o Options) (v *Verdict, err error) {
 	started, asked := time.Now(), ctx
-	if o.Rate == 0 {
-		o.Rate = 1000
-	}
-	if o.Logger == nil {
-		o.Logger = hclog.NewNullLogger()
-	}
+	o.Rate = cmp.Or(o.Rate, 1000)
+	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	ctx, cancel := context.WithDeadlineCause(ctx, started.Add(o.Duration+atMost),
 		errors.New("the demo's time is over"))
 	defer cancel()

@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -78,24 +79,14 @@ func (o Options) withDefaults() (Options, error) {
 		}
 		o.Command = []string{self}
 	}
-	if o.Partitions == 0 {
-		o.Partitions = 4
-	}
-	if o.LogBytes == 0 {
-		o.LogBytes = DefaultLogBytes
-	}
-	if o.ReadyWithin == 0 {
-		o.ReadyWithin = time.Minute
-	}
-	if o.StopWithin == 0 {
-		o.StopWithin = 10 * time.Second
-	}
+	o.Partitions = cmp.Or(o.Partitions, 4)
+	o.LogBytes = cmp.Or(o.LogBytes, DefaultLogBytes)
+	o.ReadyWithin = cmp.Or(o.ReadyWithin, time.Minute)
+	o.StopWithin = cmp.Or(o.StopWithin, 10*time.Second)
 	if o.Events == nil {
 		o.Events = io.Discard
 	}
-	if o.Logger == nil {
-		o.Logger = hclog.NewNullLogger()
-	}
+	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	return o, o.validate()
 }
 

@@ -138,7 +138,7 @@ func (l *load) warm(ctx context.Context, region string) error {
 
 func (l *load) add(kind, region string, write func(context.Context, int) error) {
 	l.player.mu.Lock()
-	l.player.mu.history.Lane(kind, region)
+	l.player.mu.history.WritersOf(kind, region)
 	l.player.mu.Unlock()
 	w := &writer{kind: kind, region: region, write: write}
 	w.latest.Store(-1)
@@ -225,7 +225,7 @@ func (p *Player) wrote(w *writer, since time.Duration, acknowledged bool) {
 	now := p.now()
 	p.mu.history.Wait(since, now)
 	if acknowledged {
-		p.mu.history.Lane(w.kind, w.region).Add(now)
+		p.mu.history.WritersOf(w.kind, w.region).Add(now)
 	}
 }
 

@@ -8,20 +8,20 @@ type Heard struct {
 	Table bool // it has a placement table
 }
 
-// Entry is how a node that holds nothing comes into its region.
-type Entry uint8
+// Way is how a node that holds nothing comes into its region.
+type Way uint8
 
 // The ways into a region.
 const (
-	Waits   Entry = iota // nothing can be said before more nodes have answered
-	Founds               // the region is new: the node founds it with the others
-	Returns              // the region is there: the node takes what it is given, and has no vote before
+	Waits   Way = iota // nothing can be said before more nodes have answered
+	Founds             // the region is new: the node founds it with the others
+	Returns            // the region is there: the node takes what it is given, and has no vote before
 )
 
 // Enter decides how a node that holds nothing comes in, by what it has heard of all others. Nodes found a region when all of them have seen
 // all others without data. So a node that finds a table took no part in the founding, or has forgotten it. And a silent node is waited for,
 // however long that takes: it may hold what the others have lost.
-func Enter(others []Heard) Entry {
+func Enter(others []Heard) Way {
 	blank, tables := 0, false
 	for _, h := range others {
 		if h.Blank {

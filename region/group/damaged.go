@@ -15,39 +15,39 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// markFile in a node's Raft folder says that its log or its stable store was found damaged. The node may not read the damaged block
-// again for long. Without the mark its next start would succeed, and it would vote though it has forgotten something.
+// damagedFile in a node's Raft folder says that its log or its stable store was found damaged. The node may not read the damaged block
+// again for long. Without the file its next start would succeed, and it would vote though it has forgotten something.
 const (
-	markFile    = "DAMAGED"
-	markVersion = 1
-	markWithin  = time.Second // to write it, when the process is to end
-	maxMark     = 64 << 10    // of the file, in bytes
+	damagedFile    = "DAMAGED"
+	damagedVersion = 1
+	damagedWithin  = time.Second // to write it, when the process is to end
+	maxDamaged     = 64 << 10    // of the file, in bytes
 )
 
-type mark struct {
+type damageNote struct {
 	Version int       `json:"version"`
 	Time    time.Time `json:"time"`
 	What    string    `json:"what"`
 }
 
-// checkMark fails with ErrLogDamaged where a folder is marked. A mark that can't be read is one.
-func checkMark(dir string) error {
-	path := filepath.Join(dir, markFile)
+// checkDamaged fails with ErrLogDamaged where a folder is marked. A file that can't be read counts too.
+func checkDamaged(dir string) error {
+	path := filepath.Join(dir, damagedFile)
 	b, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	var m mark
-	if err != nil || len(b) > maxMark || json.Unmarshal(b, &m) != nil || m.Version != markVersion {
+	var m damageNote
+	if err != nil || len(b) > maxDamaged || json.Unmarshal(b, &m) != nil || m.Version != damagedVersion {
 		return fmt.Errorf("%w: so says %s, which can't be read", ErrLogDamaged, path)
 	}
 	return fmt.Errorf("%w: found at %s: %s", ErrLogDamaged, m.Time.Format(time.RFC3339), m.What)
 }
 
-// markDamage marks a folder if err is ErrLogDamaged and the folder isn't marked yet. It waits for the disk no longer than markWithin:
+// markDamage marks a folder if err is ErrLogDamaged and the folder isn't marked yet. It waits for the disk no longer than damagedWithin:
 // the caller is about to end the process.
 func markDamage(dir string, err error) {
-	path := filepath.Join(dir, markFile)
+	path := filepath.Join(dir, damagedFile)
 	if !errors.Is(err, ErrLogDamaged) || mutant.On("damage-forgotten") {
 		return
 	}
@@ -55,7 +55,7 @@ func markDamage(dir string, err error) {
 	go func() {
 		defer close(done)
 		what := strings.ReplaceAll(err.Error(), ErrLogDamaged.Error()+": ", "")
-		b, err := json.Marshal(mark{markVersion, time.Now().UTC(), what})
+		b, err := json.Marshal(damageNote{damagedVersion, time.Now().UTC(), what})
 		if err != nil {
 			return
 		}
@@ -70,6 +70,6 @@ func markDamage(dir string, err error) {
 	}()
 	select {
 	case <-done:
-	case <-time.After(markWithin):
+	case <-time.After(damagedWithin):
 	}
 }
