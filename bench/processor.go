@@ -4,21 +4,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
-
-	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/remote"
+	"github.com/watershed-db/watershed/processor/sheet"
 )
 
 // language is one in which examples/processors has the function zone.
@@ -56,170 +58,191 @@ const used = process.cpuUsage(began);
 console.log(((used.user + used.system) * 1e3) / rounds / n);`
 )
 
-// measureProcessors compares what a record costs a processor with what it costs the function alone.
+// measureProcessors compares what a record costs a processor with what it costs the function alone, and measures the delay that it adds.
 func measureProcessors(ctx context.Context, args []string) error {
 	f := flags("processor")
 	records := f.Int("records", 2_000_000, "records a round")
-	batch := f.Int("batch", 4_000, "records a batch")
 	rounds := f.Int("rounds", 5, "")
+	steadily := f.Duration("for", 3*time.Second, "how long a round measures delays")
+	only := f.String("only", "", "Python, TypeScript or Go")
+	binary := f.String("go", "", "examples/processors/zones, where it is built already")
 	f.Parse(args)
 	if err := os.Chdir("examples/processors"); err != nil {
 		return fmt.Errorf("to be run from the root of the repository: %w", err)
 	}
-	folder, err := os.MkdirTemp("", "bench")
-	if err != nil {
-		return err
+	if *binary == "" {
+		folder, err := os.MkdirTemp("", "bench")
+		if err != nil {
+			return err
+		}
+		defer os.RemoveAll(folder)
+		*binary = filepath.Join(folder, "zones")
+		if out, err := exec.CommandContext(ctx, "go", "build", "-o", *binary, "./zones").CombinedOutput(); err != nil {
+			return fmt.Errorf("%w: %s", err, out)
+		}
 	}
-	defer os.RemoveAll(folder)
-	binary := filepath.Join(folder, "zones")
-	if out, err := exec.CommandContext(ctx, "go", "build", "-o", binary, "./zones").CombinedOutput(); err != nil {
-		return fmt.Errorf("%w: %s", err, out)
-	}
+	defer runtime.KeepAlive(make([]byte, 64<<20)) // a node's ballast: its collector runs as seldom
 	count := strconv.Itoa(*records)
 	languages := []language{
 		{"Python", []string{"python3", "-m", "watershed_processor", "zones.py"}, []string{"python3", "-c", barePython, count}},
 		{"TypeScript", []string{"node", "zones.js"}, []string{"node", "--input-type=module", "-e", bareNode, count}},
-		{"Go", []string{binary}, []string{os.Args[0], "zones", count}},
+		{"Go", []string{*binary}, []string{os.Args[0], "zones", count}},
 	}
-	fmt.Printf("load %s, %d records, %d a batch, %d rounds\n", load(), *records, *batch, *rounds)
-	fmt.Println("| million records/s per core | bare loop | over gRPC | of the bare loop | delay at half load, p50 / p99 ms |")
+	fmt.Printf("load %s, %d records, %d rounds\n", load(), *records, *rounds)
+	fmt.Println("| | bare loop | over gRPC | of the bare loop | records a batch at half load | delay, p50 ms | p99 ms | time stolen by the host |")
 	for _, l := range languages {
-		var bare, served, share []float64
-		for range *rounds {
-			u, err := measure(ctx, false, l.bare[0], l.bare[1:]...)
-			if err != nil {
-				return err
-			}
-			alone, err := strconv.ParseFloat(string(u.stdout[:len(u.stdout)-1]), 64)
-			if err != nil {
-				return err
-			}
-			few, err := serve(ctx, l.serve, folder, flood(*batch, *records/10))
-			if err != nil {
-				return fmt.Errorf("%s: %w", l.name, err)
-			}
-			all, err := serve(ctx, l.serve, folder, flood(*batch, *records))
-			if err != nil {
-				return fmt.Errorf("%s: %w", l.name, err)
-			}
-			each := float64(all-few) / (0.9 * float64(*records)) // without the start
-			bare, served, share = append(bare, 1e3/alone), append(served, 1e3/each), append(share, 100*alone/each)
+		if *only != "" && *only != l.name {
+			continue
 		}
-		var delays []time.Duration
-		if _, err := serve(ctx, l.serve, folder, steady(*batch, spreadOf(served).median*1e6/2, &delays)); err != nil {
+		if err := l.measure(ctx, *records, *rounds, *steadily); err != nil {
 			return fmt.Errorf("%s: %w", l.name, err)
 		}
-		slices.Sort(delays)
-		fmt.Printf("| %s | %v | %v | %v%% | %.1f / %.1f |\n", l.name, spreadOf(bare), spreadOf(served), spreadOf(share),
-			delays[len(delays)/2].Seconds()*1e3, delays[len(delays)*99/100].Seconds()*1e3)
 	}
 	return nil
 }
 
-// caller sends batches to a processor.
-type caller func(processorv1.ProcessorService_MapClient) error
-
-// serve starts a processor for a caller, and returns the processor time that it took in all.
-func serve(ctx context.Context, command []string, folder string, call caller) (time.Duration, error) {
-	socket := filepath.Join(folder, "socket")
-	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	cmd.Env = append(os.Environ(), "WATERSHED_SOCKET="+socket)
-	cmd.Stderr = os.Stderr
-	input, err := cmd.StdinPipe()
-	if err != nil {
-		return 0, err
-	}
-	if err := cmd.Start(); err != nil {
-		return 0, err
-	}
-	err = ask(ctx, socket, call)
-	input.Close()
-	cmd.Wait() // a signal may have ended it
-	os.Remove(socket)
-	return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), err
-}
-
-func ask(ctx context.Context, socket string, call caller) error {
-	conn, err := grpc.NewClient("unix:"+socket, grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	stream, err := processorv1.NewProcessorServiceClient(conn).Map(ctx, grpc.WaitForReady(true))
-	if err != nil {
-		return err
-	}
-	return call(stream)
-}
-
-// zonesOf returns a batch of random records for the function.
-func zonesOf(records int) *processorv1.MapRequest {
-	request := &processorv1.MapRequest{Function: "zone", Version: 1, Count: uint32(records)}
-	for range 3 {
-		column := &processorv1.Column{}
-		for range records {
-			column.Floats = append(column.Floats, rand.Float64()*180-90)
+// rate returns, for each round, the million records per second and core of the bare loop and of the processor.
+func (l language) rate(ctx context.Context, records, rounds int) (bare, served, share []float64, _ error) {
+	for range rounds {
+		u, err := measure(ctx, false, l.bare[0], l.bare[1:]...)
+		if err != nil {
+			return nil, nil, nil, err
 		}
-		request.Takes = append(request.Takes, column)
+		alone, err := strconv.ParseFloat(strings.TrimSpace(string(u.stdout)), 64)
+		if err != nil {
+			return nil, nil, nil, err
+		}
+		var took [2]time.Duration
+		for i, n := range []int{records / 10, records} {
+			if took[i], err = serve(l.serve, func(c *caller) error { return c.flood(ctx, n) }); err != nil {
+				return nil, nil, nil, err
+			}
+		}
+		each := float64(took[1]-took[0]) / (0.9 * float64(records)) // without the start
+		bare, served, share = append(bare, 1e3/alone), append(served, 1e3/each), append(share, 100*alone/each)
 	}
-	return request
+	return bare, served, share, nil
 }
 
-func answered(stream processorv1.ProcessorService_MapClient, request *processorv1.MapRequest) error {
-	if response, err := stream.Recv(); err != nil || response.Count != request.Count {
-		return errors.Join(errors.New("a batch was not answered"), err)
+// measure prints a language's row.
+func (l language) measure(ctx context.Context, records, rounds int, steadily time.Duration) error {
+	bare, served, share, err := l.rate(ctx, records, rounds)
+	if err != nil {
+		return err
+	}
+	half := spreadOf(served).median * 1e6 / 2
+	var batch, p50, p99, stolen []float64
+	_, err = serve(l.serve, func(c *caller) error {
+		if _, _, err := c.steady(ctx, half, warmUp); err != nil {
+			return err
+		}
+		for range rounds {
+			before := stolenTime()
+			delays, calls, err := c.steady(ctx, half, steadily)
+			if err != nil {
+				return err
+			}
+			batch, stolen = append(batch, float64(sampleEvery*len(delays)/calls)), append(stolen, 100*(stolenTime()-before).Seconds()/steadily.Seconds())
+			p50, p99 = append(p50, quantile(delays, 0.5)), append(p99, quantile(delays, 0.99))
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	fmt.Printf("| %s | %v | %v | %v%% | %.0f | %v | %v | %v%% |\n", l.name, spreadOf(bare), spreadOf(served), spreadOf(share), spreadOf(batch).median,
+		spreadOf(p50), spreadOf(p99), spreadOf(stolen))
+	return nil
+}
+
+// stolenTime returns how long the cores of a virtual machine have waited for their host, where Linux tells it. Delays include that time.
+func stolenTime() time.Duration {
+	var other, ticks time.Duration
+	stat, _ := os.ReadFile("/proc/stat")
+	_, _ = fmt.Sscanf(string(stat), "cpu %d %d %d %d %d %d %d %d", &other, &other, &other, &other, &other, &other, &other, &ticks)
+	return ticks * 10 * time.Millisecond
+}
+
+// caller asks the function as a worker does for one input: through processor/remote, one poll at a time.
+type caller struct {
+	functions *remote.Processor
+	process   *job.Process
+	takes     []sheet.Field
+	records   [][3]crdt.Value // of a full poll
+}
+
+// serve starts a processor as a node does, and returns the processor time that it took in all.
+func serve(command []string, use func(*caller) error) (time.Duration, error) {
+	file, err := os.ReadFile("zones.yaml")
+	if err != nil {
+		return 0, err
+	}
+	j, err := job.Parse("zones.yaml", file)
+	if err != nil {
+		return 0, err
+	}
+	c := &caller{process: j.Inputs[0].Process, records: make([][3]crdt.Value, sheet.MaxBatch)}
+	c.takes, _ = processor.SheetFields(c.process)
+	for i := range c.records {
+		for k := range c.records[i] {
+			c.records[i][k] = crdt.Float(rand.Float64()*180 - 90)
+		}
+	}
+	before := spent(syscall.RUSAGE_CHILDREN)
+	c.functions = remote.Start(remote.Config{Command: command, Env: append(os.Environ(), remote.Usual...), Background: true,
+		Output: func(line string) { fmt.Fprintln(os.Stderr, line) }})
+	err = use(c)
+	c.functions.Close()
+	return spent(syscall.RUSAGE_CHILDREN) - before, err
+}
+
+// ask returns when the answer to so many records has come and is checked.
+func (c *caller) ask(ctx context.Context, records int) error {
+	asked := sheet.NewFor(c.takes, records)
+	for i := range records {
+		asked.Append(c.records[i][:])
+	}
+	_, err := c.functions.Call(ctx, c.process, asked)
+	return err
+}
+
+// flood asks about records in full polls, as fast as they are answered.
+func (c *caller) flood(ctx context.Context, records int) error {
+	for ; records > 0; records -= len(c.records) {
+		if err := c.ask(ctx, min(records, len(c.records))); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-// flood sends records as fast as they are answered, two batches under way.
-func flood(batch, records int) caller {
-	return func(stream processorv1.ProcessorService_MapClient) error {
-		const underWay = 2
-		request := zonesOf(batch)
-		for i := range records/batch + underWay {
-			if i >= underWay {
-				if err := answered(stream, request); err != nil {
-					return err
-				}
-			}
-			if i < records/batch {
-				if err := stream.Send(request); err != nil && err != io.EOF {
-					return err
-				}
-			}
-		}
-		return nil
-	}
-}
+const (
+	sampleEvery = 100 // records
+	// warmUp is how long a process works before delays count: it starts, and Node.js compiles.
+	warmUp = 2 * time.Second
+)
 
-// steady lets records arrive at a rate. Each batch has all that have arrived since the last one was sent, as a worker's has. After a
-// warm-up it notes the time from arrival to answer of every hundredth record.
-func steady(batch int, rate float64, delays *[]time.Duration) caller {
-	return func(stream processorv1.ProcessorService_MapClient) error {
-		const warm, take, sample = 2 * time.Second, 5 * time.Second, 100
-		request := zonesOf(batch)
-		began := time.Now()
-		for done := 0; time.Since(began) < warm+take; {
-			n := min(max(int(time.Since(began).Seconds()*rate)-done, 1), batch)
-			request.Count = uint32(n)
-			for _, column := range request.Takes {
-				column.Floats = column.Floats[:n]
-			}
-			if err := stream.Send(request); err != nil && err != io.EOF {
-				return err
-			}
-			if err := answered(stream, request); err != nil {
-				return err
-			}
-			now := time.Since(began)
-			for i := (done + sample - 1) / sample * sample; i < done+n && now > warm; i += sample {
-				*delays = append(*delays, now-time.Duration(float64(i)/rate*float64(time.Second)))
-			}
-			done += n
+// steady lets records arrive at a rate, whether the function keeps up or not. Each poll has those that have arrived. It returns, sorted, the
+// milliseconds from arrival to answer of a sample of the records, and the number of calls.
+func (c *caller) steady(ctx context.Context, rate float64, length time.Duration) (delays []float64, calls int, err error) {
+	total := int(rate * length.Seconds())
+	delays = make([]float64, 0, total/sampleEvery+1)
+	began := time.Now()
+	for done := 0; done < total; {
+		n := min(int(time.Since(began).Seconds()*rate)+1-done, len(c.records), total-done)
+		if n == 0 {
+			continue // for a microsecond or two
 		}
-		return nil
+		if err := c.ask(ctx, n); err != nil {
+			return nil, 0, err
+		}
+		now := time.Since(began).Seconds()
+		for done, calls = done+n, calls+1; len(delays)*sampleEvery < done; {
+			delays = append(delays, 1e3*(now-float64(len(delays)*sampleEvery)/rate))
+		}
 	}
+	slices.Sort(delays)
+	return delays, calls, nil
 }
 
 // bareZones is the loop in Go, with the function of examples/processors/zones.

@@ -62,7 +62,7 @@ func (s *Scout) Look(records []log.Record, to *Looked) {
 	clear(to.args)
 	if s.call != nil {
 		takes, _ := SheetFields(s.input.Process)
-		to.asked = asked{sheet: sheet.New(takes)}
+		to.asked = asked{sheet: sheet.NewFor(takes, len(records))}
 	}
 	for i := range records {
 		l := &to.looks[i]

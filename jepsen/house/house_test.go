@@ -118,7 +118,7 @@ var may = map[string][]string{
 	"jepsen/linear":       {"jepsen/history"},
 	"jepsen/e2e":          {"proto", "region/shard", "jepsen/cases", "jepsen/history", "jepsen/linear", "jepsen/oracle"},
 	"examples/processors": {"processor/sdk/go"},
-	"bench":               {"crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/emit/files", "processor/job", "proto", "proto/client", "region/shard", "jepsen"},
+	"bench":               {"crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region/shard", "jepsen"},
 }
 
 // everywhere may be imported by every room: they import nothing themselves.

@@ -66,7 +66,7 @@ func ID(s crdt.Source, offset int64) string {
 
 // Look decodes the source's next records, and gathers what the function takes of them.
 func (m *Maker) Look(records []log.Record) *Poll {
-	p := &Poll{records: records, fates: make([]fate, len(records)), asked: sheet.New(m.takes)}
+	p := &Poll{records: records, fates: make([]fate, len(records)), asked: sheet.NewFor(m.takes, len(records))}
 	takes := make([]crdt.Value, len(m.takes))
 	for i := range records {
 		f := &p.fates[i]

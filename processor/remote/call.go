@@ -20,7 +20,6 @@ import (
 
 // Bounds of a batch. It has as many records as lately took aPace, so that a slow function does not run into its deadline.
 const (
-	maxBatch      = 4000
 	maxBatchBytes = 1 << 20
 	firstBatch    = 100
 	aPace         = 100 * time.Millisecond
@@ -41,7 +40,7 @@ func (p *Processor) Call(ctx context.Context, process *job.Process, records *she
 	if err != nil {
 		return nil, err
 	}
-	q := &query{p: p, process: process, records: records, most: maxBatch}
+	q := &query{p: p, process: process, records: records, most: sheet.MaxBatch}
 	if f.MaxBatch > 0 {
 		q.most = min(q.most, int(f.MaxBatch))
 	}
@@ -220,7 +219,7 @@ func (p *Processor) answered(function string, records int, took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	fits := int(float64(records) * float64(aPace) / float64(max(took, time.Microsecond)))
-	p.mu.paces[function] = max(1, min(fits, maxBatch, 4*max(records, p.mu.paces[function])))
+	p.mu.paces[function] = max(1, min(fits, sheet.MaxBatch, 4*max(records, p.mu.paces[function])))
 }
 
 // read checks a response to that many records.

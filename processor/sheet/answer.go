@@ -42,10 +42,9 @@ type Answer struct {
 // gave, or nothing where each gave one. It fails with ErrShape. A record of which a value is wrong counts as refused.
 func NewAnswer(gives []Field, records int, columns []Column, rows []uint32, refusals []Refusal) (*Answer, error) {
 	a := &Answer{rows: &Sheet{Fields: gives, Columns: columns}, refusals: make(map[int]string)}
-	if rows == nil {
-		a.ends = make([]int, records)
-		for i := range a.ends {
-			a.ends[i] = i + 1
+	if a.ends = make([]int, 0, records); rows == nil {
+		for i := range records {
+			a.ends = append(a.ends, i+1)
 		}
 		a.rows.Rows = records
 	}
@@ -111,9 +110,10 @@ func (a *Answer) checkRows() {
 			a.refusals[record] = fmt.Sprintf("the function gave %d rows, more than %d", to-from, MaxRows)
 		}
 		size := 0
-		for _, c := range a.rows.Columns {
+		for i := range a.rows.Columns {
 			size += 8 * (to - from)
-			for _, s := range c.Texts[min(from, len(c.Texts)):min(to, len(c.Texts))] {
+			texts := a.rows.Columns[i].Texts
+			for _, s := range texts[min(from, len(texts)):min(to, len(texts))] {
 				size += len(s)
 			}
 		}

@@ -10,6 +10,9 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
+// MaxBatch is the most records that a function is asked about in one message. A caller that brings no more spares them a copy.
+const MaxBatch = 4000
+
 // Type is the type of a column.
 type Type uint8
 
@@ -68,6 +71,22 @@ type Sheet struct {
 // New returns an empty sheet.
 func New(fields []Field) *Sheet { return &Sheet{Fields: fields, Columns: make([]Column, len(fields))} }
 
+// NewFor returns an empty sheet with room for so many rows. Growing to them would leave twice their size as garbage.
+func NewFor(fields []Field, rows int) *Sheet {
+	s := New(fields)
+	for i, f := range fields {
+		switch c := &s.Columns[i]; f.Type {
+		case Text:
+			c.Texts = make([]string, 0, rows)
+		case Int:
+			c.Ints = make([]int64, 0, rows)
+		case Float:
+			c.Floats = make([]float64, 0, rows)
+		}
+	}
+	return s
+}
+
 // Size returns about how many bytes the sheet takes on its way.
 func (s *Sheet) Size() int { return s.bytes }
 
@@ -117,7 +136,7 @@ func (s *Sheet) Value(row, column int) crdt.Value {
 
 // Pick returns a sheet of some of the rows, in the order given.
 func (s *Sheet) Pick(rows []int) *Sheet {
-	out, row := New(s.Fields), make([]crdt.Value, len(s.Fields))
+	out, row := NewFor(s.Fields, len(rows)), make([]crdt.Value, len(s.Fields))
 	for _, r := range rows {
 		for i := range row {
 			row[i] = s.Value(r, i)

@@ -160,7 +160,7 @@ func nextPoll(limit int, answer *sheet.Answer) int {
 	if mutant.On("polls-whatever-it-gives") {
 		fits = pollLimit
 	}
-	return max(1, min(fits, 4*limit, pollLimit))
+	return max(1, min(fits, 4*limit, sheet.MaxBatch))
 }
 
 // waits says why the function has not answered, "" where it has.

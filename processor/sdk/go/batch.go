@@ -28,8 +28,8 @@ func answer[In, Out any](takes, gives []field, call func(In, []Out) ([]Out, erro
 	response := &processorv1.MapResponse{Count: request.Count, Rows: make([]uint32, request.Count)}
 	nulls := nullsOf(request.Takes)
 	columns := make([]*processorv1.Column, len(gives))
-	for i := range columns {
-		columns[i] = &processorv1.Column{}
+	for i, f := range gives {
+		columns[i] = columnFor(f.kind, request.Count)
 	}
 	response.Gives = columns
 	var in In
@@ -48,20 +48,33 @@ func answer[In, Out any](takes, gives []field, call func(In, []Out) ([]Out, erro
 			err = sound(gives, rows)
 		}
 		switch {
-		case errors.Is(err, Skip):
-		case ofMachine(err):
-			return nil, machineError{err}
-		case err != nil:
-			response.Refusals = append(response.Refusals, &processorv1.Refusal{Record: record, Reason: short(err.Error())})
-		default:
+		case err == nil:
 			for i := range rows {
 				write(reflect.ValueOf(&rows[i]).Elem(), gives, columns, given)
 				given++
 			}
 			response.Rows[record] = uint32(len(rows))
+		case errors.Is(err, Skip):
+		case ofMachine(err):
+			return nil, machineError{err}
+		default:
+			response.Refusals = append(response.Refusals, &processorv1.Refusal{Record: record, Reason: short(err.Error())})
 		}
 	}
 	return response, nil
+}
+
+// columnFor returns an empty column with room for so many rows.
+func columnFor(kind processorv1.Type, rows uint32) *processorv1.Column {
+	switch kind {
+	case processorv1.Type_TYPE_TEXT:
+		return &processorv1.Column{Texts: make([]string, 0, rows)}
+	case processorv1.Type_TYPE_INT:
+		return &processorv1.Column{Ints: make([]int64, 0, rows)}
+	case processorv1.Type_TYPE_FLOAT:
+		return &processorv1.Column{Floats: make([]float64, 0, rows)}
+	}
+	return &processorv1.Column{}
 }
 
 // fits checks that a request has a value of the right type for each field and record.

@@ -19,7 +19,14 @@ import (
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
-const maxRequest = 64 << 20
+const (
+	maxRequest = 64 << 20
+	// window is how much a caller may send unasked. A fixed one spares the pings by which gRPC would size it, one for each batch.
+	window = 4 << 20
+	// ballast counts as heap and is never touched. A program that holds little would else collect garbage every few batches, and each time
+	// a batch waits.
+	ballast = 16 << 20
+)
 
 // Serve serves functions under the processor's name, on the socket that WATERSHED_SOCKET names, and never returns: the process
 // ends with its standard input, where that is a pipe.
@@ -44,7 +51,10 @@ func Serve(name string, functions ...Function) {
 	if err != nil {
 		fail("%s: %v", name, err)
 	}
-	g := grpc.NewServer(grpc.MaxRecvMsgSize(maxRequest))
+	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" {
+		defer runtime.KeepAlive(make([]byte, ballast))
+	}
+	g := grpc.NewServer(grpc.MaxRecvMsgSize(maxRequest), grpc.StaticStreamWindowSize(window), grpc.StaticConnWindowSize(window))
 	processorv1.RegisterProcessorServiceServer(g, s)
 	fail("%s: %v", name, g.Serve(listener))
 }

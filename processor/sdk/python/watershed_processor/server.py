@@ -37,6 +37,11 @@ from watershed_processor.processor_pb2 import Function as FunctionMessage
 SERVICE = "watershed.processor.v1.ProcessorService"
 TYPES = {str: TYPE_TEXT, int: TYPE_INT, float: TYPE_FLOAT, bool: TYPE_BOOL, bytes: TYPE_BYTES}
 LARGEST = 64 << 20  # bytes of a request
+OPTIONS = [
+    ("grpc.max_receive_message_length", LARGEST),
+    ("grpc.http2.bdp_probe", 0),  # a fixed window spares the pings by which gRPC would size it
+    ("grpc.http2.lookahead_bytes", 4 << 20),
+]
 
 Served = TypeVar("Served", Function, Fold)
 
@@ -127,7 +132,7 @@ def serve(service: Service, socket: str) -> None:
     """Serves until the process is ended."""
     keep_output()
     lifeline = take_input()
-    server = grpc.server(ThreadPoolExecutor(max_workers=64), options=[("grpc.max_receive_message_length", LARGEST)])
+    server = grpc.server(ThreadPoolExecutor(max_workers=64), options=OPTIONS)
     describe = grpc.unary_unary_rpc_method_handler(
         service.describe, DescribeRequest.FromString, DescribeResponse.SerializeToString
     )

@@ -75,7 +75,7 @@ export const float: Kind<number> = {
   nullable: false,
   read: (column) => new Float64Array(aligned(column.floats)),
   is: (value) => typeof value === "number",
-  write: (values) => ({ floats: bytesOf(Float64Array.from(values)) }),
+  write: (values) => ({ floats: bytesOf(new Float64Array(values)) }),
   zero: 0,
 };
 
