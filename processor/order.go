@@ -9,21 +9,21 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// place stands for an slotCell of a batch while entries are put in order: little enough that most comparisons look at nothing else.
+// place stands for a cell of a batch while cells are put in order: little enough that most comparisons look at nothing else.
 type place struct {
 	time  int64
 	start uint64 // of the key, behind what all keys begin with
 	index int32
 }
 
-// inOrder returns the numbers of entries in the order of crdt.CompareSlots.
-func inOrder(entries []slotCell) []place {
-	if len(entries) == 0 {
+// inOrder returns the numbers of cells in the order of crdt.CompareSlots.
+func inOrder(cells []slotCell) []place {
+	if len(cells) == 0 {
 		return nil
 	}
-	common := entries[0].slot.Key
-	for i := range entries {
-		key := entries[i].slot.Key
+	common := cells[0].slot.Key
+	for i := range cells {
+		key := cells[i].slot.Key
 		if !bytes.HasPrefix(key, common) {
 			n := 0
 			for n < len(key) && n < len(common) && key[n] == common[n] {
@@ -32,9 +32,9 @@ func inOrder(entries []slotCell) []place {
 			common = common[:n]
 		}
 	}
-	out := make([]place, len(entries))
-	for i := range entries {
-		s := &entries[i].slot
+	out := make([]place, len(cells))
+	for i := range cells {
+		s := &cells[i].slot
 		var start [8]byte
 		copy(start[:], s.Key[len(common):])
 		out[i] = place{s.Time, binary.BigEndian.Uint64(start[:]), int32(i)}
@@ -46,7 +46,7 @@ func inOrder(entries []slotCell) []place {
 		if a.start != b.start {
 			return cmp.Compare(a.start, b.start)
 		}
-		return crdt.CompareSlots(entries[a.index].slot, entries[b.index].slot)
+		return crdt.CompareSlots(cells[a.index].slot, cells[b.index].slot)
 	})
 	return out
 }

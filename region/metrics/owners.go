@@ -54,7 +54,7 @@ func ownerOf(out chan<- prometheus.Metric, id string, s *owner.Shard) owner.Coun
 	ownerRemoved.tell(out, truth(v.Removed), id)
 	if v.Leads {
 		epoch := uint64(0)
-		if v.Standing == ownership.Owning {
+		if v.Phase == ownership.Owning {
 			epoch = v.Epoch.Counter()
 		}
 		ownerEpoch.tell(out, float64(epoch), id)

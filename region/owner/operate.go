@@ -288,7 +288,7 @@ type View struct {
 	Removed   bool // the region was removed from the deployment, and has no part in this
 	Owner     crdt.RegionID
 	Epoch     ownership.Epoch
-	Standing  ownership.Phase
+	Phase     ownership.Phase
 	Serves    bool
 	Lease     time.Duration // what is left of it; 0 for none
 	Last      ownership.Mark
@@ -311,7 +311,7 @@ func (s *Shard) View() View {
 	}
 	state := l.shown.Load()
 	v.Lacking = l.absent()
-	v.Leads, v.Standing, v.Confirmed, v.Serves = true, state.Phase(), state.Confirmed(), s.serves(state)
+	v.Leads, v.Phase, v.Confirmed, v.Serves = true, state.Phase(), state.Confirmed(), s.serves(state)
 	if till, ok := state.Leased(); ok {
 		v.Lease = max(0, till-s.o.Clock.Now())
 	}

@@ -8,9 +8,9 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/owned"
 	"github.com/watershed-db/watershed/failover/ownership"
-	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/ownedlog"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/staging"
 )
 
 // stateBytes is about how large the chunks of a state are that is sent.
@@ -91,33 +91,24 @@ func (l *leading) staged(at ownership.Mark) (ok bool, err error) {
 
 // fetch brings a state into a copy beside the one in force.
 func (l *leading) fetch(from crdt.RegionID, at ownership.Mark) (err error) {
-	number, chunks := uint32(0), uint32(0)
-	propose := func(c shard.Command) (shard.Result, error) {
-		ctx, cancel := context.WithTimeout(l.ctx, stepWithin)
+	propose := func(ctx context.Context, c shard.Command) (shard.Result, error) {
+		ctx, cancel := context.WithTimeout(ctx, stepWithin)
 		defer cancel()
-		res, err := l.o.Replica.Submit(ctx, c, shard.Encode(c))(ctx)
-		if err == nil && res.Outcome != shard.Applied {
-			err = fmt.Errorf("%w: %v: %s", group.ErrUnavailable, res.Outcome, res.Reason)
-		}
-		return res, err
+		return l.o.Replica.Submit(ctx, c, shard.Encode(c))(ctx)
 	}
+	var c *staging.Copy // begun with the first chunk, which brings the digest
 	defer func() {
-		if err != nil && number > 0 && l.ctx.Err() == nil {
-			_, e := propose(&ownedlog.Unstage{Copy: number})
-			err = errors.Join(err, e)
+		if err != nil && c != nil && l.ctx.Err() == nil {
+			err = errors.Join(err, c.Abandon(l.ctx, &ownedlog.Unstage{Copy: c.Number}))
 		}
 	}()
-	err = l.o.Regions.State(l.ctx, l.id, from, at, func(digest owned.Digest, rows []byte) error {
-		if number == 0 {
-			res, err := propose(&ownedlog.Stage{Mark: at, Digest: digest})
-			if err != nil {
+	err = l.o.Regions.State(l.ctx, l.id, from, at, func(digest owned.Digest, rows []byte) (err error) {
+		if c == nil {
+			if c, err = staging.Begin(l.ctx, propose, &ownedlog.Stage{Mark: at, Digest: digest}); err != nil {
 				return err
 			}
-			number = res.Copy
 		}
-		_, err := propose(&ownedlog.Chunk{Copy: number, Number: chunks, Rows: rows})
-		chunks++
-		return err
+		return c.Add(l.ctx, &ownedlog.Chunk{Copy: c.Number, Number: c.Chunks, Rows: rows})
 	})
 	if err != nil {
 		return err

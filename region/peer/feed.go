@@ -29,14 +29,14 @@ type feed struct {
 	shard    *Shard
 	stream   grpc.BidiStreamingServer[peerv1.PullRequest, peerv1.PullResponse]
 	in       *intake
-	out      *outlet
+	out      *schedule
 	credit   int64
-	registry entryMark // of the last registry entry sent, or that the puller has
+	registry registryMark // of the last registry entry sent, or that the puller has
 
 	last    map[crdt.GenerationID]*Summary // as sent
 	marks   table.Marks                    // as sent; nil for not yet
 	tables  tableHead                      // as sent
-	lastAt  time.Time                      // when standings were last looked at
+	lastAt  time.Time                      // when summaries were last looked at
 	sentAt  time.Time                      // when anything was last sent
 	heardAt time.Time
 }
@@ -127,7 +127,7 @@ func (f *feed) step(now time.Time) (more bool, err error) {
 	}
 	m.Applied, m.BeyondLog = f.out.told(), f.out.beyond
 	m.Registry = f.entriesOfRegistry()
-	if scanned && now.Sub(f.lastAt) >= f.shard.o.Timing.Standings && f.shard.tellsIdle(now) {
+	if scanned && now.Sub(f.lastAt) >= f.shard.o.Timing.Summaries && f.shard.tellsIdle(now) {
 		list, index, err := f.shard.teller.tell()
 		if err != nil {
 			return false, err
@@ -155,8 +155,8 @@ func (f *feed) step(now time.Time) (more bool, err error) {
 	return more, f.stream.Send(m)
 }
 
-// entryMark names an entry of the registry.
-type entryMark struct{ epoch, position uint64 }
+// registryMark names an entry of the registry.
+type registryMark struct{ epoch, position uint64 }
 
 // entriesOfRegistry returns the next registry entries to send, on shard 0. Where the puller's last one is not in this region's
 // registry the two have parted, or this one is behind: if it stands, all of it is sent.
@@ -166,7 +166,7 @@ func (f *feed) entriesOfRegistry() (list [][]byte) {
 		if epoch, _ := r.Last(); epoch <= f.registry.epoch {
 			return nil
 		}
-		f.registry = entryMark{}
+		f.registry = registryMark{}
 	}
 	size := 0
 	for _, e := range r.After(f.registry.position) {
@@ -174,7 +174,7 @@ func (f *feed) entriesOfRegistry() (list [][]byte) {
 			break
 		}
 		b := e.AppendTo(nil)
-		list, size, f.registry = append(list, b), size+len(b), entryMark{e.Epoch, e.Position}
+		list, size, f.registry = append(list, b), size+len(b), registryMark{e.Epoch, e.Position}
 	}
 	return list
 }

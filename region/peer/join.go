@@ -12,23 +12,15 @@ import (
 	"github.com/watershed-db/watershed/keyspace/clock"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/staging"
 )
 
-// joining is one state join on its way.
+// joining is a state join of one origin on its way.
 type joining struct {
 	*puller
-	key    originKey
-	head   *peerv1.StateHead
-	to     crdt.Frontier
-	copy   uint32
-	chunks uint32
-}
-
-// receiveWithin returns the next message of a stream, and ends the stream if none comes in time.
-func receiveWithin(stream grpc.ServerStreamingClient[peerv1.StateChunk], cancel func(), within time.Duration) (*peerv1.StateChunk, error) {
-	patience := time.AfterFunc(within, cancel)
-	defer patience.Stop()
-	return stream.Recv()
+	key  originKey
+	head *peerv1.StateHead
+	to   crdt.Frontier
 }
 
 // check reads the head, and fails where the state is not to be taken.
@@ -54,21 +46,8 @@ func (j *joining) check(have crdt.Frontier) (err error) {
 	return nil
 }
 
-// stage writes the cells into a new copy of the origin. Where it fails, the copy is given up.
-func (j *joining) stage(ctx context.Context, next func() (*peerv1.StateChunk, error)) (err error) {
-	res, err := j.replica.Propose(ctx, &shard.StageBegin{Generation: j.key.generation, Origin: j.key.origin})
-	if err != nil {
-		return err
-	}
-	if res.Outcome != shard.Applied {
-		return fmt.Errorf("begin a copy: %v %s", res.Outcome, res.Reason)
-	}
-	j.copy = res.Copy
-	defer func() {
-		if err != nil {
-			j.abandon(context.WithoutCancel(ctx))
-		}
-	}()
+// fill writes the cells of a stream into a copy of the origin.
+func (j *joining) fill(ctx context.Context, c *staging.Copy, next func() (*peerv1.StateChunk, error)) error {
 	for {
 		m, err := next()
 		if err != nil {
@@ -77,64 +56,56 @@ func (j *joining) stage(ctx context.Context, next func() (*peerv1.StateChunk, er
 		if m.End {
 			return nil
 		}
-		if err := j.chunk(ctx, m.Cells); err != nil {
+		x, err := crdt.DecodeAdvance(m.Cells)
+		if err != nil || x.Generation != j.key.generation || x.Origin != j.key.origin || len(x.Ranges) > 0 {
+			return errors.Join(fmt.Errorf("%w: not a valid chunk of the origin that was asked for", ErrProtocol), err)
+		}
+		chunk := &shard.StageChunk{Generation: x.Generation, Origin: x.Origin, Copy: c.Number, Number: c.Chunks, Deltas: x.Deltas}
+		if err := j.addChunk(ctx, c, chunk, len(m.Cells)); err != nil {
 			return err
 		}
 	}
 }
 
-// chunk proposes one chunk, and rests about as long as that took.
-func (j *joining) chunk(ctx context.Context, cells []byte) error {
-	x, err := crdt.DecodeAdvance(cells)
-	if err != nil || x.Generation != j.key.generation || x.Origin != j.key.origin || len(x.Ranges) > 0 {
-		return errors.Join(fmt.Errorf("%w: not a valid chunk of the origin that was asked for", ErrProtocol), err)
-	}
-	start := time.Now()
-	res, err := j.replica.Propose(ctx, &shard.StageChunk{
-		Generation: j.key.generation, Origin: j.key.origin, Copy: j.copy, Number: j.chunks, Deltas: x.Deltas,
-	})
-	switch {
-	case err != nil:
-		return err
-	case res.Outcome != shard.Applied && res.Outcome != shard.Duplicate:
-		return fmt.Errorf("stage chunk %d: %v %s", j.chunks, res.Outcome, res.Reason)
-	}
-	j.chunks++
-	j.joined.Add(uint64(len(cells)))
-	clock.Sleep(ctx, min(time.Since(start), j.timing.JoinRest))
-	return ctx.Err()
-}
-
 // install switches to the copy.
-func (j *joining) install(ctx context.Context, have crdt.Frontier) error {
-	c := &shard.Install{Chunks: j.chunks, Install: crdt.Install{
-		Generation: j.key.generation, Origin: j.key.origin, Copy: j.copy, To: j.to, Horizon: j.head.Horizon}}
+func (j *joining) install(ctx context.Context, c *staging.Copy, have crdt.Frontier) error {
+	install := &shard.Install{Chunks: c.Chunks, Install: crdt.Install{
+		Generation: j.key.generation, Origin: j.key.origin, Copy: c.Number, To: j.to, Horizon: j.head.Horizon}}
 	for _, src := range have.Sources() {
-		c.Confirmed = append(c.Confirmed, shard.SourceMark{Source: src, Mark: have[src].Mark()})
+		install.Confirmed = append(install.Confirmed, shard.SourceMark{Source: src, Mark: have[src].Mark()})
 	}
-	var res shard.Result
-	err := j.shard.awaitTimely(ctx, c)
-	if err == nil {
-		res, err = j.replica.Propose(ctx, c)
+	if err := j.shard.awaitTimely(ctx, install); err != nil {
+		return err
 	}
-	if err == nil && res.Outcome != shard.Applied && res.Outcome != shard.Duplicate {
-		err = fmt.Errorf("install: %v %s", res.Outcome, res.Reason)
-	}
-	if err != nil {
-		j.abandon(context.WithoutCancel(ctx))
+	if err := c.Switch(ctx, install); err != nil {
 		return err
 	}
 	j.logger.Info("took an origin's state", "generation", fmt.Sprintf("%x", j.key.generation), "origin", j.key.origin,
-		"chunks", j.chunks, "index", j.head.AppliedIndex)
+		"chunks", c.Chunks, "index", j.head.AppliedIndex)
 	return nil
 }
 
-// abandon gives the copy up. Where that fails too, the next one that is begun drops it, or the next leader.
-func (j *joining) abandon(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	_, err := j.replica.Propose(ctx, &shard.StageAbandon{Generation: j.key.generation, Origin: j.key.origin, Copy: j.copy})
-	if err != nil {
-		j.logger.Debug("a copy was not given up", "error", err)
+// receiveWithin returns the next message of a stream, and ends the stream if none comes in time.
+func receiveWithin[M any](stream grpc.ServerStreamingClient[M], cancel func(), within time.Duration) (*M, error) {
+	patience := time.AfterFunc(within, cancel)
+	defer patience.Stop()
+	return stream.Recv()
+}
+
+// addChunk adds a chunk of size bytes to a copy, and rests about as long as that took.
+func (p *puller) addChunk(ctx context.Context, c *staging.Copy, chunk shard.Command, size int) error {
+	start := time.Now()
+	if err := c.Add(ctx, chunk); err != nil {
+		return err
+	}
+	p.joined.Add(uint64(size))
+	clock.Sleep(ctx, min(time.Since(start), p.timing.JoinRest))
+	return ctx.Err()
+}
+
+// abandon drops a copy. If that fails too, the next copy that is begun drops it, or the next leader.
+func (p *puller) abandon(ctx context.Context, c *staging.Copy, command shard.Command) {
+	if err := c.Abandon(ctx, command); err != nil {
+		p.logger.Debug("a copy was not given up", "error", err)
 	}
 }

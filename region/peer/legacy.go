@@ -70,12 +70,12 @@ func (p *puller) inheritFrom(ctx context.Context, conn *link) error {
 	if err != nil {
 		return err
 	}
-	standings, _, err := p.shard.teller.tell() // so that it sends no records that are held here
+	summaries, _, err := p.shard.teller.tell() // so that it sends no records that are held here
 	if err != nil {
 		return err
 	}
 	ask := &peerv1.PullRequest{Hello: p.shard.o.Hello(p.replica.Config().Shard), Cursor: p.legacy.cursor, Credit: Window,
-		Standings: appendChanged(nil, nil, standings), Marks: p.replica.State().Tables().Marks.Append(nil)}
+		Standings: appendChanged(nil, nil, summaries), Marks: p.replica.State().Tables().Marks.Append(nil)}
 	ask.RegistryEpoch, ask.Registry = p.replica.State().Registry().Last()
 	if err := stream.Send(ask); err != nil {
 		return err

@@ -88,7 +88,7 @@ type Prover func(ctx context.Context, id crdt.GenerationID, source crdt.Source, 
 // Timing holds the intervals of the protocol. Zero fields take the defaults named; only tests change them.
 type Timing struct {
 	Heartbeat time.Duration // how often a peer is told something at least: 200 ms
-	Standings time.Duration // how far apart what has changed of the standings is told: 100 ms
+	Summaries time.Duration // how far apart what has changed of the summaries is told: 100 ms
 	Silence   time.Duration // how long a stream may be silent before it is given up: 1.5 s
 	// Forward is how long what came from another region is held before it is forwarded, to give it time to arrive on the
 	// direct way: 300 ms.
@@ -112,7 +112,7 @@ func (t Timing) withDefaults() Timing {
 		}
 	}
 	or(&t.Heartbeat, 200*time.Millisecond)
-	or(&t.Standings, 100*time.Millisecond)
+	or(&t.Summaries, 100*time.Millisecond)
 	or(&t.Silence, 1500*time.Millisecond)
 	or(&t.Forward, 300*time.Millisecond)
 	or(&t.FirstPause, 50*time.Millisecond)

@@ -301,9 +301,9 @@ func (p *puller) view(st *shard.State) View {
 	p.mu.Lock()
 	v := View{Region: p.peer.Region, Heard: p.in.heard, Connected: p.in.connected, Level: p.in.level,
 		Told: maps.Clone(p.in.book.told), Tables: entriesBehind(st.Tables(), p.in.book.marks),
-		Standing: tables.Summary{Actor: p.in.book.tables.actor, Marks: p.in.book.marks, Floor: p.in.book.tables.floor, Swept: p.in.book.tables.swept}}
-	if v.Standing.Actor.Member() != p.peer.Number { // it does not write yet, or writes under the number that it had before
-		v.Standing.Actor = table.Actor(p.peer.Number)
+		TableSummary: tables.Summary{Actor: p.in.book.tables.actor, Marks: p.in.book.marks, Floor: p.in.book.tables.floor, Swept: p.in.book.tables.swept}}
+	if v.TableSummary.Actor.Member() != p.peer.Number { // it does not write yet, or writes under the number that it had before
+		v.TableSummary.Actor = table.Actor(p.peer.Number)
 	}
 	for _, sources := range p.in.stopped {
 		v.Stopped = slices.AppendSeq(v.Stopped, maps.Keys(sources))

@@ -36,9 +36,9 @@ type session struct {
 	stream grpc.BidiStreamingClient[peerv1.PullRequest, peerv1.PullResponse]
 	silent atomic.Bool // it was given up for its silence
 	book   *book       // of this stream; by puller.mu
-	news   uint64      // how often the peer told standings; by puller.mu
+	news   uint64      // how often the peer told summaries; by puller.mu
 
-	last     map[crdt.GenerationID]*Summary // own standings, as told
+	last     map[crdt.GenerationID]*Summary // own summaries, as told
 	marks    table.Marks                    // own, as told
 	owed     uint64                         // credit to be given back
 	granted  atomic.Uint64                  // bytes of entries that the peer was allowed
@@ -63,7 +63,7 @@ var errSilent = errors.New("nothing was heard from the peer for too long")
 // sight is what there is to be compared: the own state, what the peer told, and what of it was taken.
 type sight struct{ index, news, cursor uint64 }
 
-// item is a message that waits to be worked on, without its standings.
+// item is a message that waits to be worked on, without its summaries.
 type item struct {
 	entries  []*peerv1.Entry
 	registry [][]byte
@@ -97,7 +97,7 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 	return s.work(ctx)
 }
 
-// say sends a request with what has changed of the standings.
+// say sends a request with what has changed of the summaries.
 func (s *session) say(m *peerv1.PullRequest) error {
 	list, _, err := s.shard.teller.tell()
 	if err != nil {
@@ -149,7 +149,7 @@ func (s *session) receive(watch *time.Timer) {
 		if err == nil {
 			watch.Reset(s.timing.Silence)
 			s.conn.hear()
-			err = s.takeStandings(m)
+			err = s.takeSummaries(m)
 		}
 		if err == nil {
 			err = s.charge(m)
@@ -171,7 +171,7 @@ func (s *session) receive(watch *time.Timer) {
 	}
 }
 
-func (s *session) takeStandings(m *peerv1.PullResponse) error {
+func (s *session) takeSummaries(m *peerv1.PullResponse) error {
 	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -232,7 +232,7 @@ func (s *session) dequeue() ([]item, error) {
 
 // work takes what comes, and tells the peer where the shard stands.
 func (s *session) work(ctx context.Context) (worked bool, err error) {
-	timer := time.NewTimer(clock.Next(s.timing.Standings))
+	timer := time.NewTimer(clock.Next(s.timing.Summaries))
 	defer timer.Stop()
 	for {
 		items, err := s.dequeue()
@@ -282,7 +282,7 @@ func (s *session) work(ctx context.Context) (worked bool, err error) {
 
 // tick tells the peer where the shard stands, and looks at where the peer does.
 func (s *session) tick(ctx context.Context, again *time.Timer) error {
-	defer func() { again.Reset(clock.Next(s.timing.Standings)) }()
+	defer func() { again.Reset(clock.Next(s.timing.Summaries)) }()
 	if err := s.say(&peerv1.PullRequest{}); err != nil {
 		return s.ended(err)
 	}

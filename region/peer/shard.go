@@ -30,7 +30,7 @@ func New(o Options) *Shard {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	o.Timing = o.Timing.withDefaults()
 	s := &Shard{o: o, logger: o.Logger.With("shard", o.Replica.Config().Shard)}
-	s.teller = &teller{replica: o.Replica, every: o.Timing.Standings}
+	s.teller = &teller{replica: o.Replica, every: o.Timing.Summaries}
 	self, _ := o.member(o.Self)
 	for _, m := range o.Members {
 		if m.Region != o.Self && !m.Witness && !self.Witness {
@@ -93,7 +93,7 @@ type View struct {
 	Region crdt.RegionID
 	// Heard is when the peer was last heard; where that was not since Run began, it is when Run did.
 	Heard time.Time
-	// Connected says that the peer has told its standings on the stream that stands now.
+	// Connected says that the peer has told its summaries on the stream that stands now.
 	Connected bool
 	// Level is when the peer last told of nothing that this shard did not hold; zero for never.
 	Level time.Time
@@ -111,8 +111,8 @@ type View struct {
 	Early uint64
 	// Tables is how many entries of tables' histories the peer has and this shard not, as far as it told.
 	Tables uint64
-	// Standing is what the peer last told of its tables.
-	Standing tables.Summary
+	// TableSummary is what the peer last told of its tables.
+	TableSummary tables.Summary
 	// Told is what the peer last told of each generation.
 	Told map[crdt.GenerationID]*Summary
 }

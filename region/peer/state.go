@@ -14,6 +14,7 @@ import (
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/staging"
 )
 
 // chunkBytes is about how much of an origin's cells one chunk holds.
@@ -150,8 +151,17 @@ func (p *puller) join(ctx context.Context, conn *link, key originKey, have crdt.
 	if err := j.check(have); err != nil {
 		return err
 	}
-	if err := j.stage(ctx, func() (*peerv1.StateChunk, error) { return receiveWithin(stream, cancel, p.timing.Silence) }); err != nil {
+	c, err := staging.Begin(ctx, p.replica.Propose, &shard.StageBegin{Generation: key.generation, Origin: key.origin})
+	if err != nil {
 		return err
 	}
-	return j.install(ctx, have)
+	defer func() {
+		if err != nil {
+			p.abandon(ctx, c, &shard.StageAbandon{Generation: key.generation, Origin: key.origin, Copy: c.Number})
+		}
+	}()
+	if err := j.fill(ctx, c, func() (*peerv1.StateChunk, error) { return receiveWithin(stream, cancel, p.timing.Silence) }); err != nil {
+		return err
+	}
+	return j.install(ctx, c, have)
 }

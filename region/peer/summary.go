@@ -19,13 +19,14 @@ var ErrProtocol = errors.New("peer breaks the protocol")
 
 // Bounds of what a peer may tell.
 const (
-	maxGenerations = 1 << 12 // in the standings of one stream
-	maxRegions     = 1 << 10 // in one standing
-	maxSources     = 1 << 16 // in one standing
+	maxGenerations = 1 << 12 // in the summaries of one stream
+	maxRegions     = 1 << 10 // in one summary
+	maxSources     = 1 << 16 // in one summary
 	maxMillis      = 1<<48 - 1
 )
 
-// Summary is what a region tells its peers of one generation of a shard. It is immutable once it was handed out.
+// Summary is what a region tells its peers of one generation of a shard; its message is peerv1.Standing. It is immutable once it was
+// handed out.
 type Summary struct {
 	Generation         crdt.GenerationID
 	Frontier           crdt.Frontier
@@ -141,7 +142,7 @@ func decodeSummary(m *peerv1.Standing) (*Summary, error) {
 	return s, nil
 }
 
-// book holds what one peer has told of its standings. It is not safe for concurrent use; the Summaries in it are
+// book holds what one peer has told of its summaries. It is not safe for concurrent use; the Summaries in it are
 // immutable.
 type book struct {
 	told    map[crdt.GenerationID]*Summary

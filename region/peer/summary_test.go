@@ -16,7 +16,7 @@ func source(region string, partition int32) crdt.Source {
 }
 
 // What is told bit by bit adds up to the whole.
-func TestStandingsAreToldByWhatChanged(t *testing.T) {
+func TestSummariesAreToldByWhatChanged(t *testing.T) {
 	a, b := source("a", 0), source("b", 0)
 	first := &Summary{Generation: crdt.GenerationID{1}, Horizon: crdt.MinTime, Watermark: 5, Floor: crdt.MinTime,
 		Frontier: crdt.Frontier{a: crdt.FirstPoint(a, 0), b: crdt.FirstPoint(b, 7)}}
@@ -55,7 +55,7 @@ func TestStandingsAreToldByWhatChanged(t *testing.T) {
 	}
 }
 
-func FuzzStanding(f *testing.F) {
+func FuzzSummary(f *testing.F) {
 	s := source("a", 0)
 	m := (&Summary{Generation: crdt.GenerationID{1}, Declared: []crdt.RegionID{"a"}, Idle: []crdt.Source{s}}).
 		encode(crdt.Frontier{s: crdt.FirstPoint(s, 3)})

@@ -11,10 +11,10 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt/table"
-	"github.com/watershed-db/watershed/keyspace/clock"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/staging"
 	"github.com/watershed-db/watershed/region/tables"
 )
 
@@ -198,12 +198,7 @@ func (p *puller) joinTables(ctx context.Context, conn *link) (err error) {
 	if err != nil {
 		return fmt.Errorf("ask for the tables' state: %w", err)
 	}
-	next := func() (*peerv1.TablesChunk, error) {
-		patience := time.AfterFunc(p.timing.Silence, cancel)
-		defer patience.Stop()
-		return stream.Recv()
-	}
-	first, err := next()
+	first, err := receiveWithin(stream, cancel, p.timing.Silence)
 	if err != nil {
 		return fmt.Errorf("ask for the tables' state: %w", err)
 	}
@@ -214,74 +209,37 @@ func (p *puller) joinTables(ctx context.Context, conn *link) (err error) {
 	if adopt.Marks, err = table.DecodeMarks(first.Head.Marks); err != nil {
 		return fmt.Errorf("%w: %w", ErrProtocol, err)
 	}
-	if adopt.Copy, err = p.stageTables(ctx); err != nil {
+	c, err := staging.Begin(ctx, p.replica.Propose, &tables.Stage{})
+	if err != nil {
 		return err
 	}
 	defer func() {
 		if err != nil {
-			p.abandonTables(context.WithoutCancel(ctx), adopt.Copy)
+			p.abandon(ctx, c, &tables.Abandon{Copy: c.Number})
 		}
 	}()
 	for {
-		m, err := next()
+		m, err := receiveWithin(stream, cancel, p.timing.Silence)
 		if err != nil {
 			return fmt.Errorf("take the tables' state: %w", err)
 		}
 		if m.End {
-			return p.adoptTables(ctx, adopt)
+			break
 		}
-		if err := p.tableChunk(ctx, adopt, m.Chunk); err != nil {
+		decoded, err := shard.Decode(m.Chunk)
+		chunk, ok := decoded.(*tables.Chunk)
+		if err != nil || !ok {
+			return errors.Join(fmt.Errorf("%w: not a valid chunk of tables", ErrProtocol), err)
+		}
+		chunk.Copy, chunk.Number = c.Number, c.Chunks
+		if err := p.addChunk(ctx, c, chunk, len(m.Chunk)); err != nil {
 			return err
 		}
 	}
-}
-
-func (p *puller) stageTables(ctx context.Context) (copy uint32, err error) {
-	res, err := p.replica.Propose(ctx, &tables.Stage{})
-	if err == nil && res.Outcome != shard.Applied {
-		err = fmt.Errorf("begin a copy of tables: %v %s", res.Outcome, res.Reason)
-	}
-	return res.Copy, err
-}
-
-// tableChunk proposes one chunk, and rests about as long as that took.
-func (p *puller) tableChunk(ctx context.Context, adopt *tables.Adopt, raw []byte) error {
-	decoded, err := shard.Decode(raw)
-	c, ok := decoded.(*tables.Chunk)
-	if err != nil || !ok {
-		return errors.Join(fmt.Errorf("%w: not a valid chunk of tables", ErrProtocol), err)
-	}
-	c.Copy, c.Number = adopt.Copy, adopt.Chunks
-	start := time.Now()
-	res, err := p.replica.Propose(ctx, c)
-	switch {
-	case err != nil:
+	adopt.Copy, adopt.Chunks = c.Number, c.Chunks
+	if err := c.Switch(ctx, adopt); err != nil {
 		return err
-	case res.Outcome != shard.Applied && res.Outcome != shard.Duplicate:
-		return fmt.Errorf("stage chunk %d of tables: %v %s", c.Number, res.Outcome, res.Reason)
 	}
-	adopt.Chunks++
-	p.joined.Add(uint64(len(raw)))
-	clock.Sleep(ctx, min(time.Since(start), p.timing.JoinRest))
-	return ctx.Err()
-}
-
-func (p *puller) adoptTables(ctx context.Context, c *tables.Adopt) error {
-	res, err := p.replica.Propose(ctx, c)
-	if err == nil && res.Outcome != shard.Applied && res.Outcome != shard.Duplicate {
-		err = fmt.Errorf("adopt tables: %v %s", res.Outcome, res.Reason)
-	}
-	if err == nil {
-		p.logger.Info("took the state of tables", "chunks", c.Chunks)
-	}
-	return err
-}
-
-// abandonTables gives the copy up. Where that fails too, the next one that is begun drops it, or the next leader.
-func (p *puller) abandonTables(ctx context.Context, copy uint32) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	if _, err := p.replica.Propose(ctx, &tables.Abandon{Copy: copy}); err != nil {
-		p.logger.Debug("a copy of tables was not given up", "error", err)
-	}
+	p.logger.Info("took the state of tables", "chunks", c.Chunks)
+	return nil
 }

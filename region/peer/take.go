@@ -156,7 +156,7 @@ func (s *session) touchesStopped(c *shard.Advance) bool {
 // outcome deals with what a proposal came to.
 func (s *session) outcome(ctx context.Context, p pending, res shard.Result) error {
 	switch res.Outcome {
-	case shard.Refused: // another stream moved the point in between; what is missing shows in the standings
+	case shard.Refused: // another stream moved the point in between; what is missing shows in the summaries
 		s.gap(p.index)
 	case shard.Mismatch:
 		if c, ok := p.command.(*shard.Advance); ok {

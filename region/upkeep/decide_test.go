@@ -152,7 +152,7 @@ func TestReach(t *testing.T) {
 	b.pass(0, 0, 1)
 	b.settle()
 	if got := b.machine.State().Unreachable; len(got) != 1 {
-		t.Fatalf("reachable without its standings: %v", got)
+		t.Fatalf("reachable without its summaries: %v", got)
 	}
 	b.peers[1].Connected = true
 	b.settle()

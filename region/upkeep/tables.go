@@ -28,7 +28,7 @@ func (d *Decider) tables(s *Seen) (list []shard.Command) {
 	begun := t.Begun && t.Actor == s.Actor
 	others := make([]tables.Summary, 0, len(s.Peers))
 	for i := range s.Peers {
-		others = append(others, s.Peers[i].Standing)
+		others = append(others, s.Peers[i].TableSummary)
 	}
 	if !begun && s.Actor > 0 && takesWrites(s.State) && (s.Begins || !s.Actor.Drawn()) {
 		if c := t.BeginAs(s.Actor, s.Now.Add(-beginLife).UnixMilli(), others); c != nil {

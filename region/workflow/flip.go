@@ -200,7 +200,7 @@ func (w *Runner) view(_ context.Context, here Owner, _ *watershedv1.OwnershipReq
 		Last: uint64(v.Last.Position), LastEpoch: uint64(v.Last.Epoch), Confirmed: uint64(v.Confirmed),
 	}
 	if v.Leads {
-		out.Standing, out.Turns = v.Standing.String(), turnsOf(here)
+		out.Standing, out.Turns = v.Phase.String(), turnsOf(here)
 	}
 	if v.Removed {
 		out.Standing = registry.Removed.String()

@@ -22,9 +22,9 @@ const (
 	pointExtra = 128     // and each of its points
 )
 
-// outlet is the order in which one puller is told of the commands of a shard's log: those of the own region's sources at
+// schedule is the order in which one puller is told of the commands of a shard's log: those of the own region's sources at
 // once, those that came from other regions when they have been held for a while. It has no goroutine and no clock.
-type outlet struct {
+type schedule struct {
 	replica Replica
 	self    crdt.RegionID
 	forward time.Duration
@@ -103,7 +103,7 @@ func (h *heldOut) size() int64 { return heldExtra + pointExtra*int64(len(h.head.
 func (r *readyOut) size() int64 { return entryExtra + int64(len(r.raw)) }
 
 // take counts bytes that wait here. It fails with *limit.Exhausted.
-func (o *outlet) take(n int64) error {
+func (o *schedule) take(n int64) error {
 	if mutant.On("peer-queue-unbounded") {
 		return nil
 	}
@@ -115,7 +115,7 @@ func (o *outlet) take(n int64) error {
 }
 
 // give gives bytes back.
-func (o *outlet) give(n int64) {
+func (o *schedule) give(n int64) {
 	if mutant.On("peer-queue-unbounded") {
 		return
 	}
@@ -124,11 +124,11 @@ func (o *outlet) give(n int64) {
 }
 
 // close gives back all that waits here.
-func (o *outlet) close() { o.give(o.taken) }
+func (o *schedule) close() { o.give(o.taken) }
 
 // makeRoom is called where there is no room for the command at an index, which is looked at again: first what is ready
-// goes out, then what is held back. An outlet that holds nothing fails with what there was no room for.
-func (o *outlet) makeRoom(index uint64, full error) (more bool, err error) {
+// goes out, then what is held back. A schedule that holds nothing fails with what there was no room for.
+func (o *schedule) makeRoom(index uint64, full error) (more bool, err error) {
 	o.scanned = index - 1
 	switch {
 	case len(o.ready) > 0:
@@ -142,7 +142,7 @@ func (o *outlet) makeRoom(index uint64, full error) (more bool, err error) {
 
 // scan looks at the next markers. More is true where it left some. It fails with *limit.Exhausted where nothing waits
 // here and there is no room for anything.
-func (o *outlet) scan(now time.Time) (more bool, err error) {
+func (o *schedule) scan(now time.Time) (more bool, err error) {
 	list, to, ok := o.replica.LatestPeerEntries(o.scanned, maxScan)
 	if !ok {
 		if list, to, err = o.stored(); err != nil {
@@ -156,7 +156,7 @@ func (o *outlet) scan(now time.Time) (more bool, err error) {
 			return true, nil
 		}
 		if out.Kind != shard.PeerAdvance && out.Kind != shard.PeerSources && out.Kind != shard.PeerTable {
-			continue // a horizon and an installed origin show in the standings
+			continue // a horizon and an installed origin show in the summaries
 		}
 		raw, h, err := o.read(out)
 		switch {
@@ -183,7 +183,7 @@ func (o *outlet) scan(now time.Time) (more bool, err error) {
 }
 
 // stored is LatestPeerEntries for entries that are no longer in memory.
-func (o *outlet) stored() ([]shard.PeerEntry, uint64, error) {
+func (o *schedule) stored() ([]shard.PeerEntry, uint64, error) {
 	snap, err := o.replica.Snapshot()
 	if err != nil {
 		return nil, 0, err
@@ -206,7 +206,7 @@ func (o *outlet) stored() ([]shard.PeerEntry, uint64, error) {
 }
 
 // hold keeps a command back. Where too many are, the first of them goes.
-func (o *outlet) hold(h heldOut) {
+func (o *schedule) hold(h heldOut) {
 	if len(o.held) == maxHeld {
 		o.free()
 	}
@@ -214,7 +214,7 @@ func (o *outlet) hold(h heldOut) {
 }
 
 // free makes the first command that is held ready, if it is still wanted.
-func (o *outlet) free() {
+func (o *schedule) free() {
 	h := o.held[0]
 	left := h.size()
 	if !o.book.has(h.head) {
@@ -228,7 +228,7 @@ func (o *outlet) free() {
 
 // unload drops the commands that are ready from memory; they are read again when they are sent. So a slow puller leaves memory
 // to the others.
-func (o *outlet) unload() {
+func (o *schedule) unload() {
 	for i := range o.ready {
 		o.give(int64(len(o.ready[i].raw)))
 		o.ready[i].raw = nil
@@ -236,7 +236,7 @@ func (o *outlet) unload() {
 }
 
 // read returns what a puller is sent of a command of the log, with its head, nil where the log no longer holds it.
-func (o *outlet) read(out shard.PeerEntry) ([]byte, head, error) {
+func (o *schedule) read(out shard.PeerEntry) ([]byte, head, error) {
 	raw, ok, err := o.replica.ReadOut(out.Index)
 	switch {
 	case err != nil:
@@ -267,14 +267,14 @@ func (o *outlet) read(out shard.PeerEntry) ([]byte, head, error) {
 }
 
 // release makes ready what has been held long enough and is still wanted.
-func (o *outlet) release(now time.Time) {
+func (o *schedule) release(now time.Time) {
 	for len(o.held) > 0 && now.Sub(o.held[0].since) >= o.forward {
 		o.free()
 	}
 }
 
 // due returns when the next held command is to be released, the zero time for none.
-func (o *outlet) due() time.Time {
+func (o *schedule) due() time.Time {
 	if len(o.held) == 0 {
 		return time.Time{}
 	}
@@ -282,7 +282,7 @@ func (o *outlet) due() time.Time {
 }
 
 // told returns the index up to which nothing is left to be told.
-func (o *outlet) told() uint64 {
+func (o *schedule) told() uint64 {
 	to := o.scanned
 	if len(o.held) > 0 {
 		to = min(to, o.held[0].Index-1)
@@ -295,7 +295,7 @@ func (o *outlet) told() uint64 {
 
 // batch takes the next entries to send, within credit: at least one where there is any credit and anything ready. It
 // returns their cost.
-func (o *outlet) batch(credit int64) (list []*peerv1.Entry, cost int64, err error) {
+func (o *schedule) batch(credit int64) (list []*peerv1.Entry, cost int64, err error) {
 	for len(o.ready) > 0 && cost < min(credit, maxBatch) {
 		r := o.ready[0]
 		o.ready = o.ready[1:]
@@ -320,7 +320,7 @@ func (o *outlet) batch(credit int64) (list []*peerv1.Entry, cost int64, err erro
 
 // cut is a seeded bug: it takes out of an Advance what the own horizon has passed. A peer whose horizon is lower needs that
 // part, and would never get it.
-func (o *outlet) cut(raw []byte) []byte {
+func (o *schedule) cut(raw []byte) []byte {
 	c, err := shard.Decode(raw)
 	x, ok := c.(*shard.Advance)
 	if err != nil || !ok {

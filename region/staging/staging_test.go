@@ -1,0 +1,32 @@
+package staging
+
+import (
+	"context"
+	"testing"
+
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+func TestOnlyChunksThatStandAreCounted(t *testing.T) {
+	next := shard.Result{Outcome: shard.Applied, Copy: 7}
+	c, err := Begin(t.Context(), func(ctx context.Context, _ shard.Command) (shard.Result, error) { return next, ctx.Err() }, &shard.StageBegin{})
+	if err != nil || c.Number != 7 {
+		t.Fatalf("copy %+v: %v", c, err)
+	}
+	for _, outcome := range []shard.Outcome{shard.Applied, shard.Duplicate, shard.Refused} {
+		next = shard.Result{Outcome: outcome}
+		if err := c.Add(t.Context(), &shard.StageChunk{}); (err != nil) != (outcome == shard.Refused) {
+			t.Errorf("%v: %v", outcome, err)
+		}
+	}
+	if c.Chunks != 2 {
+		t.Errorf("%d chunks are counted, want 2", c.Chunks)
+	}
+
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	next = shard.Result{Outcome: shard.Applied}
+	if err := c.Abandon(ended, &shard.StageAbandon{}); err != nil {
+		t.Errorf("a copy is left open when its context has ended: %v", err)
+	}
+}
