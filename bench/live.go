@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/watershed-db/watershed/log/embedded"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -45,7 +46,14 @@ type live struct {
 
 func measureLive(ctx context.Context, watershed, jobs string, keys int, rate float64, take time.Duration) error {
 	before := load()
-	l, err := newLive(ctx, watershed, filepath.Join(jobs, "live.yaml"), rate, usualShards)
+	// Kafka acknowledges from memory. The broker of `dev` syncs twice for each batch, one batch after the other: its queue would be most
+	// of what is measured.
+	b, err := embedded.Start(embedded.Config{})
+	if err != nil {
+		return err
+	}
+	defer b.Close()
+	l, err := newLive(ctx, watershed, filepath.Join(jobs, "live.yaml"), rate, usualShards, "--kafka", region+"="+b.Addrs()[0])
 	if err != nil {
 		return err
 	}
