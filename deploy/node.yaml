@@ -136,7 +136,7 @@ kafka:
 # The worker, which reads sources and feeds the shards.
 #worker:
 #  memory: 256MiB              # limit for its memory; near it, the worker fetches less. 16MiB or more. Default: 256MiB
-#  flush_interval: 40ms        # the least time that records gather before they go to the shards; longer if flushes take long. Default: 40ms
+#  flush_interval: 40ms        # how long records gather before they go to the shards; longer if flushes take long, shorter if they close a window. Default: 40ms
                               # While logs have more records, they gather for up to a second, whatever this setting says. What a read
                               # waits for goes at once: one that names the records of its events in `seen`.
 #  empty_interval: 1s          # how often a shard hears of progress in a source that did not touch its keys. Default: 1s

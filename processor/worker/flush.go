@@ -24,8 +24,8 @@ const (
 	retryPause = 50 * time.Millisecond
 	// maxTry is the longest that one try may take.
 	maxTry = 10 * time.Second
-	// turnEvery is the time between the turns of shards. Shards that share a turn share fsyncs.
-	turnEvery = 5 * time.Millisecond
+	// turnShards is how many shards share a turn, and turnEvery is the time between two turns.
+	turnShards, turnEvery = 8, 10 * time.Millisecond
 )
 
 // reply is a shard's answer to an Advance.
@@ -79,10 +79,10 @@ func (t *task) flushed() bool {
 }
 
 // turn returns a shard's place in the flush interval. All workers flush a shard at the same moments, so that their Advances
-// enter its log together. Other shards have their turns later: if a region flushed all shards at once, no processor would be
-// left for reading.
+// enter its log together. The shards of a turn share fsyncs, packets and wake-ups. Further shards have later turns: if a region
+// flushed dozens of shards at once, reads would wait for a processor.
 func turn(interval time.Duration, shard int) time.Duration {
-	return turnEvery * time.Duration(shard%max(int(interval/turnEvery), 1))
+	return turnEvery * time.Duration(shard/turnShards%max(int(interval/turnEvery), 1))
 }
 
 // untilSlot returns the wait from after until the next slot: slots are the multiples of period, shifted by offset, which is less.
@@ -116,7 +116,7 @@ func (t *task) send(ctx context.Context, group *errgroup.Group, to *target, now 
 	if a == nil {
 		return
 	}
-	to.flying, to.urgent, to.flushed, to.bytes = true, false, now, int64(size)
+	to.flying, to.urgent, to.closes, to.flushed, to.bytes = true, false, false, now, int64(size)
 	t.sent(to)
 	aside := t.side.flush(ctx, group)
 	trying, giveUp := context.WithCancel(ctx)

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"slices"
 	"time"
 
 	"github.com/watershed-db/watershed/keyspace/mutant"
@@ -14,13 +15,14 @@ const gatherFor = time.Second
 // A record costs less when more records share its cell, its Advance and its place in the replicated log. So a batch gathers
 // for longer while logs have more records: nobody can see the newest state before all of that is read anyway. That they bring none
 // for a moment means nothing: a fetch takes its time. Somebody may wait for records from a log that was read to its end, so these go
-// out as soon as pace allows.
+// out as soon as pace allows, and at once if they close a window whose rows are to be sent.
 type gathering struct {
 	interval time.Duration // see Config.FlushInterval
 	took     time.Duration // how long flushes take
 	turn     time.Duration // the shard's place in the interval
 	flushed  time.Time
 	live     bool // the batch may hold records of a log that was read to its end
+	closes   bool // see task.closeWindow
 	room
 }
 
@@ -38,6 +40,9 @@ func (r room) tight() bool { return r.used >= r.memory/2 || r.size >= r.most/2 }
 
 // due returns when to flush the shard.
 func (g gathering) due() time.Duration {
+	if g.closes && g.live && !mutant.On("closes-at-the-next-flush") {
+		return 0
+	}
 	wait := pace(g.interval, g.took)
 	soon := untilSlot(g.flushed, wait, g.turn)
 	if (g.live && !mutant.On("gathers-at-the-end")) || g.tight() {
@@ -51,7 +56,20 @@ func (t *task) gathering(to *target) gathering {
 	interval := t.f.w.config.FlushInterval
 	return gathering{
 		interval: interval, took: to.lately(), turn: turn(interval, to.shard), flushed: to.flushed,
-		live: t.ending != nil || !t.reached.Before(to.flushed), room: t.room(to),
+		live: t.ending != nil || !t.reached.Before(to.flushed), closes: to.closes, room: t.room(to),
+	}
+}
+
+// closeWindow has all shards flushed at once if s is the last of the task's sources to pass the end of a window, since the window's
+// rows wait for that. It does so at most once in a flush interval, however short the windows are.
+func (t *task) closeWindow(s *source, now time.Time) {
+	if len(t.f.job.Emit.Sinks) == 0 || now.Sub(t.closed) < t.f.w.config.FlushInterval ||
+		slices.ContainsFunc(t.sources, func(o *source) bool { return o.watch < s.watch && o.state != idle }) {
+		return
+	}
+	t.closed = now
+	for _, to := range t.targets {
+		to.closes = true
 	}
 }
 

@@ -46,6 +46,7 @@ type task struct {
 	broken  []halted  // logs that can't be read on: their sources stop when the task ends so
 	judged  time.Time // when idle sources were last looked for
 	reached time.Time // when a poll last reached the end of its log
+	closed  time.Time // when shards were last flushed because a window closed
 
 	readers map[int]Reader // by input
 	askers  map[int]*asker // by input; nil for one without a function
@@ -90,6 +91,7 @@ type target struct {
 	wanted  map[crdt.Source]int64 // offsets below which somebody waits for records
 	giveUp  func()                // cancels the Advance, so that the shard is left behind
 	urgent  bool                  // the next flush has to tell the shard of progress
+	closes  bool                  // the next flush closes a window
 	bytes   int64
 	flags   map[crdt.Source]crdt.Mark // idle flags that the shard may hold
 	toldAt  time.Time                 // when it was last told of all idle sources
@@ -351,6 +353,7 @@ func (t *task) moved(s *source, now time.Time) {
 	if w := t.f.job.Window.LastEnd(p.Watermark); w != s.watch {
 		s.watch = w
 		t.hurry()
+		t.closeWindow(s, now)
 	}
 }
 

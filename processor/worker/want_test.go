@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -23,4 +24,20 @@ func TestWhatSomebodyWaitsForIsFlushedAtOnce(t *testing.T) {
 	if at := b.region.shards[0].points[source].Offset; at != 0 {
 		t.Errorf("a shard that nobody asked was brought to offset %d", at)
 	}
+}
+
+// TestWhatClosesAWindowIsFlushedAtOnce: as above, nothing else would be flushed for an hour.
+func TestWhatClosesAWindowIsFlushedAtOnce(t *testing.T) {
+	b := newBench(t, 2)
+	b.flush, b.empty = time.Hour, time.Hour
+	b.file += "\nemit: {sinks: [{kafka: {topic: rows}}]}\n"
+	b.start()
+	defer func() { b.stop() }()
+	b.await("all are at work", func() bool { return b.region.asked >= 2 })
+	b.produce(2, event)
+	b.await("both shards have both records", func() bool {
+		return !slices.ContainsFunc(b.region.shards, func(s *fakeShard) bool {
+			return s.points[b.sources[0].ID].Offset+s.points[b.sources[1].ID].Offset < 2
+		})
+	})
 }
