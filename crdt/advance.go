@@ -1,10 +1,10 @@
 package crdt
 
-// Slot says where a contribution goes in a shard, within a generation, an origin and a copy. An origin is the region whose
-// logs the sources are: a shard keeps what each origin's sources contribute apart. Order: time, key, class.
+// Slot locates a contribution within one copy of one origin of a generation. An origin is the region whose logs the sources
+// read; a shard stores each origin's contributions separately. Slots are ordered by time, key, class.
 type Slot struct {
-	// Time is the horizon at which the slot goes: a window's end; for a slice the end of the last window it serves;
-	// for a session's cell its end + gap. MaxTime for the global window.
+	// Time is the horizon at which the slot is dropped: a window's end, the end of the last window that a slice serves, or
+	// a session cell's end + gap. It is MaxTime for the global window.
 	Time int64
 	// Class k of a slice: its records were late for the first k of its windows. 0 elsewhere.
 	Class uint16
@@ -25,8 +25,8 @@ type Range struct {
 	To     Point
 }
 
-// Advance moves sources of one origin from points to points and adds what their records between contribute to one
-// shard. It is applied whole or not at all. Ranges are in CompareSources order, Deltas in slot order, each slot once.
+// Advance moves sources of one origin to later points and adds what the records in between contribute to one shard. It is
+// applied whole or not at all. Ranges are in CompareSources order, Deltas in slot order, each slot once.
 type Advance struct {
 	Generation GenerationID
 	Origin     RegionID
@@ -34,11 +34,11 @@ type Advance struct {
 	Deltas     []Delta
 }
 
-// Install replaces one origin of a shard by the staged copy, which stands at or above all points of the present one.
+// Install replaces one origin of a shard with the staged copy, which is at or above all points of the current one.
 type Install struct {
 	Generation GenerationID
 	Origin     RegionID
 	Copy       uint32
 	To         Frontier // all sources of the origin
-	Horizon    int64    // the sender's; the receiver rises to the greater
+	Horizon    int64    // the sender's; the receiver takes the greater
 }

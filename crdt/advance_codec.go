@@ -19,11 +19,11 @@ func CompareSlots(a, b Slot) int {
 	return cmp.Compare(a.Class, b.Class)
 }
 
-// AppendTo appends a's encoding, column by column. Equal Advances have equal encodings. a must hold what Validate asks
-// of its order; cells are not looked at.
+// AppendTo appends a's encoding, column by column. Equal Advances have equal encodings. a must be in the order that
+// Validate requires. Cells are not checked.
 //
-// It is: version, generation, origin; the number of ranges and each (appendRanges); the number of deltas n; their times
-// as runs of (difference to the time before, length less one); n classes, or 1 byte where all are zero; n lengths of
+// The layout is: version, generation, origin; the number of ranges and each (appendRanges); the number of deltas n; their
+// times as runs of (difference to the time before, length minus one); n classes, or 1 byte where all are zero; n lengths of
 // keys; n lengths of cells; the keys; the cells.
 func (a *Advance) AppendTo(b []byte) []byte {
 	version := versionOf(a.Ranges)
@@ -193,8 +193,8 @@ func (r *reader) classes(deltas []Delta) {
 	}
 }
 
-// DecodeAdvance decodes one whole Advance. It fails with ErrEncoding. Keys and cells are b's bytes: the Advance is valid
-// while b is unchanged. Cells are not looked at: Validate does that once, where an Advance enters a region.
+// DecodeAdvance decodes one whole Advance. It fails with ErrEncoding. Keys and cells alias b, so the Advance is valid while
+// b is unchanged. Cells are not checked: Validate does that once, where an Advance enters a region.
 func DecodeAdvance(b []byte) (*Advance, error) {
 	r := open(b)
 	a := new(Advance)
@@ -247,7 +247,7 @@ type lengths struct {
 	total int
 }
 
-// lengths takes n lengths, of which each and the sum are at most what is left.
+// lengths reads n lengths. Each of them, and their sum, must fit in the remaining bytes.
 func (r *reader) lengths(n int) lengths {
 	start, total := r.B, 0
 	for range n {
@@ -262,8 +262,8 @@ func (r *reader) lengths(n int) lengths {
 	return lengths{open(start[:len(start)-len(r.B)]), total}
 }
 
-// Validate fails with ErrEncoding unless a keeps every rule of an Advance: a valid origin; ranges in CompareSources
-// order, each source once, of the origin's region; no offset that falls, and none that stands with another chain; slots
+// Validate fails with ErrEncoding unless a keeps every rule of an Advance: a valid origin; ranges in CompareSources order,
+// each source once, of the origin's region; no offset that decreases, and no unchanged offset with a different chain; slots
 // in order, each once; whole keys; and cells of Schema s. It is the deep check for an Advance from outside.
 func (a *Advance) Validate(s *Schema) error {
 	if err := a.Origin.Validate(); err != nil {
@@ -322,8 +322,8 @@ func (x *Install) AppendTo(b []byte) []byte {
 	return AppendFrontier(b, x.To)
 }
 
-// DecodeInstall decodes one whole Install; its sources must be of its origin. It fails with ErrEncoding. The Install
-// keeps nothing of b.
+// DecodeInstall decodes one whole Install; its sources must be of its origin. It fails with ErrEncoding. The Install does
+// not alias b.
 func DecodeInstall(b []byte) (*Install, error) {
 	r := open(b)
 	x := new(Install)

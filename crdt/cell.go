@@ -5,11 +5,11 @@ import (
 	"math"
 )
 
-// Cell is what one origin has contributed to one slot: a number of records and an accumulator for each column. What only
-// reads it (Result, AppendTo, Clone, Size, being merged from) may run concurrently, anything else not.
+// Cell is what one origin has contributed to one slot: a number of records and an accumulator for each column. Only methods
+// that read it (Result, AppendTo, Clone, Size, being merged from) may run concurrently.
 //
-// Its content is a function of the multiset of what was added: no order and no grouping of Touch, Add and Merge can be
-// told from another, and equal contents have equal encodings.
+// Its content depends only on the multiset of what was added, not on the order or grouping of Touch, Add and Merge. Equal
+// contents have equal encodings.
 type Cell struct {
 	// Records is the number of records: the cell's part of a row's revision.
 	Records uint64
@@ -37,7 +37,7 @@ type moments struct {
 	intSquares uint192 // stddev: of the integers
 }
 
-// held is a value with its record's place: first and last, and without a place the texts of min and max.
+// held is a value with its record's Order, for first and last. Without an Order it holds the text of min or max.
 type held struct {
 	v  Value
 	at Order
@@ -107,7 +107,7 @@ func (c *Cell) touch(n uint64, first, last int64) {
 	c.Records = addCounts(c.Records, n)
 }
 
-// addCounts adds without running over: sums of counts stop at the greatest.
+// addCounts adds without overflow: counts saturate.
 func addCounts(a, b uint64) uint64 {
 	if s := a + b; s >= a {
 		return s
@@ -115,8 +115,8 @@ func addCounts(a, b uint64) uint64 {
 	return math.MaxUint64
 }
 
-// Add folds a value, as Check returned it for the column's Op, into column col. A null is skipped, but by OpRecords.
-// Only OpFirst and OpLast look at at. Add copies what it keeps of v's bytes and keeps at's Source.
+// Add folds a value, as Check returned it for the column's Op, into column col. Every Op but OpRecords skips null. Only
+// OpFirst and OpLast use at. Add copies what it keeps of v's bytes and keeps at's Source.
 func (c *Cell) Add(col int, v Value, at Order) {
 	a := &c.cols[col]
 	if a.op == OpRecords {
@@ -204,7 +204,8 @@ func (a *acc) addExtreme(v Value) {
 	h.v = v.Clone()
 }
 
-// replaces reports whether min or max keeps v instead of what it holds. Of an integer and a float that are equal they keep the integer.
+// replaces reports whether min or max keeps v instead of what it holds. If an integer and a float are equal, they keep the
+// integer.
 func replaces(op Op, held, v Value) bool {
 	var d int
 	if v.kind == KindInt && held.kind == KindInt {
@@ -218,7 +219,8 @@ func replaces(op Op, held, v Value) bool {
 	return d < 0 || d == 0 && v.kind < held.kind
 }
 
-// addPlaced keeps the value of the first or last record. Two values of one record, which no data have, go by size.
+// addPlaced keeps the value of the first or last record. Two values of the same record, which real data never has, are
+// ordered by value.
 func (a *acc) addPlaced(v Value, at Order) {
 	h, ok := a.ext.(*held)
 	if !ok {
@@ -243,7 +245,8 @@ func (a *acc) addPlaced(v Value, at Order) {
 	h.v = v.Clone()
 }
 
-// Merge adds what o holds, which it leaves as it is; the cells share no memory that changes. Both must be of one Schema.
+// Merge adds the content of o and leaves o unchanged. The cells share no mutable memory afterwards. Both must have the same
+// Schema.
 func (c *Cell) Merge(o *Cell) {
 	if len(c.cols) != len(o.cols) || c.spans != o.spans {
 		panic("crdt: cells of different schemas merged")
@@ -311,7 +314,7 @@ func (a *acc) reset() {
 	}
 }
 
-// Clone returns a copy that shares no memory that changes.
+// Clone returns a copy that shares no mutable memory.
 func (c *Cell) Clone() *Cell {
 	d := newCell(len(c.cols), c.spans)
 	d.Records, d.First, d.Last = c.Records, c.First, c.Last

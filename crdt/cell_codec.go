@@ -19,7 +19,7 @@ const (
 
 // AppendTo appends the cell's encoding. Cells of equal content have equal encodings.
 //
-// It is: the version; the number of columns with whether there are spans as the lowest bit; Records; with spans and
+// The layout is: the version; the number of columns with a flag for spans as the lowest bit; Records; with spans and
 // records First and Last - First; for each column its op, colEmpty added where nothing was added, else its payload.
 func (c *Cell) AppendTo(b []byte) []byte {
 	b = c.appendHead(b, len(c.cols))
@@ -102,7 +102,7 @@ func (a *acc) appendSums(b []byte) []byte {
 	return b
 }
 
-// noMoments stands for those of a column without any; it is never written.
+// noMoments stands in for a column without moments. It is never written to.
 var noMoments moments
 
 // appendValue appends a non-null value that keeps its kind.
@@ -135,8 +135,8 @@ func DecodeCell(b []byte) (*Cell, error) {
 	return c, nil
 }
 
-// MergeEncoded adds an encoded cell of the same Schema. It fails with ErrEncoding, and the cell is then spoilt: bytes
-// from outside are validated before (Advance.Validate). It keeps nothing of b.
+// MergeEncoded adds an encoded cell of the same Schema. It fails with ErrEncoding, and the cell is then corrupt, so
+// validate outside input first (Advance.Validate). It keeps nothing of b.
 func (c *Cell) MergeEncoded(b []byte) error {
 	r := open(b)
 	n, spans := r.cellHead()

@@ -94,7 +94,8 @@ func (s *set) size() int {
 	return 120 + cap(s.data) + 8*cap(s.ends) + 4*cap(s.table) + cap(s.buf)
 }
 
-// appendTo appends the keys in order: each as what it shares with the one before, the length of the rest, the rest.
+// appendTo appends the keys in order: each as the length of the prefix it shares with the previous key, the length of the
+// rest, and the rest.
 func (s *set) appendTo(b []byte) []byte {
 	order := make([]uint32, len(s.ends))
 	for i := range order {
@@ -131,7 +132,7 @@ func (s *set) mergeFrom(r *reader) {
 	}
 }
 
-// keys walks over an encoded set, which every call takes from the same reader.
+// keys iterates over an encoded set. Every call must get the same reader.
 type keys struct {
 	left int
 	key  []byte // the present one, valid until next
@@ -145,7 +146,7 @@ func newKeys(r *reader) keys {
 	return k
 }
 
-// next goes to the next key and reports false behind the last one and on failure.
+// next advances to the next key. It returns false after the last one and on failure.
 func (k *keys) next(r *reader) bool {
 	if k.left == 0 || r.Failed() {
 		return false
@@ -168,7 +169,7 @@ func (k *keys) next(r *reader) bool {
 	return true
 }
 
-// mergeSets appends the union of two encoded sets to dst. It works on the order they have, without hashing.
+// mergeSets appends the union of two encoded sets to dst. It merges them in order, without hashing.
 func mergeSets(dst []byte, r, s *reader) []byte {
 	start, n := len(dst), 0
 	var last []byte

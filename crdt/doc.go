@@ -7,8 +7,8 @@
 //	commutative:  merge(a, b) = merge(b, a)
 //	associative:  merge(merge(a, b), c) = merge(a, merge(b, c))
 //
-// Accumulators add, so merging one contribution twice counts it twice; that a contribution is merged once is the work
-// of points, never of accumulators.
+// Accumulators add, so a contribution that is merged twice counts twice. Points, not accumulators, ensure that each is
+// merged once.
 package crdt
 
 import "math"

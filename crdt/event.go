@@ -6,13 +6,13 @@ import (
 	"fmt"
 )
 
-// Event is a record that a cell keeps whole, for a fold. A column of OpDistinct holds events as its members: each has other bytes than
-// every other one, so cells merge by union, and stores and peers need to know nothing of folds.
+// Event is a record that a cell keeps whole, for a fold. A column of OpDistinct holds events as its members: every event
+// has a distinct encoding, so cells merge by union, and stores and peers need to know nothing of folds.
 type Event struct {
 	Order
-	// Number tells the rows apart that a function made of one record.
+	// Number distinguishes the rows that a function returned for one record.
 	Number uint32
-	// Place is the time at which the event is folded: its own, or its source's watermark where that had passed it.
+	// Place is the time at which the event is folded: its own, or its source's watermark if that is later.
 	Place int64
 	// Values are what the fold takes of the record, as AppendValues wrote them.
 	Values string
@@ -26,8 +26,8 @@ func CompareEvents(a, b Event) int {
 	return cmp.Or(a.Order.Compare(b.Order), cmp.Compare(a.Number, b.Number))
 }
 
-// Member returns the event as Cell.Add takes it. The value is for nothing else: its bytes are no UTF-8. Source and offset come first,
-// because an encoded set writes once what neighbours begin with.
+// Member returns the event as Cell.Add takes it. Use the value for nothing else: its bytes are not UTF-8. Source and offset
+// come first, because an encoded set stores common prefixes once.
 func (e *Event) Member() Value {
 	b := AppendSource(make([]byte, 0, 64+len(e.Values)), *e.Source)
 	b = appendUvarint(binary.BigEndian.AppendUint64(b, uint64(e.Offset)), uint64(e.Number))
@@ -64,7 +64,7 @@ func EachEvent(cell []byte, each func(Event)) error {
 	return nil
 }
 
-// decodeEvent takes a member of a set apart. The event shares likely, if that is its source.
+// decodeEvent decodes a member of a set. If likely is the event's source, the event shares it.
 func decodeEvent(member []byte, likely *Source) (e Event, err error) {
 	v, _, err := CutKey(member)
 	r := open([]byte(v.text))

@@ -8,7 +8,8 @@ import (
 )
 
 // The range of an exact sum in limbs of 64 bits. Bit 0 of limb 0 is worth 2^exactBias: squares of float64 go down to
-// 2^-2148 and up to 2^2048, and 2^64 of them still fit below the sign bit. Sums beyond, which no data make, wrap.
+// 2^-2148 and up to 2^2048, and 2^64 of them still fit below the sign bit. Larger sums, which real data never reaches,
+// wrap.
 const (
 	exactBias  = -2176
 	exactLimbs = 68
@@ -77,7 +78,7 @@ func (x *exact) addAt(pos int, m uint64, neg bool) {
 		}
 	}
 	if after := x.limbs[len(x.limbs)-1] >> 63; before != after {
-		// The sign changed: by running over, if in the direction of the addend, else rightly.
+		// The sign changed. That is an overflow if the addend has the old sign, and correct otherwise.
 		if neg == (before == 1) {
 			x.widen(-before)
 		}
@@ -91,7 +92,7 @@ func (x *exact) widen(sign uint64) {
 	}
 }
 
-// cover makes the limbs from lo up to hi present.
+// cover ensures that the limbs from lo up to hi exist.
 func (x *exact) cover(lo, hi int) {
 	hi = min(hi, exactLimbs)
 	if len(x.limbs) == 0 {
@@ -266,8 +267,8 @@ func (x *exact) addInt(i int128) {
 	}
 }
 
-// float returns x, a sum but not one of squares, rounded to nearest even; infinite beyond the range. Where the result is
-// subnormal nothing is rounded, for no sum has a part below the least float.
+// float returns x rounded to nearest even, or an infinity if it is out of range. x must not be a sum of squares. A
+// subnormal result needs no rounding, because no sum has bits below the smallest float.
 func (x *exact) float() float64 {
 	var buf [exactLimbs]uint64
 	words, base, neg := x.magnitude(&buf)
@@ -275,7 +276,7 @@ func (x *exact) float() float64 {
 	if n == 0 {
 		return 0
 	}
-	// The top 64 bits with whether anything follows in the lowest of them round as the whole does.
+	// The top 64 bits, with a sticky bit for the rest, round like the whole number.
 	zeros := bits.LeadingZeros64(words[n-1])
 	m, rest := words[n-1]<<zeros, uint64(0)
 	if n > 1 {

@@ -6,8 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// AppendJSON appends v as JSON: numbers as encoding/json prints them, an integer beyond 64 bits by its digits, texts
-// with only what must be escaped escaped. Bytes of a text that are no UTF-8 become the replacement character.
+// AppendJSON appends v as JSON: numbers as encoding/json prints them, an integer beyond 64 bits as its digits, and texts
+// with minimal escaping. Invalid UTF-8 becomes the replacement character.
 func (v Value) AppendJSON(b []byte) []byte {
 	switch v.kind {
 	case KindBool:

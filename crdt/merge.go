@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// accs lends scratch accumulators, one for each op.
+// accs pools scratch accumulators, one for each op.
 var accs = sync.Pool{New: func() any {
 	s := new([opEnd]acc)
 	for op := range s {
@@ -14,9 +14,9 @@ var accs = sync.Pool{New: func() any {
 	return s
 }}
 
-// MergeCells appends the encoding of the merge of two encoded cells to dst, which must not overlap them. What comes out
-// depends on the bytes alone. It fails with ErrEncoding where either is malformed or their schemas differ, and dst's
-// bytes beyond its length are then undefined.
+// MergeCells appends the encoding of the merge of two encoded cells to dst, which must not overlap them. The result depends
+// only on the bytes. It fails with ErrEncoding where either is malformed or their schemas differ, and dst's bytes beyond
+// its length are then undefined.
 func MergeCells(dst, a, b []byte) ([]byte, error) {
 	r, s := open(a), open(b)
 	out := mergeCells(dst, &r, &s)

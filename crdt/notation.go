@@ -9,14 +9,14 @@ import (
 	"unicode/utf8"
 )
 
-// Notation says how a file writes its numbers. The zero Notation has a decimal point and no separators of thousands.
+// Notation says how a file writes its numbers. The zero Notation has a decimal point and no thousands separator.
 type Notation uint64
 
 // EitherDecimal stands for a decimal character that is a point in some numbers and a comma in others.
 const EitherDecimal = byte('*')
 
-// NewNotation returns the notation with that decimal character ('.', ',' or EitherDecimal) and that separator of
-// thousands, 0 for none.
+// NewNotation returns the notation with that decimal character ('.', ',' or EitherDecimal) and that thousands separator, 0
+// for none.
 func NewNotation(decimal byte, thousands rune) Notation {
 	if decimal == '.' {
 		decimal = 0
@@ -28,8 +28,8 @@ func NewNotation(decimal byte, thousands rune) Notation {
 func RawIn(s string, n Notation) Value { return Value{kind: KindRaw, bits: uint64(n), text: s} }
 
 // Spelled returns the number that an untyped text spells, and whether it spells one: digits with an optional sign are an
-// integer (KindBig beyond 64 bits), decimal fractions and exponents a float. It makes no error, so it costs little for a text
-// that spells none.
+// integer (KindBig beyond 64 bits), decimal fractions and exponents a float. It builds no error, so it is cheap for a text
+// that is not a number.
 func (v Value) Spelled() (Value, bool) {
 	if v.bits == 0 || v.bits == uint64(EitherDecimal) {
 		if n, ok := usual(v.text); ok {
@@ -46,8 +46,8 @@ func (v Value) Spelled() (Value, bool) {
 	return spelled(v.text)
 }
 
-// Elsewhere reports whether an untyped text that spells no number here does in files that write numbers in another way, such as
-// 1,101.25 or 99,5: it is no mere text, and as one it has no order that anybody means.
+// Elsewhere reports whether an untyped text that is not a number in its own notation would be one in another, such as
+// 1,101.25 or 99,5. Ordering it as text would not be what anyone means.
 func (v Value) Elsewhere() bool {
 	if v.text == "" || v.text[0] > '9' || !strings.ContainsAny(v.text, ",'") {
 		return false
@@ -107,7 +107,8 @@ func usual(s string) (Value, bool) {
 // tens are the powers of ten that are exact as float64 and that 15 digits may need.
 var tens = [...]float64{1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15}
 
-// Decimal returns the float64 nearest to a number of at most 15 digits, of which so many are places. It is rounded once, as all it takes is exact.
+// Decimal returns the float64 nearest to a number of at most 15 digits with the given number of decimal places. Its inputs
+// are exact, so it rounds only once.
 func Decimal(digits int64, places int) float64 { return float64(digits) / tens[places] }
 
 func spelled(s string) (Value, bool) {
@@ -146,7 +147,7 @@ func spelled(s string) (Value, bool) {
 	return Float(f), true
 }
 
-// alikes are characters that programs write for a separator of thousands beside the one that people type.
+// alikes maps a thousands separator that people type to the similar characters that programs write for it.
 var alikes = map[rune]string{' ': "\u00a0\u202f\u2009", '\'': "\u2019"}
 
 // plain writes a number of the notation with a decimal point and without separators of thousands.
@@ -182,8 +183,8 @@ func (n Notation) plain(s string) (string, bool) {
 	return whole + rest, true
 }
 
-// joinThousands takes the separators out of the digits before the decimal character. Behind the first one stand groups of two
-// or three digits, of three at the end: 1,234,567 and, as India writes, 12,34,567.
+// joinThousands removes the separators from the digits before the decimal character. The first separator must be followed
+// by groups of two or three digits, the last of three: 1,234,567 or, in India, 12,34,567.
 func joinThousands(s string, separator rune) (string, bool) {
 	if alike := alikes[separator]; alike != "" && strings.ContainsAny(s, alike) {
 		s = strings.Map(func(r rune) rune {
@@ -210,7 +211,7 @@ func joinThousands(s string, separator rune) (string, bool) {
 // ErrNotation is returned by ParseNotation.
 var ErrNotation = errors.New("the decimal character and the separator of thousands must differ and be no digits, signs or letters")
 
-// ParseNotation checks what a file says of its notation.
+// ParseNotation validates the notation that a file declares.
 func ParseNotation(decimal, thousands string) (Notation, error) {
 	d, t := byte('.'), rune(0)
 	if decimal != "" {

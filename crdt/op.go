@@ -56,12 +56,12 @@ type Schema struct {
 	Spans bool // cells keep their least and greatest event time, as sessions need
 }
 
-// ErrArgument marks a value that an aggregate does not take; its record is invalid.
+// ErrArgument marks a value that an aggregate does not accept; its record is invalid.
 var ErrArgument = errors.New("wrong argument")
 
-// Check returns v as Cell.Add takes it for op, or fails with ErrArgument. Null stays null and is skipped by every
-// aggregate but OpRecords. An untyped text becomes a number for sum, avg and stddev and a text for all others; an
-// integer beyond 64 bits is never taken.
+// Check returns v as Cell.Add takes it for op, or fails with ErrArgument. Null stays null and is skipped by every aggregate
+// but OpRecords. An untyped text becomes a number for sum, avg and stddev and a text for all others; an integer beyond 64
+// bits is never accepted.
 func Check(op Op, v Value) (Value, error) {
 	switch {
 	case op == OpRecords:

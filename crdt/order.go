@@ -13,7 +13,7 @@ type Order struct {
 	Offset int64
 }
 
-// Compare returns -1, 0 or 1 as the record at o stands before, at or after that at p.
+// Compare returns -1, 0 or 1 as the record at o comes before, at or after the one at p.
 func (o Order) Compare(p Order) int {
 	if c := cmp.Compare(o.Time, p.Time); c != 0 {
 		return c
@@ -24,7 +24,8 @@ func (o Order) Compare(p Order) int {
 	return o.compareRest(p)
 }
 
-// compareRest compares by all but the time. Each comparison stands alone, for this runs for every record of last(x).
+// compareRest compares everything but the time. It stops at the first difference, because it runs for every record of
+// last(x).
 func (o Order) compareRest(p Order) int {
 	a, b := o.Source, p.Source
 	if c := strings.Compare(a.Topic, b.Topic); c != 0 {

@@ -19,7 +19,7 @@ type Source struct {
 	Incarnation uint32
 }
 
-// String returns region/topic/partition, with the incarnation behind it when it is not the first.
+// String returns region/topic/partition, followed by the incarnation if it is not the first.
 func (s Source) String() string {
 	if s.Incarnation > 0 {
 		return fmt.Sprintf("%s/%s/%d@%d", s.Region, s.Topic, s.Partition, s.Incarnation)
@@ -109,21 +109,21 @@ func (o Outcome) String() string {
 	return [...]string{"counted", "filtered", "late", "implausible", "invalid"}[o]
 }
 
-// Counts says how many records before a point met each Outcome.
+// Counts counts the records before a point by Outcome.
 type Counts [Outcomes]uint64
 
-// Point is where a reader stands in a source. It is a function of the log's prefix alone, whoever computed it. It is
-// comparable: two points of a source are the same exactly if they are equal.
+// Point is a reader's progress in a source. It depends only on the log's prefix, whoever computed it. Two points of a
+// source can be compared with ==.
 type Point struct {
 	Offset    int64 // after the last record taken, never after a transaction marker
-	Watermark int64 // greatest event time seen less the bound; MinTime before the first
+	Watermark int64 // greatest event time seen, minus the bound; MinTime before the first
 	Chain     Hash  // running hash of the records before Offset
 	Last      Hash  // hash of the last record alone; zero at a first point
-	// Answers is the running hash of what the input's function made of the records before Offset; zero where it was asked about none. It is
-	// apart from Chain, which whoever reads the log can compute without the function.
+	// Answers is the running hash of the input's function's results for the records before Offset, or zero if it was never
+	// called. It is separate from Chain, which any reader of the log can compute without the function.
 	Answers Hash
 	Counts  Counts
-	// Passed is how many of the invalid records were passed over by a verdict. A shard sees by it whether a worker knew of the verdicts.
+	// Passed counts the invalid records that a verdict skipped. It shows a shard whether a worker knew of the verdicts.
 	Passed uint32
 }
 
@@ -148,20 +148,20 @@ func FirstPoint(s Source, offset int64) Point {
 	return Point{Offset: offset, Watermark: MinTime, Chain: xxh3.Hash128(b).Bytes()}
 }
 
-// After returns the point after a record at offset whose hash is last, whose fate was o, with the watermark after it.
-// The watermark must not be below p's.
+// After returns the point after a record at offset whose hash is last, whose outcome was o. watermark is the watermark
+// after the record. The watermark must not be below p's.
 func (p Point) After(offset int64, last Hash, watermark int64, o Outcome) Point {
 	p.Step(offset, last, watermark, o)
 	return p
 }
 
-// Step makes p what After returns, without copying it.
+// Step is After in place.
 func (p *Point) Step(offset int64, last Hash, watermark int64, o Outcome) {
 	p.Offset, p.Watermark, p.Chain, p.Last = offset+1, watermark, p.Chain.Next(last), last
 	p.Counts[o]++
 }
 
-// Answered notes what the input's function made of the next record, before Step goes over it.
+// Answered records the function's result for the next record. Call it before Step.
 func (p *Point) Answered(answer Hash) { p.Answers = p.Answers.Next(answer) }
 
 // End returns p with the watermark of a source that has ended.

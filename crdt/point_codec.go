@@ -18,7 +18,7 @@ const (
 	MaxTopic = 1024
 )
 
-// ErrName marks a text that names no region.
+// ErrName marks an invalid region name.
 var ErrName = errors.New("malformed name")
 
 // Validate fails with ErrName unless id is [a-z0-9-]{1,63}.
@@ -63,7 +63,7 @@ func AppendSource(b []byte, s Source) []byte {
 	return appendUvarint(b, uint64(s.Incarnation))
 }
 
-// CutSource takes a source off its encoding. It fails with ErrEncoding. The source keeps nothing of b.
+// CutSource decodes a source from the start of b. It fails with ErrEncoding. The source keeps nothing of b.
 func CutSource(b []byte) (s Source, rest []byte, err error) {
 	r := open(b)
 	s = r.source()
@@ -78,14 +78,14 @@ func (r *reader) source() (s Source) {
 	return Source{input, RegionID(region), string(topic), partition, incarnation}
 }
 
-// sourceParts takes a source; its names are the buffer's.
+// sourceParts reads a source. Its names alias the buffer.
 func (r *reader) sourceParts() (input uint16, region, topic []byte, partition int32, incarnation uint32) {
 	input = uint16(r.below(1 << 16))
 	region, topic = r.region(), r.topic()
 	return input, region, topic, int32(r.below(1 << 31)), uint32(r.below(1 << 32))
 }
 
-// takeSame takes a source if it is s, and else leaves it.
+// takeSame consumes the next source if it is s, and otherwise leaves it.
 func (r *reader) takeSame(s *Source) bool {
 	ahead := *r
 	input, region, topic, partition, incarnation := ahead.sourceParts()
@@ -125,8 +125,8 @@ func (r *reader) topic() []byte {
 	return b
 }
 
-// pointVersion is the first byte of points, frontiers and Advances. It is the least one that holds their points, so that builds which know no
-// functions, or no verdicts, read whatever they can work with.
+// pointVersion is the first byte of points, frontiers and Advances. Encoders use the lowest version that can hold the
+// points, so that builds without functions or verdicts can read everything they support.
 type pointVersion byte
 
 const (
@@ -179,8 +179,8 @@ func DecodePoint(b []byte) (Point, error) {
 	return p, nil
 }
 
-// appendPoint appends p with its offset and watermark as differences. The records counted are written as what they
-// differ from the offset, most often little.
+// appendPoint appends p with its offset and watermark as differences. The number of counted records is written as its
+// difference from the offset, which is usually small.
 func appendPoint(b []byte, p Point, offset, watermark int64, version pointVersion) []byte {
 	b = appendVarint(b, p.Offset-offset)
 	b = appendVarint(b, p.Watermark-watermark)

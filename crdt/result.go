@@ -5,8 +5,8 @@ import (
 	"math/big"
 )
 
-// Result returns a column's result: for counts 0 over nothing, else null over nothing. A float out of range is null. The
-// result is valid after the cell changes.
+// Result returns a column's result. Over no values, counts are 0 and everything else is null. A float out of range is null.
+// The result stays valid when the cell changes.
 func (c *Cell) Result(col int) Value {
 	a := &c.cols[col]
 	switch a.op {
@@ -90,7 +90,7 @@ func (a *acc) avgResult() Value {
 
 // quotient returns p / q rounded once, or null where it leaves the range. q must be above 0. Both are overwritten.
 func quotient(p, q *big.Int) Value {
-	// 66 bits of the quotient with whether anything follows in one more round as the whole does.
+	// 66 bits of the quotient, plus a sticky bit for the rest, round like the whole quotient.
 	shift := max(0, q.BitLen()-p.BitLen()+66)
 	p.Lsh(p, uint(shift))
 	var rest big.Int

@@ -6,9 +6,9 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// Tallies says how cells of one schema are kept in short. A tally is a few words without pointers, all zero where nothing was added, and
-// has the encoding of the Cell with its content. Most cells of counts, sums and extremes fit for as long as they live; what does not (texts,
-// sums of very large and very small floats) needs a Cell.
+// Tallies describes the compact form of a schema's cells. A tally is a few words without pointers, all zero when empty, and
+// encodes like a Cell with the same content. Most cells of counts, sums and extremes always fit. The rest (texts, sums of
+// very large and very small floats) need a Cell.
 type Tallies struct {
 	ops    []Op
 	spans  bool
@@ -24,7 +24,7 @@ const (
 	tallyFloats = 1
 )
 
-// NewTallies returns how cells of a schema are kept in short, nil where one of its aggregates can't be.
+// NewTallies returns the compact form of a schema's cells, or nil if one of its aggregates has none.
 func NewTallies(s *Schema) *Tallies {
 	t := &Tallies{ops: s.Ops, spans: s.Spans, starts: make([]int, len(s.Ops)), width: 1} // records
 	if s.Spans {
@@ -110,7 +110,7 @@ func addShort(a *[4]uint64, op Op, v Value) bool {
 	return true
 }
 
-// short returns f in units of 2^tallyUnit, and whether it is that exactly, and below 2^125 of them.
+// short returns f in units of 2^tallyUnit, and whether that is exact and below 2^125.
 func short(f float64) (x int128, ok bool) {
 	m, e, neg := split(f)
 	shift := e - tallyUnit
@@ -135,7 +135,7 @@ func short(f float64) (x int128, ok bool) {
 	return x, true
 }
 
-// AppendTo appends the encoding of the Cell that holds the same.
+// AppendTo appends the encoding of the equivalent Cell.
 func (t *Tallies) AppendTo(b []byte, w []uint64) []byte {
 	c := Cell{Records: w[0], spans: t.spans}
 	if t.spans {

@@ -83,7 +83,7 @@ func (v Value) Float() float64 { return math.Float64frombits(v.bits) }
 // Text returns the text of a value of KindText, KindRaw or KindBig.
 func (v Value) Text() string { return v.text }
 
-// Clone returns v with bytes of its own.
+// Clone returns a copy of v that shares no bytes.
 func (v Value) Clone() Value {
 	v.text = strings.Clone(v.text)
 	return v
@@ -170,7 +170,7 @@ func bigOf(v Value) *big.Float {
 	return f
 }
 
-// ErrKey marks bytes that are no encoded key.
+// ErrKey marks bytes that are not an encoded key.
 var ErrKey = errors.New("malformed key")
 
 // Tags of encoded key parts; their order is the order of values.
@@ -219,7 +219,7 @@ func (v Value) AppendKey(b []byte) []byte {
 	panic(fmt.Sprintf("crdt: a value of kind %d as a key", v.kind))
 }
 
-// floorFloat returns the greatest float64 not above i and what remains to i.
+// floorFloat returns the greatest float64 not above i, and the remainder.
 func floorFloat(i int64) (float64, uint16) {
 	f := float64(i)
 	if f >= 1<<63 || int64(f) > i {
@@ -243,7 +243,7 @@ func fromOrderedBits(u uint64) float64 {
 	return math.Float64frombits(^u)
 }
 
-// CutKey takes the first value off an encoded key. A text's bytes are copied. It fails with ErrKey.
+// CutKey decodes the first value of an encoded key. A text's bytes are copied. It fails with ErrKey.
 func CutKey(b []byte) (v Value, rest []byte, err error) {
 	if len(b) == 0 {
 		return v, nil, ErrKey

@@ -6,8 +6,8 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 )
 
-// ErrEncoding marks bytes that are not in an encoding of this package: cut short, out of bounds, out of order, of an
-// unknown version, or not the one normal form of their content.
+// ErrEncoding marks bytes that are not in an encoding of this package: truncated, out of bounds, out of order, of an
+// unknown version, or not the canonical form of their content.
 var ErrEncoding = wire.ErrEncoding
 
 func appendUvarint(b []byte, u uint64) []byte { return binary.AppendUvarint(b, u) }
@@ -23,7 +23,7 @@ func appendWide(b []byte, u uint192) []byte {
 	return appendUvarint(b, u[0])
 }
 
-// reader takes the encodings of this package apart.
+// reader decodes this package's encodings.
 type reader struct{ wire.Reader }
 
 func open(b []byte) reader { return reader{wire.Reader{B: b}} }
@@ -64,5 +64,5 @@ func (r *reader) wide(maxBits uint) uint192 {
 	return uint192{}
 }
 
-// bytes takes length-prefixed bytes, which stay the buffer's.
+// bytes reads length-prefixed bytes, which alias the buffer.
 func (r *reader) bytes() []byte { return r.Take(r.Size()) }

@@ -1,5 +1,5 @@
-// Package wire takes encodings apart: the part that all of them have in common. Encoders append with encoding/binary; every
-// value has one encoding alone, so that equal contents are equal bytes. Pure.
+// Package wire has the decoding primitives that all encodings share. Encoders append with encoding/binary. Every value has
+// exactly one encoding, so equal contents have equal bytes. The package is pure.
 package wire
 
 import (
@@ -8,10 +8,10 @@ import (
 	"fmt"
 )
 
-// ErrEncoding marks bytes that are no encoding of what they were taken for.
+// ErrEncoding marks bytes that are not a valid encoding of the expected type.
 var ErrEncoding = errors.New("malformed encoding")
 
-// AppendBytes appends bytes or a text behind their length.
+// AppendBytes appends length-prefixed bytes or text.
 func AppendBytes[T ~[]byte | ~string](b []byte, part T) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(part))), part...)
 }
@@ -24,7 +24,7 @@ func AppendBool(b []byte, v bool) []byte {
 	return append(b, 0)
 }
 
-// AppendList appends how many things a list has, and then each of them.
+// AppendList appends the length of a list, then each element.
 func AppendList[T any](b []byte, list []T, appendTo func(x T, b []byte) []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(len(list)))
 	for _, x := range list {
@@ -33,12 +33,12 @@ func AppendList[T any](b []byte, list []T, appendTo func(x T, b []byte) []byte) 
 	return b
 }
 
-// AppendParts appends how many parts a list has, and then each behind its length.
+// AppendParts appends the number of parts, then each part with a length prefix.
 func AppendParts(b []byte, list [][]byte) []byte {
 	return AppendList(b, list, func(part, b []byte) []byte { return AppendBytes(b, part) })
 }
 
-// List takes what AppendList has appended, at most limit things. Each must be above the last one, where compare is not nil.
+// List reads what AppendList wrote, at most limit elements. If compare is not nil, they must be strictly ascending.
 func List[T any](r *Reader, limit int, take func() T, compare func(a, b T) int) (list []T) {
 	for i, n := 0, r.Count(limit); i < n && r.Err == nil; i++ {
 		x := take()
@@ -50,10 +50,10 @@ func List[T any](r *Reader, limit int, take func() T, compare func(a, b T) int) 
 	return list
 }
 
-// Reader takes an encoding apart from its front. Its first failure stays: every later call returns zero. What it returns
-// shares the buffer's bytes, but for texts. It is for one goroutine.
+// Reader decodes an encoding from front to back. Its first failure is sticky: every later call returns zero. Results alias
+// the buffer, except for strings. It is not safe for concurrent use.
 type Reader struct {
-	B    []byte // what is still to be taken; nothing after a failure
+	B    []byte // the unread bytes; empty after a failure
 	Err  error  // the first failure
 	Base error  // what failures wrap; ErrEncoding where it is nil
 }
@@ -61,7 +61,7 @@ type Reader struct {
 // Failed reports whether anything has failed.
 func (r *Reader) Failed() bool { return r.Err != nil }
 
-// Fail makes a failure, unless there is one.
+// Fail records a failure, unless there already is one.
 func (r *Reader) Fail(format string, args ...any) {
 	base := r.Base
 	if base == nil {
@@ -70,14 +70,14 @@ func (r *Reader) Fail(format string, args ...any) {
 	r.FailWith(fmt.Errorf("%w: %w", base, fmt.Errorf(format, args...)))
 }
 
-// Check makes err a failure, if there is one: what else takes a part of the encoding has returned it.
+// Check records err, which another decoder returned for a part of the encoding, as a failure if it is not nil.
 func (r *Reader) Check(err error) {
 	if err != nil {
 		r.Fail("%w", err)
 	}
 }
 
-// FailWith makes err the failure, unless there is one.
+// FailWith records err as the failure, unless there already is one.
 func (r *Reader) FailWith(err error) {
 	if r.Err == nil {
 		r.Err = err
@@ -85,7 +85,7 @@ func (r *Reader) FailWith(err error) {
 	r.B = nil
 }
 
-// Done returns the first failure; bytes left over are one.
+// Done returns the first failure. Leftover bytes are a failure.
 func (r *Reader) Done() error {
 	if r.Err == nil && len(r.B) > 0 {
 		r.Fail("%d bytes left over", len(r.B))
@@ -93,7 +93,7 @@ func (r *Reader) Done() error {
 	return r.Err
 }
 
-// Byte takes one.
+// Byte reads one byte.
 func (r *Reader) Byte() byte {
 	if len(r.B) == 0 {
 		r.Fail("cut short")
@@ -104,7 +104,7 @@ func (r *Reader) Byte() byte {
 	return c
 }
 
-// Bool takes what AppendBool has appended.
+// Bool reads what AppendBool wrote.
 func (r *Reader) Bool() bool {
 	c := r.Byte()
 	if c > 1 {
@@ -113,7 +113,7 @@ func (r *Reader) Bool() bool {
 	return c == 1
 }
 
-// Uvarint takes a varint in its shortest form.
+// Uvarint reads a varint in its shortest form.
 func (r *Reader) Uvarint() uint64 {
 	if len(r.B) > 0 && r.B[0] < 0x80 {
 		u := r.B[0]
@@ -133,7 +133,7 @@ func (r *Reader) longUvarint() uint64 {
 	return u
 }
 
-// UvarintTo takes a varint of at most limit.
+// UvarintTo reads a varint of at most limit.
 func (r *Reader) UvarintTo(limit uint64) uint64 {
 	u := r.Uvarint()
 	if u > limit {
@@ -143,16 +143,16 @@ func (r *Reader) UvarintTo(limit uint64) uint64 {
 	return u
 }
 
-// Uint32 takes a varint of 32 bits.
+// Uint32 reads a varint of 32 bits.
 func (r *Reader) Uint32() uint32 { return uint32(r.UvarintTo(1<<32 - 1)) }
 
-// Varint takes a zigzag varint.
+// Varint reads a zigzag varint.
 func (r *Reader) Varint() int64 {
 	u := r.Uvarint()
 	return int64(u>>1) ^ -int64(u&1)
 }
 
-// Take takes n bytes.
+// Take reads n bytes.
 func (r *Reader) Take(n int) []byte {
 	if n < 0 || n > len(r.B) {
 		r.Fail("cut short")
@@ -163,22 +163,22 @@ func (r *Reader) Take(n int) []byte {
 	return b
 }
 
-// Rest takes all that is left.
+// Rest reads all that is left.
 func (r *Reader) Rest() []byte { return r.Take(len(r.B)) }
 
-// Take16 takes 16 bytes: an id or a hash.
+// Take16 reads 16 bytes: an id or a hash.
 func (r *Reader) Take16() (b [16]byte) {
 	copy(b[:], r.Take(len(b)))
 	return b
 }
 
-// Take32 takes 32.
+// Take32 reads 32 bytes.
 func (r *Reader) Take32() (b [32]byte) {
 	copy(b[:], r.Take(len(b)))
 	return b
 }
 
-// Fixed64 takes eight bytes, big-endian.
+// Fixed64 reads eight bytes, big-endian.
 func (r *Reader) Fixed64() uint64 {
 	if b := r.Take(8); b != nil {
 		return binary.BigEndian.Uint64(b)
@@ -186,7 +186,7 @@ func (r *Reader) Fixed64() uint64 {
 	return 0
 }
 
-// Size takes a length, or a number of things of which each has at least one byte still to come.
+// Size reads a length, or a count of elements that each take at least one of the remaining bytes.
 func (r *Reader) Size() int {
 	u := r.Uvarint()
 	if u > uint64(len(r.B)) {
@@ -196,7 +196,7 @@ func (r *Reader) Size() int {
 	return int(u)
 }
 
-// Count is Size of at most limit.
+// Count is Size with an upper limit.
 func (r *Reader) Count(limit int) int {
 	n := r.Size()
 	if n > limit {
@@ -206,13 +206,13 @@ func (r *Reader) Count(limit int) int {
 	return n
 }
 
-// Bytes takes at most limit bytes behind their length.
+// Bytes reads at most limit length-prefixed bytes.
 func (r *Reader) Bytes(limit int) []byte { return r.Take(r.Count(limit)) }
 
-// Text takes a text of at most limit bytes behind its length, and copies it.
+// Text reads and copies a length-prefixed string of at most limit bytes.
 func (r *Reader) Text(limit int) string { return string(r.Bytes(limit)) }
 
-// Version takes the byte that an encoding begins with, and fails with other unless it is known.
+// Version reads an encoding's first byte, and fails with other unless it is known.
 func (r *Reader) Version(known byte, other error) {
 	if v := r.Byte(); v != known && r.Err == nil {
 		r.FailWith(fmt.Errorf("%w: %d, this build reads %d", other, v, known))
