@@ -13,9 +13,9 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// Checkpoint writes the whole state into dir, which must not exist and should lie on the store's file system: files are
-// linked where that is possible. The index it returns, with the chain there, is the checkpoint's own: at or above that
-// of every command applied before the call. Commands go on meanwhile. Any goroutine may call it.
+// Checkpoint writes the whole state into dir, which must not exist and should be on the store's file system: files are
+// hard-linked if possible. The index it returns, with the chain there, is the checkpoint's own: at or above that of every
+// command applied before the call. Commands continue meanwhile. Any goroutine may call it.
 func (s *Store) Checkpoint(dir string) (index uint64, chain crdt.Hash, err error) {
 	if !mutant.On("checkpoint-misses-memtable") {
 		if _, err := s.writeBehind(); err != nil {
@@ -49,7 +49,7 @@ func CheckpointIndex(fsys vfs.FS, dir string) (index uint64, chain crdt.Hash, er
 	return at.index, at.chain, nil
 }
 
-// inspect opens a database for reading only and looks at it. Damage that it finds is an error and no more.
+// inspect opens a database read-only and examines it. Damage is returned as an error, not treated as fatal.
 func inspect(fsys vfs.FS, dir string, look func(*pebble.DB, position) error) (at position, err error) {
 	e, err := openEngine(dir, engineOptions{
 		fs: fsys, logger: hclog.NewNullLogger(), readOnly: true, fatal: func(error) {},
@@ -64,10 +64,10 @@ func inspect(fsys vfs.FS, dir string, look func(*pebble.DB, position) error) (at
 	return at, errors.Join(err, e.release())
 }
 
-// Restore makes a checkpoint the content of the store. The checkpoint is copied (linked where possible), synced and
-// read through before a pointer file switches to it: a crash at any moment opens to the old state or the new one. Until
-// then an error leaves the store as it was; after an error in switching itself the store is unusable. Views opened
-// before keep what they see. dir stays as it is and can be removed afterwards.
+// Restore replaces the store's content with a checkpoint. The checkpoint is copied (linked where possible), synced and
+// verified before a pointer file switches to it: after a crash at any moment, the store has the old state or the new one.
+// Until then an error leaves the store as it was; after an error in switching itself the store is unusable. Views opened
+// before keep what they see. dir is not changed and can be removed afterwards.
 func (s *Store) Restore(dir string) error {
 	s.mu.Lock()
 	err := s.usableLocked()
@@ -101,7 +101,7 @@ func (s *Store) Restore(dir string) error {
 	return nil
 }
 
-// nextName returns a name for a data directory that no directory has.
+// nextName returns an unused name for a data directory.
 func (s *Store) nextName() (string, error) {
 	names, err := s.opts.FS.List(s.opts.Dir)
 	if err != nil {
@@ -140,7 +140,7 @@ func (s *Store) stage(dir, path string) (*engine, position, error) {
 	return e, at, err
 }
 
-// keepOld is a seeded bug: what is restored gets the rows of the store that it replaces besides.
+// keepOld is a seeded bug: the restored store also keeps the rows of the one it replaces.
 func (s *Store) keepOld(e *engine) (err error) {
 	it, err := s.mu.engine.db.NewIter(&pebble.IterOptions{LowerBound: []byte{rowData}, UpperBound: []byte{rowData + 1}})
 	if err != nil {
@@ -189,8 +189,8 @@ func copyDir(fsys vfs.FS, from, to string) error {
 	return syncDir(fsys, to)
 }
 
-// verify reads every row once, so that a block that is damaged, a row that is malformed or one from above the applied
-// index is found before the state is relied upon.
+// verify reads every row once, to find damaged blocks, malformed rows and rows above the applied index before anyone relies
+// on the state.
 func verify(db *pebble.DB, at position) (err error) {
 	it, err := db.NewIter(nil)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// DamageError says that what lies on the disk is not what was written. It is ErrCorrupt.
+// DamageError reports that the disk does not hold what was written. It matches ErrCorrupt.
 type DamageError struct {
 	File string // where it was found, as far as known; else the store's directory
 	Err  error
@@ -27,8 +27,8 @@ func (e *DamageError) Is(target error) bool { return target == ErrCorrupt }
 // IsDamage reports whether an error says that stored bytes are not what was written.
 func IsDamage(err error) bool { return errors.Is(err, ErrCorrupt) || pebble.IsCorruptionError(err) }
 
-// openDamage decides whether an error of opening a data directory that was in use means damage. Every error does that is not the
-// machine's doing: the database reports a damaged file as a missing, a malformed or a wrong one.
+// openDamage decides whether an error from opening a used data directory means damage. Every error does unless the machine
+// caused it, because the database reports a damaged file as missing, malformed or wrong.
 func openDamage(dir string, err error) error {
 	var damage *DamageError
 	if err == nil || errors.As(err, &damage) || errors.Is(err, ErrFormat) || vfs.IsNoSpaceError(err) ||

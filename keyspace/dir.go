@@ -11,8 +11,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A store's directory holds a lock file, data directories, and a pointer file with the name of the one that counts.
-// Others are what a crash left over, and are removed at Open.
+// A store's directory holds a lock file, data directories, and a pointer file that names the current one. The others are
+// left over from a crash, and Open removes them.
 const (
 	lockFile    = "LOCK"
 	pointerFile = "CURRENT"
@@ -78,7 +78,7 @@ func syncDir(fsys vfs.FS, dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// readPointer returns the name of the data directory that counts, "" if there is none yet.
+// readPointer returns the name of the current data directory, or "" if there is none yet.
 func readPointer(fsys vfs.FS, dir string) (string, error) {
 	f, err := fsys.Open(fsys.PathJoin(dir, pointerFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -99,7 +99,7 @@ func readPointer(fsys vfs.FS, dir string) (string, error) {
 	return name, err
 }
 
-// writePointer makes name the data directory that counts, durably. After an error either may count.
+// writePointer durably makes name the current data directory. After an error, either the old or the new one may be current.
 func writePointer(fsys vfs.FS, dir, name string) error {
 	temp := fsys.PathJoin(dir, pointerTemp)
 	f, err := fsys.Create(temp, fileCategory)
@@ -123,7 +123,7 @@ func writePointer(fsys vfs.FS, dir, name string) error {
 	return nil
 }
 
-// openCurrent opens the data directory that counts, or makes the first one, and removes all others.
+// openCurrent opens the current data directory, or creates the first one, and removes all others.
 func openCurrent(fsys vfs.FS, dir string, o engineOptions) (*engine, error) {
 	name, err := readPointer(fsys, dir)
 	if err != nil {
@@ -153,7 +153,7 @@ func openCurrent(fsys vfs.FS, dir string, o engineOptions) (*engine, error) {
 	return e, nil
 }
 
-// removeOthers removes all data directories but the named one. Without a pointer none has ever counted.
+// removeOthers removes all data directories but the named one. Without a pointer none has ever been current.
 func removeOthers(fsys vfs.FS, dir, name string) error {
 	names, err := fsys.List(dir)
 	if err != nil {

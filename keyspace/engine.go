@@ -19,7 +19,7 @@ import (
 // formatVersion is the version of everything that this package stores. A store of a newer one is refused.
 const formatVersion = 1
 
-// pebbleFormat is the database's own version: raised on purpose only, since older binaries can't read a raised one.
+// pebbleFormat is the database's own format version. Raise it only deliberately: older binaries can't read a newer one.
 const pebbleFormat = pebble.FormatValueSeparation
 
 // ErrFormat marks a store written by a newer version of Watershed than this one.
@@ -76,8 +76,8 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 			DataCorruption: func(i pebble.DataCorruptionInfo) { o.fatal(&DamageError{File: i.Path, Err: i.Details}) },
 		},
 	}
-	// The default scheduler looks ten times a second whether more compactions are allowed than were; here that never
-	// changes, and a store for every shard would wake an idle node all the time.
+	// The default scheduler checks ten times a second whether more compactions are allowed. Here that never changes, and
+	// with a store for every shard it would keep waking an idle node.
 	opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
 	e := &engine{fs: o.fs, dir: dir}
 	opts.Experimental.SpanPolicyFunc = e.splits.policy
@@ -146,13 +146,13 @@ func readPosition(r pebble.Reader) (p position, err error) {
 	return position{binary.BigEndian.Uint64(b), crdt.Hash(b[8:])}, nil
 }
 
-// hold keeps the database open until release. Somebody else must be holding it.
+// hold keeps the database open until release. The caller must ensure that it is already held.
 func (e *engine) hold() *engine {
 	e.holders.Add(1)
 	return e
 }
 
-// release gives up one hold on the database. The last one closes it and returns the error of that.
+// release drops one reference to the database. The last one closes it and returns any error.
 func (e *engine) release() error {
 	if e.holders.Add(-1) > 0 {
 		return nil
@@ -194,7 +194,7 @@ func (e *engine) write(tables []*table) error {
 	return nil
 }
 
-// writeApart writes nothing. Seeded bugs let what belongs into the batch reach the disk before it.
+// writeApart writes nothing. Seeded bugs use it to write part of a batch ahead of the rest.
 func (e *engine) writeApart(t *table) error {
 	index, points := mutant.On("index-outside-batch"), mutant.On("points-before-slots")
 	if !index && !points {
@@ -241,7 +241,7 @@ func appendDeletions(b *pebble.Batch, t *table) error {
 	return nil
 }
 
-// appendSlots appends what a frozen table added, in the order of the keys, which the database takes fastest.
+// appendSlots appends what a frozen table added, in key order, which is fastest for the database.
 func appendSlots(b *pebble.Batch, t *table) error {
 	var key, value []byte
 	for c, ct := range t.copies {
@@ -292,7 +292,7 @@ func appendMeta(b *pebble.Batch, m *metaTable) error {
 	return nil
 }
 
-// pebbleLogger passes the database's messages on. A fatal one ends the process by way of fatal.
+// pebbleLogger forwards the database's messages. A fatal one ends the process through fatal.
 type pebbleLogger struct {
 	hclog.Logger
 	fatal func(error)

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// foldTables returns one frozen table that stands for two neighbouring ones, older before newer. It shares what only
-// one of them touched, and changes neither. The newer one's spans all lie above the older one's.
+// foldTables returns one frozen table that is equivalent to two adjacent ones. It shares what only one of them touched, and
+// changes neither. The newer one's spans all lie above the older one's.
 func foldTables(older, newer *table) (*table, error) {
 	t := &table{
 		first: older.first, last: newer.last, chain: newer.chain,

@@ -7,14 +7,14 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// Tumbling, hopping and cumulative windows begin and end on a regular grid of wall-clock time, which is in ms like event time, and equal
-// to it without a zone. A bound is the first instant at which the zone's clocks show its wall-clock time or a later one. So bounds that the
-// clocks skip fall together, and are one bound, and a bound that they show twice counts once.
+// Tumbling, hopping and cumulative windows begin and end on a regular grid of wall-clock time, which is in ms like event
+// time, and equal to it without a zone. A bound is the first instant at which the zone's clocks show its wall-clock time or
+// a later one. So bounds that the clocks skip coincide, and a bound that they show twice counts once.
 
 // Day is a day of wall-clock time in ms.
 const Day = int64(24 * time.Hour / time.Millisecond)
 
-// zoned reports whether the zone applies to t. Times far beyond the year 9999 are only asked for as limits, and are left as they are.
+// zoned reports whether the zone applies to t. Times far beyond the year 9999 occur only as limits, and are not converted.
 func (w Window) zoned(t int64) bool { return w.Zone != nil && t > -1<<50 && t < 1<<50 }
 
 // shift returns how far the zone's clocks are ahead of UTC at t, in ms.

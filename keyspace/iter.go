@@ -12,8 +12,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// Iter walks over the slots of one copy in the order of time, user key, class. It is for one goroutine, begins before
-// the first slot, and must be closed before its View.
+// Iter iterates over the slots of one copy, ordered by time, user key and class. It starts before the first slot, is not
+// safe for concurrent use, and must be closed before its View.
 type Iter struct {
 	cursors []*tableCursor // newest first; those that have no slot left are done
 	db      dbCursor
@@ -85,7 +85,7 @@ func (it *Iter) SeekGE(s crdt.Slot) bool {
 	return it.gather()
 }
 
-// gather sums up the least slot that any layer stands at, and moves those layers past it.
+// gather sums the lowest slot that any layer is at, and advances those layers past it.
 func (it *Iter) gather() bool {
 	it.slot, it.cell = crdt.Slot{}, nil
 	it.err = cmp.Or(it.err, it.db.err)
@@ -117,7 +117,7 @@ func (it *Iter) gather() bool {
 	return it.err == nil
 }
 
-// least puts the tail of the least slot that any layer stands at into it.tail, and returns its time.
+// least puts the tail of the lowest slot that any layer is at into it.tail, and returns its time.
 func (it *Iter) least() (time int64, ok bool) {
 	if it.db.ok {
 		time, it.tail, ok = it.db.time, append(it.tail[:0], it.db.tail...), true
@@ -130,7 +130,7 @@ func (it *Iter) least() (time int64, ok bool) {
 	return time, ok
 }
 
-// Slot returns the slot that the iterator stands at. Its Key is valid until the next move.
+// Slot returns the current slot. Its Key is valid until the next move.
 func (it *Iter) Slot() crdt.Slot { return it.slot }
 
 // Cell returns the slot's encoded cell, valid until the next move.
@@ -233,7 +233,7 @@ func (c *dbCursor) seek(time int64, tail []byte) {
 	}
 }
 
-// land takes the key that the iterator has moved to.
+// land reads the key that the iterator has moved to.
 func (c *dbCursor) land(ok bool) {
 	c.ok = false
 	if !ok {

@@ -16,9 +16,9 @@ import (
 //	'o' raft index (8)                            what the shard keeps by applied index (PeerEntryKey)
 //	'd' generation (16) | origin | copy (4) | time (8) | user key | class (2)      slots
 //
-// Integers are big-endian. An origin is a length byte and the region's name. A time has its sign bit inverted, so that
-// byte order is time order. User keys of one generation are encodings of equally many values, each of which says where
-// it ends, so none is a prefix of another and byte order is (time, key, class).
+// Integers are big-endian. An origin is a length byte and the region's name. A time has its sign bit inverted, so that byte
+// order is time order. User keys of one generation are the same number of self-delimiting values, so none is a prefix of
+// another and byte order is (time, key, class).
 const (
 	rowSystem byte = 's'
 	rowMeta   byte = 'm'
@@ -37,7 +37,7 @@ const (
 	classSize      = 2
 )
 
-// ErrKey marks bytes that are no key of the store, or a name or user key that is too long for one.
+// ErrKey marks bytes that are not a key of the store, or a name or user key that is too long.
 var ErrKey = errors.New("malformed store key")
 
 // Copy names one copy of one origin's slots of one generation. A state join fills a new copy and then switches to it.
@@ -51,7 +51,7 @@ type Copy struct {
 // String returns generation/origin/number for messages.
 func (c Copy) String() string { return fmt.Sprintf("%x/%s/%d", c.Generation, c.Origin, c.Number) }
 
-// MetaKey returns the key of the small value that its owner calls by the parts of a name, one after the other.
+// MetaKey returns the key of the small value whose name is the concatenation of the parts.
 func MetaKey(name ...[]byte) []byte {
 	n := 1
 	for _, part := range name {
@@ -64,7 +64,7 @@ func MetaKey(name ...[]byte) []byte {
 	return key
 }
 
-// PrefixRange returns the bounds of the keys that begin with prefix, which is not 0xff throughout.
+// PrefixRange returns the bounds of the keys that begin with prefix, which must not be all 0xff.
 func PrefixRange(prefix []byte) (from, to []byte) { return prefix, successor(prefix) }
 
 // PeerEntryKey returns the key of the small value kept for a Raft index. Byte order is index order.
@@ -78,15 +78,15 @@ func ParsePeerEntryKey(key []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(key[1:]), nil
 }
 
-// isMeta reports whether key is of a kind that owners put and delete.
+// isMeta reports whether key is of a kind that callers may put and delete.
 func isMeta(key []byte) bool { return len(key) > 0 && (key[0] == rowMeta || key[0] == rowOut) }
 
-// appendGeneration appends what keys of all slots of a generation begin with.
+// appendGeneration appends the key prefix of all slots of a generation.
 func appendGeneration(b []byte, g crdt.GenerationID) []byte {
 	return append(append(b, rowData), g[:]...)
 }
 
-// appendCopy appends what keys of all slots of a copy begin with.
+// appendCopy appends the key prefix of all slots of a copy.
 func appendCopy(b []byte, c Copy) []byte {
 	b = appendGeneration(b, c.Generation)
 	b = append(b, byte(len(c.Origin)))
@@ -115,7 +115,7 @@ func AppendDataKey(b []byte, c Copy, s crdt.Slot) []byte {
 	return appendTail(appendTime(appendCopy(b, c), s.Time), s)
 }
 
-// ParseDataKey takes a slot's key apart. The slot's Key shares key's bytes. It fails with ErrKey.
+// ParseDataKey decodes a slot's key. The slot's Key shares key's bytes. It fails with ErrKey.
 func ParseDataKey(key []byte) (c Copy, s crdt.Slot, err error) {
 	bad := func() (Copy, crdt.Slot, error) {
 		return Copy{}, crdt.Slot{}, fmt.Errorf("%w: %x is no key of a slot", ErrKey, key)
@@ -134,7 +134,7 @@ func ParseDataKey(key []byte) (c Copy, s crdt.Slot, err error) {
 	return c, slotOfTail(readTime(b), b[timeSize:]), nil
 }
 
-// successor returns the least key above all keys that begin with prefix, whose last byte is not 0xff throughout.
+// successor returns the least key above all keys that begin with prefix, which must not be all 0xff.
 func successor(prefix []byte) []byte {
 	end := bytes.Clone(prefix)
 	for i := len(end) - 1; i >= 0; i-- {

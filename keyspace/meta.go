@@ -7,8 +7,8 @@ import (
 	"sync"
 )
 
-// metaTable is what a table holds of small values. Deletions of ranges are kept beside the values, each with a number
-// that says which of the values came after it: so deleting a range costs nothing in the number of values.
+// metaTable holds a table's small values. Range deletions are kept beside the values, each with a sequence number that
+// shows which values are newer. So the cost of deleting a range doesn't depend on the number of values.
 type metaTable struct {
 	ops  map[string]metaOp
 	cuts []metaCut
@@ -40,7 +40,7 @@ type metaOrder struct {
 
 func newMetaTable() metaTable { return metaTable{ops: map[string]metaOp{}, derived: new(metaOrder)} }
 
-// set keeps op, and not key's bytes. It returns by how many bytes the table has grown.
+// set retains op but copies key. It returns by how many bytes the table has grown.
 func (m *metaTable) set(key []byte, op metaOp) int64 {
 	m.seq++
 	op.seq = m.seq
@@ -95,7 +95,7 @@ func (m *metaTable) lookup(key []byte) (value []byte, ok, known bool) {
 	return nil, false, m.hides(string(key))
 }
 
-// keys returns a frozen table's keys in [from, to), in order, with those that get no longer finds.
+// keys returns a frozen table's keys in [from, to), in order, including deleted ones.
 func (m *metaTable) keys(from, to []byte) []string {
 	d := m.derived
 	d.once.Do(func() { d.keys = slices.Sorted(maps.Keys(m.ops)) })

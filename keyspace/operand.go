@@ -19,8 +19,8 @@ var ErrCorrupt = errors.New("corrupt store")
 // operandVersion is the first byte of a stored operand.
 const operandVersion = 1
 
-// operand is a slot's stored value: a cell, and the applied indexes of the first and the last command in it, by which a
-// replay can't add it twice.
+// operand is a slot's stored value: a cell, and the applied indexes of the first and the last command in it, which keep a
+// replay from adding it twice.
 type operand struct {
 	lo, hi uint64 // 1 <= lo <= hi
 	cell   []byte // encoded
@@ -33,7 +33,7 @@ func appendOperandHead(b []byte, lo, hi uint64) []byte {
 	return binary.AppendUvarint(b, hi-lo)
 }
 
-// decodeOperand takes a stored operand apart. The cell shares b's bytes and is not decoded. It fails with ErrCorrupt.
+// decodeOperand decodes a stored operand's header. The cell shares b's bytes and is not decoded. It fails with ErrCorrupt.
 func decodeOperand(b []byte) (o operand, err error) {
 	if len(b) == 0 || b[0] == 0 {
 		return o, fmt.Errorf("%w: operand of %d bytes without a version", ErrCorrupt, len(b))
@@ -54,11 +54,11 @@ func decodeOperand(b []byte) (o operand, err error) {
 	return operand{lo, lo + width, b[n:]}, nil
 }
 
-// mergerName is stored in every database; one of another name does not open.
+// mergerName is stored in every database; a database with another name fails to open.
 const mergerName = "watershed.cell.v1"
 
-// cellMerger adds cells. It is associative over operands whose spans ascend; an operand of a span that is already
-// merged is dropped, and one that overlaps in part fails with ErrCorrupt, so that nothing is ever added twice.
+// cellMerger adds cells. It is associative over operands whose spans ascend; an operand of a span that is already merged is
+// dropped, and one that overlaps partly fails with ErrCorrupt, so that nothing is ever added twice.
 var cellMerger = &pebble.Merger{
 	Name: mergerName,
 	Merge: func(_, value []byte) (pebble.ValueMerger, error) {

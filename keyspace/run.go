@@ -71,8 +71,8 @@ func (r *run) search(tail []byte) int {
 	return sort.Search(len(r.summands), func(i int) bool { return bytes.Compare(r.tail(i), tail) >= 0 })
 }
 
-// timeTable is what a table holds of one copy's slots of one time: a run for each command, until a reader merges them. Commands bring
-// their slots in order, so adding one costs a copy and no look-up. Frozen tables may share a timeTable.
+// timeTable is what a table holds of one copy's slots of one time: a run for each command, until a reader merges them. A
+// command's slots are already sorted, so adding one costs a copy and no look-up. Frozen tables may share a timeTable.
 type timeTable struct {
 	bytes int64
 
@@ -113,7 +113,8 @@ func (tt *timeTable) find(tail []byte) (o operand, ok bool, err error) {
 	return operand{sum.first.lo, sum.hi, sum.appendTo(nil)}, sum.parts > 0, nil
 }
 
-// adder adds up the operands of one slot after the other, oldest first. All are of one schema. It decodes none that stays alone.
+// adder sums the operands of a slot, oldest first, and is then reused for the next slot. All have the same schema. A lone
+// operand is not decoded.
 type adder struct {
 	parts int
 	first operand
@@ -150,7 +151,7 @@ func (a *adder) appendTo(b []byte) []byte {
 	return append(b, a.first.cell...)
 }
 
-// mergeRuns returns one run that stands for several, which are given oldest first.
+// mergeRuns returns one run that is equivalent to several, which are given oldest first.
 func mergeRuns(runs []run) (run, error) {
 	size, count := 0, 0
 	next := make(heads, len(runs))

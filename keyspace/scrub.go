@@ -12,9 +12,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Verify reads every table of the store through and compares its blocks with their checksums, at the rate that pace allows:
-// it is called after every read with the bytes that were read, and ends the pass with its error. Damage is told Fatal, as
-// whatever finds it is, and returned.
+// Verify reads every table of the store and checks its blocks against their checksums. pace limits the rate: it is called
+// after every read with the number of bytes, and an error from it ends the pass. Damage is reported to Fatal, as always,
+// and returned.
 func (s *Store) Verify(ctx context.Context, pace func(ctx context.Context, bytes int) error) error {
 	s.mu.Lock()
 	if err := s.usableLocked(); err != nil {
@@ -34,7 +34,7 @@ func (s *Store) Verify(ctx context.Context, pace func(ctx context.Context, bytes
 	return err
 }
 
-// liveTables returns the names of the tables that a database consists of: others in its directory may be half written.
+// liveTables returns the names of the tables that belong to a database; others in its directory may be half written.
 func liveTables(db *pebble.DB) ([]string, error) {
 	levels, err := db.SSTables()
 	if err != nil {
@@ -49,8 +49,8 @@ func liveTables(db *pebble.DB) ([]string, error) {
 	return names, nil
 }
 
-// VerifyTables is Verify for tables of any database, by their names in its directory. Those that go away meanwhile are left
-// out. Damage is a *DamageError.
+// VerifyTables is Verify for tables of any database, by their names in its directory. Those that are deleted meanwhile are
+// skipped. Damage is a *DamageError.
 func VerifyTables(ctx context.Context, fsys vfs.FS, dir string, names []string,
 	pace func(ctx context.Context, bytes int) error) error {
 	for _, name := range names {
@@ -62,7 +62,7 @@ func VerifyTables(ctx context.Context, fsys vfs.FS, dir string, names []string,
 	return nil
 }
 
-// pacedFile slows down what reads it.
+// pacedFile throttles reads of a file.
 type pacedFile struct {
 	vfs.File
 	ctx  context.Context

@@ -10,14 +10,15 @@ import (
 
 // splits tells the database at which keys to end a file.
 //
-// A copy's slots come in the order of time, so its files seldom overlap and need no compaction before the horizon deletes them. But
-// each flush also holds small values, the applied index and other copies. A file with all of that overlaps every other one, and the
-// database would rewrite the slots again and again. So a copy that is written much gets files of its own.
+// A copy's slots come in the order of time, so its files seldom overlap and need no compaction before the horizon deletes
+// them. But each flush also holds small values, the applied index and other copies. A file with all of that overlaps every
+// other one, and the database would rewrite the slots again and again. So a copy that is written heavily gets files of its
+// own.
 type splits struct {
 	bounds atomic.Pointer[[][]byte] // sorted
 }
 
-// ownFiles is the share of all slots in a write, and the least number of bytes, from which a copy gets files of its own.
+// A copy gets files of its own if it has at least 1/ownFilesShare of the bytes in a write, and at least ownFilesBytes.
 const ownFilesShare, ownFilesBytes = 8, 256 << 10
 
 // note looks at the tables that are about to be written.

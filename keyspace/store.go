@@ -22,24 +22,24 @@ var (
 	ErrClosed = errors.New("store is closed")
 	// ErrStale marks a command at or below the index that the store has applied already.
 	ErrStale = errors.New("command is applied already")
-	// ErrNoSpace marks a failure for want of disk space.
+	// ErrNoSpace marks a failure for lack of disk space.
 	ErrNoSpace = errors.New("disk is full")
 )
 
 // Options says where a Store lives and what it may use.
 type Options struct {
-	Dir string // made if it is not there; belongs to the store alone
-	// Fatal is called, once, with what makes the store unusable: a write or fsync that failed, or corruption. It must
-	// end the process and not return. It is called with locks held: it must not call the store.
+	Dir string // created if missing; used only by the store
+	// Fatal is called, once, with the error that makes the store unusable: a write or fsync that failed, or corruption. It
+	// must end the process and not return. It is called with locks held: it must not call the store.
 	Fatal func(error)
 
 	FS     vfs.FS        // default: the operating system's
 	Cache  *pebble.Cache // of read blocks, shared by the stores of a process; default: a small one for this store
 	Logger hclog.Logger  // default: none
-	// TableBytes is about how much the active table gathers before it is frozen; up to two more wait to be written.
-	// Default 16 MiB.
+	// TableBytes is about how large the active table grows before it is frozen; up to two more wait to be written. Default
+	// 16 MiB.
 	TableBytes int64
-	// MaxAge is how long the active table gathers at most, so that a restart has little to replay. Default 5 s.
+	// MaxAge is the longest that a table stays active, so that a restart has little to replay. Default 5 s.
 	MaxAge time.Duration
 }
 
@@ -61,15 +61,16 @@ func (o Options) withDefaults() (Options, error) {
 
 // Store holds what one replica of a shard has: slots, small values, applied index and chain.
 //
-// Apply puts a command into the active table, in memory. Tables are frozen whole at one applied index and written
-// behind, oldest first, one or several in one batch with applied index and chain, so that what the disk holds
-// is always the state at one index; the database writes no log of its own. What a crash loses is above the index that
-// AppliedIndex returns after the next Open, and is replayed from the replicated log.
+// Apply puts a command into the active table, in memory. Tables are frozen whole at one applied index and written in the
+// background, oldest first, one or several in one batch with applied index and chain, so that what the disk holds is always
+// the state at one index; the database writes no log of its own. After a crash, the caller replays the replicated log from
+// AppliedIndex on.
 //
-// A View freezes the active table: so a view costs no copy and never holds up the writer. The small tables this leaves
-// behind are folded by the readers that caused them, when they are done.
+// A View freezes the active table, so it copies nothing and never blocks the writer. Readers merge the resulting small
+// tables when they are done.
 //
-// Apply, Get, Restore and Close are for one goroutine, the one that applies commands; all else is for any.
+// Only the goroutine that applies commands may call Apply, Get, Restore and Close. All other methods are safe for
+// concurrent use.
 type Store struct {
 	opts   Options
 	lock   io.Closer
@@ -126,7 +127,7 @@ func Open(o Options) (*Store, error) {
 	return s, nil
 }
 
-// minMemTable is the least the database gathers before it flushes, in bytes.
+// minMemTable is the smallest size of the database's memtable, in bytes.
 const minMemTable = 64 << 10
 
 func (s *Store) engineOptions() engineOptions {
@@ -154,7 +155,7 @@ func (s *Store) fail(err error) {
 	close(s.broken)
 }
 
-// tellFailure wakes those that wait when the store fails: the writer may hang in the database then.
+// tellFailure wakes all waiters when the store fails, since the writer may be stuck in the database.
 func (s *Store) tellFailure() {
 	select {
 	case <-s.broken:
@@ -190,9 +191,9 @@ func (s *Store) AppliedIndex() (uint64, crdt.Hash) {
 	return s.mu.applied.index, s.mu.applied.chain
 }
 
-// Apply makes a command's writes visible to later Views, whole. It waits while two tables' worth is waiting to be
-// written. It fails with ErrStale for an index that is applied already, and with ErrKey for a malformed key, both
-// before it has changed anything; after any other error the store is unusable.
+// Apply makes a command's writes visible to later Views atomically. It waits while two tables' worth is waiting to be
+// written. It fails with ErrStale for an index that is applied already, and with ErrKey for a malformed key, both before it
+// has changed anything; after any other error the store is unusable.
 func (s *Store) Apply(w *Writes) error {
 	if err := w.check(); err != nil {
 		return fmt.Errorf("apply index %d: %w", w.Index, err)
@@ -235,7 +236,7 @@ func (s *Store) Get(key []byte) (value []byte, ok bool, err error) {
 	s.mu.Unlock()
 	defer func() { err = errors.Join(err, e.release()) }()
 
-	// The active table is written to by this goroutine alone. What the writer takes away meanwhile the database has.
+	// Only this goroutine writes to the active table. Whatever the writer removes meanwhile is in the database.
 	if value, ok, known := active.meta.lookup(key); known {
 		return value, ok, nil
 	}
@@ -311,8 +312,8 @@ type Metrics struct {
 	Database   *pebble.Metrics
 }
 
-// Metrics returns what the store is doing now. Stalls counts the calls of Apply that had to wait, Batches the writes
-// behind, Folds the tables folded by readers, since Open.
+// Metrics returns the store's current metrics. Stalls counts the calls of Apply that had to wait, Batches the background
+// writes, Folds the tables folded by readers, since Open.
 func (s *Store) Metrics() (Metrics, error) {
 	s.mu.Lock()
 	if err := s.usableLocked(); err != nil {

@@ -6,11 +6,11 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// table is a stretch of commands held in memory: what they added and deleted since the table before it. While it is
-// active one goroutine writes to it; frozen, what it holds never changes again.
+// table is a sequence of commands held in memory: what they added and deleted since the table before it. While it is active
+// one goroutine writes to it; frozen, what it holds never changes again.
 //
-// Deletions are kept apart from what was added: everything a table holds is newer than its own deletions, which speak
-// of older tables and the database only.
+// Deletions are kept separately from additions: everything a table holds is newer than its own deletions, which apply to
+// older tables and the database only.
 type table struct {
 	first, last uint64 // applied indexes of its commands; both 0 while it is empty
 	chain       crdt.Hash
@@ -29,7 +29,7 @@ type copyTable struct {
 	times map[int64]*timeTable
 }
 
-// Rough sizes of what holds a copy or a time, and a small value, in bytes, with their shares of maps.
+// Approximate overheads in bytes, including their share of a map: of a copy or time, and of a small value.
 const holderBytes, metaBytes = 120, 100
 
 func newTable() *table {
@@ -142,8 +142,8 @@ func (t *table) slot(c Copy, time int64, tail []byte) (o operand, ok bool, err e
 	return o, false, nil
 }
 
-// arena hands out copies of small byte strings from big pieces. It never writes a byte twice: so what is left of a piece when a
-// table is frozen goes on to the next one, and many small tables cost no more than a big one.
+// arena hands out copies of small byte strings from large blocks. It never writes a byte twice, so the next table can use
+// the rest of a frozen table's block, and many small tables cost no more than a big one.
 type arena struct{ free []byte }
 
 const arenaPiece = 32 << 10

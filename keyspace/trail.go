@@ -5,11 +5,11 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// Lookup returns the encoded cells that origins hold in a slot. The caller may keep them, and does not change them.
+// Lookup returns the encoded cells that origins hold in a slot. The caller may keep them, but must not change them.
 type Lookup func(crdt.Slot) ([][]byte, error)
 
-// Trail finds the sessions of one key by looking its cells up, one after the other. It remembers what it has looked up. After an
-// error it finds nothing more: check Err before using what it has returned.
+// Trail finds the sessions of one key by looking its cells up, one after the other. It caches its lookups. After an error
+// it finds nothing more: check Err before using what it has returned.
 type Trail struct {
 	Err    error
 	window Window
@@ -81,8 +81,8 @@ func (t *Trail) Near(time, first, last int64) bool {
 	return s.cells != nil && s.first-last < gap && first-s.last < gap
 }
 
-// Run returns the session that holds the cell at a slot time. It is false if there is no such cell, or if the session ends after limit.
-// Then Tail says how far the session was followed: nobody pays for the length of a session that goes on.
+// Run returns the session that holds the cell at a slot time. It is false if there is no such cell, or if the session ends
+// after limit. Then Tail says how far the session was followed: a long open session is not followed to its end.
 func (t *Trail) Run(time, limit int64) (Run, bool) {
 	gap, r := t.window.Size, Run{Head: time, Tail: time}
 	s := t.at(time)

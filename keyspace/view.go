@@ -19,7 +19,7 @@ type View struct {
 	snap   *pebble.Snapshot
 	engine *engine
 	at     position
-	fold   func() // what is left to do when it is closed, and nobody waits for a lock that its reader holds; may be nil
+	fold   func() // runs on Close, when nobody waits for a lock that the reader holds; may be nil
 	closed func()
 }
 
@@ -40,7 +40,8 @@ func (s *Store) View() (*View, error) {
 	s.mu.Unlock()
 
 	if writing {
-		// Between the writer's commit and its taking the tables away both hold the same: the snapshot says which it has.
+		// Between the writer's commit and its removal of the tables, both hold the same data. The snapshot says which
+		// tables it includes.
 		at, err := readPosition(v.snap)
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("open view: %w", err), v.Close())
@@ -147,7 +148,7 @@ func (v *View) overlay(from, to []byte) (map[string]metaOp, []string) {
 	return over, keys
 }
 
-// Slot returns the encoded cell of a slot, false if there is none. The cell is not to be changed.
+// Slot returns the encoded cell of a slot, false if there is none. The cell must not be changed.
 func (v *View) Slot(c Copy, s crdt.Slot) (cell []byte, ok bool, err error) {
 	tail := appendTail(nil, s)
 	var sum summing

@@ -18,7 +18,7 @@ const (
 	Hopping  WindowKind = 2 // [k*Every, k*Every+Size), stored as slices [k*Every, (k+1)*Every)
 	Session  WindowKind = 3 // runs of events closer than Size, stored as cells [k*Size, (k+1)*Size)
 	Global   WindowKind = 4 // all of time
-	// [k*Size, k*Size+i*Every) for i up to Size/Every, stored as slices, which differ in their class alone
+	// [k*Size, k*Size+i*Every) for i up to Size/Every, stored as slices, which differ only in their class
 	Cumulative WindowKind = 5
 )
 
@@ -46,7 +46,7 @@ const MaxSlices = 1440
 // before it. A window or slice that reaches past crdt.MaxTime ends there.
 type Window struct {
 	Kind  WindowKind
-	Size  int64 // ms: the length, of Cumulative the greatest; of a session the gap; 0 for Global
+	Size  int64 // ms: the length; the greatest length for Cumulative; the gap for Session; 0 for Global
 	Every int64 // ms: the step of Hopping, at most Size, and of Cumulative, a divisor of Size; 0 for the others
 	// Offset, in ms, is below the distance of window starts and not negative. 0 for Session and Global.
 	Offset int64
@@ -57,7 +57,7 @@ type Window struct {
 // ErrWindow marks a Window that breaks a rule of its kind.
 var ErrWindow = errors.New("bad window")
 
-// Validate checks that w can be used: every other method needs that it holds.
+// Validate checks that w can be used: all other methods require a valid Window.
 func (w Window) Validate() error {
 	switch w.Kind {
 	case Tumbling, Session:
@@ -103,10 +103,9 @@ func (w Window) Plain() bool {
 	return w.Offset == 0 && w.Zone == nil && w.Kind != Cumulative && (w.Kind != Hopping || w.Size%w.Every == 0)
 }
 
-// Place says into which slot a record at event time et goes, and ok = false when it is late for all its windows: a
-// window is closed to it when end + lateness is at or below watermark, its source's before this record. A record of a
-// session is judged on its own [et, et + gap), one of a global window is never late. The results are the slot's Time
-// and Class.
+// Place returns the Time and Class of the slot for a record at event time et. ok is false if the record is late for all its
+// windows. A window is closed to the record if end + lateness is at or below watermark, the source's watermark before this
+// record. A session's record is judged by its own [et, et + gap). A global window's record is never late.
 func (w Window) Place(et, watermark, lateness int64) (time int64, class uint16, ok bool) {
 	if !w.Plain() {
 		return w.placeOnGrid(et, watermark, lateness)
@@ -145,7 +144,7 @@ func (w Window) SlotStart(time int64) int64 {
 	return w.Start(time)
 }
 
-// NextSlot returns the least time above a slot's that another one can have; the same time where there is none.
+// NextSlot returns the next possible slot time after a slot's, or the same time if there is none.
 func (w Window) NextSlot(time int64) int64 {
 	if w.Kind == Cumulative {
 		return w.EndOfLast(time)
@@ -207,8 +206,8 @@ func (w Window) Start(end int64) int64 {
 	return subTime(end, w.Size)
 }
 
-// FinalAt returns the watermark from which on, when every source has reached it, nothing can change the window ending
-// at end: end + lateness. Sessions are final a gap later, since a record within the gap extends them. crdt.MaxTime for Global.
+// FinalAt returns the watermark that all sources must reach before the window ending at end is final: end + lateness.
+// Sessions are final a gap later, since a record within the gap extends them. It returns crdt.MaxTime for Global.
 func (w Window) FinalAt(end, lateness int64) int64 {
 	if w.Kind == Session {
 		end = addTime(end, w.Size)

@@ -28,8 +28,8 @@ func (s *Store) run() {
 	}
 }
 
-// firstAge returns how old a store's first table gets: less than later ones, by where the store lies, so that stores that were
-// opened together don't keep the processors busy together.
+// firstAge returns the maximum age of a store's first table. It is shorter than later ones by an amount derived from the
+// store's directory, so that stores opened together don't all flush together.
 func firstAge(o Options) time.Duration {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(o.Dir))
@@ -67,7 +67,8 @@ func (s *Store) writeFrozen() bool {
 	return true
 }
 
-// writeBehind waits until the database has every command applied before the call, and returns the index of the last.
+// writeBehind waits until the database has every command that was applied before the call, and returns the index of the
+// last.
 func (s *Store) writeBehind() (uint64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -129,7 +130,7 @@ func (s *Store) pickFold() (older, newer *table) {
 	return nil, nil
 }
 
-// replaceFolded puts t in the place of two frozen tables, unless the writer has taken one of them meanwhile.
+// replaceFolded replaces two frozen tables with t, unless the writer has taken one of them meanwhile.
 func (s *Store) replaceFolded(older, newer, t *table) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

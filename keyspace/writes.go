@@ -7,8 +7,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// Writes is what one applied command changes, in the order of the calls. It keeps its arguments' bytes without copying
-// until Store.Apply, which copies what it keeps, has returned. The zero Writes with an Index is ready.
+// Writes is what one applied command changes, in the order of the calls. It does not copy its arguments, so they must stay
+// unchanged until Store.Apply returns. The zero Writes with an Index is ready.
 type Writes struct {
 	// Index is the command's index in the replicated log: above that of every command applied before.
 	Index uint64
@@ -38,7 +38,7 @@ type write struct {
 	key, value []byte // value is the bound of a writeDeleteRange
 }
 
-// Add merges encoded cells into slots of a copy. Cells come from outside validated (crdt.Advance.Validate).
+// Add merges encoded cells into slots of a copy. Cells from outside must be validated first (crdt.Advance.Validate).
 func (w *Writes) Add(c Copy, deltas []crdt.Delta) {
 	if len(deltas) > 0 {
 		w.ops = append(w.ops, write{kind: writeAdd, copy: c, deltas: deltas})
@@ -73,7 +73,7 @@ func (w *Writes) DeleteRange(from, to []byte) {
 	w.ops = append(w.ops, write{kind: writeDeleteRange, key: from, value: to})
 }
 
-// check finds what Apply must not meet half way: keys of other kinds or that are too long.
+// check finds problems that Apply must not hit halfway: keys of the wrong kind, or too long.
 func (w *Writes) check() error {
 	for i := range w.ops {
 		op := &w.ops[i]
