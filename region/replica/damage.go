@@ -21,8 +21,8 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// ErrDamaged is what a replica that is out fails with: what it holds is not what was written, or not what the others
-// hold. It answers nothing, leads nothing and votes for nobody until it is rebuilt; the others go on.
+// ErrDamaged is the error of a replica that is out of service, because its data is corrupt or differs from the other
+// replicas'. It answers nothing, leads nothing and doesn't vote until it is rebuilt. The others continue.
 var ErrDamaged = errors.New("replica is damaged and must be rebuilt")
 
 // Damage says why a replica is out.
@@ -33,19 +33,19 @@ type Damage struct {
 	What    string    `json:"what"`
 }
 
-// damageFile marks the store of a replica that is out: it stays so over restarts, until it is rebuilt.
+// damageFile marks the store of a replica that is out, so it stays out across restarts until it is rebuilt.
 const (
 	damageFile    = "DAMAGED"
 	damageVersion = 1
 	maxDamage     = 64 << 10 // of the file, in bytes
 )
 
-// isDamage says whether an error concerns one replica alone and what it holds.
+// isDamage reports whether an error concerns only one replica's data.
 func isDamage(err error) bool {
 	switch {
 	case errors.Is(err, group.ErrLogDamaged): // of the whole node
 		return false
-	case errors.Is(err, registry.ErrNewer), errors.Is(err, group.ErrNewer): // of the build: what is kept is whole
+	case errors.Is(err, registry.ErrNewer), errors.Is(err, group.ErrNewer): // the build is too old; the stored data is intact
 		return false
 	}
 	return keyspace.IsDamage(err) || errors.Is(err, registry.ErrState) || errors.Is(err, shard.ErrDiverged) ||
@@ -61,7 +61,8 @@ func newDamage(dir string, err error) *Damage {
 	return d
 }
 
-// readDamage returns what the mark in a store's directory says, nil where there is none. One that can't be read is a mark.
+// readDamage returns the content of the damage file in a store's directory, or nil if there is none. An unreadable file
+// also counts as damage.
 func readDamage(dir string) (*Damage, error) {
 	path := filepath.Join(dir, damageFile)
 	info, err := os.Stat(path)
@@ -95,13 +96,13 @@ func writeDamage(dir string, d *Damage) error {
 	return durable.SyncFolder(dir)
 }
 
-// Damage says why the replica is out, nil while it is whole.
+// Damage says why the replica is out, or returns nil if it is healthy.
 func (r *Replica) Damage() *Damage { return r.damage.Load() }
 
 // Damages returns how often this replica was found damaged since it was opened.
 func (r *Replica) Damages() uint64 { return r.damages.Load() }
 
-// whole fails where the replica is out.
+// whole fails if the replica is out.
 func (r *Replica) whole() error {
 	if d := r.damage.Load(); d != nil {
 		return fmt.Errorf("shard %d: %w: %s", r.id, ErrDamaged, d.What)
@@ -109,8 +110,8 @@ func (r *Replica) whole() error {
 	return nil
 }
 
-// Verify reads what the replica has on disk through and compares it with its checksums, at the rate that pace allows, see
-// keyspace.Store.Verify. What is damaged takes the replica out, and is returned.
+// Verify checks the replica's files against their checksums at the rate that pace allows; see keyspace.Store.Verify. Damage
+// takes the replica out, and is returned.
 func (r *Replica) Verify(ctx context.Context, pace func(ctx context.Context, bytes int) error) error {
 	if err := r.whole(); err != nil {
 		return err
@@ -126,7 +127,7 @@ func (r *Replica) Verify(ctx context.Context, pace func(ctx context.Context, byt
 	return err
 }
 
-// verifySnapshot is Verify for the newest snapshot: it is what others are sent, and what the log was cut behind.
+// verifySnapshot is Verify for the newest snapshot, which is sent to other replicas and which replaces the truncated log.
 func verifySnapshot(ctx context.Context, g *group.Group, pace func(ctx context.Context, bytes int) error) error {
 	dir, err := g.NewestSnapshot()
 	if err != nil || dir == "" {
@@ -148,7 +149,8 @@ func verifySnapshot(ctx context.Context, g *group.Group, pace func(ctx context.C
 	return keyspace.VerifyTables(ctx, vfs.Default, dir, tables, pace)
 }
 
-// ChainAt returns the hash chain of this replica's state at an index, once it is applied; not ok where that was too long ago.
+// ChainAt returns the hash chain of this replica's state at an index, once it is applied. ok is false if that was too long
+// ago.
 func (r *Replica) ChainAt(ctx context.Context, index uint64) (chain crdt.Hash, ok bool, err error) {
 	if err := r.WaitApplied(ctx, index); err != nil {
 		return chain, false, err
@@ -157,18 +159,18 @@ func (r *Replica) ChainAt(ctx context.Context, index uint64) (chain crdt.Hash, o
 	return chain, ok, nil
 }
 
-// Out takes the replica out, for a reason that somebody else has found.
+// Out takes the replica out for damage that the caller has found.
 func (r *Replica) Out(reason error) { r.fail(r.life.Load(), reason) }
 
-// fail handles an error after which a life of the replica can't go on: damage takes the replica out, anything else ends the process. Any
-// goroutine may call it, with locks held.
+// fail handles an error that ends the replica's current life: damage takes the replica out, anything else ends the process.
+// Any goroutine may call it, with locks held.
 func (r *Replica) fail(l *life, err error) {
 	if !isDamage(err) {
 		r.o.Fatal(err)
 		return
 	}
 	if l != nil && l.ended.Load() {
-		return // what a closed store finds says nothing of the one after it
+		return // an error from a closed store says nothing about its successor
 	}
 	d := newDamage(r.o.Dir, err)
 	if !r.damage.CompareAndSwap(nil, d) {
@@ -178,7 +180,7 @@ func (r *Replica) fail(l *life, err error) {
 	go r.out(l, d)
 }
 
-// tellDamage says, in one line, that the replica is out.
+// tellDamage logs one line saying that the replica is out.
 func (r *Replica) tellDamage(d *Damage) {
 	if r.damage.CompareAndSwap(nil, d) {
 		r.damages.Add(1)
@@ -212,6 +214,6 @@ func (r *Replica) out(l *life, d *Damage) {
 		r.logger.Warn("the damaged replica's group did not stop well", "error", err)
 	}
 	r.lead(group.Leadership{})
-	r.watchers.tell(shard.Change{Restored: true}) // they find out
+	r.watchers.tell(shard.Change{Restored: true}) // so that they notice
 	l.machine.Wake()
 }

@@ -1,3 +1,3 @@
-// Package replica is one shard on one node: its Raft group and its state machine, put together. What it adds to them is
-// typed proposals, reads at a known consistency, tasks that run while the replica leads, and news of what changed.
+// Package replica is one shard on one node: its Raft group together with its state machine. It adds typed proposals, reads
+// at a known consistency, tasks that run while the replica leads, and change notifications.
 package replica

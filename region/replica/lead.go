@@ -12,9 +12,9 @@ import (
 // confirmEvery is how long a new leader waits before it tries again to learn what its predecessors acknowledged.
 const confirmEvery = 20 * time.Millisecond
 
-// Lead runs task while this replica leads, as soon as its state holds all that earlier leaders acknowledged. The task's ctx ends with the
-// leadership, as far as this node knows of it (the group checks what the task proposes), and with Close, which waits for the task to
-// return. A task that returns earlier is not started again in the same reign, and never runs twice at once.
+// Lead runs task whenever this replica leads, once its state holds everything that earlier leaders acknowledged. The task's
+// ctx ends when this node learns that it no longer leads (the group checks each proposal anyway), and on Close, which waits
+// for the task. A task that returns early is not restarted in the same reign, and it never runs twice at once.
 func (r *Replica) Lead(task func(ctx context.Context)) {
 	r.tasks.Go(func() {
 		var last *reign
@@ -32,7 +32,7 @@ func (r *Replica) Lead(task func(ctx context.Context)) {
 	})
 }
 
-// nextReign waits for another reign than last; not ok when the replica is closing.
+// nextReign waits for a reign other than last. ok is false if the replica is closing.
 func (r *Replica) nextReign(last *reign) (*reign, bool) {
 	for {
 		r.mu.Lock()
@@ -65,7 +65,7 @@ func (r *Replica) confirm(ctx context.Context) bool {
 	}
 }
 
-// lead takes the group's word on leadership. It must not block.
+// lead receives leadership changes from the group. It must not block.
 func (r *Replica) lead(l group.Leadership) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

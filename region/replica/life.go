@@ -16,7 +16,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// life is a machine and its group, from one rebuilding of the replica to the next. It does not change once begun.
+// life is a machine and its group, from one rebuild of the replica to the next. It does not change once begun.
 type life struct {
 	machine *shard.Machine
 	group   *group.Group  // nil where the store could not be opened: the machine is an empty one in memory then
@@ -77,7 +77,7 @@ func (r *Replica) begin() error {
 	return nil
 }
 
-// beginOut has a replica that is out hold an empty state in memory, so that everything else finds something.
+// beginOut gives a replica that is out an empty in-memory state, so that other code need not check for nil.
 func (r *Replica) beginOut() error {
 	store, err := keyspace.Open(keyspace.Options{Dir: "out", FS: vfs.NewMem(), Fatal: r.o.Fatal})
 	if err != nil {
@@ -96,8 +96,8 @@ func (r *Replica) beginOut() error {
 // drop removes the store.
 func (r *Replica) drop() error { return os.RemoveAll(r.o.Dir) }
 
-// Rebuild drops what this node holds of the shard and takes it anew from the leader: it returns when that has begun, and
-// Ready says when it is done. Another node must lead the shard, and go on doing so. Where it fails, the replica is out.
+// Rebuild drops this node's copy of the shard and fetches it again from the leader. It returns once that has begun; Ready
+// reports when it is done. Another node must lead the shard throughout. If Rebuild fails, the replica is out.
 func (r *Replica) Rebuild() error {
 	r.renewing.Lock()
 	defer r.renewing.Unlock()
@@ -108,8 +108,8 @@ func (r *Replica) Rebuild() error {
 	return err
 }
 
-// BeginAs makes a replica that is apart, and so holds nothing, begin with another configuration than it was opened with. If it fails, the
-// replica is out.
+// BeginAs makes a replica that is apart, and so holds nothing, start with a different configuration from the one it was
+// opened with. If it fails, the replica is out.
 func (r *Replica) BeginAs(c shard.Config) error {
 	r.renewing.Lock()
 	defer r.renewing.Unlock()
@@ -123,7 +123,8 @@ func (r *Replica) BeginAs(c shard.Config) error {
 	return err
 }
 
-// renewLocked ends a life of the replica and begins the next one, with drop in between. It returns what the replica was out for.
+// renewLocked ends a life of the replica and begins the next one, with drop in between. It returns the damage that had
+// taken the replica out.
 func (r *Replica) renewLocked(why string, drop func() error) (was *Damage, err error) {
 	select {
 	case <-r.quit:
@@ -132,7 +133,7 @@ func (r *Replica) renewLocked(why string, drop func() error) (was *Damage, err e
 	}
 	old := r.life.Load()
 	by := &Damage{Version: damageVersion, Time: time.Now().UTC(), File: r.o.Dir, What: why}
-	r.damage.CompareAndSwap(nil, by) // so that nobody reads on
+	r.damage.CompareAndSwap(nil, by) // so that reads stop
 	err = old.stop()
 	r.lead(group.Leadership{})
 	if err != nil {

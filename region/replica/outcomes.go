@@ -6,15 +6,14 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// outcomes counts what the commands that were proposed here came to.
+// outcomes counts the outcomes of commands proposed on this node.
 type outcomes struct {
 	of [shard.Kinds][shard.Elsewhere + 1]atomic.Uint64
 }
 
 func (o *outcomes) count(k shard.Kind, x shard.Outcome) { o.of[k][x].Add(1) }
 
-// Outcomes calls each with the number of commands of a kind that were proposed on this node and met an outcome, where
-// there were any.
+// Outcomes calls each with every non-zero count of commands proposed on this node, by kind and outcome.
 func (r *Replica) Outcomes(each func(k shard.Kind, o shard.Outcome, n uint64)) {
 	for k := range r.outcomes.of {
 		for o := range r.outcomes.of[k] {

@@ -9,8 +9,8 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// Submit proposes a command, given also as shard.Encode made it, and returns without waiting for what it comes to: wait
-// does that, and fails as Propose. Commands that one goroutine submits are applied in that order, as far as they are.
+// Submit proposes a command, given together with its shard.Encode encoding, and returns at once. wait waits for the result,
+// and fails like Propose. Commands from one goroutine are applied in order, if they are applied at all.
 func (r *Replica) Submit(ctx context.Context, c shard.Command, raw []byte) (wait func(context.Context) (shard.Result, error)) {
 	refuse := func(err error) func(context.Context) (shard.Result, error) {
 		return func(context.Context) (shard.Result, error) { return shard.Result{}, err }
@@ -33,7 +33,7 @@ func (r *Replica) Submit(ctx context.Context, c shard.Command, raw []byte) (wait
 	}
 }
 
-// result sorts what the group says of a proposal.
+// result converts the group's answer to a proposal into a Result or an error.
 func (r *Replica) result(c shard.Command, k shard.Kind, took time.Duration, applied any, err error) (shard.Result, error) {
 	if err != nil {
 		return shard.Result{}, fmt.Errorf("shard %d: %w", r.id, err)

@@ -10,15 +10,15 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// entering are the commands by which the owner of the registry enters something into it.
+// entering lists the commands that add an entry to the registry.
 var entering = []shard.Kind{shard.KindJobApply, shard.KindJobApplyTagged, shard.KindJobDelete, shard.KindRegisterTable,
 	shard.KindUnregisterTable, shard.KindChangeRegion, shard.KindSealLog}
 
-// entriesAtOnce is the weight of all of them together: no bound of its own.
+// entriesAtOnce is the semaphore's total weight, large enough to impose no limit.
 const entriesAtOnce = math.MaxInt64
 
-// HoldRegistry waits until no command that enters something into the registry is under way here. New ones wait until release, or until
-// their contexts end. It fails when ctx ends.
+// HoldRegistry waits until no command that adds a registry entry is in flight on this node. New ones wait until release is
+// called or their contexts end. It fails when ctx ends.
 func (r *Replica) HoldRegistry(ctx context.Context) (release func(), err error) {
 	if err := r.entries.Acquire(ctx, entriesAtOnce); err != nil {
 		return nil, fmt.Errorf("hold the registry: %w", err)
@@ -26,7 +26,8 @@ func (r *Replica) HoldRegistry(ctx context.Context) (release func(), err error) 
 	return func() { r.entries.Release(entriesAtOnce) }, nil
 }
 
-// enters has a command of a kind that enters something into the registry wait while that is held, and counts it as under way until done.
+// enters makes a command that adds a registry entry wait while the registry is held, and counts it as in flight until done
+// is called.
 func (r *Replica) enters(ctx context.Context, k shard.Kind) (done func(), err error) {
 	if !slices.Contains(entering, k) {
 		return func() {}, nil

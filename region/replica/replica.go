@@ -25,27 +25,27 @@ type Options struct {
 	Shard shard.Config
 	Dir   string      // of the shard's store; made when missing
 	Host  *group.Host // the node's
-	// Found is the group's first configuration where it has never run anywhere, the same on all nodes; without one the
-	// group was founded by others, and its leader adds this node.
+	// Found is the first configuration of a new group, the same on all nodes. Without it, other nodes founded the group,
+	// and its leader adds this node.
 	Found []group.Seat
-	// Await has a replica that begins with nothing stay apart until it is admitted or founded, see group.Host.Await.
+	// Await keeps an empty replica apart until it is admitted or its group is founded; see group.Host.Await.
 	Await bool
 	Cache *pebble.Cache // shared by the stores of the node; nil for one of its own
-	// TableBytes is how much the store gathers in memory; 0 for the store's default.
+	// TableBytes is the size of the store's in-memory table; 0 for the default.
 	TableBytes int64
-	// Room, if set, is asked before a command that makes the state grow is proposed: what it returns is what its proposer
-	// gets.
+	// Room, if set, is called before a command that grows the state is proposed. The proposer gets its error.
 	Room func() error
-	// Numbers, if set, returns the actor that numbers what the region's clients write to tables that every region writes at once: its error is
-	// what the proposer gets.
+	// Numbers, if set, returns the actor that numbers this region's writes to tables that all regions write. The proposer
+	// gets its error.
 	Numbers func() (table.Actor, error)
-	// Timely, if set, is asked before a command is proposed here: it fails for one that moves time on too early, and its proposer gets the error.
+	// Timely, if set, is called before a command is proposed. It fails if the command would advance time too early, and the
+	// proposer gets the error.
 	Timely func(c shard.Command) error
-	// Observe, if set, is told what each command that was proposed here came to, and for how long its proposer waited; 0 where that
-	// went on with other things meanwhile.
+	// Observe, if set, gets the result of each command proposed here and how long its proposer waited (0 if it did not
+	// wait).
 	Observe func(c shard.Command, r shard.Result, took time.Duration)
-	// Fatal is told of what the process can't go on after. It must end it; where it returns (tests), the replica applies
-	// nothing more. What only this replica can't go on after, damage, is not told.
+	// Fatal is called with errors that the process can't survive, and must end it. If it returns, as in tests, the replica
+	// applies nothing more. Damage affects only this replica and is not passed to Fatal.
 	Fatal  func(error)
 	Logger hclog.Logger // default: none
 }
@@ -79,14 +79,14 @@ type Replica struct {
 	}
 }
 
-// reign is one time of leading.
+// reign is one uninterrupted period of leadership.
 type reign struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 }
 
-// Open opens the shard's store and joins its group. Where the store is damaged, or was when it was last open, the replica
-// is there all the same, but out: see Damage.
+// Open opens the shard's store and joins its group. If the store is damaged, or was when it was last open, Open still
+// succeeds, but the replica is out: see Damage.
 func Open(o Options) (*Replica, error) {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	r := &Replica{o: o, id: o.Shard.Shard, hasRoom: o.Room, logger: o.Logger.With("shard", o.Shard.Shard), quit: make(chan struct{}),
@@ -117,8 +117,8 @@ func Open(o Options) (*Replica, error) {
 	return r, r.beginOut()
 }
 
-// Close ends the tasks, leaves the group, handing leadership on, and closes the store. Snapshots must be closed before.
-// It may be called twice.
+// Close stops the tasks, transfers leadership, leaves the group and closes the store. Close all snapshots first. It may be
+// called twice.
 func (r *Replica) Close() error {
 	r.closing.Do(func() {
 		close(r.quit)
@@ -169,7 +169,7 @@ func (r *Replica) Apart() bool {
 	return g != nil && g.Apart()
 }
 
-// Admit has a replica that is apart take part. The caller knows that this node has no vote in the group.
+// Admit lets a replica that is apart join its group. The caller must know that this node has no vote in it.
 func (r *Replica) Admit() error {
 	if g := r.life.Load().group; g != nil {
 		return g.Admit()
@@ -200,21 +200,21 @@ func (r *Replica) Shard() keyspace.ShardID { return r.id }
 // Config returns the shard's configuration, which is not to be changed.
 func (r *Replica) Config() *shard.Config { return r.life.Load().machine.Config() }
 
-// Propose has a command applied and returns what that came to. It fails where this node does not lead
-// (*group.NotLeaderError) and as group.Propose describes; with shard.ErrInvalid for a command whose content the shard
-// can't hold. Every command may be proposed again after group.ErrIndefinite.
+// Propose replicates and applies a command, and returns its result. It fails with *group.NotLeaderError if this node does
+// not lead, with shard.ErrInvalid if the command's content doesn't fit the shard, and as group.Propose describes. Any
+// command may be proposed again after group.ErrIndefinite.
 func (r *Replica) Propose(ctx context.Context, c shard.Command) (shard.Result, error) {
 	raw := shard.Encode(c)
 	if _, often := c.(*shard.Advance); !often { // those are checked as a whole by Validate
-		if _, err := shard.Decode(raw); err != nil { // in the log no replica could go on behind it
+		if _, err := shard.Decode(raw); err != nil { // once in the log, it would stop every replica
 			return shard.Result{}, fmt.Errorf("shard %d: %w: %w", r.id, shard.ErrInvalid, err)
 		}
 	}
 	return r.propose(ctx, c, raw)
 }
 
-// ProposeEncoded is Propose for a command as shard.Encode made it, which must not be changed any more. It fails with
-// shard.ErrCommand for anything else.
+// ProposeEncoded is Propose for a command encoded by shard.Encode. The caller must not change the bytes afterwards. Other
+// bytes fail with shard.ErrCommand.
 func (r *Replica) ProposeEncoded(ctx context.Context, raw []byte) (shard.Result, error) {
 	c, err := shard.Decode(raw)
 	if err != nil {
@@ -249,7 +249,7 @@ func (r *Replica) propose(ctx context.Context, c shard.Command, raw []byte) (sha
 	return r.result(c, shard.KindOf(raw), time.Since(began), applied, err)
 }
 
-// State returns the state as this replica has it now; as it had it last where it is damaged, which may be empty.
+// State returns the replica's current state. A damaged replica returns its last state, which may be empty.
 func (r *Replica) State() *shard.State { return r.life.Load().machine.State() }
 
 // Snapshot returns state and slots as this replica has them now. It must be closed. A damaged replica fails with ErrDamaged.
@@ -260,9 +260,8 @@ func (r *Replica) Snapshot() (*shard.Snapshot, error) {
 	return r.life.Load().machine.Snapshot()
 }
 
-// Checkpoint writes the state as this replica has it into dir, which it makes, on the file system of the shard's store,
-// and returns the index and the hash chain that it holds. The group does not notice: neither Raft's log nor its snapshots
-// are touched, and commands go on being applied.
+// Checkpoint creates dir, on the file system of the shard's store, and writes the replica's state into it. It returns the
+// checkpoint's index and hash chain. Raft's log and snapshots are not touched, and commands continue to be applied.
 func (r *Replica) Checkpoint(dir string) (index uint64, chain []byte, err error) {
 	if err := r.whole(); err != nil {
 		return 0, nil, err
@@ -292,10 +291,10 @@ func (r *Replica) LinearizableFor(ctx context.Context, w group.Witness) error {
 	if _, err := r.life.Load().group.LinearizableFor(ctx, w); err != nil {
 		return fmt.Errorf("shard %d: %w", r.id, err)
 	}
-	return r.whole() // what is applied after the damage is not
+	return r.whole() // a damaged replica has not really applied them
 }
 
-// Witness returns what this replica says with a read that its node sends on.
+// Witness returns the term information that this replica attaches to a read that its node forwards.
 func (r *Replica) Witness() group.Witness {
 	if g := r.life.Load().group; g != nil && r.damage.Load() == nil {
 		return g.Witness()
@@ -354,7 +353,7 @@ func (r *Replica) Leader() group.Member {
 	return group.Member{}
 }
 
-// IsLeader says whether this node believes that it leads the shard. Only Propose and Linearizable know.
+// IsLeader says whether this node believes that it leads the shard. Only Propose and Linearizable verify it.
 func (r *Replica) IsLeader() bool {
 	g := r.life.Load().group
 	return g != nil && r.damage.Load() == nil && g.IsLeader()
@@ -375,8 +374,8 @@ func (r *Replica) StepDown() {
 	}
 }
 
-// Staleness returns how long ago this replica heard from its leader: 0 on the leader, and the greatest Duration where it
-// never did.
+// Staleness returns how long ago this replica heard from its leader: 0 on the leader, and the maximum Duration if it never
+// has.
 func (r *Replica) Staleness() time.Duration { return r.Status().Staleness }
 
 // Ready says whether the shard has a leader and this replica has applied what it knows to be committed.
@@ -385,6 +384,6 @@ func (r *Replica) Ready() bool {
 	return s.Leader.ID != "" && !s.Blank && s.Staleness != math.MaxInt64 && s.Applied+readySlack >= s.Commit
 }
 
-// readySlack is how far the applied index may lie behind the commit index of a replica that is up to date: Raft's own
-// entries never reach the machine, and a few commands are always under way.
+// readySlack is how far the applied index may lag the commit index of a replica that is up to date: Raft's own entries
+// never reach the machine, and a few commands are always under way.
 const readySlack = 256

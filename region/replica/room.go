@@ -7,8 +7,8 @@ import (
 	"github.com/watershed-db/watershed/region/tables"
 )
 
-// admits returns a command's encoding for the log; a write to a table gets the region's actor. It fails while the region has no actor, for
-// a command that would move time on too early, and for one that makes the state grow while there is no room for it.
+// admits returns a command's encoding for the log, with the region's actor added to a table write. It fails if the region
+// has no actor yet, if the command would advance time too early, or if it would grow the state while there is no room.
 func (r *Replica) admits(c shard.Command, raw []byte) ([]byte, error) {
 	write, isWrite := c.(*tables.Write)
 	if _, closes := c.(*tables.Close); (isWrite || closes) && r.o.Numbers != nil && r.IsLeader() {
@@ -35,7 +35,7 @@ func (r *Replica) admits(c shard.Command, raw []byte) ([]byte, error) {
 
 // Room fails with *limit.Exhausted where this node leads the shard and there is no room for its state to grow.
 func (r *Replica) Room() error {
-	if r.hasRoom == nil || !r.IsLeader() { // who doesn't lead says who does
+	if r.hasRoom == nil || !r.IsLeader() { // a follower redirects to the leader instead
 		return nil
 	}
 	return r.hasRoom()

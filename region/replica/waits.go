@@ -7,13 +7,13 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// waits is what keeps tasks of the shard's leader from going on, for people to read.
+// waits holds readable reasons why the leader's tasks are blocked.
 type waits struct {
 	sync.Mutex
 	why map[crdt.GenerationID]string
 }
 
-// Wait notes why rows of a generation are not sent from here, "" where they are.
+// Wait records why this node is not sending a generation's rows; "" clears it.
 func (r *Replica) Wait(id crdt.GenerationID, why string) {
 	r.waits.Lock()
 	defer r.waits.Unlock()

@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// watchers are told of changes. The list is replaced whole, so that telling them takes no lock for long.
+// watchers holds the observers of changes. The list is replaced as a whole, so notifying them holds no lock for long.
 type watchers struct {
 	mu   sync.Mutex
 	list []*watcher
@@ -15,8 +15,8 @@ type watchers struct {
 
 type watcher struct{ tell func(shard.Change) }
 
-// Observe has call told of each command that changes rows from now on, in order, by the goroutine that applies commands:
-// it must not block, and keep nothing of its argument. stop ends that; a call may still be under way when it returns.
+// Observe registers call for every later command that changes rows. The applying goroutine calls it in order; it must not
+// block or retain its argument. stop unregisters it, but a call may still be running when stop returns.
 func (r *Replica) Observe(call func(shard.Change)) (stop func()) {
 	w := &watcher{call}
 	ws := &r.watchers
