@@ -10,9 +10,9 @@ import (
 	"github.com/watershed-db/watershed/region/registry"
 )
 
-// Account is what a former owner tells the next one about the rows of a generation that it has sent: all rows of windows that end
-// at or below the cursors, as they stand at its points, except those that Dirty names. So the next owner sends what has changed
-// since, and nothing twice.
+// Account is a former owner's report to the next owner of the rows it has sent for a generation: all rows of windows that
+// end at or below the cursors, as of its points, except those in Dirty. The next owner then sends only what has changed
+// since.
 type Account struct {
 	Full, Partial int64 // as in its Outbox
 	Shown         int64 // of all its outlets, see mostShown
@@ -34,14 +34,14 @@ func (a *Account) Check() error {
 }
 
 var (
-	// ErrAccountLater says that a region can't tell yet what it has sent.
+	// ErrAccountLater means that a region can't report yet what it has sent.
 	ErrAccountLater = errors.New("what was sent can't be told yet")
-	// ErrNoAccount says that a region will never be able to tell what it has sent.
+	// ErrNoAccount means that a region will never be able to report what it has sent.
 	ErrNoAccount = errors.New("what was sent is not known")
 )
 
-// Account returns what this region has sent by an outlet before the owner of an epoch took over from it, as it stands at or above some points;
-// without its Dirty where there are none. What it says once stays true, of any replica and however old.
+// Account returns what this region sent through an outlet before the owner of an epoch took over, as of the given points or
+// later ones. Without points it omits Dirty. An account stays true, whichever replica gave it and however old it is.
 func (s *Snapshot) Account(id crdt.GenerationID, outlet string, epoch uint64, at crdt.Frontier) (*Account, error) {
 	g, next := s.Generation(id).For(outlet), ownership.Epoch(epoch)
 	switch {
@@ -62,8 +62,9 @@ func (s *Snapshot) Account(id crdt.GenerationID, outlet string, epoch uint64, at
 	return a, err
 }
 
-// mostShown returns the most that Shown can come to in a region that plans no more batches. Regions tell each other one Shown for all
-// outlets. If an account named less, the next owner would take the difference for news, and retract hidden rows a second time.
+// mostShown returns the highest value that Shown can reach in a region that plans no more batches. Regions tell each other
+// one Shown for all outlets. If an account named less, the next owner would treat the difference as new, and retract hidden
+// rows a second time.
 func (g *Generation) mostShown() int64 {
 	most := g.Shown()
 	for _, box := range g.Outboxes() {
@@ -74,7 +75,7 @@ func (g *Generation) mostShown() int64 {
 	return most
 }
 
-// Reached says whether the shard stands at or above points, of all their sources.
+// Reached reports whether the shard is at or above the given point of every source.
 func (g *Generation) Reached(at crdt.Frontier) bool {
 	for s, p := range at {
 		if st, ok := g.SourceState(s); !ok || st.Point.Offset < p.Offset {

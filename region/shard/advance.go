@@ -8,8 +8,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// sameHistory reports whether two points at one offset can belong to one log. A source that has ended stands at the same
-// offset with the greatest watermark.
+// sameHistory reports whether two points at one offset can belong to one log. A source that has ended keeps its offset and
+// has the greatest watermark.
 func sameHistory(p, q crdt.Point) bool {
 	if p.Watermark != q.Watermark && p.Watermark != crdt.MaxTime && q.Watermark != crdt.MaxTime {
 		return false
@@ -18,7 +18,7 @@ func sameHistory(p, q crdt.Point) bool {
 	return p == q
 }
 
-// atOrBelow reports whether p is at or below q as far as the two points tell. At equal offsets their hashes must be equal
+// atOrBelow reports whether p is at or below q judging only by the two points. At equal offsets their hashes must be equal
 // too; at a lower offset nothing here proves that p is of the same log.
 func atOrBelow(p, q crdt.Point) bool {
 	if p.Offset == q.Offset {
@@ -27,8 +27,8 @@ func atOrBelow(p, q crdt.Point) bool {
 	return p.Offset < q.Offset
 }
 
-// Meets says what an Advance meets at a shard's points, and which sources mismatch. It tests for a mismatch first, then
-// for a duplicate, then whether every range begins at the shard's point.
+// Meets returns the outcome of an Advance at a shard's points, and the sources that mismatch. It tests for a mismatch
+// first, then for a duplicate, then whether every range begins at the shard's point.
 func Meets(own func(crdt.Source) (crdt.Point, bool), ranges []crdt.Range) (Outcome, []crdt.Source) {
 	var mismatched []crdt.Source
 	behind, fits := true, true
@@ -57,7 +57,7 @@ func Meets(own func(crdt.Source) (crdt.Point, bool), ranges []crdt.Range) (Outco
 	return Refused, nil
 }
 
-// malformed says what is wrong in an Advance beyond what its decoder sees, "" for nothing.
+// malformed returns what is wrong with an Advance beyond what its decoder checks, or "".
 func (a *applier) malformed(c *Advance) string {
 	if !a.knows(c.Origin) {
 		return "its origin is no region of the deployment"
@@ -146,7 +146,7 @@ func (a *applier) add(g *Generation, c *Advance) {
 	a.change.Added = keep
 }
 
-// move sets a source's point, keeps the mark it comes to, and takes its idle flag away if it went anywhere.
+// move sets a source's point, records the new mark, and clears the source's idle flag if the point moved.
 func (a *applier) move(g *Generation, s crdt.Source, to crdt.Point) {
 	origin := a.origin(g, s.Region)
 	st := SourceState{Source: s}
@@ -176,7 +176,7 @@ func (a *applier) addSources(c *AddSources) {
 		return
 	}
 	if g.Voided(c.Origin) && len(a.st.Members(a.cfg)) > 1 {
-		a.end(Refused, "its state is to come from another region") // begun anew it would lack what no log holds any more
+		a.end(Refused, "its state is to come from another region") // restarted from scratch, it would lack records that no log holds any more
 		if c.Origin == a.cfg.Self && !mutant.On("voided-and-untold") {
 			a.forPeers(PeerSources) // the others may never have heard of the origin, and nobody else can tell them
 		}

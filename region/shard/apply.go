@@ -26,11 +26,13 @@ type Config struct {
 	// members are the Regions, numbered in order, and Owner says whether this one owns the shard first, or the first other.
 	Found ownership.Record
 	Owner bool
-	// Joins says that the region was added to a running deployment: it is no member of the owned log until the others take it in.
+	// Joins says that the region was added to a running deployment: it is not a member of the owned log until the others
+	// admit it.
 	Joins bool
-	// Witness says that the region is one, also before the owned log's members say so.
+	// Witness marks the region as a witness, even before the owned log's configuration does.
 	Witness bool
-	// Witnesses are the other regions that are: the registry says of them that they leave, and they count for nothing here.
+	// Witnesses are the other regions that are witnesses. The registry records their removal; otherwise the shard ignores
+	// them.
 	Witnesses []crdt.RegionID
 }
 
@@ -47,25 +49,24 @@ func (c *Config) Check() error {
 	return nil
 }
 
-// Change says what a command changed, for those who watch. It is derived, never stored.
+// Change says what a command changed, for watchers. It is derived, never stored.
 type Change struct {
 	Generation crdt.GenerationID
 	Added      []crdt.Delta  // to slots; valid during the call only
 	Whole      bool          // anything may have changed: the horizon moved, or a copy was installed
-	Restored   bool          // the state is another replica's, of all generations: what led to it was not applied here
-	Out        PeerEntryKind // as what other regions want the command; 0 where they do not
+	Restored   bool          // the whole state was replaced by another replica's, without applying the commands here
+	Out        PeerEntryKind // the command's kind of peer entry; 0 if other regions don't need it
 	Actor      table.Actor   // PeerTable: whose entry the command is
-	Mark       table.Mark    // and where that one's history stands after it
+	Mark       table.Mark    // and the actor's mark after it
 }
 
-// rows are the small values that the store holds, as the last command left them. They are read by commands that depend
-// on more than the State; what such a command itself writes it must remember. A read that fails says that there is nothing
-// and is told to the Machine, which then throws the command's work away.
+// rows gives commands the store's small values as the previous command left them. A command must remember its own writes. A
+// failed read returns nothing and is reported to the Machine, which then discards the command's work.
 type rows interface {
 	Get(key []byte) (value []byte, ok bool)
-	// View returns the store with its slots, valid during the command. Taking it has a price, so few commands do.
+	// View returns the store with its slots, valid during the command. It is expensive, so few commands use it.
 	View() (*keyspace.View, error)
-	// Fail tells the Machine that what is stored can't be gone on from.
+	// Fail tells the Machine that the stored data is unusable.
 	Fail(err error)
 }
 
@@ -90,9 +91,9 @@ type touchedOrigin struct {
 	region     crdt.RegionID
 }
 
-// apply is the state machine: from a state, the rows beside it and the command at index, the next state, what to write, what to answer, and
-// what watchers may want to know. raw is the command's encoding, for the chain. The state given stays as it is, but for
-// the dirty rows behind its outboxes, which only the newest state may use.
+// apply is the state machine. It takes a state, the stored rows and the command at index, and returns the next state, the
+// writes, the result, and the change for watchers. raw is the command's encoding, for the chain. The given state is not
+// modified, except for its outboxes' dirty rows, which only the newest state may use.
 func apply(cfg *Config, st *State, stored rows, index uint64, raw []byte, c Command) (*State, Writes, Result, Change) {
 	next := *st
 	next.Index = index
@@ -125,7 +126,7 @@ func (a *applier) end(o Outcome, reason string, args ...any) {
 	}
 }
 
-// Duplicate, Refuse and Malformed set the outcome for rooms.
+// Duplicate, Refuse and Malformed set the outcome for the packages that hold parts of the state.
 func (a *applier) Duplicate(reason string, args ...any) { a.end(Duplicate, reason, args...) }
 
 func (a *applier) Refuse(reason string, args ...any) { a.end(Refused, reason, args...) }
@@ -177,7 +178,7 @@ func (a *applier) editRegistry() *registry.Registry {
 }
 
 // PeerEntryKind says what kind of command a PeerEntry stands for. Only commands that changed what regions share have one: a
-// duplicate that was forwarded too would go back and forth for ever.
+// forwarded duplicate would bounce between regions forever.
 type PeerEntryKind uint8
 
 // The kinds of peer entries. The numbers are on disk.
@@ -189,7 +190,7 @@ const (
 	PeerTable   // one more entry of an actor's history, see PeerEntry.Mark
 )
 
-// KeptPeerEntries is how many indexes back the peer entries reach. What lies further back is taken as state.
+// KeptPeerEntries is how many indexes back the peer entries reach. A peer that is further behind takes the state instead.
 const KeptPeerEntries = 1 << 20
 
 // peerEntryStride is how many indexes apart old peer entries are cleared.

@@ -64,7 +64,7 @@ func (a *applier) reach(c *Reach) {
 	a.end(Applied, "")
 }
 
-// tick raises the watermarks as far as the present points, idle flags and reachable regions allow. They never go back.
+// tick raises the watermarks as far as the current points, idle flags and reachable regions allow. They never go back.
 func (a *applier) tick(g *Generation) {
 	full, ok := leastWatermark(g, a.st.Members(a.cfg), a.st.Unreachable, nil)
 	if ok && (full > g.Watermark || mutant.On("watermark-goes-back")) {
@@ -79,16 +79,16 @@ func (a *applier) tick(g *Generation) {
 	}
 }
 
-// leastWatermark returns the least watermark over the active sources of all members but the excluded ones; false where
-// none is active, which lets the watermark stand.
+// leastWatermark returns the lowest watermark over the active sources of all members but the excluded ones. It returns
+// false if none is active, and the watermark then stays where it is.
 func leastWatermark(g *Generation, members, unreachable, excluded []crdt.RegionID) (least int64, ok bool) {
 	least = crdt.MaxTime
 	active(g, members, unreachable, excluded, func(_ crdt.Source, watermark int64) { least, ok = min(least, watermark), true })
 	return least, ok
 }
 
-// Slowest returns the source that the windows of a generation wait for, and its watermark; of a region whose sources nobody has told
-// of, it names the region alone. It is false where no source is active.
+// Slowest returns the source that the windows of a generation wait for, and its watermark. For a region whose sources are
+// not declared yet, it names only the region. It returns false if no source is active.
 func (s *State) Slowest(c *Config, g *Generation) (source crdt.Source, watermark int64, ok bool) {
 	active(g, s.Members(c), s.Unreachable, nil, func(x crdt.Source, at int64) {
 		if !ok || at < watermark {
@@ -98,9 +98,9 @@ func (s *State) Slowest(c *Config, g *Generation) (source crdt.Source, watermark
 	return source, watermark, ok
 }
 
-// active calls each with the active sources of all members but the excluded ones, and their watermarks. A source of an unreachable
-// region is active whatever its flag says: it may have been written to since. A member whose sources nobody has told of holds everything
-// back.
+// active calls each with the active sources of all members but the excluded ones, and their watermarks. A source of an
+// unreachable region is active whatever its flag says: it may have been written to since. A member whose sources are not
+// declared yet holds everything back.
 func active(g *Generation, members, unreachable, excluded []crdt.RegionID, each func(crdt.Source, int64)) {
 	for _, region := range members {
 		if slices.Contains(excluded, region) {

@@ -14,8 +14,8 @@ import (
 // log it is a reason to stop.
 var ErrCommand = errors.New("malformed shard command")
 
-// Encode returns a command as it stands in the log: kind, format (commandFormat), body. An Advance's crdt encoding is what
-// follows the first two bytes.
+// Encode returns a command as it is stored in the log: kind, format (commandFormat), body. An Advance's crdt encoding is
+// what follows the first two bytes.
 func Encode(c Command) []byte { return c.AppendBody([]byte{byte(kind(c)), commandFormat(c)}) }
 
 // AdvanceCommand returns the command that holds an Advance, given its crdt encoding.
@@ -31,8 +31,8 @@ func KindOf(b []byte) Kind {
 	return Kind(b[0])
 }
 
-// Decode takes an encoded command. What it returns may share b's bytes. It fails with ErrCommand for anything that Encode
-// does not write, and with registry.ErrNewer besides for what a newer build may have written.
+// Decode decodes a command. The result may alias b. It fails with ErrCommand for anything that Encode does not write, and
+// also with registry.ErrNewer if a newer build may have written it.
 func Decode(b []byte) (Command, error) {
 	if len(b) < commandHead {
 		return nil, fmt.Errorf("%w: %d bytes", ErrCommand, len(b))

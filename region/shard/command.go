@@ -9,10 +9,10 @@ import (
 // Bounds of commands, beside those of the registry. Decoding refuses more with ErrCommand.
 const (
 	MaxReason   = 1 << 10 // bytes of a reason
-	commandHead = 2       // kind and format stand before every command's body
+	commandHead = 2       // kind and format precede every command's body
 )
 
-// Command is one entry of a shard's replicated log: of one of the types that rules lists.
+// Command is one entry of a shard's replicated log. rules lists its possible types.
 type Command interface {
 	AppendBody(b []byte) []byte
 	ReadBody(r *registry.Reader)
@@ -86,8 +86,8 @@ type SourceMark struct {
 	Mark   crdt.Mark
 }
 
-// AddGeneration tells the shard of a live generation of its region's registry: a shard takes Advances of no other. The same
-// again changes nothing; another file under the same id is refused.
+// AddGeneration tells the shard of a live generation in its region's registry; a shard accepts Advances only for those.
+// Repeating it changes nothing. A different file under the same id is refused.
 type AddGeneration struct {
 	ID      crdt.GenerationID
 	Name    string // the job's
@@ -106,9 +106,9 @@ type UpdateGeneration struct {
 // DropGeneration removes a generation with all its state.
 type DropGeneration struct{ ID crdt.GenerationID }
 
-// AddSources lets sources of one origin in at their first points, and declares the origin: from then on all that it
-// contributes is known to come through its points. It travels between regions in the origin's own order, and they learn
-// first points in no other way.
+// AddSources adds sources of one origin at their first points, and declares the origin: from then on, the shard's points
+// cover everything the origin contributes. It travels between regions in the origin's own order, and is their only way to
+// learn first points.
 type AddSources struct {
 	Generation crdt.GenerationID
 	Origin     crdt.RegionID
@@ -118,13 +118,13 @@ type AddSources struct {
 // Advance is a crdt.Advance as it was proposed. It travels to other regions uncut: their horizon may be lower.
 type Advance struct{ crdt.Advance }
 
-// Horizon raises the horizon to H, if it is below. The proposer sees to it that H is no higher than any region's Floor.
+// Horizon raises the horizon to H, if it is below. The proposer must ensure that H is no higher than any region's Floor.
 type Horizon struct {
 	Generation crdt.GenerationID
 	H          int64
 }
 
-// Idle sets or clears the idle flags of sources, each only if the source still stands at the named mark.
+// Idle sets or clears the idle flags of sources, each only if the source is still at the named mark.
 type Idle struct {
 	Generation crdt.GenerationID
 	Sources    []SourceMark
@@ -151,7 +151,7 @@ type StageBegin struct {
 	Origin     crdt.RegionID
 }
 
-// StageChunk adds cells to the open copy. Chunks are numbered from 0 and taken each once, in order.
+// StageChunk adds cells to the open copy. Chunks are numbered from 0, and each is accepted once, in order.
 type StageChunk struct {
 	Generation crdt.GenerationID
 	Origin     crdt.RegionID
@@ -171,11 +171,12 @@ type StageAbandon struct {
 type Install struct {
 	crdt.Install
 	Chunks uint32 // how many chunks the copy has; another number staged is refused
-	// Confirmed are marks of this shard that the sender, or the own copy of the log, has found on the way to Install.To.
+	// Confirmed are this shard's marks that the sender, or this region's copy of the log, has found on the way to
+	// Install.To.
 	Confirmed []SourceMark
 }
 
-// JobApply enters a job into the registry. Only where the own region owns shard 0.
+// JobApply adds a job to the registry. It is accepted only in the region that owns shard 0.
 type JobApply struct {
 	Epoch   uint64 // of the owner: counter x 2^16 + member number, so that no two regions can own one epoch
 	Name    string
@@ -184,16 +185,17 @@ type JobApply struct {
 	Pinned  []job.Pinned
 }
 
-// JobDelete takes a job out of the registry.
+// JobDelete removes a job from the registry.
 type JobDelete struct {
 	Epoch uint64
 	Name  string
 }
 
-// RegistryCopy takes the owner's registry entries over, in order of position.
+// RegistryCopy copies the owner's registry entries, in order of position.
 type RegistryCopy struct{ Entries []registry.Entry }
 
-// SourcesDecided records on shard 0 the first points of own sources, before any shard is told: they are decided once.
+// SourcesDecided records on shard 0 the first points of this region's sources, before any shard is told: they are decided
+// once.
 type SourcesDecided struct {
 	Generation crdt.GenerationID
 	Sources    []registry.Decided // in crdt.CompareSources order
@@ -206,7 +208,7 @@ type SourceStopped struct {
 	Reason     string
 }
 
-// SourceResumed takes a SourceStopped back: the log fits again. It is refused once a seal of the log was proposed.
+// SourceResumed undoes a SourceStopped: the log fits again. It is refused once a seal of the log was proposed.
 type SourceResumed struct {
 	Generation crdt.GenerationID
 	Source     crdt.Source

@@ -36,7 +36,7 @@ func (s *Snapshot) Floor(g *Generation) (int64, error) {
 	return min(h, max(open, less(now, g.Job.MaxSession))), nil
 }
 
-// floorBase returns the event time up to which nothing here is needed any more, before retention.
+// floorBase returns the event time up to which this region needs nothing any more, before subtracting retention.
 func floorBase(members []crdt.RegionID, g *Generation, unreachable []crdt.RegionID, emits bool) int64 {
 	if g.Watermark == crdt.MaxTime {
 		return crdt.MaxTime
@@ -117,8 +117,9 @@ func (s *Snapshot) oldestOpen(g *Generation, base, h int64) (oldest int64, err e
 	}
 }
 
-// run is a session being put together: the times of its first and last cell, and its last event. A session that may have lost its
-// first cells does not hold the horizon; it is followed all the same, or its rest would pass for a session of its own.
+// run is a session being put together: the times of its first and last cell, and its last event. A session that may have
+// lost its first cells does not hold the horizon; it is still followed, or its remainder would look like a session of its
+// own.
 type run struct {
 	begin, time, last int64
 	lost              bool
@@ -127,7 +128,7 @@ type run struct {
 // span is the least and the greatest event time of a cell over all origins.
 type span struct{ first, last int64 }
 
-// cellCursor is an iterator that stands at a slot, or has ended.
+// cellCursor is an iterator that is at a slot or has ended.
 type cellCursor struct {
 	*keyspace.Iter
 	ended bool
@@ -144,7 +145,7 @@ func leastTime(cells []*cellCursor) (least int64, ok bool) {
 	return least, ok
 }
 
-// level takes all cells of one time off the cursors, by key.
+// level consumes all cells of one time from the cursors, by key.
 func (s *Snapshot) level(cells []*cellCursor, time int64) (map[string]span, error) {
 	level := map[string]span{}
 	for _, c := range cells {

@@ -11,7 +11,8 @@ import (
 	"github.com/watershed-db/watershed/region/foldlog"
 )
 
-// Fold returns a generation's fold at a position of the owned log; at one beyond its end, as the region holds it.
+// Fold returns a generation's fold at a position of the owned log. For a position beyond the log's end, it returns the
+// latest state that the region holds.
 func (s *Snapshot) Fold(id crdt.GenerationID, at ownership.Position) (*foldlog.View, error) {
 	r, err := s.Owned()
 	if err != nil {
@@ -43,8 +44,8 @@ func (s *Snapshot) Cells(g *Generation, from, to int64, each func(slot crdt.Slot
 	return all.Err()
 }
 
-// unfolded returns the least place of an event that a step may yet need, crdt.MaxTime for a job without a fold. A step that is not
-// confirmed may be cut off, and then the next owner needs its events.
+// unfolded returns the earliest place of an event that a step may still need, crdt.MaxTime for a job without a fold. A step
+// that is not confirmed may be cut off, and then the next owner needs its events.
 func (s *Snapshot) unfolded(g *Generation) (int64, error) {
 	if g.Job.Fold == nil || mutant.On("fold-does-not-hold-the-horizon") {
 		return crdt.MaxTime, nil

@@ -9,13 +9,13 @@ import (
 	"github.com/watershed-db/watershed/region/tables"
 )
 
-// A shard's log and store are of a format, a number that rises with what may stand in them: a new kind of command, a new
-// body of an old one, a new stored record. A build knows all formats up to Format, and writes nothing above the one in
-// force, which is part of the shard's state (State.Format) and rises by a Raise only. So nodes of two builds work side by
-// side, and the newer one can be taken back until the region is told to raise its format. In the same way a job pins only
+// A shard's log and store have a format, a number that rises whenever they may contain something new: a kind of command, a
+// new body for an old kind, or a stored record. A build knows all formats up to Format. It writes nothing above the format
+// in force, which is part of the shard's state (State.Format) and rises only through a Raise. So nodes of two builds work
+// side by side, and the newer build can be rolled back until the region raises its format. Likewise, a job pins only
 // versions of built-ins that every node knows.
 
-// newest is the format that this code brings. docs/upgrade.md says what each format holds.
+// newest is the format that this code introduces. docs/upgrade.md says what each format holds.
 const newest = 5
 
 // commandFormat is the first format that has a command: its kind, and what its body holds.
@@ -54,7 +54,7 @@ func (c *Raise) check() error {
 	return nil
 }
 
-// First lists the commands that a shard is given when a format comes into force. They may come twice, to the same effect.
+// First lists the commands that a shard is given when a format comes into force. They are idempotent.
 func First(format uint32) []Command { return firstNext(format) }
 
 // Raising lists the commands that bring a shard to a format from any earlier one, in order.

@@ -62,7 +62,7 @@ func (a *applier) updateGeneration(c *UpdateGeneration) {
 	for box := range a.outboxes(g) {
 		emitted[box.Outlet] = box.Emits
 	}
-	// Another trigger may send rows that this one has not marked. Another pace alone does not.
+	// A different trigger may send rows that this one has not marked as dirty. A different interval alone does not.
 	triggered := j.Trigger.Count != g.Job.Trigger.Count || j.Trigger.Set() != g.Job.Trigger.Set()
 	g = a.edit(c.ID)
 	g.Job = j

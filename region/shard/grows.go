@@ -5,8 +5,9 @@ import (
 	"github.com/watershed-db/watershed/region/tables"
 )
 
-// Grows says whether a command makes the state grow. The others make room, or are what it takes to make some: horizons,
-// deletions, and what is known of peers and of rows sent. Of the owned log, which goes on by itself, whoever appends to it asks for room.
+// Grows reports whether a command makes the state grow. The others free space or are needed to free it: horizons,
+// deletions, and reports about peers and sent rows. Commands of the owned log don't count; whoever appends to it checks for
+// room.
 func Grows(c Command) bool {
 	switch c := c.(type) {
 	case *Advance, *StageBegin, *StageChunk, *JobApply, *JobApplyTagged, *RegisterTable, *tables.Stage, *tables.Chunk:

@@ -7,12 +7,12 @@ import (
 	"github.com/watershed-db/watershed/region/registry"
 )
 
-// Registries are copied as the logs of Raft are: two that hold the same entry, by epoch and position, are the same up to it.
-// They part where an owner is lost before others have taken all of its entries, and the next one writes its own.
+// Registries are copied like Raft logs: two that hold the same entry, by epoch and position, are identical up to it. They
+// diverge if an owner is lost before the others have all its entries, and the next owner writes its own.
 
-// registryCopy takes entries of another region's registry. It appends those that follow the last entry here; the owner does so too,
-// since it may lack what its predecessor wrote last. Where the two registries part, the one whose last entry has the higher epoch
-// stands, and the other takes its entries back from there on.
+// registryCopy copies entries from another region's registry. It appends those that follow the last local entry, even in
+// the owner, which may lack its predecessor's last entries. If the registries diverge, the one whose last entry has the
+// higher epoch wins, and the other rolls back to the fork.
 func (a *applier) registryCopy(c *RegistryCopy) {
 	if !a.holdsRegistry() {
 		return
@@ -59,7 +59,7 @@ func (a *applier) registryCopy(c *RegistryCopy) {
 	a.end(Applied, "")
 }
 
-// cutRegistry takes back the entries from a position on, and what the region has recorded of the jobs that they began.
+// cutRegistry rolls back the entries from a position on, and what the region has recorded of the jobs that they began.
 func (a *applier) cutRegistry(from uint64) {
 	old := a.st.registry
 	a.st.registry, a.registryEdited = old.Cut(from), true

@@ -22,7 +22,7 @@ func (a *applier) horizon(c *Horizon) {
 	}
 }
 
-// raise takes the horizon up to h and removes what it passes: in every origin, in staged copies and in the outbox.
+// raise raises the horizon to h and removes what it passes: in every origin, in staged copies and in the outbox.
 func (a *applier) raise(g *Generation, h int64) {
 	if h <= g.Horizon {
 		return

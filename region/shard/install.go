@@ -7,7 +7,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// stagedOrigin returns the generation and origin of a command that stages, for editing; nil after it has ended the command.
+// stagedOrigin returns the generation and origin of a staging command, for editing. It returns nil if it has ended the
+// command.
 func (a *applier) stagedOrigin(id crdt.GenerationID, region crdt.RegionID) (*Generation, *originState) {
 	if a.st.generations[id] == nil {
 		a.unknown()
@@ -73,8 +74,8 @@ func (a *applier) stageAbandon(c *StageAbandon) {
 	}
 }
 
-// dominates says whether an Install's points are at or above every present point of its origin: equal, or higher where the
-// lower mark was found on the same history. Otherwise it says what the Install meets.
+// dominates says whether an Install's points are at or above every current point of its origin: equal, or higher where the
+// lower mark was found on the same history. Otherwise it returns the Install's outcome.
 func dominates(present []SourceState, c *Install) (Outcome, []crdt.Source) {
 	var mismatched []crdt.Source
 	above := true

@@ -11,10 +11,10 @@ import (
 	"github.com/watershed-db/watershed/region/verdict"
 )
 
-// rule is what there is to know of a kind of command, besides its type.
+// rule describes a kind of command.
 type rule struct {
 	format byte   // the first one that has the kind
-	name   string // a label of a metric, which stays as it is; "" for the kind's number, which does too
+	name   string // a metric label, so it must not change; "" means the kind's number
 	blank  func() Command
 	apply  func(a *applier, c Command)
 }
@@ -55,8 +55,8 @@ func onOutbox[C any, P interface {
 	return ruleFor(1, name, func(a *applier, c P) { a.onOutlet("", c) })
 }
 
-// rules has a line for each kind of command. A command of an earlier format keeps its body and what it does to the state while that format
-// is in force: what changes is a new kind, or asks State.Format.
+// rules has a line for each kind of command. A command of an earlier format keeps its body and what it does to the state
+// while that format is in force: a change needs a new kind, or must check State.Format.
 var rules = [Kinds]rule{
 	KindAddGeneration:    ruleFor(1, "add_generation", (*applier).addGeneration),
 	KindUpdateGeneration: ruleFor(1, "update_generation", (*applier).updateGeneration),

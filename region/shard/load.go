@@ -82,17 +82,17 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	return st, l.err
 }
 
-// loader builds a state from the store's small values, kind by kind. Its first error stays.
+// loader builds a state from the store's small values, kind by kind. Its first error is sticky.
 type loader struct {
 	st  *State
 	v   *keyspace.View
 	err error
 }
 
-// scan hands f each value of a kind, by what its name has behind the kind.
+// scan calls f with each value of a kind, and the rest of its name after the kind.
 func (l *loader) scan(kind byte, f func(name, value *registry.Reader)) { l.scanName(name(kind), f) }
 
-// scanName hands f each value whose name begins with prefix, by what it has behind that.
+// scanName calls f with each value whose name begins with prefix, and the rest of its name.
 func (l *loader) scanName(prefix []byte, f func(name, value *registry.Reader)) {
 	if l.err != nil {
 		return

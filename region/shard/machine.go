@@ -12,23 +12,24 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// ErrDiverged marks a replica that has computed another state from the same commands than the proposer of a Check. It stops.
+// ErrDiverged marks a replica whose state differs from that of a Check's proposer after the same commands. The replica
+// stops.
 var ErrDiverged = errors.New("replica has diverged")
 
 // Options says what a Machine runs on.
 type Options struct {
 	Config
-	Store *keyspace.Store // the Machine's alone; closed by its Close
-	// Fatal is told of errors after which the replica can't go on: a store that failed, a command of a newer version in the log,
-	// ErrDiverged. It must end the process; if it returns (in tests), the Machine applies nothing more.
+	Store *keyspace.Store // used only by the Machine, which closes it
+	// Fatal is called with errors that the replica can't survive: a store that failed, a command of a newer version in the
+	// log, ErrDiverged. It must end the process; if it returns (in tests), the Machine applies nothing more.
 	Fatal func(error)
 	// Observe, if set, is called after each command that changed rows and after Restore, by the applying goroutine: it must not
 	// block.
 	Observe func(Change)
 }
 
-// Machine is a shard's replica: it applies commands one by one and gives consistent reads meanwhile. Apply, Checkpoint,
-// Restore and Close are for one goroutine; everything else is for any.
+// Machine is a shard's replica: it applies commands one by one and gives consistent reads meanwhile. Only one goroutine may
+// call Apply, Checkpoint, Restore and Close; the other methods are safe for concurrent use.
 type Machine struct {
 	o       Options
 	failed  error
@@ -46,7 +47,7 @@ type Machine struct {
 	}
 }
 
-// Open makes a Machine of what its store holds.
+// Open returns a Machine with the state in its store.
 func Open(o Options) (*Machine, error) {
 	if err := o.Check(); err != nil {
 		return nil, err
@@ -84,8 +85,8 @@ func (m *Machine) publish(st *State) {
 	m.mu.changed = make(chan struct{})
 }
 
-// Apply applies the command at index, above that of every one before, and returns its Result. It keeps nothing of
-// command. After a failure that it told Fatal of it does nothing and returns the error.
+// Apply applies the command at index, which must be above all earlier ones, and returns its Result. It does not retain
+// command. After a fatal failure it does nothing and returns that error.
 func (m *Machine) Apply(index uint64, command []byte) any {
 	if m.failed != nil {
 		return m.failed
@@ -212,7 +213,7 @@ func (m *Machine) Snapshot() (*Snapshot, error) {
 	return &Snapshot{State: m.state.Load(), cfg: &m.o.Config, view: v, closed: sync.OnceFunc(m.reading.Done)}, nil
 }
 
-// ChainAt returns the hash chain at an index, where it was applied not long ago.
+// ChainAt returns the hash chain at an index, if it was applied recently.
 func (m *Machine) ChainAt(index uint64) (crdt.Hash, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -224,7 +225,7 @@ func (m *Machine) Verify(ctx context.Context, pace func(ctx context.Context, byt
 	return m.o.Store.Verify(ctx, pace)
 }
 
-// Wake wakes those that wait for Changed, though nothing has.
+// Wake wakes the goroutines that wait on Changed, although nothing has changed.
 func (m *Machine) Wake() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -239,7 +240,8 @@ func (m *Machine) Checkpoint(dir string) (uint64, error) {
 	return index, err
 }
 
-// Copy is Checkpoint for any goroutine, with the hash chain at the copy's index. Commands go on being applied meanwhile.
+// Copy is like Checkpoint but safe for concurrent use, and also returns the hash chain at the copy's index. Commands
+// continue to be applied meanwhile.
 func (m *Machine) Copy(dir string) (index uint64, chain crdt.Hash, err error) {
 	return m.o.Store.Checkpoint(dir)
 }
@@ -256,7 +258,7 @@ func (m *Machine) DiskBytes() (uint64, error) {
 	return x.Database.DiskSpaceUsage(), nil
 }
 
-// Restore replaces everything with the checkpoint in dir, or nothing where it fails.
+// Restore atomically replaces everything with the checkpoint in dir.
 func (m *Machine) Restore(dir string) error {
 	if err := m.restore(dir); err != nil {
 		return err
@@ -281,7 +283,7 @@ func (m *Machine) restore(dir string) error {
 	return nil
 }
 
-// Close closes the store, when the last snapshot was closed.
+// Close waits until all snapshots are closed, then closes the store.
 func (m *Machine) Close() error {
 	m.mu.Lock()
 	m.mu.closed = true
@@ -311,7 +313,7 @@ func (c *chains) at(index uint64) (crdt.Hash, bool) {
 	return slot.chain, index > 0 && slot.index == index
 }
 
-// into hands the writes over in the order that they count in.
+// into passes the writes on in the order in which they take effect.
 func (w *Writes) into(k *keyspace.Writes) {
 	for _, d := range w.Drops {
 		c := keyspace.Copy{Generation: d.Generation, Origin: d.Origin, Number: d.Copy}

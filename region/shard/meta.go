@@ -48,8 +48,8 @@ const (
 	nameStopped    = 't'
 )
 
-// KeptMarks is how many of the marks that a source stood at are kept. They prove that another region's lower point lies on
-// the same history.
+// KeptMarks is how many of a source's past marks are kept. They prove that another region's lower point lies on the same
+// history.
 const KeptMarks = 1 << 16
 
 func name(kind byte, parts ...[]byte) []byte {
@@ -70,7 +70,7 @@ func originKey(id crdt.GenerationID, region crdt.RegionID) []byte {
 	return name(nameOrigin, id[:], []byte(region))
 }
 
-// sourceName returns the name of what is kept of a source; of all sources for nil.
+// sourceName returns the name of a source's record, or the prefix of all sources' records for nil.
 func sourceName(kind byte, id crdt.GenerationID, s *crdt.Source) []byte {
 	b := name(kind, id[:])
 	if s != nil {
@@ -93,7 +93,7 @@ func entryKey(position uint64) []byte {
 	return binary.BigEndian.AppendUint64(name(nameEntry), position)
 }
 
-// generationPrefixes lists what the names of all that is kept of a generation begin with, but for what the registry keeps.
+// generationPrefixes lists the name prefixes of all of a generation's records, except those of the registry.
 func generationPrefixes(id crdt.GenerationID) [][]byte {
 	var list [][]byte
 	for _, kind := range [...]byte{nameGeneration, nameFile, nameOrigin, nameSource, nameMark} {

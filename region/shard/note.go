@@ -11,8 +11,9 @@ import (
 // MaxNote bounds the value of a Note in bytes.
 const MaxNote = 1 << 20
 
-// Note replaces one of a shard's notes: small values that only this region keeps and only their writer understands. Revision must
-// be the note's present one, 0 if there is no such note; otherwise the command is refused, or a duplicate if the value is the same.
+// Note replaces one of a shard's notes: small values that only this region keeps and only their writer understands.
+// Revision must be the note's current one, 0 if there is no such note; otherwise the command is refused, or a duplicate if
+// the value is the same.
 type Note struct {
 	Name     string // at most MaxName bytes
 	Revision uint64 // the present one

@@ -37,7 +37,7 @@ func (a *applier) changeOwner(former crdt.RegionID) {
 	}
 }
 
-// accounts reports whether changes of rows are marked in an outbox: for the sink, or for the next owner.
+// accounts reports whether an outbox tracks changed rows, for the sink or for the next owner.
 func accounts(box *outbox.Step) bool {
 	if box.Outlet != "" && mutant.On("outlet-misses-changes") {
 		return false
@@ -45,8 +45,8 @@ func accounts(box *outbox.Step) bool {
 	return box.Until > 0 && !mutant.On("former-owner-marks-nothing") || box.Emits
 }
 
-// Settled returns the window end up to which rows are final, given that a shard at the points at has sent everything up to sent:
-// there every source had passed those windows by more than the job's allowed lateness. So none of their rows is sent again.
+// Settled returns the window end up to which rows are final, given a shard at the points at that has sent everything up to
+// sent. Every source had passed those windows by more than the job's allowed lateness, so none of their rows is sent again.
 func (g *Generation) Settled(sent int64, at crdt.Frontier) int64 {
 	final := g.Job.Window.FinalAt(0, g.Job.Lateness) // so long after its end
 	for _, origin := range g.origins {

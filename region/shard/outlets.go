@@ -58,7 +58,7 @@ func (g *Generation) Outboxes() iter.Seq2[string, *outbox.State] {
 	}
 }
 
-// Sent returns the window end up to which no sink has anything left to get.
+// Sent returns the window end up to which every sink has all rows.
 func (g *Generation) Sent() int64 {
 	sent := int64(crdt.MaxTime)
 	for _, box := range g.Outboxes() {
@@ -102,7 +102,7 @@ func (a *applier) outboxes(g *Generation) iter.Seq[*outbox.Step] {
 	}
 }
 
-// rewind has every row above the horizon sent again, to every sink.
+// rewind schedules every row above the horizon to be sent again, to every sink.
 func (a *applier) rewind(g *Generation) {
 	for box := range a.outboxes(g) {
 		box.Rewind(g.Horizon)

@@ -17,21 +17,22 @@ func (s *State) Ownership() ownedlog.State { return s.own }
 // Owned reads what the entries of the owned log did, see ownedlog.Read.
 func (s *Snapshot) Owned() (*owned.Reader, error) { return ownedlog.Read(s.view) }
 
-// Owns says whether this region owns the shard by what it has promised and holds. Serving tables needs a lease besides.
+// Owns says whether this region owns the shard by what it has promised and holds. Serving tables also needs a lease.
 // Emission and the registry of jobs need none: sinks keep the row of the highest epoch, and no two generations share state.
 func (s *State) Owns() bool { return !s.restored && !s.removed && s.own.Record.Owns() }
 
 // Epoch returns the highest epoch that the region has promised; where it Owns the shard, its own.
 func (s *State) Epoch() ownership.Epoch { return s.own.Record.Promised }
 
-// Known says that a quorum holds the first entry of the epoch by which this region owns the shard: so every later owner will know of it.
+// Known reports whether a quorum holds the first entry of this region's epoch as owner, so that every later owner will know
+// of it.
 func (s *State) Known() bool {
 	r := s.own.Record
 	return r.Holds(ownership.Mark{Epoch: r.Promised, Position: r.Confirmed}) || mutant.On("sends-unknown-to-others")
 }
 
-// Owner returns the region that owns the shard as far as this one holds its log, and the epoch; "" where none is known, as in a region
-// that was removed.
+// Owner returns the region that owns the shard according to this region's owned log, and the epoch; "" where none is known,
+// as in a region that was removed.
 func (s *State) Owner() (crdt.RegionID, ownership.Epoch) {
 	e := s.own.Record.LastMark().Epoch
 	if s.removed {
@@ -82,8 +83,8 @@ func (a *applier) ownedLog(change func(s *ownedlog.Step)) {
 	}
 }
 
-// resume calls change, which decides anew what the region emits. For what it emits as the owner there are accounts. What every region
-// emits it begins anew, since changes were not marked meanwhile.
+// resume calls change, which may alter what the region emits. What it emits as the owner continues from the previous
+// owner's account. What every region emits is restarted, since changed rows were not tracked meanwhile.
 func (a *applier) resume(change func()) {
 	owned := a.st.Owns()
 	former, _ := a.st.Owner()

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// recentPeerEntries is how many of the latest commands that other regions want are known without a look at the store.
+// recentPeerEntries is how many of the latest peer entries are kept in memory.
 const recentPeerEntries = 1 << 13
 
 // peerLog holds the latest peer entries in memory. It is safe for any goroutine.
@@ -37,8 +37,8 @@ func (o *peerLog) put(out PeerEntry) {
 	o.list = append(o.list, out)
 }
 
-// LatestPeerEntries lists, in order, at most limit of the commands above an index that other regions want, and the index up to
-// which the list tells all. It is not ok where it does not reach that far back: then Snapshot.PeerEntriesAfter does, if anything.
+// LatestPeerEntries lists, in order, at most limit peer entries above an index, and the index up to which the list is
+// complete. ok is false if memory does not reach back that far; then try Snapshot.PeerEntriesAfter.
 func (m *Machine) LatestPeerEntries(index uint64, limit int) (list []PeerEntry, to uint64, ok bool) {
 	o := &m.peerLog
 	o.mu.Lock()

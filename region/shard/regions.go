@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/region/registry"
 )
 
-// ChangeRegion enters into the registry that a region is in another stage. Only where the own region owns shard 0.
+// ChangeRegion records a region's new stage in the registry. It is accepted only in the region that owns shard 0.
 type ChangeRegion struct {
 	Epoch  uint64 // of the owner
 	Region crdt.RegionID
@@ -62,12 +62,12 @@ func (s *State) Regions() *members.State { return s.regions }
 // Members lists the regions that hold data and are members of the deployment, sorted. The caller must not change it.
 func (s *State) Members(c *Config) []crdt.RegionID { return s.regions.List(c.Regions, c.Witnesses) }
 
-// knows reports whether a region is or was a member: what others still bring of one that was removed is taken.
+// knows reports whether a region is or was a member: the shard still accepts a removed region's data from other regions.
 func (a *applier) knows(region crdt.RegionID) bool {
 	return slices.Contains(a.cfg.Regions, region) || a.st.regions.Stage(region) != 0
 }
 
-// Leaves reports whether the own region takes nothing new any more.
+// Leaves reports whether this region is leaving, and so accepts nothing new.
 func (a *applier) Leaves() bool { return a.st.regions.Stage(a.cfg.Self) > registry.Member }
 
 func (a *applier) tellRegions(c *members.Tell) {

@@ -30,14 +30,14 @@ func (c *JobApplyTagged) ReadBody(r *registry.Reader) {
 	c.Tag = r.Tag()
 }
 
-// RegisterTable enters a table into the registry. Only where the own region owns shard 0.
+// RegisterTable adds a table to the registry. It is accepted only in the region that owns shard 0.
 type RegisterTable struct {
 	Epoch uint64 // of the owner
 	File  []byte
 	Def   table.Def // what the file says
 }
 
-// UnregisterTable takes a table out of the registry, with all its values.
+// UnregisterTable removes a table from the registry, with all its values.
 type UnregisterTable struct {
 	Epoch uint64
 	Name  string
@@ -59,7 +59,7 @@ func (c *UnregisterTable) ReadBody(r *registry.Reader) {
 	c.Epoch, c.Name = r.Uvarint(), r.Text(registry.MaxName)
 }
 
-// holdsRegistry ends the command where this shard is not the registry's.
+// holdsRegistry ends the command unless this shard holds the registry.
 func (a *applier) holdsRegistry() bool {
 	if a.cfg.Shard != 0 {
 		a.end(Malformed, "the registry is on shard 0")
@@ -67,7 +67,7 @@ func (a *applier) holdsRegistry() bool {
 	return a.cfg.Shard == 0
 }
 
-// ownsRegistry ends the command where this is not the shard and region that write the registry.
+// ownsRegistry ends the command unless this shard and region write the registry.
 func (a *applier) ownsRegistry() bool {
 	if a.holdsRegistry() && !a.st.Owns() {
 		a.end(Elsewhere, "another region owns the registry")
@@ -80,7 +80,7 @@ func (a *applier) enter(r *registry.Registry, e registry.Entry) {
 	a.Set(entryKey(e.Position), e.AppendTo(nil))
 }
 
-// entered enters an entry, which ends the command.
+// entered appends a registry entry and ends the command.
 func (a *applier) entered(r *registry.Registry, e registry.Entry) {
 	a.enter(r, e)
 	a.res.Generation = e.Generation

@@ -7,15 +7,16 @@ import (
 	"github.com/watershed-db/watershed/region/tables"
 )
 
-// Outcome says what a command met when it was applied.
+// Outcome says what happened when a command was applied.
 type Outcome uint8
 
-// The outcomes. An Advance meets exactly one of Applied, Duplicate, Refused, Mismatch and Unknown, decided when it is applied.
+// The outcomes. An Advance has exactly one of Applied, Duplicate, Refused, Mismatch and Unknown, decided when it is
+// applied.
 const (
 	Applied   Outcome = iota + 1 // it changed the state
 	Duplicate                    // all of it was there already; nothing changed
-	Refused                      // it does not fit; Result.Points are where the shard stands
-	Mismatch                     // Result.Sources stand on another history at the same offset
+	Refused                      // it does not fit; Result.Points are the shard's points
+	Mismatch                     // Result.Sources have a different history at the same offset
 	Unknown                      // no such generation here; the registry has not told this shard of it
 	Malformed                    // it contradicts itself or the configuration: its proposer's bug
 	Elsewhere                    // another region owns the shard
@@ -29,16 +30,16 @@ func (o Outcome) String() string {
 	return [...]string{"applied", "duplicate", "refused", "mismatch", "unknown", "malformed", "elsewhere"}[o-Applied]
 }
 
-// Result is what applying a command came to. It is the same on every replica.
+// Result is the result of applying a command. It is the same on every replica.
 type Result struct {
 	Index      uint64 // of the command in the shard's log
 	Outcome    Outcome
 	Reason     string             // for people, where the outcome does not say all
-	Points     []crdt.SourcePoint // Refused: where the named sources stand; sources that lack here are left out
+	Points     []crdt.SourcePoint // Refused: the points of the named sources, omitting those that the shard lacks
 	Sources    []crdt.Source      // Mismatch: which sources
 	Copy       uint32             // StageBegin: the number of the copy
 	Generation crdt.GenerationID
-	Entries    [][]byte       // Own: what each entry that it added to the log is answered, in order
+	Entries    [][]byte       // Own: the answer to each entry that it added to the log, in order
 	Refusal    tables.Refusal // TableWrite refused: why
 	// Of an Advance that was applied: what became of its records, and how many counted ones came after retention had removed their
 	// windows. Both are for metrics on the node that proposed it, and aren't sent to others.

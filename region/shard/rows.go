@@ -10,14 +10,14 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// Rows calls each with the rows of a generation in a span, by window end, window start, key; the span's Horizon is the
-// shard's own, whatever it says. Rows are complete where the watermark has passed their window. each must not keep the
-// row; its error ends the walk and is returned as it is.
+// Rows calls each with the rows of a generation in a span, by window end, window start, key; the shard's own horizon
+// overrides the span's. Rows are complete where the watermark has passed their window. each must not keep the row; its
+// error ends the walk and is returned as it is.
 func (s *Snapshot) Rows(g *Generation, span job.Span, each func(*job.Row) error) error {
 	return s.rows(g, span, each, func(it *keyspace.Iter, _, _ int64) job.Stream { return it })
 }
 
-// RowsOf is Rows for one key alone. It passes over the slots of other keys.
+// RowsOf is Rows for a single key. It skips the slots of other keys.
 func (s *Snapshot) RowsOf(g *Generation, key []byte, span job.Span, each func(*job.Row) error) error {
 	return s.rows(g, span, each, func(it *keyspace.Iter, from, to int64) job.Stream {
 		return &keyStream{Iter: it, window: g.Job.Window, key: key, next: crdt.Slot{Time: from, Key: key}, to: to}
@@ -50,13 +50,13 @@ func (s *Snapshot) rows(g *Generation, span job.Span, each func(*job.Row) error,
 	return g.Job.Rows(span, job.MergeStreams(streams...), g.completing(each))
 }
 
-// SessionOver calls each with the row that a key's session which once ended at end is part of now, see job.Job.SessionOver.
+// SessionOver calls each with the row that now contains the key's session that once ended at end; see job.Job.SessionOver.
 func (s *Snapshot) SessionOver(g *Generation, key []byte, end int64, span job.Span, each func(*job.Row) error) error {
 	span.Horizon = g.Horizon
 	return g.Job.SessionOver(key, end, span, g.lookup(s.view), g.completing(each))
 }
 
-// completing says of each row whether it is complete, and passes it on.
+// completing marks each row as complete or not, and passes it on.
 func (g *Generation) completing(each func(*job.Row) error) func(*job.Row) error {
 	return func(r *job.Row) error {
 		r.Complete = r.End <= g.Watermark

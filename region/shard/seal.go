@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/region/seals"
 )
 
-// SealLog enters a seal into the registry. Only where the own region owns shard 0.
+// SealLog adds a seal to the registry. It is accepted only in the region that owns shard 0.
 type SealLog struct {
 	Epoch uint64 // of the owner
 	Seal  registry.Seal
@@ -28,7 +28,7 @@ func (a *applier) sealLog(c *SealLog) {
 	case now != nil && (now.First != registry.Undecided || seal.First == registry.Undecided):
 		a.end(Refused, "%v is sealed already", seal.Log)
 		return
-	case now != nil: // all else stands as it was agreed on
+	case now != nil: // everything else stays as agreed
 		first, topic := seal.First, seal.TopicID
 		seal = *now
 		seal.First, seal.TopicID = first, topic
@@ -45,7 +45,7 @@ func (a *applier) sealLog(c *SealLog) {
 // Seals returns what the shard was told of seals.
 func (s *State) Seals() *seals.State { return s.seals }
 
-// takeSeals makes next the state of seals, and reports whether the command changed it.
+// takeSeals installs next as the state of seals, and reports whether that changed it.
 func (a *applier) takeSeals(next *seals.State) bool {
 	if next == a.st.seals {
 		a.end(Duplicate, "")

@@ -56,9 +56,9 @@ func (s *Snapshot) DirtyRows(g *Generation, limit int) ([]outbox.DirtyRow, error
 	return g.Outbox.DirtyRows(s.view, g.ID, limit)
 }
 
-// Before returns the greatest mark at or below an offset that the shard has stood at in a source; not ok where none is kept
-// so far back, or the shard has not come as far as the offset. Before an origin is replaced, this confirms that the lower points lie on the
-// same history.
+// Before returns the greatest mark at or below an offset that the shard has passed in a source. ok is false if no mark is
+// kept that far back, or the shard has not reached the offset. Before an origin is replaced, this confirms that the lower
+// points are on the same history.
 func (s *Snapshot) Before(g *Generation, source crdt.Source, offset int64) (m crdt.Mark, ok bool, err error) {
 	st, ok := g.SourceState(source)
 	if !ok || offset > st.Point.Offset {
@@ -93,7 +93,7 @@ type PeerEntry struct {
 	Index uint64
 	Kind  PeerEntryKind
 	Actor table.Actor // PeerTable: whose entry the command is
-	Mark  table.Mark  // and where that one's history stands after it
+	Mark  table.Mark  // and the actor's mark after it
 }
 
 // append appends all but the index.

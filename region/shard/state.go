@@ -16,8 +16,8 @@ import (
 	"github.com/watershed-db/watershed/region/verdict"
 )
 
-// State is what a shard holds beside its slots. A State that was handed out never changes: applying a command makes the
-// next one, which shares with it what the command left alone.
+// State is what a shard holds beside its slots. A published State never changes: applying a command makes the next one,
+// which shares the unchanged parts.
 type State struct {
 	Index       uint64          // of the last command applied
 	Chain       crdt.Hash       // over all commands applied, their outcomes and logical writes
@@ -26,7 +26,7 @@ type State struct {
 
 	own         ownedlog.State
 	restored    bool // the record is of another incarnation than the configuration: it owns nothing
-	removed     bool // the shard was told that its own region is
+	removed     bool // the shard was told that its own region was removed
 	generations map[crdt.GenerationID]*Generation
 	registry    *registry.Registry
 	regions     *members.State
@@ -50,7 +50,8 @@ type Generation struct {
 	// the clock part and never go back. Partial is never below Watermark.
 	Watermark, Partial int64
 	Excluded           []crdt.RegionID // unreachable regions that Partial leaves out; sorted
-	// Expired counts records of this region's Advances that the horizon had already passed: a metric, in no digest.
+	// Expired counts records of this region's Advances that the horizon had already passed: it is a metric, and not part of
+	// any digest.
 	Expired uint64
 	// Outbox is that of the Kafka outlet, or that of the outlet that For was called with.
 	Outbox  outbox.State
@@ -71,7 +72,7 @@ type originState struct {
 // staged is a copy that is being filled.
 type staged struct{ copy, chunks uint32 }
 
-// SourceState is where the shard stands in one source.
+// SourceState is the shard's progress in one source.
 type SourceState struct {
 	Source crdt.Source
 	Point  crdt.Point
@@ -80,7 +81,7 @@ type SourceState struct {
 	Kept   uint64      // how many marks of it were ever kept; the last KeptMarks of them are in the store
 }
 
-// Unread reports whether the shard has nothing of the source: it stands where that began.
+// Unread reports whether the source is still at its first point.
 func (s *SourceState) Unread() bool { return s.First != nil && s.Point == *s.First }
 
 func newState() *State {
@@ -108,7 +109,7 @@ func (s *State) Told() *tables.Told { return s.tables.Told }
 // Tables returns what the shard holds of tables. It is never nil.
 func (s *State) Tables() *tables.State { return s.tables }
 
-// Origins lists the regions whose sources have anything here, sorted.
+// Origins lists the regions that have any state here, sorted.
 func (g *Generation) Origins() []crdt.RegionID { return slices.Sorted(maps.Keys(g.origins)) }
 
 // Declared reports whether the sources of a region are known.
@@ -125,8 +126,8 @@ func (g *Generation) Copy(region crdt.RegionID) uint32 {
 	return 0
 }
 
-// Staged returns the number of the copy of an origin that is being filled, if one is: the region's own workers stand down
-// for that origin meanwhile.
+// Staged returns the number of the copy of an origin that is being filled, if one is: the region's own workers pause that
+// origin meanwhile.
 func (g *Generation) Staged(region crdt.RegionID) (copy, chunks uint32, ok bool) {
 	if origin := g.origins[region]; origin != nil && origin.staged != nil {
 		return origin.staged.copy, origin.staged.chunks, true
@@ -134,7 +135,7 @@ func (g *Generation) Staged(region crdt.RegionID) (copy, chunks uint32, ok bool)
 	return 0, 0, false
 }
 
-// SourceStates lists where the shard stands in every source of an origin, in source order. The caller must not change it.
+// SourceStates lists the shard's progress in every source of an origin, in source order. The caller must not change it.
 func (g *Generation) SourceStates(region crdt.RegionID) []SourceState {
 	if origin := g.origins[region]; origin != nil {
 		return origin.sources
@@ -142,7 +143,7 @@ func (g *Generation) SourceStates(region crdt.RegionID) []SourceState {
 	return nil
 }
 
-// OriginPoints returns where the shard stands in the sources of a region.
+// OriginPoints returns the shard's points of a region's sources.
 func (g *Generation) OriginPoints(region crdt.RegionID) crdt.Frontier {
 	at := crdt.Frontier{}
 	for _, st := range g.SourceStates(region) {
@@ -151,7 +152,7 @@ func (g *Generation) OriginPoints(region crdt.RegionID) crdt.Frontier {
 	return at
 }
 
-// SourceState returns where the shard stands in one source.
+// SourceState returns the shard's progress in one source.
 func (g *Generation) SourceState(s crdt.Source) (SourceState, bool) {
 	if origin := g.origins[s.Region]; origin != nil {
 		if i, ok := origin.find(s); ok {
@@ -161,13 +162,13 @@ func (g *Generation) SourceState(s crdt.Source) (SourceState, bool) {
 	return SourceState{}, false
 }
 
-// Point returns where the shard stands in a source.
+// Point returns the shard's point of a source.
 func (g *Generation) Point(src crdt.Source) (crdt.Point, bool) {
 	st, ok := g.SourceState(src)
 	return st.Point, ok
 }
 
-// Points returns the generation's points over all origins, as a map of the caller's own.
+// Points returns the generation's points over all origins, in a new map.
 func (g *Generation) Points() crdt.Frontier {
 	f := crdt.Frontier{}
 	for _, origin := range g.origins {

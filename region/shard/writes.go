@@ -9,8 +9,8 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 )
 
-// Writes is what one command does to the store: first the drops and clears, then the additions and sets. The store
-// takes it whole, in one batch with the command's index, or not at all.
+// Writes is what one command does to the store: first the drops and clears, then the additions and sets. The store applies
+// it atomically, in one batch with the command's index.
 type Writes struct {
 	Drops  []Drop
 	Clears []Clear
@@ -47,14 +47,14 @@ func (w *Writes) Set(key, value []byte) { w.Sets = append(w.Sets, Set{key, value
 // Clear removes small values whose keys are in [from, to).
 func (w *Writes) Clear(from, to []byte) { w.Clears = append(w.Clears, Clear{from, to}) }
 
-// Wipe is Clear also of what was set, which would else stand after the clears.
+// Wipe is like Clear, but also removes this command's earlier sets, which would otherwise be applied after the clears.
 func (w *Writes) Wipe(from, to []byte) {
 	w.Clear(from, to)
 	w.Sets = slices.DeleteFunc(w.Sets, func(s Set) bool { return bytes.Compare(s.Key, from) >= 0 && bytes.Compare(s.Key, to) < 0 })
 }
 
-// appendTo appends a form of the writes that the hash chain covers, beside the command itself: of added cells, which are
-// the command's own bytes, only where they go and how many the horizon left.
+// appendTo appends the form of the writes that the hash chain covers. Added cells are the command's own bytes, so it
+// includes only where they go and how many survive the horizon.
 func (w *Writes) appendTo(b []byte) []byte {
 	for _, d := range w.Drops {
 		b = wire.AppendBytes(wire.AppendBool(append(append(b, 'd'), d.Generation[:]...), d.All), d.Origin)
