@@ -19,7 +19,8 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// Shown returns up to which window end any region has told that it may have sent rows of a generation; crdt.MinTime for none.
+// Shown returns the highest window end up to which any region has reported that it may have sent a generation's rows, or
+// crdt.MinTime.
 func (s *Shard) Shown(g *shard.Generation) int64 {
 	most := crdt.MinTime
 	for _, p := range s.pullers {
@@ -32,8 +33,9 @@ func (s *Shard) Shown(g *shard.Generation) int64 {
 	return most
 }
 
-// Account asks a region, node by node, for what it has sent before the owner of an epoch took over, see shard.Snapshot.Account. It
-// fails with shard.ErrNoAccount where the region will never tell, and with shard.ErrAccountLater for everything that passes.
+// Account asks a region, node by node, for what it has sent before the owner of an epoch took over, see
+// shard.Snapshot.Account. It fails with shard.ErrNoAccount where the region will never know, and with shard.ErrAccountLater
+// for any transient failure.
 func (s *Shard) Account(ctx context.Context, from crdt.RegionID, id crdt.GenerationID, outlet string, epoch uint64,
 	at crdt.Frontier) (*shard.Account, error) {
 	err := fmt.Errorf("%w: no node of region %s is known", shard.ErrAccountLater, from)
@@ -93,7 +95,7 @@ func (s *Shard) account(ctx context.Context, from crdt.RegionID, address string,
 	}
 }
 
-// Account tells another region what this one has sent as the owner of a shard. Any replica does.
+// Account tells another region what this one has sent as the owner of a shard. Any replica can answer.
 func (s *Server) Account(in *peerv1.AccountRequest, stream grpc.ServerStreamingServer[peerv1.AccountResponse]) error {
 	if err := s.enter(); err != nil {
 		return err

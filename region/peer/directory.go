@@ -16,9 +16,9 @@ const (
 	maxAddress = 264
 )
 
-// Directory knows where the nodes of other regions are dialed: at the configured addresses, which stay, and at those that
-// the regions tell. Of the latter only such are used as have answered as a node of their region, so that addresses which
-// don't lead there from here cost nothing. It is safe for any goroutine.
+// Directory holds the addresses of other regions' nodes: the configured ones, which always stay, and those that the regions
+// announce. An announced address is used only after it has answered as a node of its region, so addresses that don't work
+// from here cost nothing. It is safe for concurrent use.
 type Directory struct {
 	mu      sync.Mutex
 	regions map[crdt.RegionID]*entries
@@ -33,7 +33,7 @@ type entries struct {
 	first    string // has answered last
 }
 
-// NewDirectory returns one of the regions but Self, with what is configured.
+// NewDirectory returns a Directory with the configured addresses of all regions but Self.
 func NewDirectory(id Identity) *Directory {
 	d := &Directory{regions: map[crdt.RegionID]*entries{}}
 	for _, m := range id.Members {
@@ -76,10 +76,10 @@ func (d *Directory) Addresses(region crdt.RegionID) []string {
 	return out
 }
 
-// Learned returns the addresses that a region told and that have answered.
+// Learned returns the addresses that a region announced and that have answered.
 func (d *Directory) Learned(region crdt.RegionID) []string { return d.toldAnd(region, true) }
 
-// Unproven returns the addresses that a region told and that have not answered yet.
+// Unproven returns the addresses that a region announced and that have not answered yet.
 func (d *Directory) Unproven(region crdt.RegionID) []string { return d.toldAnd(region, false) }
 
 func (d *Directory) toldAnd(region crdt.RegionID, proven bool) (out []string) {
@@ -97,8 +97,8 @@ func (d *Directory) toldAnd(region crdt.RegionID, proven bool) (out []string) {
 	return out
 }
 
-// Tell takes the addresses that a node of a region told, at most MaxLearned of them, and returns those that are to be
-// dialed no more. A list that is older than the one known, or has nothing in it, changes nothing.
+// Tell records up to MaxLearned addresses that a region's node announced, and returns those that should no longer be
+// dialed. An empty or outdated list changes nothing.
 func (d *Directory) Tell(region crdt.RegionID, revision uint64, list []string) (gone []string) {
 	e := d.regions[region]
 	if e == nil {
@@ -131,7 +131,7 @@ func (d *Directory) Tell(region crdt.RegionID, revision uint64, list []string) (
 	return gone
 }
 
-// Proven notes that an address which a region told has answered before.
+// Proven records that an announced address has answered before.
 func (d *Directory) Proven(region crdt.RegionID, address string) {
 	e := d.regions[region]
 	if e == nil {

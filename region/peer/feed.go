@@ -82,7 +82,7 @@ func (f *feed) run(ctx context.Context) error {
 	}
 }
 
-// listen takes in what the puller has said.
+// listen processes the puller's messages.
 func (f *feed) listen() error {
 	list, err := f.in.take()
 	if now := time.Now(); len(list) > 0 {
@@ -102,7 +102,7 @@ func (f *feed) listen() error {
 	return err
 }
 
-// step sends what there is to be sent, in one message. More is true where there is more of it.
+// step sends what is pending, in one message. more reports whether anything is left.
 func (f *feed) step(now time.Time) (more bool, err error) {
 	m := &peerv1.PullResponse{}
 	f.out.release(now)
@@ -158,8 +158,8 @@ func (f *feed) step(now time.Time) (more bool, err error) {
 // registryMark names an entry of the registry.
 type registryMark struct{ epoch, position uint64 }
 
-// entriesOfRegistry returns the next registry entries to send, on shard 0. Where the puller's last one is not in this region's
-// registry the two have parted, or this one is behind: if it stands, all of it is sent.
+// entriesOfRegistry returns the next registry entries to send, on shard 0. If the puller's last entry is not in this
+// region's registry, the two have diverged or this one is behind. If this one wins, all of it is sent.
 func (f *feed) entriesOfRegistry() (list [][]byte) {
 	r := f.shard.o.Replica.State().Registry()
 	if !r.Holds(f.registry.epoch, f.registry.position) {

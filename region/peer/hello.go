@@ -19,7 +19,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// Hello returns what this node says of itself when it asks a peer about a shard.
+// Hello returns how this node introduces itself when it asks a peer about a shard.
 func (id *Identity) Hello(at keyspace.ShardID) *peerv1.Hello {
 	self, _ := id.member(id.Self)
 	return &peerv1.Hello{Deployment: id.Deployment, Region: string(id.Self), Member: uint32(self.Number),
@@ -35,7 +35,7 @@ func (id *Identity) Removed(region crdt.RegionID) bool {
 	return stage == registry.Removed
 }
 
-// removed is why a region is refused that was removed from the deployment.
+// removed is the reason for refusing a region that was removed from the deployment.
 const removed = "removed"
 
 // tell adds to a refusal the registry's entry by which the caller's region was removed: that region may have been away, and believe that
@@ -63,7 +63,7 @@ func (id *Identity) told(refusal error) *members.Tell {
 	return nil
 }
 
-// check says why a caller is refused: a short reason to count by, and a text; both empty where it is welcome.
+// check says why a caller is refused: a short reason to count by, and a text; both are empty if it is accepted.
 func (id *Identity) check(h *peerv1.Hello) (reason, text string) {
 	switch m, known := id.member(crdt.RegionID(h.GetRegion())); {
 	case h == nil:
@@ -88,10 +88,10 @@ func (id *Identity) check(h *peerv1.Hello) (reason, text string) {
 	return "", ""
 }
 
-// logEvery is how far apart refusals of one kind are logged.
+// logEvery is the minimum interval between log lines for one kind of refusal.
 const logEvery = time.Minute
 
-// refusals counts who was refused, and logs it seldom. It is safe for any goroutine.
+// refusals counts refused callers, and logs them at a limited rate. It is safe for any goroutine.
 type refusals struct {
 	logger hclog.Logger
 

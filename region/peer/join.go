@@ -23,7 +23,7 @@ type joining struct {
 	to   crdt.Frontier
 }
 
-// check reads the head, and fails where the state is not to be taken.
+// check reads the head, and fails if the state must not be installed.
 func (j *joining) check(have crdt.Frontier) (err error) {
 	if j.head == nil {
 		return fmt.Errorf("%w: a state without a head", ErrProtocol)

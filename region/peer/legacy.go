@@ -13,21 +13,21 @@ import (
 	"github.com/watershed-db/watershed/region/tables"
 )
 
-// legacy is what a region that was removed has left of tables that every region writes at once: what it took while nobody could be told.
-// It is a member no more, so no floor waits for it, and its history can't be followed as others' are. But each operation has an id that its
-// client gave it, and holds all that it does: the shard takes it as if the client tried it again here. What others hold already is counted
-// once, and an operation whose session has ended is refused, as nobody can tell any more whether it was taken.
+// legacy tracks the table operations that a removed region took while it was cut off. The region is no longer a member, so
+// no floor waits for it and its history can't be followed like the others'. But each operation has its client's id and is
+// self-contained, so the shard takes it as if the client had retried it here. Operations that others already hold count
+// once. One whose session has ended is refused, since nobody can tell any more whether it was taken.
 //
-// A note of the shard says how far the log was dealt with. The next leader goes on from there: by then sessions of what was taken may have
-// ended, and it could not tell that from what came too late.
+// A note of the shard records the progress in the log. The next leader resumes there, because by then the sessions of
+// imported operations may have ended, and it could not tell them from operations that came too late.
 type legacy struct {
 	cursor      uint64 // of the removed region's log: everything up to here was dealt with
 	unnoted     bool   // operations were dealt with since the note was written
-	taken, late uint64 // operations that count by this, and those that came too late
+	taken, late uint64 // operations imported, and those that came too late
 	gone        bool   // the log no longer holds all entries behind the cursor
 }
 
-// legacyLimits bound what is taken so, as what clients write is.
+// legacyLimits bound the imported operations, like clients' writes.
 var legacyLimits = table.Limits{MaxAhead: MaxAhead.Milliseconds(), Open: 1 << 16, Gaps: 1 << 10}
 
 // inherit asks a removed region that answers for what only it has.
@@ -80,7 +80,7 @@ func (p *puller) inheritFrom(ctx context.Context, conn *link) error {
 	if err := stream.Send(ask); err != nil {
 		return err
 	}
-	// What it has of other regions it holds back for a while.
+	// The peer delays what it has from other regions for a while.
 	for came := time.Now(); time.Since(came) < 2*(p.timing.Forward+p.timing.Heartbeat); {
 		silence := time.AfterFunc(p.timing.Silence, cancel)
 		m, err := stream.Recv()
@@ -104,8 +104,8 @@ func (p *puller) inheritFrom(ctx context.Context, conn *link) error {
 	return nil
 }
 
-// inheritEntries has the shard take the operations among entries, and returns what the entries have cost. It fails where one can't be taken
-// yet: then all of them are asked for again.
+// inheritEntries proposes the operations among entries, and returns the entries' cost in credit. It fails if one can't be
+// taken yet; all of them are then requested again.
 func (p *puller) inheritEntries(ctx context.Context, list []*peerv1.Entry) (cost uint64, err error) {
 	var underWay []func(context.Context) (shard.Result, error)
 	settle := func() error {
@@ -151,7 +151,7 @@ func (p *puller) inheritEntries(ctx context.Context, list []*peerv1.Entry) (cost
 	return cost, settle()
 }
 
-// inherited deals with what an operation came to.
+// inherited handles an operation's result.
 func (p *puller) inherited(res shard.Result) error {
 	switch {
 	case res.Outcome == shard.Applied:

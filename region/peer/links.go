@@ -37,7 +37,7 @@ func (l *link) hear() { l.heard.Store(time.Now().UnixMilli()) }
 
 // NewLinks returns an empty set. The options come on top of those of all connections between nodes.
 func NewLinks(options ...grpc.DialOption) *Links {
-	// A cut that ends is to be noticed within about a second, so connecting never waits longer than half of one.
+	// Notice the end of a partition within about a second: never wait more than half a second to reconnect.
 	quick := grpc.WithConnectParams(grpc.ConnectParams{
 		Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 500 * time.Millisecond},
 		MinConnectTimeout: time.Second,
@@ -75,8 +75,8 @@ func (l *Links) to(region crdt.RegionID, address string) (*link, error) {
 	return at, nil
 }
 
-// drop closes a connection on which nobody has heard anything for a while, so that the next use makes a new one: one whose
-// packets were lost would take long to find out that they no longer are.
+// drop closes a connection that has been silent for a while, so that the next use opens a new one. A connection whose
+// packets were lost is slow to notice that they arrive again.
 func (l *Links) drop(conn *link, silence time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -12,21 +12,22 @@ import (
 	"github.com/watershed-db/watershed/region/group"
 )
 
-// What a region writes to tables that every region writes at once is numbered, and the others know by the numbers what they have. A region that
-// was started from an old copy of its disks does not know which numbers it has given. From format 2 on each leader of a shard numbers as an actor of its
-// own (table.ActorOf), so that this does no harm. Before, the region has one actor for all time, and gives no number before the others have told which
-// ones they know.
+// Each region numbers its writes to the tables that all regions write, and the others know from the numbers what they have.
+// A region started from an old copy of its disks doesn't know which numbers it has used. From format 2 on that does no
+// harm, because each leader of a shard numbers its writes as a new actor (table.ActorOf). In format 1 the region has a
+// single actor, and uses no number until the others have reported which ones they know.
 
-// steadyFor is for how long a shard must have been led without a break for its region not to have been started from old disks as a whole.
+// steadyFor is how long a shard must have had leaders without a break to prove that its whole region was not started from
+// old disks.
 const steadyFor = 30 * time.Second
 
 // drawnFormat is the first format that has drawn actors.
 const drawnFormat = 2
 
-// reign is one time of leading the shard.
+// reign is one uninterrupted period of leading the shard.
 type reign struct {
 	began  time.Time
-	steady bool // the leaders before it have seen to what the region may have forgotten
+	steady bool // earlier leaders have already recovered what the region may have forgotten
 
 	mu    sync.Mutex
 	actor table.Actor // drawn for this reign; 0 for not yet
@@ -57,8 +58,8 @@ func (s *Shard) Actor() table.Actor {
 	return now.actor
 }
 
-// Numbers returns the actor under which the region's clients write to tables. It fails while there is none, or while it might give a
-// number twice. A region that was silent for longer than silence counts as unreachable.
+// Numbers returns the actor under which the region's clients write to tables. It fails while there is none, or while it
+// might reuse a number. A region that was silent for longer than silence counts as unreachable.
 func (s *Shard) Numbers(silence time.Duration) (table.Actor, error) {
 	a := s.Actor()
 	if a > 0 && !a.Drawn() {
@@ -77,9 +78,9 @@ func (s *Shard) MayBegin(silence time.Duration) bool {
 	return now != nil && (time.Since(now.began) >= silence || s.Forgot(silence) == nil)
 }
 
-// Forgot fails while another region holds, or may hold, writes to tables of this region that this shard lacks: then this region was started
-// from an old copy of its disks, and the others give it back what it forgot. Every region that answers must have told what it holds; one
-// that was silent for longer than silence counts as unreachable.
+// Forgot fails while another region holds, or may hold, writes to tables of this region that this shard lacks: then this
+// region was started from an old copy of its disks, and the others give it back what it forgot. Every region that answers
+// must have reported what it holds; one that was silent for longer than silence counts as unreachable.
 func (s *Shard) Forgot(silence time.Duration) error {
 	now := s.reign.Load()
 	if now == nil {

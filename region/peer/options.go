@@ -15,7 +15,7 @@ import (
 // Version is that of the protocol between regions. Others are refused.
 const Version = 1
 
-// Identity says what deployment a node belongs to, and which others there are. It is never changed.
+// Identity says what deployment a node belongs to, and which regions it has. It is never changed.
 type Identity struct {
 	Deployment string
 	Self       crdt.RegionID
@@ -29,7 +29,7 @@ type Identity struct {
 type Member struct {
 	Region crdt.RegionID
 	Number uint16 // its member number; a region that is restored gets a new one
-	// Addresses of its nodes' gRPC ports, as this node dials them; not used of the own region.
+	// Addresses of its nodes' gRPC ports, as this node dials them. Unused for this region.
 	Addresses []string
 	// Witness says that the region holds no data: nothing is pulled from it, nor by it.
 	Witness bool
@@ -70,12 +70,13 @@ type Options struct {
 	// Stopped is called for a source whose history here differs from a peer's, so that shard 0 can record it. It may block for a
 	// while, and may be called again for the same source.
 	Stopped func(ctx context.Context, s *shard.SourceStopped)
-	// Prove reports whether a source's log, or the region's copy of it, leads a generation from one mark to a later one. Before one
-	// region's state replaces another's, it confirms points at which this region never stood. Default: nothing is proved so.
+	// Prove reports whether a source's log, or the region's copy of it, leads from one mark of a generation to a later one.
+	// Before one region's state replaces another's, it confirms points that this region never passed. By default it
+	// confirms nothing.
 	Prove  Prover
 	Timing Timing
-	// Vouched means that peers are told how the shard stands only while Vouch allows it: the shard's idle flags may be from before a
-	// time when its region was away.
+	// Vouched means that the shard reports to peers only while Vouch allows it, because its idle flags may date from before
+	// its region was away.
 	Vouched bool
 	// Steady returns for how long the shard has had leaders without a break. Default: it begins with this one.
 	Steady func() time.Duration
@@ -90,8 +91,8 @@ type Timing struct {
 	Heartbeat time.Duration // how often a peer is told something at least: 200 ms
 	Summaries time.Duration // how far apart what has changed of the summaries is told: 100 ms
 	Silence   time.Duration // how long a stream may be silent before it is given up: 1.5 s
-	// Forward is how long what came from another region is held before it is forwarded, to give it time to arrive on the
-	// direct way: 300 ms.
+	// Forward is how long what came from another region is held before it is forwarded, to give it time to arrive directly:
+	// 300 ms.
 	Forward time.Duration
 	// FirstPause and LastPause bound the time between tries to reach a peer: 50 ms, 500 ms.
 	FirstPause, LastPause time.Duration

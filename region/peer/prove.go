@@ -15,14 +15,14 @@ const (
 	proveAtOnce = 8
 )
 
-// way is what a log must lead along for a receiver's point to lie on this shard's history.
+// way is a stretch of log that must be verified to show that a receiver's point is on this shard's history.
 type way struct {
 	source   crdt.Source
 	known    bool // there is a mark that it begins at
 	from, to crdt.Mark
 }
 
-// unproved returns the sources of the ways that no log is found to lead along.
+// unproved returns the sources whose ways no log confirms.
 func (s *Shard) unproved(ctx context.Context, id crdt.GenerationID, ways []way) (open []crdt.Source) {
 	if len(ways) == 0 {
 		return nil
@@ -54,8 +54,8 @@ func (s *Shard) unproved(ctx context.Context, id crdt.GenerationID, ways []way) 
 	return open
 }
 
-// Ahead lists the sources of a generation of which another region has taken more than this shard. Of one that has not told
-// yet where it stands, though it may be there, that is all sources, unless `settled` says that it would have.
+// Ahead lists the sources of a generation in which another region is ahead of this shard. If a region that may be up has
+// not reported yet, all sources count, unless settled says that it would have reported.
 func (s *Shard) Ahead(id crdt.GenerationID, settled bool) (list []crdt.Source) {
 	g := s.o.Replica.State().Generation(id)
 	if g == nil {

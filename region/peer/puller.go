@@ -23,7 +23,7 @@ import (
 	"github.com/watershed-db/watershed/region/tables"
 )
 
-// puller takes from one region what one shard lacks.
+// puller fetches what one shard lacks from one region.
 type puller struct {
 	shard   *Shard
 	peer    Member
@@ -57,22 +57,23 @@ type puller struct {
 	}
 }
 
-// lateOrigin is an origin that nothing the peer has told can bring level.
+// lateOrigin is an origin that the peer's entries can't bring up to date.
 type lateOrigin struct {
 	since time.Time
 	at    crdt.Frontier // where it stood then
 	again time.Time     // not before
 }
 
-// goal is what a peer held of an origin at an index of its log. If anything of it is still missing here once the peer has sent its log up
-// to that index, no delta will bring it. A goal stays until it is reached, however far the peer moves on meanwhile.
+// goal is what a peer held of an origin at an index of its log. If anything of it is still missing here once the peer has
+// sent its log up to that index, no delta will bring it. A goal stays until it is reached, however far the peer advances
+// meanwhile.
 type goal struct {
 	index    uint64 // of the peer's log
 	points   crdt.Frontier
 	declared bool
 }
 
-// lacks reports whether a generation here is short of the goal for an origin.
+// lacks reports whether a generation here is behind the goal for an origin.
 func (x *goal) lacks(g *shard.Generation, origin crdt.RegionID) bool {
 	if x.declared && !g.Declared(origin) {
 		return true
@@ -160,7 +161,7 @@ func (p *puller) run(ctx context.Context) {
 		if !way.learn(addresses, worked, err) {
 			continue
 		}
-		// A node that does not lead is passed at once; after a round of them there is a pause.
+		// Skip a node that does not lead at once, and pause after each full round.
 		if failed++; failed%len(addresses) != 0 {
 			continue
 		}
@@ -217,10 +218,10 @@ func (p *puller) addresses() []string {
 	return p.peer.Addresses
 }
 
-// longestRest bounds how long a peer may put a puller off.
+// longestRest bounds how long a peer may ask a puller to wait.
 const longestRest = 2 * time.Second
 
-// note logs what ended a stream, loudly but seldom where the peer refuses this region.
+// note logs why a stream ended. A refusal by the peer is logged prominently, at a limited rate.
 func (p *puller) note(address string, err error) {
 	switch code := status.Code(err); {
 	case code == codes.PermissionDenied || errors.Is(err, ErrProtocol):
@@ -233,7 +234,7 @@ func (p *puller) note(address string, err error) {
 	}
 }
 
-// answers says whether an error that ended a stream is a word of the peer's, and not one of the way to it.
+// answers reports whether the error that ended a stream came from the peer, not from the network.
 func answers(err error) bool {
 	switch status.Code(err) {
 	case codes.OK, codes.Unknown, codes.Canceled, codes.DeadlineExceeded:
@@ -244,7 +245,7 @@ func answers(err error) bool {
 	return true
 }
 
-// errAgain ends a session that is to be begun again at once, from another cursor.
+// errAgain ends a session that must restart at once, from another cursor.
 var errAgain = errors.New("to be pulled again")
 
 func (p *puller) try(ctx context.Context, address string, sentOn bool) (worked bool, err error) {
@@ -296,7 +297,7 @@ func (p *puller) isStopped(id crdt.GenerationID, src crdt.Source) bool {
 	return p.in.stopped[id][src]
 }
 
-// view says what is known of the peer; st is the own state to compare with.
+// view returns what is known of the peer, compared with the local state st.
 func (p *puller) view(st *shard.State) View {
 	p.mu.Lock()
 	v := View{Region: p.peer.Region, Heard: p.in.heard, Connected: p.in.connected, Level: p.in.level,
@@ -318,7 +319,7 @@ func (p *puller) view(st *shard.State) View {
 	return v
 }
 
-// recordsBehind counts the records that others' points are ahead of the own.
+// recordsBehind counts the records by which a peer's points are ahead of the local ones.
 func recordsBehind(st *shard.State, told map[crdt.GenerationID]*Summary) (n int64) {
 	for id, s := range told {
 		g := st.Generation(id)

@@ -9,8 +9,8 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// maxParted bounds what is kept of a registry that has parted from the one here, until enough of it is there to tell which of
-// the two stands. It fits into one command.
+// maxParted bounds how much of a diverged registry is buffered until it is clear which of the two wins. It fits into one
+// command.
 const maxParted = 12 << 20
 
 // takeRegistry proposes registry entries, on shard 0. Of those that both regions have it includes only the last, which shows that the two
@@ -48,7 +48,7 @@ func (s *session) takeRegistry(ctx context.Context, list [][]byte) error {
 	case fresh[0].Position > position || fresh[len(fresh)-1].Epoch > epoch:
 	case sizeOf(fresh) > maxParted:
 		return fmt.Errorf("registry: it has parted from the peer's, whose entries since have more than %d bytes", maxParted)
-	default: // parted, and what shows that the peer's stands is to come
+	default: // diverged; the entry that shows that the peer's registry wins is still to come
 		return nil
 	}
 	for _, e := range r.Parted(s.registry) {

@@ -13,8 +13,9 @@ type route struct {
 	silent string // the last address that nobody answered at
 }
 
-// learn decides from the end of one try where the next one goes. It prefers the leader's own address. If that can't be reached from here, it
-// asks the node that named the leader again, to send the calls on. passed is false for that try, which needs no pause before it.
+// learn picks the next try's address from the result of the last one. It prefers the leader's own address. If that is
+// unreachable, it asks the node that named the leader to forward the calls. passed is false for that try, which needs no
+// pause.
 func (r *route) learn(addresses []string, worked bool, err error) (passed bool) {
 	was, here := r.sentOn, addresses[r.next]
 	r.sentOn = false

@@ -9,17 +9,17 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 )
 
-// sendOnKey is the header of a call that a node sends on to the leader of the shard. It is for regions that can only be reached by one
-// address, that of a load balancer. Where the nodes' own addresses can be reached, calls go to the leader directly: a call that is sent on
-// crosses the region's network twice.
+// sendOnKey is the header of a call that a node forwards to the leader of the shard. It is for regions that can only be
+// reached by one address, that of a load balancer. Where the nodes' own addresses can be reached, calls go to the leader
+// directly: a call that is forwarded crosses the region's network twice.
 const sendOnKey = "watershed-send-on"
 
-// sendOn asks for calls with the context to be sent on.
+// sendOn returns a context whose calls ask to be forwarded.
 func sendOn(ctx context.Context, id keyspace.ShardID) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, sendOnKey, strconv.Itoa(int(id)))
 }
 
-// SendOn returns which shard's leader a call is to be sent on to; not ok for one that is answered where it comes in.
+// SendOn returns the shard to whose leader a call should be forwarded. ok is false if the receiving node should answer it.
 func SendOn(ctx context.Context) (id keyspace.ShardID, ok bool) {
 	incoming, _ := metadata.FromIncomingContext(ctx)
 	said := incoming.Get(sendOnKey)

@@ -41,9 +41,9 @@ type Server struct {
 	streams  sync.WaitGroup
 }
 
-// NewServer returns a Server for the shards of a node. shard returns one by its number; where the node has none of it, who
-// may lead it. address names the gRPC address of a node of the own region. queue bounds the bytes that wait for pullers, and
-// what they have said that waits to be looked at; nil for no bound.
+// NewServer returns a Server for a node's shards. shard returns a shard by number or, if the node has no replica of it, its
+// likely leader. address returns the gRPC address of a node of this region. queue bounds the bytes queued for and from
+// pullers; nil means no bound.
 func NewServer(id Identity, shard func(number uint32) (*Shard, group.Member), address func(node string) string,
 	queue *limit.Limit, logger hclog.Logger,
 ) *Server {
@@ -59,19 +59,19 @@ func (s *Server) Refused() map[string]uint64 { return s.refused.snapshot() }
 // Sent returns how many commands were sent to other regions, and their bytes.
 func (s *Server) Sent() (entries, bytes uint64) { return s.entries.Load(), s.bytes.Load() }
 
-// Close ends all streams and turns later calls away. It does not wait: one that sends to a peer which is gone ends only
-// with the gRPC server.
+// Close ends all streams and refuses later calls. It does not wait: a stream that sends to a dead peer ends only with the
+// gRPC server.
 func (s *Server) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stopping.Do(func() { close(s.quit) })
 }
 
-// Wait returns when no stream uses a replica any more. It comes after Close and the end of the gRPC server, and before
-// the replicas are closed.
+// Wait returns when no stream uses a replica any more. Call it after Close and after the gRPC server has stopped, but
+// before the replicas are closed.
 func (s *Server) Wait() { s.streams.Wait() }
 
-// enter counts a stream in; leave it when it ends.
+// enter registers a stream. Call leave when it ends.
 func (s *Server) enter() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -143,7 +143,7 @@ func (s *Server) Pull(stream grpc.BidiStreamingServer[peerv1.PullRequest, peerv1
 	return router.Status(err, s.address)
 }
 
-// intake gathers what a puller says.
+// intake queues a puller's messages.
 type intake struct {
 	wake  chan struct{} // has a value when there is anything new
 	queue *limit.Limit  // of bytes
@@ -160,7 +160,7 @@ func newIntake(queue *limit.Limit) *intake {
 	return &intake{wake: make(chan struct{}, 1), queue: queue}
 }
 
-// add takes a message in, or what ended the stream.
+// add queues a message, or the error that ended the stream.
 func (in *intake) add(m *peerv1.PullRequest, err error) error {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -180,7 +180,7 @@ func (in *intake) add(m *peerv1.PullRequest, err error) error {
 	return err
 }
 
-// close has nothing more taken in.
+// close makes the intake drop further messages.
 func (in *intake) close() {
 	in.mu.Lock()
 	defer in.mu.Unlock()

@@ -20,16 +20,16 @@ import (
 	"github.com/watershed-db/watershed/region/router"
 )
 
-// Window is the credit that a peer has: the bytes of entries that may be on their way or wait here, give or take a message.
+// Window is a peer's credit: the bytes of entries that may be in flight or queued here, give or take a message.
 const Window = 8 << 20
 
 // maxQueue bounds the messages with entries that wait here; a peer that keeps to its credit sends fewer.
 const maxQueue = 1 << 12
 
-// sayEvery is how often a puller says something at least.
+// sayEvery is the longest interval between a puller's messages.
 const sayEvery = time.Second
 
-// session is one Pull stream of a puller, from its begin to its end.
+// session is one Pull stream of a puller.
 type session struct {
 	*puller
 	conn   *link
@@ -60,7 +60,7 @@ type session struct {
 
 var errSilent = errors.New("nothing was heard from the peer for too long")
 
-// sight is what there is to be compared: the own state, what the peer told, and what of it was taken.
+// sight is the input of a comparison: the local state, what the peer reported, and how much of that was taken.
 type sight struct{ index, news, cursor uint64 }
 
 // item is a message that waits to be worked on, without its summaries.
@@ -70,7 +70,7 @@ type item struct {
 	applied  uint64
 }
 
-// run pulls until the stream breaks or ctx ends. Worked says that the peer has answered.
+// run pulls until the stream breaks or ctx ends. worked reports whether the peer has answered.
 func (s *session) run(ctx context.Context) (worked bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var receiving sync.WaitGroup
@@ -123,7 +123,7 @@ func (s *session) say(m *peerv1.PullRequest) error {
 	return nil
 }
 
-// keepSaying sends the peer a sign of life while the working goroutine is busy for long: a peer that hears nothing ends the stream. The
+// keepSaying sends keepalives while the working goroutine is busy, because a peer that hears nothing ends the stream. The
 // working goroutine must call stop before it sends anything itself.
 func (s *session) keepSaying(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
@@ -141,8 +141,8 @@ func (s *session) keepSaying(ctx context.Context) (stop func()) {
 	}
 }
 
-// receive takes the peer's messages in until the stream ends. It never waits for the work on them: credit bounds the
-// entries, and messages without are joined.
+// receive reads the peer's messages until the stream ends. It never waits for them to be processed: credit bounds the
+// entries, and messages without entries are merged.
 func (s *session) receive(watch *time.Timer) {
 	for {
 		m, err := s.stream.Recv()
@@ -208,8 +208,8 @@ func (s *session) charge(m *peerv1.PullResponse) error {
 	return nil
 }
 
-// enqueue appends an item, or joins it with the last, so that all that waits is proposed together and pays for one
-// commit. The queue is locked.
+// enqueue appends an item, or merges it into the last one, so that everything queued is proposed together in one commit.
+// The caller holds the queue's lock.
 func (s *session) enqueue(x item) {
 	if n := len(s.queue.items); n > 0 && len(x.registry) == 0 {
 		last := &s.queue.items[n-1]
@@ -219,7 +219,7 @@ func (s *session) enqueue(x item) {
 	s.queue.items = append(s.queue.items, x)
 }
 
-// dequeue returns what waits, and what ended the stream once nothing does.
+// dequeue returns the queued items or, once there are none, the error that ended the stream.
 func (s *session) dequeue() ([]item, error) {
 	s.queue.Lock()
 	defer s.queue.Unlock()
@@ -230,7 +230,7 @@ func (s *session) dequeue() ([]item, error) {
 	return nil, s.queue.err
 }
 
-// work takes what comes, and tells the peer where the shard stands.
+// work processes incoming messages, and reports the shard's points to the peer.
 func (s *session) work(ctx context.Context) (worked bool, err error) {
 	timer := time.NewTimer(clock.Next(s.timing.Summaries))
 	defer timer.Stop()
@@ -280,7 +280,7 @@ func (s *session) work(ctx context.Context) (worked bool, err error) {
 	}
 }
 
-// tick tells the peer where the shard stands, and looks at where the peer does.
+// tick reports the shard's points to the peer, and compares them with the peer's.
 func (s *session) tick(ctx context.Context, again *time.Timer) error {
 	defer func() { again.Reset(clock.Next(s.timing.Summaries)) }()
 	if err := s.say(&peerv1.PullRequest{}); err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/watershed-db/watershed/region/tables"
 )
 
-// Shard is what a shard of this node has to do with its peers in other regions. Its methods are safe for any goroutine.
+// Shard runs one shard's exchange with its peers in other regions. It is safe for concurrent use.
 type Shard struct {
 	o       Options
 	logger  hclog.Logger
@@ -78,7 +78,7 @@ func (s *Shard) Member() uint16 {
 }
 
 // Floors returns, for each generation, the highest horizon that the own region allows, as its peers are told. They may be
-// those of a moment ago.
+// slightly stale.
 func (s *Shard) Floors() (map[crdt.GenerationID]int64, error) {
 	list, _, err := s.teller.tell()
 	floors := make(map[crdt.GenerationID]int64, len(list))
@@ -91,25 +91,25 @@ func (s *Shard) Floors() (map[crdt.GenerationID]int64, error) {
 // View is what the shard knows of its peer in one region.
 type View struct {
 	Region crdt.RegionID
-	// Heard is when the peer was last heard; where that was not since Run began, it is when Run did.
+	// Heard is when the peer was last heard, or when Run began if it has not been heard since.
 	Heard time.Time
 	// Connected says that the peer has told its summaries on the stream that stands now.
 	Connected bool
-	// Level is when the peer last told of nothing that this shard did not hold; zero for never.
+	// Level is the last time this shard held everything the peer reported; zero for never.
 	Level time.Time
-	// Behind is how many records the peer has taken and this shard not, as far as it told; -1 where it never did.
+	// Behind is how many records the peer has reported that this shard lacks; -1 if it never reported.
 	Behind int64
 	// Stopped are sources that the two hold different histories of; nothing of theirs is taken from this peer.
 	Stopped []crdt.Source
 	// Counters since the node began: commands and bytes taken in, state join bytes, and what was not taken for a gap.
 	Entries, Bytes, Joined, Gaps uint64
-	// Refusals counts state joins that were not made, since the points here could not be confirmed to lie on the peer's
-	// history: people have to look.
+	// Refusals counts state joins that were refused because the local points could not be confirmed to be on the peer's
+	// history. An operator should investigate.
 	Refusals uint64
-	// Early counts operations on tables that wait, since their stamps lie too far ahead of this region's clock: that or the
-	// other region's is wrong.
+	// Early counts operations on tables that wait, since their stamps lie too far ahead of this region's clock: one of the
+	// two regions has a wrong clock.
 	Early uint64
-	// Tables is how many entries of tables' histories the peer has and this shard not, as far as it told.
+	// Tables is how many entries of table histories the peer has reported that this shard lacks.
 	Tables uint64
 	// TableSummary is what the peer last told of its tables.
 	TableSummary tables.Summary

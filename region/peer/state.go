@@ -20,7 +20,7 @@ import (
 // chunkBytes is about how much of an origin's cells one chunk holds.
 const chunkBytes = 256 << 10
 
-// State streams an origin as it stands in one snapshot: cells, points and horizon of one moment.
+// State streams an origin from one snapshot: cells, points and horizon of one moment.
 func (s *Server) State(req *peerv1.StateRequest, stream grpc.ServerStreamingServer[peerv1.StateChunk]) error {
 	if err := s.enter(); err != nil {
 		return err
@@ -64,7 +64,7 @@ func (s *Server) state(sh *Shard, id crdt.GenerationID, region crdt.RegionID, ha
 	return s.cells(snap, g, region, stream)
 }
 
-// stateHead says where an origin stands, and which of the receiver's points this shard has not stood at on the way there.
+// stateHead returns an origin's points, and the receiver's points that this shard never passed on the way to them.
 func stateHead(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID, have crdt.Frontier) (
 	head *peerv1.StateHead, open []way, err error,
 ) {
@@ -129,8 +129,8 @@ func (s *Server) cells(snap *shard.Snapshot, g *shard.Generation, region crdt.Re
 
 var errUnconfirmed = errors.New("the peer can't tell whether this shard's points lie on its history")
 
-// join takes an origin as a peer has it, through the shard's own log into a new copy, and switches to it. It returns
-// errUnconfirmed where that might replace one history by another. Have is where the shard stands, as far as that counts.
+// join fetches a peer's state of an origin, stages it through the shard's own log, and switches to it. It returns
+// errUnconfirmed if that might replace one history with another. have holds the shard's points that matter.
 func (p *puller) join(ctx context.Context, conn *link, key originKey, have crdt.Frontier) (err error) {
 	p.shard.joining.Lock()
 	defer p.shard.joining.Unlock()

@@ -14,7 +14,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// ErrProtocol marks what a peer said that it must not say.
+// ErrProtocol marks a peer's violation of the protocol.
 var ErrProtocol = errors.New("peer breaks the protocol")
 
 // Bounds of what a peer may tell.
@@ -38,7 +38,7 @@ type Summary struct {
 	Idle               []crdt.Source   // sources of its own region that are idle at the point in Frontier; in order
 }
 
-// summaryOf returns how a shard stands; the floor is for the caller to fill in.
+// summaryOf returns a shard's summary; the caller fills in the floor.
 func summaryOf(st *shard.State, g *shard.Generation, self crdt.RegionID) *Summary {
 	s := &Summary{Generation: g.ID, Frontier: g.Points(), Horizon: g.Horizon, Watermark: g.Watermark, Floor: crdt.MinTime,
 		Sent: crdt.MinTime, Shown: g.Shown()}
@@ -169,7 +169,7 @@ func newBook() *book {
 	return &book{told: map[crdt.GenerationID]*Summary{}, changed: map[originKey]uint64{}}
 }
 
-// takeMarks takes what a peer told of tables, nil for nothing new. It fails with ErrProtocol.
+// takeMarks records a peer's report on tables; nil means nothing new. It fails with ErrProtocol.
 func (b *book) takeMarks(encoded []byte, index uint64, head tableHead) error {
 	if len(encoded) == 0 {
 		return nil
@@ -209,7 +209,8 @@ func (b *book) take(list []*peerv1.Standing, index uint64) error {
 	return nil
 }
 
-// teller makes the own shard's summaries for all streams. Its field every bounds how often it looks anew. It is safe for any goroutine.
+// teller computes the local shard's summaries for all streams. Its field every bounds how often it recomputes them. It is
+// safe for any goroutine.
 type teller struct {
 	replica Replica
 	every   time.Duration
@@ -223,7 +224,7 @@ type teller struct {
 	floorsFor uint64
 }
 
-// floorEvery is how far apart floors are worked out: for sessions they take a look at stored cells.
+// floorEvery is the interval between computations of floors, which for sessions read stored cells.
 const floorEvery = 250 * time.Millisecond
 
 // tell returns the summaries in order of generation, and the index of the log that they were taken at. They share what did not change with
@@ -260,7 +261,7 @@ func (t *teller) tell() ([]*Summary, uint64, error) {
 	return t.list, t.index, nil
 }
 
-// forget has the next call of tell look anew.
+// forget makes the next call of tell recompute.
 func (t *teller) forget() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

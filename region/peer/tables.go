@@ -18,11 +18,11 @@ import (
 	"github.com/watershed-db/watershed/region/tables"
 )
 
-// MaxAhead is how far ahead of this region's clock the stamp of an operation from another region may lie. One beyond waits:
-// a clock is wrong, and whoever read that stamp would write in the future too.
+// MaxAhead is how far ahead of this region's clock the stamp of an operation from another region may be. An operation
+// beyond that waits: a clock is wrong, and whoever read that stamp would write in the future too.
 const MaxAhead = 5 * time.Minute
 
-// tableGoal is what a peer told that it holds of tables, and what stands in the way of taking it.
+// tableGoal is what a peer reported holding of tables, and what delays fetching it.
 type tableGoal struct {
 	index uint64      // of the peer's log
 	marks table.Marks // nil: nothing is missing
@@ -64,7 +64,7 @@ func (s *session) wantedEntry(a *ahead, c *tables.Forward, index uint64) bool {
 	return true
 }
 
-// wait notes an entry whose stamp lies too far ahead. All of its actor's that come behind it wait with it.
+// wait notes an entry whose stamp lies too far ahead. Its actor's later entries wait with it.
 func (s *session) wait(c *tables.Forward, index uint64, due time.Time) {
 	if s.tables.early == 0 {
 		s.early.Add(1)
@@ -85,8 +85,8 @@ func (s *session) rewindEarly() bool {
 	return true
 }
 
-// lookAtTables compares what the peer holds of tables with what the shard does, and takes as state what no entry will
-// bring any more. It reports whether nothing is missing.
+// lookAtTables compares what the peer holds of tables with what the shard holds, and fetches the state if entries can't
+// close the gap. It reports whether nothing is missing.
 func (s *session) lookAtTables(ctx context.Context, st *shard.State, b *book) (level bool, err error) {
 	if b.marks.Drawn() && st.Format < drawnFormat {
 		return false, nil
@@ -98,7 +98,8 @@ func (s *session) lookAtTables(ctx context.Context, st *shard.State, b *book) (l
 		return true, nil
 	}
 	if g.marks == nil || t.Covers(g.marks) {
-		// The peer tells of new marks faster than of its log: the goal is what it told first, until that is reached.
+		// The peer reports new marks faster than it sends its log, so the goal stays its first report until that is
+		// reached.
 		g.index, g.marks, g.since = b.marksAt, b.marks, time.Time{}
 	}
 	if s.cursor < g.index && !trails || g.early > 0 {
@@ -126,8 +127,8 @@ func (s *session) lookAtTables(ctx context.Context, st *shard.State, b *book) (l
 	return false, nil
 }
 
-// tablePatience is how long to wait for another peer to bring what is missing: not where it is of this peer's own, nor of the own region,
-// which takes no writes until it has it.
+// tablePatience returns how long to wait for another peer to supply what is missing. It doesn't wait for this peer's own
+// writes, or for this region's, which takes no writes until it has them.
 func (s *session) tablePatience(t *tables.State, told table.Marks) time.Duration {
 	for a, mark := range told {
 		if m := a.Member(); (m == s.peer.Number || m == s.shard.Member()) && !t.Marks.Holds(a, mark, t.Floor) {
@@ -137,7 +138,7 @@ func (s *session) tablePatience(t *tables.State, told table.Marks) time.Duration
 	return s.timing.Patience
 }
 
-// entriesBehind counts the entries that told marks are ahead of the own.
+// entriesBehind counts the entries by which the reported marks are ahead of the local ones.
 func entriesBehind(t *tables.State, told table.Marks) (n uint64) {
 	for a, m := range told {
 		if !t.Marks.Holds(a, m, t.Floor) {
@@ -188,7 +189,7 @@ func (s *Server) tables(sh *Shard, stream grpc.ServerStreamingServer[peerv1.Tabl
 	return stream.Send(&peerv1.TablesChunk{End: true})
 }
 
-// joinTables takes all tables as a peer has them, through the shard's own log into a copy beside its own, and adopts that.
+// joinTables fetches all of a peer's tables, stages them through the shard's own log in a second copy, and adopts that.
 func (p *puller) joinTables(ctx context.Context, conn *link) (err error) {
 	p.shard.joining.Lock()
 	defer p.shard.joining.Unlock()

@@ -21,7 +21,7 @@ const (
 	maxUnderWayBytes = 4 << 20 // and their bytes, give or take one
 )
 
-// ahead is where the shard will stand once what is under way has been applied.
+// ahead is where the shard will be once the proposals in flight are applied.
 type ahead struct {
 	st    *shard.State
 	moved map[crdt.GenerationID]crdt.Frontier
@@ -53,8 +53,8 @@ type pending struct {
 	wait    func(context.Context) (shard.Result, error)
 }
 
-// takeEntries proposes as many of the entries as may be under way at once, in order, waits for what they come to, and
-// returns how many it has dealt with.
+// takeEntries proposes, in order, as many entries as may be in flight at once. It waits for their results and returns how
+// many it handled.
 func (s *session) takeEntries(ctx context.Context, list []*peerv1.Entry) (n int, err error) {
 	a := &ahead{s.replica.State(), map[crdt.GenerationID]crdt.Frontier{}, map[table.Actor]uint64{}}
 	var underWay []pending
@@ -153,7 +153,7 @@ func (s *session) touchesStopped(c *shard.Advance) bool {
 	return slices.ContainsFunc(c.Ranges, func(x crdt.Range) bool { return s.isStopped(c.Generation, x.Source) })
 }
 
-// outcome deals with what a proposal came to.
+// outcome handles a proposal's result.
 func (s *session) outcome(ctx context.Context, p pending, res shard.Result) error {
 	switch res.Outcome {
 	case shard.Refused: // another stream moved the point in between; what is missing shows in the summaries
@@ -171,7 +171,8 @@ func (s *session) outcome(ctx context.Context, p pending, res shard.Result) erro
 	return nil
 }
 
-// gap notes that an entry was not taken. Where a log is to be sealed that may be why: it is taken once more when the seal is told.
+// gap notes that an entry was not taken. A pending seal may be the reason, so the entry is tried again once the shard knows
+// the seal.
 func (s *session) gap(index uint64) {
 	s.gaps.Add(1)
 	if s.awaited == 0 && s.replica.State().Seals().Promises() {
@@ -179,8 +180,8 @@ func (s *session) gap(index uint64) {
 	}
 }
 
-// look compares where the peer stands with where the shard does, once all that the peer had to tell has been taken:
-// what it has beyond that, no delta will bring. It also takes over the peer's horizon.
+// look compares the peer's points with the shard's, once everything the peer sent has been taken. No Advance will close a
+// remaining gap. It also adopts the peer's horizon.
 func (s *session) look(ctx context.Context) error {
 	st := s.replica.State()
 	if s.rewind(st) || s.rewindEarly() || !s.shard.counts(s.peer.Region) {
@@ -233,8 +234,9 @@ func (s *session) look(ctx context.Context) error {
 	return nil
 }
 
-// overdue reports whether the shard lacks something that no delta will bring. A peer tells of new points faster than it sends its log, so the
-// cursor may never catch up with what it told last. So the goal is what it told first, until that is reached.
+// overdue reports whether the shard lacks something that no delta will bring. A peer reports new points faster than it
+// sends its log, so the cursor may never catch up with its latest report. So the goal stays its first report, until that is
+// reached.
 func (s *session) overdue(g *shard.Generation, told *Summary, key originKey, changed uint64) bool {
 	x := s.goals[key]
 	if x != nil && s.cursor < x.index {
@@ -247,8 +249,8 @@ func (s *session) overdue(g *shard.Generation, told *Summary, key originKey, cha
 	return changed <= s.cursor
 }
 
-// rewind takes the cursor back to where commands of generations begin that were passed over and are known now, and to what was refused
-// because its log was to be sealed. What was not taken for the format in force is asked for again with a later one.
+// rewind moves the cursor back to skipped commands that can now be applied: those of generations that have become known,
+// those refused for a pending seal, and those that needed a later format.
 func (s *session) rewind(st *shard.State) (rewound bool) {
 	rewound = s.low > 0 && st.Format > s.low
 	if s.awaited > 0 && !st.Seals().Promises() {
@@ -285,8 +287,8 @@ func originsOf(s *Summary) []crdt.RegionID {
 	return slices.Sorted(maps.Keys(set))
 }
 
-// compare reports whether the peer's state of an origin can be taken and brings anything: the peer is ahead in some source and behind in
-// none. The origin's own region is never behind: it has moved on since it told.
+// compare reports whether the peer's state of an origin can be taken and adds anything: the peer is ahead in some source
+// and behind in none. The origin's own region is never behind: it has only advanced since its report.
 func (s *session) compare(ctx context.Context, g *shard.Generation, told *Summary, region crdt.RegionID) (missing bool) {
 	missing = slices.Contains(told.Declared, region) && !g.Declared(region)
 	if seals := s.replica.State().Seals(); seals.Any() && seals.Outranks(told.of(region), g.OriginPoints(region)) {
@@ -318,7 +320,7 @@ func (s *session) compare(ctx context.Context, g *shard.Generation, told *Summar
 	return missing || n > len(own)
 }
 
-// level takes the origin's state from the peer, if it is time for that.
+// level fetches the origin's state from the peer, if it has waited long enough.
 func (s *session) level(ctx context.Context, g *shard.Generation, told *Summary, key originKey) error {
 	now, at := time.Now(), g.OriginPoints(key.origin)
 	late := s.behind[key]

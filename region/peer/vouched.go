@@ -13,18 +13,18 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// vouched is until when the idle flags of the own region's sources hold, in Unix nanoseconds. By that clock the time counts in which
-// the machine sleeps.
+// vouched holds the times until which this region's idle flags are valid, in Unix nanoseconds. That clock keeps counting
+// while the machine sleeps.
 type vouched struct {
 	tells atomic.Int64 // peers are told them
 	holds atomic.Int64 // time may go on past them
 }
 
-// untimelyPause is between two looks whether a command may move time on.
+// untimelyPause is the pause between checks of whether a command may advance time.
 const untimelyPause = 20 * time.Millisecond
 
-// Vouch says that the idle flags of the own region's sources were looked at, and hold for a while after. Peers are told them for half of it, which
-// ends before they count this region as unreachable. See Options.Vouched.
+// Vouch declares that the idle flags of this region's sources were checked, and stay valid for a while. Peers are told them
+// during the first half, which ends before they count this region as unreachable. See Options.Vouched.
 func (s *Shard) Vouch(now time.Time, after time.Duration) {
 	if !s.tellsIdle(time.Now()) {
 		s.teller.forget() // what it would tell again is from before
@@ -37,8 +37,8 @@ func (s *Shard) tellsIdle(now time.Time) bool {
 	return !s.o.Vouched || now.UnixNano() < s.vouched.tells.Load()
 }
 
-// Timely fails where a command would move time on past sources of the own region that the shard holds for idle, while nobody vouches for that: the
-// region's processes may have stood still, and those sources may have been written to meanwhile.
+// Timely fails if a command would advance time past idle sources of this region while nobody vouches for their flags. The
+// region's processes may have been paused, and those sources written to meanwhile.
 func (s *Shard) Timely(c shard.Command) error {
 	if !s.o.Vouched || time.Now().UnixNano() < s.vouched.holds.Load() || mutant.On("time-goes-on-unvouched") {
 		return nil
