@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Clock is what leases are measured by. It is safe for any goroutine.
+// Clock measures leases. It is safe for concurrent use.
 type Clock interface {
 	// Now returns the time since some instant. It never goes back, and counts on while the machine sleeps.
 	Now() time.Duration
@@ -14,13 +14,13 @@ type Clock interface {
 }
 
 const (
-	// distrustFor is for how long a clock is not trusted after it disagreed with the wall's.
+	// distrustFor is how long a clock is distrusted after it disagreed with the wall clock.
 	distrustFor = 10 * time.Second
 	// compareOver is the time over which two clocks are compared.
 	compareOver = time.Second
 )
 
-// NewClock returns the machine's clock. It is distrusted for a while when it and the wall's clock have moved apart by more
+// NewClock returns the machine's clock. It is distrusted for a while when it and the wall clock have drifted apart by more
 // than bound within a second or so: after a machine was stopped and moved, or when someone sets the time.
 func NewClock(bound time.Duration) Clock { return &systemClock{judge: judge{bound: bound}} }
 
@@ -38,7 +38,7 @@ func (c *systemClock) Now() time.Duration {
 	return now
 }
 
-// readBoth reads both clocks, and tells how far apart the readings may lie: the process may be held up between them.
+// readBoth reads both clocks, and returns how far apart the readings may be: the process may be held up between them.
 func readBoth() (now time.Duration, wall int64, spread time.Duration) {
 	before := sinceBoot()
 	wall = time.Now().UnixNano()

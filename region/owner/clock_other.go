@@ -6,5 +6,5 @@ import "time"
 
 var started = time.Now()
 
-// sinceBoot stands still while some systems sleep; the wall's clock, which does not, tells.
+// sinceBoot stops while some systems sleep. The comparison with the wall clock detects that.
 func sinceBoot() time.Duration { return time.Since(started) }

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// Bounds of what waits for a courier; what comes on top is dropped, which members bear.
+	// Bounds of a courier's queue. Anything beyond them is dropped, which members tolerate.
 	maxCourierBytes    = 16 << 20
 	maxCourierMessages = 1 << 13
 	maxCourierLeases   = 1 << 10 // messages, each of up to ownership.MaxLeases shards: as many as may tick apart under load
@@ -25,11 +25,11 @@ const (
 	requestBytes = 2 << 20
 	// linger is how long leases wait for those of other shards, to go in one message.
 	linger = time.Millisecond
-	// unheard is for how long a node may leave a message without a word before another one is tried.
+	// unheard is how long a node may leave a message unanswered before another node is tried.
 	unheard = 600 * time.Millisecond
-	// openWithin is the same for its first, for which a connection may have to be made.
+	// openWithin is the same for the first message, which may need a new connection.
 	openWithin = 1500 * time.Millisecond
-	// courierPause is between tries of a region of which no node answers.
+	// courierPause is the pause between tries when none of a region's nodes answers.
 	courierPause = 50 * time.Millisecond
 )
 
@@ -56,7 +56,7 @@ func newCourier(first *peerv1.OwnRequest, dropped *atomic.Uint64) *courier {
 	return &courier{first: first, dropped: dropped, wake: make(chan struct{}, 1)}
 }
 
-// put has a message wait to be sent.
+// put queues a message.
 func (l *courier) put(shard uint32, m ownership.Message, entries [][]byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -68,7 +68,7 @@ func (l *courier) put(shard uint32, m ownership.Message, entries [][]byte) {
 		for _, e := range entries {
 			size += len(e)
 		}
-		// What has no entries is let in past the bytes: votes and acknowledgements are what makes room again.
+		// Messages without entries are exempt from the byte limit: votes and acknowledgements are what frees space.
 		if len(l.mu.messages) >= maxCourierMessages || len(entries) > 0 && l.mu.bytes+size > maxCourierBytes {
 			l.dropped.Add(1)
 			return
@@ -96,7 +96,7 @@ func (l *courier) putLease(shard ownership.ShardID, m ownership.Message) {
 	l.mu.leases = append(l.mu.leases, fresh)
 }
 
-// take returns what one message of the stream carries of what waits, nil where nothing does.
+// take dequeues as much as one stream message carries, or returns nil if the queue is empty.
 func (l *courier) take() *peerv1.OwnRequest {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -125,7 +125,7 @@ func (l *courier) take() *peerv1.OwnRequest {
 	return out
 }
 
-// urgent says whether anything waits that leases should not hold up.
+// urgent reports whether anything is queued that should not wait for more leases.
 func (l *courier) urgent() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -157,7 +157,7 @@ func (l *courier) run(ctx context.Context) {
 	}
 }
 
-// errUnheard says that a node took messages without a word.
+// errUnheard means that a node left messages unanswered.
 var errUnheard = errors.New("the node does not answer")
 
 // stream sends to one node until it fails.

@@ -11,7 +11,7 @@ import (
 // messageBytes is about how much payload one message carries.
 const messageBytes = 1 << 20
 
-// sendEntries sends entries with their payload, in as many messages as that takes: each part is what an owner may send.
+// sendEntries sends entries with their payload, in as many messages as that takes: each part is a valid message of its own.
 func (l *leading) sendEntries(to crdt.RegionID, m ownership.Message) (err error) {
 	snap, err := l.o.Replica.Snapshot()
 	if err != nil {

@@ -94,17 +94,16 @@ func (x *Exchange) Close() {
 	x.running.Wait()
 }
 
-// Dropped returns how many messages were dropped because too many waited or they made no sense, Sent how many were sent,
-// and Taken how many came.
+// Dropped returns how many messages were dropped because the queue was full or they were invalid.
 func (x *Exchange) Dropped() uint64 { return x.dropped.Load() }
 
-// Sent is explained with Dropped.
+// Sent returns how many messages were sent.
 func (x *Exchange) Sent() uint64 { return x.sent.Load() }
 
-// Taken is explained with Dropped.
+// Taken returns how many messages were received.
 func (x *Exchange) Taken() uint64 { return x.taken.Load() }
 
-// Send has a message of this region brought to another region's leader of a shard.
+// Send queues a message for another region's leader of a shard.
 func (x *Exchange) Send(to crdt.RegionID, id keyspace.ShardID, m ownership.Message, entries [][]byte) {
 	if l := x.courier(route{to: string(to), from: x.o.Self}); l != nil {
 		x.sent.Add(1)
@@ -157,7 +156,7 @@ func (x *Exchange) Own(stream grpc.BidiStreamingServer[peerv1.OwnRequest, peerv1
 	}
 }
 
-// receive takes what a courier brings, until it ends.
+// receive reads a courier's stream until it ends.
 func (x *Exchange) receive(stream grpc.BidiStreamingServer[peerv1.OwnRequest, peerv1.OwnResponse], first *peerv1.OwnRequest) (err error) {
 	from := crdt.RegionID(first.GetHello().GetRegion())
 	for m := first; ; {
@@ -173,8 +172,8 @@ func (x *Exchange) receive(stream grpc.BidiStreamingServer[peerv1.OwnRequest, pe
 	}
 }
 
-// take gives what came to the shards that it is for. What makes no sense is dropped, and the stream goes on: all other shards
-// have their leases by it.
+// take delivers messages to their shards. It drops invalid ones and keeps the stream open, because all other shards get
+// their leases through it.
 func (x *Exchange) take(from crdt.RegionID, in *peerv1.OwnRequest, forwarded bool) {
 	for _, raw := range in.GetLeases() {
 		list, err := ownership.DecodeLeases(raw)

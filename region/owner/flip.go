@@ -12,26 +12,26 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// ErrFlipBack says that a planned flip could not be finished, and the region went on as the owner or ceased to be it in
-// another way.
+// ErrFlipBack means that a planned flip could not finish. The region is still the owner, or lost the shard in some other
+// way.
 var ErrFlipBack = errors.New("the shard could not be handed over, and its owner goes on")
 
 const (
 	// holdRowsWithin bounds how long a sink may delay a flip.
 	holdRowsWithin = time.Second
-	// registryPause is between questions of how far a region is with the registry.
+	// registryPause is the pause between checks of a region's progress in the registry.
 	registryPause = 10 * time.Millisecond
 )
 
-// Given is what a planned flip has given up: Mark is what this region ended with, and the new owner begins behind.
+// Given describes a completed handover. Mark is this region's last entry; the new owner begins after it.
 type Given struct {
 	ownership.Note
 	Since time.Time // when the region began to take no writes any more
 }
 
-// Flip hands the shard to another region, as planned: no write is lost, and those that come meanwhile wait. A flip that can't be
-// finished goes back by itself, with ErrFlipBack. An owner that has just begun, or changes members, is
-// waited for, and so is a word of the other region.
+// Flip hands the shard to another region. No write is lost, and writes that arrive meanwhile wait. A flip that can't finish
+// reverts by itself and returns ErrFlipBack. Flip waits if the owner has just begun, is changing members, or has not yet
+// heard from the other region.
 func (s *Shard) Flip(ctx context.Context, to crdt.RegionID) (given Given, err error) {
 	within, cancel := context.WithTimeout(ctx, s.o.Settings.Flip)
 	defer cancel()
@@ -81,13 +81,14 @@ func (s *Shard) mayFlip(to crdt.RegionID) error {
 	return nil
 }
 
-// Hold stops what this region does as the owner beside the owned log, until release is called: it sends no rows, and, where the shard keeps
-// the registry, enters nothing into it. When Hold returns, the region that is to own the shard has the whole registry. A flip begins with it.
+// Hold pauses this region's duties as owner, other than the owned log, until release is called. The region sends no rows
+// and, on the registry's shard, adds no entries. When Hold returns, the future owner has the whole registry. Every flip
+// begins with Hold.
 func (s *Shard) Hold(ctx context.Context, to crdt.RegionID) (release func(), err error) {
 	if s.id != 0 {
 		return s.holdRows(ctx), nil
 	}
-	if err := s.awaitRegistry(ctx, to); err != nil { // so that entries wait for the latest ones alone
+	if err := s.awaitRegistry(ctx, to); err != nil { // first catch up, so that new entries are blocked only briefly
 		return nil, err
 	}
 	rows := s.holdRows(ctx)
@@ -104,7 +105,7 @@ func (s *Shard) Hold(ctx context.Context, to crdt.RegionID) (release func(), err
 	return release, nil
 }
 
-// holdRows stops sending rows. A sink that can't be reached does not keep the shard here.
+// holdRows stops sending rows. A sink that can't be reached does not prevent the flip.
 func (s *Shard) holdRows(ctx context.Context) (release func()) {
 	if s.o.Rows == nil || mutant.On("rows-go-on-over-a-flip") {
 		return func() {}
@@ -118,8 +119,8 @@ func (s *Shard) holdRows(ctx context.Context) (release func()) {
 	return release
 }
 
-// awaitRegistry waits until a region has taken all of the registry, and nothing else in its place: its entries are not in the owned
-// log, and a new owner that lacks some would give their numbers to others.
+// awaitRegistry waits until a region has an exact copy of the registry. Its entries are not in the owned log, and a new
+// owner that lacked some would reuse their numbers.
 func (s *Shard) awaitRegistry(ctx context.Context, region crdt.RegionID) error {
 	for {
 		registry := s.o.Replica.State().Registry()

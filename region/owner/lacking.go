@@ -8,14 +8,13 @@ import (
 	"github.com/watershed-db/watershed/failover/ownership"
 )
 
-// patience is for how long a member is silent before it counts as lost: it would have been heard of, were it there.
+// patience returns how long a member may be silent before it counts as lost.
 func (l *leading) patience() time.Duration {
 	set := l.o.Settings
 	return set.ClaimAfter + 2*set.Stagger + set.Alone
 }
 
-// watch looks whether another region could take over by itself if this one, which owns the shard, were lost now, and says so
-// when that changes.
+// watch checks whether another region could take over by itself if this owner were lost now, and logs when that changes.
 func (l *leading) watch(now time.Duration) {
 	var lacking []crdt.RegionID
 	if l.state.Phase() == ownership.Owning {

@@ -18,7 +18,7 @@ import (
 // Bounds of what waits for a leader.
 const (
 	maxInbox = 1 << 12 // messages of other regions
-	// maxInboxBytes bounds the payload among them: an owner goes on sending while this region's disk stands still.
+	// maxInboxBytes bounds the payload among them: an owner keeps sending while this region's disk stalls.
 	maxInboxBytes = 2 * ownedlog.MaxBytes
 	maxProofs     = 1 << 12 // messages that wait for a proof of leadership
 	// stepWithin bounds how long a step may take to be logged.
@@ -38,14 +38,15 @@ type outgoing struct {
 	message ownership.Message
 }
 
-// handover is the last one of a leadership.
+// handover is the latest handover under a leadership.
 type handover struct {
 	epoch ownership.Epoch // that was given up
 	first ownership.Mark  // what the new owner begins with, if it is the one that it was given to
 	till  time.Duration   // until when writes wait for it
 }
 
-// leading is the shard's owned log under one leadership of this node. What has no guard named is the driving goroutine's.
+// leading is the shard's owned log under one leadership of this node. Fields without a named lock belong to the driving
+// goroutine.
 type leading struct {
 	*Shard
 	ctx      context.Context
@@ -83,7 +84,7 @@ type leading struct {
 	proofs chan struct{} // has a value while proofs wait
 }
 
-// lead returns what a node begins with that has just become the shard's leader.
+// lead returns the initial state of a node that has just become the shard's leader.
 func (s *Shard) lead(ctx context.Context, own ownedlog.State, led uint64) *leading {
 	l := &leading{
 		Shard: s, ctx: ctx, term: led >> 16, last: s.o.Clock.Now(), revision: own.Revision,
@@ -108,7 +109,7 @@ func (l *leading) show() {
 	l.shown.Store(&state)
 }
 
-// end turns away all that waits.
+// end fails everything that is queued.
 func (l *leading) end() {
 	l.in.Lock()
 	l.in.ended = true
@@ -168,7 +169,7 @@ func (l *leading) run(ctx context.Context) error {
 				}
 				return ErrClock
 			}
-			// All shards tick at the same instants, so that their asks have one stamp and go in one message.
+			// All shards tick at the same instants, so that their lease requests share a stamp and travel in one message.
 			now := l.o.Clock.Now()
 			l.weigh(now)
 			l.watch(now)
@@ -190,7 +191,7 @@ func (l *leading) run(ctx context.Context) error {
 	}
 }
 
-// work takes up what has come: messages, then operators' orders, then writes.
+// work processes the queues: messages, then operators' orders, then writes.
 func (l *leading) work(ctx context.Context) error {
 	l.in.Lock()
 	inbox, orders := l.in.inbox, l.in.orders
@@ -229,7 +230,7 @@ func (l *leading) receive(ctx context.Context, x incoming) error {
 		l.origins[m.From] = x.from
 	}
 	if m.Kind == ownership.Entries && !l.witness() && uint64(len(x.entries)) != ownedlog.Payloads(m.Write) {
-		l.stats.dropped.Add(1) // positions without what stands at them must never be held
+		l.stats.dropped.Add(1) // never hold positions without their entries
 		return nil
 	}
 	now := l.o.Clock.Now()
@@ -242,14 +243,14 @@ func (l *leading) receive(ctx context.Context, x incoming) error {
 	return l.step(ctx, ownership.Receive{Message: m}, now, x.entries)
 }
 
-// witness says whether this region holds control entries alone.
+// witness says whether this region holds only control entries.
 func (l *leading) witness() bool {
 	m, _ := l.state.Record.Config().Find(l.state.Record.Self)
 	return m.Role == ownership.Witness || l.o.Replica.Config().Witness
 }
 
-// step takes one step, whole: its commands are applied when it returns, and its messages are on their way. After an error
-// the state is of no use any more.
+// step takes one complete step: when it returns, the step's commands are applied and its messages sent. After an error the
+// state is unusable.
 func (l *leading) step(ctx context.Context, e ownership.Event, now time.Duration, entries [][]byte) error {
 	_, _, err := l.stepFor(ctx, e, now, entries)
 	return err
@@ -276,7 +277,7 @@ func (l *leading) stepFor(ctx context.Context, e ownership.Event, now time.Durat
 	return out, results, nil
 }
 
-// log has the group apply the commands of a step, in order.
+// log proposes a step's commands to the group, in order, and waits for them.
 func (l *leading) log(ctx context.Context, commands []ownership.Command, entries [][]byte) ([]shard.Result, error) {
 	if len(commands) == 0 {
 		return nil, nil
@@ -306,7 +307,7 @@ func (l *leading) log(ctx context.Context, commands []ownership.Command, entries
 	return results, errors.Join(errs...)
 }
 
-// send has a message brought to the region of the member that it is for.
+// send sends a message to its member's region.
 func (l *leading) send(m ownership.Message) {
 	to := l.regionOf(m.To)
 	if to == "" {
@@ -361,7 +362,7 @@ func (l *leading) toProve(list []ownership.Message) {
 	}
 }
 
-// prove sends what waits for a proof, one proof for all that has gathered.
+// prove sends the messages that wait for proof of leadership, with one proof for all of them.
 func (l *leading) prove() {
 	for {
 		select {
@@ -382,7 +383,7 @@ func (l *leading) prove() {
 	}
 }
 
-// note tells what happened.
+// note reports what happened in a step.
 func (l *leading) note(n ownership.Note) {
 	l.stats.note(n.Kind)
 	switch n.Kind {
@@ -406,7 +407,7 @@ func (l *leading) note(n ownership.Note) {
 	}
 }
 
-// flipped finishes a planned flip that a step has brought to its end, one way or the other.
+// flipped finishes a planned flip that a step has completed or reverted.
 func (l *leading) flipped(notes []ownership.Note) {
 	if l.flipping == nil {
 		return

@@ -9,8 +9,8 @@ import (
 	"github.com/watershed-db/watershed/failover/ownership"
 )
 
-// Leave leaves a region out of the owned log's members, as planned. It fails with ownership.ErrBusy until that is confirmed: then
-// it is to be called again. One that is no member is left out already.
+// Leave removes a region from the owned log's members, as planned. It fails with ownership.ErrBusy until that is confirmed;
+// call it again then. It succeeds if the region is not a member.
 func (s *Shard) Leave(ctx context.Context, region crdt.RegionID) error {
 	return s.give(ctx, &order{leave: region})
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// order is what an operator wants.
+// order is an operator's request.
 type order struct {
 	to    crdt.RegionID
 	cost  bool // tell what a force would cost, and do nothing
@@ -39,7 +39,7 @@ type addition struct {
 	stands  ownership.Position
 }
 
-// finish is called by the driving goroutine alone.
+// finish may be called only by the driving goroutine.
 func (o *order) finish(n ownership.Note, err error) {
 	if o.over {
 		return
@@ -58,7 +58,7 @@ type Forced struct {
 	ownership.Cost
 }
 
-// give has the driving goroutine take an order up, and waits until it is finished.
+// give passes an order to the driving goroutine, and waits until it is finished.
 func (s *Shard) give(ctx context.Context, o *order) error {
 	o.done = make(chan struct{})
 	l := s.current()
@@ -74,7 +74,7 @@ func (s *Shard) give(ctx context.Context, o *order) error {
 	}
 }
 
-// order has an order wait for its turn; false where it never comes.
+// order queues an order. It returns false if the order would never run.
 func (l *leading) order(o *order) bool {
 	l.in.Lock()
 	defer l.in.Unlock()
@@ -89,14 +89,14 @@ func (l *leading) order(o *order) bool {
 // maxOrders bounds the orders that wait.
 const maxOrders = 64
 
-// Cost tells what a force would cost now that leaves out the regions which are not heard of.
+// Cost returns what it would cost now to force out the silent regions.
 func (s *Shard) Cost(ctx context.Context) (Forced, error) {
 	o := &order{cost: true}
 	err := s.give(ctx, o)
 	return o.out, err
 }
 
-// Force makes this region the owner without those that are not heard of: they are left out, and come back as new members.
+// Force makes this region the owner without the silent regions. They are left out, and come back as new members.
 func (s *Shard) Force(ctx context.Context) (Forced, error) {
 	o := &order{force: true}
 	err := s.give(ctx, o)
@@ -111,15 +111,15 @@ type Newcomer struct {
 	Held    []ownership.Mark   // entries of the owned log that it holds, the last one first
 }
 
-// Add takes a region in as a new member. It returns its number, and the first of the entries that it holds which this log is known to hold
-// for good, 0 for none.
+// Add admits a region as a new member. It returns the member's number, and the first of its listed entries that this log is
+// known to hold for good, or 0.
 func (s *Shard) Add(ctx context.Context, n Newcomer) (ownership.MemberID, ownership.Position, error) {
 	a := &addition{region: n.Region, role: n.Role, instead: n.Instead, held: n.Held}
 	err := s.give(ctx, &order{add: a})
 	return a.number, a.stands, err
 }
 
-// obey takes an operator's order up.
+// obey carries out an operator's order.
 func (l *leading) obey(ctx context.Context, o *order) error {
 	switch {
 	case o.add != nil:
@@ -218,7 +218,7 @@ func (l *leading) takeIn(ctx context.Context, o *order) error {
 	}
 	var e ownership.Event = ownership.Add{Role: a.role, Region: string(a.region), Instead: a.instead}
 	if m, ok := conf.Member(string(a.region)); ok && a.instead == 0 {
-		a.instead = m.ID // it has lost all that it was
+		a.instead = m.ID // it has lost all its state
 	}
 	if m, ok := conf.Find(a.instead); ok {
 		if m.Region != string(a.region) {
@@ -249,14 +249,14 @@ func (l *leading) takeIn(ctx context.Context, o *order) error {
 	return err
 }
 
-// stood is what was found of the entries that a region said it holds when it first asked to be taken in.
+// stood records which of a newcomer's entries were in the log when it first asked to join.
 type stood struct {
 	held   ownership.Mark
 	stands ownership.Position
 }
 
-// recall returns which of the entries that a newcomer holds stand. It is found out at its first question: the log may forget its past once
-// the region's old member is left out.
+// recall returns which of a newcomer's entries survive. It decides at the first request, because the log may be truncated
+// once the region's old member is left out.
 func (l *leading) recall(a *addition) ownership.Position {
 	if len(a.held) == 0 {
 		return 0
@@ -272,7 +272,7 @@ func (l *leading) recall(a *addition) ownership.Position {
 	return was.stands
 }
 
-// confirmed says whether the configuration that has a member is confirmed: before, its number may be given again.
+// confirmed reports whether the configuration that added a member is confirmed. Until then, its number may be reused.
 func (l *leading) confirmed(id ownership.MemberID) bool {
 	for _, c := range l.state.Record.Control {
 		if _, ok := c.Config.Find(id); ok {
@@ -294,8 +294,8 @@ type View struct {
 	Last      ownership.Mark
 	Confirmed ownership.Position
 	Config    ownership.Config
-	// Lacking are the regions that would have to come back before another one could take over by itself, were this one, the
-	// owner, lost now. None where one could, and where that is never possible, as with two regions.
+	// Lacking lists the regions that must come back before another region could take over by itself if this owner were
+	// lost. It is empty if one could, or if that is never possible, as with two regions.
 	Lacking []crdt.RegionID
 }
 

@@ -7,9 +7,9 @@ import (
 	"github.com/watershed-db/watershed/failover/ownership"
 )
 
-// Raise makes this region own the shard with an epoch above one that was found in a sink. That is for the only region of a deployment
-// that holds data, when it was restored from before that epoch and nobody is left who owned it. It fails with ownership.ErrNotAlone if
-// another region may live, also one that was left out by force and not removed.
+// Raise makes this region own the shard with an epoch above one that was found in a sink. That is for the only region of a
+// deployment that holds data, when it was restored from before that epoch and nobody is left who owned it. It fails with
+// ownership.ErrNotAlone if another region may be alive, even one that was left out by force and not removed.
 func (s *Shard) Raise(ctx context.Context, above ownership.Epoch) error {
 	if len(s.o.Replica.State().Members(s.o.Replica.Config())) > 1 {
 		return fmt.Errorf("shard %d: %w", s.id, ownership.ErrNotAlone)

@@ -17,12 +17,12 @@ type Reading struct {
 	Confirmed ownership.Position
 }
 
-// Read begins a read: the node must have proved that it leads the shard (Linearizable), and takes the snapshot to read
-// afterwards. What was read may be told if End says so. It fails with *NotOwnerError, ErrNoLease, ErrClock, and where this node
-// does not lead the shard.
+// Read begins a read. The node must already have proved that it leads the shard (Linearizable), and must take its snapshot
+// afterwards. The result may be returned only if End succeeds. Read fails with *NotOwnerError, ErrNoLease or ErrClock, or
+// if this node does not lead the shard.
 //
-// One look at the end is not enough: a region that becomes the owner between snapshot and look would answer with what it held
-// as a follower, and a leader that is new would show what its predecessor had confirmed as far as it knew then.
+// One check at the end is not enough: a region that becomes the owner between snapshot and check would answer with what it
+// held as a follower, and a leader that is new would show what its predecessor had confirmed as far as it knew then.
 func (s *Shard) Read() (Reading, error) {
 	l := s.current()
 	if l == nil {
@@ -42,7 +42,8 @@ func (s *Shard) Confirmed() (ownership.Position, error) {
 	return r.Confirmed, err
 }
 
-// End says whether what was read since Read may be told: this node has served the shard under one epoch all the while.
+// End checks that the data read since Read may be returned: this node must have served the shard under one epoch
+// throughout.
 func (r Reading) End() error {
 	if r.shard.current() != r.by {
 		return r.shard.notLeader()
@@ -57,7 +58,7 @@ func (r Reading) End() error {
 	return nil
 }
 
-// mayServe says why a state may not answer at this very instant.
+// mayServe returns an error if a state may not answer right now.
 func (s *Shard) mayServe(state *ownership.State) error {
 	switch {
 	case s.serves(state):

@@ -33,7 +33,7 @@ func (x *Exchange) nodes(region crdt.RegionID) iter.Seq[peerv1.PeerServiceClient
 	}
 }
 
-// hello is what this node says of itself when it asks about a shard.
+// hello is how this node introduces itself when it asks about a shard.
 func (x *Exchange) hello(id keyspace.ShardID) *peerv1.Hello {
 	hello := x.o.Hello(x.o.Self)
 	hello.Shard = uint32(id)
@@ -75,7 +75,7 @@ func (x *Exchange) Registry(ctx context.Context, region crdt.RegionID) (epoch, p
 		if e == nil {
 			return answer.GetRegistryEpoch(), answer.GetRegistry(), nil
 		}
-		err = errors.New(status.Convert(e).Message()) // who asks for a flip would try again after a status
+		err = errors.New(status.Convert(e).Message()) // a gRPC status would make the flip's caller retry
 	}
 	return 0, 0, err
 }

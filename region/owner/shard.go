@@ -34,18 +34,19 @@ type Replica interface {
 	Status() group.Status
 	Leader() group.Member
 	StepDown()
-	// HoldRegistry waits until nothing is being entered into the registry, and keeps everything out of it until release.
+	// HoldRegistry waits for registry entries in flight, and blocks new ones until release.
 	HoldRegistry(ctx context.Context) (release func(), err error)
 }
 
 // Regions is what a Shard needs of the other regions; *Exchange is it.
 type Regions interface {
-	// Send has a message brought to a region's leader of the shard, with the payload of its entries. It does not wait.
+	// Send queues a message, with the payload of its entries, for a region's leader of the shard. It does not wait.
 	Send(to crdt.RegionID, id keyspace.ShardID, m ownership.Message, entries [][]byte)
-	// Join asks them, of which one may own the shard, to take this one in as a new member in the place of the one named. It returns
-	// the new member's number, and the first of the entries given that the owner is known to hold for good.
+	// Join asks the other regions, one of which may own the shard, to admit this one as a new member in place of the named
+	// one. It returns the new member's number, and the first of the given entries that the owner is known to hold for good.
 	Join(ctx context.Context, id keyspace.ShardID, instead ownership.MemberID, held []ownership.Mark) (ownership.MemberID, ownership.Position, error)
-	// State brings the state of the shard's owned tables at a mark from a region, chunk by chunk, each with the digest of the whole.
+	// State fetches the state of the shard's owned tables at a mark from a region, chunk by chunk, each with the digest of
+	// the whole.
 	State(ctx context.Context, id keyspace.ShardID, from crdt.RegionID, at ownership.Mark, take func(digest owned.Digest, rows []byte) error) error
 	// Registry returns the last entry of the registry that a region has taken.
 	Registry(ctx context.Context, region crdt.RegionID) (epoch, position uint64, err error)
@@ -53,7 +54,8 @@ type Regions interface {
 
 // Rows sends a shard's rows to sinks; *emission.Emission is one.
 type Rows interface {
-	// Hold stops sending under the present epoch until release is called, also after an error: then rows may be on their way.
+	// Hold stops sending under the present epoch until release is called, which is needed even after an error; rows may
+	// then still be in flight.
 	Hold(ctx context.Context) (release func(), err error)
 }
 
@@ -72,8 +74,8 @@ type Options struct {
 	// removed.
 	Wall        *Wall
 	SessionLife time.Duration
-	// Alone is set when the operator says that no other region is left. It fails if one answers all the same; otherwise a region that
-	// was restored owns the shard at once.
+	// Alone is set when the operator says that no other region is left. It fails if one answers anyway; otherwise a region
+	// that was restored owns the shard at once.
 	Alone func(ctx context.Context) error
 	// Tail bounds the payload, in bytes, of the entries that are not confirmed: past it writes wait their turn. It bounds what a
 	// takeover may cost, and what rolling it back takes. Default: 64 MiB
@@ -83,14 +85,14 @@ type Options struct {
 
 // Errors of reads and writes.
 var (
-	// ErrNoLease says that the owner has no lease at present: it can't say what stands.
+	// ErrNoLease says that the owner has no lease at present, so its state may be stale.
 	ErrNoLease = errors.New("the owner region has no lease: too few other regions answer")
 	// ErrRemoved says that the region was removed from the deployment: it has no part in the owned log any more.
 	ErrRemoved = errors.New("this region was removed from the deployment for good: it owns nothing, takes nothing and sends nothing any more; " +
 		"what only it had is in its ledger: watershed conflicts list (docs/regions.md)")
 	// ErrClock says that the node's clock is not trusted.
 	ErrClock = errors.New("this node's clock is not trusted")
-	// ErrNothingLost says that a force was asked for though all members were heard of.
+	// ErrNothingLost says that a force was requested although all members are responding.
 	ErrNothingLost = errors.New("all regions were heard of lately: nothing is to be forced")
 )
 
@@ -109,7 +111,8 @@ func (e *NotOwnerError) Error() string {
 	return fmt.Sprintf("shard %d: region %s owns it, with epoch %v", e.Shard, e.Owner, e.Epoch)
 }
 
-// Shard is the owned log of one shard on this node: of use while the node leads it. It is safe for any goroutine.
+// Shard is the owned log of one shard on this node. It is usable while the node leads the shard. It is safe for any
+// goroutine.
 type Shard struct {
 	o      Options
 	id     keyspace.ShardID
@@ -135,9 +138,9 @@ func New(o Options) *Shard {
 const (
 	// retry is how long a leader waits after a step that could not be logged, and between tries to be taken in.
 	retry = 100 * time.Millisecond
-	// joinTries is how often a region asks again that is being taken in.
+	// joinTries is how often a region that is being admitted asks again.
 	joinTries = 20
-	// removedRest is between looks whether the region is still removed.
+	// removedRest is the pause between checks of whether the region is still removed.
 	removedRest = time.Second
 )
 
@@ -156,7 +159,7 @@ func (s *Shard) Run(ctx context.Context) {
 	}
 }
 
-// reign leads from the record as it stands until a step can't be logged.
+// reign leads, starting from the current record, until a step can't be logged.
 func (s *Shard) reign(ctx context.Context, attempt uint64) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -203,7 +206,7 @@ func (s *Shard) reign(ctx context.Context, attempt uint64) error {
 // leap draws how many epochs to pass over.
 func leap() uint64 { return 1 + rand.Uint64N(ownership.MaxLeap) }
 
-// begin has writes go on that wait for a leading to begin: with l, or elsewhere where it is nil.
+// begin wakes the writes that wait for a leading to begin. They continue with l, or go elsewhere if l is nil.
 func (s *Shard) begin(l *leading) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -212,8 +215,8 @@ func (s *Shard) begin(l *leading) {
 	s.begun = make(chan struct{})
 }
 
-// beginWithin is how long a write waits for a node that leads the shard's group and not its owned log yet: that first asks what
-// earlier leaders have acknowledged. A client that is sent away would come back only after a pause.
+// beginWithin is how long a write waits for a node that leads the shard's group but not yet its owned log, because it is
+// still learning what earlier leaders acknowledged. A refused client would retry only after a pause.
 const beginWithin = 200 * time.Millisecond
 
 // awaitLeading is current, but gives a node that has just begun to lead the shard's group a moment to lead the owned log too.
@@ -239,7 +242,7 @@ func (s *Shard) awaitLeading(ctx context.Context) *leading {
 	}
 }
 
-// current returns what this node leads by, nil where it does not.
+// current returns this node's leading state, or nil if it does not lead.
 func (s *Shard) current() *leading {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -249,11 +252,11 @@ func (s *Shard) current() *leading {
 // Leads says whether this node leads the shard, and drives it.
 func (s *Shard) Leads() bool { return s.current() != nil }
 
-// Now returns the time that a client's operation is to be written with, and by which it is seen whether a row has expired.
+// Now returns the time to stamp a client's operation with, and to check rows' expiry against.
 func (s *Shard) Now() time.Time { return s.o.Wall.Now() }
 
-// Offer takes a message of another region's member in, with the payload of its entries. It returns false where this node
-// does not lead the shard. One too many is dropped: members bear that.
+// Offer queues a message from another region's member, with the payload of its entries. It returns false if this node does
+// not lead the shard. If the queue is full it drops the message, which members tolerate.
 func (s *Shard) Offer(from crdt.RegionID, m ownership.Message, entries [][]byte) bool {
 	l := s.current()
 	if l == nil {
@@ -271,12 +274,12 @@ func (s *Shard) notLeader() error {
 	return fmt.Errorf("shard %d: %w", s.id, &group.NotLeaderError{Leader: s.o.Replica.Leader()})
 }
 
-// alone says whether nobody is there who could take the region in that was restored.
+// alone reports whether no other region is left to admit this restored one.
 func (s *Shard) alone(ctx context.Context, own ownedlog.State) bool {
 	if len(s.o.Replica.State().Members(s.o.Replica.Config())) == 1 {
 		return true
 	}
-	if s.o.Alone == nil || own.Incarnation == 0 { // which was never a member has nothing to go on with
+	if s.o.Alone == nil || own.Incarnation == 0 { // a region that was never a member has nothing to continue from
 		return false
 	}
 	err := s.o.Alone(ctx)
@@ -288,7 +291,7 @@ func (s *Shard) alone(ctx context.Context, own ownedlog.State) bool {
 	return true
 }
 
-// rejoin comes back as a new member: the region was restored, or left out by force, or has lost what it was.
+// rejoin joins again as a new member, after the region was restored, left out by force, or lost its state.
 func (s *Shard) rejoin(ctx context.Context, own ownedlog.State, alone bool) error {
 	c := &ownedlog.Rejoin{Revision: own.Revision, As: s.o.Incarnation, Incarnation: s.o.Incarnation, Alone: alone}
 	stands := ownership.Position(0)

@@ -14,7 +14,7 @@ import (
 const (
 	// sweepEvery is how often an owner looks for rows and sessions that are over.
 	sweepEvery = time.Second
-	// maxTables bounds the tables that are looked at for being dropped, each time.
+	// maxTables bounds how many tables each sweep checks for having been dropped.
 	maxTables = 1 << 12
 )
 
@@ -51,7 +51,7 @@ func (l *leading) sweep() (more bool, err error) {
 	return more && err == nil, err
 }
 
-// over returns what is over.
+// over returns the rows and sessions that should be removed.
 func (l *leading) over(now time.Time) (op owned.Op, more bool, err error) {
 	snap, err := l.o.Replica.Snapshot()
 	if err != nil {

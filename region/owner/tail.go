@@ -8,10 +8,10 @@ import (
 	"github.com/watershed-db/watershed/failover/ownership"
 )
 
-// defaultTail is Options.Tail where nothing else is asked for.
+// defaultTail is the default of Options.Tail.
 const defaultTail = 64 << 20
 
-// tail counts the bytes of the entries that are logged and not confirmed. It is the driving goroutine's.
+// tail counts the bytes of the entries that are logged and not confirmed. Only the driving goroutine uses it.
 type tail struct {
 	bytes   uint64
 	entries []tailEntry
@@ -40,11 +40,11 @@ func (t *tail) confirm(upto ownership.Position) {
 const (
 	// maxLog is about how much payload is kept for regions that lack it, in bytes. Past it they are sent the state.
 	maxLog = 1 << 30
-	// weighEvery is how often it is looked how much that is.
+	// weighEvery is how often the log's size is measured.
 	weighEvery = time.Second
 )
 
-// span returns how many entries are to be kept, given what is.
+// span returns how many entries to keep, given the log's current size.
 func span(s owned.Sizes, most ownership.Position) ownership.Position {
 	if s.Kept <= maxLog {
 		return most
@@ -52,7 +52,7 @@ func span(s owned.Sizes, most ownership.Position) ownership.Position {
 	return min(most, ownership.Position(s.Entries/(s.Kept/maxLog+1)))
 }
 
-// weigh bounds the bytes of the log by the number of its entries.
+// weigh bounds the log's size in bytes by adjusting how many entries it keeps.
 func (l *leading) weigh(now time.Duration) {
 	if now < l.weighed {
 		return

@@ -13,11 +13,11 @@ import (
 	"github.com/watershed-db/watershed/region/staging"
 )
 
-// stateBytes is about how large the chunks of a state are that is sent.
+// stateBytes is the approximate chunk size of a state transfer.
 const stateBytes = 1 << 20
 
-// ErrNoState says that a state at the mark asked for can't be handed out: the log is of another history, or does not reach
-// back so far any more.
+// ErrNoState means that the state at the requested mark is not available: the log has another history, or no longer reaches
+// back that far.
 var ErrNoState = errors.New("no state at that mark is known")
 
 // State hands out the state of the shard's owned tables at a mark, with the digest of the whole beside each chunk. It reads
@@ -51,8 +51,9 @@ func (s *Shard) State(ctx context.Context, at ownership.Mark, send func(digest o
 	return context.Cause(ctx)
 }
 
-// held says whether the state that a message speaks of stands here, or need not. Else it is brought, one at a time, and the
-// message comes again when it is there; what another one asks for meanwhile its sender asks for again.
+// held reports whether the state that a message announces is already here, or is not needed. Otherwise it starts fetching
+// the state, one at a time, and the message is delivered again afterwards. Senders repeat any other requests that arrive
+// meanwhile.
 func (l *leading) held(x incoming) (bool, error) {
 	at, rec := x.message.Mark, l.state.Record
 	if l.witness() || rec.Holds(at) || at.Position <= rec.Confirmed || x.message.Epoch < rec.Promised {
@@ -89,7 +90,7 @@ func (l *leading) staged(at ownership.Mark) (ok bool, err error) {
 	return r.Staged(at), nil
 }
 
-// fetch brings a state into a copy beside the one in force.
+// fetch downloads a state into a second copy.
 func (l *leading) fetch(from crdt.RegionID, at ownership.Mark) (err error) {
 	propose := func(ctx context.Context, c shard.Command) (shard.Result, error) {
 		ctx, cancel := context.WithTimeout(ctx, stepWithin)

@@ -6,9 +6,9 @@ import (
 )
 
 const (
-	// maxApart is by how much this node's wall clock may be ahead of all others that were heard of before it is not followed.
+	// maxApart is how far this node's wall clock may be ahead of all others before it is ignored.
 	maxApart = time.Minute
-	// heardFor is for how long what another node's clock said counts beside newer words.
+	// heardFor is how long another node's reported time counts once there are newer reports.
 	heardFor = time.Hour
 	// maxHeard bounds how many nodes' clocks are remembered.
 	maxHeard = 256
@@ -24,18 +24,19 @@ type Wall struct {
 	heard map[string]told
 }
 
-// told is what another node's wall clock said, and when that was heard.
+// told is another node's wall clock time, and when it was received.
 type told struct {
 	wall time.Time
 	at   time.Duration
 }
 
-// NewWall returns the time by a node's own wall clock, bounded by others that Hear tells of. What they said is carried on by clock.
+// NewWall returns a Wall that follows the node's own wall clock, bounded by the times passed to Hear. clock extrapolates
+// those times.
 func NewWall(own func() time.Time, clock Clock) *Wall {
 	return &Wall{own: own, clock: clock, heard: map[string]told{}}
 }
 
-// Hear takes the word of another node's wall clock.
+// Hear records another node's wall clock time.
 func (w *Wall) Hear(node string, wall time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -56,7 +57,7 @@ func (w *Wall) Now() time.Time {
 	return now
 }
 
-// Look returns the time, and how far this node's own clock is ahead of it: 0 unless that is not followed.
+// Look returns the time, and how far this node's own clock is ahead of it: 0 unless that clock is being ignored.
 func (w *Wall) Look() (now time.Time, ahead time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

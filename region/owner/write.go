@@ -22,10 +22,10 @@ const (
 	busyWait      = 50 * time.Millisecond
 )
 
-// errOutcome says that a write may stand, and may be taken back by another owner: only a retry can tell.
+// errOutcome means that a write may survive or be rolled back by another owner. Only a retry can tell.
 var errOutcome = fmt.Errorf("%w: the region ceased to own the shard before it was confirmed", group.ErrIndefinite)
 
-// write is an entry that a client brings.
+// write is a client's entry.
 type write struct {
 	entry  []byte
 	quorum bool
@@ -46,10 +46,10 @@ func (w *write) finish(result []byte, err error) {
 	})
 }
 
-// Write appends an entry to the owned log and returns what applying it came to: when the region's group holds it and the
-// owner has a lease, or, with quorum, when enough regions hold it. It fails with *NotOwnerError where another region owns
-// the shard; while the shard is being handed over it waits. Where it fails with group.ErrIndefinite the entry may stand or
-// not. The entry must not be changed any more.
+// Write appends an entry to the owned log and returns its result. It returns once the region's group holds the entry and
+// the owner has a lease or, with quorum, once enough regions hold it. It fails with *NotOwnerError if another region owns
+// the shard, and waits during a flip. After group.ErrIndefinite the entry may or may not take effect. The caller must not
+// change the entry afterwards.
 func (s *Shard) Write(ctx context.Context, entry []byte, quorum bool) ([]byte, error) {
 	if len(entry) > owned.MaxEntry {
 		return nil, fmt.Errorf("%w: an entry of %d bytes, at most %d are allowed", group.ErrTooLarge, len(entry), owned.MaxEntry)
@@ -87,7 +87,7 @@ func (l *leading) add(w *write) error {
 	return nil
 }
 
-// withdraw takes back a write that waits for its turn; false where it is under way.
+// withdraw removes a queued write. It returns false if the write is already in flight.
 func (l *leading) withdraw(w *write) bool {
 	l.in.Lock()
 	defer l.in.Unlock()
@@ -101,7 +101,7 @@ func (l *leading) withdraw(w *write) bool {
 	return false
 }
 
-// takeWrites takes what one command may hold of the writes that wait.
+// takeWrites dequeues as many writes as fit in one command.
 func (l *leading) takeWrites() (list []*write, entries [][]byte) {
 	l.in.Lock()
 	defer l.in.Unlock()
@@ -121,13 +121,13 @@ func (l *leading) takeWrites() (list []*write, entries [][]byte) {
 	return list, entries
 }
 
-// propose appends what clients have brought since the last step.
+// propose appends the writes queued since the last step.
 func (l *leading) propose(ctx context.Context) error {
 	if l.tail.bytes >= l.o.Tail {
 		return nil // until other regions have confirmed some of it
 	}
 	if l.o.Replica.State().Removed() {
-		return ErrRemoved // which those who wait are told: nothing of theirs was taken
+		return ErrRemoved // the waiting writers get this error; none of their writes was taken
 	}
 	list, entries := l.takeWrites()
 	if len(list) == 0 {
@@ -163,7 +163,7 @@ func (l *leading) propose(ctx context.Context) error {
 	return nil
 }
 
-// refusal is why a write was not taken up, as the caller is told it.
+// refusal returns the error for a write that was not accepted.
 func (l *leading) refusal(err error) error {
 	var other *ownership.NotOwnerError
 	switch {
@@ -203,15 +203,15 @@ func (l *leading) acknowledge() {
 	l.waiting = kept
 }
 
-// stands reports whether the log holds a write of an epoch that is over. A write counts as held, too, if it lies before the entry with
-// which the owner began to whom this region handed the shard.
+// stands reports whether the log holds a write from a past epoch. A write also counts as held if it precedes the first
+// entry of the owner that this region flipped the shard to.
 func (l *leading) stands(w *write) bool {
 	r := &l.state.Record
 	return r.Holds(ownership.Mark{Epoch: w.epoch, Position: w.at}) || w.epoch == l.given.epoch && w.at < l.given.first.Position &&
 		slices.ContainsFunc(r.Control, func(c ownership.Control) bool { return c.Mark == l.given.first })
 }
 
-// serves says whether the state may answer at this very instant.
+// serves reports whether the state may answer right now.
 func (s *Shard) serves(state *ownership.State) bool {
 	return s.o.Clock.Trusted() && !s.o.Replica.State().Removed() && state.Serves(s.o.Clock.Now())
 }
