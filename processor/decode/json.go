@@ -21,14 +21,15 @@ const manyNames = 64
 // JSON decodes records that are one JSON object each, in one pass and without allocating. It holds to RFC 8259 and
 // further refuses invalid UTF-8, lone surrogates, duplicate member names in any object, and nesting deeper than 1,000.
 type JSON struct {
-	root    node
-	width   int
-	names   []name // of the members seen so far of all open objects
-	shape   shape
-	scratch []byte // unescaped texts and names of this record
-	row     *Row
-	at      int    // where the record is malformed
-	what    string // and why
+	root     node
+	width    int
+	names    []name // of the members seen so far of all open objects
+	shape    shape
+	template template
+	scratch  []byte // unescaped texts and names of this record
+	row      *Row
+	at       int    // where the record is malformed
+	what     string // and why
 }
 
 // node is a wanted name, or a prefix of wanted paths.
@@ -101,8 +102,30 @@ func (d *JSON) Decode(record []byte, row *Row) error {
 	if len(record) > MaxRecord {
 		return tooLong(len(record))
 	}
+	t := &d.template
+	if len(t.pieces) == 0 {
+		err := d.scan(record, row)
+		if err == nil {
+			d.scanned(record)
+		}
+		return err
+	}
+	if d.begin(row); d.byTemplate(record) {
+		t.fitted()
+		return nil
+	}
+	t.missed()
+	return d.scan(record, row)
+}
+
+func (d *JSON) begin(row *Row) {
 	row.Reset()
 	d.row, d.names, d.scratch = row, d.names[:0], d.scratch[:0]
+}
+
+// scan decodes any record.
+func (d *JSON) scan(record []byte, row *Row) error {
+	d.begin(row)
 	i := skipSpace(record, 0)
 	if i == len(record) || record[i] != '{' {
 		return malformed(i, "not an object")
