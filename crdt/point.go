@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"math/bits"
 	"strings"
 
 	"github.com/zeebo/xxh3"
@@ -58,7 +59,14 @@ type Hasher struct{ buf []byte }
 
 // Record returns the hash of one record alone: offset, origin timestamp, key, value and headers, each part
 // length-prefixed, null apart from empty, headers in order without those that begin with HeaderPrefix.
-func (h *Hasher) Record(offset, timestamp int64, key, value []byte, headers []Header) Hash {
+func (h *Hasher) Record(offset, timestamp int64, key, value []byte, headers []Header) (sum Hash) {
+	h.Load(offset, timestamp, key, value, headers)
+	h.Sum(&sum)
+	return sum
+}
+
+// Load is the first half of Record. A processor reads bytes slowly that it has only just written, so other work is best done before Sum.
+func (h *Hasher) Load(offset, timestamp int64, key, value []byte, headers []Header) {
 	b := binary.BigEndian.AppendUint64(h.buf[:0], uint64(offset))
 	b = binary.BigEndian.AppendUint64(b, uint64(timestamp))
 	b = appendPart(b, key)
@@ -72,7 +80,13 @@ func (h *Hasher) Record(offset, timestamp int64, key, value []byte, headers []He
 		b = appendPart(b, x.Value)
 	}
 	h.buf = b
-	return xxh3.Hash128(b).Bytes()
+}
+
+// Sum sets to the hash of the record that was loaded last.
+func (h *Hasher) Sum(to *Hash) {
+	sum := xxh3.Hash128(h.buf)
+	binary.BigEndian.PutUint64(to[:], sum.Hi)
+	binary.BigEndian.PutUint64(to[8:], sum.Lo)
 }
 
 func appendPart(b, part []byte) []byte {
@@ -85,10 +99,34 @@ func appendPart(b, part []byte) []byte {
 
 // Next returns the chain after a record whose own hash is last.
 func (h Hash) Next(last Hash) Hash {
-	var b [32]byte
-	copy(b[:16], h[:])
-	copy(b[16:], last[:])
-	return xxh3.Hash128(b[:]).Bytes()
+	h.chain(&last)
+	return h
+}
+
+// chain makes h the XXH3-128 of its own bytes followed by those of last. This is that function's case for 32 bytes, written out: each record
+// waits for the one before it here, and the library's way leads through memory.
+func (h *Hash) chain(last *Hash) {
+	const (
+		prime1, prime2, prime4             = 0x9e3779b185ebca87, 0xc2b2ae3d27d4eb4f, 0x85ebca77c2b2ae63
+		secret0, secret1, secret2, secret3 = 0xbe4ba423396cfeb8, 0x1cad21f72c81017c, 0xdb979083e96dd4de, 0x1f67b3b7a4a44072
+		size, whole                        = 32, 1<<64 - 1
+	)
+	a, b := binary.LittleEndian.Uint64(h[:]), binary.LittleEndian.Uint64(h[8:])
+	c, d := binary.LittleEndian.Uint64(last[:]), binary.LittleEndian.Uint64(last[8:])
+	lo := (size*prime1&whole + foldedProduct(a^secret0, b^secret1)) ^ (c + d)
+	hi := foldedProduct(c^secret2, d^secret3) ^ (a + b)
+	binary.BigEndian.PutUint64(h[:], -avalanche(lo*prime1+hi*prime4+size*prime2&whole))
+	binary.BigEndian.PutUint64(h[8:], avalanche(hi+lo))
+}
+
+func foldedProduct(a, b uint64) uint64 {
+	hi, lo := bits.Mul64(a, b)
+	return hi ^ lo
+}
+
+func avalanche(x uint64) uint64 {
+	x = (x ^ x>>37) * 0x165667919e3779f9
+	return x ^ x>>32
 }
 
 // Outcome is what became of a record.
@@ -157,7 +195,8 @@ func (p Point) After(offset int64, last Hash, watermark int64, o Outcome) Point 
 
 // Step is After in place.
 func (p *Point) Step(offset int64, last Hash, watermark int64, o Outcome) {
-	p.Offset, p.Watermark, p.Chain, p.Last = offset+1, watermark, p.Chain.Next(last), last
+	p.Offset, p.Watermark, p.Last = offset+1, watermark, last
+	p.Chain.chain(&last)
 	p.Counts[o]++
 }
 

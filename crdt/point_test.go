@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zeebo/xxh3"
 	"pgregory.net/rapid"
 )
 
@@ -212,4 +213,14 @@ func TestOrder(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestNextIsXXH3: the chain's step is the library's hash of the two hashes.
+func TestNextIsXXH3(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		b := rapid.SliceOfN(rapid.Byte(), 32, 32).Draw(t, "bytes")
+		if got, want := Hash(b).Next(Hash(b[16:])), Hash(xxh3.Hash128(b).Bytes()); got != want {
+			t.Fatalf("%x, want %x", got, want)
+		}
+	})
 }

@@ -43,9 +43,6 @@ func NewTallies(s *Schema) *Tallies {
 			return nil
 		}
 	}
-	if t.width > 4 && t.width < 8 {
-		t.width = 8 // so that none lies in two lines of the processor's cache
-	}
 	return t
 }
 
@@ -62,6 +59,24 @@ func (t *Tallies) Touch(w []uint64, time int64) {
 		}
 	}
 	w[0]++
+}
+
+// AddRecord does Touch, and Add for the values of the columns from col on. It returns how many of them the tally could hold.
+func (t *Tallies) AddRecord(w []uint64, time int64, col int, values []Value) int {
+	t.Touch(w, time)
+	for i := range values {
+		switch op, at, v := t.ops[col+i], t.starts[col+i], &values[i]; {
+		case op == OpRecords:
+			w[at]++
+		case op == OpSum && v.kind != KindNull:
+			if !addShort((*[4]uint64)(w[at:]), op, *v) {
+				return i
+			}
+		case !t.Add(w, col+i, *v):
+			return i
+		}
+	}
+	return len(values)
 }
 
 // Add does what Cell.Add does, or returns false and does nothing where the tally can't hold it.

@@ -11,7 +11,10 @@ type ShardID uint32
 
 // ShardOf returns the shard of an encoded user key among shards of them, which is at least 1 and fixed when the
 // deployment is created. Shard i holds the i-th of equal ranges of the key's 64-bit hash.
-func ShardOf(key []byte, shards int) ShardID {
-	hi, _ := bits.Mul64(xxh3.Hash(key), uint64(shards))
+func ShardOf(key []byte, shards int) ShardID { return ShardOfHash(xxh3.Hash(key), shards) }
+
+// ShardOfHash is ShardOf for a key whose xxh3.Hash is known.
+func ShardOfHash(hash uint64, shards int) ShardID {
+	hi, _ := bits.Mul64(hash, uint64(shards))
 	return ShardID(hi)
 }

@@ -2,7 +2,9 @@ package processor
 
 import (
 	"fmt"
+	"math/bits"
 	"slices"
+	"unsafe"
 
 	"github.com/zeebo/xxh3"
 
@@ -12,260 +14,235 @@ import (
 
 // Batch gathers what records contribute to one shard: a cell for each slot they touched. It is not safe for concurrent
 // use.
+//
+// A slot is a few words in one array without pointers: its time, its head, its tally and its key. So a record needs two places in memory,
+// one in the table and one there, and the garbage collector looks at neither.
 type Batch struct {
-	schema  *crdt.Schema
-	table   []uint64 // open addressing, a power of two: the hash's high half and index+1 into slots; 0 where free
-	slots   []slotCell
-	short   *crdt.Tallies // nil where cells can't be kept in short
-	tallies []uint64      // one for each of slots
-	keys    []byte        // current block of the entries' keys, and of those that were drained: no byte is written twice
-	bytes   int
-	spare   *spare
-	waiting []contribution // of records that are not added yet
-	seen    uint64         // of memory that was looked at ahead: of no use but that the compiler leaves the look in
+	schema *crdt.Schema
+	table  []uint64 // open addressing, a power of two: a slot's hash, and where its head is in words; 0 where free
+	shift  uint8    // a hash's bits above these are its place in the table
+	words  []uint64
+	slots  int
+	short  *crdt.Tallies // nil where cells can't be kept in short
+	keyAt  int           // words from a slot's head to its key
+	cells  []wideCell
+	bytes  int
+	spare  *spare
+}
+
+// A head has the slot's class in its lowest 16 bits, then the length of the key, and in its high half the number of its cell from 1: that is
+// 0 while the tally holds it all.
+const lengthShift, cellShift = 16, 32
+
+// wideCell is the cell of a slot that no tally holds.
+type wideCell struct {
+	*crdt.Cell
+	size int // when it was last measured
 }
 
 // contribution is what one record adds.
 type contribution struct {
-	hash   uint64 // of the slot
+	batch  *Batch
 	slot   crdt.Slot
 	at     crdt.Order
-	column int // the first of values
 	values []crdt.Value
+	column int    // the first of values
+	hash   uint32 // of the slot
+	guess  uint32 // where the head of a slot with that hash is, 0 if none is known
 }
 
 // spare are empty cells of one schema, for the next content of any batch that shares them.
 type spare []*crdt.Cell
 
-type slotCell struct {
-	hash uint64
-	slot crdt.Slot
-	cell *crdt.Cell // nil while the slot's tally holds it all
-	size int        // of the cell when it was last measured
-}
-
 const (
-	slotCellSize = 80       // of a slotCell and its part of the table, in bytes
-	keyStart     = 512      // keys are copied into blocks, the first one of this size,
-	keyBlock     = 64 << 10 // each of twice the last one's up to this one
-	tableStart   = 64
-	keepSlots    = 1024 // so many slots are kept for the next content, however few this one had
-	keepCells    = 1024 // so many cells are kept for the batches that share them
-	// touchAhead is how many records' memory is looked at before they are added.
-	touchAhead = 64
+	tableShare = 24 // a slot's part of the table, in bytes
+	tableStart = 64
+	keepSlots  = 1024 // memory for about so many slots is kept for the next content, however few this one had
+	keepCells  = 1024 // so many cells are kept for the batches that share them
 	// measureEach is how many records a cell takes between two measurements, but for its first ones.
 	measureEach = 16
 )
 
 // NewBatch returns an empty batch of cells of that schema.
 func NewBatch(s *crdt.Schema) *Batch {
-	return &Batch{schema: s, table: make([]uint64, tableStart), short: crdt.NewTallies(s), spare: new(spare)}
+	b := &Batch{schema: s, short: crdt.NewTallies(s), keyAt: 1, spare: new(spare)}
+	if b.short != nil {
+		b.keyAt += b.short.Width()
+	}
+	b.newTable(tableStart)
+	return b
+}
+
+func (b *Batch) newTable(size int) {
+	b.table, b.shift = make([]uint64, size), uint8(32-bits.TrailingZeros(uint(size)))
 }
 
 // Len returns the number of slots touched.
-func (b *Batch) Len() int { return len(b.slots) }
+func (b *Batch) Len() int { return b.slots }
 
 // Size returns about how many bytes of memory the batch takes.
 func (b *Batch) Size() int { return b.bytes }
 
 // Fold adds the record that o counted last.
 func (b *Batch) Fold(o *Operator) {
-	c := o.contribution()
+	var c contribution
+	o.contribute(&c, xxh3.Hash(o.slot.Key))
 	b.add(&c)
-}
-
-// FoldLater notes the record that o counted last. Drain adds it, or FoldWaiting, until which what o was given must not change.
-func (b *Batch) FoldLater(o *Operator) { b.waiting = append(b.waiting, o.contribution()) }
-
-// FoldWaiting adds the records that FoldLater noted.
-func (b *Batch) FoldWaiting() {
-	for i := 0; i < len(b.waiting); i += touchAhead {
-		block := b.waiting[i:min(i+touchAhead, len(b.waiting))]
-		b.touch(block)
-		for i := range block {
-			b.add(&block[i])
-		}
-	}
-	b.waiting = b.waiting[:0]
-}
-
-// touch looks at the memory that contributions will need, for all of them before any is added: so the processor waits for all of it at once, and not
-// for each piece in turn. Nothing comes of it but time.
-func (b *Batch) touch(all []contribution) {
-	var found [touchAhead]uint32
-	n, mask := 0, uint64(len(b.table)-1)
-	for i := range all {
-		h := all[i].hash
-		at := h & mask
-		for b.table[at] != 0 && b.table[at]>>32 != h>>32 {
-			at = (at + 1) & mask
-		}
-		if t := uint32(b.table[at]); t != 0 {
-			found[n] = t - 1
-			n++
-		}
-	}
-	seen := b.seen
-	for _, i := range found[:n] {
-		e := &b.slots[i]
-		if len(e.slot.Key) > 0 {
-			seen += uint64(e.slot.Key[0])
-		}
-		if e.cell != nil {
-			seen += e.cell.Records
-		} else {
-			seen += b.tally(int(i))[0]
-		}
-	}
-	b.seen = seen
 }
 
 // add counts a record in a slot.
 func (b *Batch) add(c *contribution) {
-	i := b.find(c.hash, c.slot)
-	e, at, col, values := &b.slots[i], c.at, c.column, c.values
-	if e.cell == nil {
-		w := b.tally(i)
-		b.short.Touch(w, at.Time)
-		for len(values) > 0 && b.short.Add(w, col, values[0]) {
-			values, col = values[1:], col+1
-		}
-		if len(values) == 0 {
+	head := int(c.guess)
+	if head == 0 || !b.holds(head, &c.slot) {
+		head = b.find(c.hash, &c.slot)
+	}
+	taken := 0
+	if b.words[head]>>cellShift == 0 {
+		if taken = b.short.AddRecord(b.tally(head), c.at.Time, c.column, c.values); taken == len(c.values) {
 			return
 		}
-		b.widen(i)
+		b.widen(head)
 	} else {
-		e.cell.Touch(at.Time)
+		b.wide(head).Touch(c.at.Time)
 	}
-	for k, v := range values {
-		e.cell.Add(col+k, v, at)
+	cell := b.wide(head)
+	for k := taken; k < len(c.values); k++ {
+		cell.Add(c.column+k, c.values[k], c.at)
 	}
 	// Measuring costs as much as folding: a cell that holds much is measured now and then.
-	if n := e.cell.Records; n < measureEach || n%measureEach == 0 {
-		b.measure(e)
+	if n := cell.Records; n < measureEach || n%measureEach == 0 {
+		b.measure(cell)
 	}
 }
 
-func (b *Batch) measure(e *slotCell) {
-	size := e.cell.Size()
-	b.bytes += size - e.size
-	e.size = size
+func (b *Batch) measure(c *wideCell) {
+	size := c.Size()
+	b.bytes += size - c.size
+	c.size = size
 }
 
-func hashOf(s crdt.Slot) uint64 {
-	return xxh3.HashSeed(s.Key, uint64(s.Time)*0x9e3779b97f4a7c15+uint64(s.Class))
+// hashOf returns the hash of a slot, given that of its key. All keys of a shard have much the same high bits, so it mixes them anew.
+func hashOf(key uint64, time int64, class uint16) uint32 {
+	hi, lo := bits.Mul64(key^(uint64(time)+uint64(class)<<48), 0x9e3779b97f4a7c15)
+	return uint32((hi ^ lo) >> 32)
 }
 
-// find returns the number of a slot of that hash, a new one if the batch has none. The slot's key is copied.
-func (b *Batch) find(h uint64, s crdt.Slot) int {
-	mask := uint64(len(b.table) - 1)
-	i := h & mask
+func headOf(s *crdt.Slot) uint32 { return uint32(s.Class) | uint32(len(s.Key))<<lengthShift }
+
+func wordsOf(bytes int) int { return (bytes + 7) >> 3 }
+
+func (b *Batch) time(head int) int64     { return int64(b.words[head-1]) }
+func (b *Batch) tally(head int) []uint64 { return b.words[head+1 : head+b.keyAt] }
+func (b *Batch) wide(head int) *wideCell { return &b.cells[b.words[head]>>cellShift-1] }
+
+// key returns a slot's key, which is valid until the batch changes.
+func (b *Batch) key(head int) []byte {
+	n := int(uint16(b.words[head] >> lengthShift))
+	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(b.words[head+b.keyAt:]))), n)
+}
+
+// slot returns a slot, whose key is valid until the batch changes.
+func (b *Batch) slot(head int) crdt.Slot {
+	return crdt.Slot{Time: b.time(head), Class: uint16(b.words[head]), Key: b.key(head)}
+}
+
+// next returns the head of the slot that was made after another one. The first is 1, and the one after the last is above len(b.words).
+func (b *Batch) next(head int) int {
+	return head + b.keyAt + wordsOf(int(uint16(b.words[head]>>lengthShift))) + 1
+}
+
+// holds reports whether s is the slot with that head.
+func (b *Batch) holds(head int, s *crdt.Slot) bool {
+	return b.time(head) == s.Time && uint32(b.words[head]) == headOf(s) && string(b.key(head)) == string(s.Key)
+}
+
+// find returns the head of a slot of that hash, a new one if the batch has none. The slot's key is copied.
+func (b *Batch) find(hash uint32, s *crdt.Slot) int {
+	mask, i := len(b.table)-1, int(hash>>b.shift)
 	for ; b.table[i] != 0; i = (i + 1) & mask {
-		if t := b.table[i]; t>>32 == h>>32 {
-			at := int(uint32(t) - 1)
-			e := &b.slots[at]
-			if e.slot.Time == s.Time && e.slot.Class == s.Class && string(e.slot.Key) == string(s.Key) {
-				return at
-			}
+		if t := b.table[i]; uint32(t>>32) == hash && b.holds(int(uint32(t)), s) {
+			return int(uint32(t))
 		}
 	}
-	s.Key = b.keep(s.Key)
-	if len(b.slots) == cap(b.slots) {
-		b.slots = slices.Grow(b.slots, max(len(b.slots), 16)) // twice as many: append takes smaller steps, and copies more
+	head, size := len(b.words)+1, 1+b.keyAt+wordsOf(len(s.Key))
+	if len(b.words)+size > cap(b.words) {
+		b.words = slices.Grow(b.words, max(len(b.words), 16*size)) // twice as many: append takes smaller steps, and copies more
 	}
-	b.slots = append(b.slots, slotCell{hash: h, slot: s})
-	b.table[i] = h>>32<<32 | uint64(len(b.slots))
-	b.bytes += slotCellSize + len(s.Key)
-	if len(b.slots)*4 > len(b.table)*3 {
+	b.words = b.words[:len(b.words)+size] // Reset has left zeros there
+	b.words[head-1], b.words[head] = uint64(s.Time), uint64(headOf(s))
+	copy(b.key(head), s.Key)
+	b.table[i] = uint64(hash)<<32 | uint64(head)
+	b.bytes += tableShare + 8*size
+	if b.slots++; 2*b.slots > len(b.table) {
 		b.grow()
 	}
-	at := len(b.slots) - 1
 	if b.short == nil {
-		b.slots[at].cell = b.cell()
-		b.measure(&b.slots[at])
-	} else {
-		n := b.short.Width()
-		if len(b.tallies)+n > cap(b.tallies) {
-			b.tallies = slices.Grow(b.tallies, max(len(b.tallies), 16*n))
-		}
-		b.tallies = b.tallies[:len(b.tallies)+n]
-		b.bytes += 8 * n
+		b.measure(b.newCell(head))
 	}
-	return at
+	return head
 }
 
-// tally returns the tally of slot i.
-func (b *Batch) tally(i int) []uint64 {
-	n := b.short.Width()
-	return b.tallies[i*n : (i+1)*n]
-}
-
-// widen gives slot i a cell with what its tally holds.
-func (b *Batch) widen(i int) {
-	e := &b.slots[i]
-	e.cell = b.cell()
-	if err := e.cell.MergeEncoded(b.short.AppendTo(nil, b.tally(i))); err != nil {
+// widen gives a slot a cell with what its tally holds.
+func (b *Batch) widen(head int) {
+	c := b.newCell(head)
+	if err := c.MergeEncoded(b.short.AppendTo(nil, b.tally(head))); err != nil {
 		panic(fmt.Sprintf("processor: a tally's encoding is no cell's: %v", err))
 	}
-	b.measure(e)
+	b.measure(c)
 }
 
-// appendCell appends the encoding of what slot i holds.
-func (b *Batch) appendCell(to []byte, i int) []byte {
-	if c := b.slots[i].cell; c != nil {
-		return c.AppendTo(to)
+// newCell gives a slot an empty cell, one of an earlier content where there is one.
+func (b *Batch) newCell(head int) *wideCell {
+	var c *crdt.Cell
+	if last := len(*b.spare) - 1; last < 0 {
+		c = crdt.NewCell(b.schema)
+	} else {
+		c, *b.spare = (*b.spare)[last], (*b.spare)[:last]
 	}
-	return b.short.AppendTo(to, b.tally(i))
-}
-
-// cell returns an empty cell, one of an earlier content where there is one.
-func (b *Batch) cell() *crdt.Cell {
-	last := len(*b.spare) - 1
-	if last < 0 {
-		return crdt.NewCell(b.schema)
-	}
-	c := (*b.spare)[last]
-	*b.spare = (*b.spare)[:last]
-	return c
-}
-
-// keep copies a key into the current block.
-func (b *Batch) keep(key []byte) []byte {
-	if len(b.keys)+len(key) > cap(b.keys) {
-		b.keys = make([]byte, 0, max(min(max(2*cap(b.keys), keyStart), keyBlock), len(key)))
-	}
-	start := len(b.keys)
-	b.keys = append(b.keys, key...)
-	return b.keys[start:len(b.keys):len(b.keys)]
+	b.cells = append(b.cells, wideCell{Cell: c})
+	b.words[head] |= uint64(len(b.cells)) << cellShift
+	b.bytes += int(unsafe.Sizeof(wideCell{}))
+	return b.wide(head)
 }
 
 func (b *Batch) grow() {
-	b.table = make([]uint64, 2*len(b.table))
-	mask := uint64(len(b.table) - 1)
-	for k := range b.slots {
-		i := b.slots[k].hash & mask
+	old := b.table
+	b.newTable(2 * len(old))
+	mask := len(b.table) - 1
+	for _, t := range old {
+		if t == 0 {
+			continue
+		}
+		i := int(t >> 32 >> b.shift)
 		for b.table[i] != 0 {
 			i = (i + 1) & mask
 		}
-		b.table[i] = b.slots[k].hash>>32<<32 | uint64(k+1)
+		b.table[i] = t
 	}
 }
 
 // Drain returns the batch's content in slot order and empties the batch.
 func (b *Batch) Drain() []crdt.Delta {
-	b.FoldWaiting()
-	order := inOrder(b.slots)
+	order, keyBytes := b.inOrder()
 	deltas := make([]crdt.Delta, len(order))
-	ends := make([]int, len(order))
-	cells := make([]byte, 0, 24*len(order))
+	keys, cells := make([]byte, 0, keyBytes), make([]byte, 0, 20*len(order))
 	for i, at := range order {
-		cells = b.appendCell(cells, int(at.index))
-		ends[i] = len(cells)
+		if i+ahead < len(order) {
+			prefetch(unsafe.Pointer(&b.words[order[i+ahead].head-1]), 8*(b.keyAt+3))
+		}
+		d, start := &deltas[i], len(keys)
+		keys = append(keys, b.key(at.head)...)
+		d.Slot.Time, d.Slot.Class, d.Slot.Key = b.time(at.head), uint16(b.words[at.head]), keys[start:len(keys):len(keys)]
+		if b.words[at.head]>>cellShift != 0 {
+			cells = b.wide(at.head).AppendTo(cells)
+		} else {
+			cells = b.short.AppendTo(cells, b.tally(at.head))
+		}
+		order[i].word = uint64(len(cells))
 	}
-	start := 0
-	for i, end := range ends {
-		deltas[i] = crdt.Delta{Slot: b.slots[order[i].index].slot, Cell: cells[start:end:end]}
-		start = end
+	start := uint64(0)
+	for i, at := range order {
+		deltas[i].Cell, start = cells[start:at.word:at.word], at.word
 	}
 	b.Reset()
 	return deltas
@@ -273,25 +250,21 @@ func (b *Batch) Drain() []crdt.Delta {
 
 // Reset empties the batch. What Drain returned before stays valid.
 func (b *Batch) Reset() {
-	b.waiting = b.waiting[:0]
-	if len(b.slots) == 0 {
+	if b.slots == 0 {
 		return
 	}
-	for i := 0; i < len(b.slots) && len(*b.spare) < keepCells; i++ {
-		c := b.slots[i].cell
-		if c == nil {
-			continue
-		}
+	for _, c := range b.cells[:min(len(b.cells), keepCells-len(*b.spare))] {
 		if !mutant.On("cells-used-as-they-are") {
 			c.Reset() // here: what they hold may be large, and is not counted from here on
 		}
-		*b.spare = append(*b.spare, c)
+		*b.spare = append(*b.spare, c.Cell)
 	}
-	if cap(b.slots) > max(4*len(b.slots), keepSlots) {
-		b.slots, b.tallies, b.keys, b.table = nil, nil, nil, make([]uint64, tableStart)
+	if cap(b.words) > max(4*len(b.words), keepSlots*(b.keyAt+4)) {
+		b.words, b.cells = nil, nil
+		b.newTable(tableStart)
 	}
-	clear(b.slots)
-	clear(b.tallies)
+	clear(b.words)
+	clear(b.cells)
 	clear(b.table)
-	b.slots, b.tallies, b.bytes = b.slots[:0], b.tallies[:0], 0
+	b.words, b.cells, b.slots, b.bytes = b.words[:0], b.cells[:0], 0, 0
 }

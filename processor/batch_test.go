@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/zeebo/xxh3"
 	"pgregory.net/rapid"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -14,7 +15,17 @@ import (
 
 // put adds what one record contributes.
 func (b *Batch) put(s crdt.Slot, at crdt.Order, column int, values []crdt.Value) {
-	b.add(&contribution{hashOf(s), s, at, column, values})
+	c := b.contribution(s, at, column, values)
+	b.add(&c)
+}
+
+// contribution gives keys few hashes, so that slots with one hash meet.
+func (b *Batch) contribution(s crdt.Slot, at crdt.Order, column int, values []crdt.Value) contribution {
+	key := xxh3.Hash(s.Key)
+	if len(s.Key) < 3 {
+		key %= 4
+	}
+	return contribution{batch: b, slot: s, at: at, column: column, values: values, hash: hashOf(key, s.Time, s.Class)}
 }
 
 // TestBatchAgainstCells: a batch drains the encodings of the cells that a map of them gives, in slot order, whatever was in it before.
@@ -28,6 +39,7 @@ func TestBatchAgainstCells(t *testing.T) {
 		b := NewBatch(schema)
 		for range 2 {
 			cells, slots := make(map[string]*crdt.Cell), make(map[string]crdt.Slot)
+			var later waiting
 			for offset := range rapid.Int64Range(0, 60).Draw(t, "records") {
 				s := crdt.Slot{Time: rapid.Int64Range(-2, 3).Draw(t, "time"), Class: rapid.Uint16Range(0, 1).Draw(t, "class"),
 					Key: fmt.Append(nil, rapid.IntRange(0, 12).Draw(t, "key"))}
@@ -45,12 +57,14 @@ func TestBatchAgainstCells(t *testing.T) {
 					}
 					cells[id].Add(first+i, args[i], at)
 				}
-				if c := (contribution{hashOf(s), s, at, first, args}); rapid.Bool().Draw(t, "later") {
-					b.waiting = append(b.waiting, c)
+				if c := b.contribution(s, at, first, args); rapid.Bool().Draw(t, "later") {
+					*later.next() = c
+					later.push()
 				} else {
 					b.add(&c)
 				}
 			}
+			later.fold()
 			want := []crdt.Delta{}
 			for _, id := range slices.SortedFunc(maps.Keys(slots), func(x, y string) int { return crdt.CompareSlots(slots[x], slots[y]) }) {
 				want = append(want, crdt.Delta{Slot: slots[id], Cell: cells[id].AppendTo(nil)})

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/zeebo/xxh3"
+
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/mutant"
@@ -33,12 +35,13 @@ type Feed struct {
 	schema     *crdt.Schema
 	generation crdt.GenerationID
 	origin     crdt.RegionID
-	batches    []*Batch  // by shard
-	parked     []bool    // by shard: left behind, nothing is folded for it
-	horizons   []int64   // by shard, as last heard of
-	sources    []*fed    // in CompareSources order
-	bytes      int       // of all batches, as of the last record
-	lent       []*Looked // of records that wait in batches
+	batches    []*Batch // by shard
+	parked     []bool   // by shard: left behind, nothing is folded for it
+	horizons   []int64  // by shard, as last heard of
+	sources    []*fed   // in CompareSources order
+	bytes      int      // of all batches, as of the last record
+	waiting    waiting
+	lent       []*Looked // of records that wait
 }
 
 type fed struct {
@@ -148,12 +151,18 @@ func (s *fed) lookUpTo(parked []bool) {
 // Park leaves a shard behind, so that it holds up no source: its batch is dropped, nothing is folded or flushed for it,
 // and Add does not look at its point. Reset takes it up again.
 func (f *Feed) Park(shard int) {
-	f.bytes -= f.batches[shard].bytes
-	f.batches[shard].Reset()
+	f.empty(shard)
 	f.parked[shard] = true
 	for _, s := range f.sources {
 		s.lookUpTo(f.parked)
 	}
+}
+
+// empty drops a shard's batch, with what waits for it.
+func (f *Feed) empty(shard int) {
+	f.foldWaiting()
+	f.bytes -= f.batches[shard].bytes
+	f.batches[shard].Reset()
 }
 
 // Parked reports whether a shard is left behind.
@@ -198,11 +207,12 @@ func (f *Feed) Reader(source crdt.Source) (Reader, error) {
 func (r Reader) Read(rec *log.Record) (Decision, error) {
 	o := r.fed.op
 	o.look(rec, &o.own)
-	return r.take(rec.Offset, &o.own, (*Batch).Fold)
+	defer r.feed.foldWaiting()
+	return r.take(rec.Offset, &o.own)
 }
 
-// take judges a record, and folds what it adds to a batch by fold.
-func (r Reader) take(offset int64, l *look, fold func(*Batch, *Operator)) (Decision, error) {
+// take judges a record, and leaves what it adds waiting.
+func (r Reader) take(offset int64, l *look) (Decision, error) {
 	s := r.fed
 	v, err := r.settle(offset, l)
 	if err != nil {
@@ -212,31 +222,29 @@ func (r Reader) take(offset int64, l *look, fold func(*Batch, *Operator)) (Decis
 		return v, nil
 	}
 	if l.made == nil {
-		v.Expired = r.fold(offset, fold)
+		v.Expired = r.fold(offset)
 		return v, nil
 	}
 	for i, row := range l.made.rows {
 		s.op.slot.Key, s.op.args, s.op.number = row.key, row.args, i
-		v.Expired = r.fold(offset, fold) || v.Expired
+		v.Expired = r.fold(offset) || v.Expired
 	}
 	return v, nil
 }
 
-// fold adds what the operator holds to the batch of its key's shard, unless that has it already. It reports whether the shard's horizon
+// fold leaves what the operator holds waiting for the batch of its key's shard, unless that has it already. It reports whether the shard's horizon
 // has passed it.
-func (r Reader) fold(offset int64, fold func(*Batch, *Operator)) (expired bool) {
+func (r Reader) fold(offset int64) (expired bool) {
 	s, f := r.fed, r.feed
-	shard := 0
-	if len(f.batches) > 1 {
-		shard = int(keyspace.ShardOf(s.op.slot.Key, len(f.batches)))
-	}
+	hash := xxh3.Hash(s.op.slot.Key)
+	shard := keyspace.ShardOfHash(hash, len(f.batches))
 	if offset < s.shards[shard].taken.Offset || f.parked[shard] {
 		return false
 	}
-	b := f.batches[shard]
-	size := b.bytes
-	fold(b, s.op)
-	f.bytes += b.bytes - size
+	c := f.waiting.next()
+	c.batch = f.batches[shard]
+	s.op.contribute(c, hash)
+	f.bytes += f.waiting.push()
 	return s.op.slot.Time <= f.horizons[shard]
 }
 
@@ -274,21 +282,14 @@ func (s *fed) check(before, after crdt.Point, parked []bool) error {
 
 // FoldWaiting folds the records that Take has left to it.
 func (f *Feed) FoldWaiting() {
-	for shard := range f.batches {
-		f.foldWaiting(shard)
-	}
+	f.foldWaiting()
 	for _, l := range f.lent {
 		l.lent = false
 	}
 	f.lent = f.lent[:0]
 }
 
-func (f *Feed) foldWaiting(shard int) {
-	b := f.batches[shard]
-	size := b.bytes
-	b.FoldWaiting()
-	f.bytes += b.bytes - size
-}
+func (f *Feed) foldWaiting() { f.bytes += f.waiting.fold() }
 
 // BatchLen returns how many slots a shard's batch touches, and BatchSize about how many bytes it takes.
 func (f *Feed) BatchLen(shard int) int { return f.batches[shard].Len() }
@@ -344,7 +345,7 @@ func (f *Feed) Flush(shard int) *crdt.Advance {
 	if a.Ranges == nil {
 		return nil
 	}
-	f.foldWaiting(shard)
+	f.foldWaiting()
 	f.bytes -= f.batches[shard].bytes
 	a.Deltas = f.batches[shard].Drain()
 	return a
@@ -356,8 +357,7 @@ func (f *Feed) Flush(shard int) *crdt.Advance {
 // where their last sent Advance ended. A misfit is a source of which the shard holds another history (ErrMismatch): it
 // must be removed.
 func (f *Feed) Reset(shard int, points crdt.Frontier) (back []Rewind, misfits []crdt.Source) {
-	f.bytes -= f.batches[shard].bytes
-	f.batches[shard].Reset()
+	f.empty(shard)
 	f.parked[shard] = false
 	for _, s := range f.sources {
 		p, ok := points[s.source]

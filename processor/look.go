@@ -16,7 +16,7 @@ type look struct {
 	hash     crdt.Hash
 	decision Decision       // its Outcome is Counted where the rest depends on what came before
 	moves    bool           // its time moves the watermark
-	states   []decode.State // of its fields; nil where it can't be decoded
+	states   []decode.State // of its fields; nil where it can't be decoded, or they are no news to a Sight
 	key      []byte
 	args     []crdt.Value // of the aggregates; what count() takes stays null
 	taken    int          // up to which of args were evaluated
@@ -32,6 +32,7 @@ type looker struct {
 	decoder  decode.Decoder // nil where there is a view
 	view     *view
 	time     clock
+	millis   bool // times are numbers of milliseconds
 	hasher   crdt.Hasher
 	row      *decode.Row
 	call     *caller // nil where the input has no function
@@ -42,7 +43,7 @@ func newLooker(j *job.Job, source crdt.Source, layout decode.Layout) (k looker, 
 		return k, fmt.Errorf("source %s of input %d: the job has %d", source, source.Input, len(j.Inputs))
 	}
 	in := &j.Inputs[source.Input]
-	k = looker{input: in, row: decode.NewRow(len(in.Fields))}
+	k = looker{input: in, millis: in.Time.Unit == "ms", row: decode.NewRow(len(in.Fields))}
 	for _, a := range j.Aggregates[in.FirstAggregate : in.FirstAggregate+in.Aggregates] {
 		k.ops, k.programs = append(k.ops, a.Op), append(k.programs, a.Arg)
 	}
@@ -65,8 +66,10 @@ func newLooker(j *job.Job, source crdt.Source, layout decode.Layout) (k looker, 
 
 // look looks at a record. l shares bytes with it and with the looker: they are valid until the next look.
 func (k *looker) look(r *log.Record, l *look) {
-	l.hash, l.moves, l.states, l.taken, l.made = r.Hash(&k.hasher), false, nil, 0, nil
+	l.moves, l.states, l.taken, l.made = false, nil, 0, nil
+	k.hasher.Load(r.Offset, r.Timestamp, r.Key, r.Value, r.Headers)
 	l.decision = k.judge(r, l)
+	k.hasher.Sum(&l.hash)
 }
 
 func (k *looker) judge(r *log.Record, l *look) (v Decision) {
@@ -137,6 +140,10 @@ func (k *looker) eventTime() (int64, error) {
 	f := k.input.Time.Field
 	v := k.row.Values[f]
 	switch k.row.States[f] {
+	case decode.Present:
+		if k.millis && v.Kind() == crdt.KindInt && decode.IsEventTime(v.Int()) {
+			return v.Int(), nil
+		}
 	case decode.Absent:
 		return 0, fmt.Errorf("the time field %s is absent", k.input.Fields[f].Name)
 	case decode.Instant: // whatever unit or layout the job declares
@@ -181,6 +188,10 @@ func (k *looker) key(l *look) (reason string) {
 	}
 	key := l.key[:0]
 	for _, p := range k.input.Key {
+		if f, ok := p.Bare(); ok && k.row.Values[f].Kind() != crdt.KindBig {
+			key = k.row.Values[f].AppendKey(key)
+			continue
+		}
 		v, err := p.Eval(k.row.Values)
 		if err != nil {
 			return k.blame(err)
@@ -200,6 +211,12 @@ func (k *looker) arguments(l *look) (reason string) {
 		p := k.programs[i]
 		if p == nil {
 			continue // count(), whose argument stays null
+		}
+		if f, ok := p.Bare(); ok && op != crdt.OpDistinct {
+			if v := &k.row.Values[f]; v.Kind() == crdt.KindInt || v.Kind() == crdt.KindFloat { // the others take a number as it is
+				l.args[i], l.taken = *v, i+1
+				continue
+			}
 		}
 		v, err := p.Eval(k.row.Values)
 		if err == nil {

@@ -27,16 +27,16 @@ const (
 // maxReason bounds the bytes of a Decision's Reason.
 const maxReason = 200
 
-// Decision is what became of one record, and why.
+// Decision is what became of one record, and why. It has four words, the most that the compiler keeps in registers.
 type Decision struct {
 	Outcome crdt.Outcome
+	// Expired says of a counted record that its shard drops it: the horizon has passed its windows, in this region at least. No point
+	// tells of it, as horizons differ between regions.
+	Expired bool
 	// Reason says why the record is late, implausible or invalid; empty otherwise. At most 200 bytes.
 	Reason string
 	// Time is the record's event time in ms, crdt.MinTime if it has none.
 	Time int64
-	// Expired says of a counted record that its shard drops it: the horizon has passed its windows, in this region at least. No point
-	// tells of it, as horizons differ between regions.
-	Expired bool
 }
 
 // Operator judges the records of one source in the order of its log: decode, time, implausible, observe the watermark,
@@ -112,7 +112,7 @@ func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 			o.place = max(v.Time, before) // so no event of a fold is too late, and the log alone decides where it stands
 		}
 		if slot, class, ok := o.window.Place(o.place, before, o.lateness); ok {
-			o.slot, o.at, o.args = crdt.Slot{Time: slot, Class: class, Key: l.key}, v.Time, l.args
+			o.slot.Time, o.slot.Class, o.slot.Key, o.at, o.args = slot, class, l.key, v.Time, l.args
 		} else {
 			v.Outcome, v.Reason = crdt.Late, "all its windows are closed"
 		}
@@ -130,14 +130,17 @@ func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 	return v, nil
 }
 
-// contribution returns what the last record that was judged adds, which must have been counted. Key and values are valid until the next.
-func (o *Operator) contribution() contribution {
-	at, args := crdt.Order{Time: o.at, Source: o.source, Offset: o.point.Offset - 1}, o.args
+// contribute sets c to what the last record that was judged adds, which must have been counted. keyHash is that of its key. Key and values are
+// valid until the next record.
+func (o *Operator) contribute(c *contribution, keyHash uint64) {
+	c.slot.Time, c.slot.Class, c.slot.Key = o.slot.Time, o.slot.Class, o.slot.Key
+	c.at.Time, c.at.Source, c.at.Offset = o.at, o.source, o.point.Offset-1
+	c.values, c.column = o.args, o.input.FirstAggregate
+	c.hash, c.guess = hashOf(keyHash, o.slot.Time, o.slot.Class), 0
 	if o.folds {
-		e := crdt.Event{Order: at, Number: uint32(o.number), Place: o.place, Values: args[0].Text()}
-		args = []crdt.Value{e.Member()}
+		e := crdt.Event{Order: c.at, Number: uint32(o.number), Place: o.place, Values: o.args[0].Text()}
+		c.values = []crdt.Value{e.Member()}
 	}
-	return contribution{hashOf(o.slot), o.slot, at, o.input.FirstAggregate, args}
 }
 
 // Slot returns the slot of the last record that was judged, which must have been counted. Its key is valid until the

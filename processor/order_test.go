@@ -1,30 +1,34 @@
 package processor
 
 import (
+	"math/rand/v2"
 	"slices"
 	"testing"
-
-	"pgregory.net/rapid"
 
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// TestInOrder compares with the plain way: sorting by crdt.CompareSlots.
+// TestInOrder compares with the plain way: sorting by crdt.CompareSlots. Keys are made of few parts, so that many have long beginnings in common.
 func TestInOrder(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		common := rapid.SliceOfN(rapid.ByteRange(0, 1), 0, 10).Draw(t, "common")
-		entries := make([]slotCell, rapid.IntRange(0, 60).Draw(t, "entries"))
-		want := make([]crdt.Slot, len(entries))
-		for i := range entries {
-			key := append(slices.Clone(common), rapid.SliceOfN(rapid.ByteRange(0, 1), 0, 12).Draw(t, "key")...)
-			want[i] = crdt.Slot{Time: rapid.Int64Range(-1, 1).Draw(t, "time"), Class: uint16(rapid.IntRange(0, 1).Draw(t, "class")), Key: key}
-			entries[i].slot = want[i]
+	r := rand.New(rand.NewPCG(1, 2))
+	parts := []string{"", "\x00", "\x00\x00\x00\x00\x00\x00\x00\x00\x00", "a", "b", "\xff", "a part of many bytes"}
+	times := []int64{0, -1, 1 << 40, crdt.MaxTime, crdt.MinTime}
+	for round := range 200 {
+		b := NewBatch(&crdt.Schema{Ops: []crdt.Op{crdt.OpRecords}})
+		var want []crdt.Slot
+		common, length, classes := parts[r.IntN(len(parts))], r.IntN(7), []int{1, 2, 200}[r.IntN(3)]
+		for range r.IntN(10 * (round + 1)) {
+			s := crdt.Slot{Time: times[r.IntN(1+round%len(times))], Class: uint16(r.IntN(classes)), Key: []byte(common)}
+			for range length {
+				s.Key = append(s.Key, parts[r.IntN(len(parts))]...)
+			}
+			want = append(want, s)
+			b.put(s, crdt.Order{}, 0, nil)
 		}
 		slices.SortFunc(want, crdt.CompareSlots)
-		for i, at := range inOrder(entries) {
-			if got := entries[at.index].slot; crdt.CompareSlots(got, want[i]) != 0 {
-				t.Fatalf("number %d is %v, want %v", i, got, want[i])
-			}
+		want = slices.CompactFunc(want, func(x, y crdt.Slot) bool { return crdt.CompareSlots(x, y) == 0 })
+		if !slices.EqualFunc(b.Drain(), want, func(d crdt.Delta, s crdt.Slot) bool { return crdt.CompareSlots(d.Slot, s) == 0 }) {
+			t.Fatalf("round %d: %d slots are not in order", round, len(want))
 		}
-	})
+	}
 }

@@ -2,6 +2,7 @@ package processor
 
 import (
 	"slices"
+	"unsafe"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
@@ -18,13 +19,14 @@ type Scout struct {
 	looker
 	decimals *decode.Decimals
 	key      []byte
+	had      []bool // by field: a record that this Scout looked at had it
+	lacks    int    // how many none had
 }
 
 // Looked is what a Scout has seen of a stretch of records. It shares their bytes with nobody.
 type Looked struct {
 	looks    []look
 	args     []crdt.Value
-	states   []decode.State
 	bytes    []byte // keys and texts; none is written twice before the next Look
 	decimals decode.Decimals
 	asked    asked
@@ -40,22 +42,27 @@ func (r Reader) Scout() (*Scout, error) {
 		layout.Dialect.Decimals = s.decimals
 	}
 	var err error
-	s.looker, err = newLooker(r.feed.job, r.fed.source, layout)
-	return s, err
+	if s.looker, err = newLooker(r.feed.job, r.fed.source, layout); err != nil {
+		return nil, err
+	}
+	s.had, s.lacks = make([]bool, len(s.row.States)), len(s.row.States)
+	return s, nil
 }
 
 // keepBytes bounds the memory for keys and texts that a Looked keeps for the next stretch: large texts are rare.
 const keepBytes = 1 << 20
+
+// lookAhead is how many records before its turn a record is prefetched.
+const lookAhead = 4
 
 // Look looks at records, and writes over what was in to.
 func (s *Scout) Look(records []log.Record, to *Looked) {
 	if to.lent {
 		panic("processor: what was taken is written over before it was folded")
 	}
-	args, fields := len(s.ops), len(s.row.States)
+	args := len(s.ops)
 	to.looks = slices.Grow(to.looks[:0], len(records))[:len(records)]
 	to.args = slices.Grow(to.args[:0], args*len(records))[:args*len(records)]
-	to.states = slices.Grow(to.states[:0], fields*len(records))[:fields*len(records)]
 	if to.bytes = to.bytes[:0]; cap(to.bytes) > keepBytes {
 		to.bytes = nil
 	}
@@ -65,23 +72,31 @@ func (s *Scout) Look(records []log.Record, to *Looked) {
 		to.asked = asked{sheet: sheet.NewFor(takes, len(records))}
 	}
 	for i := range records {
+		if i+lookAhead < len(records) {
+			v := records[i+lookAhead].Value
+			prefetch(unsafe.Pointer(unsafe.SliceData(v)), min(len(v), 512))
+		}
 		l := &to.looks[i]
-		l.args, l.key = to.args[i*args:(i+1)*args], s.key
+		free := to.bytes[len(to.bytes):]
+		l.args, l.key = to.args[i*args:(i+1)*args], free
 		if s.Partitions != nil && s.view != nil {
 			s.view.partition = s.Partitions[i]
 		}
 		s.look(&records[i], l)
-		s.key = l.key
-		l.key = keep(to, l.key)
-		for k, v := range l.args {
-			if v.Kind() == crdt.KindText {
-				l.args[k] = own(to, v)
+		if len(l.key) <= cap(free) { // it was made in its place
+			to.bytes = to.bytes[:len(to.bytes)+len(l.key)]
+		} else {
+			l.key = keep(to, l.key)
+		}
+		for k := range l.args {
+			if l.args[k].Kind() == crdt.KindText {
+				l.args[k] = own(to, l.args[k])
 			}
 		}
-		if l.states != nil {
-			states := to.states[i*fields : (i+1)*fields]
-			copy(states, l.states)
-			l.states = states
+		if s.lacks > 0 && s.showsMore(l.states) {
+			l.states = slices.Clone(l.states)
+		} else {
+			l.states = nil
 		}
 		if s.call != nil && l.decision.Outcome == crdt.Counted {
 			s.wait(to, i)
@@ -91,6 +106,18 @@ func (s *Scout) Look(records []log.Record, to *Looked) {
 		to.decimals = *s.decimals
 		*s.decimals = decode.Decimals{Comma: to.decimals.Comma}
 	}
+}
+
+// showsMore reports whether a record has a field that none before it had. Only such a record's states are news to a Sight.
+func (s *Scout) showsMore(states []decode.State) bool {
+	before := s.lacks
+	for i, state := range states {
+		if state != decode.Absent && !s.had[i] {
+			s.had[i] = true
+			s.lacks--
+		}
+	}
+	return s.lacks < before
 }
 
 // keep returns a copy of s.
@@ -106,7 +133,7 @@ func (r Reader) Take(offset int64, from *Looked, i int) (Decision, error) {
 	if !from.lent {
 		from.lent, r.feed.lent = true, append(r.feed.lent, from)
 	}
-	return r.take(offset, &from.looks[i], (*Batch).FoldLater)
+	return r.take(offset, &from.looks[i])
 }
 
 // ReadAll does what Read does with each of the source's next records, in less time, and tells what became of them one by one. After an error
