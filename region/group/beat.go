@@ -23,7 +23,7 @@ type beat struct {
 
 // newBeat returns the beat of groups with those time-outs: heartbeats still come often enough for the leader's lease.
 func newBeat(cfg *Config) *beat {
-	b := &beat{every: max(min(cfg.HeartbeatTimeout/12, (cfg.LeaderLeaseTimeout-cfg.HeartbeatTimeout/5)/2), time.Millisecond)}
+	b := &beat{every: max(min(cfg.HeartbeatTimeout*2/15, (cfg.LeaderLeaseTimeout-cfg.HeartbeatTimeout/5)/2), time.Millisecond)}
 	b.mu.hurry = make(chan struct{})
 	return b
 }

@@ -11,7 +11,8 @@ import (
 
 // Timing says how quickly a Detector decides.
 type Timing struct {
-	// Interval is the time between two probes.
+	// Interval is the time between two probes. A node whose groups are idle leaves out every second one (see Detector.Pause), and
+	// has one Interval more before it counts as dead.
 	Interval time.Duration
 	// DeadAfter is for how long nothing is heard of a node before it counts as dead. A node that pauses for less keeps
 	// its leaderships.
@@ -38,7 +39,9 @@ type Detector struct {
 	timing Timing
 	peers  map[string]*peer
 	groups map[uint32]*watch
-	ticked time.Time // the last Tick; zero before the first
+	ticked time.Time   // the last Tick; zero before the first
+	own    []Candidacy // as of the last Tick
+	pause  time.Duration
 	late   uint64
 }
 
@@ -46,6 +49,7 @@ type Detector struct {
 type peer struct {
 	heard       time.Time // when last; moved on where this node itself was late
 	graced      bool      // it was, since
+	idle        bool      // by its last two packets
 	last        Packet
 	candidacyOf map[uint32]Candidacy // last.Groups by shard
 }
@@ -61,7 +65,7 @@ const askedFor = time.Second
 
 // NewDetector returns a Detector of the named node that has heard of nobody.
 func NewDetector(self string, timing Timing) *Detector {
-	return &Detector{self: self, timing: timing, peers: map[string]*peer{}, groups: map[uint32]*watch{}}
+	return &Detector{self: self, timing: timing, pause: timing.Interval, peers: map[string]*peer{}, groups: map[uint32]*watch{}}
 }
 
 // Heard takes a packet of another node. One that was overtaken by a later one of the same start is dropped.
@@ -82,12 +86,35 @@ func (d *Detector) Heard(now time.Time, p Packet) {
 			stand[g.Shard] = g
 		}
 	}
-	d.peers[p.Node] = &peer{heard: now, last: p, candidacyOf: stand}
+	d.peers[p.Node] = &peer{heard: now, idle: was != nil && idle(was.last.Groups, p.Groups), last: p, candidacyOf: stand}
+}
+
+// idle reports whether a node's groups have leaders, and have logged nothing between two probes.
+func idle(before, now []Candidacy) bool {
+	return slices.Equal(before, now) && !slices.ContainsFunc(now, func(g Candidacy) bool { return g.Lost })
+}
+
+// Pause returns the time from the last Tick to the next. Being woken for probes is half of what an idle node costs. So the pause is
+// twice the Interval while this node's groups are idle and no other node is overdue.
+func (d *Detector) Pause() time.Duration { return d.pause }
+
+// pace decides the Pause after a Tick.
+func (d *Detector) pace(now time.Time, own []Candidacy) {
+	rests := idle(d.own, own)
+	for _, p := range d.peers {
+		rests = rests && now.Sub(p.heard) < 3*d.timing.Interval
+	}
+	if d.own, d.pause = append(d.own[:0], own...), d.timing.Interval; rests {
+		d.pause *= 2
+	}
 }
 
 // Dead says whether a node has been heard of, and not for DeadAfter. One that was never heard of is unknown.
 func (d *Detector) Dead(now time.Time, node string) bool {
 	p := d.peers[node]
+	if p != nil && p.idle {
+		now = now.Add(-d.timing.Interval)
+	}
 	return p != nil && now.Sub(p.heard) >= d.timing.DeadAfter
 }
 
@@ -106,17 +133,17 @@ func (d *Detector) Forget(keep func(node string) bool) {
 	}
 }
 
-// Tick looks at this node's groups, at every Interval. It sets Lost in own, which the next packet is to carry, and returns
+// Tick looks at this node's groups, after every Pause. It sets Lost in own, which the next packet is to carry, and returns
 // the shards whose groups on this node are to ask for votes now. stalled says that this node's disk hangs: it
 // can't promise a vote then, and asks for none. jitter is a random number from 0 to 1, another one each time.
 func (d *Detector) Tick(now time.Time, own []Candidacy, stalled bool, jitter float64) (campaign []uint32) {
 	// Who comes late himself can't tell who is: all others get a fresh grace. Where this one comes late again and again, as on a busy
 	// machine, one that is silent gets it once, and after that only the time that this one has missed: else nobody would ever count as dead.
-	if !d.ticked.IsZero() && now.Sub(d.ticked) > d.timing.DeadAfter/2 {
+	if missed := now.Sub(d.ticked) - d.pause; !d.ticked.IsZero() && missed+d.timing.Interval > d.timing.DeadAfter/2 {
 		d.late++
 		for _, p := range d.peers {
 			if p.graced && !mutant.On("late-for-ever") {
-				p.heard = p.heard.Add(now.Sub(d.ticked) - d.timing.Interval)
+				p.heard = p.heard.Add(missed)
 			} else {
 				p.heard, p.graced = now, true
 			}
@@ -146,6 +173,7 @@ func (d *Detector) Tick(now time.Time, own []Candidacy, stalled bool, jitter flo
 			campaign = append(campaign, g.Shard)
 		}
 	}
+	d.pace(now, own)
 	return campaign
 }
 

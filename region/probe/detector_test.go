@@ -50,10 +50,10 @@ func (w *world) run(d time.Duration) {
 	w.t.Helper()
 	for end := w.now.Add(d); w.now.Before(end); w.now = w.now.Add(DefaultTiming().Interval) {
 		for _, node := range []string{"a", "b", "c"} {
-			if w.silent[node] {
+			det := w.detectors[node]
+			if w.silent[node] || w.now.Sub(det.ticked) < det.Pause() {
 				continue
 			}
-			det := w.detectors[node]
 			own := slices.Clone(w.groups[node])
 			for _, shard := range det.Tick(w.now, own, w.stalled[node], 0.5) {
 				w.asked[node] = append(w.asked[node], campaign{w.now.Sub(start), shard})
@@ -106,13 +106,37 @@ func TestDeadLeaderIsFollowedByOneSurvivor(t *testing.T) {
 	}
 }
 
+// An idle node probes half as often, and a stall of 200 ms is ignored whenever it begins.
+func TestIdleNodesProbeLess(t *testing.T) {
+	interval := DefaultTiming().Interval
+	for _, begins := range []time.Duration{time.Second, time.Second + interval} {
+		w := newWorld(t, "a", 0)
+		w.run(begins)
+		if pause := w.detectors["a"].Pause(); pause != 2*interval {
+			t.Errorf("an idle node pauses for %v", pause)
+		}
+		w.silent["a"] = true
+		w.run(200 * time.Millisecond)
+		w.silent["a"] = false
+		w.run(time.Second)
+		w.nobody("a stall of 200 ms")
+		for range 2 {
+			w.set("a", func(g *Candidacy) { g.LastIndex++ })
+			w.run(interval)
+		}
+		if pause := w.detectors["a"].Pause(); pause != interval {
+			t.Errorf("a node whose log grows pauses for %v", pause)
+		}
+	}
+}
+
 // The other one comes in where the first does not win, and none asks again at once.
 func TestTurns(t *testing.T) {
 	w := newWorld(t, "a", 0)
 	w.run(time.Second)
 	w.silent["a"] = true
 	w.run(300 * time.Millisecond)
-	w.run(700 * time.Millisecond) // nobody wins
+	w.run(800 * time.Millisecond) // nobody wins
 	b, c := w.asked["b"], w.asked["c"]
 	if len(b) < 2 || len(c) < 1 {
 		t.Fatalf("b asks %v, c %v", b, c)

@@ -117,7 +117,7 @@ func (p *Prober) Run(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for sequence := uint64(1); ; sequence++ {
-		timer.Reset(clock.Next(p.o.Timing.Interval))
+		timer.Reset(clock.Next(p.pause()))
 		select {
 		case <-ctx.Done():
 			return
@@ -128,6 +128,12 @@ func (p *Prober) Run(ctx context.Context) {
 			running.Go(func() { p.o.Campaign(shard) })
 		}
 	}
+}
+
+func (p *Prober) pause() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mu.detector.Pause()
 }
 
 // tick decides, tells the others how things stand, and returns the shards to campaign for.
