@@ -43,7 +43,7 @@ type held struct {
 	at Order
 }
 
-// NewCell returns an empty cell. It keeps nothing of s.
+// NewCell returns an empty cell. It does not retain s.
 func NewCell(s *Schema) *Cell {
 	c := newCell(len(s.Ops), s.Spans)
 	for i, o := range s.Ops {

@@ -120,7 +120,7 @@ func appendValue(b []byte, v Value) []byte {
 }
 
 // DecodeCell decodes one whole encoded cell. It fails with ErrEncoding for anything that AppendTo does not write. The
-// cell keeps nothing of b.
+// cell does not alias b.
 func DecodeCell(b []byte) (*Cell, error) {
 	r := open(b)
 	n, spans := r.cellHead()
@@ -136,7 +136,7 @@ func DecodeCell(b []byte) (*Cell, error) {
 }
 
 // MergeEncoded adds an encoded cell of the same Schema. It fails with ErrEncoding, and the cell is then corrupt, so
-// validate outside input first (Advance.Validate). It keeps nothing of b.
+// validate outside input first (Advance.Validate). It does not alias b.
 func (c *Cell) MergeEncoded(b []byte) error {
 	r := open(b)
 	n, spans := r.cellHead()

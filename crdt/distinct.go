@@ -135,7 +135,7 @@ func (s *set) mergeFrom(r *reader) {
 // keys iterates over an encoded set. Every call must get the same reader.
 type keys struct {
 	left int
-	key  []byte // the present one, valid until next
+	key  []byte // the current one, valid until next
 }
 
 func newKeys(r *reader) keys {

@@ -63,7 +63,7 @@ func AppendSource(b []byte, s Source) []byte {
 	return appendUvarint(b, uint64(s.Incarnation))
 }
 
-// CutSource decodes a source from the start of b. It fails with ErrEncoding. The source keeps nothing of b.
+// CutSource decodes a source from the start of b. It fails with ErrEncoding. The source does not alias b.
 func CutSource(b []byte) (s Source, rest []byte, err error) {
 	r := open(b)
 	s = r.source()
@@ -252,7 +252,7 @@ func (f Frontier) version() pointVersion {
 	return version
 }
 
-// DecodeFrontier decodes one whole frontier. It fails with ErrEncoding. The frontier is never nil and keeps nothing of b.
+// DecodeFrontier decodes one whole frontier. It fails with ErrEncoding. The frontier is never nil and does not alias b.
 func DecodeFrontier(b []byte) (Frontier, error) {
 	r := open(b)
 	f := r.frontier()

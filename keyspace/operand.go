@@ -72,7 +72,7 @@ var cellMerger = &pebble.Merger{
 	},
 }
 
-// merging is one merge under way.
+// merging is one merge in progress.
 type merging struct {
 	lo, hi uint64
 	one    []byte     // the first operand, while there is no other

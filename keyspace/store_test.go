@@ -266,7 +266,7 @@ func (w *twin) compareMeta(t *rapid.T, v *View) {
 	}
 }
 
-// held is a view kept open, and the commands it must show for ever.
+// held is a view kept open, and the commands it must show forever.
 type held struct {
 	view    *View
 	history []*Writes

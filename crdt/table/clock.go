@@ -26,8 +26,8 @@ type Clock struct {
 	last     Time
 }
 
-// Next returns a Time above every one returned or observed before. It fails with ErrAhead, and the clock stays, where
-// that would lie too far ahead of now, in ms: now has stepped back.
+// Next returns a Time above every one returned or observed before. If that would be too far ahead of now (in ms), because
+// now has stepped back, it fails with ErrAhead and leaves the clock unchanged.
 func (c *Clock) Next(now int64) (Time, error) {
 	t := max(c.last+1, TimeAt(now))
 	if err := checkAhead(t.Millis(), now, c.MaxAhead); err != nil {
@@ -37,7 +37,8 @@ func (c *Clock) Next(now int64) (Time, error) {
 	return t, nil
 }
 
-// Observe moves the clock to t or later. If t lies too far ahead of now, in ms, it fails with ErrAhead and the clock stays.
+// Observe moves the clock to t or later. If t is too far ahead of now (in ms), it fails with ErrAhead and leaves the clock
+// unchanged.
 func (c *Clock) Observe(t Time, now int64) error {
 	if err := checkAhead(t.Millis(), now, c.MaxAhead); err != nil {
 		return err

@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// Counter is the sum of increments: of each session a folded prefix and the single ones above it.
+// Counter is a sum of increments. For each session it holds a folded prefix and the single increments above it.
 type Counter struct {
 	floor    int64
 	base     Sum // of sessions born before floor
@@ -128,7 +128,7 @@ func (c *Counter) Fold(s *Sessions) {
 	}
 }
 
-// fold moves increments up to a prefix into t's own, which ends with the last of them.
+// fold moves increments up to a prefix into t's own prefix, which then ends at the last of them.
 func (t *tally) fold(prefix uint64) {
 	n := 0
 	for ; n < len(t.above) && t.above[n].sequence <= prefix; n++ {
@@ -138,8 +138,8 @@ func (t *tally) fold(prefix uint64) {
 	t.above = slices.Delete(t.above, 0, n)
 }
 
-// Empty implements Value. A counter that nothing was ever added to is empty; one that has come back to zero is as well,
-// once its sessions are folded.
+// Empty implements Value. A counter that nothing was ever added to is empty; so is one that has returned to zero, once its
+// sessions are folded.
 func (c *Counter) Empty(floor int64) bool {
 	return c.base == Sum{} && len(c.sessions) == 0 && c.floor <= floor
 }

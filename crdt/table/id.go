@@ -8,16 +8,16 @@ import (
 
 // Refusals of an operation, none of which changed anything.
 var (
-	// ErrOperation marks an operation that no copy ever takes: its table has another type, or it is out of bounds.
+	// ErrOperation marks an operation that no copy will ever accept: its table has another type, or it is out of bounds.
 	ErrOperation = errors.New("operation refused")
-	// ErrAhead marks a time too far ahead of the clock that looked at it.
+	// ErrAhead marks a time too far ahead of the local clock.
 	ErrAhead = errors.New("time too far ahead")
-	// ErrExpired marks an operation of a session that takes no more. Whether it was taken while the session lived is not
-	// known any longer.
+	// ErrExpired marks an operation of a session that has ended. It is no longer known whether it was applied while the
+	// session lived.
 	ErrExpired = errors.New("session expired")
-	// ErrFull marks an operation for whose session there is no room: too many are open.
+	// ErrFull marks an operation of a new session while too many are open.
 	ErrFull = errors.New("too many sessions")
-	// ErrGaps marks an operation of a session that holds too many beyond one that is missing.
+	// ErrGaps marks an operation of a session that has too many operations beyond a missing one.
 	ErrGaps = errors.New("too many gaps")
 )
 
@@ -41,7 +41,7 @@ func (s SessionID) Compare(t SessionID) int {
 // String returns the session for messages.
 func (s SessionID) String() string { return fmt.Sprintf("%d-%016x", s.Born, s.Nonce) }
 
-// ID names an operation for ever. It is comparable.
+// ID names an operation forever. It is comparable.
 type ID struct {
 	Session  SessionID
 	Sequence uint64 // among the session's operations on the shard, from 1 without gaps

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// ids is a set of operations: all of the sessions born before floor, and of later sessions a prefix and single ones.
-// What a prefix or the floor covers is a promise of whoever folded (Sessions): nothing else lies below it.
+// ids is a set of operations: all those of sessions born before floor and, for later sessions, a prefix and single ones.
+// Whoever folded them (Sessions) promises that no other operation exists below a prefix or the floor.
 type ids struct {
 	floor    int64
 	sessions list[SessionID, run] // born at or after floor, none of them empty
@@ -91,8 +91,8 @@ func (r run) join(o run) run {
 	return run{prefix, above[i:]}
 }
 
-// fold moves what k has in its prefix and floor into s's own. A prefix ends with an operation of s, so that equal sets
-// folded by the same k are equal.
+// fold moves what k has in its prefix and floor into s's own prefix and floor. A prefix ends with an operation of s, so
+// that equal sets folded by the same k are equal.
 func (s *ids) fold(k *Sessions) {
 	s.raise(k.Floor())
 	for i := range s.sessions {
@@ -150,7 +150,7 @@ func (r *reader) ids() ids {
 	return s
 }
 
-// sessionSize takes how many sequences beyond its prefix a session has, which is not empty.
+// sessionSize reads how many sequences a session has beyond its prefix. The session must not be empty.
 func (r *reader) sessionSize(prefix uint64) int {
 	n := r.Size()
 	if prefix == 0 && n == 0 {
@@ -159,7 +159,7 @@ func (r *reader) sessionSize(prefix uint64) int {
 	return n
 }
 
-// readSessions takes a number of sessions in order, born at or after floor, with the value that stands behind each.
+// readSessions reads a sorted list of sessions born at or after floor, each followed by a value.
 func readSessions[V any](r *reader, floor int64, value func() V) list[SessionID, V] {
 	last := SessionID{Born: floor}
 	n := r.Size()

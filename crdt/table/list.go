@@ -2,8 +2,7 @@ package table
 
 import "slices"
 
-// list is a map in order of its keys: values are read, joined and written in order far more often than anything is put in
-// between.
+// list is a map sorted by key. Values are read, joined and written in order far more often than a key is inserted.
 type list[K interface{ Compare(K) int }, V any] []pair[K, V]
 
 type pair[K, V any] struct {
@@ -11,7 +10,7 @@ type pair[K, V any] struct {
 	value V
 }
 
-// find returns where key stands or would stand, and whether it is there.
+// find returns the index at which key is or would be, and whether it is there.
 func (l list[K, V]) find(key K) (int, bool) {
 	from, to := 0, len(l)
 	for from < to {
@@ -46,7 +45,7 @@ func (l *list[K, V]) set(key K, value V) {
 	*l = slices.Insert(*l, i, pair[K, V]{key, value})
 }
 
-// filter keeps the pairs for which keep says so, which may change their values.
+// filter keeps the pairs for which keep returns true. keep may change their values.
 func (l *list[K, V]) filter(keep func(key K, value *V) bool) {
 	kept := (*l)[:0]
 	for _, p := range *l {
@@ -84,7 +83,7 @@ func (l *list[K, V]) join(o list[K, V], meet func(key K, ours *V, theirs V) bool
 	return changed || len(fresh) > 0
 }
 
-// insert adds pairs in order, none of whose keys l has.
+// insert adds sorted pairs whose keys are not in l.
 func (l *list[K, V]) insert(fresh list[K, V]) {
 	i := len(*l)
 	*l = append(*l, fresh...)

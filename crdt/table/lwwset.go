@@ -7,8 +7,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// LWWSet is a set in which the last write of each element decides, by stamp. Of a removal it keeps the stamp until every
-// region has passed it.
+// LWWSet is a set in which the last write of each element decides, by stamp. It keeps a removal's stamp until every region
+// has passed it.
 type LWWSet struct {
 	floor    int64
 	elements list[element, write]
@@ -25,7 +25,7 @@ func (s *LWWSet) Elements() []string {
 	return in
 }
 
-// Stamp returns the stamp of an element's last write, zero where none is kept, and whether the element is in the set.
+// Stamp returns the stamp of an element's last write, zero if none is kept, and whether the element is in the set.
 func (s *LWWSet) Stamp(of []byte) (Stamp, bool) {
 	w, ok := s.elements.get(element(of))
 	return w.stamp, ok && !w.removed
@@ -44,7 +44,7 @@ func (s *LWWSet) Apply(o *Op) bool {
 	return true
 }
 
-// Join implements Value. The side with the higher floor decides all that lies below it: it has seen it all, and what it
+// Join implements Value. The side with the higher floor is authoritative below it: it has seen everything there, so what it
 // lacks was removed.
 func (s *LWWSet) Join(other Value) bool {
 	o := other.(*LWWSet)

@@ -11,12 +11,12 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// ErrActor marks an actor that has written already: its number can't be given to another history.
+// ErrActor marks an actor that has already written. Its number can't be reused for another history.
 var ErrActor = errors.New("actor has a history")
 
-// Actor is the author of a history: of all that one leader of the shard takes from its region's clients. Its lowest 16 bits are the
-// region's member number; the others are random, drawn by the leader. So no two histories have one actor, even if a region is started
-// from disks that were copied before. In format 1 an actor is the member number alone.
+// Actor is the author of a history, which is everything that one leader of the shard takes from its region's clients. Its
+// lowest 16 bits are the region's member number; the others are random, drawn by the leader. So no two histories have one
+// actor, even if a region is started from an old copy of its disks. In format 1 an actor is the member number alone.
 type Actor uint64
 
 // ActorOf returns the actor of a member with random bits, of which the 48 highest count.
@@ -33,18 +33,18 @@ func (a Actor) Member() uint16 { return uint16(a) }
 // Drawn says that the actor has random bits.
 func (a Actor) Drawn() bool { return a>>16 != 0 }
 
-// Mark says how far an actor's history is held: all that it took from its clients, up to Position.
+// Mark says how much of an actor's history a copy holds: everything up to Position.
 type Mark struct {
-	Position uint64 // what the actor took is numbered from 1, which is its beginning
-	Closed   int64  // beyond Position the actor takes nothing of sessions born before
-	Latest   int64  // the latest birth of a session that it took anything of; kept of drawn actors alone
+	Position uint64 // the actor's entries are numbered from 1, which is its begin
+	Closed   int64  // after Position, the actor takes nothing from sessions born before this
+	Latest   int64  // the latest birth of a session it took an operation from; only for drawn actors
 }
 
-// Over says that a floor has passed all that the mark speaks of: every copy with that floor holds it.
+// Over reports whether a floor has passed everything the mark covers, so that every copy with that floor holds it.
 func (m Mark) Over(floor int64) bool { return max(m.Closed, m.Latest) < floor }
 
-// Marks say what a copy of a shard holds: of each actor all up to its mark. They are stored in one write with the values
-// and Sessions that they speak of.
+// Marks say what a copy of a shard holds: each actor's history up to its mark. They are stored in one write with the values
+// and Sessions they cover.
 type Marks map[Actor]Mark
 
 // Begin starts the history of a new actor on a copy: its first entry closes what lies below the copy's floor. It fails with
@@ -67,8 +67,8 @@ func (m Marks) Take(a Actor, closed, born int64) Mark {
 	return next
 }
 
-// Follow moves an actor's mark over what it has taken, as it was forwarded. It reports false, and nothing moves, where that
-// is not the next in the actor's history: held already, or behind a gap.
+// Follow advances an actor's mark over a forwarded entry. It returns false and changes nothing unless the entry is the next
+// in the actor's history.
 func (m Marks) Follow(a Actor, to Mark) bool {
 	if to.Position != m[a].Position+1 {
 		return false
@@ -77,7 +77,7 @@ func (m Marks) Follow(a Actor, to Mark) bool {
 	return true
 }
 
-// Join takes the marks of a copy whose values and Sessions are joined in the same write.
+// Join merges the marks of a copy whose values and Sessions are joined in the same write.
 func (m Marks) Join(o Marks) {
 	for a, theirs := range o {
 		ours := m[a]
@@ -101,8 +101,8 @@ func (m Marks) Covers(o Marks, floor int64) bool {
 	return true
 }
 
-// Sweep drops the marks of drawn actors that are over at a floor which every region has reached, and returns them. One that still writes is
-// not among them, as no floor passes what it has closed.
+// Sweep drops the marks of drawn actors that are over at a floor which every region has reached, and returns them. An actor
+// that still writes is never dropped, because no floor passes what it has closed.
 func (m Marks) Sweep(floor int64) (over []Actor) {
 	for a, mark := range m {
 		if a.Drawn() && mark.Over(floor) {
@@ -114,7 +114,7 @@ func (m Marks) Sweep(floor int64) (over []Actor) {
 	return over
 }
 
-// Drawn says whether any of the actors is drawn.
+// Drawn reports whether any of the actors is drawn.
 func (m Marks) Drawn() bool {
 	for a := range m {
 		if a.Drawn() {
@@ -124,7 +124,8 @@ func (m Marks) Drawn() bool {
 	return false
 }
 
-// Append appends m's encoding: number of actors, then of each in order: difference of its number, position, closed, and of a drawn one latest.
+// Append appends m's encoding: number of actors, then for each in order: the difference of its number, position, closed
+// and, for a drawn actor, latest.
 func (m Marks) Append(b []byte) []byte {
 	kind := kindMarks
 	if m.Drawn() {

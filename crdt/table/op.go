@@ -24,7 +24,7 @@ const (
 	Assign    Kind = 2 // register: holds Data, unless it has a later stamp
 	Clear     Kind = 3 // register: holds nothing, unless it has a later stamp
 	Insert    Kind = 4 // sets: Data is in
-	Remove    Kind = 5 // sets: Data is out; of a Set only what Observed names
+	Remove    Kind = 5 // sets: removes Data; for a Set, only the inserts in Observed
 )
 
 var kindNames = map[Kind]string{Increment: "increment", Assign: "assign", Clear: "clear", Insert: "insert", Remove: "remove"}
@@ -37,24 +37,23 @@ func (k Kind) String() string {
 	return fmt.Sprintf("kind(%d)", uint8(k))
 }
 
-// Op is one operation on one value. It holds all that its effect depends on and is the same in every try; whoever has made
-// it changes nothing in it any more.
+// Op is one operation on one value. It carries everything its effect depends on, and must be identical in every try.
 type Op struct {
 	ID     ID
 	Kind   Kind
 	Amount int64  // Increment
 	Time   Time   // registers and LWW-sets: the time of the stamp, given once by the session's Clock
 	Data   []byte // Assign: the value; Insert, Remove: the element
-	// Observed are the inserts of the element that the client has read, ascending: what Remove takes out and Insert
-	// replaces. Sets without stamps only.
+	// Observed are the inserts of the element that the client has read, ascending: Remove deletes them and Insert replaces
+	// them. Only sets without stamps use it.
 	Observed []ID
 }
 
 // Stamp returns the operation's stamp.
 func (o *Op) Stamp() Stamp { return Stamp{o.Time, o.ID} }
 
-// Validate fails with ErrOperation where no value of type t takes o, and with ErrAhead where its stamp or what it observed
-// lies too far ahead of now, in ms. A region checks what comes from its clients; what peers send has been checked.
+// Validate fails with ErrOperation if o does not suit type t, and with ErrAhead if its stamp or an observed id is too far
+// ahead of now (in ms). A region validates its clients' operations; peers have validated theirs.
 func (o *Op) Validate(t Type, now, maxAhead int64) error {
 	bad := func(format string, args ...any) error {
 		return fmt.Errorf("%w: %s", ErrOperation, fmt.Sprintf(format, args...))
@@ -118,8 +117,8 @@ func (o *Op) Append(b []byte) []byte {
 	return appendIDs(b, o.Observed)
 }
 
-// DecodeOp decodes one whole operation, whose Data is b's. It fails with crdt.ErrEncoding. It looks at the form and the
-// bounds of sizes; Validate at the rest.
+// DecodeOp decodes one whole operation, whose Data aliases b. It fails with crdt.ErrEncoding. It checks form and sizes;
+// Validate checks the rest.
 func DecodeOp(b []byte) (Op, error) {
 	r := open(b)
 	r.head(version, kindOp)

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 )
 
-// Register holds what was assigned last, by stamp. Of a Clear it keeps the stamp until every region has passed it.
+// Register holds what was assigned last, by stamp. It keeps a Clear's stamp until every region has passed it.
 type Register struct {
 	floor int64
 	last  write
@@ -14,11 +14,11 @@ type Register struct {
 
 // write is the last thing done, by stamp.
 type write struct {
-	stamp   Stamp // zero where nothing was
+	stamp   Stamp // zero if nothing was
 	removed bool
 }
 
-// below reports whether a write lies below a floor: all such writes were made in sessions born below it, for no stamp is
+// below reports whether a write is below a floor. Such a write comes from a session born below it, because no stamp is
 // older than its session.
 func (w write) below(floor int64) bool { return w.stamp.Time.Millis() < floor }
 
@@ -39,8 +39,8 @@ func (r *Register) Apply(o *Op) bool {
 // Join implements Value.
 func (r *Register) Join(other Value) bool { return r.join(other.(*Register)) }
 
-// join lets the side with the higher floor decide all that lies below that floor: it has seen every write there, and what it lacks was
-// removed.
+// join lets the side with the higher floor decide everything below that floor: it has seen every write there, and what it
+// lacks was removed.
 func (r *Register) join(o *Register) bool {
 	floor := max(r.floor, o.floor)
 	changed := floor > r.floor
@@ -55,8 +55,8 @@ func (r *Register) join(o *Register) bool {
 	return true
 }
 
-// after reports whether w supersedes v. Equal stamps are of one operation; where a client has given one to two, the bytes
-// decide, so that regions agree all the same.
+// after reports whether w supersedes v. Equal stamps belong to one operation. If a client has reused a stamp, the bytes
+// decide, so regions still agree.
 func (w write) after(v write, data int) bool {
 	c := w.stamp.Compare(v.stamp)
 	if c == 0 && w.removed != v.removed {

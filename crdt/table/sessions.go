@@ -9,20 +9,20 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// Limits bound what a shard takes from clients. What peers send has passed them elsewhere and is taken whatever it is.
-// Replicas must decide alike, so limits come to them with the command, like the time.
+// Limits bound what a shard accepts from clients. What peers send was checked in their region and is always accepted.
+// Replicas must decide alike, so limits arrive with the command, like the time.
 type Limits struct {
 	MaxAhead int64 // ms that births and stamps may lie ahead of the shard's time
 	Open     int   // sessions that live
 	Gaps     int   // operations of one session that are held beyond one that is missing
 }
 
-// Sessions are the operations that a copy of a shard holds, whatever their table and key: what tells a retry from an
-// operation, and what lets values fold. A copy takes an operation's effect and its id in one write. The zero Sessions is
-// empty. It is not safe for concurrent use.
+// Sessions are the ids of the operations that a copy of a shard holds, over all tables and keys. They identify retries and
+// let values fold. A copy stores an operation's effect and its id in one write. The zero Sessions is empty. It is not safe
+// for concurrent use.
 type Sessions struct {
 	ids    ids
-	closed int64 // no operation of a session born before is taken from a client any more; not below the floor
+	closed int64 // clients' operations of sessions born before this are refused; at least the floor
 	open   int   // sessions born at or after closed
 }
 
@@ -35,7 +35,7 @@ func (s *Sessions) Prefix(id SessionID) uint64 {
 	return r.prefix
 }
 
-// Closed returns the birth below which sessions take no more.
+// Closed returns the birth below which sessions accept no more operations.
 func (s *Sessions) Closed() int64 { return s.closed }
 
 // Len returns how many sessions are kept: those that live, and those that have ended and are not yet complete everywhere.
@@ -61,15 +61,15 @@ func (s *Sessions) All() iter.Seq[SessionID] {
 	}
 }
 
-// AppendOne appends the encoding of Sessions of floor 0 that hold of one session what s does. The session must be kept.
+// AppendOne appends the encoding of Sessions with floor 0 that hold only one of s's sessions. s must have that session.
 func (s *Sessions) AppendOne(b []byte, id SessionID) []byte {
 	r, _ := s.ids.sessions.get(id)
 	one := ids{sessions: list[SessionID, run]{{id, r}}}
 	return one.appendTo(append(b, version, kindSessions))
 }
 
-// Load adds a session that AppendOne has written, above all that s has. It fails with crdt.ErrEncoding, also where the
-// session is not above them.
+// Load adds a session that AppendOne wrote. It must sort after all that s has. It fails with crdt.ErrEncoding otherwise, or
+// if it is malformed.
 func (s *Sessions) Load(b []byte) error {
 	one, err := DecodeSessions(b)
 	if err != nil {
@@ -89,8 +89,8 @@ func (s *Sessions) Load(b []byte) error {
 	return nil
 }
 
-// Close ends the sessions born before a moment, for good, and reports whether it ended any that could have lived. It is
-// a promise to the other regions (Mark), so it enters as a command: the leader's time less the life of a session.
+// Close ends the sessions born before a moment, for good, and reports whether it ended any that could have lived. It is a
+// promise to the other regions (Mark), so it arrives as a command, with the leader's time minus a session's lifetime.
 func (s *Sessions) Close(born int64) bool {
 	born = min(born, maxMillis)
 	if born <= s.closed {
@@ -103,9 +103,9 @@ func (s *Sessions) Close(born int64) bool {
 
 func (s *Sessions) count() { s.open = len(s.ids.sessions) - bornBelow(s.ids.sessions, s.closed) }
 
-// Admit says what to do with an operation of a client: held means that it was taken before, here or elsewhere, and is
-// answered as done; without error it is to be taken. It fails with ErrOperation, ErrAhead, ErrExpired, ErrFull or ErrGaps. now is
-// the shard's time, in ms.
+// Admit decides what to do with a client's operation. held means that it was applied before, here or elsewhere, and should
+// be answered as done. Otherwise, unless there is an error, it should be applied. It fails with ErrOperation, ErrAhead,
+// ErrExpired, ErrFull or ErrGaps. now is the shard's time in ms.
 func (s *Sessions) Admit(id ID, now int64, l Limits) (held bool, err error) {
 	born := id.Session.Born
 	switch {
@@ -146,7 +146,7 @@ func (s *Sessions) Add(id ID) bool {
 	return s.ids.add(id)
 }
 
-// contiguous moves what follows the prefix without a gap into it.
+// contiguous extends the prefix over the operations that follow it without a gap.
 func (r run) contiguous() run {
 	n := 0
 	for n < len(r.above) && r.above[n] == r.prefix+1 {
@@ -169,17 +169,17 @@ func (s *Sessions) Join(o *Sessions) bool {
 	return changed
 }
 
-// Raise raises the floor: every session born before it is complete. Whoever calls it knows so: the copy's marks cover
-// those that the floor was told with. It reports whether the floor rose.
+// Raise raises the floor: every session born before it is complete. The caller must know this: the copy's marks must cover
+// those that were reported with the floor. It reports whether the floor rose.
 func (s *Sessions) Raise(floor int64) bool {
 	s.Close(floor)
 	return s.ids.raise(min(floor, maxMillis))
 }
 
-// Append appends the encoding of the operations. What is closed is not in it: that stands in the copy's own Mark.
+// Append appends the encoding of the operations. It omits what is closed, which is stored in the copy's own Mark.
 func (s *Sessions) Append(b []byte) []byte { return s.ids.appendTo(append(b, version, kindSessions)) }
 
-// DecodeSessions decodes one whole Sessions, which keeps nothing of b. It fails with crdt.ErrEncoding.
+// DecodeSessions decodes one whole Sessions, which does not alias b. It fails with crdt.ErrEncoding.
 func DecodeSessions(b []byte) (*Sessions, error) {
 	r := open(b)
 	r.head(version, kindSessions)

@@ -62,7 +62,7 @@ func (s *Set) Apply(o *Op) bool {
 		s.elements = slices.Delete(s.elements, i, i+1)
 	}
 	changed := added || dropped+unseen > 0
-	if dropped+unseen < len(o.Observed) { // removed before; or, where the client errs, inserts of another element
+	if dropped+unseen < len(o.Observed) { // removed earlier; or inserts of another element, if the client is wrong
 		changed = s.drop(func(_ element, id ID) bool { return holds(o.Observed, id) }) || changed
 	}
 	return changed
@@ -158,7 +158,7 @@ func (r *reader) set() *Set {
 	return s
 }
 
-// readElements takes a number of elements in order, with the value that stands behind each.
+// readElements reads a sorted list of elements, each followed by a value.
 func readElements[V any](r *reader, value func() V) list[element, V] {
 	n := r.Size()
 	l := make(list[element, V], 0, min(n, len(r.B)/10)) // none takes less than 10 bytes

@@ -232,12 +232,12 @@ func (w *world) leave(a Actor) {
 	slices.Sort(w.departed)
 }
 
-// former reports whether an actor is one under which a member region wrote before it was started anew.
+// former reports whether an actor is one under which a member region wrote before it was started again.
 func (w *world) former(a Actor) bool {
 	return !slices.Contains(w.members, a) && slices.ContainsFunc(w.members, func(b Actor) bool { return a.Member() == b.Member() })
 }
 
-// startFromOldDisks has a region go on from a copy of its own disks, as the member that it is, and at once: nothing tells it what it has forgotten.
+// startFromOldDisks has a region continue from a copy of its own disks, as the member that it is, and at once: nothing tells it what it has forgotten.
 func (w *world) startFromOldDisks(i int) {
 	old := w.regions[i]
 	if len(old.copies) == 0 || old.removed {
@@ -282,7 +282,7 @@ func (w *world) enter(r *region) {
 	w.join(r, Actor(w.numbers))
 }
 
-// remove has the others go on without a region that is cut off. It goes on as well, and does not know.
+// remove has the others continue without a region that is cut off. It goes on as well, and does not know.
 func (w *world) remove(r *region) {
 	if r.cutAt != 0 && !r.removed && len(w.members) > 2 {
 		r.removed = true

@@ -7,7 +7,7 @@ import (
 // Type is the type of a table. Its number is stored and never changes its meaning.
 type Type uint8
 
-// The types of tables that every region writes at once.
+// The types of tables that all regions write.
 const (
 	TypeCounter  Type = 1 // grows only
 	TypeUpDown   Type = 2
@@ -73,18 +73,19 @@ func (t Type) kinds() []string {
 // Values that hold the same operations and were folded by equal Sessions have equal encodings. A Value is not safe for
 // concurrent use.
 type Value interface {
-	// Apply takes an operation that has passed Op.Validate, as Join would take a copy that holds it alone: once, however
-	// often and in whatever order it comes. It reports whether the value changed. The value may keep o's Data.
+	// Apply applies an operation that has passed Op.Validate, like joining a copy that holds only that operation. It counts
+	// once, however often and in whatever order it arrives. Apply reports whether the value changed. The value may retain
+	// o's Data.
 	Apply(o *Op) bool
-	// Join takes all that another copy of the same key holds, and reports whether the value changed. other stays as it
-	// is; what both hold afterwards, neither changes. It panics where other is of another Go type.
+	// Join merges another copy of the same key, and reports whether the value changed. other is not modified, and neither
+	// value modifies what they share afterwards. It panics if other has another Go type.
 	Join(other Value) bool
-	// Fold drops what is kept only for operations that can't come any more: single operations go into a prefix of their
-	// session, sessions into the value's base, removals out of it. s are the Sessions of the same copy. What the value
-	// reads as stays the same.
+	// Fold drops what is kept only for operations that can no longer arrive: single operations go into a prefix of their
+	// session, sessions into the value's base, removals out of it. s are the Sessions of the same copy. The visible value
+	// does not change.
 	Fold(s *Sessions)
-	// Empty reports whether New with the given floor, which is that of the copy's Sessions, says as much: then the value
-	// need not be kept.
+	// Empty reports whether the value equals New with the given floor, that of the copy's Sessions. It need not be stored
+	// then.
 	Empty(floor int64) bool
 	// Append appends the value's encoding.
 	Append(b []byte) []byte
@@ -106,7 +107,8 @@ func New(t Type, floor int64) Value {
 	panic(fmt.Sprintf("table: a value of %s", t))
 }
 
-// The first byte of every encoding is the version, the second one of these. A counter that only grows is stored as any.
+// The first byte of every encoding is the version, the second one of these. A counter that only grows is stored like any
+// other.
 const (
 	version byte = 1
 
@@ -120,8 +122,8 @@ const (
 	kindDrawnMarks byte = 8 // of format 2
 )
 
-// TypeOf returns the type of value that an encoding begins as one of, and whether there is one. A counter is TypeUpDown,
-// whether it only grows or not.
+// TypeOf returns the type of an encoded value, and whether it is known. Every counter is TypeUpDown, even one that only
+// grows.
 func TypeOf(b []byte) (Type, bool) {
 	if len(b) < 2 || b[0] != version {
 		return 0, false
@@ -139,8 +141,8 @@ func TypeOf(b []byte) (Type, bool) {
 	return 0, false
 }
 
-// Decode decodes one whole value of type t, which keeps nothing of b. It fails with crdt.ErrEncoding, also where b holds a
-// value of another type. It takes only the one encoding that Append would write. It panics if t is not a valid type.
+// Decode decodes one whole value of type t, which does not alias b. It fails with crdt.ErrEncoding, also if b holds a value
+// of another type. It accepts only the one encoding that Append would write. It panics if t is not a valid type.
 func Decode(t Type, b []byte) (Value, error) {
 	r := open(b)
 	var v Value

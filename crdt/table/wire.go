@@ -84,7 +84,7 @@ func (r *reader) stamp() Stamp {
 	return Stamp{t, r.id()}
 }
 
-// above takes a sequence as the difference from the last one that it follows, less one.
+// above reads a sequence, encoded as its difference from the previous one minus one.
 func (r *reader) above(last uint64) uint64 {
 	next := last + r.Uvarint() + 1
 	if next <= last {

@@ -1,3 +1,3 @@
-// Package drill is what a scripted failover drill means: its file, what it leaves broken, and the verdict on what was seen
-// while it played. It starts nothing, waits for nothing and has no clock: times are durations since the drill began.
+// Package drill defines scripted failover drills: their files, what they leave broken, and the verdict on a run. It starts
+// nothing, waits for nothing and has no clock; times are durations since the drill began.
 package drill

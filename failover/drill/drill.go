@@ -12,8 +12,7 @@ type Drill struct {
 	Deployment Deployment
 	Steps      []Step // in order; a repetition is written out
 	Expect     Expect
-	// Commands are the operator's own hands on a deployment whose processes and links are not ours: what a shell runs for a
-	// verb that needs them.
+	// Commands are the operator's shell commands for verbs that act on the processes and links of an existing deployment.
 	Commands map[Verb]string
 }
 
@@ -47,10 +46,10 @@ const (
 var verbs = []string{string(Flip), string(Force), string(Kill), string(Pause), string(Resume), string(Restart), string(Cut),
 	string(Heal), string(Wait), string(Begin)}
 
-// handy lists those that need a hand on processes or links.
+// handy lists the verbs that act on processes or links.
 var handy = []string{string(Kill), string(Pause), string(Resume), string(Restart), string(Cut), string(Heal)}
 
-// Manual says whether a verb needs a hand on processes or links, which no API has.
+// Manual reports whether a verb acts on processes or links, which no API can do.
 func (v Verb) Manual() bool {
 	switch v {
 	case Kill, Pause, Resume, Restart, Cut, Heal:
@@ -59,7 +58,7 @@ func (v Verb) Manual() bool {
 	return false
 }
 
-// disturbs says whether it is of interest how long writes wait after a step.
+// disturbs reports whether it is of interest how long writes wait after a step.
 func (v Verb) disturbs() bool { return v != Wait && v != Begin }
 
 // Condition is what a step waits for.

@@ -87,7 +87,7 @@ func TestHistoryWaits(t *testing.T) {
 	h.Wait(0, 9*second) // before any step: nobody's fault
 	h.Begin(Step{Verb: Kill}, 10*second)
 	h.Begin(Step{Verb: Wait}, 11*second)
-	h.Wait(9*second, 12*second)  // under way when it came
+	h.Wait(9*second, 12*second)  // in progress when it came
 	h.Wait(11*second, 14*second) // begun after it
 	h.Begin(Step{Verb: Restart}, 13*second)
 	h.Wait(12*second, 14*second) // over the restart

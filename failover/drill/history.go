@@ -80,8 +80,8 @@ func (h *History) WritersOf(kind, region string) *Writers {
 	return l
 }
 
-// Wait takes in that a writer has waited for an acknowledgement from one time to another: it counts for the step after
-// which it began to wait, and for each that came meanwhile, from then on.
+// Wait records that a writer waited for an acknowledgement from one time to another. The wait counts for the step after
+// which it began, and for each later step from that step's start.
 func (h *History) Wait(from, to time.Duration) {
 	for i := len(h.Steps) - 1; i >= 0; i-- {
 		s := &h.Steps[i]

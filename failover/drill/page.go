@@ -18,7 +18,7 @@ var page = template.Must(template.New("page").Funcs(template.FuncMap{
 
 func msText(ms float64) string { return round(time.Duration(ms * float64(time.Millisecond))) }
 
-// Page writes the report as an HTML page that needs nothing beside itself.
+// Page writes the report as a self-contained HTML page.
 func (r *Report) Page(w io.Writer) error {
 	if err := page.Execute(w, struct {
 		*Report

@@ -34,8 +34,8 @@ var nameForm = regexp.MustCompile(`^[a-z0-9-]{1,63}$`)
 
 const nameExpected = "a name of lower-case letters, digits and dashes, at most 63"
 
-// Parse reads and checks a drill's file. filename stands in front of every message and means nothing else. The error is a
-// strict.ErrorList: everything that is wrong, each with its line and column.
+// Parse reads and checks a drill's file. filename is only used to prefix messages. The error is a strict.ErrorList:
+// everything that is wrong, each with its line and column.
 func Parse(filename string, src []byte) (*Drill, error) {
 	p := &parser{Reader: strict.Reader{File: filename}}
 	if len(src) > MaxFileBytes {

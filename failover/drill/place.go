@@ -15,7 +15,7 @@ type Place struct {
 	// Witness is the region that holds no data, "" for none.
 	Witness string
 	Shards  int
-	// Hands says that its processes and links can be reached by other means than its API.
+	// Hands says that the drill can control its processes and links directly.
 	Hands bool
 }
 
@@ -106,7 +106,7 @@ func (d *Drill) Check(filename string, p Place) error {
 	return nil
 }
 
-// lacks returns the first verb without an operator's command that a step needs, or what mends it: "" for none.
+// lacks returns the first verb that a step or its repair needs and that has no operator's command, or "".
 func (d *Drill) lacks(v Verb) Verb {
 	mends := map[Verb]Verb{Kill: Restart, Pause: Resume, Cut: Heal}[v]
 	switch {
@@ -118,13 +118,14 @@ func (d *Drill) lacks(v Verb) Verb {
 	return ""
 }
 
-// Broken is what a drill has broken and not mended. The zero value is ready.
+// Broken is what a drill has broken and not repaired. The zero value is ready.
 type Broken struct {
 	links map[[2]string]bool
 	nodes map[string]Verb // Kill or Pause
 }
 
-// Note takes in that a verb was carried out on a link's ends, or on a node. Other verbs than those of hands change nothing.
+// Note records that a verb was carried out on a link's ends or on a node. It ignores verbs that don't act on processes or
+// links.
 func (b *Broken) Note(v Verb, ends ...string) {
 	if b.links == nil {
 		b.links, b.nodes = map[[2]string]bool{}, map[string]Verb{}
@@ -157,7 +158,7 @@ type Order struct {
 // String says the order in words.
 func (o Order) String() string { return string(o.Verb) + " " + strings.Join(o.Ends, " and ") }
 
-// Mend returns what mends everything, links first: nodes may wait for other regions when they start.
+// Mend returns the orders that repair everything, links first: nodes may wait for other regions when they start.
 func (b *Broken) Mend() (out []Order) {
 	for _, link := range slices.SortedFunc(maps.Keys(b.links), func(x, y [2]string) int { return slices.Compare(x[:], y[:]) }) {
 		out = append(out, Order{Heal, []string{link[0], link[1]}})

@@ -128,7 +128,7 @@ func atMostText(n int) string {
 	return fmt.Sprintf("at most %d", n)
 }
 
-// round prints a duration with as much as anybody needs.
+// round formats a duration with a useful precision.
 func round(d time.Duration) string {
 	if d < 10*time.Second {
 		return d.Round(time.Millisecond).String()

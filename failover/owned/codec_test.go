@@ -127,7 +127,7 @@ func FuzzDecoders(f *testing.F) {
 				t.Fatalf("%x is taken, and encoded as %x", b, again)
 			}
 		}
-		l := Open(store{}) // whatever an owner has written, the log goes on
+		l := Open(store{}) // whatever an owner has written, the log continues
 		l.Take(Entry{Mark: ownership.Mark{Epoch: 1, Position: 2}, Payload: b})
 		if err := l.Close(&batch{}); err != nil {
 			t.Fatal(err)

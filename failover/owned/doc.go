@@ -1,5 +1,5 @@
-// Package owned is what the entries of an owned log do: the rows of tables, the sessions that make each write count once,
-// what rolls an entry back, and the ledger of what was cut off. It holds all of it as small values below one prefix, reads
-// and writes them by an interface, and decides nothing about who owns what: that is failover/ownership, whose Record moves
-// in the same write. No clock is in it: time comes with the entries.
+// Package owned applies the entries of an owned log. It keeps the rows of tables, the sessions that make each write count
+// once, the data to roll an entry back, and the ledger of what was cut off. It stores all this as small values under one
+// prefix, through an interface. It decides nothing about ownership; failover/ownership does, and its Record changes in the
+// same write. It has no clock: time comes with the entries.
 package owned

@@ -8,18 +8,18 @@ import (
 	"github.com/watershed-db/watershed/failover/ownership"
 )
 
-// Export hands a state out in chunks, as Log.Fill takes them.
+// Export returns a state in chunks for Log.Fill.
 type Export struct {
 	r    *Reader
 	head Head
 	was  map[string][]byte // what entries above the position have changed, as it was before the first of them
 	keys []string          // of was, in order
-	from string            // the key to go on from; "" when all but the head has been handed out
+	from string            // the key to continue from; "" when all but the head has been handed out
 	done bool
 }
 
-// Export begins to hand out the state at a position that the log is kept from. Its memory is that of the before-images above
-// the position, and a chunk.
+// Export starts exporting the state at a position that the log still covers. It holds the before-images above the position
+// and one chunk in memory.
 func (r *Reader) Export(at ownership.Position) (*Export, error) {
 	h, err := r.HeadAt(at)
 	if err != nil {
@@ -45,7 +45,7 @@ func (r *Reader) Export(at ownership.Position) (*Export, error) {
 // Digest returns the digest of the state that is handed out.
 func (x *Export) Digest() Digest { return x.head.Digest() }
 
-// Next returns the next chunk, of about so many bytes, at least one pair; nil when the last one was handed out.
+// Next returns the next chunk of about the given size, with at least one pair, or nil after the last one.
 func (x *Export) Next(bytes int) ([]byte, error) {
 	if x.done {
 		return nil, nil
@@ -64,7 +64,7 @@ func (x *Export) Next(bytes int) ([]byte, error) {
 	return b, nil
 }
 
-// fill appends pairs in the order of their keys, and notes where to go on. Of the kinds of keys, sessions, outcomes and
+// fill appends pairs in the order of their keys, and notes where to continue. Of the kinds of keys, sessions, outcomes and
 // rows are those from keySession on, up to the one that is derived.
 func (x *Export) fill(b []byte, bytes int) ([]byte, error) {
 	prefix := copyKey(x.r.local.copy)
@@ -117,9 +117,9 @@ const (
 	sweepKeys  = 256 << 10
 )
 
-// Sweep returns an operation that removes what is over at a time: rows that expire at or before it, and sessions born before
-// closed. It is bounded; more says that another one is to follow. Where it names no row and no session there is nothing to be
-// done. Rows of tables that were dropped are the caller's to add, see TableRows.
+// Sweep returns an operation that removes what has expired at a time: rows that expire at or before it, and sessions born
+// before closed. It is bounded; more says that another one is to follow. If it names no row and no session there is nothing
+// to be done. The caller adds the rows of dropped tables; see TableRows.
 func (r *Reader) Sweep(now, closed int64) (op Op, more bool, err error) {
 	op = Op{Kind: Sweep, Time: now, Closed: max(closed, 0)}
 	prefix := copyKey(r.local.copy)
@@ -187,7 +187,7 @@ func (r *Reader) Tables(limit int) (list []TableID, err error) {
 	return list, nil
 }
 
-// TableRows lists rows of a table as they are stored, so many that one sweep may drop; none when it holds none.
+// TableRows lists as many of a table's stored rows as one sweep may drop.
 func (r *Reader) TableRows(t TableID) ([]RowID, error) {
 	prefix := copyKey(r.local.copy) + rowKey(t, nil)
 	var list []RowID
@@ -205,8 +205,8 @@ func (r *Reader) TableRows(t TableID) ([]RowID, error) {
 	return list, nil
 }
 
-// Rows calls each with every stored value that the digest of the state held covers, by its key, and returns what they sum up
-// to: for checks.
+// Rows calls each with the key and value of everything that the held state's digest covers, and returns their sum. It is
+// for checks.
 func (r *Reader) Rows(each func(key, value []byte)) (Head, error) {
 	h := Head{Time: r.held.Time, Closed: r.held.Closed}
 	prefix := copyKey(r.local.copy)

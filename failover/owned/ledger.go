@@ -9,11 +9,11 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// MaxReason bounds what an operator says to a ledger entry, in bytes.
+// MaxReason bounds an operator's reason for discarding a ledger entry, in bytes.
 const MaxReason = 1 << 10
 
-// Conflict is an entry of the divergence ledger: what a client wrote and the standing history does not hold. The ledger is
-// a region's own. Other regions that held the same entry and lost it have a Conflict of the same Mark.
+// Conflict is an entry of the divergence ledger: a client's write that the surviving history lacks. Each region has its own
+// ledger. Other regions that held the same entry and lost it have a Conflict of the same Mark.
 type Conflict struct {
 	Mark ownership.Mark  // where it stood in the log
 	By   ownership.Epoch // whose owner has another entry there
@@ -21,11 +21,11 @@ type Conflict struct {
 	// Before is the row that the write replaced; none where HadBefore is false.
 	Before    Row
 	HadBefore bool
-	// Doubt says that the operation may stand: the standing history came as a state that no longer tells, or, in a region that was
-	// removed, was not heard of.
+	// Doubt says that the operation may have survived. Either the surviving history arrived as a state that no longer shows
+	// it, or this region was removed and never saw that history.
 	Doubt bool
-	// Aside is not 0 where the entry stands for a whole state that was replaced, which may hold what the standing one does
-	// not: nobody can tell write by write. Op is empty then, Mark what the new state begins with, and Aside names the copy.
+	// Aside, if not 0, names the copy of a whole state that was replaced and can't be compared write by write. It may hold
+	// writes that the surviving state lacks. Op is then empty, and Mark is where the new state begins.
 	Aside   uint32
 	Settled bool   // an operator has discarded it
 	Reason  string // why
@@ -131,7 +131,7 @@ func (l *Log) find(index string) (n uint64, c conflict, ok bool) {
 	return n, c, l.err == nil
 }
 
-// stands takes an operation out of the ledger because it was applied, and stands. An operation whose comparison failed stays in the
+// stands removes an operation from the ledger because it was applied. An operation whose comparison failed stays in the
 // ledger: its client may have been told earlier that it had been applied.
 func (l *Log) stands(id ID) {
 	if l.local.kept > 0 && !mutant.On("ledger-keeps-what-stands") {
@@ -155,8 +155,8 @@ func (l *Log) strike(n uint64, c conflict, id ID) {
 	l.set(indexKey(id), nil)
 }
 
-// Discard settles a ledger entry by an operator's word: what it holds is given up, for the reason given. It reports whether
-// there is such an entry that wasn't settled. Of a state that was kept aside nothing is left.
+// Discard settles a ledger entry at an operator's request: its content is given up, for the given reason. It reports
+// whether such an unsettled entry existed. A state that was kept aside is deleted.
 func (l *Log) Discard(mark ownership.Mark, reason string) bool {
 	n, c, ok := l.find(markKey(mark))
 	if !ok || c.flags&flagSettled != 0 {
@@ -172,8 +172,8 @@ func (l *Log) Discard(mark ownership.Mark, reason string) bool {
 	return true
 }
 
-// review goes through the ledger after a state has been installed: what it is known to hold stands. It goes from the last entry
-// back to the first that is kept, not through all that ever were.
+// review goes through the ledger after a state was installed, and removes the operations that the state is known to hold.
+// It walks back from the last entry to the first one still kept.
 func (l *Log) review() {
 	left := l.local.kept
 	for n := l.local.ids; n > 0 && left > 0; n-- {

@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// ErrState says that what is stored contradicts itself, or what is asked of it: somebody's bug, or damage.
+// ErrState says that what is stored contradicts itself, or what is asked of it. That means a bug or corruption.
 var ErrState = errors.New("owned rows contradict themselves")
 
 // Getter reads stored values by key, nil for none. What it returns is not changed and need not last beyond the command.
@@ -19,19 +19,19 @@ type Getter interface {
 	Get(key []byte) ([]byte, error)
 }
 
-// Writes takes what a command changes: all clears count before all sets. Keys and values are given away.
+// Writes receives a command's changes. All clears apply before all sets. It takes ownership of keys and values.
 type Writes interface {
 	Clear(from, to []byte) // removes the keys in [from, to)
 	Set(key, value []byte) // nil removes the key
 }
 
-// Log is one region's copy of a shard's owned log and of what it did, while one command is applied. Its methods keep their
-// first error, and do nothing after it; Close returns it, or hands over what has changed, all of it at once. The Record of
-// the same shard moves beside it: the caller does what ownership.Result says, in order: Cut, then Take or Install, then Drop.
+// Log is one region's copy of a shard's owned log and of its effects, while one command is applied. Its methods keep their
+// first error, and do nothing after it; Close returns it, or writes all changes at once. The Record of the same shard
+// changes alongside it: the caller does what ownership.Result says, in order: Cut, then Take or Install, then Drop.
 type Log struct {
 	rows    Getter
 	err     error
-	own     map[string][]byte // what this command has set; nil where removed
+	own     map[string][]byte // what this command has set; nil if removed
 	cleared []string          // prefixes cleared before what own holds
 
 	local, wasLocal local
@@ -141,7 +141,7 @@ func (l *Log) change(key string, value []byte) {
 	l.set(full, value)
 }
 
-// local is what a copy of the log holds; it is the region's own and takes no part in digests.
+// local describes a copy of the log. It is specific to the region, and not part of any digest.
 type local struct {
 	copy, next uint32 // the state in force, and the highest copy begun
 	last       ownership.Position

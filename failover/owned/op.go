@@ -19,18 +19,18 @@ const (
 	MaxTTL    = 1 << 46                   // ms
 )
 
-// TableID names a table for ever: epoch and position of its registry entry.
+// TableID names a table forever: epoch and position of its registry entry.
 type TableID [16]byte
 
 // Session is a client's session, which numbers its operations on the shard's owned tables from 1.
 type Session = table.SessionID
 
-// ID names an operation for ever, in all its tries and in every region. See Window.
+// ID names an operation forever, in all its tries and in every region. See Window.
 type ID = table.ID
 
-// Window bounds how far apart the sequences of a session's unanswered operations may lie: a client has answers to all up to n before
-// it sends n+Window. So it is enough to keep the outcomes of the last Window sequences. A log may lack any number of operations that
-// only a lost owner had taken.
+// Window bounds how far apart the sequences of a session's unanswered operations may be: a client has answers to all up to
+// n before it sends n+Window. So it is enough to keep the outcomes of the last Window sequences. A log may lack any number
+// of operations that only a lost owner had taken.
 const Window = 256
 
 // Kind says what an operation does. The numbers are stored.
@@ -40,8 +40,8 @@ type Kind uint8
 const (
 	Put    Kind = iota + 1 // the key has the value, if the row is as expected
 	Delete                 // the key has none, if the row is as expected
-	Sweep                  // of an owner: removes what has expired, and what is left of sessions and tables that ended
-	Step                   // of an owner: changes many rows of a table, if the row at Key is as expected
+	Sweep                  // by an owner: removes expired rows, and the remains of ended sessions and dropped tables
+	Step                   // by an owner: changes many rows of a table, if the row at Key is as expected
 )
 
 // String returns the kind in a word.
@@ -76,9 +76,9 @@ type RowID struct {
 	Key   []byte
 }
 
-// Op is one operation on a shard's owned tables: the payload of an entry. What it does depends on it and on the entries
-// before it alone. Replicas take it as it comes: who may write what, how big values may be and how far a session's birth may
-// lie ahead is checked by the owner before it is appended.
+// Op is one operation on a shard's owned tables: the payload of an entry. Its effect depends only on itself and on earlier
+// entries. Replicas don't validate it. Before appending it, the owner checks who may write what, the sizes of values, and
+// how far ahead a session's birth is.
 type Op struct {
 	Kind Kind
 	Time int64 // the owner's, in ms. Rows and sessions expire by the greatest that the log has brought
@@ -89,14 +89,14 @@ type Op struct {
 	Value  []byte // Put
 	TTL    int64  // Put: ms until the row expires; 0 for never
 	Expect Expect
-	// Replays names the operation of the ledger that this one does again; zero for none. Where that one's session still
-	// takes operations it is done under its own name, so that it counts once whoever tries it again; else under ID.
+	// Replays names the ledger's operation that this one repeats; zero for none. If that operation's session is still open,
+	// the replay uses its id, so it counts once whoever retries it. Otherwise it uses ID.
 	Replays ID
 
 	Closed   int64     // Sweep: sessions born before take no more
 	Sessions []Session // Sweep: closed ones, of which nothing need be kept
 	Expired  []RowID   // Sweep: rows, removed if they have expired
-	Dropped  []RowID   // Sweep: rows of tables that are no more, removed whatever they are
+	Dropped  []RowID   // Sweep: rows of dropped tables, removed unconditionally
 
 	Sets []Set // Step, which has Table, Key and Expect besides
 }
@@ -136,8 +136,7 @@ func (o *Op) Append(b []byte) []byte {
 	return b
 }
 
-// DecodeOp takes an operation's bytes apart; what it returns shares them. It fails with ownership.ErrEncoding, or
-// ownership.ErrVersion.
+// DecodeOp decodes an operation, which aliases the bytes. It fails with ownership.ErrEncoding, or ownership.ErrVersion.
 func DecodeOp(b []byte) (Op, error) {
 	r := open(b)
 	o := Op{Kind: Kind(r.Byte()), Time: r.millis()}
@@ -221,12 +220,12 @@ func (v Outcome) String() string {
 	return [...]string{"applied", "compare failed", "forgotten", "expired", "malformed"}[v-Applied]
 }
 
-// Result is what an operation came to. It is the same in every region and for every retry, except Again.
+// Result is an operation's result. It is the same in every region and for every retry, except Again.
 type Result struct {
 	Outcome Outcome
 	At      ownership.Mark // the entry that decided it: of a retry, the first one's
-	// Stands says whether the key has a row afterwards, and Version which: where the write was applied, At; where the
-	// comparison failed, what stood in its way. After a delete it is false.
+	// Stands reports whether the key has a row afterwards, and Version is that row's version: At if the write was applied,
+	// or the conflicting row's if the comparison failed. After a delete it is false.
 	Stands  bool
 	Version ownership.Mark
 	Again   bool // a retry: decided before, by another entry

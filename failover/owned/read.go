@@ -51,10 +51,10 @@ func (r *Reader) get(key string) ([]byte, error) {
 // Held is the position up to which the state in force goes: what tables of `region` durability show.
 func (r *Reader) Held() ownership.Position { return r.local.last }
 
-// Begins is the position behind which the log is kept.
+// Begins is the position after which the log is kept.
 func (r *Reader) Begins() ownership.Position { return r.local.dropped }
 
-// Staged says whether the whole state at a mark stands in the open copy, as it was told: Log.Install may switch to it.
+// Staged reports whether the open copy holds the complete state announced for a mark, so that Log.Install may switch to it.
 func (r *Reader) Staged(mark ownership.Mark) bool { return r.local.staged.ready(mark) }
 
 // Sizes is what a copy of the log keeps.
@@ -151,8 +151,8 @@ type View struct {
 	head Head
 }
 
-// At returns the state at a position; at one above Held, the state held, and at one that the log no longer reaches back to,
-// the first that is known.
+// At returns the state at a position. Above Held it returns the held state, and below the log's start the earliest known
+// one.
 func (r *Reader) At(at ownership.Position) (*View, error) {
 	at = min(max(at, r.local.dropped), r.local.last)
 	h, err := r.HeadAt(at)
@@ -209,7 +209,7 @@ func (v *View) resolve(key string, b []byte) (Row, bool, error) {
 }
 
 // Scan calls each with the rows of a table whose keys are at or above a key, in the order of the keys, until it returns
-// false. It goes through at most limit stored rows and returns the key to go on from; nil at the end of the table.
+// false. It goes through at most limit stored rows and returns the key to continue from; nil at the end of the table.
 func (v *View) Scan(t TableID, from []byte, limit int, each func(key []byte, r Row) bool) (next []byte, err error) {
 	prefix := copyKey(v.r.local.copy)
 	first := prefix + rowKey(t, from)
@@ -246,7 +246,7 @@ func firstOf(a, b error) error {
 	return b
 }
 
-// Outcome returns what an operation of a client came to, as held, and whether that is known.
+// Outcome returns the result of a client's operation in the held state, and whether it is known.
 func (r *Reader) Outcome(id ID) (Result, bool, error) {
 	b, err := r.get(outcomeKey(id))
 	if err != nil || b == nil {
@@ -280,7 +280,7 @@ func (r *Reader) Turns() ([]Turn, error) {
 	return list, nil
 }
 
-// Conflicts lists ledger entries behind a number, at most limit, and returns the number to go on behind; 0 at the end.
+// Conflicts lists at most limit ledger entries after a number, and returns the number to continue after, or 0 at the end.
 func (r *Reader) Conflicts(behind uint64, limit int) (list []Conflict, next uint64, err error) {
 	var bad error
 	from := []byte(ledgerKey(behind + 1))

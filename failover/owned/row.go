@@ -104,7 +104,7 @@ type Row struct {
 	deleted bool
 }
 
-// live says whether the row is there at a time.
+// live reports whether the row is there at a time.
 func (r Row) live(now int64) bool { return !r.deleted && (r.Expires == 0 || r.Expires > now) }
 
 const (
@@ -129,7 +129,7 @@ func (r Row) encode() []byte {
 	return append(b, r.Value...)
 }
 
-// decodeRow takes a row's bytes apart; its Value shares them.
+// decodeRow decodes a row. Its Value aliases the bytes.
 func decodeRow(b []byte) (Row, error) {
 	d := open(b)
 	f := d.flags(flagDeleted | flagExpires)
@@ -149,10 +149,10 @@ func decodeRow(b []byte) (Row, error) {
 	return r, nil
 }
 
-// deletedRow says whether an encoded row is one that was removed.
+// deletedRow reports whether an encoded row is one that was removed.
 func deletedRow(b []byte) bool { return len(b) > 1 && b[1]&flagDeleted != 0 }
 
-// Head is what a state holds in all. It changes with every entry that changes anything.
+// Head summarises a state. It changes with every entry that changes anything.
 type Head struct {
 	Time     int64 // the greatest that entries have brought, in ms
 	Closed   int64 // sessions born before take no more
@@ -167,7 +167,7 @@ func (h Head) encode() []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, h.sum[0]), h.sum[1])
 }
 
-// decodeHead takes a head's bytes apart; none are the head of an empty state.
+// decodeHead decodes a head. No bytes mean the head of an empty state.
 func decodeHead(b []byte) (Head, error) {
 	if len(b) == 0 {
 		return Head{}, nil
@@ -181,7 +181,7 @@ func decodeHead(b []byte) (Head, error) {
 	return h, nil
 }
 
-// Digest is equal for states of equal contents, whatever way they came by them.
+// Digest is equal for states with equal contents, however they were reached.
 type Digest [16]byte
 
 // Digest returns the digest of the state that the head belongs to.

@@ -6,7 +6,7 @@ import (
 	"github.com/watershed-db/watershed/failover/ownership"
 )
 
-// A client goes on under its session where the new owner lacks any number of its operations, which only a lost owner had taken: and
+// A client continues under its session where the new owner lacks any number of its operations, which only a lost owner had taken: and
 // what is tried again still counts once, as far back as Window.
 func TestASessionGoesOnBehindALostOwner(t *testing.T) {
 	s := store{}
@@ -27,7 +27,7 @@ func TestASessionGoesOnBehindALostOwner(t *testing.T) {
 	}{
 		{1, Applied, false}, {2, Applied, false},
 		{far, Applied, false}, {far, Applied, true},
-		{far - Window + 1, Applied, false}, {far - Window + 1, Applied, true}, // was under way
+		{far - Window + 1, Applied, false}, {far - Window + 1, Applied, true}, // was in progress
 		{far - Window, Forgotten, false}, {2, Forgotten, false},
 		{far + 1, Applied, false}, {far - Window + 1, Forgotten, false},
 	} {

@@ -113,7 +113,7 @@ func (w *world) settle() {
 	}
 }
 
-// doubted says whether a region's ledger doubts that it holds something that does not stand.
+// doubted reports whether a region's ledger doubts that it holds something that does not stand.
 func (w *world) doubted(r *region, id ID) bool {
 	list, _, err := r.store.read(w.t).Conflicts(0, 1000)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/failover/ownership"
 )
 
-// staged is a state that is being taken over: a copy beside the one in force.
+// staged is a state being received, in a second copy.
 type staged struct {
 	copy   uint32 // 0 for none
 	mark   ownership.Mark
@@ -65,8 +65,8 @@ func (l *Log) Unstage(number uint32) {
 	}
 }
 
-// Fill adds a chunk, as Export made it, to the open copy. Chunks are numbered from 0 and taken each once, in order; false
-// where this one isn't the next, or no chunk at all.
+// Fill adds a chunk, as Export made it, to the open copy. Chunks are numbered from 0 and each is accepted once, in order.
+// It returns false if this one is malformed or not the next.
 func (l *Log) Fill(number, chunk uint32, b []byte) bool {
 	s := l.local.staged
 	if s.copy == 0 || s.copy != number || s.chunks != chunk || s.whole {
@@ -99,15 +99,15 @@ func (l *Log) Fill(number, chunk uint32, b []byte) bool {
 	return true
 }
 
-// Staged says whether the whole state at a mark stands in the open copy, as it was told.
+// Staged reports whether the open copy holds the complete state announced for a mark.
 func (l *Log) Staged(mark ownership.Mark) bool { return l.local.staged.ready(mark) }
 
 func (s staged) ready(mark ownership.Mark) bool {
 	return s.whole && s.mark == mark && s.head.Digest() == s.digest
 }
 
-// Install begins the log anew behind the state that was staged: see Staged. Call Cut first, for what ownership.Result.Cut names.
-// aside keeps the state that is replaced, for the ledger; by is the epoch whose owner has sent the new one.
+// Install restarts the log after the staged state; see Staged. Call Cut first, for what ownership.Result.Cut names. aside
+// keeps the state that is replaced, for the ledger; by is the epoch whose owner has sent the new one.
 func (l *Log) Install(mark ownership.Mark, aside bool, by ownership.Epoch) {
 	if !l.Staged(mark) {
 		l.broken("no state at %v is staged", mark)
@@ -124,8 +124,7 @@ func (l *Log) Install(mark ownership.Mark, aside bool, by ownership.Epoch) {
 	l.review()
 }
 
-// Rebase begins the log anew at a position, behind the state that is held, which stays: what was there before is neither
-// taken back nor sent any more.
+// Rebase restarts the log at a position and keeps the held state. Earlier entries can no longer be rolled back or sent.
 func (l *Log) Rebase(at ownership.Position) {
 	for _, kind := range []byte{keyLog, keyBefore} {
 		l.clear(string(kind))
@@ -142,7 +141,7 @@ func appendPair(b []byte, key string, value []byte) []byte {
 // maxStored bounds a stored value of the state: a row.
 const maxStored = MaxValue + 64
 
-// decodeChunk takes a chunk's bytes apart, and looks at every value.
+// decodeChunk decodes a chunk and validates every value.
 func decodeChunk(b []byte) ([]change, error) {
 	d := open(b)
 	var list []change

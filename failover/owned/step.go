@@ -6,7 +6,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// MaxStepKey bounds the keys of a Step: a client's key behind eight bytes. Their rows never expire, so nothing more is put before them.
+// MaxStepKey bounds the keys of a Step: eight bytes followed by a client's key. Their rows never expire, so nothing more is
+// put before them.
 const MaxStepKey = MaxKey + 8
 
 // Set is what a Step does to one row.
@@ -35,8 +36,9 @@ func (r *reader) step(o *Op) {
 	o.Sets = wire.List(&r.Reader, maxImage-1, func() Set { return Set{r.optional(MaxStepKey), r.optional(MaxValue)} }, nil)
 }
 
-// step changes all its rows, or none if the row at its key is not as expected. It has no session: a writer that got no answer reads that
-// row. It never goes to the ledger: nobody was told that it stands before it was confirmed, and the next owner makes it again.
+// step changes all its rows, or none if the row at its key is not as expected. It has no session: a writer that got no
+// answer reads that row. It never goes to the ledger: it is never acknowledged before it is confirmed, and the next owner
+// recomputes it.
 func (l *Log) step(op Op, at ownership.Mark) Result {
 	old, stored := l.row(rowKey(op.Table, op.Key))
 	if !op.Expect.met(old, stored && old.live(l.head.Time)) && !mutant.On("fold-step-unguarded") {

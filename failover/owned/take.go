@@ -8,14 +8,14 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// Entry is an entry of the log: of an owner's own words (Control) without payload.
+// Entry is an entry of the log. A control entry has no payload.
 type Entry struct {
 	Mark    ownership.Mark
 	Control bool
 	Payload []byte // an Op's bytes
 }
 
-// Take takes the next entry, whose position follows that of the last one, and does what it says.
+// Take appends and applies the next entry.
 func (l *Log) Take(e Entry) Result {
 	if e.Mark.Position != l.local.last+1 {
 		l.broken("entry %v does not follow %d", e.Mark, l.local.last)
@@ -29,7 +29,7 @@ func (l *Log) Take(e Entry) Result {
 		return Result{Outcome: Applied, At: e.Mark}
 	}
 	op, err := DecodeOp(e.Payload)
-	if err != nil { // what an owner of another version has written: every region must go on past it alike
+	if err != nil { // written by an owner of another version: every region must skip it alike
 		return Result{Outcome: Malformed, At: e.Mark}
 	}
 	old := l.head
@@ -62,7 +62,7 @@ func (l *Log) do(op Op, at ownership.Mark) Result {
 	id := op.ID
 	if op.Replays.Sequence > 0 {
 		if v, r := l.admit(op.Replays); v == Applied || r != nil && r.Outcome == Applied {
-			id = op.Replays // done as itself: a retry of it, by whomever, finds that it was
+			id = op.Replays // use the original id, so that any retry of it finds the outcome
 		}
 	}
 	outcome, first := l.admit(id)
@@ -81,7 +81,7 @@ func (l *Log) do(op Op, at ownership.Mark) Result {
 	return r
 }
 
-// admit says whether an operation is to be done, or returns what it came to when it was.
+// admit reports whether an operation should be applied, or returns its earlier result.
 func (l *Log) admit(id ID) (Outcome, *Result) {
 	if b := l.get(l.state(outcomeKey(id))); b != nil && !mutant.On("retry-doubled") {
 		r, err := DecodeResult(b)
@@ -144,7 +144,7 @@ func (l *Log) row(key string) (r Row, stored bool) {
 	return r, true
 }
 
-// expires stands under the keys that say when rows expire.
+// expires is the value of the keys that index rows by expiry.
 var expires = []byte{1}
 
 // write is a client's operation.
@@ -173,7 +173,7 @@ func (l *Log) write(op Op, at ownership.Mark) Result {
 	return Result{Outcome: Applied, At: at, Stands: true, Version: at}
 }
 
-// met says whether a row is as expected.
+// met reports whether a row is as expected.
 func (e Expect) met(r Row, there bool) bool {
 	switch e.Kind {
 	case Absent:
@@ -193,7 +193,7 @@ func (l *Log) unexpire(key string, r Row) {
 	}
 }
 
-// remove removes a row. A mark stays in its place while the log reaches back to it.
+// remove removes a row. A tombstone stays in its place while the log reaches back to it.
 func (l *Log) remove(key string, at ownership.Mark) {
 	old, stored := l.row(key)
 	if !stored || old.deleted {
@@ -236,7 +236,8 @@ type Turn struct {
 	Head Head
 }
 
-// turn notes the head of the state at a control entry. It is the region's own, and stays where the entry is cut off.
+// turn notes the head of the state at a control entry. It is specific to the region, and stays even if the entry is cut
+// off.
 func (l *Log) turn(at ownership.Mark) {
 	slot := string([]byte{keyTurn, byte(l.local.turns % keptTurns)})
 	l.set(slot, wire.AppendBytes(ownership.AppendMark([]byte{Version}, at), l.head.encode()))
@@ -265,7 +266,7 @@ func (l *Log) Drop(base ownership.Position) {
 	}
 }
 
-// Cut takes back the entries from a position on, the last one first, and moves what clients wrote to the ledger. by is the
+// Cut rolls back the entries from a position on, the last one first, and moves what clients wrote to the ledger. by is the
 // epoch whose owner has other entries in their place.
 func (l *Log) Cut(from ownership.Position, by ownership.Epoch) {
 	if from <= l.local.dropped {
@@ -287,7 +288,7 @@ func (l *Log) Cut(from ownership.Position, by ownership.Epoch) {
 	l.reload()
 }
 
-// Yield is Cut in a region that was removed: nobody tells it what stands in their place, and some of them may stand themselves.
+// Yield is Cut in a removed region. It never learns the surviving history, which may include some of these entries.
 func (l *Log) Yield(from ownership.Position, by ownership.Epoch) {
 	l.doubt = flagDoubt
 	l.Cut(from, by)

@@ -7,8 +7,8 @@ import (
 	"github.com/watershed-db/watershed/failover/ownership"
 )
 
-// Version is that of all encodings of this package: their first byte. Numbers are varints in their shortest form, and every
-// value has one encoding alone.
+// Version is the first byte of all of this package's encodings. Numbers are varints in their shortest form, and every value
+// has exactly one encoding.
 const Version = 1
 
 func appendNumbers(b []byte, list ...uint64) []byte {
@@ -28,7 +28,7 @@ func open(b []byte) *reader {
 	return r
 }
 
-// flags takes a byte of which the given bits alone may be set.
+// flags reads a byte in which only the given bits may be set.
 func (r *reader) flags(known byte) byte {
 	f := r.Byte()
 	if f&^known != 0 {
@@ -37,7 +37,7 @@ func (r *reader) flags(known byte) byte {
 	return f & known
 }
 
-// optional takes at most limit bytes, which stay the buffer's; nil for none.
+// optional reads at most limit bytes, which alias the buffer; nil for none.
 func (r *reader) optional(limit int) []byte {
 	n := r.Count(limit)
 	if n == 0 {

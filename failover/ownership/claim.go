@@ -23,16 +23,16 @@ func (x *step) free(candidate MemberID, released Epoch) bool {
 	return x.held <= released || x.held.Owner() == candidate || x.now >= x.heldTill
 }
 
-// ask finds out whether a claim would succeed. A claim that fails costs an epoch, and the claimant can no longer follow the present
-// owner.
+// ask finds out whether a claim would succeed (a pre-vote). A failed claim costs an epoch, and the claimant could no longer
+// follow the current owner.
 func (x *step) ask() {
 	x.waitForOwner()
 	x.released = 0
 	x.canvass(Asking, max(x.Record.Promised, x.seen).Next(x.Record.Self), 0)
 }
 
-// inquire makes a member that may not claim, such as a witness, ask the others all the same when it hears of no owner. It has no use
-// for the answers. But a member that was left out is told so only when it speaks, and would else wait for ever.
+// inquire makes a member that may not claim, such as a witness, still ask the others when it hears of no owner. It has no
+// use for the answers. But a member that was left out is told so only when it speaks, and would otherwise wait forever.
 func (x *step) inquire() {
 	x.waitForOwner()
 	for i := range x.peers {
@@ -61,7 +61,7 @@ func (x *step) canvass(as Phase, e Epoch, voted MemberID) {
 	x.count()
 }
 
-// count goes on if a majority of the voters have given their votes.
+// count proceeds once a majority of the voters has voted for this member.
 func (x *step) count() {
 	c, votes := x.config(), 1
 	for _, p := range x.peers {
@@ -78,7 +78,7 @@ func (x *step) count() {
 	}
 }
 
-// claimed answers a claim, or the question for one: by Raft's restriction, and only if no lease is broken.
+// claimed answers a claim or a pre-vote. It applies Raft's election restriction, and refuses to break a lease.
 func (x *step) claimed(m Message) {
 	r := &x.Record
 	last := !m.Mark.Less(r.LastMark()) || mutant.On("votes-for-a-shorter-log")
@@ -149,7 +149,7 @@ func (x *step) raise(above Epoch) error {
 	return nil
 }
 
-// ownsAlone says whether the member owns the shard and is the only voter.
+// ownsAlone reports whether the member owns the shard and is the only voter.
 func (x *step) ownsAlone() bool {
 	voters, _ := x.config().count()
 	return x.phase == Owning && voters == 1
@@ -158,8 +158,8 @@ func (x *step) ownsAlone() bool {
 // MaxLeap bounds Anew.Leap.
 const MaxLeap = 1 << 8
 
-// anew has an owner go on under a later epoch, if no other member votes. It needs no vote, and so no promise before its first entry: between
-// the two its region would not own the shard, and would send all rows again when it does.
+// anew moves an owner to a later epoch, if it is the only voter. It needs no vote, so it skips the promise before its first
+// entry. Between the two its region would not own the shard, and would resend all rows afterwards.
 func (x *step) anew(leap uint64) {
 	if !x.ownsAlone() || !x.mayClaim() || mutant.On("alone-under-its-old-epoch") {
 		return
@@ -174,7 +174,7 @@ func (x *step) anew(leap uint64) {
 	x.begin()
 }
 
-// alone says whether no other member could own, by the configuration in force and by the one that is confirmed.
+// alone reports whether no other member could own, by the configuration in force and by the one that is confirmed.
 func (x *step) alone() bool {
 	other := func(m Member) bool { return m.ID != x.Record.Self && m.Role == Data }
 	return !slices.ContainsFunc(x.config().Members, other) && !slices.ContainsFunc(x.confirmedConfig().Members, other)

@@ -12,7 +12,7 @@ type Role uint8
 // The roles.
 const (
 	Data    Role = iota // holds the entries, votes, may own
-	Witness             // votes, holds control entries alone, never counts as a copy
+	Witness             // votes, holds only control entries, never counts as a copy
 )
 
 // Member is one member of a Config.
@@ -27,23 +27,23 @@ type Member struct {
 	Region string
 }
 
-// votes says whether the member counts in elections, leases and changes of the configuration.
+// votes reports whether the member counts in elections, leases and changes of the configuration.
 func (m Member) votes() bool { return !m.Joining }
 
-// copies says whether the member counts for durability, and may own.
+// copies reports whether the member counts for durability, and may own.
 func (m Member) copies() bool { return m.Role == Data && !m.Joining && !m.Behind }
 
-// Config is who takes part. It travels in control entries, one change at a time.
+// Config lists the members. It travels in control entries, one change at a time.
 type Config struct {
 	Number  uint64   // grows by one from one configuration to the next
 	Highest MemberID // the highest number ever given to a member
-	Forced  bool     // made on an operator's word, without the quorum of the one before
+	Forced  bool     // made by an operator, without the previous configuration's quorum
 	Members []Member // ascending; never changed in place
 	// Gone are the members that were left out by force, the latest last. If they are alive they are told so; and if they
-	// were forced as well, the higher epoch stands.
+	// were forced as well, the higher epoch wins.
 	Gone []MemberID
-	// Fork is the last entry before the first of those forces. While somebody is gone, what comes behind it is kept, within
-	// Settings.Span: if the other side stands, it goes to the ledger.
+	// Fork is the last entry before the first of those forces. While a member is gone, the entries after it are kept,
+	// within Settings.Span. If the other side wins, they go to the ledger.
 	Fork Position
 }
 
@@ -67,7 +67,7 @@ func (c Config) Find(id MemberID) (Member, bool) {
 	return Member{}, false
 }
 
-// Member returns the member of the configuration in force that is the region's, the latest where there are several.
+// Member returns a region's member in the current configuration, the latest if there are several.
 func (c Config) Member(region string) (Member, bool) {
 	for _, m := range slices.Backward(c.Members) {
 		if m.Region == region {
@@ -77,13 +77,13 @@ func (c Config) Member(region string) (Member, bool) {
 	return Member{}, false
 }
 
-// votes says whether a member is one of the voters.
+// votes reports whether a member is one of the voters.
 func (c Config) votes(id MemberID) bool {
 	m, ok := c.Find(id)
 	return ok && m.votes()
 }
 
-// copies says whether a member is one of those that count for durability.
+// copies reports whether a member is one of those that count for durability.
 func (c Config) copies(id MemberID) bool {
 	m, ok := c.Find(id)
 	return ok && m.copies()
@@ -108,15 +108,15 @@ func (c Config) Majority() int {
 	return voters/2 + 1
 }
 
-// Need is how many copies must hold an entry before it counts as confirmed: more than half, and so many that one of them
-// is among any majority of the voters that can elect a copy.
+// Need is how many copies must hold an entry before it counts as confirmed: more than half, and enough that one of them is
+// in any majority of the voters that can elect a copy.
 func (c Config) Need() int {
 	voters, copies := c.count()
 	least := max(1, c.Majority()-(voters-copies)) // copies in such a majority
 	return max(copies/2, copies-least) + 1
 }
 
-// removed says whether a number was given once and is no member any more.
+// removed reports whether a number once belonged to a member and no longer does.
 func (c Config) removed(id MemberID) bool {
 	_, ok := c.Find(id)
 	return !ok && id <= c.Highest
@@ -157,7 +157,7 @@ func (c Config) without(ids ...MemberID) Config {
 	return next
 }
 
-// found returns the same configuration without one of those that are gone.
+// found returns the same configuration with one member taken off Gone.
 func (c Config) found(id MemberID) Config {
 	c.Gone = slices.DeleteFunc(slices.Clone(c.Gone), func(g MemberID) bool { return g == id })
 	if len(c.Gone) == 0 {

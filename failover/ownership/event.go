@@ -11,38 +11,40 @@ type Event interface{ event() }
 
 // The events.
 type (
-	// Tick tells the time alone. It comes at least a few times per Settings.Lease.
+	// Tick only reports the time. It must come at least a few times per Settings.Lease.
 	Tick struct{}
 	// Receive is a message from another member.
 	Receive struct{ Message Message }
-	// Propose is so many entries to append, all that clients have brought since the last step.
+	// Propose appends a number of entries: all that clients have sent since the last step.
 	Propose struct{ Entries Position }
-	// Flip is an operator's word that another member should own the shard.
+	// Flip is an operator's request to hand the shard to another member.
 	Flip struct{ To MemberID }
-	// Force is an operator's word that some members are lost and no longer count. Leap is as in Anew: on old disks the region may have
-	// forgotten an earlier force.
+	// Force is an operator's declaration that some members are lost and no longer count. Leap is as in Anew: on old disks
+	// the region may have forgotten an earlier force.
 	Force struct {
 		Remove []MemberID
 		Leap   uint64
 	}
-	// Add takes a new member in: Effects.Member is its number, once the entry at Effects.Wrote is confirmed. If another
-	// owner cuts that entry off, the number is given again.
+	// Add admits a new member. Effects.Member is its number once the entry at Effects.Wrote is confirmed. If another owner
+	// cuts that entry off, the number is reused.
 	Add struct {
 		Role Role
 		// Region is the one that the new member is of.
 		Region string
-		// Instead is the number that the same region had when it was left out by force, if it was: from now on what this
-		// side has done since stands.
+		// Instead is the region's number from before it was left out by force, if it was. From now on, this side's history
+		// since then is final.
 		Instead MemberID
 	}
 	// Remove leaves a member out.
 	Remove struct{ Member MemberID }
 	// Raise makes a member own the shard with an epoch above one that was found outside, as in a sink: no sink would take
-	// rows of a lower one. It is refused while another member holds data, for the epoch may be that member's and still in force.
+	// rows of a lower one. It is refused while another member holds data, because the epoch may be that member's and still
+	// in force.
 	Raise struct{ Above Epoch }
-	// Anew says that this node leads for the first time since it was started: the region's disks may be an old image. An owner that nobody
-	// would tell so, since it is the only voter, goes on under a later epoch: by the old one others may hold entries that it has forgotten.
-	// It may have forgotten epochs, too, so the next one is Leap counters on, which is drawn at random from 1 to MaxLeap.
+	// Anew reports that this node leads for the first time since it started, so the region's disks may be an old image.
+	// Nobody would tell an owner that is the only voter, so it moves to a later epoch: under the old one, others may hold
+	// entries that it has forgotten. It may have forgotten epochs too, so it skips Leap counters, drawn at random from 1 to
+	// MaxLeap.
 	Anew struct{ Leap uint64 }
 	// Distrust says that the node's clock can't be trusted. Its region should choose another leader.
 	Distrust struct{}
@@ -61,7 +63,7 @@ func (Distrust) event() {}
 
 // Why an event was not taken up.
 var (
-	// ErrFlipping says that a planned flip is under way.
+	// ErrFlipping says that a planned flip is in progress.
 	ErrFlipping = errors.New("ownership is being handed over")
 	// ErrFull says that too many entries wait to be confirmed.
 	ErrFull = errors.New("too many entries wait for other regions")
@@ -71,9 +73,9 @@ var (
 	ErrNoMember = errors.New("no such member")
 	// ErrIsOwner says that the member named owns the shard.
 	ErrIsOwner = errors.New("the member owns the shard")
-	// ErrBehind says that the member named lacks too much.
+	// ErrBehind says that the named member is too far behind.
 	ErrBehind = errors.New("the member is behind")
-	// ErrUnreachable says that nothing was heard of the member named lately.
+	// ErrUnreachable says that the named member has been silent lately.
 	ErrUnreachable = errors.New("the member was not heard of lately")
 	// ErrOwnerLives says that the owner's lease may still be in force. If the owner is lost, the lease runs out.
 	ErrOwnerLives = errors.New("the owner may be alive")
@@ -81,7 +83,7 @@ var (
 	ErrOut = errors.New("this member takes no part")
 	// ErrLastCopy says that no copy would be left.
 	ErrLastCopy = errors.New("no copy would be left")
-	// ErrNotAlone says that another member may own what this one was to own.
+	// ErrNotAlone says that another member may own the shard.
 	ErrNotAlone = errors.New("another member may own the shard")
 	// errFew is ErrBusy for as long as it lasts.
 	errFew = fmt.Errorf("%w: without the member too few of the others answer", ErrBusy)
@@ -98,18 +100,18 @@ func (e *NotOwnerError) Error() string {
 	return fmt.Sprintf("not the owner: member %d owns it with epoch %v", e.Owner, e.Epoch)
 }
 
-// Effects is what is to be done, in this order. A step is over, and the next one may begin, when its commands are applied;
-// if they can't be, the State is thrown away.
+// Effects lists what the caller must do, in this order. A step is over, and the next may begin, once its commands are
+// applied. If they can't be, the caller must discard the State.
 type Effects struct {
-	// Refused is why the event of a client or an operator was not taken up; nil if it was.
+	// Refused is why a client's or operator's event was rejected, or nil.
 	Refused error
 	// Commands are appended to the log of the region's Raft group, and have changed State.Record as they will change the
 	// record there.
 	Commands []Command
 	// Messages leave when the commands are applied.
 	Messages []Message
-	// Proved are messages that leave when, besides, the node has proved that it still leads its region's group: a deposed
-	// leader's grant binds nobody, and what it lacks its region may hold.
+	// Proved are messages that may be sent only after the node has also proved that it still leads its region's group. A
+	// deposed leader's grant binds nobody, and its region may hold what it lacks.
 	Proved []Message
 	// Wrote is where the entries of Propose went, or that of Add.
 	Wrote Range
@@ -128,12 +130,12 @@ const (
 	NoteEnded                          // is no longer the owner of Epoch
 	NoteHandedOver                     // has given Epoch up at Mark, for Member
 	NoteFlipDone                       // owns Epoch by a planned flip, from Mark on: all that Released acknowledged is held
-	NoteFlipBack                       // could not hand over to Member, and goes on
+	NoteFlipBack                       // could not hand over to Member, and continues
 	NoteConfig                         // the configuration is now State.Record.Config
 	NoteRemoved                        // was removed
 	NoteDistrusted                     // takes no part because of its clock
 	NoteBroken                         // refused to cut off what is confirmed
-	NoteLost                           // Member holds the log to Mark alone, though it had more: its disks are not its own
+	NoteLost                           // Member holds the log only up to Mark, though it had more: its disks are an old image
 )
 
 // String returns the kind in a word.
@@ -153,8 +155,8 @@ type Note struct {
 
 // Cost is what an operator's force may cost, as far as the member knows.
 type Cost struct {
-	Unknown   bool     // whether the members left out may have confirmed writes that those left lack
-	Last      Mark     // what this member holds: what the owner acknowledged behind it goes to the ledger
+	Unknown   bool     // whether the excluded members may have confirmed writes that the remaining ones lack
+	Last      Mark     // this member's last entry; what the owner acknowledged after it goes to the ledger
 	Confirmed Position // what is certain to stay
 	Wait      time.Duration
 }

@@ -8,7 +8,7 @@ func (x *step) lead() {
 		x.note(Note{Kind: NoteFlipBack, Epoch: x.epoch, Member: x.flip.to})
 		x.flip = flip{}
 	}
-	x.advance() // where nobody else has to say anything, nothing but the time makes it look
+	x.advance() // with no other member to answer, only the tick triggers this
 	r := &x.Record
 	if x.confirmed > r.Confirmed || x.floor() > r.Base {
 		x.write(Write{Prev: r.LastMark(), Last: r.Last})
@@ -21,8 +21,8 @@ func (x *step) lead() {
 	x.askLeases()
 }
 
-// askLeases asks all voters for a lease. What carries messages puts the asks of all shards between two regions into one:
-// see Leases.
+// askLeases asks all voters for a lease. The transport combines the requests of all shards between two regions into one
+// message; see Leases.
 func (x *step) askLeases() {
 	for i := range x.peers {
 		if id := x.peers[i].id; x.config().votes(id) {
@@ -31,9 +31,9 @@ func (x *step) askLeases() {
 	}
 }
 
-// asked grants a lease: until it runs out, this member promises no other member's epoch. The grant is not written down. Instead the node
-// proves, before the grant leaves, that it still led its region's group when the request came, and a later leader waits for the longest
-// lease to run out.
+// asked grants a lease: until it runs out, this member promises no other member's epoch. The grant is not logged. Instead
+// the node proves, before the grant leaves, that it still led its region's group when the request came, and a later leader
+// waits for the longest lease to run out.
 func (x *step) asked(m Message) {
 	ok := m.Epoch == x.Record.Promised && m.Epoch.Owner() == m.From && m.Term <= x.set.Longest
 	if ok {
@@ -45,7 +45,7 @@ func (x *step) asked(m Message) {
 	x.send(Message{Kind: Grant, To: m.From, OK: ok, Epoch: m.Epoch, Stamp: m.Stamp, Term: m.Term, Led: m.Led})
 }
 
-// granted counts a lease from before it was asked for, on the clock that this very leader asked by.
+// granted counts a lease from the time of its request, on the clock of the leader that requested it.
 func (x *step) granted(m Message) {
 	p := x.peer(m.From)
 	if x.phase != Owning || m.Epoch != x.epoch || p == nil {
@@ -91,11 +91,11 @@ func (x *step) flipTo(to MemberID) error {
 	return nil
 }
 
-// handOver gives the epoch up as soon as the new owner has been sent all entries; not waiting for its answer saves a round trip. The
-// hand-over message follows the last entries and names them, and the new owner acts on it only if it holds them. If something was lost
-// on the way, this member claims again within half a lease, while the others are still bound to it: so nobody owns the shard without
-// what was acknowledged here. The promise of the new epoch is durable before the message leaves, so no later leader of this region's
-// group owns the old epoch again.
+// handOver gives the epoch up as soon as the new owner has been sent all entries; not waiting for its answer saves a round
+// trip. The hand-over message follows the last entries and names them, and the new owner acts on it only if it holds them.
+// If a message was lost, this member claims again within half a lease, while the others are still bound to it: so nobody
+// owns the shard without what was acknowledged here. The promise of the new epoch is durable before the message leaves, so
+// no later leader of this region's group owns the old epoch again.
 func (x *step) handOver() {
 	r := &x.Record
 	p := x.peer(x.flip.to)
@@ -116,7 +116,7 @@ func (x *step) handOver() {
 	x.send(Message{Kind: Handover, To: to, Epoch: r.Promised, Released: given, Mark: last})
 }
 
-// takeOver claims what the owner hands over. Its promise is the first vote.
+// takeOver claims the shard that the owner hands over. The owner's promise is the first vote.
 func (x *step) takeOver(m Message) {
 	r := &x.Record
 	if m.Epoch.Owner() != r.Self || m.Epoch <= r.Promised || m.Released.Owner() != m.From || m.Mark != r.LastMark() ||

@@ -8,9 +8,8 @@ const MaxLeases = 4096
 // ShardID numbers a shard.
 type ShardID uint32
 
-// Leases is the asks for leases, or the answers, of many shards between two regions in one message: what crosses between
-// regions while nothing happens grows with the pairs of regions and not with the shards. A member has its own number in
-// each shard.
+// Leases combines the lease requests, or the answers, of many shards between two regions in one message. So idle traffic
+// grows with the pairs of regions, not with the shards. A member has its own number in each shard.
 type Leases struct {
 	Kind   Kind // Ask or Grant
 	Stamp  time.Duration

@@ -2,7 +2,7 @@ package ownership
 
 import "fmt"
 
-// MemberID is a member of the shard's owned log: one incarnation of a region. A number is never given twice; 0 is nobody.
+// MemberID is a member of the shard's owned log: one incarnation of a region. A number is never reused; 0 is nobody.
 type MemberID uint16
 
 // Epoch numbers one ownership: a counter and, in the low 16 bits, the member that it belongs to, so that two members can't
@@ -18,7 +18,7 @@ func (e Epoch) Owner() MemberID { return MemberID(e) }
 // Counter returns the epoch's counter.
 func (e Epoch) Counter() uint64 { return uint64(e) >> 16 }
 
-// Next returns the first epoch of the given member that lies above e whoever owns e.
+// Next returns the first epoch of the given member that is above e, whoever owns e.
 func (e Epoch) Next(owner MemberID) Epoch { return EpochOf(e.Counter()+1, owner) }
 
 // String returns counter and owner, as in "3@2".
@@ -27,7 +27,7 @@ func (e Epoch) String() string { return fmt.Sprintf("%d@%d", e.Counter(), e.Owne
 // Position numbers the entries of the owned log from 1.
 type Position uint64
 
-// Mark is an entry of the owned log. Two logs that hold the same mark hold the same entries up to it.
+// Mark identifies an entry of the owned log. Two logs that hold the same mark hold the same entries up to it.
 type Mark struct {
 	Epoch    Epoch // of the owner that wrote it
 	Position Position
@@ -41,10 +41,10 @@ func (m Mark) Less(o Mark) bool {
 // String returns epoch and position, as in "3@2/17".
 func (m Mark) String() string { return fmt.Sprintf("%v/%d", m.Epoch, m.Position) }
 
-// Range is the entries from From to To, both of them in it; none where From is 0.
+// Range is the entries from From to To, inclusive; it is empty if From is 0.
 type Range struct{ From, To Position }
 
-// Empty says whether no entry is in the range.
+// Empty reports whether no entry is in the range.
 func (r Range) Empty() bool { return r.From == 0 }
 
 // String returns the ends, as in "4-9".

@@ -7,21 +7,22 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// settled says whether a change of members may be begun: the last control entry is of the owner's epoch and agreed on.
+// settled reports whether a change of members may be begun: the last control entry is of the owner's epoch and agreed on.
 func (x *step) settled() bool {
 	last := len(x.Record.Control) - 1
 	return x.phase == Owning && x.Record.Control[last].Mark.Epoch == x.epoch && x.agreed(last)
 }
 
-// lives says whether a member was heard of lately.
+// lives reports whether a member was heard from lately.
 func (x *step) lives(id MemberID) bool {
 	p := x.peer(id)
 	return id == x.Record.Self || p != nil && !p.lost && x.now-p.heard <= x.set.Alone
 }
 
-// reconfigure makes the change that is due without an operator's word, if any: a member that has caught up counts again, one that has
-// forgotten what it said it had is taken in anew, and where too few copies are left to confirm what waits, those left record with the
-// voters that they go on alone. While nothing waits they don't: the silent one could not take over from then on, and may only be slow.
+// reconfigure makes any change of members that is due without an operator. A member that has caught up counts again. One
+// that has lost acknowledged entries is readmitted. If too few copies are left to confirm waiting entries, the rest record
+// with the voters that they continue alone. They don't while nothing waits: the silent member may only be slow, and could
+// no longer take over.
 func (x *step) reconfigure() {
 	if x.changeable() != nil || x.readmit() {
 		return
@@ -53,9 +54,9 @@ func (x *step) reconfigure() {
 	}
 }
 
-// readmit takes members in anew that have forgotten what they said they had, since their disks are an old image, and says whether it has begun a
-// change for that. What such a member has promised it may have forgotten, too. So the others first agree that it has no part in any decision:
-// from then on nothing rests on it, and it is sent everything, as a new member is.
+// readmit readmits members that have lost acknowledged entries because their disks are an old image, and reports whether it
+// began a change. Such a member may have forgotten its promises too. So the others first agree that it takes part in no
+// decision. Nothing then depends on it, and it is sent everything, like a new member.
 func (x *step) readmit() bool {
 	c := x.config()
 	for i := range x.peers {
@@ -77,9 +78,9 @@ func (x *step) readmit() bool {
 	return false
 }
 
-// caughtUp reports whether a member holds enough to count as a copy again. While clients write it is never level with the owner, so it
-// catches up in rounds, each to where the log ended when the round began. After a round that took no longer than an acknowledgement
-// may take, it counts: writes wait for it from then on, for about as long.
+// caughtUp reports whether a member holds enough to count as a copy again. While clients write it never draws level with
+// the owner, so it catches up in rounds, each up to where the log ended when the round began. After a round that took no
+// longer than an acknowledgement may take, it counts: writes wait for it from then on, for about as long.
 func (x *step) caughtUp(id MemberID) bool {
 	p, end := x.peer(id), x.end(id)
 	if p == nil || p.match >= min(x.confirmed, end) {
@@ -118,7 +119,7 @@ func (x *step) changeable() error {
 	return nil
 }
 
-// add takes a new member in. It counts when it has caught up.
+// add admits a new member. It counts once it has caught up.
 func (x *step) add(e Add) error {
 	if err := x.changeable(); err != nil {
 		return err
@@ -151,7 +152,7 @@ func (x *step) remove(id MemberID) error {
 	return nil
 }
 
-// carries says whether so many of a configuration's voters were heard of lately that it would have a majority.
+// carries reports whether a majority of a configuration's voters was heard from lately.
 func (x *step) carries(c Config) bool {
 	n := 0
 	for _, m := range c.Members {
@@ -162,8 +163,9 @@ func (x *step) carries(c Config) bool {
 	return n >= c.Majority()
 }
 
-// agrees reports whether a majority of a configuration's voters has acknowledged something to this very leader lately, so that it would agree to
-// another one. To have been a member when the leader began is no word: one that is lost would keep the change from ever being agreed on.
+// agrees reports whether a majority of a configuration's voters has lately acknowledged something to this leader, and so
+// would agree to a new configuration. Having been a member when the leader began is not enough: a lost member would block
+// the change forever.
 func (x *step) agrees(c Config) bool {
 	n := 0
 	for _, m := range c.Members {
@@ -174,12 +176,12 @@ func (x *step) agrees(c Config) bool {
 	return n >= c.Majority()
 }
 
-// forceLeap is how many epochs a force passes over. Where two sides went on apart the higher epoch stands, and that must not be the side
-// that was only started anew more often (see Anew).
+// forceLeap is how many epochs a force skips. When two sides have diverged the higher epoch wins, and that must not be the
+// side that merely restarted more often (see Anew).
 const forceLeap = 1 << 16
 
-// force leaves members out on an operator's word and claims among those that are left. A lease that may be in force is
-// waited for: nobody needs to force while the owner lives.
+// force leaves members out at an operator's request, and claims among the rest. It waits out any lease that may be in
+// force: nobody needs to force while the owner lives.
 func (x *step) force(e Force) error {
 	c, err := x.left(e.Remove)
 	if err != nil {
@@ -197,8 +199,9 @@ func (x *step) force(e Force) error {
 	return nil
 }
 
-// Conceded reports whether this member was told that it was left out, and has promised the epoch that stands. That epoch's owner is not
-// in the configuration here. Without this check a member that had left out all others would elect itself again, beside that owner.
+// Conceded reports whether this member was told that it was left out, and has promised the winning epoch. That epoch's
+// owner is not in the configuration here. Without this check a member that had left out all others would elect itself
+// again, beside that owner.
 func (s *State) Conceded() bool {
 	c, owner := s.Record.Config(), s.Record.Promised.Owner()
 	_, known := c.Find(owner)
@@ -240,8 +243,8 @@ func (s *State) hindered(c Config) bool {
 	return free < c.Majority()
 }
 
-// Outrun reports whether a witness will never vote for this member, because it has recorded that another one went on without it. To own
-// the shard all the same, by an operator's force, this member has to leave out that witness too.
+// Outrun reports whether a witness will never vote for this member, because it has recorded that another one continued
+// without it. To own the shard anyway, by an operator's force, this member has to leave out that witness too.
 func (s *State) Outrun(id MemberID) bool {
 	p, m := s.peer(id), s.member(id)
 	return p != nil && p.would == ahead && m.Role == Witness
@@ -270,13 +273,13 @@ func (s *State) Cost(ids []MemberID, now time.Duration) (Cost, error) {
 		}
 	}
 	self, _ := c.Find(s.Record.Self)
-	// Somebody may have owned the shard under an epoch of which nothing is held here, such as a region that left this one out.
+	// Another member may have owned the shard under an epoch unknown here, such as a region that left this one out.
 	passed := s.Record.Promised > s.Record.LastMark().Epoch && !mutant.On("left-out-and-sure")
 	unsure := self.Behind || s.Conceded() || passed || s.confirmedConfig().Number != c.Number
 	for _, p := range s.peers {
 		unsure = unsure || next.votes(p.id) && p.would != willing // it may know more
 	}
-	alone := copies > 0 && voters >= c.Majority() // they may have recorded that they go on without this member
+	alone := copies > 0 && voters >= c.Majority() // they may have recorded that they continue without this member
 	return Cost{Unknown: copies >= c.Need() || alone || unsure, Last: s.Record.LastMark(), Confirmed: s.Confirmed(),
 		Wait: max(0, s.heldTill-now)}, nil
 }

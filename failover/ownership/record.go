@@ -6,15 +6,15 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// Control is an entry that decides who takes part: the first of an epoch, or a change of configuration. Witnesses hold
-// these alone.
+// Control is an entry that decides who takes part: the first of an epoch, or a change of configuration. Witnesses hold only
+// these.
 type Control struct {
 	Mark   Mark
 	Config Config
 }
 
-// Record is what a member has promised and holds: all of a State that must outlive its node. It is part of the state of
-// the region's Raft group for the shard and changes by Apply alone. The zero Record holds nothing; see Found.
+// Record is what a member has promised and holds: all of a State that must outlive its node. It is part of the state of the
+// region's Raft group for the shard and changes only through Apply. The zero Record holds nothing; see Found.
 type Record struct {
 	Self     MemberID
 	Promised Epoch // appends and claims of lower epochs are refused
@@ -34,8 +34,8 @@ func Found(self MemberID, c Config) Record {
 	return Record{Self: self, Control: []Control{{Mark{0, 1}, c}}, Base: 1, Last: 1, Confirmed: 1}
 }
 
-// FoundOwned returns the record that every member of a new deployment begins with whose first owner is agreed on beforehand:
-// all hold the first entry of the owner's epoch, of counter 1.
+// FoundOwned returns the record that every member starts with if a new deployment's first owner is agreed beforehand. All
+// hold the first entry of the owner's epoch, of counter 1.
 func FoundOwned(self MemberID, c Config, owner MemberID) Record {
 	r := Found(self, c)
 	r.Promised = EpochOf(1, owner)
@@ -43,15 +43,15 @@ func FoundOwned(self MemberID, c Config, owner MemberID) Record {
 	return r
 }
 
-// Owns says whether the member owns the shard as far as it has promised and holds: it has written the first entry of the
-// highest epoch that it promised. Whether it may serve is State.Serves's to say.
+// Owns reports whether the member owns the shard according to its record: it has written the first entry of the highest
+// epoch that it promised. State.Serves says whether it may serve.
 func (r Record) Owns() bool {
 	return r.Promised.Owner() == r.Self && r.Self > 0 && r.LastMark().Epoch == r.Promised
 }
 
-// Rejoin returns the record with which a region comes back that was removed, or whose state was restored from anything but its own Raft
-// group. It is a new member without promises, and counts nothing that it holds as confirmed. Entries that the owner's log lacks are cut
-// off as it catches up.
+// Rejoin returns the record for a region that returns after it was removed, or was restored from anything but its own Raft
+// group. It is a new member without promises, and counts none of its entries as confirmed. Entries that the owner's log
+// lacks are cut off as it catches up.
 func (r Record) Rejoin(as MemberID) Record {
 	r.Self, r.Promised, r.Confirmed = as, 0, 0
 	return r
@@ -71,8 +71,8 @@ func (r Record) Stands(list []Mark) Position {
 	return 0
 }
 
-// Affirm returns the command that notes, on the word of an owner of an epoch, that the log up to a position is confirmed. A member that
-// rejoins has forgotten that, and would take it for a loss when it is sent a state.
+// Affirm returns the command that records, on the authority of an epoch's owner, that the log is confirmed up to a
+// position. A rejoining member has forgotten that, and would count those entries as lost when it is sent a state.
 func (r Record) Affirm(p Position, by Epoch) Command {
 	at := r.markAt(p)
 	return Command{Kind: Append, Write: Write{Epoch: max(by, at.Epoch), Prev: at, Last: at.Position, Confirmed: at.Position}}
@@ -108,7 +108,7 @@ func (r Record) controlAt(p Position) (Control, bool) {
 	return Control{}, false
 }
 
-// markAt returns the entry at a position; 0 where that isn't known any more, or not yet.
+// markAt returns the entry at a position, or 0 if it is no longer or not yet known.
 func (r Record) markAt(p Position) Mark {
 	c, ok := r.controlAt(p)
 	if !ok || p > r.Last || p < r.Base {
@@ -120,10 +120,10 @@ func (r Record) markAt(p Position) Mark {
 // LastMark returns the last entry held.
 func (r Record) LastMark() Mark { return r.markAt(r.Last) }
 
-// Holds says whether the log has this very entry, and so all before it, as far back as it is kept.
+// Holds reports whether the log has this very entry, and so all before it, as far back as it is kept.
 func (r Record) Holds(m Mark) bool { return m.Position > 0 && r.markAt(m.Position) == m }
 
-// Write is entries of the log as one owner holds them, or what it knows of who holds them.
+// Write carries entries of one owner's log, or that owner's knowledge of who holds them.
 type Write struct {
 	Epoch   Epoch     // of the owner that sends or writes it
 	Prev    Mark      // the entry before
@@ -149,7 +149,7 @@ type CommandKind uint8
 const (
 	Promise CommandKind = iota + 1 // take no part in any lower epoch
 	Append                         // append entries, or note that they are confirmed
-	Install                        // begin the log anew behind a state that was sent
+	Install                        // restart the log after a state that was sent
 )
 
 // Outcome is what became of a Command.
@@ -167,15 +167,15 @@ const (
 type Result struct {
 	Outcome Outcome
 	// Cut holds the entries that the log had and has no more: their effects are rolled back and they go to the divergence
-	// ledger with the same command. After an Install, entries may be among them that the standing history holds as well.
+	// ledger with the same command. After an Install, the surviving history may hold some of them too.
 	Cut Range
-	// Aside says that the state which an Install replaces may hold, below what Cut lists, what the standing history does
-	// not: the region rejoined, and its log no longer reaches back to where they parted. The state is kept for the ledger.
+	// Aside says that the state replaced by an Install may hold writes, beyond those in Cut, that the surviving history
+	// lacks: the region rejoined, and its log no longer reaches back to the fork. The state is kept for the ledger.
 	Aside bool
 }
 
-// Apply carries a command out, or refuses it and leaves the record as it was. It depends on nothing else, so that all
-// replicas of the region come to the same, whatever their leader believed.
+// Apply executes a command, or refuses it and leaves the record unchanged. It depends on nothing else, so all replicas of
+// the region reach the same result, whatever their leader believed.
 func (r *Record) Apply(c Command) Result {
 	switch c.Kind {
 	case Promise:
@@ -239,7 +239,7 @@ func (r *Record) append(w Write) Result {
 	return out
 }
 
-// shares says whether the entries that are confirmed here are the same as an owner's, as every owner's are.
+// shares reports whether the entries that are confirmed here are the same as an owner's, as every owner's are.
 func (r *Record) shares(w Write) bool {
 	if w.Prev.Position >= r.Base && !r.Holds(w.Prev) {
 		return false
@@ -252,8 +252,9 @@ func (r *Record) shares(w Write) bool {
 	return true
 }
 
-// parted says whether an owner has other entries than those that are confirmed here, though these were dropped since: their epochs are not above
-// that of later ones. Only one that was alone and has forgotten entries does. No command depends on it, so that older builds come to the same.
+// parted reports whether an owner's entries differ from confirmed entries that were since dropped here; their epochs can't
+// be above those of later entries. That happens only to an owner that was alone and has forgotten entries. No command
+// depends on it, so older builds reach the same state.
 func (r *Record) parted(w Write) bool {
 	last := r.markAt(r.Confirmed)
 	other := func(m Mark) bool { return m.Position <= last.Position && m.Epoch > last.Epoch }

@@ -32,7 +32,8 @@ func (x *step) propose(n Position) {
 	}
 }
 
-// broadcast sends every peer what it hasn't been sent. Of one that hasn't said yet what it holds, the answer is awaited.
+// broadcast sends every peer what it hasn't been sent. It waits for the answer of a peer that hasn't said yet what it
+// holds.
 func (x *step) broadcast() {
 	for i := range x.peers {
 		if p := &x.peers[i]; !p.lost && p.next <= x.end(p.id) && (p.match > 0 || p.asked == 0) {
@@ -41,7 +42,7 @@ func (x *step) broadcast() {
 	}
 }
 
-// again sends every peer what was lost on its way, and tells it up to where entries are confirmed.
+// again resends lost entries to every peer, and tells it the confirmed position.
 func (x *step) again() {
 	for i := range x.peers {
 		p := &x.peers[i]
@@ -108,8 +109,8 @@ func (x *step) sendEntries(p *peer) {
 	x.send(Message{Kind: Entries, To: p.id, Epoch: x.epoch, Write: w, Stamp: x.now, Led: x.led})
 }
 
-// floor is the position up to which every member holds the log, so that nobody needs it; but no more is kept than Span, nor than half of the
-// control entries that a Record may have.
+// floor is the position up to which every member holds the log, so that nobody needs it. The log never keeps more than Span
+// entries, or more than half of the control entries that a Record may have.
 func (x *step) floor() Position {
 	f, r := x.confirmed, &x.Record
 	for _, m := range x.config().Members {
@@ -166,9 +167,9 @@ func (x *step) entries(m Message) {
 	x.send(ack)
 }
 
-// parted is what a member does whose confirmed entries are other than the owner's. That one was alone to confirm, by its disks, which are an old
-// image. By its configuration this member has no say then, and comes back as a new one. Where the configuration is not among the entries, it asks
-// for the state, with which it comes.
+// parted handles a member whose confirmed entries differ from the owner's. The owner confirmed alone, on disks that are an
+// old image. In its configuration this member has no vote, so it rejoins as a new one. If the entries don't include the
+// configuration, it asks for the state, which does.
 func (x *step) parted(m Message, ack Message) {
 	n := len(m.Write.Control)
 	switch {
@@ -249,7 +250,7 @@ func (x *step) acked(m Message) {
 		p.next = max(p.next, p.match+1)
 		begun := x.begun()
 		if x.advance(); x.released > 0 && x.begun() && !begun {
-			x.again() // whoever gave the shard up has writes that wait for this word
+			x.again() // the previous owner has writes that wait for this
 		}
 		x.broadcast()
 		x.handOver()
@@ -265,7 +266,7 @@ func (x *step) acked(m Message) {
 			p.next = p.match + 1
 			p.lost = m.Mark.Position < p.match && m.Stamp > p.known
 		}
-		if p.lost { // asked after it had acknowledged more: it has forgotten what it promised, too
+		if p.lost { // it asks for entries it had acknowledged, so it has forgotten its promises too
 			x.note(Note{Kind: NoteLost, Epoch: x.epoch, Mark: m.Mark, Member: p.id})
 			return
 		}
@@ -273,12 +274,13 @@ func (x *step) acked(m Message) {
 	}
 }
 
-// forgetful says whether the member has found that its log lacks what it had confirmed as the owner, and follows nobody yet who has it.
+// forgetful reports whether the member has found that its log lacks what it had confirmed as the owner, and follows nobody
+// yet who has it.
 func (r Record) forgetful() bool { return r.Promised > 0 && r.Promised.Owner() == 0 }
 
-// surpassed gives the epoch up because another member holds more of it than this one, its owner. So this region runs on an old image of its
-// disks, and would write other entries where its own stand already. It promises an epoch of nobody, and claims none until it follows
-// another owner.
+// surpassed gives the epoch up because another member holds more of it than this one, its owner. So this region runs on an
+// old image of its disks, and would write other entries at positions it has already used. It promises an epoch that belongs
+// to nobody, and claims none until it follows another owner.
 func (x *step) surpassed(held Mark) {
 	x.note(Note{Kind: NoteLost, Epoch: x.epoch, Mark: x.Record.LastMark(), Member: x.Record.Self})
 	x.follow()
@@ -286,7 +288,7 @@ func (x *step) surpassed(held Mark) {
 	x.waitForOwner()
 }
 
-// advance moves the confirmed position on. An entry counts when the last control entry at or before it is of the owner's
+// advance advances the confirmed position. An entry counts when the last control entry at or before it is of the owner's
 // epoch and agreed on, and as many copies of that configuration hold it as it needs.
 func (x *step) advance() {
 	list := x.Record.Control
@@ -307,14 +309,14 @@ func (x *step) advance() {
 	}
 }
 
-// agreed says whether a majority of the voters holds a control entry, of those before it and of those it makes.
+// agreed reports whether a control entry is held by a majority of both the old and the new voters.
 func (x *step) agreed(i int) bool {
 	c := x.Record.Control[i]
 	if mutant.On("alone-without-a-word") {
 		return true
 	}
 	if x.confirmed >= c.Mark.Position {
-		return true // by the word of members that may have been left out since
+		return true // confirmed by members that may have been left out since
 	}
 	if i > 0 && !c.Config.Forced && !x.heldBy(x.Record.Control[i-1].Config, c.Mark.Position) {
 		return false
@@ -322,7 +324,7 @@ func (x *step) agreed(i int) bool {
 	return x.heldBy(c.Config, c.Mark.Position)
 }
 
-// heldBy says whether a majority of a configuration's voters hold the log up to a control entry.
+// heldBy reports whether a majority of a configuration's voters hold the log up to a control entry.
 func (x *step) heldBy(c Config, p Position) bool {
 	n := 0
 	for _, m := range c.Members {
@@ -333,7 +335,7 @@ func (x *step) heldBy(c Config, p Position) bool {
 	return n >= c.Majority()
 }
 
-// copied returns up to where as many copies of a configuration hold the log as it needs.
+// copied returns the position up to which enough copies of a configuration hold the log.
 func (x *step) copied(c Config) Position {
 	var room [MaxMembers]Position
 	list := room[:0]

@@ -26,7 +26,7 @@ func TestScenarios(t *testing.T) {
 	})
 }
 
-// scenario is a shard's members, messages under way in the order in which they were sent, and the time.
+// scenario is a shard's members, messages in progress in the order in which they were sent, and the time.
 type scenario struct {
 	t     *testing.T
 	d     *datadriven.TestData
@@ -213,7 +213,7 @@ func (sc *scenario) matches(m Message) bool {
 	return (from == 0 || sc.index(m.From) == from) && (to == 0 || sc.index(m.To) == to) && (kind == "" || m.Kind.String() == kind)
 }
 
-// deliver delivers what is under way now, and not what is sent because of it.
+// deliver delivers what is in progress now, and not what is sent because of it.
 func (sc *scenario) deliver() {
 	var rest []Message
 	list := sc.sent

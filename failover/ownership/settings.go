@@ -5,24 +5,24 @@ import (
 	"time"
 )
 
-// Settings is what a member goes by. All regions should agree on them; what safety needs is said at each.
+// Settings configures a member. All regions should use the same; each field says what safety requires.
 type Settings struct {
-	// Lease is for how long a grant binds its grantor, on the grantor's clock.
+	// Lease is how long a grant binds its grantor, on the grantor's clock.
 	Lease time.Duration
-	// Margin is by how much less the owner counts on it. Clocks may differ in rate by Margin/Lease in all: with a lease of
-	// 1 s and a margin of 20 ms no clock may run faster or slower than true time by more than 1%.
+	// Margin is how much shorter the owner assumes the lease to be. Clocks may differ in rate by Margin/Lease in total:
+	// with a lease of 1 s and a margin of 20 ms no clock may run faster or slower than true time by more than 1%.
 	Margin time.Duration
-	// Longest is the longest lease that any region's Settings ever had or will have: what is asked for longer is refused,
-	// and a new leader waits for so long before it promises what its predecessor may have promised not to.
+	// Longest is the longest lease that any region's Settings ever had or will have. Longer requests are refused, and a new
+	// leader waits this long before it promises anything that could break its predecessor's grant.
 	Longest time.Duration
-	// ClaimAfter is for how long an owner isn't heard before the first copy in order claims; each next one waits for Stagger
-	// more, so that they seldom claim at once.
+	// ClaimAfter is how long the owner may be silent before the first copy in order claims. Each further copy waits Stagger
+	// longer, so that they rarely claim at once.
 	ClaimAfter, Stagger time.Duration
-	// Alone is for how long a copy isn't heard before the others record, with the voters, that they go on without it.
+	// Alone is how long a copy may be silent before the others record, with the voters, that they continue without it.
 	Alone time.Duration
-	// Flip is for how long an owner tries to hand over before it goes back.
+	// Flip is how long an owner tries to hand over before it gives up and resumes.
 	Flip time.Duration
-	// Resend is for how long an acknowledgement is awaited before entries are sent again: more than a round trip.
+	// Resend is how long an acknowledgement is awaited before entries are sent again: more than a round trip.
 	Resend time.Duration
 	// Batch is how many entries one message carries at most.
 	Batch Position
@@ -31,7 +31,7 @@ type Settings struct {
 	Unconfirmed Position
 	// Span is how many entries are kept for members that lack them. Past it they are sent the state.
 	Span Position
-	// Lag is by how many entries a region may be behind and still be flipped to.
+	// Lag is how many entries the target of a flip may be behind.
 	Lag Position
 }
 
@@ -73,8 +73,8 @@ const (
 	MaxMembers = 64
 	// MaxRegion bounds the bytes of Member.Region.
 	MaxRegion = 255
-	// MaxControl bounds the control entries of a Record. Who holds so many claims no more: it takes as many epochs or
-	// changes during which nothing was confirmed.
+	// MaxControl bounds the control entries of a Record. A member that holds this many stops claiming. Reaching it takes
+	// that many epochs or changes without any confirmation.
 	MaxControl = 4096
 	// MaxLease bounds every term of a lease.
 	MaxLease = 5 * time.Minute

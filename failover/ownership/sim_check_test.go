@@ -87,7 +87,7 @@ func (w *world) confirmed(r *simRegion, s *State) {
 	}
 }
 
-// contains says whether the region's log holds what owners of lower epochs than its own have confirmed.
+// contains reports whether the region's log holds what owners of lower epochs than its own have confirmed.
 func (w *world) contains(r *simRegion, e Epoch) bool {
 	last := 0
 	for _, m := range w.confirms {
@@ -184,7 +184,7 @@ func (w *world) lose(r *simRegion) {
 	}
 }
 
-// somewhere says whether an acknowledged write is in a log or a ledger, but for those of one region.
+// somewhere reports whether an acknowledged write is in a log or a ledger, but for those of one region.
 func (w *world) somewhere(a simAck, but *simRegion) bool {
 	for _, r := range w.regions {
 		if r == but {
@@ -245,7 +245,7 @@ func (w *world) finish(live bool) {
 	w.stats["recovered"]++
 }
 
-// elects says whether the others have a majority without a region, by what each holds.
+// elects reports whether the others have a majority without a region, by what each holds.
 func (w *world) elects(without *simRegion) bool {
 	for _, r := range w.regions {
 		c := r.record.Config()

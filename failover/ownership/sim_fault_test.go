@@ -130,7 +130,7 @@ func (w *world) leave(r *simRegion) {
 	w.order(n, Remove{r.record.Self})
 }
 
-// enough says whether removing a region leaves two copies, so that what is confirmed stays in two regions.
+// enough reports whether removing a region leaves two copies, so that what is confirmed stays in two regions.
 func (w *world) enough(c Config, r *simRegion) bool {
 	_, copies := c.count()
 	return copies > 2
@@ -180,7 +180,7 @@ func (w *world) starting(r *simRegion) bool {
 	return slices.ContainsFunc(w.queue, func(e simEvent) bool { return e.kind == 's' && e.to == r.index })
 }
 
-// teaches says whether a message reaches an oblivious region.
+// teaches reports whether a message reaches an oblivious region.
 func (w *world) teaches(m Message) bool {
 	if m.Kind != Entries && m.Kind != StateAt {
 		return m.Kind == Removed
@@ -193,8 +193,8 @@ func (w *world) teaches(m Message) bool {
 	return true
 }
 
-// notices says whether an oblivious region has a part again: the others have agreed to do without it, or it lacks nothing that was confirmed
-// while no message from before is under way any more.
+// notices reports whether an oblivious region has a part again: the others have agreed to do without it, or it lacks
+// nothing that was confirmed while no message from before is in progress any more.
 func (w *world) notices(r *simRegion) bool {
 	m, ok := r.record.Config().Find(r.record.Self)
 	last := len(w.committed)
@@ -233,14 +233,15 @@ func (w *world) image(r *simRegion) {
 	w.crash(r)
 	r.zombie = nil
 	if !mutant.On("restored-under-its-old-number") {
-		// An owner would go on under its own epoch, and number other writes as it did before. Alone it would serve at once.
+		// An owner would continue under its own epoch, and number other writes as it did before. Alone it would serve at once.
 		r.oblivious, r.since = w.pick(2) && !r.record.Owns() && r.record.Config().Majority() > 1, w.now
 		r.homeless = !r.oblivious
 	}
 	w.stats["restored"]++
 }
 
-// alone says whether a region was the only voter once, and owned the shard then, as its old disks have it, while nobody else can own it now.
+// alone reports whether a region was the only voter once, and owned the shard then, as its old disks have it, while nobody
+// else can own it now.
 func (w *world) alone(r *simRegion) bool {
 	for _, o := range w.regions {
 		if c := o.record.Config(); o != r && (o.record.Owns() || o.record.Promised.Owner() != r.record.Self || c.Majority() == 1) {
@@ -268,7 +269,7 @@ func (w *world) forget(r *simRegion) {
 	w.stats["forgot"]++
 }
 
-// exposed says whether the region may be the only copy of something confirmed.
+// exposed reports whether the region may be the only copy of something confirmed.
 func (w *world) exposed(r *simRegion) bool {
 	for _, o := range w.regions {
 		c := o.record.Config()

@@ -31,7 +31,7 @@ func defaultSeeds() string {
 }
 
 // TestSimulation plays schedules of two to five regions, each from a seed: messages lost, repeated and late, cuts, clocks
-// that drift to the margin, pauses, crashes that keep the record alone, deposed leaders that go on, flips, forces, members
+// that drift to the margin, pauses, crashes that keep the record alone, deposed leaders that continue, flips, forces, members
 // that come and go and are restored from old disks, and writes of both durabilities. After every event no two regions may
 // serve, and no rule that sim_check_test.go lists may be broken.
 //
@@ -263,7 +263,7 @@ func (w *world) start(r *simRegion) {
 	}
 }
 
-// leap draws an Anew.Leap. Chance alone keeps a region from epochs that it has forgotten: they are passed over here.
+// leap draws an Anew.Leap. Chance alone keeps a region from epochs that it has forgotten: they are skipped here.
 func (w *world) leap(r *simRegion) uint64 {
 	for {
 		leap := 1 + w.rng.Uint64N(MaxLeap)
@@ -502,7 +502,7 @@ func mix(list ...uint64) uint64 {
 
 func stands(src []simEntry, p int, e simEntry) bool { return p <= len(src) && src[p-1] == e }
 
-// isWitness says whether the member holds control entries alone.
+// isWitness reports whether the member holds control entries alone.
 func isWitness(r Record) bool {
 	m, _ := r.Config().Find(r.Self)
 	return m.Role == Witness

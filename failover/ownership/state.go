@@ -27,8 +27,8 @@ func (s Phase) String() string {
 // peer is what a leader knows of another member.
 type peer struct {
 	id     MemberID
-	voted  bool          // for the claim under way
-	match  Position      // it holds the log up to here: told under the present epoch
+	voted  bool          // for the claim in progress
+	match  Position      // it holds the log up to here: told under the current epoch
 	next   Position      // the first entry to send it
 	asked  time.Duration // when it was sent something last; 0 for not yet
 	known  time.Duration // when match moved last
@@ -56,7 +56,7 @@ const (
 	unasked answer = iota
 	willing
 	bound // it holds to an owner, or has promised more
-	ahead // it holds what this member lacks, and nothing else is in the way
+	ahead // it holds entries this member lacks, and has no other objection
 )
 
 func answerOf(vote Message) answer {
@@ -69,7 +69,7 @@ func answerOf(vote Message) answer {
 	return bound
 }
 
-// flip is a planned flip under way.
+// flip is a planned flip in progress.
 type flip struct {
 	to       MemberID // 0 for none
 	deadline time.Duration
@@ -84,7 +84,7 @@ type State struct {
 
 	phase     Phase
 	epoch     Epoch    // asked for, claimed or owned
-	released  Epoch    // the epoch whose owner has handed over, for a claim under way
+	released  Epoch    // the epoch whose owner has handed over, for a claim in progress
 	forced    *Config  // the configuration of an operator's force, until it is written
 	seen      Epoch    // the highest epoch heard of
 	confirmed Position // of an owner: at or above Record.Confirmed
@@ -97,10 +97,10 @@ type State struct {
 	heldTill time.Duration // and until when it binds
 }
 
-// Lead returns the state with which a node begins that has just become the leader of its region's Raft group, from the
-// record as applied there once the group's earlier entries are. The node's predecessor may have granted a lease that
-// nobody wrote down: so nothing is promised that would break one until the longest has run out. Led tells the leaders of the
-// group apart, as the group's own term does.
+// Lead returns the initial state of a node that has just become the leader of its region's Raft group. The record must
+// reflect all of the group's earlier entries. The previous leader may have granted a lease that was never logged, so this
+// one promises nothing that could break a lease until the longest has expired. Led distinguishes the group's leaders, like
+// the group's own term.
 func Lead(r Record, set Settings, led uint64, now time.Duration) State {
 	s := State{Record: r, set: set, led: led, seen: r.Promised, confirmed: r.Confirmed}
 	s.claimAt = now + time.Duration(r.Config().rank(r.Self, r.Promised.Owner()))*set.Stagger
@@ -119,7 +119,7 @@ func Lead(r Record, set Settings, led uint64, now time.Duration) State {
 	return s
 }
 
-// listen makes the list of peers that of the configuration, keeping what is known of those that stay.
+// listen updates the list of peers from the configuration, keeping what is known of those that stay.
 func (s *State) listen(now time.Duration) {
 	var peers []peer
 	members := s.config().Members
@@ -163,7 +163,7 @@ func (s *State) member(id MemberID) Member {
 	return m
 }
 
-// restart forgets what peers hold and have granted: it was told under another epoch.
+// restart forgets what peers hold and have granted, since that was reported under another epoch.
 func (s *State) restart(next Position) {
 	for i := range s.peers {
 		p := &s.peers[i]
@@ -199,8 +199,8 @@ func (s *State) match(id MemberID) Position {
 	return 0
 }
 
-// Leased returns until when the owner's lease lasts on its own clock: the voters that make a majority with the owner have
-// promised nobody else anything till then. Counted from before they were asked, less the margin.
+// Leased returns when the owner's lease ends, on its own clock. Until then, enough voters to form a majority with the owner
+// promise nothing to anyone else. It counts from before they were asked, minus the margin.
 func (s *State) Leased() (time.Duration, bool) {
 	if s.phase != Owning {
 		return 0, false
@@ -228,15 +228,15 @@ func (s *State) Leased() (time.Duration, bool) {
 	return till, true
 }
 
-// Serves says whether the member may at this instant answer a read, or acknowledge a write of `region` durability that its
-// region's Raft group holds. It is asked after the value was read or the write was applied, and after the node has proved
-// that it led the group then; where it says no, the answer is "unknown".
+// Serves reports whether the member may at this instant answer a read, or acknowledge a write of `region` durability that
+// its region's Raft group holds. Call it after the value was read or the write was applied, and after the node has proved
+// that it led the group then. If it returns false, the outcome is unknown.
 func (s *State) Serves(now time.Duration) bool {
 	till, ok := s.Leased()
 	return ok && now < till && s.begun()
 }
 
-// begun says whether the owner knows what is confirmed: an entry of its own epoch is, and so is all that was there when
+// begun reports whether the owner knows what is confirmed: an entry of its own epoch is, and so is all that was there when
 // this node began to lead. Before that its log may hold what will be cut off, and its reads may lack what was acknowledged.
 func (s *State) begun() bool {
 	if s.phase != Owning || s.Record.Promised != s.epoch {
@@ -245,7 +245,7 @@ func (s *State) begun() bool {
 	return s.confirmed >= s.first || mutant.On("serves-before-an-entry-of-its-own")
 }
 
-// Confirmed returns the position up to which writes of `quorum` durability are acknowledged. No clock has a part in it.
+// Confirmed returns the position up to which writes of `quorum` durability are acknowledged. It depends on no clock.
 func (s *State) Confirmed() Position { return max(s.confirmed, s.Record.Confirmed) }
 
 // confirmedConfig returns the configuration of the last control entry that is confirmed, as far as this member knows.
@@ -257,7 +257,7 @@ func (s *State) confirmedConfig() Config {
 }
 
 // Keep returns the state with another number of entries to be kept for members that lack them, in place of Settings.Span:
-// whoever keeps the payload bounds its bytes so. What isn't confirmed is kept in any case.
+// the caller uses this to bound the payload's bytes. What isn't confirmed is kept in any case.
 func (s State) Keep(span Position) State {
 	s.set.Span = span
 	return s

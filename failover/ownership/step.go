@@ -7,15 +7,15 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// step is one Step under way.
+// step is one Step in progress.
 type step struct {
 	State
 	now time.Duration
 	out Effects
 }
 
-// Step takes an event at a time of the node's clock and returns the state behind it and what is to be done. The time may
-// not go back, and counts on while the node sleeps. The state it was called on stays as it was.
+// Step processes an event at a time of the node's clock, and returns the next state and its effects. The time must not go
+// back, and must keep counting while the node sleeps. The receiver is not modified.
 func (s State) Step(e Event, now time.Duration) (State, Effects) {
 	s.peers = slices.Clone(s.peers)
 	x := &step{State: s, now: now}
@@ -76,7 +76,7 @@ func (x *step) send(m Message) {
 	x.out.Messages = append(x.out.Messages, m)
 }
 
-// command carries a command out, and has it logged if it was.
+// command applies a command and, if it was accepted, adds it to the effects to be logged.
 func (x *step) command(c Command) Result {
 	r := x.Record
 	out := x.Record.Apply(c)
@@ -122,7 +122,7 @@ func (x *step) receive(m Message) {
 	switch {
 	case m.Kind == Removed:
 	case x.forgot(m.From) && owns && m.Number > x.config().Number:
-		x.leave() // that member was made the owner, and what was done here since does not stand
+		x.leave() // that member was made the owner, so what was done here since is void
 		return
 	case x.forgot(m.From) && !owns && m.Promised > 0 && m.Promised < x.epoch, x.confirmedConfig().removed(m.From):
 		x.send(Message{Kind: Removed, To: m.From})
@@ -150,20 +150,21 @@ func (x *step) receive(m Message) {
 	}
 }
 
-// forgot says whether a member was taken in by this owner, the only voter, which does not know it: its disks are an old image.
+// forgot reports whether this owner, the only voter, admitted a member and has forgotten it, because its disks are an old
+// image.
 func (x *step) forgot(id MemberID) bool { return x.ownsAlone() && id > x.config().Highest }
 
-// leave makes the member one that takes no part before it comes back as a new one.
+// leave takes the member out until it rejoins as a new one.
 func (x *step) leave() {
 	x.follow()
 	x.phase = Out
 	x.note(Note{Kind: NoteRemoved})
 }
 
-// removed takes the word of a member that this one is none any more: by a later configuration, or under a higher epoch than
-// that of the last entry here, since an owner that was cut off has numbered its own on. Where each has left out the other by force,
-// the higher epoch stands. It is promised, so that the region owns nothing from here on, whoever leads it later, also while nobody
-// takes it in again.
+// removed handles a message saying that this member was left out. The message must have a later configuration, or a higher
+// epoch than the last entry here, since an owner that was cut off has kept numbering its own configurations. If each side
+// has forced out the other, the higher epoch wins. That epoch is promised, so the region owns nothing from now on, whoever
+// leads it and whether or not it is readmitted.
 func (x *step) removed(m Message) {
 	r := &x.Record
 	c := r.Config()

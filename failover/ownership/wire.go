@@ -9,11 +9,11 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 )
 
-// Version is that of all encodings of this package: their first byte. Numbers are varints in their shortest form, times
-// are nanoseconds, and every value has one encoding alone.
+// Version is the first byte of all of this package's encodings. Numbers are varints in their shortest form, times are
+// nanoseconds, and every value has exactly one encoding.
 const Version = 1
 
-// ErrEncoding says that bytes are no encoding of what they were taken for.
+// ErrEncoding says that bytes are not a valid encoding of the expected type.
 var ErrEncoding = wire.ErrEncoding
 
 // ErrVersion says that bytes are of a version that this build does not read.
@@ -118,7 +118,7 @@ func (r *reader) config() Config {
 	return c
 }
 
-// controls takes control entries that come after a position, each after the one before, and up to another.
+// controls reads ascending control entries between two positions.
 func (r *reader) controls(after, upto Position) []Control {
 	n := r.UvarintTo(2 * MaxControl) // an owner may add to a claimant's
 	if n > uint64(len(r.B)) {
@@ -147,7 +147,7 @@ func (r *reader) write() Write {
 	return w
 }
 
-// check says what no owner's log can be: its entries lie behind Prev, and none is of an epoch above the owner's.
+// check rejects what no owner could send: entries must follow Prev, and none may have an epoch above the owner's.
 func (w Write) check() error {
 	last := w.Prev
 	if n := len(w.Control); n > 0 {

@@ -1,3 +1,3 @@
-// Package table says what the file of a table means, which table an id names, and which shard a key of it lies on. It is
-// pure. What the values of tables are is crdt/table's for those that every region writes at once.
+// Package table defines what a table file means, which table an id names, and which shard holds a key. It is pure.
+// crdt/table defines the values of the tables that all regions write.
 package table

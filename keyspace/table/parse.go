@@ -11,7 +11,8 @@ import (
 	"github.com/watershed-db/watershed/strict"
 )
 
-// A value that goes sooner than a second after it was put could go before anybody read it; the other is a hundred years.
+// Bounds of a TTL. A value that lived less than a second could expire before anyone read it. The maximum is a hundred
+// years.
 const (
 	minTTL = int64(time.Second / time.Millisecond)
 	maxTTL = int64(36500 * 24 * time.Hour / time.Millisecond)
@@ -19,8 +20,8 @@ const (
 
 var tableName = regexp.MustCompile(`^[a-z0-9-]{1,63}$`)
 
-// Parse reads and checks a table's file. filename stands in front of every message and means nothing else. The error is a
-// strict.ErrorList: everything that is wrong, each with its line and column.
+// Parse reads and checks a table's file. filename is only used to prefix messages. The error is a strict.ErrorList:
+// everything that is wrong, each with its line and column.
 func Parse(filename string, src []byte) (Def, error) {
 	p := &parser{Reader: strict.Reader{File: filename}, def: Def{MaxBytes: defaultValueBytes}}
 	if len(src) > MaxFileBytes {

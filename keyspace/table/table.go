@@ -23,8 +23,8 @@ const (
 // defaultValueBytes bounds a value where the file says nothing.
 const defaultValueBytes = 64 << 10
 
-// Type is what the values of a table are, and who writes them. Its number is stored and never changes its meaning; those of
-// types that every region writes at once are crdt/table's.
+// Type says what a table's values are, and who writes them. Its number is stored and never changes its meaning; those of
+// types that all regions write are crdt/table's.
 type Type uint8
 
 // The types of tables.
@@ -59,7 +59,7 @@ func (t Type) String() string {
 // Valid reports whether there is such a type.
 func (t Type) Valid() bool { return t == Owned || t >= Counter && t <= LWWSet }
 
-// CRDT returns the type of values that every region writes at once, and whether the table has such.
+// CRDT returns the type of values that all regions write, and whether the table is of such a type.
 func (t Type) CRDT() (table.Type, bool) { return table.Type(t), t.Valid() && t != Owned }
 
 // Durability says when a write to an owned table is acknowledged. Its number is stored.
@@ -87,11 +87,11 @@ type Def struct {
 	Name       string
 	Type       Type
 	Durability Durability // of an owned table, else 0
-	TTL        int64      // of an owned table: ms after the last put at which a value goes; 0: never
-	MaxBytes   int        // of a value: as it was put; of types that every region writes at once as it is stored
+	TTL        int64      // owned tables: ms from the last put until a value expires; 0 for never
+	MaxBytes   int        // of a value as it was put or, for types that all regions write, as it is stored
 }
 
-// Check fails where no file says d.
+// Check fails if no file says d.
 func (d Def) Check() error {
 	switch {
 	case !tableName.MatchString(d.Name):
@@ -114,7 +114,7 @@ func (d Def) items() [4][2]string {
 		{"value.max_bytes", fmt.Sprint(d.MaxBytes)}}
 }
 
-// Meaning returns the hash of what the file means: of all but the table's name, comments and spelling.
+// Meaning returns the hash of what the file means: everything but the table's name, comments and spelling.
 func (d Def) Meaning() [32]byte {
 	h := sha256.New()
 	fmt.Fprintln(h, "watershed table 1")
@@ -135,8 +135,8 @@ func (d Def) Diff(other Def) (names []string) {
 	return names
 }
 
-// ID names a table for ever: the (epoch, position) of the registry entry that made it, big-endian. A table that was
-// dropped and made again has another one. It is comparable.
+// ID names a table forever: the (epoch, position) of the registry entry that made it, big-endian. A table that was dropped
+// and recreated gets a new one. It is comparable.
 type ID [16]byte
 
 // IDOf returns the id of the table that the registry entry at (epoch, position) made.
@@ -154,7 +154,8 @@ func (id ID) String() string {
 	return fmt.Sprintf("%d.%d", binary.BigEndian.Uint64(id[:8]), id.Position())
 }
 
-// ShardOf returns the shard that holds a key of a table, given as crdt.Value.AppendKey wrote it, among shards of them.
+// ShardOf returns the shard that holds a key of a table, given as crdt.Value.AppendKey wrote it. shards is the number of
+// shards.
 func ShardOf(id ID, key []byte, shards int) keyspace.ShardID {
 	return keyspace.ShardID(table.ShardOf(id, key, shards))
 }
