@@ -1,6 +1,6 @@
-// Package log reads replayable logs: what a Record is, where a reader stands in a partition, and in which ways a log can
-// turn out not to be the one that was read before. The logs themselves are in log/kafka and log/file; log/embedded is a
-// broker for development.
+// Package log defines replayable logs: records, a reader's position in a partition, and the ways in which a log can turn
+// out to differ from the one read before. The implementations are in log/kafka and log/file; log/embedded is a broker for
+// development.
 package log
 
 import (
@@ -13,8 +13,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// The ways in which a log does not fit the position that is to be read from it, each with proof. Each of them stops its partition, and
-// none of them ever moves a position. Their texts are stored with the sources that they stopped: they stay as they are.
+// The ways in which a log provably does not fit a reader's position. Each stops its partition, and none ever moves a
+// position. Their texts are stored with the sources they stopped, so don't change them.
 var (
 	// ErrRecordsGone: the log begins above the position, so records were removed before they were read.
 	ErrRecordsGone = errors.New("records are gone")
@@ -22,34 +22,35 @@ var (
 	ErrTruncated = errors.New("log was cut")
 	// ErrRewritten: the record before the position is not the one that was read there.
 	ErrRewritten = errors.New("log was rewritten")
-	// ErrTopicReplaced: the topic was deleted and made again.
+	// ErrTopicReplaced: the topic was deleted and recreated.
 	ErrTopicReplaced = errors.New("topic was made again")
-	// ErrUnusableCopy: what a region holds of another one's log can't be gone on with. It says nothing of that log.
+	// ErrUnusableCopy: a region's copy of another region's log can't be continued. This says nothing about the original.
 	ErrUnusableCopy = errors.New("the copy of the log can't be used")
 )
 
 // What does not say that a log does not fit.
 var (
-	// ErrUnknownTopic: the cluster has no such topic or partition, or has not heard of it yet. Whether it is another one when it appears
-	// shows then.
+	// ErrUnknownTopic: the cluster has no such topic or partition, or has not heard of it yet. Whether it is the same topic
+	// is checked when it appears.
 	ErrUnknownTopic = errors.New("no such topic or partition")
-	// ErrNoRecord: the log reaches over the offset, but no committed record stands there.
+	// ErrNoRecord: the log covers the offset, but has no committed record there.
 	ErrNoRecord = errors.New("no record at this offset")
-	// ErrDoubtful: the log may not be the one that was read so far. Who reads begins again at its position, and is told then.
+	// ErrDoubtful: the log may not be the one that was read so far. The reader should restart at its position, which checks
+	// the log.
 	ErrDoubtful = errors.New("the log may have changed")
 )
 
 // unfit are the errors for which a source stops.
 var unfit = []error{ErrRecordsGone, ErrTruncated, ErrRewritten, ErrTopicReplaced, ErrUnusableCopy}
 
-// Unfit says whether err proves that the log does not fit a position, so that the source stops. Every other error of a log is its
-// environment's, and worth another try.
+// Unfit reports whether err proves that the log does not fit a position, so that the source stops. Every other error comes
+// from the environment, and is worth retrying.
 func Unfit(err error) bool {
 	return slices.ContainsFunc(unfit, func(why error) bool { return errors.Is(err, why) })
 }
 
-// Mends reports whether a source that was stopped for a reason goes on when its log fits again. The reason is a text, as it was stored:
-// once a topic that was missing was one too.
+// Mends reports whether a source that was stopped for a reason resumes when its log fits again. The reason is the stored
+// text; older builds also stopped sources for a missing topic.
 func Mends(reason string) bool {
 	for _, why := range []error{ErrRecordsGone, ErrTruncated, ErrRewritten, ErrTopicReplaced, ErrUnknownTopic} {
 		if strings.Contains(reason, why.Error()) {
@@ -98,7 +99,7 @@ type Position struct {
 // Covers reports whether a log that begins at start still holds every record at and above the position.
 func (p Position) Covers(start int64) bool { return start <= max(p.Offset, p.Read) }
 
-// Batch is what one poll brought of one partition: records or an error, not both.
+// Batch is one poll's result for one partition: records or an error, not both.
 type Batch struct {
 	Partition
 	// Records are in order of offset, and belong to the reader (see Record).
@@ -108,8 +109,8 @@ type Batch struct {
 	Start, End int64
 	// Next is the offset below which nothing more comes.
 	Next int64
-	// Err says why the partition stopped; the reader has dropped it by then. Unless it satisfies Unfit reading can begin again, behind
-	// what came last: the log may have changed (ErrDoubtful), or its broker refuses it (authorization, corruption).
+	// Err says why the partition stopped; the reader has already dropped it. Unless it satisfies Unfit, reading can restart
+	// after the last record: the log may have changed (ErrDoubtful), or its broker refuses it (authorization, corruption).
 	Err error
 }
 
@@ -121,7 +122,7 @@ type Span struct{ Start, End int64 }
 // Written belong to transactions that were open.
 type End struct{ Committed, Written int64 }
 
-// UnknownEnd stands for a Written that nobody could tell.
+// UnknownEnd stands for a Written that is unknown.
 const UnknownEnd = -1
 
 // Topic is what a cluster says about one topic.
@@ -129,8 +130,8 @@ type Topic struct {
 	Name       string
 	ID         TopicID
 	Partitions int32
-	// Compacted says that its cleanup.policy has "compact": its records go by key, so a prefix of it does not stay what
-	// it was, and it is no source of aggregates.
+	// Compacted says that its cleanup.policy has "compact": records are removed by key, so its prefixes change and it can't
+	// be a source of aggregates.
 	Compacted bool
 	// LogAppendTime says that the broker stamps records itself.
 	LogAppendTime bool
@@ -139,6 +140,7 @@ type Topic struct {
 	MaxTimestampAhead int64
 	// ReadOnly says that this client may not write to it.
 	ReadOnly bool
-	// Refused is why the cluster does not tell all of it, as where this client may not look at it. Partitions is 0 if it tells nothing.
+	// Refused is why the cluster withheld some of this, for example because this client may not describe the topic.
+	// Partitions is 0 if it withheld everything.
 	Refused error
 }

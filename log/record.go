@@ -8,20 +8,20 @@ import (
 const NoTimestamp = crdt.MinTime
 
 // Record is one record of one partition. Its bytes (Key, Value, the headers and their values) belong to the reader that
-// returned it and are valid until that reader's next Next, Read or Poll, or its Recycle or Close, whichever comes
-// first: who keeps a record longer clones it.
+// returned it and are valid until that reader's next Next, Read or Poll, or its Recycle or Close, whichever comes first.
+// Clone a record to keep it longer.
 type Record struct {
 	// Offset is the record's place in its partition. Offsets rise, and may have gaps (transaction markers, aborted
 	// records); in a file they are record numbers from 0.
 	Offset int64
 	// Timestamp is what the origin's log gave the record, in ms since the epoch, or NoTimestamp.
 	Timestamp int64
-	// Key and Value are nil where they are null, which is not the same as empty.
+	// Key and Value are nil if they are null, which is not the same as empty.
 	Key, Value []byte
 	// Headers are in the record's order.
 	Headers []crdt.Header
-	// Oversized says that the record is longer than its reader takes, and that Value holds no more than its beginning.
-	// Such a record is invalid, whatever stands in it.
+	// Oversized says that the record is longer than its reader allows, and that Value holds only its beginning. Such a
+	// record is always invalid.
 	Oversized bool
 }
 

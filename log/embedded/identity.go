@@ -16,7 +16,8 @@ import (
 // FormerID is the id that all embedded brokers had once. It tells none from another.
 const FormerID = "watershed-embedded"
 
-// Shared says whether an id tells no broker from another: FormerID, and the one that every kfake has unless it is given one.
+// Shared reports whether an id tells no broker from another: FormerID, and the one that every kfake has unless it is given
+// one.
 func Shared(id string) bool { return id == FormerID || id == "kfake" }
 
 // newID returns a cluster id as Kafka makes them.

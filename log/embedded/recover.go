@@ -33,10 +33,10 @@ const (
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // finish ends the transactions that were open when the broker of a folder was killed: the one that was decided is committed, all others are
-// aborted, as their producers are told when they go on. Without that kfake takes them for aborted until the next kill, and then for committed.
+// aborted, as their producers are told when they continue. Without that kfake takes them for aborted until the next kill, and then for committed.
 func finish(dir string, decided *decision) error {
 	if _, err := os.Stat(filepath.Join(dir, "session_state.json")); err == nil {
-		return nil // it was stopped in an orderly way, and goes on with them
+		return nil // it was stopped in an orderly way, and continues with them
 	}
 	epochs, err := producerEpochs(filepath.Join(dir, "pids.log"))
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 )
 
-// slowFrames is the obvious twin of Reader: it has the whole text and looks at every byte. It returns false where the
+// slowFrames is the obvious twin of Reader: it has the whole text and looks at every byte. It returns false if the
 // header is too long.
 func slowFrames(text []byte, format Format, bound int) ([]string, bool) {
 	text = bytes.TrimPrefix(text, []byte("\xef\xbb\xbf"))

@@ -2,7 +2,7 @@
 //
 // A record's offset is its number, from 0. Blank lines are skipped and have none, a byte order mark at the start and the
 // carriage return before a newline belong to no record, and the last line needs no newline. In CSV the first line is the
-// header, which is no record, and a quoted field may hold newlines.
+// header, which is not a record, and a quoted field may hold newlines.
 package file
 
 import (
@@ -24,8 +24,9 @@ type Format uint8
 const (
 	// JSONL has a record a line. A line of nothing but spaces and tabs is blank.
 	JSONL Format = iota
-	// CSV is RFC 4180 with a header line. Only an empty line is blank. A quote opens a quoted field at the field's
-	// beginning alone; one that is still open where the file or MaxRecord ends opens none, and its line is a record.
+	// CSV is RFC 4180 with a header line. Only an empty line is blank. A quote opens a quoted field only at the field's
+	// beginning. One that is still open at the end of the file or at MaxRecord counts as an ordinary character, and its
+	// line is a record.
 	CSV
 	// JSON is JSONL, or one array of records, or records over several lines: as the file begins.
 	JSON
@@ -53,8 +54,8 @@ type Options struct {
 	MaxRecord int
 	// Encoding is that of a file without a byte order mark; nil is UTF-8.
 	Encoding encoding.Encoding
-	// Recognize says how a CSV file that begins so is framed; what it fails with, Open does. Without it the first line is the header,
-	// and commas separate.
+	// Recognize determines a CSV file's framing from its beginning. Open fails with its error. Without it, the first line
+	// is the header and the separator is a comma.
 	Recognize func(beginning []byte) (Framing, error)
 
 	buffer int // the first buffer's size; tests make it small
@@ -112,7 +113,7 @@ type Reader struct {
 var _ log.Reader = (*Reader)(nil)
 
 // Open opens the file at path, or standard input for Stdin. A name that ends in .gz, or a beginning that looks like it, is
-// unpacked on the way. For CSV it reads the header, so it fails where that breaks off. An empty file has no records, and
+// unpacked on the way. For CSV it reads the header, so it fails if that breaks off. An empty file has no records, and
 // as CSV no header.
 func Open(path string, options Options) (*Reader, error) {
 	f := os.Stdin
@@ -180,7 +181,7 @@ func (r *Reader) skipMark() {
 // beginningSize is how much of a file shows what it is.
 const beginningSize = 64 << 10
 
-// begin finds out how the file falls into records, and steps over what stands before the first one.
+// begin detects how the file divides into records, and skips what precedes the first one.
 func (r *Reader) begin() {
 	if r.options.Format == JSONL || r.err != nil {
 		return

@@ -21,7 +21,7 @@ type scan struct {
 	barren   int  // no quoted field that begins before it ends
 }
 
-// end returns where the newline stands that ends the record, or -1 if win does not reach there. f is nil where quotes mean
+// end returns where the newline stands that ends the record, or -1 if win does not reach there. f is nil if quotes mean
 // nothing.
 func (s *scan) end(win []byte, f *Framing) int {
 	line := -1 // where the first newline at or behind s.at stands, len(win) for none
@@ -129,9 +129,9 @@ func (f *Framing) closes(win []byte, i int) (closes, known bool) {
 
 var newline = []byte{'\n'}
 
-// takeBack is called when win is all that the record can consist of, and holds no end of it. If a field's quote is still
-// open and a newline behind it, that quote shall have been none, and it returns true: the record may end now. No field that begins
-// behind it in win has an end there either, so nothing is looked at more than twice.
+// takeBack is called when win has reached a record's maximum length without an end. If a field's quote is still open and a
+// newline follows it, the quote is reinterpreted as an ordinary character and it returns true: the record may end now. No
+// later field in win can end there either, so nothing is scanned more than twice.
 func (s *scan) takeBack(win []byte) bool {
 	if s.quoted && s.at < len(win) && win[s.at] == '"' && len(bytes.TrimRight(win[s.at+1:], " \r")) == 0 {
 		s.quoted = false // closed by the last quote

@@ -20,7 +20,7 @@ import (
 // ErrNotText marks a file that holds no text, such as an archive or a workbook: its error says what it is and what to do.
 var ErrNotText = errors.New("not a text file")
 
-// foreign are the beginnings of files that people take for their data, and what to do with each.
+// foreign lists the signatures of files that people mistake for data files, with advice for each.
 var foreign = []struct{ magic, what string }{
 	{"BZh", "bzip2 data: unpack it first (bunzip2), or use gzip or zstd"},
 	{"\xfd7zXZ\x00", "xz data: unpack it first (unxz), or use gzip or zstd"},
@@ -168,7 +168,7 @@ func toUTF8(f io.Reader, declared encoding.Encoding) (io.Reader, error) {
 	return transform.NewReader(whole, declared.NewDecoder()), nil
 }
 
-// returns reads what ends its lines with a carriage return alone, with newlines in their place.
+// returns reads a file whose lines end in a lone carriage return, and replaces those with newlines.
 type returns struct{ src io.Reader }
 
 // Read implements io.Reader.

@@ -12,7 +12,8 @@ import (
 // ErrArray marks a file that begins as one JSON array and does not end as one.
 var ErrArray = errors.New("the JSON array has no end: the file breaks off")
 
-// ErrLongValue marks a JSON value that is no line and longer than a record may be: where the next one begins can't be told.
+// ErrLongValue marks a multi-line JSON value that is longer than a record may be, so the start of the next one can't be
+// found.
 var ErrLongValue = errors.New("a JSON value that is longer than a record may be")
 
 // values finds the records of a JSON file that has no line for each: one array of them, or one behind the other over several lines.
@@ -68,7 +69,7 @@ func recognizeValues(beginning []byte, whole bool) *values {
 	return new(values)
 }
 
-// isJSON says whether a JSON value stands at the beginning of b, or b could be the beginning of one.
+// isJSON reports whether a JSON value stands at the beginning of b, or b could be the beginning of one.
 func isJSON(b []byte) (ends, goesOn bool) {
 	var value json.RawMessage
 	err := json.NewDecoder(bytes.NewReader(b)).Decode(&value)
@@ -119,7 +120,7 @@ func (v *values) end(win []byte) int {
 	return -1
 }
 
-// newline looks at the line that begins behind v.at. It is the next value's if the present one was cut off: it opens a brace in the
+// newline looks at the line that begins behind v.at. It is the next value's if the current one was cut off: it opens a brace in the
 // column of the value, all lines between are indented further, and no JSON goes on so. known is false if win does not reach far enough.
 func (v *values) newline(win []byte) (known, next bool) {
 	if v.lines == uneven || v.indent < 0 {
@@ -145,7 +146,7 @@ func (v *values) newline(win []byte) (known, next bool) {
 	return true, false
 }
 
-// next gets ready for the value behind the present one.
+// next gets ready for the value behind the current one.
 func (v *values) next() { *v = values{array: v.array, closed: v.closed, indent: -1} }
 
 // between returns how many bytes of win stand before the next value.

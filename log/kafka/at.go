@@ -64,7 +64,7 @@ func (c *Client) At(ctx context.Context, p log.Partition, offset int64) (log.Rec
 	return out, err
 }
 
-// Fetch returns the committed records of the next batch or batches from offset on, and the offset to go on from. The caller
+// Fetch returns the committed records of the next batch or batches from offset on, and the offset to continue from. The caller
 // owns the records. There may be none, if the fetched batches hold only transaction markers or aborted records. At the log's
 // committed end there are none, and next is offset. Its errors are those of At.
 func (c *Client) Fetch(ctx context.Context, p log.Partition, offset int64) (records []log.Record, next int64, err error) {

@@ -81,7 +81,7 @@ func testRecordsGoWhileReading(t *testing.T, c *cluster) {
 		t.Fatal(err)
 	}
 	readUntil(t, r, 10)
-	// A fetch that was under way at the pause may bring the new records before they are deleted. Then there is no gap.
+	// A fetch that was in progress at the pause may bring the new records before they are deleted. Then there is no gap.
 	for next := int64(10); ; next += 10 {
 		r.Pause(p)
 		c.produce(t, topic, "w", 10)

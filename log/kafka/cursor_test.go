@@ -73,7 +73,7 @@ func testCursorsApart(t *testing.T, c *cluster) {
 	check(t, "a cursor alone", tr.Commit(t.Context(), topic, "c"))
 	c.wantLag(t, topic, 0, kafka.CursorTopic)
 
-	// A node that does not keep them apart goes on from there, and leaves no older one behind.
+	// A node that does not keep them apart continues from there, and leaves no older one behind.
 	tr = c.transactor(t, topic)
 	wantCursor(t, tr, kafka.CursorTopic, "c")
 	write(tr, "d")
@@ -129,7 +129,7 @@ func TestOldCursorsAreRemovedLater(t *testing.T) {
 	c.wantLag(t, topic, 0, kafka.CursorTopic)
 }
 
-// If somebody deletes the topic, rows go on, with their cursors beside them, until it is made again.
+// If somebody deletes the topic, rows continue, with their cursors beside them, until it is made again.
 func TestTheTopicOfCursorsIsDeleted(t *testing.T) {
 	fake, err := kfake.NewCluster(kfake.NumBrokers(1))
 	check(t, "start a broker", err)

@@ -33,7 +33,7 @@ type Message struct {
 type ProducerConfig struct {
 	// Linger is how long a batch may wait for more records (default none).
 	Linger time.Duration
-	// MaxBuffered bounds the bytes of all calls under way. A call that would exceed it waits (default 32 MiB).
+	// MaxBuffered bounds the bytes of all calls in progress. A call that would exceed it waits (default 32 MiB).
 	MaxBuffered int
 	// Timeout bounds a call (default 30 s). The client library's own time-out is not used, since it counts from a record's
 	// timestamp.
@@ -43,7 +43,7 @@ type ProducerConfig struct {
 // Producer writes records idempotently, and waits until all in-sync replicas have them. It is safe for concurrent use.
 //
 // Within one call the records of a partition keep their order. A failure that leaves a record's outcome unknown makes every
-// call under way fail, and the producer continues with a new producer id. A record of a failed call may therefore still
+// call in progress fail, and the producer continues with a new producer id. A record of a failed call may therefore still
 // appear, even late, and appears twice if the caller writes it again. A record that is refused for good (too large, no such
 // topic) fails only its own call.
 type Producer struct {
@@ -101,7 +101,7 @@ func (p *Producer) client() (*kgo.Client, error) {
 	return p.mu.cl, nil
 }
 
-// giveUp closes connections that are in an unknown state after a failure, and so ends their producer id. Calls under way on
+// giveUp closes connections that are in an unknown state after a failure, and so ends their producer id. Calls in progress on
 // them fail.
 func (p *Producer) giveUp(cl *kgo.Client) {
 	p.mu.Lock()
@@ -143,7 +143,7 @@ func (p *Producer) Produce(ctx context.Context, messages []Message) error {
 		}
 	default:
 	}
-	p.giveUp(cl) // fails the records under way, so that done is closed
+	p.giveUp(cl) // fails the records in progress, so that done is closed
 	<-call.done
 	if ctx.Err() != nil {
 		return fmt.Errorf("produce: %w", context.Cause(ctx))
@@ -151,7 +151,7 @@ func (p *Producer) Produce(ctx context.Context, messages []Message) error {
 	return call.mu.err
 }
 
-// call is one Produce under way.
+// call is one Produce in progress.
 type call struct {
 	done chan struct{} // closed when the outcome of every record is known or given up; mu needs no lock after that
 	open chan struct{} // closed when the outcome of some record can't be known
@@ -198,7 +198,7 @@ func definite(err error) bool {
 	return false
 }
 
-// Close gives up calls under way and closes the connections. It can be called twice.
+// Close gives up calls in progress and closes the connections. It can be called twice.
 func (p *Producer) Close() {
 	p.mu.Lock()
 	cl := p.mu.cl

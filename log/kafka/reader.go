@@ -116,9 +116,9 @@ func NewReader(client *Client, config ReaderConfig, logger hclog.Logger) (*Reade
 		parts: make(map[log.Partition]*assigned)}, nil
 }
 
-// Assign checks positions (see Client.Check) and begins to read from those that fit. Its result is parallel to positions: nil
-// where reading has begun. It is an error to assign a partition that is assigned already: Remove it first. Assign waits until
-// ctx ends for a log that sends nothing; other partitions are read meanwhile.
+// Assign checks positions (see Client.Check) and begins to read from those that fit. Its result is parallel to positions:
+// nil if reading has begun. It is an error to assign a partition that is assigned already: Remove it first. Assign waits
+// until ctx ends for a log that sends nothing; other partitions are read meanwhile.
 func (r *Reader) Assign(ctx context.Context, positions ...log.Position) []error {
 	errs := make([]error, len(positions))
 	ids, begin := make([]log.TopicID, len(positions)), make([]int64, len(positions))
@@ -369,7 +369,7 @@ func (r *Reader) Recycle() {
 	r.records, r.headers, r.batches = r.records[:0], r.headers[:0], r.batches[:0]
 }
 
-// Close stops fetching and closes the connections. A Poll under way returns an error.
+// Close stops fetching and closes the connections. A Poll in progress returns an error.
 func (r *Reader) Close() { r.cl.Close() }
 
 // toRecord converts the client's record and shares its bytes. Headers are appended to arena, if there is one.

@@ -40,7 +40,7 @@ func From(names []string) (clusters []string) {
 	return clusters
 }
 
-// Copies lists what MirrorMaker has noted that it copies to client's cluster, which has these topics. Whole is false where there are
+// Copies lists what MirrorMaker has noted that it copies to client's cluster, which has these topics. Whole is false if there are
 // more notes than were read. What it began within the last minute may not be noted yet.
 func Copies(ctx context.Context, client *kafka.Client, names []string) (copies map[Copy]bool, whole bool, err error) {
 	copies, whole = make(map[Copy]bool), true

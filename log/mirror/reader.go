@@ -45,7 +45,7 @@ func (c Copies) NewReader(config kafka.ReaderConfig, logger hclog.Logger) (*Read
 		names: make(map[log.Partition]log.Partition), progress: progress}, nil
 }
 
-// Assign begins to read copies from positions in their origins. Its result is parallel to positions: nil where reading has
+// Assign begins to read copies from positions in their origins. Its result is parallel to positions: nil if reading has
 // begun. Besides the errors of package log, which say that the log does not fit, it may report that there is no copy
 // (ErrNoCopy), or one of another log (ErrOtherOrigin) or in another format (ErrFormat).
 func (r *Reader) Assign(ctx context.Context, positions ...log.Position) []error {
@@ -161,5 +161,5 @@ func (r *Reader) stop(p log.Partition, err error) {
 	r.batches = append(r.batches, log.Batch{Partition: p, Err: fmt.Errorf("read copy of %s/%s: %w", r.copies.region, p, err)})
 }
 
-// Close stops fetching and closes the connections. A Poll under way returns an error.
+// Close stops fetching and closes the connections. A Poll in progress returns an error.
 func (r *Reader) Close() { r.in.Close() }

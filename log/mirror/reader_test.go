@@ -177,7 +177,7 @@ func TestACommittedEndThatWentBack(t *testing.T) {
 }
 
 // TestProgressIsToldOnce: a mark without news brings nothing. Otherwise two mirrors that read each other's copies would answer
-// each other for ever.
+// each other forever.
 func TestProgressIsToldOnce(t *testing.T) {
 	of := log.Partition{Topic: "copy"}
 	r := &Reader{progress: true, names: map[log.Partition]log.Partition{of: origin.Partition},

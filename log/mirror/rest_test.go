@@ -74,7 +74,7 @@ func TestAPartitionThatCannotBeReadRestsAlone(t *testing.T) {
 	if err := c.try(t.Context()); !errors.Is(err, errRested) {
 		t.Fatalf("a partition that has rested: %v", err)
 	}
-	c = newCopier(m, "rides") // the mirror was started anew
+	c = newCopier(m, "rides") // the mirror was started again
 	c.feed = f
 	if err := c.try(t.Context()); !errors.Is(err, errDamaged) {
 		t.Fatalf("a partition that fails for the first time: %v", err)

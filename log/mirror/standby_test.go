@@ -11,7 +11,7 @@ import (
 )
 
 // TestStandsByWhileAnyPartitionGrows: the mirror that writes may have stopped the first partition and continue with the
-// others. If the standby took it for dead, the two would fence each other for ever.
+// others. If the standby took it for dead, the two would fence each other forever.
 func TestStandsByWhileAnyPartitionGrows(t *testing.T) {
 	b := newRegion(t, "eu-west")
 	b.topic(t, Topic("us-east", "rides"), 2)

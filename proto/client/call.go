@@ -12,15 +12,15 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// maxHints bounds how often in a row one node's word is taken that another one should be asked.
+// maxHints bounds how many redirects to another node are followed in a row.
 const maxHints = 3
 
-// leastTry is the time that one endpoint gets at first while there are others: one that hangs, such as a node that was
-// paused, costs no more. A call that needs longer gets there by asking all of them again, for twice as long.
+// leastTry is the time that one endpoint gets at first while there are others, so a node that hangs costs no more than
+// this. A call that needs longer succeeds in a later round, since each round doubles the time.
 const leastTry = time.Second
 
-// call makes a unary call until a node answers it, but no longer than the Client's patience. A node that does not answer
-// uses up a part of the time only, unless whole is set: for calls that take their time.
+// call makes a unary call until a node answers it, but no longer than the Client's patience. Each node gets only a share of
+// the time, unless whole is set, which is for slow calls.
 func (c *Client) call(ctx context.Context, whole bool, try func(ctx context.Context, cc *grpc.ClientConn) error) error {
 	ctx, cancel := context.WithTimeout(ctx, c.o.patience)
 	defer cancel()
@@ -66,8 +66,8 @@ type search struct {
 	failures int    // of endpoints, hints not counted
 }
 
-// each makes a call of the endpoints in turn until one answers, an error says that asking again is of no use, or ctx
-// ends. A try is told which part of the time is its own.
+// each tries the endpoints in turn until one answers, an error shows that retrying is useless, or ctx ends. Each try is
+// told its share of the time.
 func (c *Client) each(ctx context.Context, try func(ctx context.Context, part time.Duration, cc *grpc.ClientConn) error) error {
 	if c.o.slow != nil {
 		defer time.AfterFunc(slowAfter, c.o.slow).Stop()
@@ -92,7 +92,7 @@ func (c *Client) each(ctx context.Context, try func(ctx context.Context, part ti
 			return err
 		case ctx.Err() == nil || last == nil:
 			last = err
-		case Detail(last).GetLeader() == address: // that others sent the call there is not why it failed
+		case Detail(last).GetLeader() == address: // the redirect is not why the call failed
 			last = fmt.Errorf("%s, which has to do it, takes longer: %w", address, err)
 		}
 		told, _ := RetryAfter(err)
@@ -116,7 +116,7 @@ func (c *Client) at(address string, try func(*grpc.ClientConn) error) error {
 	return try(conn)
 }
 
-// failed decides who is asked next; true means that all have been asked in vain and a pause is due.
+// failed picks the next node to ask. It returns true if all have failed and a pause is due.
 func (s *search) failed(err error, address string, endpoints int) (rest bool) {
 	if d := Detail(err); d.GetLeader() != "" && d.GetLeader() != address && s.hints < maxHints {
 		s.hint = d.GetLeader()
@@ -129,8 +129,8 @@ func (s *search) failed(err error, address string, endpoints int) (rest bool) {
 	return s.failures%endpoints == 0
 }
 
-// again says whether another try can help, where the caller's context has not ended: DEADLINE_EXCEEDED is then one
-// endpoint's part of the time, and CANCELLED a node that stops.
+// again reports whether another try can help, given that the caller's context has not ended. DEADLINE_EXCEEDED then means
+// that one endpoint's share of the time ran out, and CANCELLED that a node is stopping.
 func again(err error) bool {
 	switch status.Code(err) {
 	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled:

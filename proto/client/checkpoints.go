@@ -6,7 +6,8 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// Checkpoint makes a checkpoint of the answering node's region, under a name a savepoint, and returns when it is whole.
+// Checkpoint makes a checkpoint of the answering node's region, or a savepoint if it is given a name. It returns when that
+// is complete.
 func (c *Client) Checkpoint(ctx context.Context, savepoint string) (*watershedv1.Checkpoint, error) {
 	out, err := ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.Checkpoint, &watershedv1.CheckpointRequest{Savepoint: savepoint})
 	return out.GetCheckpoint(), err

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// defaultPatience is how long a call goes on where its context sets no earlier deadline.
+	// defaultPatience is how long a call keeps trying if its context sets no earlier deadline.
 	defaultPatience = 10 * time.Second
 	// maxMessage bounds an answer in bytes.
 	maxMessage = 64 << 20
@@ -42,8 +42,8 @@ const slowAfter = 2 * time.Second
 // WithSession makes reads remember what they have seen in s, and refuse or repeat answers that are older than that.
 func WithSession(s *Session) Option { return func(o *options) { o.session = s } }
 
-// WithPatience sets how long a call goes on trying where its context sets no earlier deadline. For scans and watches it
-// bounds the time until the answer begins, not the answer. Zero means 10 s.
+// WithPatience sets how long a call keeps trying if its context sets no earlier deadline. For scans and watches it bounds
+// the time until the answer begins, not the answer. Zero means 10 s.
 func WithPatience(d time.Duration) Option {
 	return func(o *options) {
 		if d > 0 {
@@ -65,7 +65,7 @@ func WithPauses(shortest, longest time.Duration) Option {
 	}
 }
 
-// WithSlow has f called, on a goroutine of its own, for each call that no node has answered within 2 s and that goes on.
+// WithSlow calls f, on its own goroutine, for each call that is still unanswered after 2 s.
 func WithSlow(f func()) Option { return func(o *options) { o.slow = f } }
 
 // AccessVariable is the environment variable that names the folder of WithAccess, if that option is not given.
@@ -75,7 +75,7 @@ const AccessVariable = "WATERSHED_ACCESS"
 // be replaced while the Client runs. With "" it uses plain text, whatever AccessVariable says.
 func WithAccess(folder string) Option { return func(o *options) { o.access = folder } }
 
-// WithDialOptions adds gRPC dial options behind the Client's own, which they override.
+// WithDialOptions adds gRPC dial options after the Client's own, which they override.
 func WithDialOptions(dial ...grpc.DialOption) Option {
 	return func(o *options) { o.dial = append(o.dial, dial...) }
 }
@@ -123,7 +123,7 @@ func New(endpoints []string, opts ...Option) (*Client, error) {
 	return c, nil
 }
 
-// Close ends all connections, and with them what is under way. It may be called twice.
+// Close closes all connections, which ends calls in progress. It may be called twice.
 func (c *Client) Close() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -138,7 +138,7 @@ func (c *Client) Close() error {
 	return first
 }
 
-// conn returns the connection to an address, which stays the Client's.
+// conn returns the connection to an address, which the Client owns.
 func (c *Client) conn(address string) (*grpc.ClientConn, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -159,7 +159,7 @@ func (c *Client) conn(address string) (*grpc.ClientConn, error) {
 			MinConnectTimeout: 2 * time.Second,
 		}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
-		// Windows that adapt would cost a ping, there and back, for nearly every answer.
+		// Adaptive windows would cost a ping round trip for nearly every answer.
 		grpc.WithStaticStreamWindowSize(4 << 20), grpc.WithStaticConnWindowSize(16 << 20),
 	}
 	conn, err := grpc.NewClient(address, append(dial, c.o.dial...)...)
@@ -176,7 +176,7 @@ func (c *Client) firstTurn() int {
 	return c.mu.turn
 }
 
-// beginWith has the next call ask an endpoint first.
+// beginWith sets the endpoint that the next call asks first.
 func (c *Client) beginWith(turn int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

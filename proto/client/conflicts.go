@@ -17,7 +17,7 @@ func (c *Client) DiscardConflict(ctx context.Context, id, reason string) (*water
 	return ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.DiscardConflict, in)
 }
 
-// ReplayConflict does a lost write again. With anyway it does so even if the row has changed since.
+// ReplayConflict repeats a lost write. With anyway it does so even if the row has changed since.
 func (c *Client) ReplayConflict(ctx context.Context, id string, anyway bool) (*watershedv1.ReplayConflictResponse, error) {
 	in := &watershedv1.ReplayConflictRequest{Id: id, Anyway: anyway}
 	return ask(ctx, c, quick, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.ReplayConflict, in)

@@ -1,8 +1,8 @@
 // Package client talks to a deployment of Watershed over its public API.
 //
-// Any node of any region answers. A Client tries the endpoints it was given in turn, follows a node that names the one
-// to ask instead, and tries again with growing pauses while the answer is UNAVAILABLE and the caller's time is not over.
-// All its calls can be repeated without harm, so a call whose outcome can't be known is simply made again.
+// Any node of any region can answer. A Client tries its endpoints in turn, follows redirects to other nodes, and retries
+// with growing pauses while the answer is UNAVAILABLE and time remains. All its calls are safe to repeat, so it simply
+// repeats a call whose outcome is unknown.
 //
 // A deployment with TLS needs an access folder: see WithAccess and AccessVariable.
 //

@@ -21,7 +21,7 @@ var (
 	ErrAccess = errors.New("the access folder (" + AccessVariable + ") can't be used")
 	// ErrClosed says that the Client was closed.
 	ErrClosed = errors.New("the client is closed")
-	// ErrNoAnswer says that no node answered, or none could, within the time. It wraps what the last one said.
+	// ErrNoAnswer says that no node answered, or none was able to, in time. It wraps what the last one said.
 	ErrNoAnswer = errors.New("no answer in time")
 	// ErrCutShort says that a scan broke off after some of its rows: they are not the whole answer.
 	ErrCutShort = errors.New("the answer was cut short")
@@ -29,7 +29,7 @@ var (
 	ErrBehind = errors.New("the answer is older than what was seen before")
 )
 
-// Detail returns what stands beside the gRPC status of an error, nil where there is nothing.
+// Detail returns the details attached to an error's gRPC status, or nil.
 func Detail(err error) *watershedv1.ErrorDetail {
 	for _, d := range status.Convert(err).Details() {
 		if detail, ok := d.(*watershedv1.ErrorDetail); ok {
@@ -39,11 +39,11 @@ func Detail(err error) *watershedv1.ErrorDetail {
 	return nil
 }
 
-// maxRetryAfter bounds the time to wait that a node's word is taken for.
+// maxRetryAfter bounds the wait that a node may ask for.
 const maxRetryAfter = 30 * time.Second
 
-// RetryAfter returns how long a node that refused a call for want of resources asks to wait before another try; not ok for
-// any other error. Calls of a Client wait so by themselves, as far as their time lasts.
+// RetryAfter returns how long to wait before retrying a call that a node refused for lack of resources. ok is false for any
+// other error. A Client's calls wait by themselves, as long as they have time.
 func RetryAfter(err error) (wait time.Duration, ok bool) {
 	s := status.Convert(err)
 	if s.Code() != codes.ResourceExhausted {
@@ -57,7 +57,7 @@ func RetryAfter(err error) (wait time.Duration, ok bool) {
 	return 0, false
 }
 
-// said is an error of a node, told in the node's words alone.
+// said is a node's error that prints only the node's message.
 type said struct{ error }
 
 func (e said) Error() string { return plainly(status.Convert(e.error).Message()) }
@@ -68,7 +68,7 @@ var dialing = regexp.MustCompile(`^connection error: desc = "transport: Error wh
 // handshaking is what gRPC says of a TLS handshake that has failed: the cause, in quotes.
 var handshaking = regexp.MustCompile(`^connection error: desc = ("transport: authentication handshake failed: .*")$`)
 
-// plainly returns a message without what only names the layers that it came through.
+// plainly strips the names of intermediate layers from a message.
 func plainly(message string) string {
 	if m := dialing.FindStringSubmatch(message); m != nil {
 		return "can't reach " + m[1] + ": " + m[2]

@@ -6,7 +6,7 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// ValidateJob checks a job file as a node does, and starts nothing. name stands in front of every problem.
+// ValidateJob checks a job file as a node does, and starts nothing. name prefixes every reported problem.
 func (c *Client) ValidateJob(ctx context.Context, name string, file []byte) (*watershedv1.ValidateJobResponse, error) {
 	in := &watershedv1.ValidateJobRequest{FileName: name, File: file}
 	return ask(ctx, c, quick, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.Validate, in)
@@ -25,7 +25,7 @@ func (c *Client) ListJobs(ctx context.Context) ([]*watershedv1.Job, error) {
 	return out.GetJobs(), err
 }
 
-// ShowJob returns one job and where the shards of the answering region stand. One that does not exist is NOT_FOUND.
+// ShowJob returns one job and the progress of the answering region's shards. One that does not exist is NOT_FOUND.
 func (c *Client) ShowJob(ctx context.Context, name string) (*watershedv1.ShowJobResponse, error) {
 	return ask(ctx, c, quick, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.Show, &watershedv1.ShowJobRequest{Name: name})
 }
@@ -42,15 +42,16 @@ func (c *Client) Raise(ctx context.Context, format uint32, without ...string) er
 	return err
 }
 
-// Rebuild has a node's replicas dropped and taken anew from their leaders: those of shards, or all that are damaged where it
-// is empty; whole ones only with wholeToo. Node "" is the one that answers. It returns when they have caught up.
+// Rebuild drops a node's replicas and fetches them again from their leaders. It rebuilds those of shards or, if shards is
+// empty, all damaged ones; healthy ones only with wholeToo. Node "" is the one that answers. It returns when they have
+// caught up.
 func (c *Client) Rebuild(ctx context.Context, node string, shards []uint32, wholeToo bool) ([]uint32, error) {
 	in := &watershedv1.RebuildRequest{Node: node, Shards: shards, Whole: wholeToo}
 	out, err := ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.Rebuild, in)
 	return out.GetShards(), err
 }
 
-// Topology returns how the deployment stands, as the answering node sees it.
+// Topology returns the state of the deployment, as the answering node sees it.
 func (c *Client) Topology(ctx context.Context) (*watershedv1.TopologyResponse, error) {
 	return ask(ctx, c, quick, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.Topology, &watershedv1.TopologyRequest{})
 }

@@ -11,7 +11,7 @@ func (c *Client) AddNode(ctx context.Context, n *watershedv1.AddNodeRequest) (*w
 	return ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.AddNode, n)
 }
 
-// DrainNode has a node's replicas move to other nodes of its region.
+// DrainNode moves a node's replicas to other nodes of its region.
 func (c *Client) DrainNode(ctx context.Context, id string) (*watershedv1.NodeResponse, error) {
 	return ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.DrainNode, &watershedv1.DrainNodeRequest{Id: id})
 }

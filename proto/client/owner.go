@@ -13,8 +13,8 @@ func (c *Client) Ownership(ctx context.Context, shard uint32) (*watershedv1.Owne
 	return ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.Ownership, &watershedv1.OwnershipRequest{Shard: shard})
 }
 
-// Flip hands a shard to another region, as planned. Where the answer to a first try was lost and a later one finds the shard
-// there, the response has no old owner, and its certificate a note.
+// Flip hands a shard to another region, as planned. If the first try's answer was lost and a retry finds the shard already
+// there, the response has no old owner and its certificate has a note.
 func (c *Client) Flip(ctx context.Context, shard uint32, to string) (out *watershedv1.FlipResponse, err error) {
 	tries := 0
 	err = c.call(ctx, true, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
@@ -29,10 +29,11 @@ func (c *Client) Flip(ctx context.Context, shard uint32, to string) (out *waters
 	return out, err
 }
 
-// Force makes a region the owner of a shard without those that it does not hear of; with dry it tells what that would cost.
+// Force makes a region the owner of a shard without the regions it can't reach. With dry it only reports what that would
+// cost.
 func (c *Client) Force(ctx context.Context, shard uint32, to string, dry bool) (*watershedv1.ForceResponse, error) {
 	return ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.Force, &watershedv1.ForceRequest{Shard: shard, To: to, Dry: dry})
 }
 
-// IsOwner says whether a flip was refused since the region owns the shard already.
+// IsOwner reports whether a flip was refused since the region owns the shard already.
 func IsOwner(err error) bool { return Detail(err).GetReason() == "already the owner" }

@@ -12,8 +12,8 @@ func (c *Client) ValidatePipe(ctx context.Context, name string, file []byte) (*w
 	return ask(ctx, c, quick, watershedv1.NewPipeServiceClient, watershedv1.PipeServiceClient.Validate, in)
 }
 
-// ApplyPipe registers a pipe, or changes one that runs, and returns when every reachable region has it. A file that is refused is
-// INVALID_ARGUMENT; other topics than the running pipe has are FAILED_PRECONDITION.
+// ApplyPipe registers a pipe, or changes one that runs, and returns when every reachable region has it. A file that is
+// refused is INVALID_ARGUMENT; changing a running pipe's topics is FAILED_PRECONDITION.
 func (c *Client) ApplyPipe(ctx context.Context, name string, file []byte) (*watershedv1.ApplyJobResponse, error) {
 	in := &watershedv1.ApplyJobRequest{FileName: name, File: file}
 	return ask(ctx, c, whole, watershedv1.NewPipeServiceClient, watershedv1.PipeServiceClient.Apply, in)

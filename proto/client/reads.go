@@ -9,8 +9,8 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// Get returns the rows of one key, of which the selection gives every part. With a session the answer reflects at least
-// what was seen of that shard before.
+// Get returns the rows of one key. The selection must give every part of the key. With a session the answer reflects at
+// least what was seen of that shard before.
 func (c *Client) Get(ctx context.Context, selection *watershedv1.Selection) (out *watershedv1.GetResponse, err error) {
 	err = c.call(ctx, false, func(ctx context.Context, cc *grpc.ClientConn) error {
 		in := &watershedv1.GetRequest{Selection: c.remembering(selection)}

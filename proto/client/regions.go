@@ -6,18 +6,18 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// CheckRegion tells what would be lost if a region were removed now; none for nothing.
+// CheckRegion lists what would be lost if a region were removed now.
 func (c *Client) CheckRegion(ctx context.Context, region string) ([]string, error) {
 	out, err := ask(ctx, c, quick, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.CheckRegion, &watershedv1.CheckRegionRequest{Region: region})
 	return out.GetLost(), err
 }
 
-// RemoveRegion removes a region for good, with force also where something is lost by it. It may be called again after a failure.
+// RemoveRegion removes a region for good; with force, even if data is lost. It may be called again after a failure.
 func (c *Client) RemoveRegion(ctx context.Context, region string, force bool) (*watershedv1.RemoveRegionResponse, error) {
 	return ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.RemoveRegion, &watershedv1.RemoveRegionRequest{Region: region, Force: force})
 }
 
-// AddRegion lets a region in that the nodes' files have, and names those that have yet to hear of it.
+// AddRegion admits a region that is listed in the nodes' files, and names the regions that have yet to hear of it.
 func (c *Client) AddRegion(ctx context.Context, region string) ([]string, error) {
 	out, err := ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.AddRegion, &watershedv1.AddRegionRequest{Region: region})
 	return out.GetMissing(), err

@@ -15,8 +15,8 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// Scan is the answer to a scan as it comes. It is used by one goroutine, and is closed when Next has returned false or
-// Close was called.
+// Scan streams the answer to a scan. It is not safe for concurrent use. It is closed once Next has returned false or Close
+// was called.
 type Scan struct {
 	session *Session
 	job     string
@@ -30,9 +30,9 @@ type Scan struct {
 	done    bool
 }
 
-// Scan asks for rows in the order (window end, window start, key) over all shards. It returns when the answer has begun,
-// until when it tries again where that can help; an answer that breaks off later is not tried again, since what was read
-// of it can't be taken back. ctx ends the scan.
+// Scan asks for rows in the order (window end, window start, key) over all shards. It retries where that can help, and
+// returns once the answer has begun. An answer that breaks off later is not retried, since the caller has already seen
+// rows. ctx ends the scan.
 func (c *Client) Scan(ctx context.Context, request *watershedv1.ScanRequest) (*Scan, error) {
 	in := proto.CloneOf(request)
 	in.Selection = c.remembering(request.GetSelection())
@@ -130,10 +130,10 @@ func (s *Scan) Next() bool {
 // Row returns the row that Next moved to. It may be kept.
 func (s *Scan) Row() *watershedv1.Row { return s.row }
 
-// Err returns nil where Next has come to the end of the answer, and else an error that wraps ErrCutShort.
+// Err returns nil if Next has reached the end of the answer, and otherwise an error that wraps ErrCutShort.
 func (s *Scan) Err() error { return s.err }
 
-// Summary returns what the answer reflects, nil before its end and where it was cut short.
+// Summary returns what the answer reflects, or nil before its end or if it was cut short.
 func (s *Scan) Summary() *watershedv1.ScanSummary {
 	if s.err != nil || !s.done {
 		return nil

@@ -47,8 +47,8 @@ func idOf(p *watershedv1.SourcePoint) sourceID {
 	return sourceID{p.GetInput(), p.GetRegion(), p.GetTopic(), p.GetPartition(), p.GetIncarnation()}
 }
 
-// see remembers what an answer reflects. It fails with ErrBehind, and remembers nothing, where that is less than before.
-// A nil Session does nothing.
+// see remembers what an answer reflects. It fails with ErrBehind, and remembers nothing, if that is less than before. A nil
+// Session does nothing.
 func (s *Session) see(job string, states ...*watershedv1.ShardState) error {
 	if s == nil {
 		return nil
@@ -112,8 +112,8 @@ func (j *seenJob) note(state *watershedv1.ShardState) {
 	}
 }
 
-// least returns the points that every shard was seen to have reached: what can be asked of all shards at once, since a
-// request does not say which of them a point is of.
+// least returns the points that every shard was seen to have reached. Only these can be required of all shards, since a
+// request's points don't name a shard.
 func (s *Session) least(job string) []*watershedv1.SourcePoint {
 	if s == nil {
 		return nil

@@ -14,22 +14,21 @@ import (
 )
 
 var (
-	// ErrOutcomeUnknown says that a write may have been taken, and may not. It may be made again, but then counts as another
-	// one.
+	// ErrOutcomeUnknown says that a write may or may not have been applied. Making it again counts as a new write.
 	ErrOutcomeUnknown = errors.New("whether the write was taken is not known")
 	// ErrCompare says that a key's value was not as a compare-and-set expected; nothing was changed.
 	ErrCompare = errors.New("the value is not as expected")
 )
 
-// Table reads and writes a table of the deployment. It is safe for concurrent use, and so are several of one table. Each
-// write counts once, however often it takes to reach a node that answers. Writes fail with ErrOutcomeUnknown where the
-// time ran out while one was under way; after any other error nothing was written.
+// Table reads and writes a table of the deployment. It is safe for concurrent use, as are several Tables for one table.
+// Each write counts once, however many tries it takes to reach a node that answers. Writes fail with ErrOutcomeUnknown if
+// the time ran out while one was in progress; after any other error nothing was written.
 type Table struct {
 	c    *Client
 	name string
 }
 
-// Table returns a table by name; whether there is one, its calls tell: NOT_FOUND.
+// Table returns a table by name. If it does not exist, its calls fail with NOT_FOUND.
 func (c *Client) Table(name string) *Table { return &Table{c, name} }
 
 // Expect says what a compare-and-set expects of a key's value. The zero Expect expects that there is none.
@@ -43,7 +42,7 @@ func (t *Table) Put(ctx context.Context, key string, value []byte) (*watershedv1
 	return t.write(ctx, key, nil, &watershedv1.WriteRequest{Operation: &watershedv1.WriteRequest_Put{Put: value}})
 }
 
-// CompareAndSet sets the value of a key of an owned table, if what is there is as expected. Else it fails with ErrCompare,
+// CompareAndSet sets the value of a key of an owned table, if what is there is as expected. Otherwise it fails with ErrCompare,
 // and version is what is there, nil for nothing.
 func (t *Table) CompareAndSet(ctx context.Context, key string, expect Expect, value []byte) (version *watershedv1.Version, err error) {
 	set := &watershedv1.CompareAndSet{Put: value}
@@ -64,7 +63,7 @@ func (t *Table) Delete(ctx context.Context, key string) error {
 	return err
 }
 
-// Increment adds to a counter; one that only grows takes nothing below 0.
+// Increment adds to a counter; one that only grows refuses negative amounts.
 func (t *Table) Increment(ctx context.Context, key string, by int64) error {
 	_, err := t.write(ctx, key, nil, &watershedv1.WriteRequest{Operation: &watershedv1.WriteRequest_Increment{Increment: by}})
 	return err
@@ -86,7 +85,7 @@ func textKey(key string) *watershedv1.Value {
 	return &watershedv1.Value{Kind: &watershedv1.Value_Text{Text: key}}
 }
 
-// Get returns the value of a key, nil where it has none.
+// Get returns the value of a key, nil if it has none.
 func (t *Table) Get(ctx context.Context, key string) (*watershedv1.TableValue, error) {
 	out, err := t.c.getValue(ctx, &watershedv1.GetValueRequest{Table: t.name, Key: textKey(key)})
 	return out.GetValue(), err
@@ -100,9 +99,9 @@ func (c *Client) getValue(ctx context.Context, in *watershedv1.GetValueRequest) 
 	return out, err
 }
 
-// Scan calls each with the keys of the table and their values in order of keys, from a key on, at most limit of them or all
-// for 0: each as it was at some moment of the call. It fails with ErrCutShort where the answer broke off after some of
-// them, and with the error of each as it is. What each is given it may keep.
+// Scan calls each with the table's keys and values in key order, starting at a key: at most limit of them, or all for 0.
+// Each value is from some moment during the call. It fails with ErrCutShort if the answer broke off midway, and returns an
+// error from each unchanged. each may keep its arguments.
 func (t *Table) Scan(ctx context.Context, from string, limit int, each func(*watershedv1.TableValue) error) error {
 	in := &watershedv1.ScanTableRequest{Table: t.name, Limit: uint32(limit)}
 	if from != "" {

@@ -249,7 +249,7 @@ func TestNothingIsSentToNobody(t *testing.T) {
 	}
 }
 
-// Those under way on one shard are never further apart than a sequence is wide, whatever is asked at once.
+// Those in progress on one shard are never further apart than a sequence is wide, whatever is asked at once.
 func TestWritesUnderWayAreBounded(t *testing.T) {
 	w, x := world{}, counters("east")
 	w.tabled(t, a, x)

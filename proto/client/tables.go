@@ -6,7 +6,7 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// ValidateTable checks a table's file as a node does, and makes nothing. name stands in front of every problem.
+// ValidateTable checks a table's file as a node does, and creates nothing. name prefixes every reported problem.
 func (c *Client) ValidateTable(ctx context.Context, name string, file []byte) (*watershedv1.ValidateTableResponse, error) {
 	in := &watershedv1.ValidateTableRequest{FileName: name, File: file}
 	return ask(ctx, c, quick, watershedv1.NewTableServiceClient, watershedv1.TableServiceClient.Validate, in)

@@ -26,9 +26,9 @@ type Watch struct {
 	err     error
 }
 
-// Watch asks for a row for each change from now on. It returns when a node has begun to answer. A watch that is cut goes
-// on with whichever node answers next, for as long as ctx lasts: changes in between are not told, and cut, where it is
-// not nil, is called by Next with the reason before it looks for that node.
+// Watch streams a row for each change from now on. It returns once a node has begun to answer. If the stream breaks, the
+// watch continues at the next node that answers, until ctx ends. Changes in between are missed. Before it looks for that
+// node, Next calls cut, if not nil, with the reason.
 func (c *Client) Watch(ctx context.Context, selection *watershedv1.Selection, cut func(error)) (*Watch, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	w := &Watch{client: c, ctx: ctx, cancel: cancel, cut: cut, request: &watershedv1.WatchRequest{Selection: selection}}
@@ -117,7 +117,7 @@ func (w *Watch) Row() *watershedv1.Row { return w.row }
 // Cuts returns how often the watch was cut so far.
 func (w *Watch) Cuts() int { return w.cuts }
 
-// Err returns why Next has returned false; the context's error where that has ended.
+// Err returns why Next has returned false, which is the context's error if that has ended.
 func (w *Watch) Err() error { return w.err }
 
 // Close ends the watch. It may be called more than once.

@@ -19,13 +19,13 @@ import (
 )
 
 const (
-	// laneWidth bounds how far the numbers of a session's operations on one shard, of which one is under way, lie apart.
+	// laneWidth bounds how far a session's numbers on one shard may run ahead of its oldest operation in progress.
 	laneWidth = 64
 	// maxKnownTables bounds the tables that a Client remembers; beyond it, it forgets one of the others.
 	maxKnownTables = 256
 	// maxAhead bounds how far a session's clock follows what was read, in ms. The region has a bound of its own.
 	maxAhead = 3_600_000
-	// writeTries is how often a write is begun under another number, where it certainly was not taken under the last.
+	// writeTries is how often a write is restarted under a new number after it was certainly not applied.
 	writeTries = 3
 )
 
@@ -48,7 +48,7 @@ func (i tableInfo) stamped() bool { return i.kind == "register" || i.kind == "lw
 func (i tableInfo) set() bool     { return i.kind == "set" || i.kind == "lww-set" }
 
 // writeSession numbers operations. When one of its numbers was not used, or another region answers, it is retired: what is
-// under way goes on under it, and the next write opens another one.
+// in progress continues under it, and the next write opens another one.
 type writeSession struct {
 	id      table.SessionID
 	region  string
@@ -69,7 +69,7 @@ type sequenceKey struct {
 
 type sequence struct {
 	last    uint64          // number that was given
-	pending map[uint64]bool // under way
+	pending map[uint64]bool // in progress
 	fewer   chan struct{}   // closed when one of them is done
 }
 
@@ -132,7 +132,7 @@ func (c *Client) ready(ctx context.Context, name string) (tableInfo, *writeSessi
 	return info, s, nil
 }
 
-// retire has the next write open another session, and ask for the table anew.
+// retire has the next write open another session, and ask for the table again.
 func (w *writer) retire(s *writeSession, name string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -140,7 +140,7 @@ func (w *writer) retire(s *writeSession, name string) {
 	delete(w.tables, name)
 }
 
-// next gives a number, when those under way on the sequence are near enough.
+// next returns the next number, once the operations in progress on the sequence are close enough.
 func (s *writeSession) next(ctx context.Context, k sequenceKey) (uint64, error) {
 	for {
 		s.mu.Lock()
