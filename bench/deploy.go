@@ -170,7 +170,7 @@ func (d *deployment) stop() {
 // halt ends all processes, and leaves the folder as it is.
 func (d *deployment) halt() {
 	if d.client != nil {
-		_ = d.client.Close() // nothing is under way
+		_ = d.client.Close() // nothing is in progress
 	}
 	if d.cmd == nil {
 		return

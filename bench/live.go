@@ -146,7 +146,7 @@ func printQuantiles(name string, ms []float64) {
 		s[len(s)-1], len(s))
 }
 
-// run produces, probes and consumes until take is over and what is under way has been seen.
+// run produces, probes and consumes until take is over and what is in progress has been seen.
 func (l *live) run(ctx context.Context, keys int, take time.Duration) error {
 	reading, stopReading := context.WithCancel(ctx)
 	defer stopReading()

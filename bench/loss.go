@@ -105,7 +105,7 @@ func (d *deployment) rows(ctx context.Context, kind string) (func(ctx context.Co
 	}, nil
 }
 
-// lossSpan is for how long writes are watched before and after a node is lost.
+// lossSpan is how long writes are watched before and after a node is lost.
 const lossSpan = 2 * time.Second
 
 // gap loses a node while every shard is written to, and returns the longest time in ms that one took no write: before that, and

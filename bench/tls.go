@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// callers is how many calls measureTLS has under way.
+// callers is how many calls measureTLS has in progress.
 const callers = 16
 
 // measureTLS measures the processor time of three nodes with required TLS beside plain text, in turns.

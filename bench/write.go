@@ -48,7 +48,7 @@ func newWriters(addresses []string, shards int) (*writers, error) {
 
 func (w *writers) close() {
 	for _, c := range w.conns {
-		_ = c.Close() // nothing is under way
+		_ = c.Close() // nothing is in progress
 	}
 }
 

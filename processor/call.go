@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
-// Functions calls the users' functions that jobs' sources name.
+// Functions calls the user functions that jobs' sources name.
 type Functions interface {
 	// Call returns what a function makes of records. Several goroutines may call it at once. An error that is about one of the records is
 	// a sheet.Fault.
@@ -114,7 +114,7 @@ func own(to *Looked, v crdt.Value) crdt.Value {
 	return crdt.Text(unsafe.String(unsafe.SliceData(kept), len(kept)))
 }
 
-// Asked returns what the source's function is to be asked about the records that were looked at; nil where there is nothing. Where there is
+// Asked returns what the source's function is to be asked about the records that were looked at; nil if there is nothing. Where there is
 // something, Answer must follow before the records are taken.
 func (l *Looked) Asked() *sheet.Sheet {
 	if l.asked.sheet == nil || l.asked.sheet.Rows == 0 {

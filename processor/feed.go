@@ -264,7 +264,7 @@ func (r Reader) settle(offset int64, l *look) (Decision, error) {
 	return v, err
 }
 
-// check compares the points that a step passes over or reaches with the one that it reaches.
+// check compares the points that a step skips or reaches with the one that it reaches.
 func (s *fed) check(before, after crdt.Point, parked []bool) error {
 	for i := range s.shards {
 		p := s.shards[i].taken
@@ -326,7 +326,7 @@ func (f *Feed) Unsent(source crdt.Source) bool {
 }
 
 // Flush returns what a shard is to be told next: for each source that moved the range from the last Advance's end, and
-// the batch, which is empty afterwards. It returns nil where no source moved. The next Flush goes on from where this
+// the batch, which is empty afterwards. It returns nil if no source moved. The next Flush continues from where this
 // one ends, whatever comes of it: when the shard refuses, Reset.
 func (f *Feed) Flush(shard int) *crdt.Advance {
 	if f.parked[shard] {
@@ -352,7 +352,7 @@ func (f *Feed) Flush(shard int) *crdt.Advance {
 }
 
 // Reset puts a shard to the points where it stands, which it told when it refused an Advance or when it comes back:
-// its batch is dropped, and so must be the Advances that are under way to it; it is no longer parked. The sources that
+// its batch is dropped, and so must be the Advances that are in progress to it; it is no longer parked. The sources that
 // Reset returns, in order, are to be read again from a lower point; the other shards' batches stay whole. Sources that points lacks go back to
 // where their last sent Advance ended. A misfit is a source of which the shard holds another history (ErrMismatch): it
 // must be removed.

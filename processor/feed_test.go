@@ -129,7 +129,7 @@ type world struct {
 	logs   map[crdt.Source][]log.Record
 	shards []*shardModel
 	feed   *Feed
-	net    []message // Advances under way, in any order
+	net    []message // Advances in progress, in any order
 	old    []message // sent once: zombies
 }
 

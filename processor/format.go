@@ -54,7 +54,7 @@ func newDecoder(in *job.Input, layout decode.Layout) (decode.Decoder, error) {
 var columnTypes = [...]decode.ColumnType{job.Untyped: decode.Untyped, job.Text: decode.TextColumn,
 	job.Integer: decode.IntColumn, job.Float: decode.FloatColumn, job.Boolean: decode.BoolColumn}
 
-// DeclaredLayout returns what the job file declares of a CSV input; its columns are nil where it declares none.
+// DeclaredLayout returns what the job file declares of a CSV input; its columns are nil if it declares none.
 func DeclaredLayout(in *job.Input) decode.Layout {
 	o := &in.CSV
 	l := decode.Layout{Dialect: decode.Dialect{Separator: o.Separator, Notation: o.Notation(), Nulls: o.Nulls, Escape: o.Escape,

@@ -29,13 +29,13 @@ type looker struct {
 	input    *job.Input
 	ops      []crdt.Op      // of the input's aggregates
 	programs []*job.Program // of their arguments, nil for count()
-	decoder  decode.Decoder // nil where there is a view
+	decoder  decode.Decoder // nil if there is a view
 	view     *view
 	time     clock
 	millis   bool // times are numbers of milliseconds
 	hasher   crdt.Hasher
 	row      *decode.Row
-	call     *caller // nil where the input has no function
+	call     *caller // nil if the input has no function
 }
 
 func newLooker(j *job.Job, source crdt.Source, layout decode.Layout) (k looker, err error) {

@@ -49,7 +49,7 @@ type Operator struct {
 	folds    bool // the job has a fold
 	source   *crdt.Source
 	point    crdt.Point
-	sight    *Sight // nil where nobody asks for it
+	sight    *Sight // nil if nobody asks for it
 
 	// What the last counted record folds into. Key and arguments are valid until the next one.
 	slot crdt.Slot
@@ -79,7 +79,7 @@ func (o *Operator) Point() crdt.Point { return o.point }
 // Source returns the operator's source.
 func (o *Operator) Source() crdt.Source { return *o.source }
 
-// Judge takes the next record and moves the point over it. It keeps nothing of the record beyond the next call. It fails
+// Judge takes the next record and moves the point over it. It does not retain the record beyond the next call. It fails
 // with ErrOrder, and then the point stays.
 func (o *Operator) Judge(r *log.Record) (Decision, error) {
 	o.look(r, &o.own)

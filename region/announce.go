@@ -20,8 +20,8 @@ const (
 	announceWithin = 5 * time.Second
 )
 
-// announce tells the region what only this node's configuration says: its zone, and with `join: auto` that it exists. It returns when
-// the placement table agrees, so what an operator changes later stands until the node's next start.
+// announce tells the region what only this node's configuration says: its zone, and with `join: auto` that it exists. It
+// returns when the placement table agrees, so an operator's later change lasts until the node's next start.
 func (n *Node) announce(ctx context.Context) {
 	c := n.o.Config
 	if c.Join != config.JoinAuto && c.Zone == "" {
@@ -52,7 +52,7 @@ func (n *Node) announce(ctx context.Context) {
 	}
 }
 
-// refused reports whether the region has answered with no.
+// refused reports whether the region has rejected the announcement.
 func refused(err error) bool {
 	code := status.Code(err)
 	return code == codes.AlreadyExists || code == codes.InvalidArgument || code == codes.FailedPrecondition || code == codes.PermissionDenied

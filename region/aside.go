@@ -11,15 +11,15 @@ import (
 	"github.com/watershed-db/watershed/keyspace/durable"
 )
 
-// A folder that is an old copy is kept within itself, since a volume's own folder can't be renamed: all that was in it moves to a folder of
-// asidePrefix, and what is left is as good as empty. The identity goes first, so that a folder that a crash has left half moved is taken
-// for no node's by builds that don't know of it.
+// An old copy of a data folder is moved into a subfolder, since a volume's own folder can't be renamed. Everything moves to
+// a folder named with asidePrefix, and what remains counts as empty. The identity moves first, so that older builds don't
+// mistake a half-moved folder for a node's.
 const (
 	asidePrefix = "old-copy-"
 	asidePart   = ".part" // ends the name while things are being moved
 )
 
-// putAside moves all that a locked folder holds into one within it, and returns that one's name.
+// putAside moves everything in a locked folder into a subfolder, and returns the subfolder's name.
 func putAside(dir string, now time.Time) (string, error) {
 	if begun, err := begunAside(dir); err != nil || begun != "" {
 		return finishAside(dir, begun, err)
@@ -28,7 +28,7 @@ func putAside(dir string, now time.Time) (string, error) {
 	return finishAside(dir, begun, os.Mkdir(filepath.Join(dir, begun), 0o755))
 }
 
-// resumeAside finishes what a crash has cut short, if there is anything.
+// resumeAside finishes a move that a crash interrupted, if there is one.
 func resumeAside(dir string) error {
 	begun, err := begunAside(dir)
 	if err != nil || begun == "" {

@@ -13,13 +13,14 @@ import (
 	"github.com/watershed-db/watershed/region/router"
 )
 
-// connectionWait is what a client is told, in /metrics only: a connection too many is closed without a word.
+// connectionWait is the retry delay for a refused connection. It shows only in /metrics, because an excess connection is
+// closed silently.
 const connectionWait = time.Second
 
-// queueWait is what another region's leader is told while too much waits for others.
+// queueWait is the retry delay for another region's leader while too much is queued for other regions.
 const queueWait = 500 * time.Millisecond
 
-// openBounds makes what the node's bounds are shown by, and looks at the disk for the first time.
+// openBounds sets up the metrics of the node's bounds, and checks the disk for the first time.
 func (n *Node) openBounds() (err error) {
 	c := n.o.Config
 	n.bounds = limit.NewSet()
@@ -37,8 +38,7 @@ func (n *Node) openBounds() (err error) {
 	return nil
 }
 
-// room refuses what makes a shard's state grow where this node, which leads it, lacks room, or so many of its voters that
-// the others are no majority.
+// room refuses to grow a shard's state if this node, its leader, lacks disk space, or if no majority of its voters has any.
 func (n *Node) room(shard uint32) error {
 	if err := n.disk.Room(); err != nil || n.prober == nil {
 		return err
@@ -54,7 +54,7 @@ func (n *Node) room(shard uint32) error {
 	return n.disk.Majority(g.Voters(), list)
 }
 
-// short says whether a node of the region, which may be this one, lacks room on its disk as far as this node knows.
+// short reports whether a node of the region, which may be this one, lacks room on its disk as far as this node knows.
 func (n *Node) short(node string) bool {
 	if node == n.o.Config.Node {
 		_, _, short := n.disk.State()

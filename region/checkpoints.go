@@ -27,7 +27,7 @@ const (
 	lineageFile  = "lineage.json" // which history of the region the data belongs to
 )
 
-// uploadWithin bounds the upload of one shard's checkpoint; what was sent until then need not be sent again.
+// uploadWithin bounds the upload of one shard's checkpoint; what was sent before the deadline need not be sent again.
 const uploadWithin = 10 * time.Minute
 
 // openStore returns the object store that the configuration names.
@@ -56,8 +56,8 @@ func scopeOf(c config.Config) checkpoint.Scope {
 	return s
 }
 
-// keepCheckpoints has the node upload what it is told to, and keep the region's checkpoints while it leads shard 0. Not
-// ok where the configuration names no place for them. An object store that can't be reached is no error.
+// keepCheckpoints makes the node upload checkpoints on request, and manage the region's checkpoints while it leads shard 0.
+// ok is false if no store is configured. An unreachable object store is not an error.
 func (n *Node) keepCheckpoints() (*service.Checkpoints, error) {
 	c := n.o.Config
 	if c.Checkpoints.URL == "" {

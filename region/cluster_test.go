@@ -187,7 +187,7 @@ func (c *cluster) stop(i int) {
 	}
 }
 
-// end stops all nodes of regions, at once: one after the other they would hand on to those that are next.
+// end stops all nodes of regions, at once: one after the other they would hand over to those that are next.
 func end(regions ...*cluster) {
 	for _, c := range regions {
 		c.conns.Close()

@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/region/upkeep"
 )
 
-// compareWithin bounds the question what another replica holds.
+// compareWithin bounds the request for another replica's hash chain.
 const compareWithin = time.Second
 
 // compare asks the other replicas of a shard for their chains. A leader that differs from a majority takes itself out.

@@ -116,7 +116,7 @@ func TestADamagedReplicaTakesItselfOut(t *testing.T) {
 	c.expect(node, linearizable, append(want[:3:3], "3000 x n=1 s=2 r=1 false", want[3]))
 }
 
-// checkOut sees to it that the replica of shard 0 is out, and that people are told.
+// checkOut ensures that the replica of shard 0 is out, and that people are told.
 func (c *cluster) checkOut(node int, place string) {
 	c.t.Helper()
 	until(c.t, place, func(ctx context.Context) error {

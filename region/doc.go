@@ -1,2 +1,2 @@
-// Package region is a node of a region: its data folder, and the wiring of replicas, coordinator, services and pages.
+// Package region is one node of a region: its data folder, and the wiring of replicas, coordinator, services and pages.
 package region

@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	// enterEvery is between two questions of a node that holds nothing, at first, and enterCalmly where a replica has to wait for long.
-	// enterWarn is when the node says for the first time whom it waits for.
+	// enterEvery is the initial pause between an empty node's requests, and enterCalmly the pause during a long wait.
+	// enterWarn is when the node first logs whom it waits for.
 	enterEvery, enterCalmly = 50 * time.Millisecond, time.Second
 	enterWarn               = 10 * time.Second
 	// admitAtOnce is how many shards' leaders are asked at a time.
@@ -34,12 +34,12 @@ const (
 	seatWithin = 500 * time.Millisecond
 )
 
-// arrival is how a node whose replicas hold nothing comes into its region: none of them takes part in its group before it is known that
+// arrival tracks how a node with empty replicas enters its region. A replica joins its group only once it is known that
 // nothing was forgotten, or that the group doesn't count on it. placement.Enter decides.
 type arrival struct {
 	mu    sync.Mutex
-	heard map[string]placement.Heard // by node, since this one was started; nil where the node has come in
-	held  bool                       // no operator has permitted yet that the region is founded, see found.go
+	heard map[string]placement.Heard // by node, since this one was started; nil if the node has come in
+	held  bool                       // no operator has permitted founding the region yet; see found.go
 }
 
 // await has a node come in that holds nothing.
@@ -61,7 +61,7 @@ func (e *arrival) note(node string, h placement.Heard) {
 	}
 }
 
-// waits says whether the node has yet to come in.
+// waits reports whether the node has yet to come in.
 func (e *arrival) waits() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -99,8 +99,8 @@ func (e *arrival) end() {
 	e.heard, e.held = nil, false
 }
 
-// blank takes up that another node holds nothing, if one is named, and says whether this one holds something: whether a leader of any
-// shard has given it anything.
+// blank records that the named node, if any, is empty. It reports whether this node holds anything from a leader of any
+// shard.
 func (n *Node) blank(other string) (holds bool) {
 	n.entry.note(other, placement.Heard{Blank: true})
 	return slices.ContainsFunc(n.local.All(), func(r *replica.Replica) bool { return !r.Apart() && !r.Status().Blank })
@@ -125,7 +125,7 @@ func (n *Node) notReady() string {
 	return service.NotReady(n.env.Router, table, n.o.Config.Node)
 }
 
-// held lists what does not go on although the node is ready.
+// held lists what is blocked although the node is ready.
 func (n *Node) held() []string {
 	list := service.Held(n.env.Router)
 	if n.o.Parts.Held != nil {
@@ -134,7 +134,7 @@ func (n *Node) held() []string {
 	return list
 }
 
-// enter has the node's replicas take part as soon as they may, until ctx ends.
+// enter lets the node's replicas join their groups as soon as they may, until ctx ends.
 func (n *Node) enter(ctx context.Context) error {
 	if n.entry.waits() {
 		if err := n.meet(ctx); err != nil || ctx.Err() != nil {
@@ -175,7 +175,7 @@ func (n *Node) enter(ctx context.Context) error {
 	}
 }
 
-// admitAll has the replicas that hold nothing take part that may.
+// admitAll admits every empty replica that may join its group.
 func (n *Node) admitAll(ctx context.Context, apart []*replica.Replica) error {
 	var asking errgroup.Group
 	asking.SetLimit(admitAtOnce)
@@ -225,7 +225,7 @@ func (n *Node) meet(ctx context.Context) error {
 	}
 }
 
-// come has the node come into the region in the way that was decided.
+// come enters the region in the way that was decided.
 func (n *Node) come(way placement.Way) error {
 	c := n.o.Config
 	if way == placement.Founds {
@@ -248,8 +248,8 @@ func (n *Node) come(way placement.Way) error {
 	return nil
 }
 
-// admit has a replica that holds nothing take part, if its group's leader says that this node has no vote there. Where it has one, the
-// leader is told to take it: the placement table has it given back as soon as the replica has caught up.
+// admit lets an empty replica join its group, if the leader says that this node has no vote there. If it has one, the
+// leader is asked to remove it. The placement table restores the vote once the replica has caught up.
 func (n *Node) admit(ctx context.Context, r *replica.Replica) error {
 	if n.doubled(ctx, r.Shard()) && !mutant.On("copy-takes-votes") {
 		return fmt.Errorf("shard %d: %w", r.Shard(), errDoubled)
@@ -297,14 +297,14 @@ func (n *Node) doubled(ctx context.Context, id keyspace.ShardID) bool {
 	return slices.ContainsFunc(view.GetGroups(), func(g *regionv1.GroupView) bool { return g.GetShard() == uint32(id) && g.GetLast() > 0 })
 }
 
-// seat is this node's place in a group, by the committed configuration at index; that is 0 where the leader does not say.
+// seat is this node's place in a group, by the committed configuration at index. index is 0 if the leader did not answer.
 type seat struct {
 	member, voter bool
 	index         uint64
 }
 
-// seat asks a group's leader for this node's place, and to take its vote, if it has one and is to lose it. Any node may lead the group:
-// while one is on its way from node to node, it is led by none that the table names.
+// seat asks a group's leader for this node's place and, if requested, to remove its vote. Any node may lead the group:
+// while it moves between nodes, its leader may not be in the table.
 func (n *Node) seat(ctx context.Context, id keyspace.ShardID, takeVote bool) (at seat, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
@@ -360,7 +360,7 @@ func (n *Node) seatBy(ctx context.Context, there regionv1.ShardServiceClient, id
 	if at.index == 0 {
 		return seat{}, nil
 	}
-	// That it led until after it said so: a deposed leader may know an old configuration.
+	// Check that it still led after answering: a deposed leader may have an old configuration.
 	if _, err := there.Points(ctx, &regionv1.PointsRequest{Deployment: deployment, Shard: uint32(id), Generation: make([]byte, 16)}); err != nil {
 		return seat{}, err
 	}

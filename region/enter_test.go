@@ -134,7 +134,7 @@ func TestAFolderThatIsNotCountedYet(t *testing.T) {
 	}
 }
 
-// A node is killed while it founds the region, and the others go on. It founds the rest when it is back: nobody else has a vote there.
+// A node is killed while it founds the region, and the others continue. It founds the rest when it is back: nobody else has a vote there.
 func TestANodeKilledWhileItFounds(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, 4)

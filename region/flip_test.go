@@ -81,7 +81,7 @@ func TestFlip(t *testing.T) {
 		owns(t, a, 0, to, "a", "b")
 	}
 	owns(t, a, 1, "a", "a", "b")
-	for _, at := range regions { // who flips all shards passes over the one that is there already, whichever region is asked
+	for _, at := range regions { // who flips all shards skips the one that is there already, whichever region is asked
 		_, err := watershedv1.NewClusterServiceClient(at.conn(0)).Flip(t.Context(), &watershedv1.FlipRequest{To: "b"})
 		if status.Code(err) != codes.FailedPrecondition || !client.IsOwner(err) {
 			t.Errorf("flip to the owner itself, asked of %s: %v", at.config.Region, err)
@@ -201,7 +201,7 @@ func TestRegistriesMeetAgain(t *testing.T) {
 }
 
 // TestAWitnessKeepsTheFirstMembers: the owner is lost with its disks before its witness has taken a command, and both regions that are
-// left get its new number at once. The witness goes on with the members that the deployment began with, and elects the other region. Shard 0
+// left get its new number at once. The witness continues with the members that the deployment began with, and elects the other region. Shard 0
 // has notes on the region's nodes from the start, the next one has nothing.
 func TestAWitnessKeepsTheFirstMembers(t *testing.T) {
 	t.Parallel()

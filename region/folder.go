@@ -21,7 +21,7 @@ import (
 var (
 	// ErrLocked says that another process has the folder open.
 	ErrLocked = errors.New("is in use by another process")
-	// ErrForeign says that the folder is of another deployment, region or node, or of nothing of ours.
+	// ErrForeign says that the folder belongs to another deployment, region or node, or to another program.
 	ErrForeign = errors.New("is not this node's data folder")
 	// ErrNewer says that a newer version of watershed has written the folder.
 	ErrNewer = errors.New("was written by a newer version of watershed")
@@ -72,8 +72,8 @@ func identityOf(c config.Config) identity {
 	return id
 }
 
-// openFolder takes hold of the node's data folder: it makes and marks an empty or missing one, and refuses one that is
-// not this node's. The folder is held until the returned file is closed.
+// openFolder locks the node's data folder until the returned file is closed. It creates and marks an empty or missing
+// folder, and refuses one that is not this node's.
 func openFolder(c config.Config) (lock *os.File, err error) {
 	defer func() { err = folderError(c.Data, err) }()
 	if err := os.MkdirAll(c.Data, 0o700); err != nil {
@@ -139,7 +139,7 @@ func readIdentity(dir string) (*identity, error) {
 // beforeUse are names that a folder may have before its first use.
 var beforeUse = [...]string{lockName, identityTemp, restoreFile, restoreTemp, restoreFolder, "lost+found"}
 
-// checkFresh refuses a folder without an identity that holds anything else but what a crash before its first use leaves.
+// checkFresh refuses a folder without an identity that holds anything but what a crash before its first use leaves.
 func checkFresh(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -175,8 +175,8 @@ func (id *identity) check(want identity, added func(region string) bool) error {
 	return nil
 }
 
-// becomes says whether the regions are the same, but for others that were restored since, which have higher numbers, and for
-// those that were added.
+// becomes reports whether the regions are the same, except for added regions and other regions that were restored with
+// higher numbers.
 func (id *identity) becomes(want identity, added func(region string) bool) bool {
 	were := slices.DeleteFunc(slices.Clone(want.Regions), func(m member) bool {
 		return added(m.Name) && !slices.ContainsFunc(id.Regions, func(has member) bool { return has.Name == m.Name })
@@ -194,12 +194,12 @@ func writeIdentity(dir string, id identity) error {
 	return writeWhole(dir, identityTemp, identityFile, append(b, '\n'))
 }
 
-// writeWhole writes a file of a folder, durably: it is either the old one or the new one.
+// writeWhole writes a file durably and atomically.
 func writeWhole(dir, tempName, name string, b []byte) error {
 	return durable.Replace(filepath.Join(dir, name), filepath.Join(dir, tempName), b, 0o600)
 }
 
-// folderError puts a name to what the file system says.
+// folderError maps a file system error to one of this package's errors.
 func folderError(dir string, err error) error {
 	switch {
 	case err == nil:

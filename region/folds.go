@@ -20,7 +20,7 @@ type Folds interface {
 	CheckFold(ctx context.Context, f *job.Fold) error
 }
 
-// folds returns what folds for a shard while this node leads it and Run runs.
+// folds returns the runner of a shard's folds, which works while this node leads the shard.
 func (n *Node) folds(r *replica.Replica, p *peer.Shard) *folding.Folding {
 	return folding.New(folding.Config{Replica: r, Functions: n.o.Parts.Folds, Sinks: named{n}, Tell: r.Wait, Metrics: n.folded, Logger: n.o.Logger,
 		Gone: func(id crdt.GenerationID, job string) bool { return n.env.Router.State(0).Registry().Gone(id, job) },
@@ -36,7 +36,7 @@ func (n *Node) folds(r *replica.Replica, p *peer.Shard) *folding.Folding {
 	})
 }
 
-// senders are the rows of windows and those of folds. Both stand still while a shard is handed over.
+// senders send the rows of windows and of folds. Both pause during a flip.
 type senders struct{ windows, folds owner.Rows }
 
 // Hold implements owner.Rows.

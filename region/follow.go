@@ -15,9 +15,9 @@ import (
 	"github.com/watershed-db/watershed/region/config"
 )
 
-// Follow keeps the newest checkpoint of the region in the folder of a node that does not run, until ctx ends: so that
-// Restore finds nearly all of it there. told, if set, is called with each checkpoint that has come whole. A failure is
-// logged once a minute, and tried again.
+// Follow keeps the region's newest checkpoint in the folder of a stopped node until ctx ends, so that Restore has little
+// left to fetch. told, if set, is called with each completely fetched checkpoint. Failures are retried, and logged once a
+// minute.
 func Follow(ctx context.Context, c config.Config, logger hclog.Logger, told func(id uint64)) (err error) {
 	if err := c.Validate(); err != nil {
 		return err

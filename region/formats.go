@@ -17,8 +17,8 @@ import (
 	"github.com/watershed-db/watershed/region/workflow"
 )
 
-// Formats returns the versions of everything that a node writes to disks, stores and connections, by name. Each room says
-// its own; docs/upgrade.md describes them.
+// Formats returns the versions of everything that a node writes to disks, stores and connections, by name. Each package
+// lists its own; docs/upgrade.md describes them.
 func Formats() map[string]int {
 	all := map[string]int{
 		"data folder": FolderVersion, "checkpoint": checkpoint.FormatVersion, "placement": placement.Version, "probe": probe.Version,

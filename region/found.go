@@ -32,8 +32,8 @@ const (
 	storeWithin = 10 * time.Second
 )
 
-// found has the region founded, and returns when it has a placement table. already says that it had one before. without names
-// regions that need not answer. Errors are statuses: UNAVAILABLE where waiting may help.
+// found founds the region, and returns when it has a placement table. already reports that it had one before. without names
+// regions that need not answer. Errors are gRPC statuses, UNAVAILABLE if waiting may help.
 func (n *Node) found(ctx context.Context, without []string) (already bool, err error) {
 	c := n.o.Config
 	for _, name := range without {

@@ -13,7 +13,7 @@ import (
 
 func joinAuto(o *Options) { o.Config.Join = config.JoinAuto }
 
-// An operator's command may end after it has reached some nodes. They found nothing without the others, and the next command goes on.
+// An operator's command may end after it has reached some nodes. They found nothing without the others, and the next command continues.
 func TestNobodyFoundsUnasked(t *testing.T) {
 	t.Parallel()
 	c := newClustersWith(t, 3, 1, joinAuto, "a")[0]

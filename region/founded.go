@@ -23,10 +23,10 @@ const (
 	foundedTemp = "founded.json.new"
 )
 
-// founded is who owned shards when the region was begun, and the regions by the numbers that they had then. A shard that has not taken a
-// command begins with them at every start, and its log is replayed from there. Regions get other numbers when they are restored: a shard
-// that began with those would hold another first entry than all others, and its replicas would differ. So the folder keeps them, and a
-// node that comes in later takes them from the others.
+// founded records the first owner and the regions' original member numbers. A shard that has not applied a command starts
+// from these, and replays its log from there. A restored region gets a new number. A shard that started from the new
+// numbers would have a different first entry, and its replicas would diverge. So the folder keeps the originals, and a node
+// that joins later gets them from the others.
 type founded struct {
 	Version int             `json:"version"`
 	Owner   string          `json:"owner"`
@@ -102,7 +102,7 @@ func (f *founded) of(c config.Config) config.Config {
 	return c
 }
 
-// before says whether a region has a lower number in f than in g. Numbers only grow.
+// before reports whether a region has a lower number in f than in g. Numbers only grow.
 func (f *founded) before(g *founded) bool {
 	return slices.ContainsFunc(f.Regions, func(r foundedRegion) bool {
 		return slices.ContainsFunc(g.Regions, func(x foundedRegion) bool { return x.Name == r.Name && r.Member < x.Member })
@@ -118,8 +118,8 @@ func (n *Node) tellFounded() []byte {
 	return b
 }
 
-// learnFounded takes up what the region's shards began with, as its other nodes have it, and says whether one knew it: older builds say
-// nothing of it, and then the folder's own counts. It fails where no node answers.
+// learnFounded asks the region's other nodes what the shards began with, and reports whether one knew. Older builds don't
+// say, and then the folder's own record applies. It fails if no node answers.
 func (n *Node) learnFounded(ctx context.Context) (known bool, err error) {
 	c := n.o.Config
 	var mu sync.Mutex
@@ -157,7 +157,7 @@ func (n *Node) learnFounded(ctx context.Context) (known bool, err error) {
 	return true, nil
 }
 
-// beginAsOthers has a replica that holds nothing begin with what the region's shards began with.
+// beginAsOthers starts an empty replica with what the region's shards began with.
 func (n *Node) beginAsOthers(r *replica.Replica) error {
 	is, found := *r.Config(), foundOwned(n.founded.Load().of(n.o.Config))
 	if bytes.Equal(is.Found.AppendTo(nil), found.AppendTo(nil)) {

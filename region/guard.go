@@ -41,7 +41,7 @@ func (n *Node) listen() (err error) {
 	return nil
 }
 
-// guardPorts puts bounds and TLS round the gRPC and HTTP listeners.
+// guardPorts wraps bounds and TLS around the gRPC and HTTP listeners.
 func (n *Node) guardPorts() {
 	c, guard := n.o.Config, n.env.Guard
 	n.http = guard.HTTP(n.bounded("http_connections", n.http, c.Limits.HTTP))
@@ -53,7 +53,7 @@ func (n *Node) guardPorts() {
 	n.grpc = guard.GRPC(n.grpc, func() (func(), bool) { return func() { most.Give(1) }, most.Take(1) == nil })
 }
 
-// warnOfExposure says whether strangers can reach the ports, or other users of the machine the data.
+// warnOfExposure logs a warning if strangers can reach the ports, or other users of the machine can read the data.
 func (n *Node) warnOfExposure() {
 	n.env.Guard.WarnOfPlainText(n.grpc.Addr(), n.host.Addr(), n.http.Addr())
 	data := n.o.Config.Data

@@ -9,14 +9,14 @@ import (
 )
 
 const (
-	// handAtOnce is how many leaderships a node hands on at a time: those that wait for their turn still take writes, and those
-	// that don't have the processors to themselves.
+	// handAtOnce is how many leaderships a node transfers at a time. Shards that wait for their turn still take writes, and
+	// the transfers in progress don't compete for the CPU.
 	handAtOnce = 2
-	// handWithin is when the rest is handed on at once after all.
+	// handWithin is the deadline after which all remaining leaderships are transferred at once.
 	handWithin = 3 * time.Second
 )
 
-// stepDown hands all leadership on, and returns when the node's parts have ended as well.
+// stepDown transfers all leaderships, and returns when the node's parts have ended too.
 func (n *Node) stepDown(parts *sync.WaitGroup) {
 	ended := make(chan struct{})
 	go func() {
@@ -33,8 +33,9 @@ type stepper interface {
 	StepDown()
 }
 
-// handOn has replicas step down in turns. Shard 0 comes last, when the node's parts have ended and its coordinator has given what this
-// node's worker had to others: the next one would wait for this worker at first. After a time nobody waits for anything.
+// handOn makes the replicas step down in turns. Shard 0 comes last, after the node's parts have ended and its coordinator
+// has reassigned this node's sources; otherwise the next coordinator would first wait for this worker. After a deadline
+// nothing waits any more.
 func handOn[S stepper](all []S, ended <-chan struct{}, within time.Duration) {
 	late, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()

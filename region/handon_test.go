@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 )
 
-// slowShard takes until release is closed to be handed on.
+// slowShard takes until release is closed to be handed over.
 type slowShard struct {
 	id      keyspace.ShardID
 	begun   chan keyspace.ShardID
@@ -21,7 +21,7 @@ func (s slowShard) StepDown() {
 	<-s.release
 }
 
-// Neither shards that are handed on slowly nor a part of the node that does not end keep the others here, shard 0 among them.
+// Neither shards that are handed over slowly nor a part of the node that does not end keep the others here, shard 0 among them.
 func TestNothingKeepsLeadershipHere(t *testing.T) {
 	t.Parallel()
 	begun, release := make(chan keyspace.ShardID), make(chan struct{})

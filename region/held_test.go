@@ -15,7 +15,7 @@ import (
 )
 
 // Why rows of a job are not sent says `job show`, whichever node is asked, and the page of the node that would send them, which is ready
-// all the same.
+// anyway.
 func TestRowsThatWaitAreTold(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 1)

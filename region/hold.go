@@ -26,8 +26,8 @@ import (
 )
 
 const (
-	// begunFile marks a folder whose first replicas were begun: from then on it has those that are in it, and founds none.
-	// It says up to which index shard 0 was restored.
+	// begunFile marks a folder whose first replicas were started. From then on the node opens the replicas in the folder
+	// and founds none. The file holds the index up to which shard 0 was restored.
 	begunFile = "begun"
 	begunTemp = "begun.tmp"
 	// foundsFile marks a folder whose node has decided to found the region with the others. They may have done so without waiting for
@@ -82,7 +82,7 @@ func (n *Node) openReplicas() error {
 	_, err = os.Stat(filepath.Join(c.Data, foundsFile))
 	decided := err == nil
 	founds := fresh && !c.Joins()
-	if founds && !decided && mark == nil && (len(c.Nodes) > 1 || c.Join == config.JoinAuto) { // whoever is restored knows that the region is new
+	if founds && !decided && mark == nil && (len(c.Nodes) > 1 || c.Join == config.JoinAuto) { // a restored node knows that the region is new
 		n.entry.await(c)
 	}
 	if err := n.seed(); err != nil {
@@ -187,7 +187,7 @@ func (n *Node) openReplica(id int, first []group.Seat) error {
 	return nil
 }
 
-// attach gives a replica the tasks that it has while it leads.
+// attach registers the tasks that a replica runs while it leads.
 func (n *Node) attach(r *replica.Replica) {
 	peers := n.peers.attach(r)
 	rows, folds := n.rows(r, peers), n.folds(r, peers)
@@ -200,8 +200,8 @@ func (n *Node) attach(r *replica.Replica) {
 	}
 }
 
-// dropReplica closes a replica and deletes what it kept. Renamed first: after a crash in between, the rest is deleted at
-// the next start, and nothing that is half gone is opened.
+// dropReplica closes a replica and deletes its data. The folder is renamed first, so after a crash in between, the rest is
+// deleted at the next start, and a half-deleted replica is never opened.
 func (n *Node) dropReplica(id int) error {
 	r := n.local.Get(keyspace.ShardID(id))
 	n.local.Set(keyspace.ShardID(id), nil)

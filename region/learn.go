@@ -33,8 +33,8 @@ const (
 	AddressesVersion = 1
 )
 
-// learner keeps the directory of other regions' nodes up, and a copy of what it learned in the data folder. A node that
-// has been down finds them again by it, also where all configured addresses are of nodes that are gone.
+// learner keeps the directory of other regions' nodes up to date, with a copy in the data folder. A node that was down
+// finds them again through it, even if all configured addresses are dead.
 type learner struct {
 	*peers
 	kept []addresses // as in the file
@@ -52,7 +52,7 @@ type addressBook struct {
 	Regions []addresses `json:"regions"`
 }
 
-// learn asks the other regions once in every, until ctx ends.
+// learn asks the other regions at the interval every, until ctx ends.
 func (p *peers) learn(ctx context.Context, every time.Duration) {
 	if len(p.directory.Regions()) == 0 || p.env.Config.Peers.Fixed {
 		return
@@ -61,7 +61,7 @@ func (p *peers) learn(ctx context.Context, every time.Duration) {
 	l.load()
 	for round := range clock.Rounds(ctx, every) {
 		var asking sync.WaitGroup
-		within, cancel := context.WithTimeout(ctx, every) // of a region that is gone nothing is learned in longer either
+		within, cancel := context.WithTimeout(ctx, every) // waiting longer won't help if the region is gone
 		for _, region := range p.directory.Regions() {
 			if p.id.Removed(region) {
 				continue
@@ -74,8 +74,8 @@ func (p *peers) learn(ctx context.Context, every time.Duration) {
 	}
 }
 
-// ask has one node of a region tell all of them, another one each round, since one may be out of touch with the others, and
-// looks which of them are to be had from here.
+// ask gets a region's list of nodes from one of them, and checks which are reachable from here. It asks a different node
+// each round, since one may be out of touch with the rest.
 func (l *learner) ask(ctx context.Context, region crdt.RegionID, round int) {
 	known := l.directory.Addresses(region)
 	for i := range known {
@@ -118,7 +118,7 @@ func (l *learner) nodes(ctx context.Context, region crdt.RegionID, address strin
 	return answer, err
 }
 
-// askNodes asks at an address, over a connection for this one question: what is only told may be anything.
+// askNodes asks at an address over a one-off connection, because an unverified address may lead anywhere.
 func askNodes(ctx context.Context, hello *peerv1.Hello, address string, securing []grpc.DialOption) (*peerv1.NodesResponse, error) {
 	conn, err := grpc.NewClient("passthrough:///"+address, append(router.DialOptions(), securing...)...)
 	if err != nil {
@@ -152,7 +152,7 @@ func (p *peers) clusters(ctx context.Context) map[crdt.RegionID]string {
 	return out
 }
 
-// load takes up what the file has of regions that are still the same members.
+// load reads the file's addresses of regions whose member numbers are unchanged.
 func (l *learner) load() {
 	book, err := readAddresses(l.env.Config.Data)
 	if err != nil {

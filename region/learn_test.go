@@ -15,7 +15,7 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// TestEveryNodeOfAnotherRegionIsReplaced: a region goes on with another one whose configured addresses are all of nodes that
+// TestEveryNodeOfAnotherRegionIsReplaced: a region continues with another one whose configured addresses are all of nodes that
 // are gone, and so it does after a restart.
 func TestEveryNodeOfAnotherRegionIsReplaced(t *testing.T) {
 	t.Parallel()

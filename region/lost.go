@@ -17,11 +17,11 @@ import (
 	"github.com/watershed-db/watershed/region/workflow"
 )
 
-// ErrNotLost says that a region is not to go on alone, as another one answers.
+// ErrNotLost says that a region may not continue alone, because another one answers.
 var ErrNotLost = errors.New("checkpoints.alone is for when no other region is left")
 
-// serving returns a node of the region that has a placement table, "" where none says so: whoever restores a node beside it would
-// found the region anew.
+// serving returns a node of the region that has a placement table, or "". Restoring a node beside it would found the region
+// a second time.
 func serving(ctx context.Context, c config.Config, guard *access.Guard) string {
 	conns := router.NewConns().Secure(c.Region, guard.DialOptions)
 	defer conns.Close()
@@ -36,13 +36,13 @@ func serving(ctx context.Context, c config.Config, guard *access.Guard) string {
 	return ""
 }
 
-// lost fails with ErrNotLost where a node of another region answers, whatever it says: a region that lives owns the shards or can be made
-// to, and has to take this one in.
+// lost fails with ErrNotLost if any node of another region answers at all. A live region owns the shards, or can be made
+// to, and must admit this one.
 func lost(ctx context.Context, c config.Config, guard *access.Guard) error {
 	for _, r := range c.Others() {
 		for _, address := range r.GRPC {
 			within, cancel := context.WithTimeout(ctx, nodesWithin)
-			var refused atomic.Bool // a node that refuses this one's certificate, or shows a bad one, is there all the same
+			var refused atomic.Bool // a node that refuses this one's certificate, or shows a bad one, is there anyway
 			securing := guard.Identity().DialOptions(r.Name, func(error) { refused.Store(true) })
 			_, err := askNodes(within, workflow.HelloOf(c, c.Region), address, securing)
 			cancel()

@@ -16,19 +16,19 @@ import (
 )
 
 const (
-	// lookEvery is how often a node looks at the placement table at most: it does when shard 0 changes. Where it doesn't,
-	// there is still something to see to now and then.
+	// lookEvery is the shortest interval between checks of the placement table, which run when shard 0 changes. Some work
+	// is due now and then even without a change.
 	lookEvery, lookAnyway = 50 * time.Millisecond, 500 * time.Millisecond
-	// aloneAfter is for how long nothing is heard from shard 0's leader before the other nodes are asked, and how often.
+	// aloneAfter is how long nothing is heard from shard 0's leader before the other nodes are asked, and how often.
 	aloneAfter = 2 * time.Second
 	askEvery   = time.Second
-	// goneFor is for how long a group must be known to be without this node before its replica is deleted.
+	// goneFor is how long a group must be known to be without this node before its replica is deleted.
 	goneFor = time.Second
 	// retryAfter is between tries of what failed.
 	retryAfter = 2 * time.Second
 )
 
-// membership keeps a node's replicas to what the placement table says.
+// membership keeps a node's replicas in line with the placement table.
 type membership struct {
 	*Node
 	revision uint64            // of the table that was taken up
@@ -39,7 +39,7 @@ type membership struct {
 	told     time.Time         // when it was last logged that the node waits
 }
 
-// departure is what the leader of a group said that this node is no longer in.
+// departure records a leader's statement that this node is no longer in its group.
 type departure struct {
 	index uint64
 	since time.Time
@@ -61,7 +61,7 @@ func (n *Node) keep(ctx context.Context) error {
 			n.learn(table)
 			m.revision = revision
 		}
-		// The own table may be an old one that the log brings back: the node may have been taken back since.
+		// The local table may be an old one from the log's replay, and the node may have been added again since.
 		gone := table != nil && table.Removes(n.o.Config.Node)
 		if table == nil || gone || n.local.Get(0).Staleness() > aloneAfter {
 			if asked := m.ask(ctx); asked != nil {
@@ -108,7 +108,7 @@ func (n *Node) askTable(ctx context.Context) *placement.Table {
 	return newestTable(ctx, n.env.Conns, n.o.Config.Deployment, slices.Collect(maps.Keys(n.others())))
 }
 
-// ask is askTable, but seldom: in between it returns nil.
+// ask is askTable at a limited rate. In between it returns nil.
 func (m *membership) ask(ctx context.Context) *placement.Table {
 	if time.Since(m.asked) < askEvery {
 		return nil
@@ -152,7 +152,7 @@ func (m *membership) settle(ctx context.Context, t *placement.Table) {
 	}
 }
 
-// drop deletes a replica beside all else: whoever reads from it now is not interrupted.
+// drop deletes a replica in the background, without interrupting its current readers.
 func (m *membership) drop(id int) {
 	delete(m.gone, id)
 	m.dropping[id].Store(true)
@@ -166,7 +166,8 @@ func (m *membership) drop(id int) {
 	})
 }
 
-// left says whether a group's leader has said for a while, of one and the same configuration, that this node is not in it.
+// left reports whether a group's leader has said for a while, of one and the same configuration, that this node is not in
+// it.
 func (m *membership) left(ctx context.Context, id int) bool {
 	was, known := m.gone[id]
 	if known && time.Since(was.since) < goneFor {

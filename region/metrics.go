@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/region/metrics"
 )
 
-// register has the node's series be there: what its parts don't register themselves.
+// register registers the node's metrics that its parts don't register themselves.
 func (n *Node) register() {
 	r, router := n.metrics, n.env.Router
 	r.Now.MustRegister(metrics.Jobs(router, n.commands), metrics.Shards(router), n.commands, n.peers.metrics,

@@ -56,12 +56,12 @@ type Env struct {
 	Logger     hclog.Logger
 }
 
-// Parts are what a node runs beside its replicas, filled in by whoever knows them.
+// Parts are what a node runs beside its replicas. The caller supplies them.
 type Parts struct {
-	// Logs is the region's log. Required, but of a witness region, which has no Parts.
+	// Logs is the region's log. It is required, except in a witness region, which has no Parts.
 	Logs coordinator.Logs
-	// Prove confirms points of other regions by the logs, see peer.Options. Without it some regions may need people to agree
-	// again after one has worked another's sources.
+	// Prove confirms other regions' points by reading the logs; see peer.Options. Without it, regions may need an operator
+	// to converge after one has read another's sources.
 	Prove peer.Prover
 	// Functions returns why the parts can't call a job's function, or nil; without it no job has one.
 	Functions func(context.Context, *job.Process) error
@@ -72,7 +72,7 @@ type Parts struct {
 	// Run lists what runs for as long as the node does, such as its worker. An error, or a return before ctx ends, ends
 	// the node.
 	Run []func(ctx context.Context, env *Env) error
-	// Sinks is what rows are sent by; nil for a node that sends none.
+	// Sinks sends rows; nil for a node that sends none.
 	Sinks emit.Opener
 }
 
@@ -85,14 +85,14 @@ type Options struct {
 	Version string
 	Parts   Parts
 	Logger  hclog.Logger // default: none
-	// Fatal is told of failures after which nothing that this process says about its state can be trusted. It is to end
-	// the process and not to return. Required.
+	// Fatal is called with failures after which nothing that this process says about its state can be trusted. It must end
+	// the process and not return. Required.
 	Fatal     func(error)
 	Listeners Listeners
-	// CheckEvery is how far apart the replicas of a shard are compared, ScrubEvery how far apart the passes over all tables
-	// are, LearnEvery how often other regions are asked where their nodes are; 0 for 10 s, an hour and 5 s.
+	// CheckEvery is the interval between comparisons of a shard's replicas, ScrubEvery between passes over all tables, and
+	// LearnEvery between requests for other regions' addresses. 0 means 10 s, an hour and 5 s.
 	CheckEvery, ScrubEvery, LearnEvery time.Duration
-	// StatFS tells the room of the disk that a folder lies on, for tests; nil for what the system says.
+	// StatFS reports the free space of a folder's disk, for tests; nil asks the system.
 	StatFS func(path string) (limit.Space, error)
 	// Clock is what leases between regions are measured by; nil for the machine's.
 	Clock owner.Clock
@@ -110,7 +110,7 @@ type Node struct {
 	bounds   *limit.Set
 	disk     *limit.Disk
 	host     *group.Host
-	number   atomic.Uint64 // of the data folder, see starts.go
+	number   atomic.Uint64 // of the data folder; see starts.go
 	notes    notes
 	restored uint64                  // index up to which shard 0 was restored; its placement table is of other nodes then
 	founded  atomic.Pointer[founded] // what each shard's owned log begins with
@@ -136,8 +136,8 @@ type Node struct {
 	closed   error
 }
 
-// Open takes hold of the node's folder and ports and starts its replicas. Nothing is served yet. Every error is one line,
-// and leaves the folder as it was.
+// Open acquires the node's folder and ports and starts its replicas. Nothing is served yet. Every error is one line, and
+// leaves the folder as it was.
 func Open(o Options) (node *Node, err error) {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	n := &Node{o: o, metrics: metrics.NewRegistries(o.Version), commands: metrics.NewCommands(o.Config.RegionID()), expelled: make(chan struct{}),
@@ -236,7 +236,7 @@ func (n *Node) nodeIDs() []string {
 	return out
 }
 
-// wire puts router, coordinator and services round the replicas.
+// wire connects router, coordinator and services to the replicas.
 func (n *Node) wire() (err error) {
 	c := n.o.Config
 	first := n.local.Get(0)
@@ -312,8 +312,8 @@ func (n *Node) HTTP() string { return n.http.Addr().String() }
 // errEnded says that a part of the node returned though nothing told it to.
 var errEnded = errors.New("a part of the node ended by itself")
 
-// Run serves until ctx ends or a part of the node fails, and closes the node: leadership is handed on first. It returns
-// nil where ctx ended it and everything closed well.
+// Run serves until ctx ends or a part of the node fails, and closes the node: leadership is handed over first. It returns
+// nil if ctx ended it and everything closed cleanly.
 func (n *Node) Run(ctx context.Context) error {
 	running, ctx := errgroup.WithContext(ctx)
 	running.Go(func() error { return n.server.Serve(n.grpc) })
@@ -375,7 +375,7 @@ func (n *Node) Run(ctx context.Context) error {
 }
 
 const (
-	// callsWithin is how long calls under way have when a node stops.
+	// callsWithin is how long calls in progress have when a node stops.
 	callsWithin = 2 * time.Second
 	// requestsWithin is the same for requests of the pages.
 	requestsWithin = 500 * time.Millisecond

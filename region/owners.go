@@ -59,7 +59,7 @@ func settings(c config.Ownership) ownership.Settings {
 	return s
 }
 
-// owners is what a node has to do with the ownership of its shards.
+// owners is a node's part in the ownership of its shards.
 type owners struct {
 	config   config.Config
 	guard    *access.Guard
@@ -80,7 +80,7 @@ func newOwners(env *Env, p *peers, clock owner.Clock) *owners {
 		o.clock = owner.NewClock(o.set.Margin / 2)
 	}
 	o.wall = owner.NewWall(time.Now, o.clock)
-	// A cut that ends is to be noticed within about a lease.
+	// Notice the end of a partition within about a lease.
 	o.conns = router.NewConns(append(router.DialOptions(), grpc.WithConnectParams(grpc.ConnectParams{
 		Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 300 * time.Millisecond},
 		MinConnectTimeout: time.Second,
@@ -99,13 +99,13 @@ func newOwners(env *Env, p *peers, clock owner.Clock) *owners {
 	return o
 }
 
-// Shard returns the owned log of a shard that is on this node, nil where it isn't.
+// Shard returns the owned log of a shard that is on this node, nil if it isn't.
 func (o *owners) Shard(id keyspace.ShardID) *owner.Shard { return o.shards[id].Load() }
 
-// ownedSessions is for how long outcomes of a session are kept on a shard: longer than clients go on with it.
+// ownedSessions is how long outcomes of a session are kept on a shard: longer than clients continue with it.
 const ownedSessions = 2 * time.Hour
 
-// attach has a replica, while it leads, take its region's part in who owns the shard. The owner sends rows.
+// attach makes a replica, while it leads, act for its region in the shard's ownership. The owner sends rows.
 func (o *owners) attach(r *replica.Replica, rows owner.Rows) *owner.Shard {
 	c := o.config
 	self, _ := c.Member(c.Region)

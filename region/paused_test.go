@@ -14,11 +14,11 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// away is for how long a paused process stands still: longer than any lease.
+// away is how long a paused process stands still: longer than any lease.
 const away = time.Minute
 
 // pausedClock is the clock of a region whose process can be stopped at any of its readings, and stays away then: whoever looks at the
-// clock waits, and what goes on without looking at it decides nothing about ownership.
+// clock waits, and what continues without looking at it decides nothing about ownership.
 type pausedClock struct {
 	mu     sync.Mutex
 	leapt  time.Duration
@@ -59,7 +59,7 @@ func (c *pausedClock) wait() {
 	}
 }
 
-// called says whether a function is among the callers.
+// called reports whether a function is among the callers.
 func called(function string) bool {
 	pcs := make([]uintptr, 64)
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(2, pcs)])
@@ -82,14 +82,14 @@ func (c *pausedClock) stopAt(in string, reading int) <-chan struct{} {
 	return c.frozen
 }
 
-// stopped says whether the process stands still.
+// stopped reports whether the process stands still.
 func (c *pausedClock) stopped() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.thaw != nil
 }
 
-// wake lets the process go on, if it stands still, and stops it no more.
+// wake lets the process continue, if it stands still, and stops it no more.
 func (c *pausedClock) wake() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -114,7 +114,7 @@ type pausing struct {
 }
 
 // through makes a call of a, has its process stand still at a reading of its clock by a function, has another region take the shard
-// over and act, and wakes a. It returns false where the call came to its end before.
+// over and act, and wakes a. It returns false if the call came to its end before.
 func (w *pausing) through(in string, reading int, call, meanwhile func(at *cluster)) (stopped bool) {
 	w.t.Helper()
 	a := w.regions[0]

@@ -23,7 +23,7 @@ import (
 	"github.com/watershed-db/watershed/region/upkeep"
 )
 
-// peers is what a node has to do with other regions.
+// peers is a node's part in the exchange with other regions.
 type peers struct {
 	env    *Env
 	check  time.Duration // how far apart replicas are compared; 0: as upkeep says
@@ -59,7 +59,7 @@ func newPeers(env *Env, check time.Duration, queue *limit.Limit, prove peer.Prov
 	return p
 }
 
-// attach has a replica, while it leads, pull from other regions, and keeps its shard up.
+// attach makes a replica, while it leads, pull from other regions and run its shard's upkeep.
 func (p *peers) attach(r *replica.Replica) *peer.Shard {
 	s := peer.New(peer.Options{
 		Identity: p.id, Replica: r, Links: p.links, Logger: p.logger, Addresses: p.directory.Addresses, Prove: p.prove, Vouched: true,
@@ -104,7 +104,7 @@ func (p *peers) ahead(id keyspace.ShardID, generation crdt.GenerationID) []crdt.
 	return s.Ahead(generation, time.Since(p.began) >= p.env.Config.Peers.UnreachableAfter.D())
 }
 
-// numbers returns the actor that numbers what this region writes to tables on a shard that this node leads, see peer.Shard.
+// numbers returns the actor that numbers what this region writes to tables on a shard that this node leads; see peer.Shard.
 func (p *peers) numbers(id keyspace.ShardID) (table.Actor, error) {
 	s := p.shards[id].Load()
 	if s == nil {
@@ -113,7 +113,7 @@ func (p *peers) numbers(id keyspace.ShardID) (table.Actor, error) {
 	return s.Numbers(p.env.Config.Peers.UnreachableAfter.D())
 }
 
-// timely fails where a command would move time on too early on a shard that this node leads, see peer.Shard.
+// timely fails if a command would move time on too early on a shard that this node leads; see peer.Shard.
 func (p *peers) timely(id keyspace.ShardID, c shard.Command) error {
 	if s := p.shards[id].Load(); s != nil {
 		return s.Timely(c)
@@ -145,7 +145,7 @@ func (p *peers) lag(id keyspace.ShardID) []*watershedv1.PeerLag {
 	return out
 }
 
-// waiting returns the bytes that wait to be proposed of the stream that has most.
+// waiting returns the largest number of bytes that any stream has waiting to be proposed.
 func (p *peers) waiting() (most int64) {
 	for i := range p.shards {
 		if s := p.shards[i].Load(); s != nil {

@@ -46,7 +46,7 @@ func (n *Node) probed() map[string]string {
 	return peers
 }
 
-// candidacies tells what the groups on this node bring to an election.
+// candidacies returns each local group's standing in an election.
 func (n *Node) candidacies() []probe.Candidacy {
 	out := make([]probe.Candidacy, 0, n.local.Shards())
 	for shard := range uint32(n.local.Shards()) {
@@ -63,7 +63,7 @@ func (n *Node) candidacies() []probe.Candidacy {
 	return out
 }
 
-// campaign has this node's group of a shard ask for votes.
+// campaign makes this node campaign in a shard's group.
 func (n *Node) campaign(shard uint32) {
 	if g := n.host.Group(shard); g != nil {
 		n.o.Logger.Info("a shard's leader is not heard of: asking for votes", "shard", shard, "leader", g.Leader().ID)
@@ -71,12 +71,12 @@ func (n *Node) campaign(shard uint32) {
 	}
 }
 
-// lost has calls to a node that is not heard of any more fail, instead of waiting for an answer.
+// lost fails the calls to a node that has gone silent, so that they don't wait for an answer.
 func (n *Node) lost(node string) {
 	if address := n.env.Router.Address(node); address != "" {
 		n.env.Conns.Break(address)
 	}
 }
 
-// dead says whether a node of the region is known not to serve any more.
+// dead reports whether a node of the region is known not to serve any more.
 func (n *Node) dead(node string) bool { return n.prober != nil && n.prober.Dead(node) }

@@ -40,11 +40,10 @@ type restoring struct {
 	Indexes []uint64 `json:"indexes,omitempty"` // of each shard
 }
 
-// Restore fetches the checkpoint that the configuration's checkpoints.restore names into the node's data folder, all of
-// it verified; Open gives it to the shards. A folder that holds data is left alone, with ErrNotEmpty. One whose restore was cut
-// short is gone on with; under a new member number the region begins anew, with the checkpoint that is named then, and what was
-// fetched of another one is used where it is the same. It is done where there is nothing to restore. Errors are one line and say
-// what to do.
+// Restore fetches and verifies the checkpoint that checkpoints.restore names, into the node's data folder; Open then gives
+// it to the shards. It leaves a folder with data alone, and returns ErrNotEmpty. It resumes an interrupted restore. Under a
+// new member number it starts over with the checkpoint named then, and reuses identical files that were already fetched. It
+// succeeds if there is nothing to restore. Errors are one line and say what to do.
 func Restore(ctx context.Context, c config.Config, logger hclog.Logger) error {
 	if err := c.Validate(); err != nil {
 		return err
@@ -87,13 +86,13 @@ func Restore(ctx context.Context, c config.Config, logger hclog.Logger) error {
 	return fetch(ctx, c, cmp.Or(which, marked.Which), logger)
 }
 
-// is says whether a checkpoint that was fetched is the one that is asked for; "" asks for none.
+// is reports whether a checkpoint that was fetched is the one that is asked for; "" asks for none.
 func (r restoring) is(which string) bool {
 	return which == "" || which == checkpoint.Latest || which == r.Which || which == strconv.FormatUint(r.Cut, 10)
 }
 
-// begunAs says whether the region has got another member number since a restore into this folder was begun, so that it begins anew.
-// Nothing that only this folder has is lost by that.
+// begunAs reports whether the region has been given a new member number since a restore into this folder began, so that the
+// restore starts over. Nothing that only this folder has is lost by that.
 func (id *identity) begunAs(c config.Config, marked *restoring) (anew bool, err error) {
 	was, want := *id, identityOf(c)
 	was.Regions = slices.Clone(id.Regions)
@@ -148,7 +147,7 @@ func begin(ctx context.Context, c config.Config, which string, logger hclog.Logg
 	return fetch(ctx, c, which, logger)
 }
 
-// forget has a folder be nobody's, in which a restore was begun that no shard has got anything of.
+// forget clears the identity of a folder whose restore began but reached no shard.
 func forget(dir string) error {
 	for _, name := range [...]string{lineageFile, identityFile, restoreFile} { // without an identity the mark decides nothing
 		if err := os.Remove(filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -165,7 +164,7 @@ func fetch(ctx context.Context, c config.Config, which string, logger hclog.Logg
 		return err
 	}
 	defer store.Close()
-	// What is chosen is chosen for ever: not while something else has the folder.
+	// The choice of a checkpoint is final, so don't make it while another process has the folder.
 	if _, err := os.Stat(c.Data); err == nil {
 		lock, err := lockData(c.Data)
 		if err != nil {
@@ -223,7 +222,7 @@ func fetch(ctx context.Context, c config.Config, which string, logger hclog.Logg
 	return folderError(c.Data, mark.write(c.Data))
 }
 
-// Replace is Restore into a folder that holds data. That is moved aside, and stays if there is nothing that it can be replaced by.
+// Replace is Restore into a folder that holds data. The data is moved aside, unless there is nothing to replace it with.
 func Replace(ctx context.Context, c config.Config, logger hclog.Logger) error {
 	aside, err := moveAside(c, time.Now())
 	if err != nil {

@@ -89,7 +89,7 @@ func (c *cluster) checkpoint(name string) *watershedv1.Checkpoint {
 	return out
 }
 
-// TestARestoredRegionGoesOn: a region of three nodes is gone with its disks; one node of another name goes on from its last
+// TestARestoredRegionGoesOn: a region of three nodes is gone with its disks; one node of another name continues from its last
 // checkpoint, points and rows of one moment, and then three others from a savepoint.
 func TestARestoredRegionGoesOn(t *testing.T) {
 	t.Parallel()
@@ -344,7 +344,7 @@ func cutAfter(n int, passed *int, cancel func()) func(*http.Request) bool {
 }
 
 // TestTheRestComesFromPeers: a region of two that was wiped begins with an old checkpoint under a new number, which the
-// other one is told of; what it had taken since, of its own sources too, it gets from there, and goes on from it.
+// other one is told of; what it had taken since, of its own sources too, it gets from there, and continues from it.
 func TestTheRestComesFromPeers(t *testing.T) {
 	t.Parallel()
 	_, proxy := s3.Serve(t)

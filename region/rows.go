@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/region/replica"
 )
 
-// rows returns what sends a shard's rows while this node leads it and Run runs.
+// rows returns the sender of a shard's rows, which works while this node leads the shard.
 func (n *Node) rows(r *replica.Replica, p *peer.Shard) *emission.Emission {
 	return emission.New(emission.Config{Replica: r, Sinks: named{n}, Others: p, Tell: r.Wait, Sent: n.traceBatch(r.Shard()),
 		Logger: n.o.Logger, Metrics: n.emitted})

@@ -22,8 +22,8 @@ const (
 	scrubPause = time.Hour
 )
 
-// scrubber reads through what the node has on disk, its replicas' stores and snapshots and the Raft log, slowly, so that damage is found while other replicas are
-// whole, and not when they are needed.
+// scrubber slowly reads everything the node has on disk: its replicas' stores and snapshots, and the Raft log. That finds
+// damage while other replicas are still healthy, not when the data is needed.
 type scrubber struct {
 	host  *group.Host
 	every time.Duration // from the end of a pass to the next one

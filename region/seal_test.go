@@ -49,7 +49,7 @@ func TestALogThatIsReadIsNotSealed(t *testing.T) {
 	}
 }
 
-// madeAgain is a log whose topics have all been deleted and made again, once that is set.
+// madeAgain is a log whose topics have all been deleted and recreated, once that is set.
 type madeAgain struct {
 	coordinator.Logs
 	now *atomic.Bool
@@ -123,7 +123,7 @@ func TestATopicIsSealedWithoutItsRegion(t *testing.T) {
 	goesOn(feeds[0], "1000 x n=4 s=8 r=4 false")
 }
 
-// A region alone has read a topic when it is lost, and the others seal its log. When it is back it gives up what it had, and goes on with them.
+// A region alone has read a topic when it is lost, and the others seal its log. When it is back it gives up what it had, and continues with them.
 func TestALogThatNobodyElseHasHeardOfIsSealed(t *testing.T) {
 	t.Parallel()
 	logs := map[string]*fakeLogs{}

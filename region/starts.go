@@ -22,12 +22,14 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// A data folder that was put back from a copy has forgotten what the node has acknowledged since, and does not show it. So each node
-// counts: at every start and once an hour it raises a number, in its folder first and then in the region's state. A folder whose
-// number is below what any node has of it is an old copy. The node has no vote with it, see region/group/ages.go. Once the others have a
-// leader without this node, the folder is put aside, and the node comes back as one that lost its disk. Where they have none it stays as it
-// is: it may be needed. A folder that begins has the number 0 until the region has counted it: the region may know a higher one, of the
-// folder that the node had before.
+// A data folder restored from a copy has forgotten what the node acknowledged since, and nothing in it shows that. So each
+// node keeps a counter. It increments it at every start and once an hour, first in its folder and then in the region's
+// state. A folder whose number is below the one that any node has for it is an old copy, and the node doesn't vote with it;
+// see region/group/ages.go.
+//
+// Once the others have a leader without this node, the folder is put aside, and the node returns like one that lost its
+// disk. While they have none, the folder stays as it is, because it may be needed. A new folder has the number 0 until the
+// region has counted it, since the region may know a higher number from the node's previous folder.
 
 // ErrOld says that a data folder is an old copy of the node's. Open puts it aside.
 var ErrOld = errors.New("is an old copy: the node has acknowledged writes since that it lacks")
@@ -74,8 +76,8 @@ func numberOf(dir string) (uint64, error) {
 	return number, folderError(dir, err)
 }
 
-// isOld says whether a leader of the region has seen a later state of the node's folder, which has a number. A node that leads has a
-// majority without this one.
+// isOld reports whether a leader of the region has seen a later state of the node's folder, which has a number. A node that
+// leads has a majority without this one.
 func isOld(ctx context.Context, c config.Config, conns *router.Conns, number uint64) bool {
 	if number == uncounted {
 		return false
@@ -121,9 +123,9 @@ type notes struct {
 	number map[string]uint64 // by the name of the note
 }
 
-// counted returns the number that the region has of a node's folder, as this node has it. After a crash its state may lack what is in its
-// log, until somebody leads. That counts too, committed or not: a folder has its number before it is proposed. The log may be long and is read
-// once: until that is done the node can't say, and is asked again.
+// counted returns the region's number for a node's folder, as this node knows it. After a crash, this node's state may lack
+// entries of its log until a leader is elected. Those count too, committed or not, since a folder has its number before it
+// is proposed. The log may be long and is read once. Until that is done the node can't answer, and is asked again.
 func (n *Node) counted(node string) (number uint64, known bool) {
 	here := n.local.Get(0)
 	if here == nil || !n.notes.mu.TryLock() {
@@ -146,7 +148,7 @@ func (n *Node) counted(node string) (number uint64, known bool) {
 	return max(n.notes.number[name], carrier.StartsOf(here.State().Note(name), n.restored)), true // the state last: what was applied meanwhile is there
 }
 
-// behind says whether this node's folder has a lower number than another node has of it.
+// behind reports whether this node's folder has a lower number than another node has of it.
 func (n *Node) behind(by string, number uint64) bool {
 	mine := n.number.Load()
 	if number <= mine {
@@ -173,7 +175,8 @@ func (n *Node) countStarts(ctx context.Context) error {
 	}
 }
 
-// countStart raises the number once. What the region has is never above what a folder has that was counted before and was not put back.
+// countStart increments the number once. The region's number is never above that of a counted folder, unless the folder is
+// an old copy.
 func (n *Node) countStart(ctx context.Context) error {
 	c := n.o.Config
 	if table, _, err := n.carrier.Table(); err != nil || table == nil || n.entry.waits() {

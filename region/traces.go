@@ -47,7 +47,7 @@ func (n *Node) traceCommand(id keyspace.ShardID, c shard.Command, r shard.Result
 	n.env.Tracer.Committed(trace.Commit{Advance: &a.Advance, Shard: uint32(id), Index: r.Index, Took: took, Sends: sends})
 }
 
-// traceBatch returns what tells the tracer of a shard's batches of rows, nil if there is no tracer.
+// traceBatch returns the hook that reports a shard's batches of rows to the tracer, or nil without a tracer.
 func (n *Node) traceBatch(id keyspace.ShardID) func(emission.Batch) {
 	if n.env.Tracer == nil {
 		return nil

@@ -20,7 +20,7 @@ import (
 )
 
 // TestReplicasThatDifferAreFound changes what a replica holds in memory behind its back, of a follower and then of the
-// leader: the others go on, it takes itself out, and comes back when it is rebuilt.
+// leader: the others continue, it takes itself out, and comes back when it is rebuilt.
 func TestReplicasThatDifferAreFound(t *testing.T) {
 	t.Parallel()
 	c := newClustersWith(t, 3, 1, func(o *Options) { o.CheckEvery = 100 * time.Millisecond }, "a")[0]

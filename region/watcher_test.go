@@ -78,7 +78,7 @@ func TestAWatchBeginsWhenAllShardsAreWatched(t *testing.T) {
 	}
 }
 
-// TestWatchersOutliveARebuild: a replica that is dropped and taken anew has lost no job, and its watchers hear of what comes then.
+// TestWatchersOutliveARebuild: a replica that is dropped and taken again has lost no job, and its watchers hear of what comes then.
 func TestWatchersOutliveARebuild(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 1)
@@ -124,7 +124,7 @@ func TestWatchersOutliveARebuild(t *testing.T) {
 	}
 }
 
-// TestWatchersHearOfDamage: a replica that is out tells nothing more, so its watchers are sent on, and find another one.
+// TestWatchersHearOfDamage: a replica that is out tells nothing more, so its watchers are forwarded, and find another one.
 func TestWatchersHearOfDamage(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, 2)

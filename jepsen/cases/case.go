@@ -80,7 +80,7 @@ func (c Case) Job() []byte {
 }
 
 // Inputs returns the case's partitions, those of a region and topic numbered from 0 in the order in which they stand.
-// The error is ErrNoData where the real data isn't there. It reads or generates anew at every call.
+// The error is ErrNoData where the real data isn't there. It reads or generates again at every call.
 func (c Case) Inputs() ([]Input, error) {
 	ins, err := c.inputs()
 	if err != nil {
@@ -222,7 +222,7 @@ func Split(c Case, regions ...string) Case {
 	return c
 }
 
-// deal gives record i of partition p to one of n regions: at random, and for ever the same.
+// deal gives record i of partition p to one of n regions: at random, and forever the same.
 func deal(p, i, n int) int {
 	x := uint64(p)<<32 + uint64(i) + 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9

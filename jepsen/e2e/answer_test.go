@@ -135,10 +135,10 @@ func (l *load) points(f map[string]map[string]int64) map[oracle.Source]int64 {
 // inputs is the number of sources of the job.
 func (l *load) inputs() int { return bytes.Count(l.file, []byte("- topic: ")) }
 
-// shared says whether two sources read one topic, so that a frontier does not say where each of them is.
+// shared reports whether two sources read one topic, so that a frontier does not say where each of them is.
 func (l *load) shared() bool { return l.inputs() > len(l.topics) }
 
-// atEnds says whether every shard of an answer has taken everything.
+// atEnds reports whether every shard of an answer has taken everything.
 func (l *load) atEnds(a *answer) (bool, string) {
 	if len(a.Shards) == 0 {
 		return false, "no shard answered"

@@ -26,7 +26,7 @@ import (
 // minAge lets a client see soon what changes in a test.
 const minAge = 100 * time.Millisecond
 
-// eventJob counts events by who in one window for ever.
+// eventJob counts events by who in one window forever.
 const eventJob = `name: events
 sources:
   - topic: events
@@ -225,7 +225,7 @@ func TestShardWithoutAMajority(t *testing.T) {
 	awaitRows(t, counted("a", 10), d.endpoint(east)...)
 }
 
-// dev is stopped and killed, and goes on with its folder: the same ports, the same rows.
+// dev is stopped and killed, and continues with its folder: the same ports, the same rows.
 func TestDevGoesOnWithItsFolder(t *testing.T) {
 	binary(t)
 	flags := []string{"--regions", east, "--nodes", "1", "--shards", "2", "--partitions", "1", "--job", writeJob(t, eventJob)}

@@ -126,9 +126,9 @@ func restoreLoads(t *testing.T) (loads []*load) {
 	return loads
 }
 
-// TestAWipedRegionComesBack: three nodes take half of what there is, with checkpoints all the while and an object store that
-// fails now and then; then they are gone with their disks. One node of another name goes on from the last checkpoint, is
-// wiped too, and three others go on from a savepoint. Rows are the oracle's at every answer's points, and at the end.
+// TestAWipedRegionComesBack: three nodes take half of what there is, with checkpoints throughout and an object store that
+// fails now and then; then they are gone with their disks. One node of another name continues from the last checkpoint, is
+// wiped too, and three others continue from a savepoint. Rows are the oracle's at every answer's points, and at the end.
 func TestAWipedRegionComesBack(t *testing.T) {
 	t.Parallel()
 	binary(t)

@@ -90,7 +90,7 @@ func (c *crew) start(m *member) {
 	m.process = p
 	output := m.output
 	c.t.Cleanup(func() {
-		p.Kill() // one that stops hands on to others, which end as well
+		p.Kill() // one that stops hands over to others, which end as well
 		if c.t.Failed() {
 			c.t.Logf("%s said:\n%s", m.id, output)
 		}

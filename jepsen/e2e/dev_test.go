@@ -123,7 +123,7 @@ func (d *deployment) stop() {
 	}
 }
 
-// alive says whether a process runs; one that waits to be reaped does not.
+// alive reports whether a process runs; one that waits to be reaped does not.
 func alive(pid int) bool {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
@@ -244,7 +244,7 @@ func (d *deployment) ready(region string, node int) {
 
 func nodeName(region string, node int) string { return fmt.Sprintf("%s-%d", region, node+1) }
 
-// httpOK says whether a page answers with 200.
+// httpOK reports whether a page answers with 200.
 func httpOK(url string) (bool, string) {
 	client := http.Client{Timeout: 5 * time.Second}
 	answer, err := client.Get(url)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestADevNodeIsReplaced: the regions of a running dev stay together when one goes on from the node that it began with to another one.
+// TestADevNodeIsReplaced: the regions of a running dev stay together when one continues from the node that it began with to another one.
 func TestADevNodeIsReplaced(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "deployment")

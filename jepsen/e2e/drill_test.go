@@ -23,7 +23,7 @@ func writeDrill(t testing.TB, steps, expect string) string {
 	return file
 }
 
-// A running deployment is drilled through its API, and with a hand on its processes and links; what can't hold is told, and
+// A running deployment is drilled through its API, and with a hand over its processes and links; what can't hold is told, and
 // what an interrupt leaves broken is mended.
 func TestDrill(t *testing.T) {
 	t.Parallel()

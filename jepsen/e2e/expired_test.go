@@ -18,7 +18,7 @@ window: {tumbling: 1s}
 retention: 1s
 `
 
-// Time goes on without a source that is silent. What it brings then may find its windows gone: it is counted, and its source says so, as the job does.
+// Time continues without a source that is silent. What it brings then may find its windows gone: it is counted, and its source says so, as the job does.
 func TestASourceSaysWhatExpired(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestForceAfterTheOwnerWentOnAlone: the owner goes on with the witness while the other region is down, and is lost when that one comes
+// TestForceAfterTheOwnerWentOnAlone: the owner continues with the witness while the other region is down, and is lost when that one comes
 // back. The other one lacks confirmed writes, and is forced: which is refused while the owner lives, says what it costs, and does not need
 // the witness to be out of the way. The witness comes back by itself, and what was lost is in the ledger.
 func TestForceAfterTheOwnerWentOnAlone(t *testing.T) {

@@ -122,7 +122,7 @@ func consumed(t *testing.T, registry string, r *kgo.Record) string {
 	return string(row)
 }
 
-// TestACopyIsReadAsItsOriginIs: the registries of two regions give one id to different schemas. A region goes on with the source of a lost one from
+// TestACopyIsReadAsItsOriginIs: the registries of two regions give one id to different schemas. A region continues with the source of a lost one from
 // the copy of its log, and reads the origin's schema, timestamp, key, header, partition and offset.
 func TestACopyIsReadAsItsOriginIs(t *testing.T) {
 	t.Parallel()

@@ -81,7 +81,7 @@ func (d *disk) heal() {
 	d.mu.release, d.mu.broken = nil, false
 }
 
-// pass returns when a call may go on, and what it is to fail with.
+// pass returns when a call may continue, and what it is to fail with.
 func (d *disk) pass(cancel <-chan struct{}, sync bool) fuse.Status {
 	d.mu.Lock()
 	release, broken := d.mu.release, d.mu.broken

@@ -338,7 +338,7 @@ func (d *deployment) wakesAsNobody(owner, table string) {
 	asking.Wait()
 }
 
-// standsStill says whether every thread of a process has stopped: where the machine is busy some go on for a moment.
+// standsStill reports whether every thread of a process has stopped: where the machine is busy some go on for a moment.
 func standsStill(pid int) (bool, string) {
 	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", pid))
 	if err != nil {

@@ -180,7 +180,7 @@ func (d *deployment) settleTwo(region string) {
 	}
 }
 
-// ledger returns the keys of all lost writes, nil where a region does not answer.
+// ledger returns the keys of all lost writes, nil if a region does not answer.
 func (d *deployment) ledger(c *client.Client, shards uint32) map[string]bool {
 	d.t.Helper()
 	keys := map[string]bool{}

@@ -59,7 +59,7 @@ func (k *deck) taken(region string, i, n int) {
 	}
 }
 
-// A topic is deleted and made again: its source stops, and goes on with the new one when it is sealed, in both regions. No record
+// A topic is deleted and recreated: its source stops, and continues with the new one when it is sealed, in both regions. No record
 // is counted twice or left out, nor are those that its region had not read and another one has a copy of.
 func TestATopicThatIsMadeAgain(t *testing.T) {
 	t.Parallel()

@@ -13,7 +13,7 @@ import (
 )
 
 // TestAllRegionsAreLost: two regions and a witness are gone with their disks, and are restored as docs/restore.md says; their Kafkas are left. The first
-// one goes on alone, which is refused while another region answers, and emits again. The second one is taken in, keeps aside what only its checkpoint
+// one continues alone, which is refused while another region answers, and emits again. The second one is taken in, keeps aside what only its checkpoint
 // has, and emits as well when it owns the shards: above the rows that it had sent by epochs which the first one's checkpoint knows nothing of. A new
 // witness is taken in.
 func TestAllRegionsAreLost(t *testing.T) {

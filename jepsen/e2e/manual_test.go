@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/s3"
 )
 
-// The procedures of docs/restore.md and docs/regions.md, with the commands as they are printed there, while events and writes go on.
+// The procedures of docs/restore.md and docs/regions.md, with the commands as they are printed there, while events and writes continue.
 // They end with every event in every region, and every write that was acknowledged.
 
 // scene is a deployment of regions of one node each, with an object store.
@@ -45,7 +45,7 @@ func (s *scene) region(name string, member int, more string) *lone {
 	return l
 }
 
-// files writes the files of regions anew, and restarts their nodes one after the other; of all regions where none is named.
+// files writes the files of regions again, and restarts their nodes one after the other; of all regions where none is named.
 func (s *scene) files(of ...*lone) {
 	s.t.Helper()
 	if len(of) == 0 {
@@ -65,14 +65,14 @@ func (s *scene) as(at *lone, more ...string) map[string]string {
 	return as
 }
 
-// serves says whether a region serves all shards, as `owner show` prints it.
+// serves reports whether a region serves all shards, as `owner show` prints it.
 func serves(region string) func(string) bool {
 	return func(said string) bool {
 		return strings.Count(said, fmt.Sprintf(`"region":%q,"owner":%q`, region, region)) == 2 && strings.Count(said, `"serves":true`) == 2
 	}
 }
 
-// without says whether `owner force` names the region that it goes on without.
+// without reports whether `owner force` names the region that it continues without.
 func without(region string) func(string) bool {
 	return func(said string) bool { return strings.Contains(said, fmt.Sprintf(`"without":[%q]`, region)) }
 }

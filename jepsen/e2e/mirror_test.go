@@ -273,7 +273,7 @@ func (m *mirrored) write(ctx context.Context) (n int) {
 	for ; ctx.Err() == nil; n++ {
 		if err := transaction(context.WithoutCancel(ctx), producer, n); err != nil {
 			// Its outcome is open, and the origin's log tells. The broker may have ended it and given the id a new epoch before
-			// it was killed: whoever goes on under the old one is fenced for good.
+			// it was killed: whoever continues under the old one is fenced for good.
 			m.t.Logf("transaction %d: %v", n, err)
 			producer.Close()
 			producer = m.newProducer()

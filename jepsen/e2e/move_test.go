@@ -22,7 +22,7 @@ const (
 	// probeEvery is between two probes of a shard, probeTry bounds one try at one node.
 	probeEvery = 10 * time.Millisecond
 	probeTry   = 250 * time.Millisecond
-	// gapAllowed is for how long a shard may not answer in a test that shares its machine with others. bench/move.sh
+	// gapAllowed is how long a shard may not answer in a test that shares its machine with others. bench/move.sh
 	// measures it alone.
 	gapAllowed = 5 * time.Second
 )
@@ -210,7 +210,7 @@ func (w *watchdog) stop() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for a, conn := range w.conns {
-		_ = conn.Close() // nothing is under way
+		_ = conn.Close() // nothing is in progress
 		delete(w.conns, a)
 	}
 }

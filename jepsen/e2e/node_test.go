@@ -89,7 +89,7 @@ func (n *node) run() {
 	}
 	n.process = p
 	n.t.Cleanup(func() {
-		p.Kill() // one that stops hands on to others, which end as well
+		p.Kill() // one that stops hands over to others, which end as well
 		if n.t.Failed() {
 			n.t.Logf("the node said:\n%s", n.output)
 		}

@@ -20,7 +20,7 @@ type emitted struct {
 	retracted bool
 }
 
-// follows says whether e ranks above another row of its identity.
+// follows reports whether e ranks above another row of its identity.
 func (e emitted) follows(o emitted) bool {
 	if e.epoch != o.epoch {
 		return e.epoch > o.epoch

@@ -91,7 +91,7 @@ func TestZonesArePartedAndMerge(t *testing.T) {
 	traffic("two zones")
 }
 
-// TestNodeCommandsAreRefused for what can't be, each with the reason, and what is under way survives who asked for it.
+// TestNodeCommandsAreRefused for what can't be, each with the reason, and what is in progress survives who asked for it.
 func TestNodeCommandsAreRefused(t *testing.T) {
 	t.Parallel()
 	c, traffic := started(t, 2, "", "", "", "")
@@ -136,7 +136,7 @@ func TestNodeCommandsAreRefused(t *testing.T) {
 	traffic("after all that")
 }
 
-// interrupted runs a command that waits, interrupts it, and looks that it says what goes on.
+// interrupted runs a command that waits, interrupts it, and looks that it says what continues.
 func interrupted(t *testing.T, args ...string) {
 	t.Helper()
 	cmd := exec.Command(binary(t), args...)

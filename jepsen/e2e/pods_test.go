@@ -265,7 +265,7 @@ func (s *statefulSet) lose(pods ...*pod) {
 	}
 }
 
-// exec runs watershed in a pod. It is safe for any goroutine.
+// exec runs watershed in a pod. It is safe for concurrent use.
 func (s *statefulSet) exec(p *pod, args ...string) result {
 	ctx, cancel := context.WithTimeout(context.Background(), commandWithin)
 	defer cancel()

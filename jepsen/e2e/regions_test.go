@@ -249,7 +249,7 @@ func (d *deployment) topology(region string) (*watershedv1.TopologyResponse, err
 		watershedv1.ClusterServiceClient.Topology, &watershedv1.TopologyRequest{})
 }
 
-// A leader stands still for longer than the others wait for it: they go on without it, its partitions too, and when it
+// A leader stands still for longer than the others wait for it: they continue without it, its partitions too, and when it
 // wakes the first thing it is asked is not answered with what it knew.
 func TestPausedLeaderIsReplaced(t *testing.T) {
 	binary(t)

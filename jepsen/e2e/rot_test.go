@@ -25,7 +25,7 @@ type rotting struct {
 
 const rotten = 2 // the node
 
-// traffic writes events of keys that there were none of, and sees to it that every node of who answers the same.
+// traffic writes events of keys that there were none of, and ensures that every node of who answers the same.
 func (r *rotting) traffic(who ...string) {
 	r.t.Helper()
 	const n = 800

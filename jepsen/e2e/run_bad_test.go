@@ -132,7 +132,7 @@ func TestWrongCommandLines(t *testing.T) {
 	}
 }
 
-// A bad record is counted and put aside, and the rest goes on.
+// A bad record is counted and put aside, and the rest continues.
 func TestRunGoesOnAfterBadRecords(t *testing.T) {
 	input := smallInput +
 		`{"ts":3000,"who":"a","x":1,"pad":"` + strings.Repeat("x", 20<<20) + "\"}\n" + // 20 MB

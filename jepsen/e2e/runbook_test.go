@@ -68,7 +68,7 @@ func TestNodesAreLostAndMended(t *testing.T) {
 	load.whole(first.grpc, second.grpc, third.grpc)
 }
 
-// TestAMirrorIsSetRight: docs/runbook.md, where a region's topic was deleted and made again. The copy goes on with the next one, and is made anew
+// TestAMirrorIsSetRight: docs/runbook.md, where a region's topic was deleted and recreated. The copy continues with the next one, and is made again
 // when it is deleted.
 func TestAMirrorIsSetRight(t *testing.T) {
 	t.Parallel()

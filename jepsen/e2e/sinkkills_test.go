@@ -142,7 +142,7 @@ func askInstead(t *testing.T, endpoint string, flow *flow) {
 	})
 }
 
-// killableBroker starts a real broker if the environment asks for one. Else it starts one in this process, which can't be killed.
+// killableBroker starts a real broker if the environment asks for one. Otherwise it starts one in this process, which can't be killed.
 func killableBroker(t *testing.T) (address string, crash func()) {
 	if ok, _ := kafka.Available(); !ok || !kafka.Asked() || os.Getenv("CI_SHORT") == "1" {
 		t.Logf("the broker is a stand-in and is not killed: a real one needs Java, Maven and %s=1", kafka.FlagEnv)

@@ -139,7 +139,7 @@ func killedFolder(t *testing.T) *killedSink {
 	}}
 }
 
-// killedWebhook fails now and then, and passes over idempotency keys that it knows.
+// killedWebhook fails now and then, and skips idempotency keys that it knows.
 func killedWebhook(t *testing.T) *killedSink {
 	var mu sync.Mutex
 	var bodies []byte

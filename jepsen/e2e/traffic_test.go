@@ -17,7 +17,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/oracle"
 )
 
-// load is a case under way: its job over topics of its own, its inputs as the regions' topics get them.
+// load is a case in progress: its job over topics of its own, its inputs as the regions' topics get them.
 type load struct {
 	cases.Case
 	job    string // the job's name

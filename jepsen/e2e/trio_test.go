@@ -63,7 +63,7 @@ func (r *trio) start(i int, build string) {
 	}
 	n.process = p
 	r.t.Cleanup(func() {
-		p.Kill() // one that stops hands on to others, which end as well
+		p.Kill() // one that stops hands over to others, which end as well
 		if r.t.Failed() {
 			r.t.Logf("%s said:\n%s", r.name(i), n.output)
 		}

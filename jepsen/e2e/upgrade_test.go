@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// nextBuild makes the build after this one: it knows one more format, see region/shard.
+// nextBuild makes the build after this one: it knows one more format; see region/shard.
 var nextBuild = sync.OnceValues(func() (string, error) {
 	path := filepath.Join(built, "watershed-next")
 	out, err := exec.Command("go", "build", "-tags", "watershed_next", "-o", path, "../../cmd/watershed").CombinedOutput()
@@ -51,7 +51,7 @@ func upgradeSays(r *trio) (inForce int, knows []int) {
 	return inForce, knows
 }
 
-// TestRollingUpgrade: docs/upgrade.md, as an operator follows it while events and writes go on. He takes a region to the next build node by node, one
+// TestRollingUpgrade: docs/upgrade.md, as an operator follows it while events and writes continue. He takes a region to the next build node by node, one
 // node back and forward again, and raises the format: until then both builds work side by side, and from then on the older one says why it can't.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()

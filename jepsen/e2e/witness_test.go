@@ -15,7 +15,7 @@ import (
 const takeoversEnv = "E2E_TAKEOVERS"
 
 // TestTwoRegionsAndAWitness: with a witness the other one of two regions takes over by itself when the owner is killed, and no
-// acknowledged write is lost. Without the witness all goes on, and it is said that nobody could take over.
+// acknowledged write is lost. Without the witness all continues, and it is said that nobody could take over.
 func TestTwoRegionsAndAWitness(t *testing.T) {
 	t.Parallel()
 	const tie = "tie"

@@ -236,7 +236,7 @@ func TestImportsPointOneWay(t *testing.T) {
 	}
 }
 
-// allows says whether an entry of `may` stands for a room.
+// allows reports whether an entry of `may` stands for a room.
 func allows(entry, room string) bool {
 	if all, ok := strings.CutSuffix(entry, "/..."); ok {
 		return within(room, all)

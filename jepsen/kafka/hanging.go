@@ -24,7 +24,7 @@ type started struct {
 
 // finish ends the transactions that the broker has forgotten to end. A broker that is killed between its decision to commit and
 // the markers in the partitions takes the transaction for complete when it runs again, though some of the markers are missing
-// (seen with Kafka 4.3.1, alone in its cluster): readers of what is committed wait for ever then. An operator ends those with
+// (seen with Kafka 4.3.1, alone in its cluster): readers of what is committed wait forever then. An operator ends those with
 // kafka-transactions.sh, and so does this. It returns when nothing is open any more that began before since, or after
 // finishWithin: what is open then is known to the broker, and ends with its writer.
 func (b *Broker) finish(ctx context.Context, since time.Time) error {
@@ -69,7 +69,7 @@ func (b *Broker) finish(ctx context.Context, since time.Time) error {
 	return nil
 }
 
-// complete returns those whose producer has nothing under way, as the broker believes, and whether they are to count: all but those
+// complete returns those whose producer has nothing in progress, as the broker believes, and whether they are to count: all but those
 // that it says were aborted, for it is a commit that writers wait for when they are cut off.
 func (b *Broker) complete(ctx context.Context, adm *kadm.Client, open map[started]bool) map[started]bool {
 	out := map[started]bool{}

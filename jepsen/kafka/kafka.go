@@ -32,7 +32,7 @@ const (
 	stopTimeout = 30 * time.Second
 )
 
-// Available says whether real brokers can be run here, and why not.
+// Available reports whether real brokers can be run here, and why not.
 func Available() (ok bool, reason string) {
 	for _, tool := range []string{"bash", "java", "mvn"} {
 		if _, err := exec.LookPath(tool); err != nil {
@@ -42,12 +42,12 @@ func Available() (ok bool, reason string) {
 	return true, ""
 }
 
-// Asked says whether the environment asks for real brokers.
+// Asked reports whether the environment asks for real brokers.
 func Asked() bool { return os.Getenv(FlagEnv) == "1" }
 
 // Options say how a broker runs.
 type Options struct {
-	// DataDir holds its data and settings; it is made if it is missing. A folder that a broker has used before goes on
+	// DataDir holds its data and settings; it is made if it is missing. A folder that a broker has used before continues
 	// with that broker's ports.
 	DataDir string
 	// Properties are further server properties; they are taken when the folder is formatted.
@@ -217,7 +217,7 @@ func (b *Broker) Kill() { b.process.Kill() }
 // Stop ends the broker cleanly, or after half a minute by Kill.
 func (b *Broker) Stop() { b.process.Stop(stopTimeout) }
 
-// Restart starts the broker again on its data and ports, and waits until it takes requests and has ended, or goes on with, the
+// Restart starts the broker again on its data and ports, and waits until it takes requests and has ended, or continues with, the
 // transactions from before. One that runs is killed first.
 func (b *Broker) Restart(ctx context.Context) error {
 	b.Kill()

@@ -23,7 +23,7 @@ type Violation struct {
 	What string
 	Ops  []history.Operation // of the key
 
-	picture func(path string) error // nil where what is wrong needs none
+	picture func(path string) error // nil if what is wrong needs none
 }
 
 // Check looks at the history of each key, and takes no longer than within for one. It fails with ErrTooLong.

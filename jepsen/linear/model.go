@@ -41,7 +41,8 @@ func model(versions names) porcupine.Model {
 	}
 }
 
-// has says whether a version may be that of a value. One that nobody saw the value of is any value's but those whose own is known.
+// has reports whether a version may be that of a value. One that nobody saw the value of is any value's but those whose own
+// is known.
 func (n names) has(version, value string) bool {
 	if version == "" || value == "" {
 		return version == value

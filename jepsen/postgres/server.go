@@ -81,7 +81,7 @@ func Start(ctx context.Context) (_ *Server, err error) {
 	return s, nil
 }
 
-// Available says whether PostgreSQL is installed.
+// Available reports whether PostgreSQL is installed.
 func Available() bool { return programs() != "" }
 
 // programs returns the folder of the server's programs, or "".

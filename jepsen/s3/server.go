@@ -64,7 +64,7 @@ var binary = sync.OnceValues(func() (string, error) {
 	return path, nil
 })
 
-// Available says whether a server can be run here, and why not. It may take minutes to find out.
+// Available reports whether a server can be run here, and why not. It may take minutes to find out.
 func Available() (ok bool, reason string) {
 	if _, err := binary(); err != nil {
 		return false, err.Error()
@@ -102,7 +102,7 @@ func Start(ctx context.Context, dir string) (*Server, error) {
 	return s, s.Run(ctx)
 }
 
-// minio says whether it is MinIO that runs.
+// minio reports whether it is MinIO that runs.
 func minio() bool { return os.Getenv(MinioEnv) != "" }
 
 // Data returns the folder that is the bucket, with a file for each object. It skips the test where the server keeps them otherwise.

@@ -28,7 +28,7 @@ type Result struct {
 	Err      error
 }
 
-// Run starts a processor by its command and checks it. It tells each result as it comes, and fails where one has an error, or
+// Run starts a processor by its command and checks it. It tells each result as it comes, and fails if one has an error, or
 // the processor does not start.
 func Run(ctx context.Context, command []string, tell func(Result)) error {
 	t := &trial{command: command}

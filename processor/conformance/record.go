@@ -108,7 +108,7 @@ func (a answer) String() string {
 	return a.rows
 }
 
-// answers takes a response apart, record by record; it fails where the response does not fit the function or its request.
+// answers takes a response apart, record by record; it fails if the response does not fit the function or its request.
 func answers(f *processorv1.Function, request *processorv1.MapRequest, response *processorv1.MapResponse) ([]answer, error) {
 	if response.Count != request.Count || len(response.Gives) != len(f.Gives) {
 		return nil, fmt.Errorf("answered %d records with %d columns; want %d and %d", response.Count, len(response.Gives), request.Count, len(f.Gives))

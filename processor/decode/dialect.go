@@ -63,7 +63,7 @@ func Encoding(name string) (encoding.Encoding, error) {
 var ErrDecimals = errors.New("its numbers can be read in two ways")
 
 // Decimals finds out which decimal character a file has, from the numbers that the job reads of it: a comma and a point can't both
-// be it, and 1.234 alone could be either number. It is for one goroutine.
+// be it, and 1.234 alone could be either number. It is not safe for concurrent use.
 type Decimals struct {
 	Comma bool // what separates fields says that a lone comma is a decimal one
 	// The first number with a comma, and with a point, and whether one was seen that can't have a separator of thousands there.

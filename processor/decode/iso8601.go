@@ -10,7 +10,7 @@ import (
 // Clock says how version 2 reads event times: texts as ISO 8601 writes them, or in a layout, local ones in a zone; and numbers of a
 // unit, which may come as texts.
 //
-// It is for one goroutine. A local time that a clock change skips is as much later as the clock was put forward, one that comes twice is the first.
+// It is not safe for concurrent use. A local time that a clock change skips is as much later as the clock was put forward, one that comes twice is the first.
 type Clock struct {
 	TimeFormat
 	named bool // the layout has the name of a zone

@@ -152,7 +152,7 @@ func skipSpace(b []byte, i int) int {
 	return i
 }
 
-// object scans the object whose brace is before i; n is nil where nothing in it is wanted.
+// object scans the object whose brace is before i; n is nil if nothing in it is wanted.
 func (d *JSON) object(b []byte, i int, n *node, depth int) int {
 	if depth > maxDepth {
 		return d.fail(i, "nested too deep")

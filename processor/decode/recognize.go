@@ -35,7 +35,7 @@ func (s *Shape) As(columns []Column) (Layout, error) {
 // Known is what a job says of a CSV source before a file of it is seen.
 type Known struct {
 	Wanted    []string // the columns that the job reads, at least one
-	Columns   []Column // declared ones, nil where the header names them
+	Columns   []Column // declared ones, nil if the header names them
 	Dialect   Dialect
 	Separator bool // declared
 	Decimal   bool // declared

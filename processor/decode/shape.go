@@ -17,7 +17,7 @@ type shape struct {
 type shapeMember struct {
 	text string // the name with its quotes and colon
 	hash uint64
-	node *node // nil where nothing is wanted
+	node *node // nil if nothing is wanted
 	// The text's first sixteen bytes as two words, and which of their bits are the text's.
 	words, masks [2]uint64
 }

@@ -24,7 +24,7 @@ const readBytes = 1 << 20
 
 // Reader reads one file. It implements log.Reader.
 type Reader struct {
-	// Schema and Writer are the schema and type of all records, which have no header. Both are nil where the file does not tell.
+	// Schema and Writer are the schema and type of all records, which have no header. Both are nil if the file does not tell.
 	Schema *schema.Schema
 	Writer *schema.Type
 
@@ -141,7 +141,7 @@ func whole(err error) error {
 	return err
 }
 
-// counted reads a record behind its length in four bytes, the highest first, as kcat's %R writes it: -1 is null.
+// counted reads a record prefixed with its length in four bytes, the highest first, as kcat's %R writes it: -1 is null.
 func counted(in *bufio.Reader, b []byte) (_ []byte, null bool, err error) {
 	if _, err := in.Peek(1); err != nil {
 		return b, false, err
@@ -154,7 +154,7 @@ func counted(in *bufio.Reader, b []byte) (_ []byte, null bool, err error) {
 	return b, false, err
 }
 
-// delimited reads a record behind its length as a varint, as Protobuf's libraries write it.
+// delimited reads a record prefixed with its length as a varint, as Protobuf's libraries write it.
 func delimited(in *bufio.Reader, b []byte) (_ []byte, null bool, err error) {
 	if _, err := in.Peek(1); err != nil {
 		return b, false, err

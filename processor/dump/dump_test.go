@@ -86,7 +86,7 @@ func TestFiles(t *testing.T) {
 	}
 }
 
-// FuzzContainer: no bytes make the reader panic, or go on without end.
+// FuzzContainer: no bytes make the reader panic, or continue without end.
 func FuzzContainer(f *testing.F) {
 	f.Add(containerOf(f))
 	f.Add(containerOf(f, ocf.WithCodec(ocf.SnappyCodec())))

@@ -68,14 +68,14 @@ type Paced interface {
 	Gather() time.Duration
 }
 
-// Yielder is an Outlet of which a node has a bounded number, see Places.
+// Yielder is an Outlet of which a node has a bounded number; see Places.
 type Yielder interface {
 	// Wanted is told when another outlet waits for the place of this one.
 	Wanted() <-chan struct{}
 }
 
 // Reader is an Outlet that can read its rows back. A region that was started from an old copy of its disks asks it, and leaves out
-// what the sink has. Any other outlet gets those rows again, and passes over them or repeats them.
+// what the sink has. Any other outlet gets those rows again, and skips them or repeats them.
 type Reader interface {
 	// Sent calls see with each version of a row of the generation that the sink holds, those of other shards too.
 	Sent(ctx context.Context, see func(Sent)) error

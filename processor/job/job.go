@@ -59,7 +59,7 @@ type Input struct {
 	Index   int
 	Topic   string
 	Format  Format
-	Columns []Column // CSV: declared columns, nil where the file's header names them
+	Columns []Column // CSV: declared columns, nil if the file's header names them
 	CSV     CSVOptions
 	Decoder uint16 // the pinned version of the format
 

@@ -16,7 +16,7 @@ import (
 type Pipe struct {
 	To   string // a topic
 	Keep []Kept // in the order of the file
-	// Resume says that a source whose cursor Kafka has lost goes on from the region's point, and does not wait.
+	// Resume says that a source whose cursor Kafka has lost continues from the region's point, and does not wait.
 	Resume bool
 }
 

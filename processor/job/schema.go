@@ -18,7 +18,7 @@ import (
 // Encoding says how the records of an Avro or Protobuf source are written.
 type Encoding struct {
 	Format schema.Format
-	// Schema is the job's own, and Type that of its records. Both are nil where the job has none.
+	// Schema is the job's own, and Type that of its records. Both are nil if the job has none.
 	Schema *schema.Schema
 	Type   *schema.Type
 	// Confluent says that each record names its writer's schema, which a schema registry has. Otherwise all are written with Type.

@@ -28,7 +28,7 @@ func (s FilesSink) Target() string { return s.Store + "/" + s.Path }
 // FileTypes are the types that a column of a Parquet file may be declared to have.
 var FileTypes = []string{"bool", "int", "float", "text", "json"}
 
-// filesPath keeps a job below its target. Readers pass over names that begin with a dot or an underscore.
+// filesPath keeps a job below its target. Readers skip names that begin with a dot or an underscore.
 var filesPath = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}(/[A-Za-z0-9][A-Za-z0-9._-]{0,62}){0,3}$`)
 
 // maxEvery bounds FilesSink.Every: the rows that wait keep their windows in the state.
@@ -85,7 +85,7 @@ func (p *parser) fileTypes(n *yaml.Node, what string, columns []RowColumn) map[s
 	return types
 }
 
-// mayHold says whether a column of a declared type can hold any value of a type.
+// mayHold reports whether a column of a declared type can hold any value of a type.
 func mayHold(declared string, t RowType) bool {
 	switch {
 	case t == RowAny || declared == "text" || declared == "json":

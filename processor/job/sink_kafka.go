@@ -13,7 +13,7 @@ const KafkaKind = "kafka"
 // KafkaSink is a topic in the Kafka cluster of the region that sends.
 type KafkaSink struct {
 	Topic string
-	// Format is that of rows. It is zero where the file names none: then they are JSON.
+	// Format is that of rows. It is zero if the file names none: then they are JSON.
 	Format Format `json:",omitempty"`
 }
 

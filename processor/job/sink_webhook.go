@@ -60,7 +60,7 @@ func (p *parser) webhookSink(n *yaml.Node, what string) Sink {
 	return s
 }
 
-// hasValue says whether the job's rows have a value of a name.
+// hasValue reports whether the job's rows have a value of a name.
 func (p *parser) hasValue(name string) bool {
 	j := p.job
 	return slices.ContainsFunc(j.Aggregates, func(a Aggregate) bool { return a.Name == name }) ||

@@ -15,7 +15,7 @@ func MergeStreams(streams ...Stream) Stream {
 type merged struct {
 	streams []Stream
 	live    []bool
-	last    int // whose slot is the present one; -1 before the first
+	last    int // whose slot is the current one; -1 before the first
 	err     error
 }
 

@@ -148,14 +148,14 @@ func (b *growing) close() error {
 }
 
 // sessions puts sessions together from cells: runs of neighbouring cells whose events are closer than the gap. The
-// slots come by time, so a run can be continued from the cell before the present one alone.
+// slots come by time, so a run can be continued from the cell before the current one alone.
 type sessions struct {
 	*maker
 	time   int64           // of the present cell's slot
 	key    []byte          // of the present cell
 	cell   *crdt.Cell      // merged over origins; nil before the first
 	older  map[string]*run // runs whose last cell is of the time before; too far for a gap if cells lie between
-	newer  map[string]*run // runs whose last cell is the present one
+	newer  map[string]*run // runs whose last cell is the current one
 	closed []*run          // not made into rows yet
 }
 

@@ -83,7 +83,7 @@ func checkTopics(ctx context.Context, client *kafka.Client, j *job.Job, partitio
 	return nil
 }
 
-// begin returns the point at which a source goes on: the furthest of its cursors, or its first point if it has never written any.
+// begin returns the point at which a source continues: the furthest of its cursors, or its first point if it has never written any.
 func begin(cursors map[string]string, s Start) (crdt.Point, error) {
 	at := s.First
 	for topic, text := range cursors {

@@ -1,4 +1,4 @@
-// Package remote calls users' functions in processes that it starts, over gRPC on a unix socket. What a process does can't harm its caller: one that
+// Package remote calls user functions in processes that it starts, over gRPC on a unix socket. What a process does can't harm its caller: one that
 // ends, hangs or answers rubbish is replaced, and its batches are asked again.
 package remote
 
@@ -202,7 +202,7 @@ func (p *Processor) keep(ctx context.Context) {
 	}
 }
 
-// cause returns the word for why a process has ended, see Config.Ended.
+// cause returns the word for why a process has ended; see Config.Ended.
 func cause(served bool, err error) string {
 	switch {
 	case !served:

@@ -1,4 +1,4 @@
-// Package sheet holds what travels between a worker and users' functions: records as columns of typed values, and answers to them,
+// Package sheet holds what travels between a worker and user functions: records as columns of typed values, and answers to them,
 // checked and hashed. It is pure.
 package sheet
 

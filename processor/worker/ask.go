@@ -34,8 +34,8 @@ var errNoFunctions = errors.New("this node has no processors (processors in its 
 // sources are not idle, and no point moves.
 type asker struct {
 	functions processor.Functions // nil: none
-	process   *job.Process        // nil where only schemas are asked for
-	schemas   *schemas            // nil where records name none
+	process   *job.Process        // nil if only schemas are asked for
+	schemas   *schemas            // nil if records name none
 	scout     *processor.Scout
 	passed    map[log.Partition][]int64 // offsets of records that it is not asked about
 	logger    hclog.Logger

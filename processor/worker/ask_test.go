@@ -228,7 +228,7 @@ func TestWhereALogLeadsTheFunction(t *testing.T) {
 	}
 }
 
-// TestAFunctionHoldsUpItsInputAlone: where one has no answer, also to what some shard has taken, the job's other inputs go on.
+// TestAFunctionHoldsUpItsInputAlone: where one has no answer, also to what some shard has taken, the job's other inputs continue.
 func TestAFunctionHoldsUpItsInputAlone(t *testing.T) {
 	b := newBench(t, 2)
 	f := &twice{}

@@ -42,7 +42,7 @@ func (t *task) begin(ctx context.Context, list []Source) error {
 			var ok bool
 			if at[shard], ok = stand.Points[s.ID]; !ok {
 				err := fmt.Errorf("shard %d does not know source %s yet", shard, s.ID)
-				if t.f.copied() { // its region is lost and may stay silent for long: the other sources go on without it
+				if t.f.copied() { // its region is lost and may stay silent for long: the other sources continue without it
 					t.f.halt(s.ID, err)
 				}
 				return err

@@ -13,7 +13,7 @@ import (
 //
 // A shard that is left behind has to be fed alone, from records that are read a second time. That pays off only if the other
 // shards are faster. If all are slow, for want of processors or disks, it is just more work. So reading waits for four times
-// the median of others, and for at least least. If most shards are down, the rest must not wait for ever: ten times the
+// the median of others, and for at least least. If most shards are down, the rest must not wait forever: ten times the
 // fastest shard's time, or ten times least, is the limit.
 func bearable(least time.Duration, others []time.Duration) time.Duration {
 	if mutant.On("leaves-all-behind") {

@@ -18,7 +18,7 @@ import (
 const (
 	// minBatch is the smallest bound on a shard's batch: what is still too large at this size would not fit at any other.
 	minBatch = 64 << 10
-	// maxBatch is how large a shard's batch may grow in memory while its last Advance is under way.
+	// maxBatch is how large a shard's batch may grow in memory while its last Advance is in progress.
 	maxBatch = 8 << 20
 	// retryPause is the pause between two tries of an Advance whose outcome is unknown.
 	retryPause = 50 * time.Millisecond
@@ -39,7 +39,7 @@ type reply struct {
 
 var errParked = errors.New("the shard takes no writes")
 
-// flushDue sends the batches that are due. Each shard has one Advance under way, while its next one gathers.
+// flushDue sends the batches that are due. Each shard has one Advance in progress, while its next one gathers.
 func (t *task) flushDue(ctx context.Context, group *errgroup.Group) {
 	now := time.Now()
 	if since(t.judged, now) >= 2*settleInterval { // the process was suspended or busy: what is known of idle sources may be out of date

@@ -32,7 +32,7 @@ type played struct {
 type gathered struct {
 	turn, takes   time.Duration
 	flushed, took time.Duration
-	until         time.Duration // an Advance is under way
+	until         time.Duration // an Advance is in progress
 	flying, size  int
 	oldest        time.Duration // when the batch's first record came, and the first one from the end of a log; -1 if there is none
 	live          time.Duration

@@ -20,9 +20,9 @@ type Log interface {
 	Ends(ctx context.Context, partitions ...log.Partition) (map[log.Partition]log.End, error)
 }
 
-// Reader reads partitions from positions, see kafka.Reader. It belongs to one goroutine, except for Assign.
+// Reader reads partitions from positions; see kafka.Reader. It belongs to one goroutine, except for Assign.
 type Reader interface {
-	// Assign begins to read from positions. Its result is parallel to positions: nil where reading has begun. Until ctx ends
+	// Assign begins to read from positions. Its result is parallel to positions: nil if reading has begun. Until ctx ends
 	// it waits for logs that can't say yet whether they fit, and reads the others meanwhile.
 	Assign(ctx context.Context, positions ...log.Position) []error
 	Poll(ctx context.Context, limit int) ([]log.Batch, error)

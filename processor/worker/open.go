@@ -118,7 +118,7 @@ func (t *task) tryOpen(ctx context.Context, s *source, positions []log.Position)
 	return t.readers[int(s.ID.Input)].Assign(ctx, positions[last])[0]
 }
 
-// checker is a Log that can check a position, see kafka.Client.Check.
+// checker is a Log that can check a position; see kafka.Client.Check.
 type checker interface {
 	Check(ctx context.Context, at log.Position) (log.TopicID, error)
 }

@@ -45,7 +45,7 @@ type piping struct {
 		silence               // counts only what is committed as taken
 		point      crdt.Point // committed; First until a cursor was read
 		reads      bool
-		trouble    string // why it does not go on
+		trouble    string // why it does not continue
 		unanswered bool   // the trouble is its function
 	}
 }
@@ -90,7 +90,7 @@ func (p *piping) point() crdt.Point {
 	return p.mu.point
 }
 
-// waitsFor notes why the source does not go on.
+// waitsFor notes why the source does not continue.
 func (p *piping) waitsFor(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -101,7 +101,7 @@ func (p *piping) waitsFor(err error) {
 	p.mu.reads, p.mu.unanswered = false, errors.Is(err, errUnanswered)
 }
 
-// work goes on from the cursor until something fails.
+// work continues from the cursor until something fails.
 func (p *piping) work(ctx context.Context) error {
 	maker, err := pipe.NewMaker(p.f.job, p.ID)
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// sideBatch is how many bytes gather before they are written without waiting for a shard's flush. Reading goes on meanwhile.
+// sideBatch is how many bytes gather before they are written without waiting for a shard's flush. Reading continues meanwhile.
 const sideBatch = 1 << 20
 
 // side gathers records that were not counted, for their side outputs. They are written before any shard's point moves over

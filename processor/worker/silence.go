@@ -15,7 +15,7 @@ const freshFor = 5 * time.Second
 type rest uint8
 
 const (
-	// awake: its log has records that were not taken, or may have some. Time must not go on without it.
+	// awake: its log has records that were not taken, or may have some. Time must not continue without it.
 	awake rest = iota
 	// quiet: all is taken, but not for long enough to call the source idle. An earlier idle flag stays valid.
 	quiet
@@ -80,7 +80,7 @@ func (s *silence) rest(now time.Time) rest {
 	return idle
 }
 
-// waits says why time does not go on without the source, or "" if it does.
+// waits says why time does not continue without the source, or "" if it does.
 func (s *silence) waits(now time.Time) string {
 	switch {
 	case s.rest(now) == idle:

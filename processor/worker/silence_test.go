@@ -28,7 +28,7 @@ func (l *simLog) committed() int64 {
 	return int64(len(l.written))
 }
 
-// asked is a question to the log that is under way. The log answers with its state of that moment; the answer may come later
+// asked is a question to the log that is in progress. The log answers with its state of that moment; the answer may come later
 // or never.
 type asked struct {
 	at  time.Time
@@ -99,7 +99,7 @@ func TestIdleIsKnownAndNotGuessed(t *testing.T) {
 			"time passes": func(t *rapid.T) {
 				s.now = s.now.Add(time.Duration(rapid.IntRange(1, 6_000).Draw(t, "ms")) * time.Millisecond)
 			},
-			"the process stands still": func(t *rapid.T) { // what is under way is heard of behind it, whatever the log has got since
+			"the process stands still": func(t *rapid.T) { // what is in progress is heard of behind it, whatever the log has got since
 				s.ask()
 				for range rapid.IntRange(0, 3).Draw(t, "records meanwhile") {
 					s.now = s.now.Add(after / 2)

@@ -22,7 +22,7 @@ const (
 )
 
 // suspect is a record that the function has no answer for. Only the regions together can pass it over: see region/verdict. Until then its source
-// waits, and the input's other sources go on.
+// waits, and the input's other sources continue.
 type suspect struct {
 	partition log.Partition
 	offset    int64
@@ -52,7 +52,7 @@ func suspectOf(err error, looked *processor.Looked, batches []log.Batch) *suspec
 	return nil
 }
 
-// passedIn returns the numbers of the records of a poll that are passed over.
+// passedIn returns the numbers of the records of a poll that are skipped.
 func passedIn(batches []log.Batch, passed map[log.Partition][]int64) (numbers []int) {
 	first := 0
 	for _, b := range batches {
@@ -66,7 +66,7 @@ func passedIn(batches []log.Batch, passed map[log.Partition][]int64) (numbers []
 	return numbers
 }
 
-// passedOf returns the offsets of an input's records that are passed over.
+// passedOf returns the offsets of an input's records that are skipped.
 func (f *feeder) passedOf(input uint16) map[log.Partition][]int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -79,7 +79,7 @@ func (f *feeder) passedOf(input uint16) map[log.Partition][]int64 {
 	return out
 }
 
-// passLocked takes the verdicts of an assignment. Sources go on whose suspect is passed over.
+// passLocked takes the verdicts of an assignment. Sources go on whose suspect is skipped.
 func (f *feeder) passLocked(passed map[crdt.Source][]int64) {
 	changed := false
 	for s := range f.mu.sources {

@@ -87,7 +87,7 @@ type target struct {
 	flushed time.Time
 	took    time.Duration         // of the last flush
 	before  time.Duration         // of the one before
-	flying  bool                  // an Advance is under way
+	flying  bool                  // an Advance is in progress
 	wanted  map[crdt.Source]int64 // offsets below which somebody waits for records
 	giveUp  func()                // cancels the Advance, so that the shard is left behind
 	urgent  bool                  // the next flush has to tell the shard of progress
@@ -364,7 +364,7 @@ func (t *task) hurry() {
 	}
 }
 
-// hold updates the memory that the feed and the Advances under way use.
+// hold updates the memory that the feed and the Advances in progress use.
 func (t *task) hold() {
 	bytes := int64(t.feed.Size()) + t.side.bytes.Load()
 	for _, to := range t.targets {

@@ -134,14 +134,14 @@ type Config struct {
 	Shards int
 	Group  string // consumer group for committing the lag, before "-JOB" and Assigned.Suffix; "" commits none
 
-	Memory        int64         // bytes of batches and of Advances under way, over all jobs (default 256 MiB)
+	Memory        int64         // bytes of batches and of Advances in progress, over all jobs (default 256 MiB)
 	FlushInterval time.Duration // how long records may wait for their flush (default 10 ms)
 	EmptyInterval time.Duration // how often a shard hears of progress that touched none of its keys (default 1 s)
 	ParkAfter     time.Duration // how long reading waits, at least, for a shard that takes no writes before it leaves the shard behind (default 2 s)
 	// LookAgainEvery is how often logs that did not fit are checked again (default 30 s).
 	LookAgainEvery time.Duration
 
-	// Functions calls the users' functions that jobs name. Without it sources with a function wait.
+	// Functions calls the user functions that jobs name. Without it sources with a function wait.
 	Functions processor.Functions
 	// Catalogs are the schema registries. Without that of its origin, a source waits at the first record that names a schema.
 	Catalogs processor.Catalogs
@@ -190,7 +190,7 @@ type Worker struct {
 	logger  hclog.Logger
 	metrics *Metrics
 	outlets *outlets
-	used    atomic.Int64 // bytes of memory in use, see Config.Memory
+	used    atomic.Int64 // bytes of memory in use; see Config.Memory
 
 	mu struct {
 		sync.Mutex
@@ -218,7 +218,7 @@ func (w *Worker) log(region crdt.RegionID) Log {
 	return w.config.Copies(region)
 }
 
-// Memory returns the bound on the bytes of batches and of Advances under way.
+// Memory returns the bound on the bytes of batches and of Advances in progress.
 func (w *Worker) Memory() int64 { return w.config.Memory }
 
 // Used returns how many of the bytes that Memory bounds are in use.

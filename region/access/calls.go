@@ -141,7 +141,7 @@ func (g *Guard) permit(c caller, what string, row Row, relations Relations) erro
 }
 
 // Claims returns a status unless the certificate of a call is that of a node of a region, and of a node's name; "" is not
-// compared. It is for what messages say of their sender. A node of the own region may speak for another region: it forwards what it
+// compared. It is for what messages say of their sender. A node of this region may speak for another region: it forwards what it
 // has checked.
 func (g *Guard) Claims(ctx context.Context, region, node string) error {
 	p, _ := secure.PeerOf(ctx)

@@ -28,7 +28,7 @@ type Options struct {
 	Now    func() time.Time // default: the machine's clock
 }
 
-// Guard decides who may do what in one process. Without TLS it lets everybody do everything. It is safe for any goroutine.
+// Guard decides who may do what in one process. Without TLS it lets everybody do everything. It is safe for concurrent use.
 type Guard struct {
 	o        Options
 	id       *secure.Identity        // nil without TLS

@@ -2,7 +2,7 @@ package access
 
 import "github.com/watershed-db/watershed/region/secure"
 
-// Row says who may call a method. Nodes of the own region may call every method that has a row.
+// Row says who may call a method. Nodes of this region may call every method that has a row.
 type Row struct {
 	// Least is the lowest role of people and programs that may: Anybody, or secure.Node for none of them.
 	Least secure.Role

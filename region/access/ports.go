@@ -20,7 +20,7 @@ const (
 	httpPort = "http"
 )
 
-// Raft returns a listener that takes nodes of the own region alone. Without TLS it returns raw.
+// Raft returns a listener that takes nodes of this region alone. Without TLS it returns raw.
 func (g *Guard) Raft(raw net.Listener) net.Listener {
 	if g.id == nil {
 		return raw

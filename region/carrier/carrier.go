@@ -24,7 +24,7 @@ const Note = "placement"
 const (
 	// atOnce is how many groups are changed at a time: each may have a node to bring up to date.
 	atOnce = 2
-	// busy and calm are between looks, with a plan under way and without.
+	// busy and calm are between looks, with a plan in progress and without.
 	busy = 50 * time.Millisecond
 	calm = time.Second
 	// stepWithin bounds one step, writeWithin the writing down of a table.
@@ -53,7 +53,7 @@ type Options struct {
 	Logger hclog.Logger // default: none
 }
 
-// Carrier carries out placement plans. It is safe for any goroutine.
+// Carrier carries out placement plans. It is safe for concurrent use.
 type Carrier struct {
 	o Options
 
@@ -70,7 +70,7 @@ func New(o Options) *Carrier {
 	return &Carrier{o: o}
 }
 
-// Table returns the region's table as this node has it, and its revision; nil where there is none yet.
+// Table returns the region's table as this node has it, and its revision; nil if there is none yet.
 func (c *Carrier) Table() (*placement.Table, uint64, error) {
 	kept := c.o.Router.State(0).Note(Note)
 	c.mu.Lock()
@@ -141,7 +141,7 @@ func (c *Carrier) Change(ctx context.Context, change func(*placement.Table, plac
 	return nil, fmt.Errorf("%w: %w", group.ErrUnavailable, ErrBusy)
 }
 
-// Run carries out plans until ctx ends: it is a task of shard 0's leader. Another one that takes over goes on from the
+// Run carries out plans until ctx ends: it is a task of shard 0's leader. Another one that takes over continues from the
 // table and the groups.
 func (c *Carrier) Run(ctx context.Context) {
 	for ctx.Err() == nil {

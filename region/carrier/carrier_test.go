@@ -32,7 +32,7 @@ func (f *fleet) add() {
 	}
 }
 
-// A plan goes on whoever carries it: here each look is made by whoever leads then, and shard 0 changes hands on the way.
+// A plan goes on whoever carries it: here each look is made by whoever leads then, and shard 0 changes hands over the way.
 func TestAPlanChangesHands(t *testing.T) {
 	f := newFleet(t, 4)
 	first := f.settle()
@@ -83,7 +83,7 @@ func TestADeposedCarrierComesTooLate(t *testing.T) {
 	var seen placement.Observed
 	var steps []placement.Step
 	var revision uint64
-	f.await("a change to be made", func() bool { // the plan is under way by then
+	f.await("a change to be made", func() bool { // the plan is in progress by then
 		var err error
 		if table, revision, err = old.carrier.Table(); err != nil {
 			t.Fatal(err)

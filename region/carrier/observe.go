@@ -17,7 +17,7 @@ import (
 const (
 	// askWithin bounds the question how a node stands.
 	askWithin = 500 * time.Millisecond
-	// slack is how many entries a member may be behind its leader and count as caught up: what a busy group has under way.
+	// slack is how many entries a member may be behind its leader and count as caught up: what a busy group has in progress.
 	slack = 256
 )
 
@@ -149,7 +149,7 @@ func Enters(ctx context.Context, conns *router.Conns, deployment, self, address 
 	return placement.Heard{Table: table, Blank: !table && !answer.GetHolds()}, nil
 }
 
-// Ask returns the table of the node at an address, nil where that has none.
+// Ask returns the table of the node at an address, nil if that has none.
 func Ask(ctx context.Context, conns *router.Conns, deployment, address string) (*placement.Table, error) {
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
@@ -164,7 +164,7 @@ func Ask(ctx context.Context, conns *router.Conns, deployment, address string) (
 	return placement.Decode(answer.GetTable())
 }
 
-// Founded asks the node at an address what the region's shards began with; nil where it holds nothing, or is of an older build.
+// Founded asks the node at an address what the region's shards began with; nil if it holds nothing, or is of an older build.
 func Founded(ctx context.Context, conns *router.Conns, deployment, address string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()

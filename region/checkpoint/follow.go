@@ -11,7 +11,7 @@ import (
 )
 
 // Follower keeps a region's newest checkpoint on the disk of a node that may have to replace the region. When it does, Fetch
-// finds nearly everything there already. A Follower is for one goroutine.
+// finds nearly everything there already. A Follower is not safe for concurrent use.
 type Follower struct {
 	store  objects.Store
 	scope  Scope
@@ -27,7 +27,7 @@ func NewFollower(store objects.Store, s Scope, dir string, logger hclog.Logger) 
 }
 
 // Step fetches what is missing of the newest checkpoint, and returns that checkpoint. It decides nothing: the followed region
-// goes on, and the checkpoint to begin with is chosen when that region is gone. After an error, the next Step continues.
+// continues, and the checkpoint to begin with is chosen when that region is gone. After an error, the next Step continues.
 func (f *Follower) Step(ctx context.Context) (*Cut, error) {
 	if _, err := open(ctx, f.store, &f.scope); err != nil {
 		return nil, err

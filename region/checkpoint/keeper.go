@@ -56,7 +56,7 @@ type KeeperOptions struct {
 // Policy says what is kept.
 type Policy struct {
 	Keep   int           // how many checkpoints are kept
-	MaxAge time.Duration // how old a checkpoint may get; the newest is kept for ever
+	MaxAge time.Duration // how old a checkpoint may get; the newest is kept forever
 	Grace  time.Duration // how long a table is kept that no manifest names
 }
 

@@ -57,7 +57,7 @@ type Config struct {
 type Region struct {
 	Name   string `yaml:"name"`
 	Member uint16 `yaml:"member"`
-	// GRPC are addresses of the region's nodes as this node dials them; of the own region they are not used.
+	// GRPC are addresses of the region's nodes as this node dials them; of this region they are not used.
 	GRPC []string `yaml:"grpc,omitempty"`
 	// Witness says that the region has a say in who owns the shards and holds no data.
 	Witness bool `yaml:"witness,omitempty"`
@@ -163,9 +163,9 @@ type Limits struct {
 
 // Peers tunes what this region does with others.
 type Peers struct {
-	// UnreachableAfter is for how long nothing is heard from a region before it counts as unreachable.
+	// UnreachableAfter is how long nothing is heard from a region before it counts as unreachable.
 	UnreachableAfter Duration `yaml:"unreachable_after,omitempty"`
-	// TakeoverAfter is for how long a region counts as unreachable before this one goes on with its sources, from copies of
+	// TakeoverAfter is how long a region counts as unreachable before this one continues with its sources, from copies of
 	// their logs.
 	TakeoverAfter Duration `yaml:"takeover_after,omitempty"`
 	// Fixed says that other regions are dialed at their configured addresses alone, such as proxies, whatever addresses
@@ -291,7 +291,7 @@ func (c Config) Others() []Region {
 	return out
 }
 
-// Witness says whether the own region is a witness.
+// Witness reports whether this region is a witness.
 func (c Config) Witness() bool {
 	self, _ := c.Member(c.Region)
 	return self.Witness
@@ -307,7 +307,7 @@ func (c Config) Witnesses() (out []crdt.RegionID) {
 	return out
 }
 
-// RegionID returns the own region.
+// RegionID returns this region.
 func (c Config) RegionID() crdt.RegionID { return crdt.RegionID(c.Region) }
 
 // RegionIDs lists the regions that the deployment was founded with and that hold data, and the own one, sorted.

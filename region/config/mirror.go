@@ -36,7 +36,7 @@ type Mirror struct {
 type Origin struct {
 	Region string `yaml:"region"`
 	Kafka  Kafka  `yaml:"kafka"`
-	// Renewed lists topics that were deleted and made again there, and whose copies are to go on with the new ones.
+	// Renewed lists topics that were deleted and recreated there, and whose copies are to continue with the new ones.
 	Renewed []Renewed `yaml:"renewed,omitempty"`
 }
 

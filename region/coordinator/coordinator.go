@@ -35,7 +35,7 @@ type Options struct {
 	Shards     Shards
 	Logs       Logs
 	Logger     hclog.Logger // default: none
-	// Changed returns a channel that closes with the next command of shard 0, see replica.Replica.Changed.
+	// Changed returns a channel that closes with the next command of shard 0; see replica.Replica.Changed.
 	Changed func() <-chan struct{}
 	// NotLeader returns the status that redirects a worker to shard 0's leader.
 	NotLeader func() error
@@ -50,7 +50,7 @@ type Options struct {
 	Grace time.Duration // how long a worker without a session keeps its sources (default 1 s)
 	// TakeoverAfter is how long a region must be unreachable before its sources are worked here (default 30 s).
 	TakeoverAfter time.Duration
-	Lease         time.Duration // how long a worker goes on without hearing from the coordinator (default 10 s)
+	Lease         time.Duration // how long a worker continues without hearing from the coordinator (default 10 s)
 }
 
 // proposeWithin bounds one proposal, so that a shard without a majority does not hold up the others.

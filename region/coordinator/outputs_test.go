@@ -42,7 +42,7 @@ func TestOutputsThatCantBeWritten(t *testing.T) {
 	}
 }
 
-// A job that would count its own rows again and again is refused. One that runs already goes on.
+// A job that would count its own rows again and again is refused. One that runs already continues.
 func TestAJobThatReadsItsOwnRows(t *testing.T) {
 	file := strings.Replace(string(jobFile("emit: {sinks: [{kafka: {topic: events}}]}\n")), "time: {field: ts, unit: ms}", "time: window_end", 1)
 	j, err := job.Parse("job", []byte(strings.Replace(file, "key: {k: k}", "key: {k: n}", 1)))

@@ -145,7 +145,7 @@ func replaced(name string, t Topic, decided []registry.Decided) bool {
 
 // decideJob decides the first points of a job's sources that have none: the current start of the log. While any of the job's
 // topics can't be read it decides nothing, since the region's sources would be declared without that topic. A sealed log is an
-// exception: its source is declared already, and goes on. read are the decided sources of all jobs whose logs are still read.
+// exception: its source is declared already, and continues. read are the decided sources of all jobs whose logs are still read.
 func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, id crdt.GenerationID, j *job.Job,
 	known map[string]Topic, read []registry.Decided,
 ) error {
@@ -198,7 +198,7 @@ func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, id 
 	return nil
 }
 
-// sealBefore returns the seal after which a source's log goes on. It returns nil if there is none, or if the generation has
+// sealBefore returns the seal after which a source's log continues. It returns nil if there is none, or if the generation has
 // not read the log before the seal: a newer job begins like any other.
 func sealBefore(reg *registry.Registry, id crdt.GenerationID, s crdt.Source) *registry.Seal {
 	if s.Incarnation == 0 {

@@ -35,7 +35,7 @@ func (c *Coordinator) Undecided(warnings map[crdt.GenerationID][]string) {
 	}
 }
 
-// verdictWarnings says how many of a job's records were passed over, and which sources wait at a record that can't be.
+// verdictWarnings says how many of a job's records were skipped, and which sources wait at a record that can't be.
 func (c *Coordinator) verdictWarnings(id crdt.GenerationID) (out []string) {
 	var last registry.Verdict
 	n := 0

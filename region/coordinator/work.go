@@ -325,7 +325,7 @@ func (c *Coordinator) assign() {
 	}
 }
 
-// resumeFormat is the first format in which a stopped source can go on.
+// resumeFormat is the first format in which a stopped source can continue.
 const resumeFormat = 2
 
 // tasksOf lists the own sources of all live jobs, without those that are stopped for good. It includes sources whose log did

@@ -59,7 +59,7 @@ func (r *Rounds) Begin(now time.Time, term uint64, jitter float64) {
 	*r = Rounds{term: max(r.term, term), count: r.count + 1, began: now, wait: wait, until: now.Add(wait)}
 }
 
-// Over says whether all elections that were seen have had their time.
+// Over reports whether all elections that were seen have had their time.
 func (r *Rounds) Over(now time.Time) bool {
 	return !now.Before(r.until) || mutant.On("elections-cut-short")
 }

@@ -20,7 +20,7 @@ const CursorVersion = 1
 var (
 	// ErrNewerEpoch: a region that took the shard over has written to this sink.
 	ErrNewerEpoch = errors.New("the sink holds rows of a newer epoch")
-	// ErrCursorLost: a batch is under way, and the sink no longer says whether it has it.
+	// ErrCursorLost: a batch is in progress, and the sink no longer says whether it has it.
 	ErrCursorLost = errors.New("the sink has lost its cursor, so that nobody knows whether the last batch was written")
 	// ErrCursorVersion: the cursor was written by a newer build.
 	ErrCursorVersion = errors.New("cursor of another version")
@@ -34,7 +34,7 @@ var (
 // cursor is what a sink keeps with the rows, in the same transaction: the last batch that it has.
 type cursor struct {
 	Epoch  uint64             // under which the rows were sent
-	Member ownership.MemberID // whose shard numbered the batch: a restored region is a new member and counts anew
+	Member ownership.MemberID // whose shard numbered the batch: a restored region is a new member and counts afresh
 	N      uint64             // of the plan
 	Index  uint64             // of the view that its rows were made from
 	// Last is the last of the dirty rows that the batch covers, where it does not cover all; a hash stands for the key.
@@ -100,7 +100,7 @@ func parseCursor(s string) (c cursor, err error) {
 	return c, nil
 }
 
-// above says whether c was written after o.
+// above reports whether c was written after o.
 func (c cursor) above(o cursor) bool {
 	if c.Epoch != o.Epoch {
 		return c.Epoch > o.Epoch
@@ -108,8 +108,8 @@ func (c cursor) above(o cursor) bool {
 	return c.Index > o.Index
 }
 
-// stand decides how a shard's leader goes on from the cursors that it found in a sink, when nobody else can write there any more. It
-// goes on from cursor c; with begin, c has to be written first. With ErrNewerEpoch c is the cursor that was found. It is a pure function.
+// stand decides how a shard's leader continues from the cursors that it found in a sink, when nobody else can write there any more. It
+// continues from cursor c; with begin, c has to be written first. With ErrNewerEpoch c is the cursor that was found. It is a pure function.
 func stand(st *shard.State, g *shard.Generation, found []string) (c cursor, begin bool, err error) {
 	var last *cursor
 	for _, s := range found {

@@ -63,7 +63,7 @@ const (
 	maxDone = 8 << 20
 	// gather is the least time between two batches of changed rows, and between two batches of closed windows.
 	gather = 200 * time.Millisecond
-	// renewEvery is how often a cursor is written anew where nothing is sent: Kafka forgets it after a week.
+	// renewEvery is how often a cursor is written again where nothing is sent: Kafka forgets it after a week.
 	renewEvery = 24 * time.Hour
 	// lookEvery is how often a generation without anything to send is looked at where nothing changes.
 	lookEvery = 15 * time.Second

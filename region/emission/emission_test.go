@@ -240,13 +240,13 @@ type ownerFunc func(ctx context.Context, above ownership.Epoch) error
 
 func (f ownerFunc) Raise(ctx context.Context, above ownership.Epoch) error { return f(ctx, above) }
 
-// own has the region own the shard anew, with a higher epoch that a quorum knows of.
+// own has the region own the shard again, with a higher epoch that a quorum knows of.
 func (m *machine) own(e ownership.Epoch) {
 	m.claim(e)
 	m.confirm()
 }
 
-// claim has the region own the shard anew, with a higher epoch.
+// claim has the region own the shard again, with a higher epoch.
 func (m *machine) claim(e ownership.Epoch) {
 	m.change(ownership.Command{Kind: ownership.Promise, Epoch: e})
 	rec := m.State().Ownership().Record

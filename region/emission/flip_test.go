@@ -290,7 +290,7 @@ func TestPlannedFlipsRepeatNothing(t *testing.T) {
 }
 
 // A region that takes the shard over while the owner is cut off, and sends on, can't know what that has sent: versions may repeat. The
-// last of each row, by epoch first, is what the shard holds all the same, and what having hides is taken back.
+// last of each row, by epoch first, is what the shard holds anyway, and what having hides is taken back.
 func TestTakeoversOfAnOwnerThatSendsOn(t *testing.T) {
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

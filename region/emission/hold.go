@@ -8,11 +8,11 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// hold is a demand that nothing more is sent under the present epoch.
+// hold is a demand that nothing more is sent under the current epoch.
 type hold struct {
 	ctx   context.Context
 	still chan error    // buffered: the answer
-	over  chan struct{} // closed when sending may go on
+	over  chan struct{} // closed when sending may continue
 }
 
 // Hold stops sending as the shard's owner until release is called; the region calls it before it hands the shard over. If the region

@@ -22,7 +22,7 @@ import (
 type Others interface {
 	// Shown returns up to which window end any of them may have sent rows, as far as they have told; crdt.MinTime for none.
 	Shown(g *shard.Generation) int64
-	// Account asks a region for what it has sent before the owner of an epoch took over, see shard.Snapshot.Account. It fails with
+	// Account asks a region for what it has sent before the owner of an epoch took over; see shard.Snapshot.Account. It fails with
 	// shard.ErrNoAccount where the region will never tell.
 	Account(ctx context.Context, from crdt.RegionID, id crdt.GenerationID, outlet string, epoch uint64, at crdt.Frontier) (*shard.Account, error)
 }
@@ -69,7 +69,7 @@ type heir struct {
 	epoch ownership.Epoch // of this region
 }
 
-// waits says whether the region still waits for that.
+// waits reports whether the region still waits for that.
 func (h *heir) waits(st *shard.State) bool {
 	g := h.in(st)
 	return g != nil && st.Epoch() == h.epoch && g.Outbox.From != ""
@@ -175,7 +175,7 @@ func (h *heir) propose(ctx context.Context, c *outbox.Inherit) (uint64, error) {
 // maxBack bounds the rows that one command has taken back: with those that may wait already it leaves room for others in the outbox.
 const maxBack = outbox.MaxDirty / 2
 
-// back is where retractHidden goes on, under an epoch, in a window with more rows to retract than one command takes: behind this row.
+// back is where retractHidden continues, under an epoch, in a window with more rows to retract than one command takes: behind this row.
 type back struct {
 	epoch      ownership.Epoch
 	start, end int64
@@ -183,7 +183,7 @@ type back struct {
 }
 
 // retractHidden retracts rows that `having` no longer passes and that another region may have sent, as one does that can't know of
-// this owner yet. Of many it takes the first ones; the next call goes on.
+// this owner yet. Of many it takes the first ones; the next call continues.
 func (r *runner) retractHidden(ctx context.Context, st *shard.State, shown int64) error {
 	c := &outbox.Inherit{Generation: r.id, Epoch: st.Epoch(), Step: outbox.InheritShown, Shown: shown}
 	last, size, enough := back{}, 0, errors.New("enough")

@@ -18,7 +18,7 @@ type name struct {
 	sink string // see job.OutletOf
 }
 
-// in returns the generation as the outlet sees it, nil where either is gone.
+// in returns the generation as the outlet sees it, nil if either is gone.
 func (n name) in(st *shard.State) *shard.Generation { return st.Generation(n.id).For(n.sink) }
 
 // command makes a command one about the outlet's outbox.

@@ -221,7 +221,7 @@ func (r *runner) wide(g *shard.Generation) bool {
 	return !g.Job.Emit.EveryRegion && r.e.c.Others.Shown(g) > g.Outbox.Theirs
 }
 
-// old says that the sink's cursor is to be written anew.
+// old says that the sink's cursor is to be written again.
 func (r *runner) old() bool { return !r.committed.IsZero() && time.Since(r.committed) >= renewEvery }
 
 // idle waits for a change, while another outlet may take the place of this one.
@@ -382,8 +382,8 @@ func (r *runner) raise(ctx context.Context, st *shard.State, found ownership.Epo
 	return nil
 }
 
-// write writes a cursor without rows to the sinks. For that the outlet may take the right to write anew, even from the next leader: so a
-// leader that was deposed meanwhile must not go on.
+// write writes a cursor without rows to the sinks. For that the outlet may take the right to write again, even from the next leader: so a
+// leader that was deposed meanwhile must not continue.
 func (r *runner) write(ctx context.Context, c cursor) error {
 	err := r.commit(ctx, c)
 	if err == nil {

@@ -162,7 +162,7 @@ type writer struct {
 	outlet emit.Outlet
 	g      *shard.Generation
 	epoch  uint64 // of this region where it owns the shard, else the highest it knows
-	// settled is the window end up to which everything was sent for good under the present epoch, as this leader knows.
+	// settled is the window end up to which everything was sent for good under the current epoch, as this leader knows.
 	settled int64
 	there   *there
 	// exposed says that readers may have seen an earlier try of this batch, so that what has gone since must be retracted. Those

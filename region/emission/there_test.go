@@ -36,7 +36,7 @@ func TestTheLatestRowsAreRemembered(t *testing.T) {
 	}
 }
 
-// A region that is started from old disks has forgotten what it has sent: each version of a row is in the sink once all the same,
+// A region that is started from old disks has forgotten what it has sent: each version of a row is in the sink once anyway,
 // also where another node comes to lead the shard meanwhile.
 func TestAnOldCopySendsNothingTwice(t *testing.T) {
 	s := &sink{}

@@ -145,11 +145,11 @@ func (f *Folding) follow(ctx context.Context, running map[crdt.GenerationID]*run
 	}
 }
 
-// hold is a demand that nothing more is folded or sent under the present epoch.
+// hold is a demand that nothing more is folded or sent under the current epoch.
 type hold struct {
 	ctx   context.Context
 	still chan error    // buffered: the answer
-	over  chan struct{} // closed when folding may go on
+	over  chan struct{} // closed when folding may continue
 }
 
 // Hold stops folding and sending until release is called; the region calls it before it hands the shard over. When it returns nil, the

@@ -36,7 +36,7 @@ type sender struct {
 
 	outlet emit.Outlet
 	at     foldlog.Position   // of the sink
-	unsure error              // why the sink may be further than at; nil where it is not
+	unsure error              // why the sink may be further than at; nil if it is not
 	looked ownership.Position // the owned log has no rows up to here that are not sent
 }
 
@@ -79,7 +79,7 @@ func (s *sender) run(ctx context.Context) {
 	}
 }
 
-// rest waits for the next turn, and reports false where there is none.
+// rest waits for the next turn, and reports false if there is none.
 func (s *sender) rest(ctx context.Context, pause time.Duration, wake <-chan struct{}) bool {
 	var wanted <-chan struct{}
 	if y, ok := s.outlet.(emit.Yielder); ok {
@@ -212,7 +212,7 @@ func (s *sender) open(ctx context.Context) error {
 	return err
 }
 
-// resume goes on from the owned log's word or from the sink's cursors, whichever is further.
+// resume continues from the owned log's word or from the sink's cursors, whichever is further.
 func (s *sender) resume(v *foldlog.View, cursors []string) error {
 	sent, err := v.Sent()
 	if err != nil {

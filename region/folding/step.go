@@ -107,7 +107,7 @@ func (s *stepper) step(ctx context.Context) error {
 	return nil
 }
 
-// plan gathers the next step; nil where time has not moved.
+// plan gathers the next step; nil if time has not moved.
 func (s *stepper) plan(snap *shard.Snapshot, v *foldlog.View) (*fold.Step, error) {
 	g := snap.Generation(s.id)
 	if g == nil {
@@ -204,7 +204,7 @@ func gather(snap *shard.Snapshot, g *shard.Generation, v *foldlog.View, step *fo
 	})
 }
 
-// awaitOthers waits a little until the regions that can be reached hold a step's events. Only a job that goes on without a lost region
+// awaitOthers waits a little until the regions that can be reached hold a step's events. Only a job that continues without a lost region
 // needs that: an owner that lacks what its predecessor has folded must wait for it.
 func (s *stepper) awaitOthers(ctx context.Context, to fold.Progress) {
 	if !s.job.Emit.Partial {

@@ -27,7 +27,7 @@ type Batch struct {
 	head   Head
 	table  owned.TableID
 	to     fold.Progress
-	next   []byte // the first key that is left for later; nil where the step ends with this batch
+	next   []byte // the first key that is left for later; nil if the step ends with this batch
 }
 
 // before is how a key stood before it was folded.

@@ -163,7 +163,7 @@ type Sent struct {
 	Outlets map[string]Position
 }
 
-// Of returns where an outlet goes on. A new one begins with the oldest rows that are kept.
+// Of returns where an outlet continues. A new one begins with the oldest rows that are kept.
 func (s *Sent) Of(outlet string) Position {
 	if at := s.Outlets[outlet]; at.Chunks > s.Removed.Chunks {
 		return at

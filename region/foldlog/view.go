@@ -25,7 +25,7 @@ type View struct {
 	table owned.TableID
 }
 
-// At returns a fold as it stands at a position. Steps go on from Reader.Held; only rows up to the confirmed position may be sent.
+// At returns a fold as it stands at a position. Steps continue from Reader.Held; only rows up to the confirmed position may be sent.
 func At(r *owned.Reader, at ownership.Position, id crdt.GenerationID) (*View, error) {
 	view, err := r.At(at)
 	if err != nil {
@@ -69,7 +69,7 @@ func (v *View) Sent() (s Sent, err error) {
 	return s, err
 }
 
-// Chunk returns a chunk with the entry that wrote it; false where it is gone, or does not count yet.
+// Chunk returns a chunk with the entry that wrote it; false if it is gone, or does not count yet.
 func (v *View) Chunk(number uint64) (c Chunk, by ownership.Mark, ok bool, err error) {
 	if number >= v.Written.Chunks {
 		return c, by, false, nil
@@ -85,7 +85,7 @@ const (
 	removeKeys  = 256 << 10
 )
 
-// Record returns the entry which notes how far the job's outlets have come, and removes chunks that all of them have; nil where there is
+// Record returns the entry which notes how far the job's outlets have come, and removes chunks that all of them have; nil if there is
 // nothing to note. more says that chunks are left for the next one. known has positions that may be newer than the log's.
 func (v *View) Record(outlets []string, known map[string]Position) (op *owned.Op, more bool, err error) {
 	var old Sent
@@ -115,7 +115,7 @@ func (v *View) Record(outlets []string, known map[string]Position) (op *owned.Op
 	return op, next.Removed.Chunks < least.Chunks, nil
 }
 
-// Remove returns an entry that removes some rows of a fold whose job is gone; nil where none is left.
+// Remove returns an entry that removes some rows of a fold whose job is gone; nil if none is left.
 func (v *View) Remove() (*owned.Op, error) {
 	op, size, keys := &owned.Op{Kind: owned.Step, Table: v.table}, 0, 0
 	_, err := v.view.Scan(v.table, nil, math.MaxInt, func(key []byte, r owned.Row) bool {

@@ -105,7 +105,8 @@ func (a *ages) ask(id string) {
 	a.mu.tried[id] = true
 }
 
-// met says whether votes may be exchanged with a node right now: it has answered, and all others have, or had the time to.
+// met reports whether votes may be exchanged with a node right now: it has answered, and all others have, or had the time
+// to.
 func (a *ages) met(id string) bool {
 	if a.cfg.Behind == nil || id == a.cfg.NodeID {
 		return true

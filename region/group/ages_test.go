@@ -48,7 +48,7 @@ func TestMembersThatNoConfigurationNames(t *testing.T) {
 	c.propose("b")
 }
 
-// A member on an old copy may have forgotten the term at which it elected the present leader. The one before, who is cut off from that leader,
+// A member on an old copy may have forgotten the term at which it elected the current leader. The one before, who is cut off from that leader,
 // would read old values by its word: it gives none.
 func TestAnOldCopyVouchesForNobody(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *Config) {

@@ -35,7 +35,7 @@ func (g *Group) setApart() error {
 	return nil
 }
 
-// Apart says whether the group waits for Admit or Begin.
+// Apart reports whether the group waits for Admit or Begin.
 func (g *Group) Apart() bool { return g.apart.Load() }
 
 // Admit lets a group that is apart take part. The caller knows that this node has no vote in it.

@@ -32,7 +32,7 @@ import (
 //	10+n    m     contents
 //	10+n+m  4     checksum of the above
 //
-// Version 2 is a manifest: in place of the contents stands their SHA-256, and the files themselves came before, see
+// Version 2 is a manifest: in place of the contents stands their SHA-256, and the files themselves came before; see
 // tables.go. It is sent to nodes alone that have taken those.
 const (
 	archiveMagic      = "WSCP"

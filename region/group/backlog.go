@@ -12,7 +12,7 @@ import (
 
 // Backlog counts the bytes of commands that a group has committed here and not applied yet, and bounds them. Raft keeps in memory all
 // that it has handed to the machine. So while the bound is used up, a leader refuses commands, and a follower lets its leader's entries
-// wait. What a start replays does not count; Config.SnapshotBytes bounds that. It is safe for any goroutine.
+// wait. What a start replays does not count; Config.SnapshotBytes bounds that. It is safe for concurrent use.
 type Backlog struct {
 	most int64
 
@@ -155,7 +155,7 @@ func (l countedLog) StoreLogs(entries []*raft.Log) error {
 	return nil
 }
 
-// DeleteRange drops entries, see ShardLog.
+// DeleteRange drops entries; see ShardLog.
 func (l countedLog) DeleteRange(low, high uint64) error {
 	if last, _ := l.LastIndex(); high >= last {
 		l.backlog.dropped(low)

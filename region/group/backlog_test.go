@@ -23,7 +23,7 @@ func (m *slow) Apply(index uint64, command []byte) any {
 	return m.toy.Apply(index, command)
 }
 
-// restartSlow starts a node anew, with a machine that can be held up.
+// restartSlow starts a node again, with a machine that can be held up.
 func (c *cluster) restartSlow(i int) *slow {
 	c.t.Helper()
 	c.kill(i)

@@ -14,8 +14,8 @@ const batchWithin = 2 * time.Millisecond
 // nobody.
 type batcher struct {
 	mu       sync.Mutex
-	began    time.Time // when the first command of the present batch came
-	came     int       // commands of the present batch so far
+	began    time.Time // when the first command of the current batch came
+	came     int       // commands of the current batch so far
 	expected int       // commands of the last batch
 	waiting  []*waiter
 }

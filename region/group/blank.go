@@ -15,7 +15,7 @@ import (
 
 var errBlank = errors.New("the replica holds nothing yet and elects nobody who does")
 
-// blank says whether no leader has given this member anything yet, as far as it knows.
+// blank reports whether no leader has given this member anything yet, as far as it knows.
 func (g *Group) blank() bool {
 	if g.taught.Load() {
 		return false
@@ -60,7 +60,7 @@ func (g *Group) refuses(rpc raft.RPC) bool {
 	return refuseHeir(rpc, g.raft.State()) || g.transport.silence.refuses(rpc)
 }
 
-// mayElect says whether a candidate whose log ends in a term may have this member's vote, if Raft gives it.
+// mayElect reports whether a candidate whose log ends in a term may have this member's vote, if Raft gives it.
 func (g *Group) mayElect(lastTerm uint64) bool {
 	return lastTerm <= seedTerm || !g.blank() || mutant.On("blank-elects")
 }

@@ -92,7 +92,7 @@ func readBoltBytes(b, bucket []byte, take func(key, value []byte) error) error {
 	return err
 }
 
-// readHeads fails if one of the heads is damaged. The database would go on from the other one: it would have forgotten the last write,
+// readHeads fails if one of the heads is damaged. The database would continue from the other one: it would have forgotten the last write,
 // or be about to write over it. A crash leaves both whole, since a head is smaller than a sector.
 func (f *boltFile) readHeads() error {
 	first, err := f.readHead(0)
@@ -131,7 +131,7 @@ func (f *boltFile) readHead(page uint64) (number uint64, err error) {
 	return order.Uint64(head[headNumber:]), nil
 }
 
-// walkBucket hands on the records of a bucket that is stored as value.
+// walkBucket hands over the records of a bucket that is stored as value.
 func (f *boltFile) walkBucket(value []byte, take func(key, value []byte) error) error {
 	if len(value) < boltBucketHead {
 		return fmt.Errorf("%w: a bucket of %d bytes", ErrCorrupt, len(value))
@@ -155,7 +155,7 @@ func (f *boltFile) walkBucket(value []byte, take func(key, value []byte) error) 
 	return eachOfLeaf(elements, value[boltBucketHead+boltPageHead:], each)
 }
 
-// walk hands on what the leaves below a page hold.
+// walk hands over what the leaves below a page hold.
 func (f *boltFile) walk(number uint64, depth int, each func(flags uint32, key, value []byte) error) error {
 	page, err := f.page(number, depth)
 	if err != nil {
@@ -213,7 +213,7 @@ func splitPage(page []byte) (kind, elements int, err error) {
 	return kind, elements, nil
 }
 
-// eachOfLeaf hands on the elements that b begins with.
+// eachOfLeaf hands over the elements that b begins with.
 func eachOfLeaf(elements int, b []byte, each func(flags uint32, key, value []byte) error) error {
 	order := binary.NativeEndian
 	for at := range elements {

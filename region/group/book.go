@@ -56,7 +56,7 @@ func (b *book) isRemoved(id string) bool {
 	return b.removed[id]
 }
 
-// others says whether there is a node besides id that was not removed.
+// others reports whether there is a node besides id that was not removed.
 func (b *book) others(id string) bool { return len(b.present(id)) > 0 }
 
 // present lists the nodes besides id that were not removed.

@@ -36,7 +36,7 @@ func (c *calls) end() {
 	}
 }
 
-// close allows no more calls, and waits for those under way, no longer than bound. It is called once.
+// close allows no more calls, and waits for those in progress, no longer than bound. It is called once.
 func (c *calls) close(bound time.Duration) {
 	c.mu.Lock()
 	c.closing = true

@@ -70,13 +70,13 @@ func (g *Group) watchAlone() {
 	}
 }
 
-// alone says whether this node is the only one that votes.
+// alone reports whether this node is the only one that votes.
 func (g *Group) alone() bool {
 	voters := g.voters()
 	return len(voters) == 1 && voters[0].ID == g.host.cfg.NodeID
 }
 
-// shouldCampaign says whether peer led this group, is gone, and it is this node's turn to follow it.
+// shouldCampaign reports whether peer led this group, is gone, and it is this node's turn to follow it.
 func (g *Group) shouldCampaign(peer string) bool {
 	term := g.raft.CurrentTerm()
 	if g.raft.State() != raft.Follower || g.Leader().ID != peer || !g.votes() {
@@ -141,14 +141,15 @@ func (g *Group) judge(args *raft.RequestVoteRequest) {
 	}
 }
 
-// hopeless says whether the election under way can't be won, now that one voter is gone: nobody waits for that one to end.
+// hopeless reports whether the election in progress can't be won, now that one voter is gone: nobody waits for that one to
+// end.
 func (g *Group) hopeless() bool {
 	voters := len(g.voters())
 	return g.outdone.Load() == g.raft.CurrentTerm() && voters-2 <= voters/2
 }
 
-// gone says whether nothing listens at the peer's address any more, or the peer no longer serves the shard. A peer that merely does not
-// answer is left to the heartbeat timeout.
+// gone reports whether nothing listens at the peer's address any more, or the peer no longer serves the shard. A peer that
+// merely does not answer is left to the heartbeat timeout.
 func (g *Group) gone(peer string) bool {
 	m := g.host.book.member(peer, "")
 	conn, err := g.transport.stream.dial(m.Address, maxDial)
@@ -191,7 +192,7 @@ func (g *Group) pause(d time.Duration) bool {
 }
 
 // Campaign makes this node ask for votes at once, if it does not lead and its disk answers. It sends itself the message by which
-// leadership is handed on. So the others vote although they have a leader; their terms and logs can still refuse. This ends an election
+// leadership is handed over. So the others vote although they have a leader; their terms and logs can still refuse. This ends an election
 // that the node has begun before.
 func (g *Group) Campaign() {
 	if g.host.Stalled() {

@@ -49,8 +49,8 @@ func (g *Group) Candidacy() Candidacy {
 	return s
 }
 
-// ballot says whether this node can still win the last election that it called. Raft does not tell, so the ballot counts refusals. The
-// zero ballot has seen no election.
+// ballot reports whether this node can still win the last election that it called. Raft does not tell, so the ballot counts
+// refusals. The zero ballot has seen no election.
 type ballot struct {
 	mu      sync.Mutex
 	term    uint64
@@ -77,7 +77,7 @@ func (b *ballot) poll(term uint64) {
 	b.polled = term
 }
 
-// open says whether a candidate at a term may yet have a majority.
+// open reports whether a candidate at a term may yet have a majority.
 func (b *ballot) open(term uint64, voters int) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -109,7 +109,7 @@ func (c *cluster) start(i int) {
 	c.startWith(i, c.configs[i])
 }
 
-// kill stops a node as a crash would: leadership is not handed on, and the machine isn't flushed.
+// kill stops a node as a crash would: leadership is not handed over, and the machine isn't flushed.
 func (c *cluster) kill(i int) {
 	c.t.Helper()
 	if err := c.nodes[i].host.close(false); err != nil {

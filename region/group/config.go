@@ -14,7 +14,7 @@ import (
 	"github.com/watershed-db/watershed/region/secure"
 )
 
-// Member is one node of a region as its Raft groups know it. The identity is for ever: a node whose disk was lost comes
+// Member is one node of a region as its Raft groups know it. The identity is forever: a node whose disk was lost comes
 // back under another one, because a member that forgets its votes may vote twice.
 type Member struct {
 	ID      string // names the node, at most MaxName bytes

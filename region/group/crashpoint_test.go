@@ -299,7 +299,7 @@ func survived(c crash, chains map[uint64]crdt.Hash) (err error) {
 			return fmt.Errorf("note %d is %+v in a state at %d", index, note, at.Index)
 		}
 	}
-	// And it goes on.
+	// And it continues.
 	if err := m.add(at.Index + 1); err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ var (
 	ErrUnavailable = errors.New("group unavailable")
 	// ErrIndefinite says that the command may yet apply, or not: only its effects can tell.
 	ErrIndefinite = errors.New("outcome unknown: the command may yet apply")
-	// ErrStopped says that the group was stopped here. A command that was under way has ErrIndefinite too.
+	// ErrStopped says that the group was stopped here. A command that was in progress has ErrIndefinite too.
 	ErrStopped = errors.New("group stopped")
 	// ErrTooLarge says that a command is larger than Config.MaxCommand. Nothing was proposed.
 	ErrTooLarge = errors.New("command too large")
@@ -52,7 +52,7 @@ var (
 // NotLeaderError says that another node leads the group, and which one as far as this node knows. Nothing was proposed,
 // so the command may be sent to the leader. It is ErrNotLeader.
 type NotLeaderError struct {
-	Leader Member // zero where no leader is known
+	Leader Member // zero if no leader is known
 }
 
 // Error names the leader.

@@ -22,7 +22,7 @@ import (
 //	8       4     checksum of the above
 //	12      n     payload
 //
-// A frame with a wrong checksum ends the connection, and nothing of the frame is handed on.
+// A frame with a wrong checksum ends the connection, and nothing of the frame is handed over.
 const (
 	frameHeader = 12
 	maxFrame    = 64 << 10

@@ -48,7 +48,7 @@ func TestFramesCarryWhatWasWritten(t *testing.T) {
 	}
 }
 
-// TestAFlippedByteEndsTheConnection flips every byte of two frames: nothing of a damaged one is handed on.
+// TestAFlippedByteEndsTheConnection flips every byte of two frames: nothing of a damaged one is handed over.
 func TestAFlippedByteEndsTheConnection(t *testing.T) {
 	first := appendFrame(nil, []byte("first"))
 	raw := appendFrame(first, []byte("the second one"))
@@ -134,7 +134,7 @@ func TestAFlippedByteBetweenNodes(t *testing.T) {
 	s := c.nodes[follower].host.listener.mu.streams[testShard]
 	c.nodes[follower].host.listener.mu.Unlock()
 	s.mu.Lock()
-	for conn := range s.mu.conns { // so that it dials anew
+	for conn := range s.mu.conns { // so that it dials again
 		conn.Conn.Close()
 	}
 	s.mu.Unlock()

@@ -150,7 +150,7 @@ func (h *Host) newGroup(shard uint32, machine Machine, first []Seat, awaits bool
 }
 
 // reconcile makes machine, snapshot and log fit each other after a crash. Raft assumes that the state is at least that of the newest
-// snapshot, and that the log goes on from it.
+// snapshot, and that the log continues from it.
 func (g *Group) reconcile() error {
 	newest, _, err := g.snapshots.newest()
 	if err != nil {
@@ -308,7 +308,7 @@ func (g *Group) halt(transfer bool) error {
 		g.calls.close(g.host.cfg.ProposeTimeout)
 		g.logger.mute()
 		close(g.stopped)
-		closed := g.transport.Close() // first: Raft waits for calls under way
+		closed := g.transport.Close() // first: Raft waits for calls in progress
 		g.staging.close()
 		stopped := g.raft.Shutdown().Error()
 		close(g.ended)

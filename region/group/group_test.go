@@ -188,7 +188,7 @@ func TestTooLarge(t *testing.T) {
 	}
 }
 
-// What is under way is bounded: more is refused with a time to wait, nothing of it is proposed, and it fits later.
+// What is in progress is bounded: more is refused with a time to wait, nothing of it is proposed, and it fits later.
 func TestProposalsUnderWayAreBounded(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *Config) { cfg.MaxUnderWay = 100 })
 	group := c.nodes[c.leader()].group

@@ -25,7 +25,7 @@ type guard struct {
 	mu struct {
 		sync.Mutex
 		failed  error         // the first failure; never cleared
-		changed chan struct{} // closed, and made anew, when late leaves 0 or comes back to it
+		changed chan struct{} // closed, and made again, when late leaves 0 or comes back to it
 	}
 }
 
@@ -60,7 +60,7 @@ func (g *guard) fail(err error) error {
 	return err
 }
 
-// stalled says whether a call is past its soft deadline now.
+// stalled reports whether a call is past its soft deadline now.
 func (g *guard) stalled() bool { return g.late.Load() > 0 }
 
 // stall returns that and a channel that is closed when it changes.
@@ -90,7 +90,7 @@ func (g *guard) begin(what string) (end func()) {
 	return w.end
 }
 
-// watched is one call under way.
+// watched is one call in progress.
 type watched struct {
 	guard *guard
 	what  string
@@ -169,7 +169,7 @@ func (g *guard) do(what string, write func() error) error {
 }
 
 // failureOf returns the error of a log database that panics because an earlier write has failed, and nil if it did not panic. The
-// database stays locked, and the process must end. Any other panic goes on.
+// database stays locked, and the process must end. Any other panic continues.
 func failureOf(panicked any) error {
 	failed, ok := panicked.(error)
 	var bug runtime.Error

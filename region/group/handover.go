@@ -59,7 +59,7 @@ func (g *Group) heirs() (up, down []Member) {
 }
 
 // inStepWithin is how long a leader waits until an heir has all of its log. The leader takes commands during that time, so the heir may
-// fall behind again. Once Raft hands on, it takes none until the heir has the rest and is elected.
+// fall behind again. Once Raft hands over, it takes none until the heir has the rest and is elected.
 const inStepWithin = 100 * time.Millisecond
 
 // inStep waits for one of up to have all of the log, and returns all of them, that one first.
@@ -139,7 +139,7 @@ var errNoFollower = errors.New("it is a candidate already, or leads")
 
 // refuseHeir answers a leader that hands leadership to a member that is no follower, and returns false for any other call. Raft would
 // accept, but a candidate does nothing then. A member that was told to campaign and lost stays a candidate for up to two election
-// timeouts, beside the leader that won. If that leader handed on to it, nobody would lead until then, since a leader takes no commands
+// timeouts, beside the leader that won. If that leader handed over to it, nobody would lead until then, since a leader takes no commands
 // while it waits for its heir.
 func refuseHeir(rpc raft.RPC, state raft.RaftState) bool {
 	if _, ok := rpc.Command.(*raft.TimeoutNowRequest); !ok || state == raft.Follower || mutant.On("candidate-as-heir") {

@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Commands that come while leadership is handed on are taken, or their proposers are told at once who leads: nobody has to ask
+// Commands that come while leadership is handed over are taken, or their proposers are told at once who leads: nobody has to ask
 // around.
 func TestCommandsWaitForTheHeir(t *testing.T) {
 	c := newCluster(t, 3, nil)
@@ -39,7 +39,7 @@ func TestCommandsWaitForTheHeir(t *testing.T) {
 		for _, err := range errs {
 			var elsewhere *NotLeaderError
 			switch {
-			case errors.Is(err, ErrIndefinite): // it was under way
+			case errors.Is(err, ErrIndefinite): // it was in progress
 			case !errors.As(err, &elsewhere) || elsewhere.Leader.ID == "":
 				nowhere++
 				t.Logf("round %d: %v", round, err)
@@ -108,7 +108,7 @@ func TestAnHeirInStepComesFirst(t *testing.T) {
 	})
 }
 
-// Where nobody leads for long, a call ends all the same, and says so.
+// Where nobody leads for long, a call ends anyway, and says so.
 func TestACallWithoutALeaderEnds(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	leader := c.leader()

@@ -102,8 +102,8 @@ func open(cfg Config) (host *Host, err error) {
 // Addr returns the address that the node listens on.
 func (h *Host) Addr() net.Addr { return h.listener.net.Addr() }
 
-// Stalled says whether a call of the node's stores has taken longer than Config.StallTimeout and still has not returned.
-// While that is so the node's groups lead nothing: leadership was handed on, and no votes are asked for.
+// Stalled reports whether a call of the node's stores has taken longer than Config.StallTimeout and still has not returned.
+// While that is so the node's groups lead nothing: leadership was handed over, and no votes are asked for.
 func (h *Host) Stalled() bool { return h.guard.stalled() }
 
 // Stalls returns how many calls of the node's stores have taken longer than Config.StallTimeout so far.
@@ -144,7 +144,8 @@ func (h *Host) countOf(node string) uint64 {
 	return number
 }
 
-// Old says whether another node has counted this one's folder further than the folder itself knows. Then this node has no vote.
+// Old reports whether another node has counted this one's folder further than the folder itself knows. Then this node has
+// no vote.
 func (h *Host) Old() bool { return h.ages.old.Load() }
 
 // Refused returns how many connections were refused so far, by reason.
@@ -171,7 +172,7 @@ func (h *Host) MaxConnections() int64 {
 	return most
 }
 
-// Close hands on leadership, stops every group, and releases the folder and the address. It may be called twice.
+// Close hands over leadership, stops every group, and releases the folder and the address. It may be called twice.
 func (h *Host) Close() error { return h.close(true) }
 
 func (h *Host) close(transfer bool) error {

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Leadership says whether this node leads a group. Term is at or above the term at which that began; it is what a later
+// Leadership reports whether this node leads a group. Term is at or above the term at which that began; it is what a later
 // leader's is above.
 type Leadership struct {
 	Leader bool
@@ -153,6 +153,6 @@ func (g *Group) Leader() Member {
 	return g.host.book.member(string(id), string(address))
 }
 
-// IsLeader says whether this node believes that it leads. It may be wrong for as long as its lease: only Linearizable
+// IsLeader reports whether this node believes that it leads. It may be wrong for as long as its lease: only Linearizable
 // and Propose know. While the disk stalls it does not lead.
 func (g *Group) IsLeader() bool { return g.raft.State() == raft.Leader && !g.host.Stalled() }

@@ -290,7 +290,7 @@ func TestOpenErrors(t *testing.T) {
 	if _, err := Open(testConfig(other, "n0", members(first.Addr().String()))); !errors.Is(err, ErrPortInUse) {
 		t.Errorf("port in use: %v", err)
 	}
-	again, err := Open(testConfig(other, "n0", members(free()))) // the failure let go of the folder
+	again, err := Open(testConfig(other, "n0", members(free()))) // the failure released the folder
 	if err != nil {
 		t.Fatal(err)
 	}

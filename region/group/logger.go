@@ -68,7 +68,7 @@ var usual = map[string]bool{
 	"skipping application of old log":                   true,
 }
 
-// due says whether the message may be said now.
+// due reports whether the message may be said now.
 func (r *repeats) due(message string, now time.Time) bool {
 	const bound = 1024
 	r.mu.Lock()

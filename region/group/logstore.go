@@ -36,7 +36,7 @@ type LogStore struct {
 type LogStoreConfig struct {
 	FS      vfs.FS        // default: the disk
 	Logger  hclog.Logger  // default: none
-	Timeout time.Duration // how long a call may take, see Config.StoreTimeout (default 10 s)
+	Timeout time.Duration // how long a call may take; see Config.StoreTimeout (default 10 s)
 	Fatal   func(error)   // see Config.Fatal; required
 }
 
@@ -239,7 +239,7 @@ func (l *ShardLog) LastTerm() uint64 {
 	return l.mu.lastTerm
 }
 
-// GetLog fills entry with what is stored at index, or returns raft.ErrLogNotFound. Its data is not to be changed.
+// GetLog fills entry with what is stored at index, or returns raft.ErrLogNotFound. Its data must not be changed.
 func (l *ShardLog) GetLog(index uint64, entry *raft.Log) error {
 	l.mu.RLock()
 	within := index >= l.mu.first && index <= l.mu.last && l.mu.last != 0

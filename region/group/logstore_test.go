@@ -17,7 +17,7 @@ import (
 // reopener is a log store under test and how it comes back after a crash.
 type reopener struct {
 	store  raft.LogStore
-	reopen func() raft.LogStore // nil where the store doesn't outlive its process
+	reopen func() raft.LogStore // nil if the store doesn't outlive its process
 }
 
 func testEntry(index, term uint64) *raft.Log {
@@ -211,7 +211,7 @@ func TestLogRefusesGaps(t *testing.T) {
 	}
 }
 
-// TestFailedSync sees to it that a failed fsync is fatal once and that nothing is acknowledged afterwards.
+// TestFailedSync ensures that a failed fsync is fatal once and that nothing is acknowledged afterwards.
 func TestFailedSync(t *testing.T) {
 	var broken atomic.Bool
 	var told atomic.Int32

@@ -42,7 +42,7 @@ var (
 type fsm struct {
 	machine        Machine
 	fs             vfs.FS
-	dir            string // the group's folder, for checkpoints under way
+	dir            string // the group's folder, for checkpoints in progress
 	position       *position
 	backlog        *Backlog
 	configurations configurations

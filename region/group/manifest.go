@@ -105,7 +105,7 @@ func sumFiles(fsys vfs.FS, dir string, earlier []snapshotFile) ([]snapshotFile, 
 	return files, nil
 }
 
-// isTable says whether a file is, by its name, one that a Pebble never writes to again.
+// isTable reports whether a file is, by its name, one that a Pebble never writes to again.
 func isTable(name string) bool {
 	return strings.HasSuffix(name, ".sst") || strings.HasSuffix(name, ".blob")
 }

@@ -85,7 +85,7 @@ func (f *fsm) StoreConfiguration(index uint64, to raft.Configuration) {
 var _ raft.ConfigurationStore = (*fsm)(nil)
 
 // Membership returns the group's last configuration that this node knows to be committed; the zero Membership where it
-// knows of none. Only after Linearizable is it sure to be the present one.
+// knows of none. Only after Linearizable is it sure to be the current one.
 func (g *Group) Membership() (Membership, error) {
 	c, made := &g.fsm.configurations, g.snapshots.made.Load()+1
 	if mutant.On("members-of-the-first-look") {
@@ -104,7 +104,7 @@ func (g *Group) Membership() (Membership, error) {
 	return c.get(), nil
 }
 
-// Alter makes one change to the configuration at index, which must be the present one, and returns when it is committed.
+// Alter makes one change to the configuration at index, which must be the current one, and returns when it is committed.
 // address is used by AddNonvoter alone. It takes no longer than ctx and Config.ProposeTimeout allow. Errors are
 // ErrConfiguration, *NotLeaderError, ErrUnavailable and ErrStopped; where it is ErrIndefinite as well, the change may yet
 // be made.
@@ -216,12 +216,12 @@ func (g *Group) Voters() []string {
 	return out
 }
 
-// votes says whether this node is one of the voters.
+// votes reports whether this node is one of the voters.
 func (g *Group) votes() bool {
 	return slices.ContainsFunc(g.voters(), func(m Member) bool { return m.ID == g.host.cfg.NodeID })
 }
 
-// isMember says whether a node is in the group, committed or not.
+// isMember reports whether a node is in the group, committed or not.
 func (g *Group) isMember(id raft.ServerID) bool {
 	for _, s := range g.raft.GetConfiguration().Configuration().Servers {
 		if s.ID == id {

@@ -22,7 +22,7 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 
 // pipeline sends entries to a follower without waiting for the answers. Raft stops reading answers at the first one that is no success,
 // and closes the pipeline when its sender returns. But the sender waits until an earlier answer was read. With the few requests that
-// may be under way it would wait for ever: the follower would get nothing more, and the group could not stop. So the answers pass
+// may be in progress it would wait forever: the follower would get nothing more, and the group could not stop. So the answers pass
 // through here, and the pipeline closes itself behind such an answer.
 type pipeline struct {
 	under     raft.AppendPipeline

@@ -34,7 +34,7 @@ type prefaceKind byte
 
 const (
 	prefaceRaft   prefaceKind = iota // Raft's own messages
-	prefaceTables                    // files of a snapshot, see tables.go
+	prefaceTables                    // files of a snapshot; see tables.go
 )
 
 var prefaceMagics = [...]string{prefaceRaft: "WSRP", prefaceTables: "WSTP"}

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// busyWait is what a proposer is told while too much is under way: a few rounds of replication.
+// busyWait is what a proposer is told while too much is in progress: a few rounds of replication.
 const busyWait = 100 * time.Millisecond
 
 // Proposal is a command on its way through the log.

@@ -65,7 +65,7 @@ func (g *Group) barrier(ctx context.Context) error {
 	if err := g.readError(g.await(ctx, func() raft.Future { return g.raft.Barrier(timeout) })); err != nil {
 		return err
 	}
-	// A term that changed under way leaves the barrier to the next read.
+	// A term that changed in progress leaves the barrier to the next read.
 	if g.raft.CurrentTerm() == term {
 		g.mu.Lock()
 		g.mu.barrier = max(g.mu.barrier, term)
@@ -75,7 +75,7 @@ func (g *Group) barrier(ctx context.Context) error {
 	return &NotLeaderError{Leader: g.Leader()}
 }
 
-// barred says whether the barrier of a term is behind.
+// barred reports whether the barrier of a term is behind.
 func (g *Group) barred(term uint64) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -174,7 +174,7 @@ func (g *Group) LogBounds() (first, applied uint64) {
 type Status struct {
 	Shard    uint32
 	Role     string // Leader, Follower, Candidate or Shutdown
-	Leader   Member // zero where unknown
+	Leader   Member // zero if unknown
 	Term     uint64
 	Commit   uint64 // as far as this node knows
 	Applied  uint64 // last command that the machine has applied
@@ -186,7 +186,7 @@ type Status struct {
 	Blank     bool // no leader has given this node anything yet
 }
 
-// Leads says whether the node led by its own word.
+// Leads reports whether the node led by its own word.
 func (s Status) Leads() bool { return s.Role == raft.Leader.String() }
 
 // Status describes the group at this moment.

@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// readRounds lets reads that come at the same time share one check of leadership. A read joins the next round, never the one under way:
+// readRounds lets reads that come at the same time share one check of leadership. A read joins the next round, never the one in progress:
 // that one asked its questions before the read came.
 type readRounds struct {
 	mu      sync.Mutex
@@ -94,9 +94,10 @@ func (g *Group) readRound() (uint64, error) {
 // agreedWithin is how long the others have to say their terms. After that Raft's own check is made.
 const agreedWithin = 250 * time.Millisecond
 
-// agreed says whether, at some time after the call, enough others to make a majority with this node are at no later term than the given
-// one. This node must not be either. A later leader would have needed the vote of one of them, and members vote only at their own term:
-// so nobody had acknowledged anything at a later term when the call began. False means nothing.
+// agreed reports whether, at some time after the call, enough others to make a majority with this node are at no later term
+// than the given one. This node must not be either. A later leader would have needed the vote of one of them, and members
+// vote only at their own term: so nobody had acknowledged anything at a later term when the call began. False means
+// nothing.
 func (g *Group) agreed(ctx context.Context, term uint64) bool {
 	stalled, changed := g.host.guard.stall()
 	others, missing := g.electors()
@@ -174,10 +175,10 @@ func (g *Group) witnessed(w Witness) (commit uint64, ok bool) {
 }
 
 // askAgain is how long a round waits for the answers to heartbeats that were sent after it began. The one that Raft's check
-// asks for may be left out where another is just under way.
+// asks for may be left out where another is just in progress.
 const askAgain = 20 * time.Millisecond
 
-// verified makes sure by heartbeats that a majority followed after a time, at the same term all the while. It is for members of older
+// verified makes sure by heartbeats that a majority followed after a time, at the same term throughout. It is for members of older
 // builds, which don't say their terms.
 func (g *Group) verified(ctx context.Context, term uint64, began time.Time) error {
 	defer g.transport.beat.now()()
@@ -208,7 +209,7 @@ func (g *Group) verified(ctx context.Context, term uint64, began time.Time) erro
 	}
 }
 
-// followed says whether a majority, this node among them, has taken a heartbeat of a term that was sent after a time.
+// followed reports whether a majority, this node among them, has taken a heartbeat of a term that was sent after a time.
 func (g *Group) followed(term uint64, after time.Time) (bool, <-chan struct{}) {
 	followers, moved := g.transport.acks.since(term, after)
 	votes, voters := 0, 0

@@ -48,7 +48,7 @@ func (s *shardStable) setRebuild(stage rebuildStage, last uint64) error {
 }
 
 // Rebuild drops what this node holds of a shard whose group does not run here, with drop, which removes the machine's
-// state: the next Start takes all of it from the leader. After a crash or an error in between, ResumeRebuild goes on.
+// state: the next Start takes all of it from the leader. After a crash or an error in between, ResumeRebuild continues.
 func (h *Host) Rebuild(shard uint32, drop func() error) error {
 	if h.Group(shard) != nil {
 		return fmt.Errorf("rebuild shard %d: it runs", shard)

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestSeed: a group that was given a checkpoint to begin with goes on from it, on every member, also after restarts; one
+// TestSeed: a group that was given a checkpoint to begin with continues from it, on every member, also after restarts; one
 // that has run is left alone.
 func TestSeed(t *testing.T) {
 	old := newCluster(t, 1, nil)

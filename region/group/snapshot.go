@@ -20,7 +20,7 @@ import (
 const (
 	snapshotFolder   = "snapshots"
 	checkpointFolder = "checkpoint" // a checkpoint until a snapshot takes it
-	incomingFolder   = "incoming"   // files of a snapshot that is on its way here, see tables.go
+	incomingFolder   = "incoming"   // files of a snapshot that is on its way here; see tables.go
 )
 
 const (

@@ -64,7 +64,7 @@ func openStableStore(path string, guard *guard) (*stableStore, error) {
 	return s, nil
 }
 
-// open reads the file and writes it anew, since the database trusts its pages and must never see damaged ones.
+// open reads the file and writes it again, since the database trusts its pages and must never see damaged ones.
 func (s *stableStore) open(path string) error {
 	err := s.load(path)
 	switch {
@@ -291,7 +291,7 @@ func stableUint64(key []byte, get func(key []byte) ([]byte, error)) (uint64, err
 	return binary.BigEndian.Uint64(value), nil
 }
 
-// checkTerm fails where the log holds an entry of a later term than the one that is kept: a term is kept before the first
+// checkTerm fails if the log holds an entry of a later term than the one that is kept: a term is kept before the first
 // entry of it, so the stable store is not the one that belongs to the log.
 func (s *shardStable) checkTerm(log *ShardLog) error {
 	term, err := s.GetUint64(raftStableTerm)

@@ -67,7 +67,7 @@ func (s *staging) take(conn net.Conn) {
 	})
 }
 
-// close ends the transfer under way.
+// close ends the transfer in progress.
 func (s *staging) close() {
 	s.mu.Lock()
 	s.mu.closed = true

@@ -7,14 +7,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A leader whose disk hangs would lead for ever: Raft's main loop waits for the write while heartbeats go out beside it, so its
+// A leader whose disk hangs would lead forever: Raft's main loop waits for the write while heartbeats go out beside it, so its
 // followers stay loyal and nothing commits. Therefore, while a call of the node's stores is late (guard), a group that this node leads
 // tells its subscribers that it does not lead, takes no proposals and reads, sends its followers nothing, and makes one of them
 // campaign. Raft itself learns of it when the call returns.
 
 var errStalled = fmt.Errorf("%w: %w", ErrUnavailable, ErrStalled)
 
-// watchDisk hands on leadership when the disk stalls.
+// watchDisk hands over leadership when the disk stalls.
 func (g *Group) watchDisk() {
 	for {
 		stalled, changed := g.host.guard.stall()

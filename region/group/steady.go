@@ -8,7 +8,7 @@ import (
 // steadyPause is how long a group may be without a leader and still count as led without a break: an election takes less.
 const steadyPause = 3 * time.Second
 
-// steady is since when a group has had leaders without a break, as this node knows it. It is safe for any goroutine.
+// steady is since when a group has had leaders without a break, as this node knows it. It is safe for concurrent use.
 type steady struct {
 	mu          sync.Mutex
 	since, lost time.Time // lost is zero while there is a leader

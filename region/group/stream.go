@@ -138,7 +138,7 @@ func (s *stream) track(conn net.Conn, from string) (net.Conn, error) {
 	return c, nil
 }
 
-// deliver hands on a connection that a node has dialled: to Accept where it is Raft's. It doesn't wait: a group with a full
+// deliver hands over a connection that a node has dialled: to Accept where it is Raft's. It doesn't wait: a group with a full
 // backlog loses it.
 func (s *stream) deliver(conn net.Conn, p preface) {
 	tracked, err := s.track(conn, p.Node)

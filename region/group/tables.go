@@ -51,7 +51,7 @@ type Snapshots struct {
 	Sent, Reused            uint64 // bytes of files that went to followers; that those had already
 	Resumed                 uint64 // transfers that went on after a cut
 	Sending                 int64  // transfers that have their turn
-	Waiting                 int64  // transfers that wait for a turn or are under way
+	Waiting                 int64  // transfers that wait for a turn or are in progress
 }
 
 // tables is what a node's groups share for sending files of snapshots.
@@ -196,7 +196,7 @@ func (t *transport) sendTables(id raft.ServerID, target raft.ServerAddress, term
 	}
 }
 
-// endsSending says whether it is of no use to send again what could not be sent.
+// endsSending reports whether it is of no use to send again what could not be sent.
 func endsSending(err error) bool {
 	var refused refusal
 	if errors.As(err, &refused) {

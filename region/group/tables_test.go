@@ -198,7 +198,7 @@ func TestATransferGoesOnAfterACut(t *testing.T) {
 	if m.sender.tables.resumed.Load() != 1 {
 		t.Error("it was not cut")
 	}
-	// What was under way at a cut goes again, which buffers bound; without going on, twice 6 chunks would.
+	// What was in progress at a cut goes again, which buffers bound; without going on, twice 6 chunks would.
 	if had := m.sender.tables.reused.Load(); had < 8*chunkSize {
 		t.Errorf("only %d bytes were kept over two cuts after %d each", had, 6*chunkSize)
 	}
@@ -267,7 +267,7 @@ func flip(t *testing.T, path string, at int) {
 	}
 }
 
-// TestAPartThatIsNotWhatWasSent is found by its checksum, and taken anew.
+// TestAPartThatIsNotWhatWasSent is found by its checksum, and taken again.
 func TestAPartThatIsNotWhatWasSent(t *testing.T) {
 	m := newMover(t)
 	files := map[string]string{"1.sst": noise(1, 3*chunkSize)}

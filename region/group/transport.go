@@ -79,7 +79,7 @@ func (t *transport) reign() (term, commit uint64) {
 	return 0, 0
 }
 
-// leads says whether this node leads at a term.
+// leads reports whether this node leads at a term.
 func (t *transport) leads(term uint64) bool {
 	now, _ := t.reign()
 	return now == term

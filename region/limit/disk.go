@@ -27,7 +27,7 @@ const (
 type Space struct{ Total, Free uint64 }
 
 // Disk keeps some of a file system free: there must be room left for what makes room, and for the log of what was promised.
-// It is safe for any goroutine.
+// It is safe for concurrent use.
 type Disk struct {
 	path   string
 	floor  uint64 // as configured; 0: by default

@@ -30,7 +30,7 @@ func (e *Exhausted) Is(target error) bool { return target == ErrExhausted }
 // RetryAfter returns how long the caller should wait.
 func (e *Exhausted) RetryAfter() time.Duration { return e.Wait }
 
-// Limit is one bound. It is safe for any goroutine. The methods of a nil Limit bound nothing.
+// Limit is one bound. It is safe for concurrent use. The methods of a nil Limit bound nothing.
 type Limit struct {
 	name, unit string
 	most       int64
@@ -80,7 +80,7 @@ func (l *Limit) Most() int64 { return l.most }
 func (l *Limit) Refused() uint64 { return l.refused.Load() }
 
 // Set shows bounds: watershed_limit_used_ratio by name, and watershed_limited_total where callers were refused. It
-// is a prometheus.Collector, and safe for any goroutine.
+// is a prometheus.Collector, and safe for concurrent use.
 type Set struct {
 	mu    sync.Mutex
 	shown []shown

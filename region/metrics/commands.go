@@ -13,7 +13,7 @@ import (
 )
 
 // Commands counts what the commands that were proposed on this node have brought. Each is proposed by one node, so that sums over
-// nodes are right whoever leads. It is safe for any goroutine.
+// nodes are right whoever leads. It is safe for concurrent use.
 type Commands struct {
 	self    crdt.RegionID
 	commits prometheus.Histogram
@@ -43,7 +43,7 @@ func (c *Commands) Describe(out chan<- *prometheus.Desc) { c.commits.Describe(ou
 // Collect implements prometheus.Collector.
 func (c *Commands) Collect(out chan<- prometheus.Metric) { c.commits.Collect(out) }
 
-// Observe is told what a command came to on a shard, see replica.Options. Every shard takes all records of a source, so that those of
+// Observe is told what a command came to on a shard; see replica.Options. Every shard takes all records of a source, so that those of
 // shard 0 count; another region's are counted there.
 func (c *Commands) Observe(id keyspace.ShardID, command shard.Command, r shard.Result, took time.Duration) {
 	if took > 0 {

@@ -50,7 +50,7 @@ var (
 // Peers collects how a node stands with other regions.
 type Peers struct {
 	Router    *router.Router
-	Shard     func(id keyspace.ShardID) *peer.Shard // nil where there is no replica
+	Shard     func(id keyspace.ShardID) *peer.Shard // nil if there is no replica
 	Directory *peer.Directory
 	Server    *peer.Server
 
@@ -65,7 +65,7 @@ func (p *Peers) Describe(chan<- *prometheus.Desc) {}
 
 // between is how this node stands with one region.
 type between struct {
-	heard        time.Time // zero where this node leads no shard
+	heard        time.Time // zero if this node leads no shard
 	behind       int64
 	told         bool // how far it is ahead
 	tables       uint64

@@ -25,7 +25,7 @@ type Done struct {
 	Dirty      []DirtyRow // which dirty rows the batch covered; their own Index is not used
 }
 
-// DirtyRow is a window and key whose row changed after it was planned or sent. The Key of a session ends with its start, see Session.
+// DirtyRow is a window and key whose row changed after it was planned or sent. The Key of a session ends with its start; see Session.
 type DirtyRow struct {
 	End   int64
 	Key   []byte

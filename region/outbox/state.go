@@ -17,7 +17,7 @@ import (
 )
 
 // MaxDirty bounds the dirty rows of a generation. One more, and the cursors go back below the oldest dirty row instead: everything above
-// them is sent again, and sinks pass over what they have.
+// them is sent again, and sinks skip what they have.
 const MaxDirty = 1 << 16
 
 // State is the outbox of one outlet of a generation. In a region that does not emit the job the cursors stand still; one that emitted it before goes on
@@ -54,7 +54,7 @@ func New() State {
 		dirty: &dirtySet{map[window]uint64{}, map[int64]int{}}}
 }
 
-// OpenPlan is a batch under way.
+// OpenPlan is a batch in progress.
 type OpenPlan struct {
 	Partial bool
 	To      int64

@@ -23,7 +23,7 @@ type Shard interface {
 
 // Sources says how far a generation's sources are.
 type Sources interface {
-	// Reached says whether the shard stands at or above points, of all their sources.
+	// Reached reports whether the shard stands at or above points, of all their sources.
 	Reached(at crdt.Frontier) bool
 	// Latest returns the greatest time that a source is known to have reached, crdt.MinTime for none.
 	Latest() int64

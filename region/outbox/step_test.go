@@ -103,7 +103,7 @@ func TestARowThatChangesWhileItIsSentIsSentAgain(t *testing.T) {
 	g.do("nothing is left to send", plan(3, 20))
 }
 
-// TestAnHeirSendsNothingBeforeItKnowsWhatWasSent: then it goes on from there; without an account it sends everything.
+// TestAnHeirSendsNothingBeforeItKnowsWhatWasSent: then it continues from there; without an account it sends everything.
 func TestAnHeirSendsNothingBeforeItKnowsWhatWasSent(t *testing.T) {
 	for _, told := range []bool{true, false} {
 		g := newGeneration(t)

@@ -73,7 +73,7 @@ func (s *Step) log(f func(l *owned.Log)) {
 	}
 }
 
-// holdsEntries says whether the region keeps what entries of its log did: a witness does not.
+// holdsEntries reports whether the region keeps what entries of its log did: a witness does not.
 func (s *Step) holdsEntries(r ownership.Record) bool {
 	m, _ := r.Config().Find(r.Self)
 	return m.Role != ownership.Witness && !s.home.Witness
@@ -115,7 +115,7 @@ func (s *Step) Change(c *Change) {
 	s.become(next, s.Incarnation)
 }
 
-// staged says whether a state that a step installs stands in the open copy, or need not.
+// staged reports whether a state that a step installs stands in the open copy, or need not.
 func (s *Step) staged(c ownership.Command) (ok bool) {
 	if c.Kind != ownership.Install || s.Record.Holds(c.Mark) || !s.holdsEntries(s.Record) {
 		return true
@@ -180,7 +180,7 @@ func (s *Step) Yield(by ownership.Epoch) {
 	s.become(rest, s.Incarnation)
 }
 
-// Rejoin begins the record anew as another member.
+// Rejoin begins the record afresh as another member.
 func (s *Step) Rejoin(c *Rejoin) {
 	switch {
 	case c.Revision != s.Revision:

@@ -9,7 +9,7 @@ import (
 type Clock interface {
 	// Now returns the time since some instant. It never goes back, and counts on while the machine sleeps.
 	Now() time.Duration
-	// Trusted says whether the clock has kept time lately, as far as can be told.
+	// Trusted reports whether the clock has kept time lately, as far as can be told.
 	Trusted() bool
 }
 
@@ -64,7 +64,7 @@ type judge struct {
 	distrust time.Duration // until when; 0 for none
 }
 
-// look says whether the clock is to be trusted at an instant, whose two readings lie no further apart than spread.
+// look reports whether the clock is to be trusted at an instant, whose two readings lie no further apart than spread.
 func (j *judge) look(now time.Duration, wall int64, spread time.Duration) bool {
 	if !j.begun {
 		j.begun, j.at, j.wall, j.spread = true, now, wall, spread

@@ -33,7 +33,7 @@ const (
 	courierPause = 50 * time.Millisecond
 )
 
-// courier carries messages to one region, by whichever of its nodes answers, or to one node of the own region.
+// courier carries messages to one region, by whichever of its nodes answers, or to one node of this region.
 type courier struct {
 	addresses func() []string
 	conn      func(address string) (*grpc.ClientConn, error)

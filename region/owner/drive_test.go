@@ -112,7 +112,7 @@ func (w *threeRegions) flip(from, to crdt.RegionID) {
 	w.serves(to)
 }
 
-// TestAFlipUnderWrites: a write that is under way when the shard is handed over is confirmed by the step that gives it up, and
+// TestAFlipUnderWrites: a write that is in progress when the shard is handed over is confirmed by the step that gives it up, and
 // its client is told so. One that comes then waits until the new owner is known, and is told who that is.
 func TestAFlipUnderWrites(t *testing.T) {
 	w := startThree(t, slow(), time.Hour)
@@ -213,7 +213,7 @@ func TestAWriteWaitsForANewLeader(t *testing.T) {
 	})
 }
 
-// TestAStrangerIsAnswered: an owner whose number this region has not heard of yet is told what is lacking here. Else the region
+// TestAStrangerIsAnswered: an owner whose number this region has not heard of yet is told what is lacking here. Otherwise the region
 // would never learn of it.
 func TestAStrangerIsAnswered(t *testing.T) {
 	w := startThree(t, slow(), time.Hour)
@@ -298,7 +298,7 @@ func TestAClockThatJumps(t *testing.T) {
 // takes over, and what waited goes to the ledger. When the first one owns the shard again, it takes writes again.
 func TestWhatWasCutOffWaitsNoMore(t *testing.T) {
 	set := ownership.Default()
-	set.Lease, set.Longest = time.Minute, time.Minute // the owner serves all the while, by its own clock
+	set.Lease, set.Longest = time.Minute, time.Minute // the owner serves throughout, by its own clock
 	w := startThree(t, set, time.Hour)
 	w.serves("a")
 	w.setCut("a", true)

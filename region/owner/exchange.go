@@ -25,16 +25,16 @@ import (
 // ExchangeOptions says what an Exchange works on.
 type ExchangeOptions struct {
 	Self crdt.RegionID
-	// Hello returns what a node of a region says of itself: of this one, and of the ones whose messages are sent on.
+	// Hello returns what a node of a region says of itself: of this one, and of the ones whose messages are forwarded.
 	Hello func(of crdt.RegionID) *peerv1.Hello
 	// Check refuses a caller that does not belong to the deployment.
 	Check     func(*peerv1.Hello) error
 	Directory Directory
-	// Conn returns a connection to an address of another region, Forget closes it; Near is Conn for the own region.
+	// Conn returns a connection to an address of another region, Forget closes it; Near is Conn for this region.
 	Conn   func(region, address string) (*grpc.ClientConn, error)
 	Near   func(address string) (*grpc.ClientConn, error)
 	Forget func(address string)
-	// Shard returns a shard that is on this node, nil where it isn't.
+	// Shard returns a shard that is on this node, nil if it isn't.
 	Shard func(keyspace.ShardID) *Shard
 	// Leader returns the address of the node of this region that leads a shard, as far as this one knows; "" for this one
 	// itself and where none is known.
@@ -52,7 +52,7 @@ type Directory interface {
 }
 
 // Exchange carries messages between the leaders of shards in different regions, of all shards that a node leads together.
-// It is safe for any goroutine.
+// It is safe for concurrent use.
 type Exchange struct {
 	o       ExchangeOptions
 	dropped atomic.Uint64
@@ -71,7 +71,7 @@ type Exchange struct {
 
 // route is where a courier leads, and on whose behalf.
 type route struct {
-	to   string // a region's name, or the address of a node of the own region
+	to   string // a region's name, or the address of a node of this region
 	near bool
 	from crdt.RegionID
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// rows notes whether its region owns the shard when rows have to stand still, and when they may go on.
+// rows notes whether its region owns the shard when rows have to stand still, and when they may continue.
 type rows struct {
 	of   *shard.Machine
 	owns []bool

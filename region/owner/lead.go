@@ -243,7 +243,7 @@ func (l *leading) receive(ctx context.Context, x incoming) error {
 	return l.step(ctx, ownership.Receive{Message: m}, now, x.entries)
 }
 
-// witness says whether this region holds only control entries.
+// witness reports whether this region holds only control entries.
 func (l *leading) witness() bool {
 	m, _ := l.state.Record.Config().Find(l.state.Record.Self)
 	return m.Role == ownership.Witness || l.o.Replica.Config().Witness

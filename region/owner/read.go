@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/region/group"
 )
 
-// Reading is a read of the shard's owned tables under way, at their owner.
+// Reading is a read of the shard's owned tables in progress, at their owner.
 type Reading struct {
 	shard *Shard
 	by    *leading

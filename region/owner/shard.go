@@ -54,7 +54,7 @@ type Regions interface {
 
 // Rows sends a shard's rows to sinks; *emission.Emission is one.
 type Rows interface {
-	// Hold stops sending under the present epoch until release is called, which is needed even after an error; rows may
+	// Hold stops sending under the current epoch until release is called, which is needed even after an error; rows may
 	// then still be in flight.
 	Hold(ctx context.Context) (release func(), err error)
 }
@@ -62,7 +62,7 @@ type Rows interface {
 // Options says what a Shard works on.
 type Options struct {
 	Replica Replica
-	// Incarnation is the own region's member number as configured.
+	// Incarnation is this region's member number as configured.
 	Incarnation ownership.MemberID
 	Settings    ownership.Settings
 	// Tick is how often a leader asks for leases and looks what is due.
@@ -111,8 +111,8 @@ func (e *NotOwnerError) Error() string {
 	return fmt.Sprintf("shard %d: region %s owns it, with epoch %v", e.Shard, e.Owner, e.Epoch)
 }
 
-// Shard is the owned log of one shard on this node. It is usable while the node leads the shard. It is safe for any
-// goroutine.
+// Shard is the owned log of one shard on this node. It is usable while the node leads the shard. It is safe for concurrent
+// use.
 type Shard struct {
 	o      Options
 	id     keyspace.ShardID
@@ -123,7 +123,7 @@ type Shard struct {
 
 	mu    sync.Mutex
 	now   *leading      // nil while this node does not lead
-	begun chan struct{} // closed when now is set, and when this node does not lead any more; made anew then
+	begun chan struct{} // closed when now is set, and when this node does not lead any more; made again then
 	wake  chan struct{}
 }
 
@@ -203,7 +203,7 @@ func (s *Shard) reign(ctx context.Context, attempt uint64) error {
 	return l.run(ctx)
 }
 
-// leap draws how many epochs to pass over.
+// leap draws how many epochs to skip.
 func leap() uint64 { return 1 + rand.Uint64N(ownership.MaxLeap) }
 
 // begin wakes the writes that wait for a leading to begin. They continue with l, or go elsewhere if l is nil.
@@ -249,7 +249,7 @@ func (s *Shard) current() *leading {
 	return s.now
 }
 
-// Leads says whether this node leads the shard, and drives it.
+// Leads reports whether this node leads the shard, and drives it.
 func (s *Shard) Leads() bool { return s.current() != nil }
 
 // Now returns the time to stamp a client's operation with, and to check rows' expiry against.

@@ -18,7 +18,7 @@ func (s *stats) note(k ownership.NoteKind) { s.notes[k].Add(1) }
 type Counts struct {
 	Dropped    uint64            // messages
 	Logged     uint64            // commands on the owned log
-	Distrusted uint64            // leaderships handed on because of the clock
+	Distrusted uint64            // leaderships handed over because of the clock
 	Notes      map[string]uint64 // what happened, by name
 }
 

@@ -234,7 +234,7 @@ func quick() ownership.Settings {
 
 func session(n uint64) owned.Session { return owned.Session{Born: time.Now().UnixMilli(), Nonce: n} }
 
-// TestAStateIsTakenOver: a region that was cut off while the owner's log forgot what it lacks is sent the state, and goes on
+// TestAStateIsTakenOver: a region that was cut off while the owner's log forgot what it lacks is sent the state, and continues
 // with the log behind it.
 func TestAStateIsTakenOver(t *testing.T) {
 	w := startThree(t, quick(), time.Hour)

@@ -16,7 +16,7 @@ const (
 
 // Wall is the time that an owner writes into its log, by which rows expire and sessions end. A time that the log holds stays there: one
 // node whose clock is a year ahead would end all sessions for a year. So Wall goes no further than a minute past the latest clock of the
-// other regions' nodes. If those are behind and this node's clock is right, things only expire later. It is safe for any goroutine.
+// other regions' nodes. If those are behind and this node's clock is right, things only expire later. It is safe for concurrent use.
 type Wall struct {
 	own   func() time.Time
 	clock Clock

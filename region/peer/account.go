@@ -33,7 +33,7 @@ func (s *Shard) Shown(g *shard.Generation) int64 {
 	return most
 }
 
-// Account asks a region, node by node, for what it has sent before the owner of an epoch took over, see
+// Account asks a region, node by node, for what it has sent before the owner of an epoch took over; see
 // shard.Snapshot.Account. It fails with shard.ErrNoAccount where the region will never know, and with shard.ErrAccountLater
 // for any transient failure.
 func (s *Shard) Account(ctx context.Context, from crdt.RegionID, id crdt.GenerationID, outlet string, epoch uint64,

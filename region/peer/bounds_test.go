@@ -72,7 +72,7 @@ func TestWhatWaitsForPullersIsBounded(t *testing.T) {
 	early(ask(ctx))
 }
 
-// Regions that hold hardly anything back for each other converge all the same.
+// Regions that hold hardly anything back for each other converge anyway.
 func TestConvergenceWithShortQueues(t *testing.T) {
 	queue := limit.New("peer_queue_bytes", "bytes", 1500, 10*time.Millisecond)
 	w := peertest.New(t, peertest.Options{Queue: queue}, "a", "b", "c")

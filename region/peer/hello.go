@@ -26,7 +26,7 @@ func (id *Identity) Hello(at keyspace.ShardID) *peerv1.Hello {
 		Shard: uint32(at), Shards: uint32(id.Shards), Version: Version}
 }
 
-// Removed says whether a region was removed from the deployment.
+// Removed reports whether a region was removed from the deployment.
 func (id *Identity) Removed(region crdt.RegionID) bool {
 	if id.Registry == nil {
 		return false
@@ -91,7 +91,7 @@ func (id *Identity) check(h *peerv1.Hello) (reason, text string) {
 // logEvery is the minimum interval between log lines for one kind of refusal.
 const logEvery = time.Minute
 
-// refusals counts refused callers, and logs them at a limited rate. It is safe for any goroutine.
+// refusals counts refused callers, and logs them at a limited rate. It is safe for concurrent use.
 type refusals struct {
 	logger hclog.Logger
 

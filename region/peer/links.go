@@ -16,7 +16,7 @@ import (
 )
 
 // Links are the connections to nodes of other regions, one to each address, made at first use and shared by all shards.
-// It is safe for any goroutine.
+// It is safe for concurrent use.
 type Links struct {
 	options  []grpc.DialOption
 	securing router.Securing // nil for plain text
@@ -86,7 +86,7 @@ func (l *Links) drop(conn *link, silence time.Duration) {
 	}
 }
 
-// Forget closes the connection to an address, if there is one. Calls under way fail.
+// Forget closes the connection to an address, if there is one. Calls in progress fail.
 func (l *Links) Forget(address string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -98,7 +98,7 @@ func (l *Links) Forget(address string) {
 	}
 }
 
-// Close closes all connections. Calls under way fail.
+// Close closes all connections. Calls in progress fail.
 func (l *Links) Close() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -21,7 +21,7 @@ type Identity struct {
 	Self       crdt.RegionID
 	Shards     int
 	Members    []Member // all, Self among them
-	// Registry returns this node's copy of the registry, which says which regions were removed; nil where none ever is.
+	// Registry returns this node's copy of the registry, which says which regions were removed; nil if none ever is.
 	Registry func() *registry.Registry
 }
 

@@ -138,7 +138,7 @@ func TestUnknownGeneration(t *testing.T) {
 	}
 }
 
-// A source whose history differs is stopped, loudly, and the others go on.
+// A source whose history differs is stopped, loudly, and the others continue.
 func TestMismatch(t *testing.T) {
 	w := peertest.New(t, peertest.Options{}, "a", "b", "c")
 	j := begin(t, w)
@@ -178,7 +178,7 @@ func TestUnconfirmedStateIsNotTaken(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.Between("a", "b", (*peertest.Proxy).Heal)
-	w.Region("a").Must(j.Step(b, "x", 0, 3, "k")) // by another hand; it shows that the stream goes on
+	w.Region("a").Must(j.Step(b, "x", 0, 3, "k")) // by another hand; it shows that the stream continues
 	w.Region("b").AwaitOffset(j, b, 3)
 	before := w.Region("b").Dump(j)
 	w.Await("a few tries", func() bool { return w.Region("b").Shard.Peers()[0].Refusals >= 3 })
@@ -353,7 +353,7 @@ func TestSourcesAndTheirFirstRecords(t *testing.T) {
 	}
 }
 
-// State is taken also while the peer goes on: what it tells then moves faster than what it has told of its log.
+// State is taken also while the peer continues: what it tells then moves faster than what it has told of its log.
 func TestStateUnderTraffic(t *testing.T) {
 	w := peertest.New(t, peertest.Options{Group: func(c *group.Config) { c.TrailingEntries = 1 }}, "a", "b")
 	w.Between("a", "b", (*peertest.Proxy).Cut)

@@ -28,7 +28,7 @@ func (s *session) takeRegistry(ctx context.Context, list [][]byte) error {
 		if format < 2 { // the job is called as it was before, in this region's Kafka
 			e.Tag = registry.Tag{}
 		}
-		if n := len(s.registry); n > 0 && e.Position != s.registry[n-1].Position+1 { // the peer begins anew
+		if n := len(s.registry); n > 0 && e.Position != s.registry[n-1].Position+1 { // the peer begins afresh
 			s.registry = nil
 		}
 		s.registry = append(s.registry, e)
@@ -57,13 +57,13 @@ func (s *session) takeRegistry(ctx context.Context, list [][]byte) error {
 	}
 	res, err := s.replica.Propose(ctx, &shard.RegistryCopy{Entries: s.registry})
 	switch {
-	case errors.Is(err, shard.ErrInvalid) && format < shard.Format: // records go on meanwhile
+	case errors.Is(err, shard.ErrInvalid) && format < shard.Format: // records continue meanwhile
 		s.logger.Warn("the registry of a region is not taken before a later format is in force here", "format", format, "error", err)
 		s.low = format
 		return nil
 	case err != nil:
 		return err
-	case res.Outcome == shard.Refused: // another stream was ahead, or behind: ask anew
+	case res.Outcome == shard.Refused: // another stream was ahead, or behind: ask again
 		return fmt.Errorf("registry: %s", res.Reason)
 	}
 	s.registry = s.registry[len(s.registry)-1:]

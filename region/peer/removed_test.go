@@ -100,7 +100,7 @@ func TestWhatARemovedRegionHad(t *testing.T) {
 	}
 }
 
-// late hands on the warnings of a peer.Shard that writes came too late.
+// late hands over the warnings of a peer.Shard that writes came too late.
 type late chan string
 
 func (l late) Write(line []byte) (int, error) {

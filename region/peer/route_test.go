@@ -17,7 +17,7 @@ func TestALeaderIsFoundByWhateverWayThereIs(t *testing.T) {
 	for name, c := range map[string]struct {
 		addresses []string
 		answers   []error  // of the tries, one after the other
-		tries     []string // where each is made; + behind it: to be sent on
+		tries     []string // where each is made; + behind it: to be forwarded
 	}{
 		"a leader among several": {[]string{"a", "b", "c"}, []error{leads("c"), gone}, []string{"a", "c", "a"}},
 		"one address":            {[]string{"all"}, []error{leads("10.0.0.2"), gone, leads("10.0.0.3")}, []string{"all", "all+", "all", "all+"}},

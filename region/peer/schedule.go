@@ -22,7 +22,7 @@ const (
 	pointExtra = 128     // and each of its points
 )
 
-// schedule is the order in which one puller is told of the commands of a shard's log: those of the own region's sources at
+// schedule is the order in which one puller is told of the commands of a shard's log: those of this region's sources at
 // once, those that came from other regions when they have been held for a while. It has no goroutine and no clock.
 type schedule struct {
 	replica Replica
@@ -45,7 +45,7 @@ type heldOut struct {
 	head  head
 }
 
-// readyOut is a command to be sent; raw is nil where it has yet to be read.
+// readyOut is a command to be sent; raw is nil if it has yet to be read.
 type readyOut struct {
 	shard.PeerEntry
 	raw []byte
@@ -235,7 +235,7 @@ func (o *schedule) unload() {
 	}
 }
 
-// read returns what a puller is sent of a command of the log, with its head, nil where the log no longer holds it.
+// read returns what a puller is sent of a command of the log, with its head, nil if the log no longer holds it.
 func (o *schedule) read(out shard.PeerEntry) ([]byte, head, error) {
 	raw, ok, err := o.replica.ReadOut(out.Index)
 	switch {

@@ -24,7 +24,7 @@ import (
 )
 
 // Server answers the leaders of other regions: PeerService.Pull and State. Summary and Submit are for the node to add. It
-// is safe for any goroutine.
+// is safe for concurrent use.
 type Server struct {
 	peerv1.UnimplementedPeerServiceServer
 

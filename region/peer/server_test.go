@@ -132,7 +132,7 @@ func entries(t *testing.T, stream grpc.BidiStreamingClient[peerv1.PullRequest, p
 	return list
 }
 
-// What the horizon has passed is forwarded all the same, as it was proposed: a region whose horizon is lower needs it.
+// What the horizon has passed is forwarded anyway, as it was proposed: a region whose horizon is lower needs it.
 func TestAdvancesAreForwardedUncut(t *testing.T) {
 	r, j := lonely(t, peer.Timing{})
 	step := j.Step(peertest.Source("a", 0), "x", 0, 20, "k")

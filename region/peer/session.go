@@ -191,7 +191,7 @@ func (s *session) takeSummaries(m *peerv1.PullResponse) error {
 	return nil
 }
 
-// charge counts what the peer sent against its credit, and fails where it had none left.
+// charge counts what the peer sent against its credit, and fails if it had none left.
 func (s *session) charge(m *peerv1.PullResponse) error {
 	for _, e := range m.Entries {
 		s.received += uint64(len(e.Command)) + entryExtra

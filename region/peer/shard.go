@@ -20,7 +20,7 @@ type Shard struct {
 	logger  hclog.Logger
 	teller  *teller
 	pullers []*puller
-	joining sync.Mutex // held by the state join under way: one at a time
+	joining sync.Mutex // held by the state join in progress: one at a time
 	vouched vouched
 	reign   atomic.Pointer[reign]
 }
@@ -62,7 +62,7 @@ func (s *Shard) Run(ctx context.Context) {
 	<-ctx.Done()
 }
 
-// Joining reports whether a state join is under way: a copy that is open while none is was abandoned.
+// Joining reports whether a state join is in progress: a copy that is open while none is was abandoned.
 func (s *Shard) Joining() bool {
 	if s.joining.TryLock() {
 		s.joining.Unlock()
@@ -71,13 +71,13 @@ func (s *Shard) Joining() bool {
 	return true
 }
 
-// Member returns the own region's number.
+// Member returns this region's number.
 func (s *Shard) Member() uint16 {
 	self, _ := s.o.member(s.o.Self)
 	return self.Number
 }
 
-// Floors returns, for each generation, the highest horizon that the own region allows, as its peers are told. They may be
+// Floors returns, for each generation, the highest horizon that this region allows, as its peers are told. They may be
 // slightly stale.
 func (s *Shard) Floors() (map[crdt.GenerationID]int64, error) {
 	list, _, err := s.teller.tell()
@@ -125,7 +125,7 @@ func (s *Shard) Waiting() (most int64) {
 	return most
 }
 
-// counts says whether the shard was told that a region is a member.
+// counts reports whether the shard was told that a region is a member.
 func (s *Shard) counts(region crdt.RegionID) bool {
 	return slices.Contains(s.o.Replica.State().Members(s.o.Replica.Config()), region)
 }

@@ -210,7 +210,7 @@ func (b *book) take(list []*peerv1.Standing, index uint64) error {
 }
 
 // teller computes the local shard's summaries for all streams. Its field every bounds how often it recomputes them. It is
-// safe for any goroutine.
+// safe for concurrent use.
 type teller struct {
 	replica Replica
 	every   time.Duration

@@ -35,7 +35,7 @@ type tableGoal struct {
 	earlyAt time.Time // that time
 }
 
-// wantedEntry says whether an entry of a table's history is worth proposing: the next one of its actor.
+// wantedEntry reports whether an entry of a table's history is worth proposing: the next one of its actor.
 func (s *session) wantedEntry(a *ahead, c *tables.Forward, index uint64) bool {
 	t := a.st.Tables()
 	at, ok := a.marks[c.Actor]
@@ -74,7 +74,7 @@ func (s *session) wait(c *tables.Forward, index uint64, due time.Time) {
 	}
 }
 
-// rewindEarly takes the cursor back to an entry that was passed over for its stamp, when its time has come.
+// rewindEarly takes the cursor back to an entry that was skipped for its stamp, when its time has come.
 func (s *session) rewindEarly() bool {
 	g := &s.tables
 	if g.early == 0 || time.Now().Before(g.earlyAt) {

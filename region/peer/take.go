@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	maxUnderWay      = 256     // proposals of a stream under way at once
+	maxUnderWay      = 256     // proposals of a stream in progress at once
 	maxUnderWayBytes = 4 << 20 // and their bytes, give or take one
 )
 
@@ -46,7 +46,7 @@ func (a *ahead) move(c *shard.Advance) {
 	}
 }
 
-// pending is a proposal under way.
+// pending is a proposal in progress.
 type pending struct {
 	command shard.Command
 	index   uint64 // in the peer's log
@@ -97,7 +97,7 @@ func (s *session) takeEntries(ctx context.Context, list []*peerv1.Entry) (n int,
 	return n, failed
 }
 
-// wanted says whether a command from the peer is worth proposing.
+// wanted reports whether a command from the peer is worth proposing.
 func (s *session) wanted(ctx context.Context, a *ahead, c shard.Command, index uint64) (bool, error) {
 	switch c := c.(type) {
 	case *shard.Advance:

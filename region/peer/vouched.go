@@ -49,7 +49,7 @@ func (s *Shard) Timely(c shard.Command) error {
 	case *shard.Advance:
 		g = st.Generation(c.Generation)
 	case *shard.Idle:
-		if c.Idle { // time goes on without its source
+		if c.Idle { // time continues without its source
 			g = st.Generation(c.Generation)
 		}
 	case *shard.Install:

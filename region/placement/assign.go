@@ -10,7 +10,7 @@ import (
 // ErrTooFew says that fewer nodes are left than a shard has replicas.
 var ErrTooFew = errors.New("too few nodes")
 
-// layout is an assignment under way.
+// layout is an assignment in progress.
 type layout struct {
 	t       *Table
 	nodes   []Node // that may hold replicas, by id
@@ -19,7 +19,7 @@ type layout struct {
 	perZone int // replicas of one shard that a zone may hold
 }
 
-// assign gives every shard its voters anew: no more moves than it takes to be off the nodes that are not active, to part
+// assign gives every shard its voters afresh: no more moves than it takes to be off the nodes that are not active, to part
 // the replicas over zones, and to be balanced by weight. It is a function of the table alone.
 func (t *Table) assign() error {
 	l := &layout{t: t, load: map[string]int{}, leads: map[string]int{}}
@@ -95,7 +95,7 @@ func (l *layout) keep(voters []string) []string {
 	return kept
 }
 
-// fits says whether a shard's replica may be on n, when the one on leaving is gone.
+// fits reports whether a shard's replica may be on n, when the one on leaving is gone.
 func (l *layout) fits(shard int, n Node, leaving string) bool {
 	same := 0
 	for _, id := range l.t.Shards[shard] {
@@ -133,7 +133,7 @@ func gain(load map[string]int, a, b Node) int {
 	return (2*load[a.ID]-1)*b.Weight - (2*load[b.ID]+1)*a.Weight
 }
 
-// level moves the one replica whose move gains most; false where none gains.
+// level moves the one replica whose move gains most; false if none gains.
 func (l *layout) level() bool {
 	type move struct {
 		from, to Node
@@ -163,7 +163,7 @@ func (l *layout) level() bool {
 	return false
 }
 
-// levelLeads has one shard led by another of its voters; false where that gains nothing.
+// levelLeads has one shard led by another of its voters; false if that gains nothing.
 func (l *layout) levelLeads() bool {
 	best, shard, voter := 0, 0, 0
 	for i, voters := range l.t.Shards {

@@ -93,7 +93,7 @@ func (t *Table) Next(o Observed, limit int) []Step {
 	return steps
 }
 
-// behind says whether a node is being brought up to date with a shard, which costs as much as any step.
+// behind reports whether a node is being brought up to date with a shard, which costs as much as any step.
 func (t *Table) behind(shard int, o Observed) bool {
 	for _, m := range o.Groups[shard].Members {
 		if !m.Voter && !m.Caught && o.Up[m.ID] && slices.Contains(t.Shards[shard], m.ID) {
@@ -147,7 +147,7 @@ func (t *Table) next(shard int, o Observed) (Step, bool) {
 }
 
 // shed takes a vote away where a group has more of them than it should: from one that is not to have one, the leader
-// last, who hands on its leadership first.
+// last, who hands over its leadership first.
 func (t *Table) shed(shard int, g *Group, o Observed) (Op, string) {
 	if g.voters() <= t.Replication {
 		return 0, ""
@@ -175,7 +175,7 @@ func (t *Table) learns(id string, o Observed) bool {
 	return ok && n.State != Removed && !(n.Leave && t.clear(id, o))
 }
 
-// clear says whether no group but shard 0's has a node.
+// clear reports whether no group but shard 0's has a node.
 func (t *Table) clear(id string, o Observed) bool {
 	for i := 1; i < len(t.Shards); i++ {
 		if i >= len(o.Groups) || o.Groups[i].Leader == "" {
@@ -189,7 +189,7 @@ func (t *Table) clear(id string, o Observed) bool {
 }
 
 // successor returns the node that should take over a shard's leadership, "" if the leader may go on or nobody can follow it. While a plan is
-// under way, that is the table's first voter. If the leader goes, it is any voter that stays; if the leader's disk is full, one with room.
+// in progress, that is the table's first voter. If the leader goes, it is any voter that stays; if the leader's disk is full, one with room.
 func (t *Table) successor(shard int, g *Group, o Observed) string {
 	voters := t.Shards[shard]
 	able := func(id string) bool {
@@ -214,7 +214,7 @@ func (t *Table) successor(shard int, g *Group, o Observed) string {
 	return ""
 }
 
-// safeWithout says whether a group keeps a majority of voters that are up when one voter leaves it.
+// safeWithout reports whether a group keeps a majority of voters that are up when one voter leaves it.
 func safeWithout(g *Group, id string, up map[string]bool) bool {
 	voters, alive := 0, 0
 	for _, m := range g.Members {
@@ -229,7 +229,7 @@ func safeWithout(g *Group, id string, up map[string]bool) bool {
 	return voters > 0 && alive > voters/2
 }
 
-// settled says whether a shard's group is as the table says, its leader among it.
+// settled reports whether a shard's group is as the table says, its leader among it.
 func (t *Table) settled(shard int, o Observed) bool {
 	if shard >= len(o.Groups) || o.Groups[shard].Leader == "" {
 		return false
@@ -260,7 +260,7 @@ func (t *Table) Moving(o Observed) int {
 	return n
 }
 
-// Turn returns the table that follows from what is observed, nil where it stays: a node that has caught up with shard 0
+// Turn returns the table that follows from what is observed, nil if it stays: a node that has caught up with shard 0
 // becomes active and gets its share, one that leaves and holds nothing any more is removed, a plan that was carried out is
 // done. It must be written down before a step of it is made.
 func (t *Table) Turn(o Observed) *Table {
@@ -292,7 +292,7 @@ func (t *Table) Turn(o Observed) *Table {
 	return c
 }
 
-// plan assigns anew.
+// plan assigns afresh.
 func (t *Table) plan(reason string, args ...any) error {
 	t.Plan++
 	t.Reason = fmt.Sprintf(reason, args...)

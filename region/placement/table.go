@@ -97,7 +97,7 @@ func Decode(b []byte) (*Table, error) {
 	return t, t.check()
 }
 
-// check fails where the table contradicts itself.
+// check fails if the table contradicts itself.
 func (t *Table) check() error {
 	bad := func(format string, args ...any) error {
 		return fmt.Errorf("%w: %s", ErrTable, fmt.Sprintf(format, args...))

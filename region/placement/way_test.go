@@ -100,7 +100,7 @@ func explore(t *testing.T, from entering) map[entering][]entering {
 	return seen
 }
 
-// comeTogether fails where something may come about from which not all nodes can get what the region holds any more.
+// comeTogether fails if something may come about from which not all nodes can get what the region holds any more.
 func comeTogether(t *testing.T, all map[entering][]entering) {
 	t.Helper()
 	can := map[entering]bool{}

@@ -14,11 +14,11 @@ type Timing struct {
 	// Interval is the time between two probes. A node whose groups are idle leaves out every second one (see Detector.Pause), and
 	// has one Interval more before it counts as dead.
 	Interval time.Duration
-	// DeadAfter is for how long nothing is heard of a node before it counts as dead. A node that pauses for less keeps
+	// DeadAfter is how long nothing is heard of a node before it counts as dead. A node that pauses for less keeps
 	// its leaderships.
 	DeadAfter time.Duration
-	// Settle is for how long a group has no known leader before a probe's reader helps it to one: an election may be
-	// under way.
+	// Settle is how long a group has no known leader before a probe's reader helps it to one: an election may be
+	// in progress.
 	Settle time.Duration
 	// Step is how much longer each next survivor waits, so that they don't split the vote.
 	Step time.Duration
@@ -60,7 +60,7 @@ type watch struct {
 	elections election.Rounds
 }
 
-// askedFor is for how long a member that is not heard of any more is taken to go on with an election.
+// askedFor is how long a member that is not heard of any more is taken to continue with an election.
 const askedFor = time.Second
 
 // NewDetector returns a Detector of the named node that has heard of nobody.
@@ -109,7 +109,7 @@ func (d *Detector) pace(now time.Time, own []Candidacy) {
 	}
 }
 
-// Dead says whether a node has been heard of, and not for DeadAfter. One that was never heard of is unknown.
+// Dead reports whether a node has been heard of, and not for DeadAfter. One that was never heard of is unknown.
 func (d *Detector) Dead(now time.Time, node string) bool {
 	p := d.peers[node]
 	if p != nil && p.idle {
@@ -118,7 +118,7 @@ func (d *Detector) Dead(now time.Time, node string) bool {
 	return p != nil && now.Sub(p.heard) >= d.timing.DeadAfter
 }
 
-// Known says whether a node was ever heard of.
+// Known reports whether a node was ever heard of.
 func (d *Detector) Known(node string) bool { return d.peers[node] != nil }
 
 // Late returns how often this node's own tick came so late that it gave the others a fresh grace.
@@ -189,8 +189,8 @@ func (d *Detector) term(now time.Time, g *Candidacy) uint64 {
 	return term
 }
 
-// asked says whether a member is known to wait for votes at a term and can be elected: too many whose logs go further, or who are
-// gone, would leave it without a majority. Who is not heard of for a moment may be busy with the election.
+// asked reports whether a member is known to wait for votes at a term and can be elected: too many whose logs go further,
+// or who are gone, would leave it without a majority. Who is not heard of for a moment may be busy with the election.
 func (d *Detector) asked(now time.Time, g *Candidacy, term uint64) bool {
 	members, gone := []*Candidacy{g}, 0
 	for node, p := range d.peers {
@@ -214,7 +214,7 @@ func (d *Detector) asked(now time.Time, g *Candidacy, term uint64) bool {
 	})
 }
 
-// lost says whether the leader that a group has, as this node knows it, does not serve.
+// lost reports whether the leader that a group has, as this node knows it, does not serve.
 func (d *Detector) lost(now time.Time, g *Candidacy) bool {
 	if g.Leads {
 		return false
@@ -235,13 +235,13 @@ func (d *Detector) lost(now time.Time, g *Candidacy) bool {
 	return slices.Contains(p.last.Views, View{Node: d.self, Dead: true}) // the way there is cut
 }
 
-// silent says whether a node is dead, or as good as dead because its disk hangs.
+// silent reports whether a node is dead, or as good as dead because its disk hangs.
 func (d *Detector) silent(now time.Time, node string) bool {
 	p := d.peers[node]
 	return p != nil && (d.Dead(now, node) || p.last.Stalled)
 }
 
-// turn says whether this node is to campaign for a group now: the survivors agree that its leader is lost and can elect
+// turn reports whether this node is to campaign for a group now: the survivors agree that its leader is lost and can elect
 // one, and it is this node's turn among them.
 func (d *Detector) turn(now time.Time, g *Candidacy, w *watch) bool {
 	if !w.elections.Over(now) || g.Term < d.term(now, g) { // at its own next term it would split the vote
@@ -273,7 +273,7 @@ func (d *Detector) turn(now time.Time, g *Candidacy, w *watch) bool {
 	return now.Sub(w.lostSince) >= wait+time.Duration(before)*d.timing.Step
 }
 
-// precedes says whether another survivor campaigns before this one: the one whose log is ahead, which is the one that
+// precedes reports whether another survivor campaigns before this one: the one whose log is ahead, which is the one that
 // can win, and else by name, in an order that differs from shard to shard so that leaderships spread.
 func (d *Detector) precedes(node string, s Candidacy, g *Candidacy) bool {
 	if c := ahead(&s, g); c != 0 {

@@ -56,7 +56,7 @@ func newVoting(seed uint64, takes time.Duration, names ...string) *voting {
 
 func (v *voting) after(d time.Duration, do func()) { v.events = append(v.events, event{v.now + d, do}) }
 
-// rest has a member's Raft wait anew.
+// rest has a member's Raft wait again.
 func (v *voting) rest(m *voter) {
 	m.timer = v.now + 3*time.Second + time.Duration(v.r.Int64N(int64(3*time.Second)))
 }
@@ -279,7 +279,7 @@ func TestElectionsEnd(t *testing.T) {
 	}
 }
 
-// On a busy machine every node's ticks come late, again and again. A leader that died is missed all the same, long before Raft's own timers
+// On a busy machine every node's ticks come late, again and again. A leader that died is missed anyway, long before Raft's own timers
 // run out, and one that lives is left alone.
 func TestElectionsOnABusyMachine(t *testing.T) {
 	for _, busy := range []time.Duration{150, 300, 600} {

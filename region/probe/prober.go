@@ -30,7 +30,7 @@ type Options struct {
 	Groups func() []Candidacy
 	// Room, where set, tells what is free and what is kept free of this node's disk, in bytes, and whether it lacks room.
 	Room func() (free, floor uint64, short bool)
-	// Stalled says whether this node's disk hangs.
+	// Stalled reports whether this node's disk hangs.
 	Stalled func() bool
 	// Campaign has this node's group of a shard ask for votes. It is called by a goroutine of its own.
 	Campaign func(shard uint32)
@@ -256,7 +256,7 @@ func (p *Prober) hear(ctx context.Context, raw, mac []byte) error {
 	return nil
 }
 
-// Dead says whether a node has been heard of, and no more for a while. One that was never heard of is not dead, but
+// Dead reports whether a node has been heard of, and no more for a while. One that was never heard of is not dead, but
 // unknown.
 func (p *Prober) Dead(node string) bool {
 	p.mu.Lock()

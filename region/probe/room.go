@@ -43,7 +43,7 @@ const (
 	RoomVersion = 1
 	// roomEach is how many probes apart a Room is sent, where nothing has changed.
 	roomEach = 10
-	// roomFor is for how long a Room counts. A node that is not heard of has other worries.
+	// roomFor is how long a Room counts. A node that is not heard of has other worries.
 	roomFor = 5 * time.Second
 )
 
@@ -61,7 +61,7 @@ func (r *Room) Append(dst []byte) []byte {
 	return binary.BigEndian.AppendUint32(dst, crc32.Checksum(dst[start:], castagnoli))
 }
 
-// isRoom says whether a datagram is a Room rather than a Packet.
+// isRoom reports whether a datagram is a Room rather than a Packet.
 func isRoom(raw []byte) bool {
 	return len(raw) >= len(roomMagic) && string(raw[:len(roomMagic)]) == roomMagic
 }
@@ -91,7 +91,7 @@ func DecodeRoom(raw []byte) (Room, error) {
 	return r, nil
 }
 
-// rooms is what was heard of the disks of other nodes. It is safe for any goroutine.
+// rooms is what was heard of the disks of other nodes. It is safe for concurrent use.
 type rooms struct {
 	shorts atomic.Int64 // entries of heard that are short
 
@@ -147,7 +147,7 @@ func (r *rooms) list() map[string]Room {
 	return out
 }
 
-// Short returns the nodes that have told lately that they lack room on their disks; nil where none has. It costs nothing
+// Short returns the nodes that have told lately that they lack room on their disks; nil if none has. It costs nothing
 // then.
 func (p *Prober) Short() map[string]Room {
 	if p.rooms.shorts.Load() == 0 {

@@ -46,7 +46,7 @@ func higher(p, than crdt.Point) bool {
 	return p.Offset > than.Offset
 }
 
-// Carries says whether enough of a deployment's regions have answered to agree on a seal.
+// Carries reports whether enough of a deployment's regions have answered to agree on a seal.
 func (b *Ballot) Carries(regions int) bool { return 2*b.answers > regions }
 
 // Ends returns the greatest points that were told, in order of generation, then source. whole is the offset below which nothing is

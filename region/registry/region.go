@@ -48,7 +48,7 @@ var stageOps = [...]EntryOp{Member: RegionAdded, Leaving: RegionLeaves, Removed:
 // Op returns what a registry entry does that puts a region into the stage.
 func (s Stage) Op() EntryOp { return stageOps[s] }
 
-// Region returns what the registry says of a region; false where there is no entry about it, as of one that was always there.
+// Region returns what the registry says of a region; false if there is no entry about it, as of one that was always there.
 func (r *Registry) Region(region crdt.RegionID) (Stage, bool) {
 	s, ok := r.regions[region]
 	return s, ok

@@ -136,7 +136,7 @@ func (r *Reader) Entry() (e Entry) {
 	return e
 }
 
-// Decided is a source of the own region, the first point that was decided for it, and in which log.
+// Decided is a source of this region, the first point that was decided for it, and in which log.
 type Decided struct {
 	crdt.SourcePoint
 	// TopicID is what the log's keeper calls the topic, at most MaxTopicID bytes, "" where it has no name for it: a topic
@@ -198,7 +198,7 @@ func (r *Registry) Last() (epoch, position uint64) {
 	return 0, 0
 }
 
-// Holds says whether the registry has this very entry, and so the same ones before it. Position 0 is held by every one.
+// Holds reports whether the registry has this very entry, and so the same ones before it. Position 0 is held by every one.
 func (r *Registry) Holds(epoch, position uint64) bool {
 	return position == 0 || position <= r.Position() && r.entries[position-1].Epoch == epoch
 }
@@ -233,7 +233,7 @@ func (r *Registry) Gone(id crdt.GenerationID, name string) bool {
 	return r.live[name].Generation != id && bytes.Compare(id[:], last[:]) <= 0
 }
 
-// Decided lists the own region's sources of a generation with their first points, in source order.
+// Decided lists this region's sources of a generation with their first points, in source order.
 func (r *Registry) Decided(id crdt.GenerationID) []Decided { return r.decided[id] }
 
 // Stopped lists the stopped sources of a generation, in source order.
@@ -294,7 +294,7 @@ func (r *Registry) Cut(from uint64) *Registry {
 	return c
 }
 
-// Decide records the own region's sources of a generation, in source order; the registry must be a clone.
+// Decide records this region's sources of a generation, in source order; the registry must be a clone.
 func (r *Registry) Decide(id crdt.GenerationID, list []Decided) { r.decided[id] = list }
 
 // Stop records the stopped sources of a generation, in source order; the registry must be a clone.

@@ -28,7 +28,7 @@ type Seal struct {
 	// Silent are the regions that had no say, sorted: what they alone have beyond the ends is given up.
 	Silent  []crdt.RegionID
 	First   int64  // the offset at which the next incarnation begins, or Undecided
-	TopicID string // in which log that is, see Decided.TopicID
+	TopicID string // in which log that is; see Decided.TopicID
 }
 
 // Undecided is the First of a seal that was agreed on without the log's region: that one says where the next incarnation begins.
@@ -40,7 +40,7 @@ type SealedAt struct {
 	crdt.SourcePoint
 }
 
-// End returns where a generation's source ends; false where the generation had not read it.
+// End returns where a generation's source ends; false if the generation had not read it.
 func (s *Seal) End(id crdt.GenerationID, source crdt.Source) (crdt.Point, bool) {
 	for _, e := range s.Ends {
 		if e.Generation == id && e.Source == source {
@@ -112,7 +112,7 @@ func (r *Reader) Seal() (s Seal) {
 	return s
 }
 
-// Seal returns the seal of an incarnation of a log, nil where it stands.
+// Seal returns the seal of an incarnation of a log, nil if it stands.
 func (r *Registry) Seal(log crdt.Source) *Seal { return r.seals[log] }
 
 // Current returns the incarnation of a source's log that stands.

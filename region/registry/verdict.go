@@ -69,7 +69,7 @@ type verdicts struct {
 // VerdictsOf lists the verdicts of a generation, in order.
 func (r *Registry) VerdictsOf(id crdt.GenerationID) []Verdict { return r.verdicts.of[id] }
 
-// Passed lists the rising offsets of a source's records that are passed over.
+// Passed lists the rising offsets of a source's records that are skipped.
 func (r *Registry) Passed(id crdt.GenerationID, s crdt.Source) (offsets []int64) {
 	for _, v := range r.verdicts.of[id] {
 		if v.Source == s && v.Finding == Passed {

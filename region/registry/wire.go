@@ -75,7 +75,7 @@ func (r *Reader) Log() crdt.Source {
 	return s
 }
 
-// AppendPoint appends a point behind its length.
+// AppendPoint appends a point prefixed with its length.
 func AppendPoint(b []byte, p crdt.Point) []byte { return wire.AppendBytes(b, crdt.AppendPoint(nil, p)) }
 
 // Point takes what AppendPoint has appended.

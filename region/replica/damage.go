@@ -189,7 +189,7 @@ func (r *Replica) tellDamage(d *Damage) {
 		"found", d.Time.Format(time.RFC3339))
 }
 
-// out ends a life: the group goes on without this replica.
+// out ends a life: the group continues without this replica.
 func (r *Replica) out(l *life, d *Damage) {
 	if err := writeDamage(r.o.Dir, d); err != nil {
 		r.logger.Warn("that the replica is damaged is not recorded", "error", err)

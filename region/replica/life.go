@@ -19,7 +19,7 @@ import (
 // life is a machine and its group, from one rebuild of the replica to the next. It does not change once begun.
 type life struct {
 	machine *shard.Machine
-	group   *group.Group  // nil where the store could not be opened: the machine is an empty one in memory then
+	group   *group.Group  // nil if the store could not be opened: the machine is an empty one in memory then
 	begun   chan struct{} // closed when both are there, or never will be
 	ended   atomic.Bool
 }

@@ -52,7 +52,7 @@ func (r *Replica) result(c shard.Command, k shard.Kind, took time.Duration, appl
 	}
 }
 
-// LatestPeerEntries lists commands of the log that other regions want, see shard.Machine.LatestPeerEntries.
+// LatestPeerEntries lists commands of the log that other regions want; see shard.Machine.LatestPeerEntries.
 func (r *Replica) LatestPeerEntries(index uint64, limit int) (list []shard.PeerEntry, to uint64, ok bool) {
 	return r.life.Load().machine.LatestPeerEntries(index, limit)
 }

@@ -50,7 +50,7 @@ type Options struct {
 	Logger hclog.Logger // default: none
 }
 
-// Replica is one shard on this node. Its methods are safe for any goroutine.
+// Replica is one shard on this node. Its methods are safe for concurrent use.
 type Replica struct {
 	o        Options
 	id       keyspace.ShardID
@@ -138,7 +138,7 @@ func (r *Replica) Close() error {
 // Closed returns a channel that is closed when Close begins.
 func (r *Replica) Closed() <-chan struct{} { return r.quit }
 
-// Membership returns the last configuration of the group that this node knows to be committed, see group.Group.
+// Membership returns the last configuration of the group that this node knows to be committed; see group.Group.
 func (r *Replica) Membership() (group.Membership, error) {
 	g := r.life.Load().group
 	if g == nil {
@@ -147,14 +147,14 @@ func (r *Replica) Membership() (group.Membership, error) {
 	return g.Membership()
 }
 
-// Votes says whether a node has a vote in the group, by the last configuration that this one knows to be committed.
+// Votes reports whether a node has a vote in the group, by the last configuration that this one knows to be committed.
 func (r *Replica) Votes(node string) bool {
 	now, err := r.Membership()
 	seat, ok := now.Seat(node)
 	return err == nil && ok && seat.Voter
 }
 
-// Alter makes one change to the members of the group that this node leads, see group.Group.
+// Alter makes one change to the members of the group that this node leads; see group.Group.
 func (r *Replica) Alter(ctx context.Context, what group.Alter, node, address string, index uint64) error {
 	g := r.life.Load().group
 	if g == nil {
@@ -163,7 +163,7 @@ func (r *Replica) Alter(ctx context.Context, what group.Alter, node, address str
 	return g.Alter(ctx, what, node, address, index)
 }
 
-// Apart says whether the replica holds nothing and takes part in nothing yet, see group.Host.Await.
+// Apart reports whether the replica holds nothing and takes part in nothing yet; see group.Host.Await.
 func (r *Replica) Apart() bool {
 	g := r.life.Load().group
 	return g != nil && g.Apart()
@@ -177,7 +177,7 @@ func (r *Replica) Admit() error {
 	return group.ErrStopped
 }
 
-// Begin founds the group of a replica that is apart, see group.Group.
+// Begin founds the group of a replica that is apart; see group.Group.
 func (r *Replica) Begin(first []group.Seat) error {
 	if g := r.life.Load().group; g != nil {
 		return g.Begin(first)
@@ -185,7 +185,7 @@ func (r *Replica) Begin(first []group.Seat) error {
 	return group.ErrStopped
 }
 
-// HandTo hands leadership to another voter, see group.Group.
+// HandTo hands leadership to another voter; see group.Group.
 func (r *Replica) HandTo(ctx context.Context, node string) error {
 	g := r.life.Load().group
 	if g == nil {
@@ -197,7 +197,7 @@ func (r *Replica) HandTo(ctx context.Context, node string) error {
 // Shard returns the shard's number.
 func (r *Replica) Shard() keyspace.ShardID { return r.id }
 
-// Config returns the shard's configuration, which is not to be changed.
+// Config returns the shard's configuration, which must not be changed.
 func (r *Replica) Config() *shard.Config { return r.life.Load().machine.Config() }
 
 // Propose replicates and applies a command, and returns its result. It fails with *group.NotLeaderError if this node does
@@ -278,12 +278,12 @@ func (r *Replica) Checkpoint(dir string) (index uint64, chain []byte, err error)
 func (r *Replica) Changed() <-chan struct{} { return r.life.Load().machine.Changed() }
 
 // Linearizable returns when State and Snapshot reflect every command that was acknowledged before the call, by any
-// leader. It fails where this node does not lead, see group.Linearizable.
+// leader. It fails if this node does not lead; see group.Linearizable.
 func (r *Replica) Linearizable(ctx context.Context) error {
 	return r.LinearizableFor(ctx, group.Witness{})
 }
 
-// LinearizableFor is Linearizable for a read that another replica's node has sent on, see group.LinearizableFor.
+// LinearizableFor is Linearizable for a read that another replica's node has sent on; see group.LinearizableFor.
 func (r *Replica) LinearizableFor(ctx context.Context, w group.Witness) error {
 	if err := r.whole(); err != nil {
 		return err
@@ -321,7 +321,7 @@ func (r *Replica) ReadLog(index uint64) (command []byte, ok bool, err error) {
 	return r.life.Load().group.ReadLog(index)
 }
 
-// Unapplied calls each with the encoded commands in this node's log that it has not applied, see group.Group.
+// Unapplied calls each with the encoded commands in this node's log that it has not applied; see group.Group.
 func (r *Replica) Unapplied(seen group.Seen, each func(index uint64, command []byte)) group.Seen {
 	if g := r.life.Load().group; g != nil {
 		return g.Unapplied(seen, each)
@@ -353,13 +353,13 @@ func (r *Replica) Leader() group.Member {
 	return group.Member{}
 }
 
-// IsLeader says whether this node believes that it leads the shard. Only Propose and Linearizable verify it.
+// IsLeader reports whether this node believes that it leads the shard. Only Propose and Linearizable verify it.
 func (r *Replica) IsLeader() bool {
 	g := r.life.Load().group
 	return g != nil && r.damage.Load() == nil && g.IsLeader()
 }
 
-// Steady returns for how long the shard has had leaders without a break, see group.Group.
+// Steady returns for how long the shard has had leaders without a break; see group.Group.
 func (r *Replica) Steady() time.Duration {
 	if g := r.life.Load().group; g != nil {
 		return g.Steady()
@@ -378,12 +378,12 @@ func (r *Replica) StepDown() {
 // has.
 func (r *Replica) Staleness() time.Duration { return r.Status().Staleness }
 
-// Ready says whether the shard has a leader and this replica has applied what it knows to be committed.
+// Ready reports whether the shard has a leader and this replica has applied what it knows to be committed.
 func (r *Replica) Ready() bool {
 	s := r.Status()
 	return s.Leader.ID != "" && !s.Blank && s.Staleness != math.MaxInt64 && s.Applied+readySlack >= s.Commit
 }
 
 // readySlack is how far the applied index may lag the commit index of a replica that is up to date: Raft's own entries
-// never reach the machine, and a few commands are always under way.
+// never reach the machine, and a few commands are always in progress.
 const readySlack = 256

@@ -18,7 +18,7 @@ import (
 // MaxMessage bounds one gRPC message between nodes in bytes: a command of group.Config.MaxCommand and what goes round it.
 const MaxMessage = 17 << 20
 
-// StreamWindow and ConnWindow are how many bytes may be under way, unread, to one stream and to a connection. They are fixed: to adapt
+// StreamWindow and ConnWindow are how many bytes may be in progress, unread, to one stream and to a connection. They are fixed: to adapt
 // them gRPC would answer nearly every message with a ping, which doubles the system calls, and the wake-ups, of a small call.
 const (
 	StreamWindow = 4 << 20
@@ -48,7 +48,7 @@ type Securing func(region string) []grpc.DialOption
 // Target is an address, and the region whose node is expected there.
 type Target struct{ Region, Address string }
 
-// Conns keeps one connection to each address, made at first use. It is safe for any goroutine.
+// Conns keeps one connection to each address, made at first use. It is safe for concurrent use.
 type Conns struct {
 	options  []grpc.DialOption
 	region   string   // the own one
@@ -74,13 +74,13 @@ func NewConns(options ...grpc.DialOption) *Conns {
 	return c
 }
 
-// Secure names the own region, and how connections are secured. It is called before the first use, and returns c.
+// Secure names this region, and how connections are secured. It is called before the first use, and returns c.
 func (c *Conns) Secure(region string, securing Securing) *Conns {
 	c.region, c.securing = region, securing
 	return c
 }
 
-// To returns the connection to a node of the own region. It does not wait for it to stand.
+// To returns the connection to a node of this region. It does not wait for it to stand.
 func (c *Conns) To(address string) (*grpc.ClientConn, error) { return c.ToRegion(c.region, address) }
 
 // ToRegion is To for a node of any region.
@@ -106,8 +106,8 @@ func (c *Conns) ToRegion(region, address string) (*grpc.ClientConn, error) {
 	return conn, nil
 }
 
-// Break ends the TCP connections to an address: calls under way there fail as UNAVAILABLE at once, where they would wait
-// for keepalive to find out. Later calls connect anew.
+// Break ends the TCP connections to an address: calls in progress there fail as UNAVAILABLE at once, where they would wait
+// for keepalive to find out. Later calls connect again.
 func (c *Conns) Break(address string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -146,7 +146,7 @@ func (c *Conns) dial(ctx context.Context, address string) (net.Conn, error) {
 	return w, nil
 }
 
-// Forget closes the connection to an address, if there is one. Calls under way fail.
+// Forget closes the connection to an address, if there is one. Calls in progress fail.
 func (c *Conns) Forget(address string) {
 	c.mu.Lock()
 	var forgotten []*grpc.ClientConn
@@ -162,7 +162,7 @@ func (c *Conns) Forget(address string) {
 	}
 }
 
-// Close closes all connections. Calls under way fail.
+// Close closes all connections. Calls in progress fail.
 func (c *Conns) Close() error {
 	c.mu.Lock()
 	c.mu.closed = true

@@ -31,7 +31,7 @@ func (d *Doubt) Settle(err error) error {
 	return fmt.Errorf("%w: %w", group.ErrIndefinite, err)
 }
 
-// mayApply says whether a try that failed may have applied, as far as its error tells.
+// mayApply reports whether a try that failed may have applied, as far as its error tells.
 func mayApply(err error) bool {
 	if err == nil || errors.Is(err, group.ErrIndefinite) {
 		return err != nil

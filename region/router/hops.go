@@ -24,7 +24,7 @@ func Hops(ctx context.Context) int {
 	return n
 }
 
-// Hop returns the context by which a node sends a call on. It fails where the call was sent on too often; the context is good in any case.
+// Hop returns the context by which a node sends a call on. It fails if the call was sent on too often; the context is good in any case.
 func Hop(ctx context.Context) (context.Context, error) {
 	n := Hops(ctx)
 	ctx = metadata.AppendToOutgoingContext(ctx, sentOn, strconv.Itoa(n+1))

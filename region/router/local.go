@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/region/replica"
 )
 
-// Local is this node's replicas by shard. They come and go while the node runs; it is safe for any goroutine.
+// Local is this node's replicas by shard. They come and go while the node runs; it is safe for concurrent use.
 type Local struct {
 	shards []atomic.Pointer[replica.Replica]
 }
@@ -20,7 +20,7 @@ func NewLocal(shards int) *Local { return &Local{make([]atomic.Pointer[replica.R
 // Shards returns how many shards there are, held here or not.
 func (l *Local) Shards() int { return len(l.shards) }
 
-// Get returns the replica of a shard, nil where this node has none.
+// Get returns the replica of a shard, nil if this node has none.
 func (l *Local) Get(id keyspace.ShardID) *replica.Replica {
 	if int(id) >= len(l.shards) {
 		return nil

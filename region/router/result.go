@@ -25,7 +25,7 @@ func EncodeResult(r shard.Result) *regionv1.Result {
 	return out
 }
 
-// DecodeResult takes a result from another node. It fails where that is malformed.
+// DecodeResult takes a result from another node. It fails if that is malformed.
 func DecodeResult(m *regionv1.Result) (shard.Result, error) {
 	r := shard.Result{Index: m.GetIndex(), Reason: m.GetReason(), Copy: m.GetCopy()}
 	if o := m.GetOutcome(); o < uint32(shard.Applied) || o > math.MaxUint8 {

@@ -42,13 +42,13 @@ type Options struct {
 	Layout     Layout // what is known of the region at first, see Learn
 	Local      *Local // this node's replicas
 	Conns      *Conns // shared, not closed by the Router
-	// Dead says whether a node is not heard of any more: it is not waited for as long. Default: all are heard of.
+	// Dead reports whether a node is not heard of any more: it is not waited for as long. Default: all are heard of.
 	Dead func(node string) bool
 	// Ahead lists the sources of which another region may have taken more than a shard that this node leads. Default: none.
 	Ahead func(id keyspace.ShardID, generation crdt.GenerationID) []crdt.Source
 }
 
-// Router reaches the leaders of this region's shards. It is safe for any goroutine.
+// Router reaches the leaders of this region's shards. It is safe for concurrent use.
 type Router struct {
 	o       Options
 	layout  atomic.Pointer[Layout]
@@ -69,10 +69,10 @@ func (r *Router) Shards() int { return r.o.Local.Shards() }
 // Local returns this node's replicas.
 func (r *Router) Local() *Local { return r.o.Local }
 
-// Replica returns this node's replica of a shard, nil where it has none. Of shard 0 every node has one.
+// Replica returns this node's replica of a shard, nil if it has none. Of shard 0 every node has one.
 func (r *Router) Replica(id keyspace.ShardID) *replica.Replica { return r.o.Local.Get(id) }
 
-// State returns a shard's state as this node has it, nil where it has none.
+// State returns a shard's state as this node has it, nil if it has none.
 func (r *Router) State(id keyspace.ShardID) *shard.State {
 	if here := r.Replica(id); here != nil {
 		return here.State()
@@ -298,7 +298,7 @@ func (r *Router) try(ctx context.Context, local *replica.Replica, leader group.M
 	return fromStatus(call(Testify(ctx, local), nil, conn), r.member)
 }
 
-// retriable says whether another try, here or elsewhere, can help.
+// retriable reports whether another try, here or elsewhere, can help.
 func retriable(err error) bool {
 	return errors.Is(err, group.ErrNotLeader) || errors.Is(err, group.ErrUnavailable) ||
 		errors.Is(err, group.ErrIndefinite) || errors.Is(err, group.ErrStopped) || errors.Is(err, replica.ErrDamaged)

@@ -80,7 +80,7 @@ func Exhausted(e *limit.Exhausted) error {
 	return s.Err()
 }
 
-// exhausted returns the refusal that a RESOURCE_EXHAUSTED status stands for, nil where it names no time to wait.
+// exhausted returns the refusal that a RESOURCE_EXHAUSTED status stands for, nil if it names no time to wait.
 func exhausted(err error) *limit.Exhausted {
 	for _, d := range status.Convert(err).Details() {
 		if info, ok := d.(*errdetails.RetryInfo); ok {
@@ -114,7 +114,7 @@ func WithReason(code codes.Code, reason, format string, args ...any) error {
 	return WithDetail(code, fmt.Errorf(format, args...), &watershedv1.ErrorDetail{Reason: reason})
 }
 
-// Temporary says whether another node may answer, or the same one at another try.
+// Temporary reports whether another node may answer, or the same one at another try.
 func Temporary(err error) bool {
 	code := status.Code(err)
 	return code == codes.Unavailable || code == codes.DeadlineExceeded || errors.Is(err, context.DeadlineExceeded)
@@ -129,7 +129,7 @@ func WithDetail(code codes.Code, err error, detail *watershedv1.ErrorDetail) err
 	return s.Err()
 }
 
-// Detail returns what stands beside a gRPC status, nil where there is nothing.
+// Detail returns what stands beside a gRPC status, nil if there is nothing.
 func Detail(err error) *watershedv1.ErrorDetail {
 	for _, d := range status.Convert(err).Details() {
 		if detail, ok := d.(*watershedv1.ErrorDetail); ok {
@@ -148,7 +148,7 @@ func fromStatus(err error, member func(address string) group.Member) error {
 	case codes.Unavailable:
 		detail := Detail(err)
 		switch {
-		case detail == nil: // the connection broke: what was under way may have arrived
+		case detail == nil: // the connection broke: what was in progress may have arrived
 			return fmt.Errorf("%w: %w: %w", group.ErrUnavailable, group.ErrIndefinite, err)
 		case detail.Reason == indefinite:
 			return fmt.Errorf("%w: %w", group.ErrIndefinite, err)

@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/region/replica"
 )
 
-// witnessKey carries a group.Witness with a call that is sent on to a shard's leader: the node, and the term.
+// witnessKey carries a group.Witness with a call that is forwarded to a shard's leader: the node, and the term.
 const witnessKey = "watershed-witness"
 
 // Testify adds the witness of the replica here, which may be nil, to a call for a shard that goes to another node of this region.

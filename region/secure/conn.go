@@ -26,7 +26,7 @@ const admission = "watershed/1"
 // maxAnswer bounds the text of an answer.
 const maxAnswer = 1024
 
-// baseConfig returns what all TLS connections have in common. No session is resumed, so each handshake shows a certificate anew.
+// baseConfig returns what all TLS connections have in common. No session is resumed, so each handshake shows a certificate again.
 func baseConfig(protocols ...string) *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true, DynamicRecordSizingDisabled: true, NextProtos: protocols}
 }

@@ -28,7 +28,7 @@ const (
 )
 
 // Folder is a client's access: ca.crt, and either token or tls.crt and tls.key. An optional file, nodes, lists the names of
-// the certificates that count as nodes. The files are read anew for each connection, the token also once a second.
+// the certificates that count as nodes. The files are read again for each connection, the token also once a second.
 type Folder string
 
 // holdings is what a Folder held at one time.

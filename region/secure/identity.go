@@ -31,7 +31,7 @@ type Options struct {
 }
 
 // Identity is one process's end of TLS connections: its certificate, its authorities, and the connections that stand. A nil
-// Identity is that of a process without TLS. Its methods are safe for any goroutine, except Look.
+// Identity is that of a process without TLS. Its methods are safe for concurrent use, except Look.
 type Identity struct {
 	o        Options
 	keys     *Watched[keys]

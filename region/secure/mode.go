@@ -26,11 +26,11 @@ func ParseMode(s string) (Mode, error) {
 	return Unset, fmt.Errorf("mode is %q; expected %s", s, strings.Join([]string{"off", "accept", "prefer", "require"}, " | "))
 }
 
-// TakesTLS says whether listeners take connections with TLS.
+// TakesTLS reports whether listeners take connections with TLS.
 func (m Mode) TakesTLS() bool { return m == Accept || m == Prefer || m == Require }
 
-// TakesPlain says whether plain connections may do what they could before there was TLS.
+// TakesPlain reports whether plain connections may do what they could before there was TLS.
 func (m Mode) TakesPlain() bool { return m != Require }
 
-// DialsTLS says whether this node dials others with TLS.
+// DialsTLS reports whether this node dials others with TLS.
 func (m Mode) DialsTLS() bool { return m == Prefer || m == Require }

@@ -46,7 +46,7 @@ func (p Peer) GetCommonAuthInfo() credentials.CommonAuthInfo {
 
 type peerKey struct{}
 
-// PeerOf returns who makes the call of ctx. It is false where the connection came through no listener of this package.
+// PeerOf returns who makes the call of ctx. It is false if the connection came through no listener of this package.
 func PeerOf(ctx context.Context) (Peer, bool) {
 	if p, ok := ctx.Value(peerKey{}).(Peer); ok {
 		return p, true

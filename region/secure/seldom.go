@@ -9,7 +9,7 @@ import (
 // maxLines bounds the different lines that a Seldom lets through in one period.
 const maxLines = 128
 
-// Seldom keeps a log from repeating itself, and strangers from filling it. It is safe for any goroutine.
+// Seldom keeps a log from repeating itself, and strangers from filling it. It is safe for concurrent use.
 type Seldom struct {
 	Every time.Duration
 

@@ -12,7 +12,7 @@ import (
 // maxFile bounds a file of certificates, keys or tokens.
 const maxFile = 1 << 20
 
-// Watched is what some files held when they were last whole and right. Get and Broken are safe for any goroutine, Look for one.
+// Watched is what some files held when they were last whole and right. Get and Broken are safe for concurrent use, Look for one.
 type Watched[T any] struct {
 	paths       []string
 	parse       func(contents [][]byte) (*T, error)

@@ -22,7 +22,7 @@ const (
 	maxHealthCalls = 64
 	// maxHealthMessage bounds the message of a health check, which names a service at most.
 	maxHealthMessage = 1024
-	// maxStreams bounds the calls and streams under way on one connection. Further ones wait at the client.
+	// maxStreams bounds the calls and streams in progress on one connection. Further ones wait at the client.
 	maxStreams = 1000
 	// callWorkers is the number of goroutines that answer calls. They are kept, since the stack of a new goroutine would have
 	// to grow for each call. When all are busy, a call gets a goroutine of its own.

@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	// gather is the least time that a shard's changes gather before watchers hear of them.
+	// gather is the minimum time that a shard's changes accumulate before watchers hear of them.
 	gather = 10 * time.Millisecond
 	// perMessage and perRow are the time that a node allows itself for sending to one watcher, a few times what it takes a
 	// processor. If thousands of watchers were served at once, they would delay every write that arrives meanwhile.

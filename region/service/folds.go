@@ -14,7 +14,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// Folds says whether a node can call a job's fold.
+// Folds reports whether a node can call a job's fold.
 type Folds interface {
 	CheckFold(ctx context.Context, f *job.Fold) error
 }
@@ -42,7 +42,7 @@ func readable(g *shard.Generation) error {
 	return status.Errorf(codes.FailedPrecondition, "job %s has a fold, whose rows go to its sinks alone; watershed job show says how far it has come", g.Name)
 }
 
-// toFoldState returns what is confirmed of a generation's fold on a replica; nil where it has none, or that can't be read.
+// toFoldState returns what is confirmed of a generation's fold on a replica; nil if it has none, or that can't be read.
 func toFoldState(r *replica.Replica, g *shard.Generation) *watershedv1.FoldState {
 	if g.Job.Fold == nil {
 		return nil

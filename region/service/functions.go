@@ -17,8 +17,8 @@ import (
 // cantCall is in every problem of a job whose function a region lacks.
 const cantCall = " can't call "
 
-// lacking returns which functions of a job no node of this region can call. Where this node lacks one, it asks the coordinator, which knows what
-// the others have.
+// lacking returns which functions of a job no node of this region can call. If this node lacks one, it asks the
+// coordinator, which knows what the others have.
 func (s jobService) lacking(ctx context.Context, name string, j *job.Job) (problems []string) {
 	problems = s.lackingHere(ctx, j)
 	if j.Fold != nil || !slices.ContainsFunc(problems, func(p string) bool { return strings.Contains(p, cantCall) }) {
@@ -62,7 +62,7 @@ func (s *Server) lackingHere(ctx context.Context, j *job.Job) (problems []string
 	return append(problems, s.lackingFold(ctx, j)...)
 }
 
-// callsAlready reports whether a job runs with the functions of a file. Only a pipe can get other ones.
+// callsAlready reports whether a job already runs with a file's functions. Only a pipe can change its functions.
 func (s *Server) callsAlready(j *job.Job) bool {
 	state := s.o.Router.State(0)
 	live, runs := state.Registry().Job(j.Name)

@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/region/registry"
 )
 
-// Jobs and pipes share one registry. This file has what their services differ in.
+// Jobs and pipes share one registry. This file has the differences between their services.
 
 // kind returns what the service serves.
 func (s jobService) kind() string {
@@ -56,8 +56,8 @@ func (s jobService) parse(name string, file []byte) (*job.Job, error) {
 	return j, nil
 }
 
-// mayDelete refuses to delete a job that was taken for a pipe, and the other way round. Of a name that this node does not know it can't tell the
-// kind, so a pipe must be known.
+// mayDelete refuses to delete a job that was taken for a pipe, and the other way round. This node can't tell the kind of an
+// unknown name, so a pipe must be known.
 func (s jobService) mayDelete(ctx context.Context, name string) error {
 	if s.pipes {
 		if err := s.knowsAll(ctx, fmt.Sprintf("whether there is a pipe %q", name)); err != nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/watershed-db/watershed/region/workflow"
 )
 
-// The functions in this file have calls answered by other nodes: by a shard's leader, or by a node of another region.
+// The functions in this file forward calls to other nodes: to a shard's leader, or to a node of another region.
 
 // hopTo is router.Hop for a call to a shard's leader that has to be answered however often it was forwarded. While leadership
 // moves, the old and the new leader may forward it to each other, and the last of them waits for the answer.

@@ -149,8 +149,8 @@ func await(ctx context.Context, r *replica.Replica, within time.Duration, wanted
 	}
 }
 
-// reflects waits until a shard has reached the points that a client has seen elsewhere, or knows to be in the logs. What workers have read
-// up to there they flush at once.
+// reflects waits until a shard has reached the points that a client has seen elsewhere, or knows to be in the logs. Workers
+// flush what they have read up to there at once.
 func (s *Server) reflects(ctx context.Context, r *replica.Replica, id crdt.GenerationID, seen []*watershedv1.SourcePoint) error {
 	reached := func(st *shard.State) bool {
 		g := st.Generation(id)

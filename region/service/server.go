@@ -143,7 +143,8 @@ func New(o Options) *Server {
 	return s
 }
 
-// maxClientMessage bounds a message of a caller who is no node. The largest that a client needs holds a job file of 1 MiB.
+// maxClientMessage bounds a message from a caller other than a node. The largest that a client needs holds a job file of 1
+// MiB.
 const maxClientMessage = 2 << 20
 
 // newPublic returns a gRPC server with the services for clients.
@@ -200,7 +201,7 @@ func (s *Server) serve(g *grpc.Server, l net.Listener) error {
 	return fmt.Errorf("serve gRPC: %w", err)
 }
 
-// Drain tells clients to use other nodes. Calls under way continue.
+// Drain tells clients to use other nodes. Calls in progress continue.
 func (s *Server) Drain() {
 	s.stopping.Store(true)
 	s.health.Shutdown()

@@ -187,7 +187,7 @@ const (
 	PeerSources
 	PeerHorizon
 	PeerInstall // only a notice: a peer takes the origin's state
-	PeerTable   // one more entry of an actor's history, see PeerEntry.Mark
+	PeerTable   // one more entry of an actor's history; see PeerEntry.Mark
 )
 
 // KeptPeerEntries is how many indexes back the peer entries reach. A peer that is further behind takes the state instead.

@@ -39,7 +39,7 @@ func newer(what string, has uint64) error {
 }
 
 // Raise puts a format in force: from here on the log and the store may hold what only builds that know it can read. The proposer
-// makes sure that every node of the region knows it; a replica that doesn't stops. A format below the present one changes nothing.
+// makes sure that every node of the region knows it; a replica that doesn't stops. A format below the current one changes nothing.
 type Raise struct{ Format uint32 }
 
 func (c *Raise) AppendBody(b []byte) []byte { return appendUvarint(b, uint64(c.Format)) }

@@ -7,7 +7,7 @@ import "github.com/watershed-db/watershed/region/registry"
 // This file makes the build after this one, for tests of upgrades: it knows one more format, which has one more kind of
 // command, without effect.
 
-// Format is the highest format that this build knows, see registry.ErrNewer.
+// Format is the highest format that this build knows; see registry.ErrNewer.
 const Format = newest + 1
 
 // KindNext is a command of the format that only this build knows.

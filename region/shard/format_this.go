@@ -2,7 +2,7 @@
 
 package shard
 
-// Format is the highest format that this build knows, see registry.ErrNewer.
+// Format is the highest format that this build knows; see registry.ErrNewer.
 const Format = newest
 
 // Kinds is one above the greatest kind of command.

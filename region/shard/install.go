@@ -74,8 +74,8 @@ func (a *applier) stageAbandon(c *StageAbandon) {
 	}
 }
 
-// dominates says whether an Install's points are at or above every current point of its origin: equal, or higher where the
-// lower mark was found on the same history. Otherwise it returns the Install's outcome.
+// dominates reports whether an Install's points are at or above every current point of its origin: equal, or higher where
+// the lower mark was found on the same history. Otherwise it returns the Install's outcome.
 func dominates(present []SourceState, c *Install) (Outcome, []crdt.Source) {
 	var mismatched []crdt.Source
 	above := true

@@ -181,10 +181,10 @@ func (m *Machine) AppliedIndex() uint64 { return m.applied.Load() }
 // State returns the state as it is now.
 func (m *Machine) State() *State { return m.state.Load() }
 
-// Config returns the shard's configuration; not to be changed.
+// Config returns the shard's configuration; not to be modified.
 func (m *Machine) Config() *Config { return &m.o.Config }
 
-// Validate is the deep check of a command from outside, see Config.Validate.
+// Validate is the deep check of a command from outside; see Config.Validate.
 func (m *Machine) Validate(c Command) error { return m.o.Config.Validate(m.State(), c) }
 
 // Changed returns a channel that is closed when the next command has been applied. To miss none: take the channel, look
@@ -220,7 +220,7 @@ func (m *Machine) ChainAt(index uint64) (crdt.Hash, bool) {
 	return m.chains.at(index)
 }
 
-// Verify reads the store's tables through, see keyspace.Store.Verify.
+// Verify reads the store's tables through; see keyspace.Store.Verify.
 func (m *Machine) Verify(ctx context.Context, pace func(ctx context.Context, bytes int) error) error {
 	return m.o.Store.Verify(ctx, pace)
 }

@@ -223,7 +223,7 @@ func TestObserve(t *testing.T) {
 	}
 }
 
-// TestMarksAreBounded: one dirty row too many takes the cursors back instead, below all that changed, and cancels the plan under way.
+// TestMarksAreBounded: one dirty row too many takes the cursors back instead, below all that changed, and cancels the plan in progress.
 func TestMarksAreBounded(t *testing.T) {
 	m := openMachine(t, twoRegions(), vfs.NewMem())
 	defer closeMachine(t, m)

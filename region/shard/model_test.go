@@ -319,7 +319,7 @@ func (f *fuzzer) outbox() {
 	f.apply(&outbox.Done{Generation: f.id, N: g.Outbox.Last, Index: s.Index, Dirty: marks})
 }
 
-// crash opens what a crash now would leave, replays the log, and goes on with it now and then.
+// crash opens what a crash now would leave, replays the log, and continues with it now and then.
 func (f *fuzzer) crash(fs *vfs.MemFS) {
 	if f.int("write", 0, 1) == 0 { // let something reach the disk
 		if _, err := f.m.Checkpoint(fmt.Sprintf("checkpoint-%d", len(f.raw))); err != nil && !strings.Contains(err.Error(), "exist") {

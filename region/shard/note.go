@@ -16,7 +16,7 @@ const MaxNote = 1 << 20
 // the value is the same.
 type Note struct {
 	Name     string // at most MaxName bytes
-	Revision uint64 // the present one
+	Revision uint64 // the current one
 	Value    []byte // at most MaxNote bytes
 }
 
@@ -24,7 +24,7 @@ type Note struct {
 type KeptNote struct {
 	Revision uint64 // how often it was written
 	Index    uint64 // of the command that wrote it
-	Value    []byte // not to be changed
+	Value    []byte // not to be modified
 }
 
 func (c *Note) AppendBody(b []byte) []byte {

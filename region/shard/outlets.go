@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/region/registry"
 )
 
-// For returns the generation as one of its outlets sees it: with that outlet's Outbox. It is nil where g is, or the job has no such
+// For returns the generation as one of its outlets sees it: with that outlet's Outbox. It is nil if g is, or the job has no such
 // outlet.
 func (g *Generation) For(outlet string) *Generation {
 	if g == nil || outlet == job.KafkaKind && !g.hasKafka() {

@@ -14,10 +14,10 @@ import (
 // Ownership returns what the shard's region has promised and holds of the owned log.
 func (s *State) Ownership() ownedlog.State { return s.own }
 
-// Owned reads what the entries of the owned log did, see ownedlog.Read.
+// Owned reads what the entries of the owned log did; see ownedlog.Read.
 func (s *Snapshot) Owned() (*owned.Reader, error) { return ownedlog.Read(s.view) }
 
-// Owns says whether this region owns the shard by what it has promised and holds. Serving tables also needs a lease.
+// Owns reports whether this region owns the shard by what it has promised and holds. Serving tables also needs a lease.
 // Emission and the registry of jobs need none: sinks keep the row of the highest epoch, and no two generations share state.
 func (s *State) Owns() bool { return !s.restored && !s.removed && s.own.Record.Owns() }
 

@@ -8,7 +8,7 @@ import (
 // recentPeerEntries is how many of the latest peer entries are kept in memory.
 const recentPeerEntries = 1 << 13
 
-// peerLog holds the latest peer entries in memory. It is safe for any goroutine.
+// peerLog holds the latest peer entries in memory. It is safe for concurrent use.
 type peerLog struct {
 	mu   sync.Mutex
 	from uint64 // the list is complete above it

@@ -170,8 +170,8 @@ func TestARemovedRegionOwnsNothing(t *testing.T) {
 	closeMachine(t, w.m)
 }
 
-// TestARemovedRegionWritesNothing: a write that was under way when the owner heard that it was removed is not taken, as nobody would ever
-// confirm it, nor the ledger know of it. What another owner still sends is: it may wait for the answer to go on without this region.
+// TestARemovedRegionWritesNothing: a write that was in progress when the owner heard that it was removed is not taken, as nobody would ever
+// confirm it, nor the ledger know of it. What another owner still sends is: it may wait for the answer to continue without this region.
 func TestARemovedRegionWritesNothing(t *testing.T) {
 	w := newRegionWorld(t, twoRegions(), vfs.NewMem())
 	defer func() { closeMachine(t, w.m) }()

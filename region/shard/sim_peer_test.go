@@ -44,7 +44,7 @@ func (sh *simShard) confirms(s *Snapshot, sm SourceMark) bool {
 func (sh *simShard) stateJoin(y *simShard, origin crdt.RegionID, now bool) bool {
 	w := sh.w
 	if _, _, staged := sh.generation().Staged(origin); staged && !now && w.chance(0.9) {
-		return false // one is under way
+		return false // one is in progress
 	}
 	theirs := y.snapshot()
 	defer theirs.Close()
@@ -275,7 +275,7 @@ type simValue struct {
 	sum      string
 }
 
-// simBatch is a batch of the outbox under way: rows and marks of one view.
+// simBatch is a batch of the outbox in progress: rows and marks of one view.
 type simBatch struct {
 	n, index uint64
 	rows     map[simRow]simValue

@@ -17,8 +17,8 @@ import (
 
 var sealSeeds = flag.String("sim.seal.seeds", "0:150", "first and one past the last seed of TestSealSimulation")
 
-// TestSealSimulation plays the deployments of TestSimulation with logs that are made again, or cut and written anew, while everything else
-// goes on. Their sources are sealed: proposed by any region, by two at once, with answers that are lost, with and without the region whose
+// TestSealSimulation plays the deployments of TestSimulation with logs that are made again, or cut and written again, while everything else
+// continues. Their sources are sealed: proposed by any region, by two at once, with answers that are lost, with and without the region whose
 // log it is. In the end every record that is still there is absorbed once, or lies where the seal says that some are given up, what a region
 // had taken when it agreed is there, and all regions hold the same.
 func TestSealSimulation(t *testing.T) {
@@ -136,7 +136,7 @@ func (s *simSeals) held(x int, src crdt.Source) bool {
 	return s != nil && slices.ContainsFunc(s.w.shards[x], func(sh *simShard) bool { return sh.m.State().Seals().Held(src) })
 }
 
-// passes reports whether a shard passes over what it refused of a peer's log: it waits for no seal, and the records are beyond one, or the
+// passes reports whether a shard skips what it refused of a peer's log: it waits for no seal, and the records are beyond one, or the
 // peer itself has given them up for another region's state.
 func (s *simSeals) passes(sh, y *simShard, to []crdt.SourcePoint) bool {
 	return s != nil && !sh.m.State().Seals().Promises() && (y.behind(to) ||
@@ -156,7 +156,7 @@ func (s *simSeals) kept(sh *simShard, at uint64) uint64 {
 	return at
 }
 
-// produce appends records to the present incarnation of a log that has broken off.
+// produce appends records to the current incarnation of a log that has broken off.
 func (s *simSeals) produce(src crdt.Source, n int) bool {
 	b := s.broken[src]
 	switch {
@@ -229,7 +229,7 @@ func (s *simSeals) breakOff(src crdt.Source) {
 	w.stats["broken"]++
 }
 
-// sealable says whether an operator would propose a seal in region x: the source is stopped, or its region is gone.
+// sealable reports whether an operator would propose a seal in region x: the source is stopped, or its region is gone.
 func (s *simSeals) sealable(x int, src crdt.Source) bool {
 	w, origin := s.w, s.w.region(src)
 	return s.broken[src] != nil && s.registry().Seal(src) == nil && x != w.down &&

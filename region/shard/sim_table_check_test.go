@@ -13,7 +13,7 @@ import (
 
 // restore loses a region's disks, and brings it back from an old checkpoint or from nothing, as a new actor.
 func (w *tableWorld) restore(r *tableRegion) {
-	w.now++ // else a replica that is opened anew in format 1 may close what the others have closed already
+	w.now++ // else a replica that is opened again in format 1 may close what the others have closed already
 	old := r.held
 	if n := len(r.copies); n > 0 && w.rng.IntN(4) > 0 {
 		w.stats["restored"]++
@@ -32,7 +32,7 @@ func (w *tableWorld) restore(r *tableRegion) {
 	w.enter(r)
 }
 
-// forget notes what no region holds any more that one did, and has the others begin its log anew.
+// forget notes what no region holds any more that one did, and has the others begin its log afresh.
 func (w *tableWorld) forget(r *tableRegion, old map[table.ID]*simTableOp) {
 	others := map[table.ID]bool{}
 	for _, s := range w.regions {
@@ -49,7 +49,7 @@ func (w *tableWorld) forget(r *tableRegion, old map[table.ID]*simTableOp) {
 	}
 }
 
-// startFromOldDisks has a region go on from a copy of its own disks, as the member that it is. In format 1 it first takes back what the others know
+// startFromOldDisks has a region continue from a copy of its own disks, as the member that it is. In format 1 it first takes back what the others know
 // of its own; later it writes at once.
 func (w *tableWorld) startFromOldDisks(r *tableRegion) {
 	if len(r.copies) == 0 {

@@ -19,7 +19,7 @@ import (
 	"github.com/watershed-db/watershed/region/tables"
 )
 
-// TestTableSimulation plays a shard of tables that every region writes at once, over real Machines: sessions that retry in
+// TestTableSimulation plays a shard of tables that all regions write, over real Machines: sessions that retry in
 // other regions, cuts, crashes, logs that are cut short so that state travels and is broken off on its way, regions that
 // come back from an old checkpoint or from nothing as new members, or are started from old disks and write on, more than they have forgotten or
 // less; before, while and after format 2 comes into force. At every step values must read as the operations that
@@ -78,7 +78,7 @@ type tableWorld struct {
 	stats   map[string]int
 	quiet   bool // nobody writes any more
 	last    uint16
-	raises  int // formats: 0: the first for ever, 1: the second from the start, 2: it comes when it comes
+	raises  int // formats: 0: the first forever, 1: the second from the start, 2: it comes when it comes
 }
 
 type simTableOp struct {

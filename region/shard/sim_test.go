@@ -123,7 +123,7 @@ type world struct {
 	workers                     []*simWorker
 	net, old                    []simMessage
 	stats                       map[string]int
-	seals                       *simSeals // nil where no log is ever sealed
+	seals                       *simSeals // nil if no log is ever sealed
 }
 
 type simStop struct {

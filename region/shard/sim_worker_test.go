@@ -73,7 +73,7 @@ func (w *world) end(src crdt.Source, log simLog) int64 {
 	return max(log.end(), w.seals.first(src).Offset)
 }
 
-// uncleanElection lets a log lose its end and go on with other records at the same offsets.
+// uncleanElection lets a log lose its end and continue with other records at the same offsets.
 func (w *world) uncleanElection(src crdt.Source) {
 	x, k := w.region(src), w.rng.IntN(8)+1
 	log := w.copies[x][src]

@@ -76,7 +76,7 @@ type staged struct{ copy, chunks uint32 }
 type SourceState struct {
 	Source crdt.Source
 	Point  crdt.Point
-	First  *crdt.Point // where it began; nil where the source came by a state join and nobody has said yet
+	First  *crdt.Point // where it began; nil if the source came by a state join and nobody has said yet
 	Idle   bool        // flagged idle at Point
 	Kept   uint64      // how many marks of it were ever kept; the last KeptMarks of them are in the store
 }

@@ -8,7 +8,7 @@ import (
 // Summary is what another region has told of its copy of the shard's tables, at one moment.
 type Summary struct {
 	Actor table.Actor // under which the region writes
-	Marks table.Marks // of all actors; nil where it has told nothing yet
+	Marks table.Marks // of all actors; nil if it has told nothing yet
 	Floor int64
 	Swept int64 // as in State
 }
@@ -70,7 +70,7 @@ func (t *State) NextFloor(others []Summary) *RaiseFloor {
 	return c
 }
 
-// NextSweep returns the command that drops the marks of actors that are over in every region, nil where there are none.
+// NextSweep returns the command that drops the marks of actors that are over in every region, nil if there are none.
 func (t *State) NextSweep(others []Summary) *Sweep {
 	floor := t.Floor
 	for _, o := range others {

@@ -213,7 +213,7 @@ func (s *Step) Merge(c *Merge) {
 	}
 }
 
-// merged returns what both copies hold of a row, nil where neither does any more.
+// merged returns what both copies hold of a row, nil if neither does any more.
 func (s *Step) merged(x *Beside, row []byte) table.Value {
 	var r stored
 	r.own, r.inOwn = s.Get(nameOf(kindValue, row))

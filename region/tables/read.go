@@ -16,7 +16,7 @@ import (
 	"github.com/watershed-db/watershed/region/registry"
 )
 
-// View is a shard's tables at one applied index, with the values of those that every region writes at once.
+// View is a shard's tables at one applied index, with the values of those that all regions write.
 type View struct {
 	*State
 	rows *keyspace.View
@@ -25,7 +25,7 @@ type View struct {
 // At returns the tables with the values in a view of the store at the same index.
 func (t *State) At(rows *keyspace.View) View { return View{t, rows} }
 
-// Value returns the value of a key of a table that every region writes at once; the caller may keep it. A key that was never
+// Value returns the value of a key of a table that all regions write; the caller may keep it. A key that was never
 // written has an empty value. It fails with registry.ErrState if the table holds values of another type.
 func (s View) Value(id tabledef.ID, of table.Type, key []byte) (table.Value, error) {
 	row := RowName(id, key)
@@ -55,7 +55,7 @@ func (s View) decode(of table.Type, row []byte, x *Beside, r stored) (table.Valu
 }
 
 // Scan calls each with the keys of a table and their values, in order of the encoded keys, from a key on, until it has
-// seen limit of them; next is the key to go on with then, nil after the last. A key that was emptied may be among them.
+// seen limit of them; next is the key to continue with then, nil after the last. A key that was emptied may be among them.
 // What each is given is its own; its error ends the scan and is returned as it is.
 func (s View) Scan(id tabledef.ID, of table.Type, from []byte, limit int,
 	each func(key []byte, v table.Value) error) (next []byte, err error) {

@@ -12,15 +12,15 @@ import (
 	"github.com/watershed-db/watershed/region/registry"
 )
 
-// State is what a shard holds of tables, beside the values of those that every region writes at once. Nobody changes a State
+// State is what a shard holds of tables, beside the values of those that all regions write. Nobody changes a State
 // that was handed out. Only the sessions are shared by all versions, and the goroutine that applies commands changes them.
 type State struct {
-	// Told are the tables that the shard was told of. The rest is of those that every region writes at once.
+	// Told are the tables that the shard was told of. The rest is of those that all regions write.
 	Told *Told
 	// Actor is the number under which this region last began to write; Begun says that it ever did.
 	Actor table.Actor
 	Begun bool
-	// Marks say how far each actor's history is held. Not to be changed.
+	// Marks say how far each actor's history is held. Not to be modified.
 	Marks table.Marks
 	// Floor is the birth below which every session is complete in every region, Need what a copy had to hold to know so.
 	Floor int64

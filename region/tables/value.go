@@ -17,7 +17,7 @@ func (t *State) besideAt(row []byte) *Beside {
 	return nil
 }
 
-// decodeRow decodes a stored value; one that is not there is empty at a floor. It is not ok where it is of another type.
+// decodeRow decodes a stored value; one that is not there is empty at a floor. It is not ok if it is of another type.
 func decodeRow(of table.Type, b []byte, there bool, floor int64) (v table.Value, ok bool, err error) {
 	if !there {
 		return table.New(of, floor), true, nil
@@ -50,7 +50,7 @@ type stored struct {
 	inOwn, inBeside bool
 }
 
-// value returns a key's value, for changing. It is not ok where the key holds one of another type.
+// value returns a key's value, for changing. It is not ok if the key holds one of another type.
 func (s *Step) value(row []byte, of table.Type) (v table.Value, ok bool) {
 	x := s.besideAt(row)
 	var r stored

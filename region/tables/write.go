@@ -16,7 +16,7 @@ const (
 	maxOpen = 1<<31 - 1 // sessions and gaps
 )
 
-// Write is a client's operation on a key of a table that every region writes at once. It is applied, a duplicate where
+// Write is a client's operation on a key of a table that all regions write. It is applied, a duplicate where
 // the shard holds it already, or refused with a Refusal.
 type Write struct {
 	Actor  table.Actor // under which it is numbered: refused where the shard writes under another one
@@ -194,7 +194,7 @@ func Forwarded(command any, actor table.Actor, m table.Mark) *Forward {
 	return nil
 }
 
-// applyOp returns a key's value with an operation applied. It is not ok where the key holds one of another type.
+// applyOp returns a key's value with an operation applied. It is not ok if the key holds one of another type.
 func (s *Step) applyOp(o *Op) (v table.Value, ok bool) {
 	if v, ok = s.value(RowName(o.Table, o.Key), o.Type); ok {
 		v.Apply(&o.Op)
@@ -203,7 +203,7 @@ func (s *Step) applyOp(o *Op) (v table.Value, ok bool) {
 	return v, ok
 }
 
-// keepOp stores the value that an operation has led to, nil where its table was dropped, and the operation's id.
+// keepOp stores the value that an operation has led to, nil if its table was dropped, and the operation's id.
 func (s *Step) keepOp(o *Op, v table.Value) {
 	t, session := s.State, o.Op.ID.Session
 	before := t.sessions.Beyond(session)
@@ -272,7 +272,7 @@ func (s *Step) Begin(c *Begin) {
 		delete(marks, c.Actor)
 	}
 	closed := max(c.Floor, t.sessions.Floor())
-	if s.FormatInForce() >= DrawnFormat { // before, a replica that was opened anew took more than the others
+	if s.FormatInForce() >= DrawnFormat { // before, a replica that was opened again took more than the others
 		closed = max(closed, c.Closed, t.promised(c.Actor.Member()))
 	}
 	if _, err := marks.Begin(c.Actor, closed); err != nil {

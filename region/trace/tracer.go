@@ -24,7 +24,7 @@ const (
 	maxSources = 1 << 16
 )
 
-// Tracer makes the spans of one node. It is safe for any goroutine, and only Run waits for the collector.
+// Tracer makes the spans of one node. It is safe for concurrent use, and only Run waits for the collector.
 type Tracer struct {
 	o Options
 	*exporter

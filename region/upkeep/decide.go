@@ -23,7 +23,7 @@ const (
 // Decider says what a shard's leader is to propose. It has no clock of its own and does nothing; it remembers what it
 // said before, for one leadership. It is not safe for concurrent use.
 type Decider struct {
-	// UnreachableAfter is for how long nothing is heard from a region before it counts as unreachable.
+	// UnreachableAfter is how long nothing is heard from a region before it counts as unreachable.
 	UnreachableAfter time.Duration
 	// CheckEvery is how far apart the replicas are compared; 0 for 10 s.
 	CheckEvery time.Duration
@@ -113,7 +113,7 @@ func furthest(s *Seen) (list []shard.Command) {
 	return list
 }
 
-// furthestIdle returns the source with the greatest watermark, nil where time is there already or some source holds it.
+// furthestIdle returns the source with the greatest watermark, nil if time is there already or some source holds it.
 func furthestIdle(s *Seen, g *shard.Generation) (most *shard.SourceState) {
 	time := g.Watermark
 	if len(g.Excluded) > 0 { // the regions that are left out hold it
@@ -229,7 +229,7 @@ func own(st *shard.State, self crdt.RegionID) (list []shard.Command) {
 	return list
 }
 
-// quietAt reports whether a region says that a source of it is idle where the shard stands. It is not ok where the region
+// quietAt reports whether a region says that a source of it is idle where the shard stands. It is not ok if the region
 // has told of an earlier point, which says nothing of this one.
 func quietAt(told *peer.Summary, at shard.SourceMark) (quiet, ok bool) {
 	p, known := told.Frontier[at.Source]

@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// flag has the own region's source flagged idle after n records.
+// flag has this region's source flagged idle after n records.
 func (b *bench) flag(n int64) {
 	b.t.Helper()
 	s := peertest.Source("a", 0)
@@ -44,7 +44,7 @@ func TestLastWindowsCloseWhoeverFellSilentFirst(t *testing.T) {
 	}
 }
 
-// A region that can't be reached may have written more: it holds time, however silent the others are, unless the job goes on without.
+// A region that can't be reached may have written more: it holds time, however silent the others are, unless the job continues without.
 func TestSilenceBesideALostRegion(t *testing.T) {
 	for options, want := range map[string][2]int64{
 		"": {1000, 1000},

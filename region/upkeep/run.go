@@ -31,11 +31,11 @@ type Options struct {
 	Compare func(ctx context.Context, index uint64, chain crdt.Hash) Comparison
 	Replica Replica
 	Peers   *peer.Shard // of the same shard
-	// Registry returns this node's copy of the registry; nil where generations are not dropped here.
+	// Registry returns this node's copy of the registry; nil if generations are not dropped here.
 	Registry func() *registry.Registry
-	// Steady returns for how long the shard has had leaders without a break. Default: for ever.
+	// Steady returns for how long the shard has had leaders without a break. Default: forever.
 	Steady func() time.Duration
-	// UnreachableAfter is for how long nothing is heard from a region before it counts as unreachable (default 3 s).
+	// UnreachableAfter is how long nothing is heard from a region before it counts as unreachable (default 3 s).
 	UnreachableAfter time.Duration
 	Every            time.Duration    // how often Run looks (default 200 ms)
 	CheckEvery       time.Duration    // how far apart replicas are compared (default 10 s)
@@ -46,7 +46,7 @@ type Options struct {
 const (
 	// proposeWithin bounds one proposal.
 	proposeWithin = 5 * time.Second
-	// steadyFor is for how long a shard must have been led without a break for a new leader to believe the idle flags of its own
+	// steadyFor is how long a shard must have been led without a break for a new leader to believe the idle flags of its own
 	// region's sources: the leaders of that time have seen to those from before.
 	steadyFor = 30 * time.Second
 )
@@ -90,7 +90,7 @@ func Run(ctx context.Context, o Options) {
 	}
 }
 
-// forget takes the idle flags of the own region's sources away, which are from before it was away: they may have been written to
+// forget takes the idle flags of this region's sources away, which are from before it was away: they may have been written to
 // meanwhile. Workers tell them again where they still hold.
 func forget(ctx context.Context, o Options) error {
 	for _, c := range own(o.Replica.State(), o.Replica.Config().Self) {

@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/region/tables"
 )
 
-// SessionLife is how long the shard takes operations of a client's session on tables that every region writes at once: longer
+// SessionLife is how long the shard takes operations of a client's session on tables that all regions write: longer
 // than clients use one, so that they can try again what is pending.
 const SessionLife = 2 * time.Hour
 
@@ -21,7 +21,7 @@ const (
 	mergeBytes = 256 << 10   // about how much of a copy that was taken is merged at once
 )
 
-// tables has the shard begin to write under the region's number once it knows of a table that every region writes at once,
+// tables has the shard begin to write under the region's number once it knows of a table that all regions write,
 // ends old sessions, raises the floor, drops marks that nobody needs any more, and merges what was taken of another region.
 func (d *Decider) tables(s *Seen) (list []shard.Command) {
 	t := s.State.Tables()
@@ -66,7 +66,7 @@ func waits(t *tables.State) bool {
 	return false
 }
 
-// takesWrites reports whether the shard was told of a table that every region writes at once.
+// takesWrites reports whether the shard was told of a table that all regions write.
 func takesWrites(st *shard.State) bool {
 	for _, t := range st.Told().Live() {
 		if _, ok := t.Def.Type.CRDT(); ok {

@@ -27,7 +27,7 @@ const (
 // ErrEntered says that the registry has the verdict already, or a later word on its record.
 var ErrEntered = errors.New("it is entered already")
 
-// Enter is the command that opens a case, or decides one. Only where the own region owns shard 0.
+// Enter is the command that opens a case, or decides one. Only where this region owns shard 0.
 type Enter struct {
 	Epoch   uint64 // of the owner
 	Verdict registry.Verdict
@@ -120,7 +120,7 @@ func of(list []registry.Verdict, id crdt.GenerationID, s crdt.Source) []registry
 	return list[from:to]
 }
 
-// passedBelow counts the records of a source below an offset that are passed over.
+// passedBelow counts the records of a source below an offset that are skipped.
 func passedBelow(list []registry.Verdict, id crdt.GenerationID, s crdt.Source, offset int64) (n uint32) {
 	for _, v := range of(list, id, s) {
 		if v.Finding == registry.Passed && v.Offset < offset {

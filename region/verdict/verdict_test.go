@@ -129,7 +129,7 @@ func (m *model) hear(i int) {
 	m.hearing = slices.Delete(m.hearing, i, i+1)
 }
 
-// advance has a worker that knows some registry go on from a shard's point.
+// advance has a worker that knows some registry continue from a shard's point.
 func (m *model) advance(s *modelShard) {
 	next, known := modelShard{fates: s.fates}, m.lately().Verdicts()
 	for n := 1 + m.rand.IntN(2); n > 0 && len(next.fates) < modelRecords; n-- {

@@ -15,12 +15,12 @@ import (
 	"github.com/watershed-db/watershed/region/router"
 )
 
-// An order may reach any node of any region. That node sends it on, as it came, to the one that can carry it out.
+// A request may reach any node of any region. That node forwards it unchanged to the one that can carry it out.
 
 // rpc is a method of ClusterServiceClient, such as watershedv1.ClusterServiceClient.Force.
 type rpc[In, Out any] func(watershedv1.ClusterServiceClient, context.Context, *In, ...grpc.CallOption) (*Out, error)
 
-// AtRegion returns a region's answer to a call: the own region answers by own, another one by rpc.
+// AtRegion returns a region's answer to a call: this region answers by own, another one by rpc.
 func AtRegion[In, Out any](ctx context.Context, w *Runner, region string, in *In, call rpc[In, Out],
 	own func(context.Context, *In) (*Out, error),
 ) (out *Out, err error) {
@@ -111,5 +111,5 @@ func OwnerStatus(err error) error {
 // ownerOf returns the region that an error names as the owner, "" where it names none.
 func ownerOf(err error) string { return router.Detail(err).GetOwner() }
 
-// notOwner says whether an error is that of a region that doesn't own the shard, whether it knows who does or not.
+// notOwner reports whether an error is that of a region that doesn't own the shard, whether it knows who does or not.
 func notOwner(err error) bool { return router.Detail(err).GetReason() == router.ReasonNotOwner }

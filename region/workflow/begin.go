@@ -16,14 +16,14 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// A new deployment begins at the newest format that all its nodes know, without a person. Its regions may be founded days
-// apart, and some by an older build; so each region is founded at format 1 and keeps, in a note of shard 0, at which format the
-// deployment may begin: the least that any node of it has been heard to know so far. When all nodes of all regions have been
-// heard, that format comes into force. A region that an older build has founded has no such note, and so keeps the others from
-// raising themselves: that deployment waits for `watershed upgrade`.
+// A new deployment starts, automatically, at the newest format that all its nodes know. Its regions may be founded days
+// apart, some by an older build. So each region is founded at format 1, and records in a note of shard 0 the format at
+// which the deployment may begin: the lowest that any node has reported so far. Once all nodes of all regions have
+// reported, that format comes into force. A region founded by an older build has no such note, and so keeps the others from
+// raising themselves. That deployment waits for `watershed upgrade`.
 //
-// What one region writes reaches the others. So a region also follows when another one has been raised, for good: by people,
-// or because it was restored from a checkpoint of before.
+// What one region writes reaches the others. So a region also follows when another is at a higher format, whether an
+// operator raised it or this region was restored from an earlier checkpoint.
 
 // BeginningVersion is that of the note.
 const BeginningVersion = 1
@@ -43,7 +43,7 @@ func FoundFormat(ctx context.Context, r Router) error {
 	return beginning{Begins: shard.Format, Given: 1}.write(ctx, r, 0)
 }
 
-// write replaces the note. That another one has come in between is no failure: whoever wrote it knew more.
+// write replaces the note. A concurrent write is not a failure: whoever wrote it knew more.
 func (b beginning) write(ctx context.Context, r Router, revision uint64) error {
 	b.Version = BeginningVersion
 	value, err := json.Marshal(b)
@@ -113,8 +113,8 @@ func aim(self string, regions []*watershedv1.Region, begins uint32) (to, heard u
 	return to, heard
 }
 
-// begun says whether the deployment works at the format that it may begin at, as all regions have told it; or waits for a region or
-// a node that is silent.
+// begun reports whether the deployment works at the format that it may begin at, as all regions have told it; or waits for
+// a region or a node that is silent.
 func begun(regions []*watershedv1.Region) bool {
 	begins, inForce := uint32(math.MaxUint32), uint32(math.MaxUint32)
 	for _, r := range regions {
@@ -177,8 +177,8 @@ const (
 	raiseWithin = 30 * time.Second
 )
 
-// KeepFormat raises the region's format where nobody needs to be asked, until ctx ends or this build knows no newer one. It is
-// a task of shard 0's leader.
+// KeepFormat raises the region's format whenever that needs no operator, until ctx ends or this build knows no newer one.
+// It is a task of shard 0's leader.
 func (w *Runner) KeepFormat(ctx context.Context) {
 	for pause := lookSoon; ; pause = min(2*pause, lookCalmly) {
 		done, err := w.keepFormat(ctx)

@@ -240,8 +240,8 @@ func (w *Runner) replay(ctx context.Context, id ConflictID, in *watershedv1.Repl
 	return atOwner(ctx, w, uint32(id.Shard), in, watershedv1.ClusterServiceClient.ReplayConflict, write)
 }
 
-// replayAway has another region write what the ledger of this one holds, which was removed. This region does not hear that the write
-// stands, so it settles the entry itself.
+// replayAway asks another region to replay a write from the ledger of this region, which was removed. This region never
+// hears that the write was applied, so it settles the entry itself.
 func (w *Runner) replayAway(ctx context.Context, in *watershedv1.ReplayConflictRequest) (out *watershedv1.ReplayConflictResponse, err error) {
 	err = status.Error(codes.Unavailable, "no region is known that is left")
 	for _, r := range w.Holders() {

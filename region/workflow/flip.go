@@ -24,9 +24,9 @@ import (
 )
 
 const (
-	// viewWithin bounds the question of how one region sees a shard.
+	// viewWithin bounds the request for one region's view of a shard.
 	viewWithin = 1500 * time.Millisecond
-	// lookEvery is how often it is looked whether a new owner answers.
+	// lookEvery is the interval between checks of whether a new owner answers.
 	lookEvery = 5 * time.Millisecond
 )
 
@@ -225,7 +225,7 @@ const (
 // certify compares what the old owner, which this node leads, and the new one held at the new owner's first entry, which changes nothing. The
 // shard is in use again by then. Where a region does not tell what it held, the certificate says so.
 func (w *Runner) certify(ctx context.Context, here Owner, shard uint32, to string, first ownership.Mark) *watershedv1.FlipCertificate {
-	// A question of its own, however often the order was sent on before it came here.
+	// This is a new request, however often the original was forwarded.
 	ctx, cancel := context.WithTimeout(metadata.NewOutgoingContext(metadata.NewIncomingContext(ctx, nil), nil), certifiedWithin)
 	defer cancel()
 	out := &watershedv1.FlipCertificate{}

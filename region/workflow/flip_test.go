@@ -49,7 +49,7 @@ func flipped(t *testing.T, heard, answers time.Duration, by string) (*watershedv
 	return w.Flip(ctx, &watershedv1.FlipRequest{To: "b"})
 }
 
-// A flip ends when the new owner is heard of, and waits a moment for its word of what it holds: without that the flip is done all the same.
+// A flip ends when the new owner is heard of, and waits a moment for its word of what it holds: without that the flip is done anyway.
 func TestAFlipWaitsForTheNewOwner(t *testing.T) {
 	for name, x := range map[string]struct {
 		heard, answers time.Duration

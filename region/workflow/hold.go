@@ -64,8 +64,8 @@ func (w *Runner) holdAt(ctx context.Context, region string, log crdt.Source, in 
 	return out, err
 }
 
-// HoldLog is this region's part in sealing a log: it looks how the log stands, takes the rest of its copy, or takes no more of the log
-// and says where it stands in it.
+// HoldLog is this region's part in sealing a log. It reports the log's state, reads the rest of its copy, or stops taking
+// the log and reports its points.
 func (w *Runner) HoldLog(ctx context.Context, log crdt.Source, in *peerv1.HoldLogRequest) (*peerv1.HoldLogResponse, error) {
 	out := &peerv1.HoldLogResponse{}
 	if id := in.GetHear(); id != nil {
@@ -136,7 +136,7 @@ const finishEvery = 200 * time.Millisecond
 const leaveCopies = "; try again, or seal it with --leave-copies"
 
 // finishCopies makes regions take what their copies of a log hold, before the log is sealed: those records exist. A region that stops answering
-// is passed over; it has no part in the seal either.
+// is skipped; it has no part in the seal either.
 func (w *Runner) finishCopies(ctx context.Context, regions []config.Region, log crdt.Source) error {
 	ctx, cancel := share(ctx, 2)
 	defer cancel()

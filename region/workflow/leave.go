@@ -52,8 +52,8 @@ func (w *Runner) leaver(name string) (config.Region, error) {
 	return w.Present()[i], nil
 }
 
-// RemoveRegion implements the service. The region first takes nothing new, then the others come to hold all that it has, then it is
-// left out of the owned logs, and at last the registry says that it is gone. A call that fails can be made again.
+// RemoveRegion implements the service. First the region stops taking anything new. Then the others catch up with it, it is
+// left out of the owned logs, and finally the registry records that it is gone. A call that fails can be made again.
 func (w *Runner) RemoveRegion(ctx context.Context, in *watershedv1.RemoveRegionRequest) (*watershedv1.RemoveRegionResponse, error) {
 	if in.Shard != nil {
 		return w.leaveShard(ctx, in)
@@ -129,7 +129,7 @@ func staysLeaving(r config.Region, ended []string, err error) error {
 	return status.Errorf(status.Code(err), "region %s is leaving, and not removed yet: %s%s", r.Name, status.Convert(err).Message(), given)
 }
 
-// keeps fails where something would be lost with a region.
+// keeps fails if removing a region would lose data.
 func (w *Runner) keeps(r config.Region, lost only) error {
 	if list := lost.all(); len(list) > 0 {
 		return status.Errorf(codes.FailedPrecondition, "region %s has what would be lost: %s", r.Name, strings.Join(list, "; "))
@@ -137,10 +137,11 @@ func (w *Runner) keeps(r config.Region, lost only) error {
 	return nil
 }
 
-// empty makes a region take nothing new, waits for a while until the others hold all that it has, and returns what they still lack. heard is
-// false where the region does not answer that it takes nothing new. With resigned set, empty does not wait for what only people can settle.
+// empty makes a region take nothing new, waits for a while until the others hold all that it has, and returns what they
+// still lack. heard is false if the region does not answer that it takes nothing new. With resigned set, empty does not
+// wait for what only an operator can resolve.
 func (w *Runner) empty(ctx context.Context, r config.Region, resigned bool) (left only, heard bool, err error) {
-	if _, err := w.stage(ctx, r.Name, registry.Leaving); err != nil || r.Witness { // also by force: else it would ask to be taken in again
+	if _, err := w.stage(ctx, r.Name, registry.Leaving); err != nil || r.Witness { // even with force, or it would ask to rejoin
 		return left, err == nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, emptyWithin)
@@ -174,7 +175,7 @@ func (w *Runner) stage(ctx context.Context, region string, to registry.Stage) (m
 		return nil, err
 	}
 	if r, _ := w.Member(region); res.Outcome == shard.Duplicate && to == registry.Member && !r.Added {
-		return nil, nil // it was always there, and nothing says so that others could hear of
+		return nil, nil // it is a founding region, so the registry has no entry for others to hear of
 	}
 	_, missing = w.Spread(ctx, func(r *registry.Registry) uint64 {
 		for _, e := range slices.Backward(r.After(0)) {
@@ -221,7 +222,7 @@ func (w *Runner) AddRegion(ctx context.Context, in *watershedv1.AddRegionRequest
 // maxHeld bounds the entries that a region may ask about when it wants to be taken in.
 const maxHeld = 2
 
-// Join has a shard's owner take a region in as a member of the shard's owned log.
+// Join asks a shard's owner to admit a region as a member of the shard's owned log.
 func (w *Runner) Join(ctx context.Context, in *peerv1.JoinRequest) (*peerv1.JoinResponse, error) {
 	if stage, _ := w.registry().Region(crdt.RegionID(in.GetHello().GetRegion())); stage > registry.Member {
 		return nil, status.Errorf(codes.FailedPrecondition, "region %s is %v", in.GetHello().GetRegion(), stage)
@@ -279,7 +280,7 @@ func (w *Runner) endLogs(ctx context.Context, r config.Region) (lost []string, e
 	return lost, err
 }
 
-// ended says whether a log was sealed and its region has not begun the next incarnation, which this one is.
+// ended reports whether a log was sealed and its region has not begun the next incarnation, which this one is.
 func (w *Runner) ended(log crdt.Source) bool {
 	if log.Incarnation == 0 {
 		return false

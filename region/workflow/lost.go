@@ -49,7 +49,7 @@ func (w *Runner) lost(ctx context.Context, r config.Region, since time.Time) (ou
 	return out
 }
 
-// untold says what a region may have that can't be asked: all that it has taken since the others last held all of it.
+// untold describes what an unreachable region may hold: everything it took since the others were last up to date.
 func untold(regions []*watershedv1.Region, of string) string {
 	level := map[uint32]int64{} // of each shard, how long ago any other region held all
 	shards := map[uint32]bool{}
@@ -140,8 +140,8 @@ func (w *Runner) unread(ctx context.Context, region string) []string {
 	return unreadOf(jobs.GetJobs(), region, stage == registry.Leaving)
 }
 
-// unreadOf says what jobs have not read of a region's logs. In a region that leaves nobody reads any more: it tells how far its logs go, or, as an
-// older build, does not know, and was asked before.
+// unreadOf describes what jobs have not read of a region's logs. A leaving region has stopped reading. It reports where its
+// logs end; an older build can't, and was asked beforehand.
 func unreadOf(jobs []*watershedv1.Job, region string, leaves bool) (out []string) {
 	for _, j := range jobs {
 		records, unknown := int64(0), 0

@@ -24,12 +24,12 @@ type Replica interface {
 const (
 	// ledWithin bounds the search for a leader of a replica that is to be rebuilt.
 	ledWithin = 3 * time.Second
-	// ledEvery is between looks whether another node leads.
+	// ledEvery is the interval between checks of whether another node leads.
 	ledEvery = 50 * time.Millisecond
 )
 
-// Renew takes a replica anew from the shard's leader, and waits until it has caught up. A replica that is not damaged is taken anew only where
-// whole is set.
+// Renew fetches a replica again from the shard's leader, and waits until it has caught up. It skips a healthy replica
+// unless whole is set.
 func (w *Runner) Renew(ctx context.Context, r Replica, whole bool) error {
 	id := r.Shard()
 	if r.Damage() == nil && !whole {

@@ -31,7 +31,7 @@ const (
 	submitTurns = 4
 	// enteredWithin is the part of a call's time that is spent on waiting for the regions.
 	enteredWithin = 20 * time.Second
-	// silentFor is for how long a region may not answer before a call goes on without it.
+	// silentFor is how long a region may not answer before a call continues without it.
 	silentFor = 2 * time.Second
 	// askEvery is how often a region is asked how far it is.
 	askEvery = 50 * time.Millisecond
@@ -91,8 +91,8 @@ func (w *Runner) submitAt(ctx context.Context, owner string, command shard.Comma
 	return result, err
 }
 
-// Enter applies a command to the registry, if this region owns it. The command gets the epoch by which the region owns the registry. This
-// node catches up first: an entry under an older epoch would stand behind newer ones, or under an id that is given already.
+// Enter applies a command to the registry, if this region owns it. The command gets the epoch by which the region owns the
+// registry. This node catches up first: an entry under an older epoch would follow newer ones, or reuse an id.
 func (w *Runner) Enter(ctx context.Context, command shard.Command) (shard.Result, error) {
 	if err := w.Calls.CatchUp(ctx); err != nil {
 		return shard.Result{}, err
@@ -186,7 +186,7 @@ func (w *Runner) Delete(ctx context.Context, command shard.Command, op registry.
 	return true, missing, nil
 }
 
-// awaitRegistry waits until the registry, as this node has it, is as wanted. It returns false where ctx ends first.
+// awaitRegistry waits until the registry, as this node has it, is as wanted. It returns false if ctx ends first.
 func (w *Runner) awaitRegistry(ctx context.Context, wanted func(*registry.Registry) bool) bool {
 	for !wanted(w.registry()) {
 		if !clock.Sleep(ctx, 10*time.Millisecond) {

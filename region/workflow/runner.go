@@ -23,9 +23,9 @@ import (
 
 // Router reaches the shards of this region; router.Router is one.
 type Router interface {
-	// State returns a shard's state as this node has it, which may lag behind its leader's; nil where it has none.
+	// State returns a shard's state as this node has it, which may lag behind its leader's; nil if it has none.
 	State(keyspace.ShardID) *shard.State
-	// Propose has a command applied by a shard, wherever it is led.
+	// Propose proposes a command to a shard's leader, wherever that is.
 	Propose(context.Context, keyspace.ShardID, shard.Command) (shard.Result, error)
 	// Points returns how far a shard is in a generation, as its leader knows.
 	Points(context.Context, keyspace.ShardID, crdt.GenerationID) (router.Progress, error)
@@ -41,13 +41,14 @@ type Coordinator interface {
 type Calls interface {
 	// AtRegion calls call with a connection to a node of a region, or with none where the region is the own one.
 	AtRegion(ctx context.Context, region string, call func(ctx context.Context, there grpc.ClientConnInterface) error) error
-	// AtOwner calls call with a shard's owned log where this node leads the shard, else with a connection to the node of this region that does.
+	// AtOwner calls call with a shard's owned log if this node leads the shard, and otherwise with a connection to the node
+	// of this region that does.
 	AtOwner(ctx context.Context, shard uint32, call func(ctx context.Context, here Owner, there grpc.ClientConnInterface) error) error
 	// AllRegions tells how each region sees itself.
 	AllRegions(context.Context) []*watershedv1.Region
 	// OwnRegion tells how this region sees itself.
 	OwnRegion(context.Context) *watershedv1.Region
-	// LedElsewhere says whether another node of this region says that it leads a shard.
+	// LedElsewhere reports whether another node of this region says that it leads a shard.
 	LedElsewhere(context.Context, keyspace.ShardID) bool
 	// Ledger reads the ledger of a shard that this node leads.
 	Ledger(context.Context, keyspace.ShardID, *watershedv1.ConflictsRequest) (*watershedv1.ConflictsResponse, error)
@@ -55,7 +56,7 @@ type Calls interface {
 	Room(keyspace.ShardID, *owned.Op) error
 	// CatchUp returns when this node's replica of shard 0 has applied every command that was acknowledged before the call.
 	CatchUp(context.Context) error
-	// Settled says whether every shard of this region is up to a position of the registry.
+	// Settled reports whether every shard of this region is up to a position of the registry.
 	Settled(ctx context.Context, position uint64) bool
 }
 
@@ -71,7 +72,7 @@ type Runner struct {
 // registry returns the registry as this node has it.
 func (w *Runner) registry() *registry.Registry { return w.Router.State(0).Registry() }
 
-// Present lists the regions that were not removed, and the own one.
+// Present lists this region and all others that were not removed.
 func (w *Runner) Present() []config.Region {
 	reg := w.registry()
 	return slices.DeleteFunc(slices.Clone(w.Regions), func(r config.Region) bool {
@@ -101,7 +102,7 @@ func HelloOf(c config.Config, of string) *peerv1.Hello {
 
 func (w *Runner) hello() *peerv1.Hello { return HelloOf(w.Config, w.Region) }
 
-// summaryWithin bounds the question how another region is, over all its nodes.
+// summaryWithin bounds the request for another region's summary, over all its nodes.
 const summaryWithin = 1500 * time.Millisecond
 
 // Summary asks another region how it is.

@@ -75,7 +75,8 @@ func (w *Runner) partitionsOf(topic crdt.Source) (logs []crdt.Source) {
 	return logs
 }
 
-// SealSource implements the service. A call that failed half way can be repeated: of a log that is sealed already it returns the seal.
+// SealSource implements the service. A call that failed half way can be repeated: for a log that is already sealed, it
+// returns the seal.
 func (w *Runner) SealSource(ctx context.Context, in *watershedv1.SealSourceRequest) (*watershedv1.SealSourceResponse, error) {
 	logs, err := w.logsOf(in.GetSource())
 	if err != nil {
@@ -186,8 +187,8 @@ func (w *Runner) seal(ctx context.Context, log crdt.Source, in *watershedv1.Seal
 	return w.enterSeal(ctx, seal)
 }
 
-// promised says whether this region has promised to take no more of a log. Where the registry has no seal of the log, somebody began one and
-// did not finish it. Only a seal ends the promise, even if the log runs again.
+// promised reports whether this region has promised to take no more of a log. Where the registry has no seal of the log,
+// somebody began one and did not finish it. Only a seal ends the promise, even if the log runs again.
 func (w *Runner) promised(log crdt.Source) bool {
 	return slices.ContainsFunc(w.shardIDs(), func(id keyspace.ShardID) bool {
 		st := w.Router.State(id)

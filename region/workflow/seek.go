@@ -22,10 +22,11 @@ const (
 	laterEvery = 50 * time.Millisecond
 )
 
-// SeekOwner calls try with the region that owns a shard. It begins with the own region, self, and follows the owner that each answer names.
-// At times no answer helps: while a shard is handed over, the last owner still names itself, and a lost region is named until another one has
-// taken over. Then SeekOwner asks the own region again, until ctx ends. It returns an error that another region would not mend. A try in another
-// region is cancelled when later says that this region has heard of an owner newer than epoch, by which the other one was named.
+// SeekOwner calls try with the region that owns a shard. It begins with this region, self, and follows the owner that each
+// answer names. Sometimes no answer helps: while a shard is handed over, the last owner still names itself, and a lost
+// region is named until another one has taken over. Then SeekOwner asks this region again, until ctx ends. It returns any
+// error that asking another region would not fix. A try in another region is cancelled when later says that this region has
+// heard of an owner newer than epoch, by which the other one was named.
 func SeekOwner(ctx context.Context, self string, later func(epoch uint64) bool, try func(ctx context.Context, region string) error) error {
 	region, pause, within, epoch := self, seekPause, seekWithin, uint64(0)
 	for {

@@ -21,7 +21,7 @@ import (
 	"github.com/watershed-db/watershed/region/verdict"
 )
 
-// This file has the regions agree on records that end their processor; region/verdict has the rules.
+// This file makes the regions agree on records that crash their processor; region/verdict has the rules.
 
 const (
 	// hearEvery is the pause between two looks for cases, and hearWithin bounds the work on one.

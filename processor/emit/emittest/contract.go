@@ -75,7 +75,7 @@ func texts(c *contract) {
 	c.want(rows...)
 }
 
-// kills abandons outlets before, during and after their commits, without closing them. The next one goes on from the cursor.
+// kills abandons outlets before, during and after their commits, without closing them. The next one continues from the cursor.
 func kills(c *contract) {
 	const batches = 12
 	random := rand.New(rand.NewPCG(1, 2))
@@ -131,7 +131,7 @@ func fencing(c *contract) {
 	}
 }
 
-// epochs has region b take the shard over while a goes on.
+// epochs has region b take the shard over while a continues.
 func epochs(c *contract) {
 	if !c.Shared {
 		c.Skip("each region has its own target, where the epoch in the cursor stops an older one")
@@ -191,7 +191,7 @@ func catchUp(c *contract) {
 	c.want(all...)
 }
 
-// again is what a region does that was started from old disks: the sink says what it has, or passes over it.
+// again is what a region does that was started from old disks: the sink says what it has, or skips it.
 func again(c *contract) {
 	rows := []Row{version(0, "x", 1), version(0, "x", 2), version(1, "y", 1)}
 	c.must(c.send(c.open(c.spec), "2", rows...))

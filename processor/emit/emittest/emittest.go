@@ -22,7 +22,7 @@ type Sink struct {
 	Shared bool
 	// Current says that a reader sees only the highest version of each row, and nothing of a retracted one.
 	Current bool
-	// Ranks says that the target passes over a version that it holds already. A Current one also passes over lower ones.
+	// Ranks says that the target skips a version that it holds already. A Current one also skips lower ones.
 	Ranks bool
 	// AtLeastOnce says that the target keeps no cursor and fences nobody, so that a reader may see a version again, or one that was
 	// never committed.
@@ -39,7 +39,7 @@ type Target struct {
 	Opener func() emit.Opener
 	// Read returns what a reader sees now. The versions of one row come in the order that they were written in, unless Unordered.
 	Read func() []Row
-	// Misshape makes the empty target unfit for the job's rows. It is nil where every target fits.
+	// Misshape makes the empty target unfit for the job's rows. It is nil if every target fits.
 	Misshape func()
 }
 

@@ -20,7 +20,7 @@ const headVersion = 1
 // maxHead bounds what is read of a head or a schema, in bytes.
 const maxHead = 64 << 20
 
-// atOnce bounds the requests that an outlet has under way.
+// atOnce bounds the requests that an outlet has in progress.
 const atOnce = 8
 
 // head is what a target keeps for one generation and shard. It changes only by conditional writes.

@@ -1,6 +1,6 @@
 // Package files writes rows as Parquet or JSON Lines, to a folder or to a bucket of an S3 store.
 //
-// A batch is written in three steps. Its files are staged under names that readers pass over. One conditional write of the
+// A batch is written in three steps. Its files are staged under names that readers skip. One conditional write of the
 // shard's head commits them together with the cursor. Then they are moved to their places, the manifest last. Whoever reads a
 // head first finishes its moves. So a file that a reader finds is whole, committed, and there once.
 package files

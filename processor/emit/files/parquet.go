@@ -37,7 +37,7 @@ type cell struct {
 
 const rankBytes, cellBytes = 32, 16
 
-// spare has tables that were encoded, for their memory: to allocate it anew takes as long as to fill it.
+// spare has tables that were encoded, for their memory: to allocate it again takes as long as to fill it.
 var spare = sync.Pool{New: func() any { return new(table) }}
 
 func newTable(l *layout) *table {

@@ -19,7 +19,7 @@ const cursorsTable = "watershed_cursors"
 const cursorsColumns = `outlet text, sink text, region text, epoch bigint NOT NULL DEFAULT 0, token text NOT NULL DEFAULT '', cursor text,
 	written_at timestamptz, PRIMARY KEY (outlet, sink, region)`
 
-// shared says whether the outlet heeds the epochs of other regions.
+// shared reports whether the outlet heeds the epochs of other regions.
 func (o *outlet) shared() bool { return o.spec.Epoch != 0 && !o.spec.Job.Emit.EveryRegion }
 
 // key returns the arguments $1 to $3 of the statements here, and more.

@@ -94,7 +94,7 @@ func (o *Opener) secret(sink job.PostgresSink) (kafka.Secret, error) {
 // dsnForm keeps other secrets from being taken for a DSN, and sent to a default host.
 var dsnForm = regexp.MustCompile(`^postgres(ql)?://|(^|\s)(host|service)\s*=`)
 
-// configure reads a sink's DSN anew. Its errors never repeat the DSN.
+// configure reads a sink's DSN again. Its errors never repeat the DSN.
 func (o *Opener) configure(sink job.PostgresSink) (dsn string, c *pgxpool.Config, err error) {
 	secret, err := o.secret(sink)
 	if err != nil {

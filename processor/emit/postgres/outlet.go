@@ -108,7 +108,7 @@ func (o *outlet) write(ctx context.Context, rows []*job.Row) error {
 	return o.write(ctx, rows[len(rows)/2:])
 }
 
-// try adds all of the rows to the transaction, or none. With a refusal the transaction goes on.
+// try adds all of the rows to the transaction, or none. With a refusal the transaction continues.
 func (o *outlet) try(ctx context.Context, rows []*job.Row) (refusal *pgconn.PgError, err error) {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
@@ -125,8 +125,8 @@ func (o *outlet) try(ctx context.Context, rows []*job.Row) (refusal *pgconn.PgEr
 	return refusal, nil
 }
 
-// blamesRow says whether the server refuses a row's values, and not the statement. Other errors hold all rows back until they
-// are mended: a missing partition, a foreign key, a trigger that fails.
+// blamesRow reports whether the server refuses a row's values, and not the statement. Other errors hold all rows back until
+// they are mended: a missing partition, a foreign key, a trigger that fails.
 func (o *outlet) blamesRow(e *pgconn.PgError) bool {
 	switch e.Code {
 	case "21000", "54000": // two keys are equal as the column's type; a key is too long for the index

@@ -230,7 +230,7 @@ func (t *table) inspect(ctx context.Context, tx pgx.Tx) (casts []string, err err
 	return casts, nil
 }
 
-// indexed says whether the table has the unique index, and no two rows with null in the same places can pass it.
+// indexed reports whether the table has the unique index, and no two rows with null in the same places can pass it.
 func (t *table) indexed(ctx context.Context, tx pgx.Tx) (ok bool, err error) {
 	err = tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_index i, LATERAL (
 			SELECT array_agg(attname::text) AS names, bool_and(attnotnull) AS never_null FROM pg_attribute

@@ -30,7 +30,7 @@ type Letters interface {
 	Close()
 }
 
-// forgetAfter is how long the progress of a batch is kept that nobody goes on with.
+// forgetAfter is how long the progress of a batch is kept that nobody continues with.
 const forgetAfter = time.Hour
 
 // Opener opens the outlets of a node. It is safe for concurrent use.

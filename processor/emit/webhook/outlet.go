@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// lanes is how many requests an outlet has under way. The rows of one key take the same lane, and so keep their order.
+	// lanes is how many requests an outlet has in progress. The rows of one key take the same lane, and so keep their order.
 	lanes = 4
 	// The pause after a row's failure doubles from firstPause to maxPause.
 	firstPause, maxPause = 250 * time.Millisecond, 30 * time.Second
@@ -113,7 +113,7 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 	}
 	var wg sync.WaitGroup
 	var errs [lanes]error
-	var failed atomic.Bool // requests under way are not cancelled: they would have to be repeated
+	var failed atomic.Bool // requests in progress are not cancelled: they would have to be repeated
 	for lane, queue := range queues {
 		wg.Go(func() {
 			for i := 0; i < len(queue) && !failed.Load(); i++ {

@@ -45,14 +45,14 @@ func (o *Out[Row]) Timer(name string, at int64) {
 // Cancel removes a timer, if it is set.
 func (o *Out[Row]) Cancel(name string) { o.Timer(name, Cancelled) }
 
-// Forget drops the key's state and all its timers when the call ends. Rows are given all the same.
+// Forget drops the key's state and all its timers when the call ends. Rows are given anyway.
 func (o *Out[Row]) Forget() { o.Forgotten = true }
 
 // Fold makes a Function of one that gets each key's events in order, with a state and timers. Record and Row are structs as for Map,
 // without []byte. The state is zero at first, and is kept by encoding/json after every call. A call that returns an error or panics
 // changes nothing.
 //
-// Raise the version when the fold can't go on from older states.
+// Raise the version when the fold can't continue from older states.
 func Fold[State, Record, Row any](name string, version uint16, f func(state *State, event Event[Record], out *Out[Row]) error) Function {
 	made := define[Record, Row](name, version, nil)
 	made.answer = nil

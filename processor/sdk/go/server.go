@@ -103,7 +103,7 @@ type server struct {
 	name, build string
 	functions   map[string]Function
 	order       []string
-	turn        sync.Mutex // a batch of a stream that has ended may be under way when the next one begins
+	turn        sync.Mutex // a batch of a stream that has ended may be in progress when the next one begins
 }
 
 func (s *server) Describe(_ context.Context, _ *processorv1.DescribeRequest) (*processorv1.DescribeResponse, error) {

@@ -15,7 +15,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 )
 
-// reloadAfter is for how long credentials without an end of their own are used before files and environment are read again.
+// reloadAfter is how long credentials without an end of their own are used before files and environment are read again.
 const reloadAfter = time.Minute
 
 // Open returns the store of a location. It reads the environment and files as the AWS tools do, and asks no server.
@@ -68,7 +68,7 @@ func Open(ctx context.Context, o Options) (*S3, error) {
 // stay follows no redirection: what was signed is for one place.
 func stay(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
-// renewed looks for credentials anew each time it is asked: the library reads files once, and they are renewed in place.
+// renewed looks for credentials again each time it is asked: the library reads files once, and they are renewed in place.
 type renewed struct {
 	load []func(*config.LoadOptions) error
 }

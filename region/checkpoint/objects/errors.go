@@ -48,7 +48,7 @@ func cause(err error) error {
 	return err
 }
 
-// kindOf sorts what the library returns; nil where it is none of ours.
+// kindOf sorts what the library returns; nil if it is none of ours.
 func kindOf(err error) (hint string, kind error) {
 	var api smithy.APIError
 	code := ""
@@ -95,7 +95,7 @@ func kindOf(err error) (hint string, kind error) {
 	return "", nil
 }
 
-// lacksCredentials says whether a request failed before it was signed. The library has no type for that.
+// lacksCredentials reports whether a request failed before it was signed. The library has no type for that.
 func lacksCredentials(err error) bool {
 	var operation *smithy.OperationError
 	var sent *awshttp.ResponseError

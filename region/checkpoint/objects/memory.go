@@ -17,7 +17,7 @@ import (
 // Memory is a Store in memory, for tests. Its hook may look at calls and make them fail.
 type Memory struct {
 	// Hook, if set, is called before each call of a Store's method takes effect, with the method's name and the key; what
-	// it returns is the call's error. It may call the Memory. It is not to be changed while calls are under way.
+	// it returns is the call's error. It may call the Memory. It must not be changed while calls are in progress.
 	Hook func(method, key string) error
 	// Now tells the store's time (default: the system's).
 	Now func() time.Time

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Proxy is a way between two regions that can be cut. It is safe for any goroutine.
+// Proxy is a way between two regions that can be cut. It is safe for concurrent use.
 type Proxy struct {
 	target   string
 	listener net.Listener

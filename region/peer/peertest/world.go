@@ -40,7 +40,7 @@ type Options struct {
 	Timing peer.Timing
 	// Group adjusts the nodes' Raft configuration.
 	Group func(*group.Config)
-	// Queue bounds what waits for pullers in every region, see peer.NewServer.
+	// Queue bounds what waits for pullers in every region; see peer.NewServer.
 	Queue   *limit.Limit
 	Prove   peer.Prover // of every region
 	Vouched bool        // see peer.Options

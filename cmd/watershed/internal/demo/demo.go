@@ -157,10 +157,10 @@ func (r *run) start(ctx context.Context, o Options, dir string) (err error) {
 
 func (r *run) close() {
 	for _, c := range r.clients {
-		_ = c.Close() // no call is under way
+		_ = c.Close() // no call is in progress
 	}
 	if r.target != nil {
-		_ = r.target.Close() // no call is under way
+		_ = r.target.Close() // no call is in progress
 	}
 	if r.deployment != nil {
 		r.screen.event("stopping")

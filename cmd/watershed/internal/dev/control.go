@@ -60,7 +60,7 @@ func serveControl(d *Deployment) (*controlServer, error) {
 }
 
 func (c *controlServer) close() {
-	_ = c.server.Close() // calls under way fail, as they should
+	_ = c.server.Close() // calls in progress fail, as they should
 	<-c.done
 	_ = os.Remove(c.name) // the next dev writes a new one
 }

@@ -43,7 +43,7 @@ type Link struct {
 	Router     *router.Router
 	Conns      *router.Conns // the caller closes it
 	Logger     hclog.Logger
-	// Functions returns the builds of the users' functions that the worker can call, by signature. It may be nil.
+	// Functions returns the builds of the user functions that the worker can call, by signature. It may be nil.
 	Functions func() map[string]string
 }
 
@@ -124,7 +124,7 @@ func holds(st *shard.State, c *shard.Idle) bool {
 }
 
 // Session keeps up the session with the coordinator until ctx ends, and then gives back the worker's sources. Without a
-// session, the worker goes on with its last assignment: no result depends on which worker reads a source.
+// session, the worker continues with its last assignment: no result depends on which worker reads a source.
 func (l *Link) Session(ctx context.Context, report func() []worker.Report, take func([]worker.Assigned)) error {
 	pause, hint := firstPause, ""
 	for ctx.Err() == nil {

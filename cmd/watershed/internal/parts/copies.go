@@ -78,7 +78,7 @@ func (c copied) Ends(ctx context.Context, partitions ...log.Partition) (map[log.
 	return out, err
 }
 
-// prove reads a source's log, or its copy, from one mark to another, see peer.Options.
+// prove reads a source's log, or its copy, from one mark to another; see peer.Options.
 func (n *Node) prove(ctx context.Context, id crdt.GenerationID, s crdt.Source, from, to crdt.Mark) (bool, error) {
 	client, err := n.kafka.now()
 	if err != nil {

@@ -35,7 +35,7 @@ type load struct {
 	writers []*writer
 	clients []*client.Client
 	stream  *stream            // nil if there are no events
-	stop    context.CancelFunc // ends the writing; writes under way continue
+	stop    context.CancelFunc // ends the writing; writes in progress continue
 	running sync.WaitGroup
 }
 
@@ -246,7 +246,7 @@ func (l *load) after() func() (bool, error) {
 	}
 }
 
-// end stops new writes, and returns when all writes under way have ended.
+// end stops new writes, and returns when all writes in progress have ended.
 func (l *load) end() {
 	if l.stop != nil {
 		l.stop()

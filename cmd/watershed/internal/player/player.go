@@ -73,7 +73,7 @@ func (p *Player) Play(ctx context.Context) error {
 	return errors.Join(ctx.Err(), p.unmended)
 }
 
-// step runs a step when its time has come. It returns false if the drill must not go on.
+// step runs a step when its time has come. It returns false if the drill must not continue.
 func (p *Player) step(ctx context.Context, s drill.Step) bool {
 	if !clock.Sleep(ctx, s.At-p.now()) {
 		return false
