@@ -39,7 +39,7 @@ type conflictJSON struct {
 	Position  uint64   `json:"position"`
 	By        string   `json:"by_epoch"`
 	Bytes     uint64   `json:"value_bytes"`
-	Doubt     bool     `json:"doubt"` // it is no longer known whether the standing history holds the write
+	Doubt     bool     `json:"doubt"` // it is no longer known whether the surviving history holds the write
 	Settled   bool     `json:"settled"`
 	Reason    string   `json:"reason,omitempty"`
 }

@@ -40,8 +40,8 @@ func markDestroying(root *cobra.Command) {
 	}
 }
 
-// askFirst has a person confirm a command that destroys by the deployment's name. Scripts are not asked, nor those who use no
-// access folder.
+// askFirst makes a person confirm a destructive command by typing the deployment's name. Scripts, and users without an
+// access folder, are not asked.
 func askFirst(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
 	what := cmd.Annotations[destroys]
 	if what == "" || os.Getenv(client.AccessVariable) == "" {

@@ -105,7 +105,7 @@ func someArgs(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// readFiles reads the files of jobs or tables. It reads too long files only as far as needed to find that out.
+// readFiles reads the files of jobs or tables. It stops reading a file as soon as it is too long.
 func readFiles(what string, files []string) ([][]byte, error) {
 	texts := make([][]byte, len(files))
 	for i, name := range files {

@@ -45,7 +45,7 @@ func newFoldJSON(states []*watershedv1.ShardState) *foldJSON {
 	return out
 }
 
-// warnings tells of events that are counted in points, and that the fold left out.
+// warnings reports events that are counted in points, and that the fold left out.
 func (f *foldJSON) warnings() []string {
 	if f == nil || f.Refused == 0 {
 		return nil

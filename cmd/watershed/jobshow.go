@@ -126,8 +126,8 @@ func (j jobJSON) invalid() (warnings []string) {
 	return warnings
 }
 
-// in1970 returns a warning for each topic whose latest event is at the time that a current timestamp gives when its unit is
-// read as a thousand times too fine.
+// in1970 returns a warning for each topic whose latest event looks like a current timestamp read in a unit a thousand times
+// too small.
 func (j jobJSON) in1970() (warnings []string) {
 	latest, topics := map[uint32]string{}, map[uint32]string{}
 	for _, s := range j.Sources {

@@ -98,7 +98,7 @@ func openNode(ctx context.Context, c config.Config, logger hclog.Logger) error {
 	return n.Run(ctx)
 }
 
-// keepPrivate makes all files and folders that this process creates its user's alone, also those of libraries.
+// keepPrivate makes all files and folders that this process creates private to its user, including those of libraries.
 func keepPrivate() { syscall.Umask(0o077) }
 
 // lastWords bounds the time for logging why a node ends: the log may be on the disk that hangs.

@@ -178,7 +178,8 @@ func (o *runOptions) config() (bounded.Config, error) {
 	return cfg, nil
 }
 
-// readFile reads the file of a job, with the schemas that it names, or of a table. It reads a too long file only as far as needed to find that out.
+// readFile reads the file of a job, with the schemas that it names, or of a table. It stops reading a file as soon as it is
+// too long.
 func readFile(what, name string) ([]byte, error) {
 	f, err := os.Open(name)
 	if err != nil {

@@ -17,7 +17,7 @@ type runResult struct {
 	warnings []string
 }
 
-// checkFold fails before anything is read where a job's fold is missing.
+// checkFold fails, before anything is read, if a job's fold is missing.
 func checkFold(ctx context.Context, j *job.Job, started remote.Set) error {
 	switch {
 	case j.Fold == nil:
@@ -28,8 +28,8 @@ func checkFold(ctx context.Context, j *job.Job, started remote.Set) error {
 	return started.CheckFold(ctx, j.Fold)
 }
 
-// resultOf returns the result of a run that has read its inputs. If the job has a fold, it folds the events first, and counts those that
-// are refused. A fold is called once: it may answer otherwise the second time.
+// resultOf returns the result of a run that has read its inputs. If the job has a fold, it folds the events first, and
+// counts those that are refused. A fold is called once: it may answer differently the second time.
 func resultOf(ctx context.Context, r *bounded.Run, j *job.Job, started remote.Set, stats *bounded.Stats) (runResult, error) {
 	if j.Fold == nil {
 		return runResult{r.Rows, r.LeftOut(), r.Warnings()}, nil

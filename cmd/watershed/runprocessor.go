@@ -16,7 +16,7 @@ import (
 	"github.com/watershed-db/watershed/region/config"
 )
 
-// otherConditions is what the environment says to the processor that is asked again, in the place of remote.Usual.
+// otherConditions is the environment of the processor that is asked a second time, instead of remote.Usual.
 var otherConditions = []string{"TZ=Asia/Kathmandu", "LC_ALL=C.UTF-8", "PYTHONHASHSEED=1"}
 
 // processors are those of a run, by the names that jobs call them.
