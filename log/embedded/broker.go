@@ -1,6 +1,6 @@
 // Package embedded runs a Kafka broker of its own in the process, for development and tests: franz-go's kfake with a data
-// folder. It speaks the protocol, keeps what it acknowledged over a SIGKILL, and is no substitute for Kafka: it holds
-// everything in memory too, and a fetch that its MaxBytes cuts short brings the records of aborted transactions as well.
+// folder. It speaks the protocol and keeps acknowledged data across a SIGKILL. It is no substitute for Kafka: it also holds
+// everything in memory, and a fetch that MaxBytes cuts short includes the records of aborted transactions.
 package embedded
 
 import (
@@ -30,11 +30,11 @@ var (
 
 // Config says where a broker listens and keeps its data.
 type Config struct {
-	// Ports are those of the brokers on 127.0.0.1, one for each; no port is one broker on a port of its own choice.
+	// Ports are the brokers' ports on 127.0.0.1, one each. Without any, there is one broker on a free port.
 	Ports []int
 	// DataDir is made if it is missing. Empty keeps everything in memory.
 	DataDir string
-	// NoSync leaves writes to the page cache, which outlives the process and not the machine.
+	// NoSync leaves writes to the page cache, which survives a crash of the process but not of the machine.
 	NoSync bool
 	// Logger is where the broker's warnings go. Nil is nowhere.
 	Logger hclog.Logger

@@ -11,8 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// kfake ends a transaction partition by partition. Killed on the way it would take it for aborted where the marker is missing, so its rows
-// would be there in part, and its offsets perhaps not. So what a commit is to do is written down before it begins.
+// kfake ends a transaction partition by partition. If it is killed midway, it treats the transaction as aborted wherever
+// the marker is missing, which leaves some of its rows and perhaps not its offsets. So each commit is logged before it
+// begins.
 //
 // kfake handles one request after the other: at most one decision is outstanding, and the next request says that it was carried out.
 
@@ -56,7 +57,7 @@ func openDecisions(name string, logger hclog.Logger) (*decisions, error) {
 // maxDecision bounds what is read of the file.
 const maxDecision = 64 << 20
 
-// read returns the outstanding decision, nil for none. One that was not written whole was not begun either.
+// read returns the outstanding decision, nil for none. A partly written one was never started.
 func (d *decisions) read() (*decision, error) {
 	b, err := io.ReadAll(io.LimitReader(d.file, maxDecision))
 	var out decision

@@ -13,11 +13,10 @@ import (
 	"github.com/watershed-db/watershed/keyspace/durable"
 )
 
-// FormerID is the id that all embedded brokers had once. It tells none from another.
+// FormerID is the id that all embedded brokers once had, so it identifies none of them.
 const FormerID = "watershed-embedded"
 
-// Shared reports whether an id tells no broker from another: FormerID, and the one that every kfake has unless it is given
-// one.
+// Shared reports whether an id is common to many brokers: FormerID, or kfake's default.
 func Shared(id string) bool { return id == FormerID || id == "kfake" }
 
 // newID returns a cluster id as Kafka makes them.

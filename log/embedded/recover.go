@@ -36,7 +36,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // aborted, as their producers are told when they continue. Without that kfake takes them for aborted until the next kill, and then for committed.
 func finish(dir string, decided *decision) error {
 	if _, err := os.Stat(filepath.Join(dir, "session_state.json")); err == nil {
-		return nil // it was stopped in an orderly way, and continues with them
+		return nil // it was shut down cleanly, and resumes them
 	}
 	epochs, err := producerEpochs(filepath.Join(dir, "pids.log"))
 	if err != nil {
@@ -111,7 +111,7 @@ func appendEntries(name string, entries []any) error {
 	return appendTo(name, -1, out)
 }
 
-// appendTo writes behind the first bytes of a file, behind all of them if at is -1.
+// appendTo writes at offset at of a file, or at its end if at is -1.
 func appendTo(name string, at int64, content []byte) error {
 	if len(content) == 0 {
 		return nil

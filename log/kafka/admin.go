@@ -61,7 +61,7 @@ func (c *Client) Describe(ctx context.Context, topics ...string) (map[string]log
 	return out, nil
 }
 
-// may reports whether a client may do something with a topic. Some brokers don't say what it may: then it is believed to.
+// may reports whether a client may do something with a topic. If the broker doesn't say, it assumes so.
 func may(do kadm.ACLOperation, allowed []kadm.ACLOperation) bool {
 	return !slices.Contains(allowed, kadm.OpDescribe) || slices.Contains(allowed, do) || slices.Contains(allowed, kadm.OpAll)
 }

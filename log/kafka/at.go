@@ -34,8 +34,8 @@ var (
 	// its remote storage may be slower than the broker waits. Like any consumer, the client asks again for as long as it
 	// takes.
 	errSilent = errors.New("the broker has not sent any of the log's records yet (a quota, or slow remote storage)")
-	// errUncommitted is a log that reaches the offset, but not yet with its committed end. That passes when a transaction ends
-	// or a new leader has caught up.
+	// errUncommitted is a log that reaches the offset, but not yet with its committed end. That resolves itself when a
+	// transaction ends or a new leader has caught up.
 	errUncommitted = errors.New("the log's committed end is below the offset")
 	// errInRange is an offset that the broker calls out of range, though it lies within the log: the leader does not know yet
 	// what its remote storage holds.

@@ -15,7 +15,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// CursorTopic is a topic without records. Cursors lie beside it, so that no tool takes them for consumers that lag.
+// CursorTopic is a topic without records. Cursors are committed for it, so that no tool mistakes them for lagging
+// consumers.
 const CursorTopic = "watershed-cursors"
 
 // KeepCursorsApart makes CursorTopic, unless it exists. From then on Transactors move their cursors there as they commit.

@@ -25,8 +25,8 @@ var errElsewhere = errors.New("another cluster is to be read")
 func (c *copier) relays() bool { return c.feed != nil && c.feed.region() != c.m.config.From.Region }
 
 // choose decides what the next attempt reads: the origin if it answers, otherwise the copy that goes furthest, if it goes
-// further than this region's own. Whatever it decides, the attempt continues from the end of the own copy, so a wrong choice
-// costs only time.
+// further than this region's own. Whatever it decides, the attempt continues from the end of the local copy, so a wrong
+// choice costs only time.
 func (c *copier) choose(ctx context.Context) error {
 	config := &c.m.config
 	if len(config.Others) > 0 {
@@ -81,7 +81,7 @@ func (m *Mirror) ask(ctx context.Context, topic string) error {
 	return err
 }
 
-// furthest returns the other region's copy that has most of what the own one lacks, or nil if none has anything.
+// furthest returns the other region's copy that has most of what the local one lacks, or nil if none has anything.
 func (c *copier) furthest(ctx context.Context) feed {
 	from := c.m.config.From.Region
 	own, err := c.reaches(ctx, c.m.to)
@@ -122,8 +122,8 @@ func (c *copier) reaches(ctx context.Context, client *kafka.Client) (map[int32]R
 	return NewCopies(client, c.m.config.From.Region).reaches(ctx, c.topic)
 }
 
-// lacks returns how many offsets of a partition another region's copy has and the own one lacks. Copies of topics that were
-// created at different times can't be compared.
+// lacks returns how many offsets of a partition another region's copy has and the local one lacks. Copies of topics that
+// were created at different times can't be compared.
 func lacks(own map[int32]Reach, i int32, theirs Reach) int64 {
 	mine, ok := own[i]
 	switch {

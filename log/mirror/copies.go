@@ -18,9 +18,9 @@ import (
 // ErrNoCopy says that the cluster has no copy of a partition, or an empty one: nothing was mirrored yet.
 var ErrNoCopy = errors.New("no copy")
 
-// ErrForeign says that another program than a mirror, MirrorMaker 2 for example, wrote the last records of a partition. These
-// don't tell their offsets in the origin's log, and some may be duplicates or were never committed, so nothing can continue
-// from them. It is an ErrNoCopy.
+// ErrForeign says that a program other than a mirror, such as MirrorMaker 2, wrote the last records of a partition. These
+// don't carry their offsets in the origin's log, and some may be duplicates or were never committed, so nothing can
+// continue from them. It is an ErrNoCopy.
 var ErrForeign = fmt.Errorf("%w, the records there are another program's, as MirrorMaker 2's, and don't tell their place in the origin's log", ErrNoCopy)
 
 // foreignRecords is how many records of another program at the end of a partition make it foreign. A few written by hand do no
@@ -218,9 +218,9 @@ type stretch struct {
 	next    int64     // where to continue
 }
 
-// entries returns the next entries of a copy from an offset on. It returns none only at limit, which the copy's committed end
-// had reached before. If the committed end is lower now, the partition's leader has moved, and the new one does not know yet
-// what is committed. That must not pass for the end of the copy: a mirror would copy again what is there.
+// entries returns the next entries of a copy from an offset on. It returns none only at limit, which the copy's committed
+// end had reached before. If the committed end is lower now, the partition's leader has moved, and the new one does not
+// know yet what is committed. That must not be mistaken for the end of the copy: a mirror would copy again what is there.
 func (c Copies) entries(ctx context.Context, p log.Partition, from, limit int64) (out stretch, err error) {
 	for from < limit {
 		records, next, err := c.client.Fetch(ctx, p, from)

@@ -149,7 +149,7 @@ type Status struct {
 	// Copied counts records since the start. Next is the offset of the origin below which everything is copied. End is the
 	// origin's last known committed end.
 	Copied, Next, End int64
-	// Level is when the copy last had everything that the origin had, or when this mirror began to copy, if that is later.
+	// Level is when the copy was last up to date with the origin, or when this mirror began to copy, if that is later.
 	Level time.Time
 }
 
