@@ -1,5 +1,4 @@
-// Package config is a node's configuration file: what it may say, how it is read, and which rules it must keep.
-// deploy/node.yaml describes every field.
+// Package config defines, reads and validates a node's configuration file. deploy/node.yaml describes every field.
 package config
 
 import (
@@ -18,9 +17,10 @@ type Config struct {
 	Regions    []Region `yaml:"regions"`
 	Owner      string   `yaml:"owner,omitempty"` // of the shards, at first
 	Nodes      []Node   `yaml:"nodes"`
-	// Replication is how many nodes vote on each shard, of a region that is founded (default 3, less where the nodes are).
+	// Replication is how many nodes vote on each shard of a newly founded region (default 3, or fewer if there are fewer
+	// nodes).
 	Replication int `yaml:"replication,omitempty"`
-	// Join says how the node comes in. If it did not found the region, Nodes are those that it asks first.
+	// Join says how the node joins its region. If it did not found the region, Nodes are those that it asks first.
 	Join      Join       `yaml:"join,omitempty"`
 	Advertise *Advertise `yaml:"advertise,omitempty"`
 	// Zone is this node's zone. The node tells the region, whereas zones in Nodes count when the region is founded.
@@ -39,14 +39,14 @@ type Config struct {
 	TLS    *Security `yaml:"tls,omitempty"`
 	Access *Access   `yaml:"access,omitempty"`
 
-	// Memory is what the node's process is to stay within; 0: no limit. See memory.go.
+	// Memory is the memory limit of the node's process; 0 for none. See memory.go.
 	Memory Size  `yaml:"memory,omitempty"`
 	Raft   Raft  `yaml:"raft,omitempty"`
 	Store  Store `yaml:"store,omitempty"`
 	Peers  Peers `yaml:"peers,omitempty"`
 	// Ownership tunes how shards' owners are agreed on. It should be the same in all regions.
 	Ownership Ownership `yaml:"ownership,omitempty"`
-	// Checkpoints says where the region's state is kept beside its nodes; nowhere where URL is empty.
+	// Checkpoints says where the region's checkpoints are stored. There are none if URL is empty.
 	Checkpoints Checkpoints `yaml:"checkpoints,omitempty"`
 	Limits      Limits      `yaml:"limits,omitempty"`
 	Traces      Traces      `yaml:"traces,omitempty"`
@@ -57,11 +57,11 @@ type Config struct {
 type Region struct {
 	Name   string `yaml:"name"`
 	Member uint16 `yaml:"member"`
-	// GRPC are addresses of the region's nodes as this node dials them; of this region they are not used.
+	// GRPC are addresses of the region's nodes as this node dials them. They are unused for this region.
 	GRPC []string `yaml:"grpc,omitempty"`
-	// Witness says that the region has a say in who owns the shards and holds no data.
+	// Witness says that the region votes on who owns the shards and holds no data.
 	Witness bool `yaml:"witness,omitempty"`
-	// Added says that the region came to a deployment that ran already: its shards ask to be taken in.
+	// Added says that the region joined a running deployment, so its shards ask to be admitted.
 	Added bool `yaml:"added,omitempty"`
 }
 
@@ -71,7 +71,7 @@ type Node struct {
 	Raft string `yaml:"raft"`
 	GRPC string `yaml:"grpc"`
 	HTTP string `yaml:"http"`
-	// Zone is what may fail as one, such as a rack: no two replicas of a shard are in one zone while there are enough.
+	// Zone is a failure domain, such as a rack. No two replicas of a shard share a zone while there are enough zones.
 	Zone string `yaml:"zone,omitempty"`
 	// Weight is the node's share of replicas and leaders (default 1).
 	Weight int `yaml:"weight,omitempty"`
@@ -134,7 +134,7 @@ type Raft struct {
 	Lease     Duration `yaml:"lease,omitempty"`
 	Commit    Duration `yaml:"commit,omitempty"`
 	Propose   Duration `yaml:"propose,omitempty"`
-	// LogBytes is what a shard's log keeps behind its end, for followers and for other regions.
+	// LogBytes is how much of a shard's Raft log is kept for followers and other regions.
 	LogBytes Size `yaml:"log_bytes,omitempty"`
 }
 
@@ -142,12 +142,12 @@ type Raft struct {
 type Store struct {
 	Cache Size `yaml:"cache,omitempty"` // of all shards together
 	Table Size `yaml:"table,omitempty"` // of each shard
-	// MinFree is what is kept free of the disk: below it new writes are refused. 0: 1 GiB, or a tenth of the disk where
-	// that is less.
+	// MinFree is the free disk space below which new writes are refused. 0 means 1 GiB, or a tenth of the disk if that is
+	// less.
 	MinFree Size `yaml:"min_free,omitempty"`
 }
 
-// Limits bounds what a node takes on at a time. What is past a bound is refused with RESOURCE_EXHAUSTED.
+// Limits bounds a node's concurrent work. Anything beyond a bound is refused with RESOURCE_EXHAUSTED.
 type Limits struct {
 	GRPC     int  `yaml:"grpc_connections,omitempty"`
 	HTTP     int  `yaml:"http_connections,omitempty"`
@@ -157,7 +157,7 @@ type Limits struct {
 	UnderWay Size `yaml:"proposals,omitempty"` // bytes of writes without an outcome, each shard
 	Backlog  Size `yaml:"backlog,omitempty"`   // bytes of writes that are committed and not yet applied, each shard
 	Jobs     int  `yaml:"jobs,omitempty"`      // that there may be
-	// PeerQueue is bytes that wait for other regions to take them, all together.
+	// PeerQueue bounds the bytes queued for all other regions together.
 	PeerQueue Size `yaml:"peer_queue,omitempty"`
 }
 
@@ -168,16 +168,16 @@ type Peers struct {
 	// TakeoverAfter is how long a region counts as unreachable before this one continues with its sources, from copies of
 	// their logs.
 	TakeoverAfter Duration `yaml:"takeover_after,omitempty"`
-	// Fixed says that other regions are dialed at their configured addresses alone, such as proxies, whatever addresses
-	// they tell.
+	// Fixed says that other regions are dialed only at their configured addresses, such as proxies, whatever addresses they
+	// announce.
 	Fixed bool `yaml:"fixed_addresses,omitempty"`
 }
 
-// Ownership says by which times regions agree on the owner of each shard.
+// Ownership holds the timing with which regions agree on the owner of each shard.
 type Ownership struct {
-	Lease      Duration `yaml:"lease,omitempty"`       // for how long another region's promise binds it
+	Lease      Duration `yaml:"lease,omitempty"`       // how long another region's promise binds it
 	Margin     Duration `yaml:"margin,omitempty"`      // by how much less the owner counts on it
-	ClaimAfter Duration `yaml:"claim_after,omitempty"` // for how long an owner isn't heard before another region claims
+	ClaimAfter Duration `yaml:"claim_after,omitempty"` // how long an owner may be silent before another region claims
 	Tick       Duration `yaml:"tick,omitempty"`        // how often leases are asked for
 }
 
@@ -190,7 +190,7 @@ type Checkpoints struct {
 	Rate     Size     `yaml:"rate,omitempty"`     // a node's uploads, in bytes a second; 0: no bound
 	// Restore names the checkpoint that a node without data begins with: an id, a savepoint or latest.
 	Restore string `yaml:"restore,omitempty"`
-	// Alone is the operator's word that no other region is left: what is restored owns its shards at once.
+	// Alone is the operator's declaration that no other region is left, so the restored region owns its shards at once.
 	Alone bool `yaml:"alone,omitempty"`
 }
 
@@ -310,7 +310,7 @@ func (c Config) Witnesses() (out []crdt.RegionID) {
 // RegionID returns this region.
 func (c Config) RegionID() crdt.RegionID { return crdt.RegionID(c.Region) }
 
-// RegionIDs lists the regions that the deployment was founded with and that hold data, and the own one, sorted.
+// RegionIDs lists the regions that the deployment was founded with and that hold data, plus this one, sorted.
 func (c Config) RegionIDs() []crdt.RegionID {
 	out := make([]crdt.RegionID, 0, len(c.Regions))
 	for _, r := range c.Regions {

@@ -26,7 +26,7 @@ type unit interface {
 }
 
 // Parse reads a configuration file; filename is for messages. It returns everything that is wrong with it as a
-// strict.ErrorList: file, line, column, and what was expected. What it returns is complete and keeps all rules.
+// strict.ErrorList: file, line, column, and what was expected. A returned Config is complete and valid.
 func Parse(filename string, src []byte) (Config, error) { return ParseWith(filename, src, Flags{}) }
 
 // ParseWith is Parse with what the command line says.
@@ -108,7 +108,7 @@ func (d *decoder) document(src []byte) (root *yaml.Node) {
 		d.fail(top, "", "the file has %d bytes, at most %d are read", len(src), MaxFileBytes)
 		return nil
 	}
-	// The parser is not ours: a bug of its own must not take the process down.
+	// A panic in the third-party parser must not crash the process.
 	defer func() {
 		if p := recover(); p != nil {
 			d.fail(top, "", "the file cannot be read as YAML: %v", p)
@@ -135,7 +135,7 @@ func (d *decoder) document(src []byte) (root *yaml.Node) {
 	return doc.Content[0]
 }
 
-// syntax reports an error of the YAML parser, which knows the line alone.
+// syntax reports an error of the YAML parser, which knows only the line.
 func (d *decoder) syntax(err error) {
 	what, line := strings.TrimPrefix(err.Error(), "yaml: "), 1
 	if rest, ok := strings.CutPrefix(what, "line "); ok {
@@ -201,7 +201,7 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, path string) {
 	}
 }
 
-// texts fills a map of names to texts. A number or true stands for itself as it is written.
+// texts fills a map of names to texts. Numbers and booleans are kept as written.
 func (d *decoder) texts(n *yaml.Node, v reflect.Value, path string) {
 	const expected = "names and texts such as {name: text}"
 	if n.Kind != yaml.MappingNode {

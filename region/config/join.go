@@ -55,7 +55,7 @@ func (a *Advertise) of(id string) Node {
 	return Node{ID: id, Raft: fill(a.Raft), GRPC: fill(a.GRPC), HTTP: fill(a.HTTP)}
 }
 
-// Flags are what the command line says of a node, so that all nodes of a region can share one file. What is not empty replaces the
+// Flags are a node's command-line settings, which let all nodes of a region share one file. A non-empty one overrides the
 // field of the same name.
 type Flags struct{ Node, Zone string }
 

@@ -8,7 +8,8 @@ const (
 	programMemory Size = 56 << 20
 	// minHeap is the least heap that a node works with.
 	minHeap Size = 64 << 20
-	// A database holds at most so many tables in memory: the one that is written, those that are flushed, and one for reuse.
+	// A database holds at most this many tables in memory: the one that is written, those that are flushed, and one for
+	// reuse.
 	storeTables, logTables = 3, 4
 )
 

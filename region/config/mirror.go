@@ -17,7 +17,7 @@ type Mirror struct {
 	Origins    []Origin `yaml:"origins"`
 	// Relays are regions, besides the origins, whose copies serve while an origin does not answer.
 	Relays []Relay `yaml:"relays,omitempty"`
-	// Topics are those to copy, and Endpoints nodes that are asked for those that jobs read. One of them is needed.
+	// Topics lists the topics to copy, and Endpoints the nodes to ask which topics jobs read. One of the two is required.
 	Topics    []string `yaml:"topics,omitempty"`
 	Endpoints []string `yaml:"endpoints,omitempty"`
 	// Replication of topics that are made; 0 is the cluster's default.
@@ -46,7 +46,7 @@ type Relay struct {
 	Kafka  Kafka  `yaml:"kafka"`
 }
 
-// Renewed is a topic that was made again, and the id that its cluster gave it then: 32 hexadecimal digits.
+// Renewed is a topic that was recreated, and the id that its cluster gave it then: 32 hexadecimal digits.
 type Renewed struct {
 	Topic string `yaml:"topic"`
 	ID    string `yaml:"id"`
@@ -128,7 +128,7 @@ func (m Mirror) problems() []problem {
 	return k.list
 }
 
-// topic checks the name of a topic, which its copy has behind a region's.
+// topic checks a topic's name, which its copy prefixes with a region's.
 func (k *checker) topic(path, name string) {
 	const most = 180
 	ok := name != "" && len(name) <= most

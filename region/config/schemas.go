@@ -18,7 +18,7 @@ type SchemaRegistry struct {
 	Password string   `yaml:"password,omitempty"`
 	Token    string   `yaml:"token,omitempty"`
 	TLS      *TLS     `yaml:"tls,omitempty"`
-	// InvalidIDs are the operator's word that no schema has these ids, or ever will.
+	// InvalidIDs are ids that, the operator declares, no schema has or ever will.
 	InvalidIDs []int `yaml:"invalid_ids,omitempty"`
 }
 
@@ -67,7 +67,8 @@ func (k *checker) schemaRegistries(c Config) {
 	}
 }
 
-// ShareSchemaRegistry gives the registry that names no region those of regions that no other one names. It fails if one names another region.
+// ShareSchemaRegistry makes the registry without regions also serve the regions that no other registry names. It fails if
+// one names another region.
 func ShareSchemaRegistry(list []SchemaRegistry, regions []string) (shared []SchemaRegistry, err error) {
 	rest := slices.Compact(slices.Sorted(slices.Values(regions)))
 	for _, r := range list {

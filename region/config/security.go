@@ -69,7 +69,7 @@ func isURI(s string) bool {
 // Tokens is the file that access.tokens names. It holds no secret.
 type Tokens struct {
 	Tokens []Token `yaml:"tokens,omitempty"`
-	// Refused lists certificates that count no more, each by its URI or its SHA-256.
+	// Refused lists certificates that are revoked, each by its URI or its SHA-256.
 	Refused []string `yaml:"refused,omitempty"`
 }
 
