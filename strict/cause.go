@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// cause looks for what people often have in a file that is no YAML, at or before the line where the parser gave up, and says where it
-// is and what to write. The parser's own words name its rule and not the mistake.
+// cause looks for common mistakes in an invalid YAML file, at or before the line where the parser gave up, and says where
+// the mistake is and what to write. The parser's own message names its rule, not the mistake.
 func (r *Reader) cause(line int, message string) (Error, bool) {
 	at := func(line, column int, expected, format string, args ...any) (Error, bool) {
 		return Error{r.File, line, column, fmt.Sprintf(format, args...), expected}, true
@@ -63,12 +63,12 @@ func indentation(row []rune) int {
 	return len(row)
 }
 
-// odd returns the column of the first character of a row that looks like a space and is none, 0 if there is none.
+// odd returns the column of the first character of a row that looks like a space but is not one, or 0 if there is none.
 func odd(row []rune) int {
 	return 1 + slices.IndexFunc(row, func(c rune) bool { return strings.ContainsRune("\u00a0\u202f\u2007\u200b\u3000", c) })
 }
 
-// misindented finds the first line up to a given one whose indentation is that of no line that it could belong to.
+// misindented finds the first line up to a given one whose indentation matches no line that it could belong to.
 func (r *Reader) misindented(last int) (Error, bool) {
 	type level struct {
 		spaces int
@@ -115,7 +115,7 @@ func (r *Reader) misindented(last int) (Error, bool) {
 	return Error{}, false
 }
 
-// NoteSpaces adds to every error about a line with a no-break space that it has one: such a file reads right and is wrong.
+// NoteSpaces adds a note to every error on a line with a no-break space, since such a line looks right but is wrong.
 func (r *Reader) NoteSpaces() {
 	for i := range r.Errs {
 		e := &r.Errs[i]

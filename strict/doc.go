@@ -1,3 +1,3 @@
-// Package strict reads YAML files that people write, such as jobs and tables: an unknown field, a name twice or a value of
-// another type is refused with file, line, column and what was expected. It is pure.
+// Package strict reads YAML files that people write, such as jobs and tables: an unknown field, a duplicate name or a value
+// of the wrong type is refused with file, line, column and what was expected. It is pure.
 package strict

@@ -29,8 +29,7 @@ func (e Error) Error() string {
 	return s
 }
 
-// ErrorList is everything wrong with a file, in the order of the file, at most MaxErrors. It is never empty where it
-// is returned.
+// ErrorList is everything wrong with a file, in the order of the file, at most MaxErrors. A returned list is never empty.
 type ErrorList []Error
 
 // Error returns the errors, one a line.
@@ -66,8 +65,8 @@ func nearest(name string, known []string) string {
 	return best
 }
 
-// distance is the number of insertions, deletions, changes and swaps of neighbours between a and b; 3 or more is told as
-// some number of at least 3.
+// distance is the number of insertions, deletions, changes and swaps of neighbours between a and b; distances of 3 or more
+// are not exact.
 func distance(a, b string) int {
 	if d := len(a) - len(b); d > 2 || d < -2 || len(a) > 64 || len(b) > 64 {
 		return 3

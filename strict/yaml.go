@@ -28,7 +28,7 @@ type Pair struct {
 // Given reports whether the member is there.
 func (p Pair) Given() bool { return p.Value != nil }
 
-// Fail reports something wrong at a node, and what would be right there, "" where the message says it.
+// Fail reports a mistake at a node, and what was expected there ("" if the message says it).
 func (r *Reader) Fail(n *yaml.Node, expected, format string, args ...any) {
 	r.FailAt(n.Line, n.Column, expected, format, args...)
 }
@@ -49,7 +49,7 @@ func (r *Reader) Document(src []byte, thing, expected string) (root *yaml.Node) 
 	for _, line := range strings.Split(string(src), "\n") {
 		r.Lines = append(r.Lines, []rune(line))
 	}
-	// The parser is not ours and the bytes come from outside: a bug of its own must not take the process down.
+	// The bytes come from outside, and a panic in the third-party parser must not crash the process.
 	defer func() {
 		if p := recover(); p != nil {
 			r.FailAt(1, 1, "", "the file cannot be read as YAML: %v", p)
@@ -75,8 +75,8 @@ func (r *Reader) Document(src []byte, thing, expected string) (root *yaml.Node) 
 	return doc.Content[0]
 }
 
-// syntax reports an error of the YAML parser, which knows the line alone: the line before where its grammar does not
-// fit, and none where an alias names no anchor.
+// syntax reports an error of the YAML parser, which knows only the line: the line before where its grammar does not fit,
+// and none where an alias names no anchor.
 func (r *Reader) syntax(err error) {
 	what := strings.TrimPrefix(err.Error(), "yaml: ")
 	line, column := 1, 0
@@ -150,7 +150,7 @@ func Shorten(s string) string {
 	return s
 }
 
-// Pairs returns the members of a mapping in order; it reports duplicates, and keys that are no plain text.
+// Pairs returns the members of a mapping in order; it reports duplicates, and keys that are not plain text.
 func (r *Reader) Pairs(n *yaml.Node, what, expected string) []Pair {
 	if n.Kind != yaml.MappingNode {
 		r.Fail(n, expected, "%s is %s", what, KindOf(n))
@@ -239,7 +239,7 @@ func (r *Reader) Choice(n *yaml.Node, what string, allowed ...string) (string, b
 	return "", false
 }
 
-// Later reports something that the format knows and this version does not do.
+// Later reports a feature that the file format names but this version lacks.
 func (r *Reader) Later(n *yaml.Node, what, expected string) {
 	r.Fail(n, expected, "%s is not supported yet", what)
 }
