@@ -238,7 +238,7 @@ func (n *Node) come(way placement.Way) error {
 			}
 		}
 	} else {
-		n.o.Logger.Warn("the region knows this node, whose data folder is empty: it gets everything from the others, and has no vote before",
+		n.o.Logger.Warn("the region knows this node, whose data folder is empty: it fetches everything from the others, and has no vote until then",
 			"node", c.Node)
 	}
 	if err := n.markBegun(); err != nil {

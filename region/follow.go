@@ -34,7 +34,7 @@ func Follow(ctx context.Context, c config.Config, logger hclog.Logger, told func
 		return folderError(c.Data, err)
 	}
 	if found != nil {
-		return fmt.Errorf("data folder %s %w: nothing is followed into it", c.Data, ErrNotEmpty)
+		return fmt.Errorf("data folder %s %w: checkpoint follow needs a folder without data", c.Data, ErrNotEmpty)
 	}
 	lock, err := lockData(c.Data)
 	if err != nil {

@@ -146,7 +146,7 @@ func (n *Node) learnFounded(ctx context.Context) (known bool, err error) {
 	asking.Wait()
 	switch {
 	case !answered:
-		return false, errors.New("no other node says what the region's shards began with")
+		return false, errors.New("no other node has reported the region's first owner and members")
 	case first == nil, mutant.On("begins-by-itself"):
 		return first != nil, nil
 	}

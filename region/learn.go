@@ -191,7 +191,7 @@ func (l *learner) save() {
 		err = writeWhole(l.env.Config.Data, addressesTemp, addressesFile, append(b, '\n'))
 	}
 	if err != nil {
-		l.logger.Warn("the addresses of other regions are not kept", "error", err)
+		l.logger.Warn("could not save the addresses of other regions", "error", err)
 		return
 	}
 	l.kept = now

@@ -145,7 +145,7 @@ func (m *membership) settle(ctx context.Context, t *placement.Table) {
 			m.drop(i)
 		}
 		if err != nil {
-			m.o.Logger.Error("a replica can't be begun; trying again", "shard", i, "error", err)
+			m.o.Logger.Error("a replica can't be started; retrying", "shard", i, "error", err)
 			m.retry = time.Now().Add(retryAfter)
 			return
 		}

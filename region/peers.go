@@ -66,7 +66,7 @@ func (p *peers) attach(r *replica.Replica) *peer.Shard {
 		Steady: r.Steady,
 		Stopped: func(ctx context.Context, s *shard.SourceStopped) {
 			if _, err := p.env.Router.Propose(ctx, 0, s); err != nil && !errors.Is(err, context.Canceled) {
-				p.logger.Warn("a source that two regions hold different histories of is not recorded as stopped",
+				p.logger.Warn("could not record as stopped a source whose history differs between two regions",
 					"source", s.Source, "error", err)
 			}
 		},

@@ -35,7 +35,7 @@ func newScrubber(r prometheus.Registerer, host *group.Host, every time.Duration)
 	s := &scrubber{
 		host: host, every: every,
 		bytes: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "watershed_scrub_bytes_total", Help: "Bytes of tables read through to compare them with their checksums.",
+			Name: "watershed_scrub_bytes_total", Help: "Bytes of tables verified against their checksums.",
 		}),
 		last: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "watershed_scrub_last_pass_timestamp_seconds",
@@ -56,11 +56,11 @@ func (s *scrubber) run(ctx context.Context, env *Env) {
 			}
 			err := r.Verify(ctx, s.pace)
 			if err != nil && ctx.Err() == nil && !errors.Is(err, replica.ErrDamaged) && r.Damage() == nil {
-				env.Logger.Warn("a shard's tables could not be read through", "shard", i, "error", err)
+				env.Logger.Warn("a shard's tables could not be verified", "shard", i, "error", err)
 			}
 		}
 		if err := s.readLog(ctx, s.host.Log()); err != nil && ctx.Err() == nil && !keyspace.IsDamage(err) {
-			env.Logger.Warn("the Raft log's tables could not be read through", "error", err)
+			env.Logger.Warn("the Raft log's tables could not be verified", "error", err)
 		}
 		if ctx.Err() == nil {
 			s.last.SetToCurrentTime()

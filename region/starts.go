@@ -32,7 +32,7 @@ import (
 // region has counted it, since the region may know a higher number from the node's previous folder.
 
 // ErrOld says that a data folder is an old copy of the node's. Open puts it aside.
-var ErrOld = errors.New("is an old copy: the node has acknowledged writes since that it lacks")
+var ErrOld = errors.New("is an old copy: it lacks writes that the node has acknowledged")
 
 const (
 	startsFile = "starts"
@@ -166,7 +166,7 @@ func (n *Node) countStarts(ctx context.Context) error {
 		if err := n.countStart(ctx); errors.Is(err, ErrOld) {
 			return folderError(n.o.Config.Data, err)
 		} else if err != nil {
-			n.o.Logger.Debug("the node's number is not raised yet", "error", err)
+			n.o.Logger.Debug("the node's start counter is not incremented yet", "error", err)
 			pause = countAgain
 		}
 		if !clock.Sleep(ctx, pause) {

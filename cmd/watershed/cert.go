@@ -50,7 +50,7 @@ func (l *lifetime) Set(text string) error {
 		}
 	}
 	if left <= 0 {
-		return fmt.Errorf("want a time ahead, such as 90d, 12h or %s", time.Now().AddDate(1, 0, 0).Format(time.DateOnly))
+		return fmt.Errorf("want a time in the future, such as 90d, 12h or %s", time.Now().AddDate(1, 0, 0).Format(time.DateOnly))
 	}
 	l.text, l.left = text, left
 	return nil
@@ -72,7 +72,7 @@ func newCertAuthority() *cobra.Command {
 		Use:   "authority --out DIR",
 		Short: "Make an authority that signs certificates",
 		Long: "Write a new authority to a folder: ca.crt, which everybody gets, and ca.key, with which certificates are signed.\n" +
-			"Whoever has ca.key may do everything: keep it off the nodes.",
+			"Anyone with ca.key can do anything: keep it off the nodes.",
 		Example: "  watershed cert authority --out authority",
 		Args:    exactArgs(0), ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -91,7 +91,7 @@ func newCertAuthority() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&out, "out", "", "the `folder` to write to")
 	cmd.Flags().StringVar(&trust, "trust", "watershed.local", "the trust `domain` in all names; an authority that replaces another needs the same")
-	cmd.Flags().Var(&until, "until", "when it ends: days, a duration or a date")
+	cmd.Flags().Var(&until, "until", "when it expires: days, a duration or a date")
 	require(cmd, "out")
 	return cmd
 }
@@ -111,9 +111,9 @@ func (o *issuing) command(cmd *cobra.Command) *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&o.authority, "authority", "", "the `folder` of the authority that signs")
 	f.StringVar(&o.name.Deployment, "deployment", "", "the deployment's `name`")
-	f.StringSliceVar(&o.hosts, "host", nil, "a `name` or address at which Prometheus, curl or a browser asks; repeatable")
+	f.StringSliceVar(&o.hosts, "host", nil, "a `name` or address that Prometheus, curl or a browser connects to; repeatable")
 	f.StringVar(&o.out, "out", "", "the `folder` to write ca.crt, tls.crt and tls.key to")
-	f.Var(&o.until, "until", "when it ends: days, a duration or a date")
+	f.Var(&o.until, "until", "when it expires: days, a duration or a date")
 	require(cmd, "authority", "deployment", "out")
 	return cmd
 }
@@ -144,7 +144,7 @@ func newCertNode() *cobra.Command {
 		Use:   "node --authority DIR --deployment NAME --region NAME --out DIR",
 		Short: "Make or renew a node's certificate",
 		Long: "Write a key and a certificate for a node to a folder, and add the authority to the folder's ca.crt. Without --node\n" +
-			"the certificate serves every node of the region. A running node takes new files within two seconds.",
+			"the certificate serves every node of the region. A running node reloads the files within two seconds.",
 		Example: "  watershed cert node --authority authority --deployment rides --region us-east --node us-east-1 --host us1.example.org --out us-east-1",
 	})
 	cmd.Flags().StringVar(&o.name.Region, "region", "", "the node's `region`")
@@ -162,7 +162,7 @@ func newCertClient() *cobra.Command {
 			"role reader and --host, since it also serves pages.",
 		Example: "  watershed cert client --authority authority --deployment rides --role writer --name billing --out billing",
 	})
-	cmd.Flags().StringVar(&o.name.Name, "name", "", "whose it is, as audit lines will say")
+	cmd.Flags().StringVar(&o.name.Name, "name", "", "the holder's name, as shown in audit lines")
 	roleFlag(cmd, &o.name.Role)
 	require(cmd, "name")
 	return cmd
@@ -186,7 +186,7 @@ func (r *role) Set(text string) error {
 }
 
 func roleFlag(cmd *cobra.Command, into *secure.Role) {
-	cmd.Flags().Var((*role)(into), "role", roles+"; each may do all that those before it may")
+	cmd.Flags().Var((*role)(into), "role", roles+"; each role includes the ones before it")
 	complete := cobra.FixedCompletions(strings.Fields("monitor reader writer editor operator"), cobra.ShellCompDirectiveNoFileComp)
 	if err := cmd.RegisterFlagCompletionFunc("role", complete); err != nil {
 		panic(err)

@@ -184,8 +184,8 @@ func newConflictsReplay() *cobra.Command {
 	var anyway bool
 	cmd := &cobra.Command{
 		Use:   "replay ID",
-		Short: "Make a lost write again",
-		Long: "Make a lost write again at the shard's owner. If the write expected something of the row, that must hold again:\n" +
+		Short: "Repeat a lost write",
+		Long: "Repeat a lost write at the shard's owner. If the write had a condition, it must still hold:\n" +
 			"if not, the exit status is 1. The write counts once, even if the client that made it retries it too.",
 		Example:           "  watershed conflicts replay 3-2@1-17 --endpoint 127.0.0.1:7001",
 		Args:              exactArgs(1),

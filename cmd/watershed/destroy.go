@@ -36,7 +36,7 @@ func markDestroying(root *cobra.Command) {
 			panic("there is no command " + path)
 		}
 		cmd.Annotations = map[string]string{destroys: what}
-		cmd.Flags().Bool("yes", false, "don't ask; it asks only on a terminal, and only with $"+client.AccessVariable)
+		cmd.Flags().Bool("yes", false, "skip the confirmation, which is asked only on a terminal and only with $"+client.AccessVariable)
 	}
 }
 

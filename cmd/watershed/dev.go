@@ -76,7 +76,7 @@ func newDev() *cobra.Command {
 	f.DurationVar(&o.Delay, "delay", 0, "simulated round-trip time between regions (default none)")
 	registry.flags(cmd, true)
 	f.StringVar(&o.Traces.Endpoint, "traces", "", "an OTLP/HTTP collector for traces of records, such as http://127.0.0.1:4318 (default none)")
-	f.IntVar(&o.Traces.OneIn, "traces-one-in", 0, "with --traces: of how many records one is traced (default 10000)")
+	f.IntVar(&o.Traces.OneIn, "traces-one-in", 0, "with --traces: trace one record in this many (default 10000)")
 	o.LogBytes = dev.DefaultLogBytes
 	f.Var(&o.Memory, "memory", "limit for each node's process, 256MiB or more; 0B for none")
 	f.Var(&o.LogBytes, "log-bytes", "how much a shard's Raft log keeps for nodes that lag behind")

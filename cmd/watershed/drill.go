@@ -97,7 +97,7 @@ func (o *drillRun) run(ctx context.Context, file string, d *drill.Drill, f outpu
 	}
 	began = time.Now()
 	if addresses := o.endpoints.addresses(); o.data == "" && len(addresses) > 0 {
-		say("playing in the deployment of %s", strings.Join(addresses, ", "))
+		say("running in the deployment of %s", strings.Join(addresses, ", "))
 	}
 	p := player.New(t, d, player.Options{Say: say, Forsaken: o.data == "" && len(o.endpoints.addresses()) == 0})
 	if err := p.Play(ctx); ctx.Err() != nil {

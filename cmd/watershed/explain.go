@@ -116,7 +116,7 @@ func (o openJSON) lines() []string {
 	out := []string{first + ", as time waits for:"}
 	for i, h := range o.WaitsFor {
 		if i == maxHeld {
-			out = append(out, fmt.Sprintf("  and %d other sources that stand there", len(o.WaitsFor)-i))
+			out = append(out, fmt.Sprintf("  and %d other sources at the same time", len(o.WaitsFor)-i))
 			break
 		}
 		out = append(out, "  "+h.line())

@@ -118,7 +118,7 @@ func (j jobJSON) invalid() (warnings []string) {
 	}
 	for _, s := range j.Sources {
 		if c := inputs[s.Input]; c.invalid > 0 && c.invalid == c.all {
-			warnings = append(warnings, fmt.Sprintf("all %d records of topic %s are invalid: watershed run says why, over a file of some of them; "+
+			warnings = append(warnings, fmt.Sprintf("all %d records of topic %s are invalid: watershed run over a file with some of them says why; "+
 				"so do the headers in a topic at side_outputs.invalid", c.invalid, s.Topic))
 		}
 		delete(inputs, s.Input)
@@ -137,7 +137,7 @@ func (j jobJSON) in1970() (warnings []string) {
 	}
 	for _, input := range slices.Sorted(maps.Keys(latest)) {
 		if at := latest[input]; at > "1970-01-08" && at < "1970-02-18" {
-			warnings = append(warnings, fmt.Sprintf("the latest event of topic %s lies at %s: is time.unit in the job file finer than its times are?",
+			warnings = append(warnings, fmt.Sprintf("the latest event of topic %s is at %s: is time.unit in the job file too fine for its timestamps?",
 				topics[input], at))
 		}
 	}

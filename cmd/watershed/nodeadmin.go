@@ -131,7 +131,7 @@ func printNode(cmd *cobra.Command, f output.Format, n *watershedv1.NodeResponse)
 func newNodeAdd() *cobra.Command {
 	var a nodeAdmin
 	n := &watershedv1.AddNodeRequest{}
-	cmd := a.command("add", "Admit a node to a region, take it back, or change its addresses or zone",
+	cmd := a.command("add", "Add a new or removed node to a region, or change its addresses or zone",
 		"Admit a node to the region of the node that answers. The new node needs join: true in its configuration. It joins\n"+
 			"when it runs and has caught up, and then gets its share of replicas.\n\n"+
 			"For a node that the region knows, flags that you leave out keep their values. A drained or removed node is taken\n"+

@@ -22,7 +22,7 @@ func newPipe() *cobra.Command {
 		Use:   "pipe",
 		Short: "Check, apply, list, show and delete pipes",
 		Long: "A pipe calls a function of yours for each record of one topic, and writes the answers to another topic, once. Its\n" +
-			"function may ask a model, a service or a clock.",
+			"function may call a model, a service or a clock.",
 		Example: "  watershed pipe apply scores.yaml --endpoint 127.0.0.1:7001",
 	}, ofPipes.validates(&cobra.Command{
 		Use:   "validate FILE...",

@@ -12,7 +12,7 @@ import (
 func newProcessor() *cobra.Command {
 	return group(&cobra.Command{
 		Use:     "processor",
-		Short:   "Try processors: your own functions, which jobs call",
+		Short:   "Check processors: the programs with your own functions",
 		Example: "  watershed processor test zones.py",
 	}, newProcessorDescribe(), newProcessorTest())
 }
@@ -23,7 +23,7 @@ func newProcessorTest() *cobra.Command {
 		Short: "Check that a processor keeps the contract",
 		Long: "Start a processor as a node does, and call each of its functions with nulls, texts of all kinds, the largest\n" +
 			"numbers, empty and large batches, and one record at a time. What the function made of them is printed: records\n" +
-			"that it refuses count as invalid in a job. The exit status is 1 if it answers a record otherwise the second time,\n" +
+			"that it refuses count as invalid in a job. The exit status is 1 if it answers a record differently the second time,\n" +
 			"or its SDK does not keep the contract.",
 		Example: "  watershed processor test zones.py\n" +
 			"  watershed processor test ./zones --cities cities.csv",

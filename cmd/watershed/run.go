@@ -37,7 +37,7 @@ func newRun() *cobra.Command {
 	var o runOptions
 	cmd := &cobra.Command{
 		Use:   "run --job JOB.yaml --input [REGION/]TOPIC=FILE [--input ...]",
-		Short: "Run a job over files to their ends and print its rows",
+		Short: "Run a job over files and print its rows",
 		Long: "Run a job over files and print its rows, one JSON object per line, sorted by window end, window start and key.\n" +
 			"Each --input is one partition of its topic, in the order given. gzip and zstd files are unpacked, and - is\n" +
 			"standard input. If any input fails, nothing is printed. If events are missing from the rows, standard error ends\n" +
@@ -57,7 +57,7 @@ func newRun() *cobra.Command {
 		"the log timestamp of all records (RFC 3339), which max_future and max_past refer to; without it no event is implausible")
 	f.StringArrayVar(&o.processors, "processor", nil, "functions that the job calls: FILE.py, FILE.js, \"COMMAND ARGUMENT...\", or unix:PATH of a process\n"+
 		"that runs in a debugger; every function is called twice under different conditions, and must answer alike")
-	f.BoolVar(&o.once, "once", false, "call functions once: faster, but nothing finds out that one depends on more than its record")
+	f.BoolVar(&o.once, "once", false, "call functions once: faster, but does not detect a function that depends on more than its record")
 	f.BoolVar(&o.strict, "strict", false, "exit 1 if any event is late, implausible or invalid")
 	f.BoolVar(&o.anyOrder, "any-order", false, "hold back the watermark until the end, so that no event is late")
 	o.registry.flags(cmd, true)

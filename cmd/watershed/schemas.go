@@ -27,7 +27,7 @@ type registryFlags struct {
 func (o *registryFlags) flags(cmd *cobra.Command, reads bool) {
 	f := cmd.Flags()
 	if reads {
-		f.StringArrayVar(&o.urls, "schema-registry", nil, "the schema registry whose ids stand in Avro and Protobuf records: URL, or REGION=URL for one region's topics")
+		f.StringArrayVar(&o.urls, "schema-registry", nil, "the schema registry for the schema ids in Avro and Protobuf records: URL, or REGION=URL for one region's topics")
 		f.IntSliceVar(&o.invalid, "invalid-schema-id", nil, "an id that no schema has or will have: records that name it are invalid")
 	} else {
 		f.StringArrayVar(&o.urls, "schema-registry", nil, "register the schema at this URL, and write Confluent's wire format")
@@ -41,7 +41,7 @@ func (o *registryFlags) flags(cmd *cobra.Command, reads bool) {
 // registries returns what the flags say. One without a region has none in Regions.
 func (o *registryFlags) registries() (list []config.SchemaRegistry, err error) {
 	if len(o.urls) == 0 && (o.user+o.password+o.token+o.ca != "" || len(o.invalid) > 0) {
-		return nil, usagef("a flag about the schema registry is given, and no --schema-registry")
+		return nil, usagef("the other schema registry flags need --schema-registry")
 	}
 	for _, id := range o.invalid {
 		if id < 1 || id != int(int32(id)) {

@@ -166,7 +166,7 @@ func newSourceSeal() *cobra.Command {
 			"over what the most advanced region has, and accepts no more records of this incarnation. The log continues as\n" +
 			"the next incarnation of the source, from its current start or from --from. REGION/TOPIC seals all stopped\n" +
 			"partitions of a topic. A majority of the regions has to agree. A seal can't be undone. If the command fails, or\n" +
-			"its outcome is not known, give the same command again.",
+			"its outcome is not known, run the same command again.",
 		Example: "  watershed source seal us-east/rides/3 --endpoint 127.0.0.1:7001\n" +
 			"  watershed source seal us-east/rides --endpoint 127.0.0.1:7001",
 		Args: exactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,

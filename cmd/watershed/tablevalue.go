@@ -34,7 +34,7 @@ func (w tableWrite) command() *cobra.Command {
 	var o connection
 	cmd := &cobra.Command{
 		Use: w.use, Short: w.short, Example: "  watershed table " + w.example + " --endpoint 127.0.0.1:7001",
-		Long: w.long + "\n\nThe write counts once, however often it has to be tried. Where its outcome can't be known when the time is over,\n" +
+		Long: w.long + "\n\nThe write counts once, however often it has to be tried. If its outcome is still unknown at the timeout,\n" +
 			"the exit status is 3: it may be made again.",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if n := len(args) - 2; n > w.args || n < w.args-w.optional {

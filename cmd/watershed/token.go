@@ -18,8 +18,8 @@ func newToken() *cobra.Command {
 		Use:   "token",
 		Short: "Make and revoke the tokens of people and programs",
 		Long: "A token gives a name and a role to whoever has it. Nodes know tokens by their SHA-256, from the file that\n" +
-			"access.tokens names. These commands change a copy of that file on this machine: bring it to every node of every\n" +
-			"region. Running nodes take it within two seconds.",
+			"access.tokens names. These commands change a copy of that file on this machine: copy it to every node of every\n" +
+			"region. Running nodes reload it within two seconds.",
 		Example: "  watershed token new --name ana --role operator --tokens tokens.yaml --ca authority/ca.crt --out ana\n" +
 			"  watershed token revoke ana --tokens tokens.yaml",
 	}, newTokenNew(), newTokenRevoke())
@@ -56,9 +56,9 @@ func newTokenNew() *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.entry.Name, "name", "", "whose it is, as audit lines will say")
-	f.Var(&o.until, "until", "when it ends: days, a duration or a date")
-	f.StringVar(&o.file, "tokens", "", "the nodes' `file` of tokens; it is made if it is missing")
+	f.StringVar(&o.entry.Name, "name", "", "the holder's name, as shown in audit lines")
+	f.Var(&o.until, "until", "when it expires: days, a duration or a date")
+	f.StringVar(&o.file, "tokens", "", "the nodes' `file` of tokens; it is created if missing")
 	f.StringVar(&o.out, "out", "", "a `folder` to write token and ca.crt to")
 	f.StringVar(&o.ca, "ca", "", "the authorities' `file`, for --out")
 	roleFlag(cmd, &o.entry.Role)
@@ -99,7 +99,7 @@ func newTokenRevoke() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use:   "revoke NAME|SHA256 --tokens FILE",
-		Short: "Take tokens out of the nodes' file",
+		Short: "Remove tokens from the nodes' file",
 		Long: "Take all tokens of a name out of a file of tokens, or the one with a SHA-256. A node that gets the file refuses\n" +
 			"them, and ends the watches that were begun with them.",
 		Example: "  watershed token revoke ana --tokens tokens.yaml",

@@ -24,7 +24,7 @@ func newUpgrade() *cobra.Command {
 		Long: "Print which formats each node of each region knows, and which format is in force. With --to, put a format in\n" +
 			"force in the endpoint's region, for good: features of a newer build that need the format start to work, and\n" +
 			"older builds no longer start. The other regions follow by themselves. Every node of every region must be up and\n" +
-			"know the format, since the regions exchange what they write. You can leave out a region that is gone by name; it\n" +
+			"know the format, since the regions exchange what they write. --without leaves out a region that is gone; it\n" +
 			"must not come back with an older build. A new deployment begins with the newest format that all its nodes know.\n" +
 			"docs/upgrade.md describes the whole procedure.",
 		Example:           "  watershed upgrade --endpoint 127.0.0.1:7001\n  watershed upgrade --to 2 --endpoint 127.0.0.1:7001",

@@ -33,7 +33,7 @@ const (
 )
 
 // ErrBusy says that others changed the table at the same time, again and again.
-var ErrBusy = errors.New("the placement table changes under our hands")
+var ErrBusy = errors.New("the placement table changed concurrently")
 
 // Options says what a Carrier works with.
 type Options struct {

@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	// ErrDamaged says that an object in the store can't have been written like that.
+	// ErrDamaged says that an object in the store is corrupt.
 	ErrDamaged = objects.ErrDamaged
 	// ErrVersion says that a newer version of Watershed has written an object.
 	ErrVersion = errors.New("was written by a newer version of watershed")

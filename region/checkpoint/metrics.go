@@ -32,7 +32,7 @@ var (
 func NewMetrics() *Metrics {
 	m := &Metrics{
 		bytes: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "watershed_checkpoint_bytes_total", Help: "Bytes of files in shards' checkpoints, by whether they were sent or there already.",
+			Name: "watershed_checkpoint_bytes_total", Help: "Bytes of files in shards' checkpoints, by whether they were uploaded or already stored.",
 		}, []string{"shard", "how"}),
 		failures: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "watershed_checkpoint_failures_total", Help: "What failed: uploads of a shard, cuts of the region, removals.",
@@ -45,7 +45,7 @@ func NewMetrics() *Metrics {
 			Name: "watershed_checkpoint_removed_total", Help: "Objects that were removed because nothing needs them any more.",
 		}, []string{"what"}),
 		interval: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "watershed_checkpoint_interval_seconds", Help: "How far apart the region's checkpoints are to be.",
+			Name: "watershed_checkpoint_interval_seconds", Help: "Configured interval between the region's checkpoints.",
 		}),
 	}
 	for _, what := range []string{"upload", "cut", "sweep"} { // rate() needs a first value

@@ -81,7 +81,7 @@ func (k *checker) name(path, name string) {
 }
 
 func (k *checker) regions(c Config) {
-	k.refuse(len(c.Regions) == 0, "regions", "the deployment's regions, the own one among them", "is empty")
+	k.refuse(len(c.Regions) == 0, "regions", "the deployment's regions, including this one", "is empty")
 	names, members := map[string]bool{}, map[uint16]bool{}
 	witnesses := 0
 	for i, r := range c.Regions {
@@ -160,7 +160,7 @@ func (k *checker) login(path string, s *SASL, encrypted bool) {
 	case byToken:
 		secret(".token", s.Token)
 	case byRole:
-		k.refuse(!encrypted, path, "kafka.tls beside it, if only as tls: {}", "has mechanism aws-msk-iam, which brokers take by TLS alone")
+		k.refuse(!encrypted, path, "kafka.tls beside it, if only as tls: {}", "has mechanism aws-msk-iam, which brokers accept only over TLS")
 	default:
 		k.refuse(true, path+".mechanism", strings.Join([]string{byPassword, byToken, byRole}, " | "), "is %q", s.Mechanism)
 		return

@@ -78,7 +78,7 @@ func (c Config) Known() []Node {
 // self checks what says which node this is.
 func (k *checker) self(c Config) {
 	k.refuse(len(c.Zone) > MaxName, "zone", fmt.Sprintf("at most %d bytes", MaxName), "is %q", c.Zone)
-	k.refuse(c.Join == JoinYes && len(c.Nodes) < 2, "join", "a node of the region to ask besides this one", "is set, and nodes has this one alone")
+	k.refuse(c.Join == JoinYes && len(c.Nodes) < 2, "join", "a node of the region to ask besides this one", "is set, and nodes lists only this node")
 	k.refuse(c.Advertise != nil && c.Join != JoinAuto, "advertise", "join: auto as well", "is given without it")
 	switch {
 	case c.Node == "":

@@ -50,7 +50,7 @@ func (n *notes) silence(err error) {
 	defer n.mu.Unlock()
 	n.silent = ""
 	if err != nil {
-		n.silent = fmt.Sprintf("Kafka tells nothing about the job's topics; retrying: %v", err)
+		n.silent = fmt.Sprintf("Kafka did not describe the job's topics; retrying: %v", err)
 	}
 }
 

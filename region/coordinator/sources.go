@@ -75,7 +75,7 @@ func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
 		return
 	}
 	if c.notes.silence(err); err != nil {
-		c.notes.warn(crdt.GenerationID{}, "the log tells nothing about its topics; retrying", "error", err)
+		c.notes.warn(crdt.GenerationID{}, "the log did not describe its topics; retrying", "error", err)
 		return
 	}
 	var read []registry.Decided // by any job

@@ -7,9 +7,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// acks remembers, for each follower, when the last heartbeat was sent that it has taken, and at which term. Raft's own check of
-// leadership counts any answer that comes after the question, even to a heartbeat that was sent long before. If the leader stood still
-// meanwhile, that answer may be older than the next leader.
+// acks remembers, for each follower, when the last heartbeat that it acknowledged was sent, and at which term. Raft's own
+// check of leadership counts any answer that comes after the question, even to a heartbeat that was sent long before. If
+// the leader was paused meanwhile, that answer may be older than the next leader.
 type acks struct {
 	mu struct {
 		sync.Mutex
@@ -43,7 +43,7 @@ func (a *acks) stored(id raft.ServerID, args *raft.AppendEntriesRequest) {
 	}
 }
 
-// turnLocked forgets everything when the term is a later one, and returns false for an earlier one.
+// turnLocked resets everything for a later term, and returns false for an earlier one.
 func (a *acks) turnLocked(term uint64) bool {
 	if term > a.mu.term || a.mu.sent == nil {
 		a.mu.term, a.mu.sent, a.mu.has = term, map[raft.ServerID]time.Time{}, map[raft.ServerID]uint64{}
@@ -69,8 +69,8 @@ func (a *acks) holds(id raft.ServerID) (index uint64, moved <-chan struct{}) {
 	return a.mu.has[id], a.mu.moved
 }
 
-// since returns which followers have taken a heartbeat of a term that was sent after a time, and a channel that is closed
-// when there may be more.
+// since returns which followers have acknowledged a heartbeat of a term that was sent after a time, and a channel that is
+// closed when there may be more.
 func (a *acks) since(term uint64, after time.Time) (followers map[raft.ServerID]bool, moved <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

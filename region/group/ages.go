@@ -13,18 +13,18 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// A node that runs on an old copy of its disk has forgotten votes and entries, and does not show it. So the region's state counts how
-// often each node's folder was opened (Config.Counted). Before a node exchanges votes with another one, it asks what that one has
-// counted of it. If that is more than its own folder knows of (Config.Behind), it neither gives votes nor asks for them any more. Each
-// node asks for itself, once after each start: it has everything that it acknowledges from then on. The question travels as one for the
-// term of a group that does not exist: older builds, which count nothing, answer 0.
+// A node that runs on an old copy of its disk has forgotten votes and entries, and nothing shows that. So the region's
+// state counts how often each node's folder was opened (Config.Counted). Before a node exchanges votes with another, it
+// asks for that node's count of its folder. If the count is higher than the folder's own (Config.Behind), it stops voting
+// and campaigning. Each node asks for itself, once per start; from then on it holds everything it acknowledges. The request
+// is sent as a term query for a group that does not exist, so older builds, which count nothing, answer 0.
 const (
 	// notCounted is the answer of a node that can't say yet.
 	notCounted = math.MaxUint64
 	// meetWithin is how long a node waits after its start until all others have answered or can't be asked. After that it exchanges
 	// votes with each node that has answered.
 	meetWithin = time.Second
-	// meetEvery is the first pause between two questions, meetCalmly the longest. Who waits for the answers looks every meetEvery.
+	// meetEvery is the first pause between two questions, meetCalmly the longest. Waiters poll every meetEvery.
 	meetEvery, meetCalmly = 20 * time.Millisecond, time.Second
 )
 
@@ -120,7 +120,8 @@ func (a *ages) met(id string) bool {
 	return !a.old.Load() && a.mu.met[id] && !slices.ContainsFunc(awaited, func(other string) bool { return !a.mu.tried[other] })
 }
 
-// exchanges returns when votes may be exchanged with a node, or why they may not. It waits no longer than within, and until closed is.
+// exchanges waits until votes may be exchanged with a node, or returns why they may not. It gives up after within, or when
+// closed is closed.
 func (a *ages) exchanges(id string, within time.Duration, closed <-chan struct{}) error {
 	enough := time.After(within)
 	for !a.met(id) {

@@ -9,10 +9,11 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// A member whose disk was lost comes back under its name with nothing. It has forgotten what it acknowledged. While its leader teaches
-// it again, it could elect a leader, or be elected, with only a part of that. So a member that begins with nothing stays apart: no
-// other node reaches its group here. It takes part when it is told one of two things: all members found the group at this moment, or it
-// has no vote in the group any more. In the second case what it forgot does not count, and it gets a vote again like any new member.
+// A member whose disk was lost comes back under its name with nothing. It has forgotten what it acknowledged. While it
+// catches up, it could elect a leader, or be elected, with only part of that. So a member that begins with nothing stays
+// apart: no other node reaches its group here. It takes part when it is told one of two things: all members found the group
+// at this moment, or it has no vote in the group any more. In the second case what it forgot does not count, and it gets a
+// vote again like any new member.
 
 // Await is Join for a node that may have been a member before. If it holds nothing of the group, it stays apart until Admit or Begin.
 func (h *Host) Await(shard uint32, machine Machine) (*Group, error) {

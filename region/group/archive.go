@@ -32,8 +32,8 @@ import (
 //	10+n    m     contents
 //	10+n+m  4     checksum of the above
 //
-// Version 2 is a manifest: in place of the contents stands their SHA-256, and the files themselves came before; see
-// tables.go. It is sent to nodes alone that have taken those.
+// Version 2 is a manifest: it has each file's SHA-256 instead of its contents, and the files are sent beforehand; see
+// tables.go. It is sent only to nodes that have received them.
 const (
 	archiveMagic      = "WSCP"
 	archiveWhole      = 1
@@ -164,7 +164,7 @@ func (p *packer) Close() error {
 
 // unpack puts the files of an archive into dir, which it makes, and syncs them. Those that the archive only names are taken
 // from the folder staged, by their checksums. It returns the index of the state, and the files where it knows their
-// checksums. An error leaves dir in pieces.
+// checksums. An error leaves dir incomplete.
 func unpack(fsys vfs.FS, r io.Reader, dir, staged string) (index uint64, files []snapshotFile, err error) {
 	version, index, count, err := readHeader(r)
 	if err != nil {

@@ -48,7 +48,7 @@ func (b *Backlog) stored(entries []*raft.Log) {
 	b.mu.spans = append(b.mu.spans, x)
 }
 
-// dropped forgets entries from an index on, which are no more. None of them is committed.
+// dropped forgets deleted entries from an index on. None of them is committed.
 func (b *Backlog) dropped(index uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

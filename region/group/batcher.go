@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// batchWithin is how far apart commands may come that enter the log as one batch, and so how long the first one waits at most.
+// batchWithin is how far apart the commands of one batch may arrive, and so the longest that the first one waits.
 const batchWithin = 2 * time.Millisecond
 
-// batcher gathers commands that come at about the same time into one batch of the log: one write, one fsync and one message to
-// each follower serve all of them. It waits for as many as came together the last time, so a command that comes alone waits for
-// nobody.
+// batcher collects commands that arrive at about the same time into one batch of the log: one write, one fsync and one
+// message to each follower serve all of them. It waits for as many as came together the last time, so a command that comes
+// alone waits for nobody.
 type batcher struct {
 	mu       sync.Mutex
 	began    time.Time // when the first command of the current batch came

@@ -9,8 +9,9 @@ import (
 	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
-// beat sends the heartbeats of all groups at the same moments, on all nodes whose clocks agree. An idle group mostly costs that nodes
-// are woken for it, and this way all groups together wake them once. Raft itself sends each heartbeat on its own, at random times.
+// beat sends the heartbeats of all groups at the same moments, on all nodes whose clocks agree. The main cost of an idle
+// group is waking the nodes, and this way all groups wake them once. Raft itself sends each heartbeat on its own, at random
+// times.
 type beat struct {
 	every time.Duration
 
@@ -28,7 +29,8 @@ func newBeat(cfg *Config) *beat {
 	return b
 }
 
-// await returns at the next moment for heartbeats, at once where someone waits for the answers, and with an error when closed is.
+// await waits for the next moment for heartbeats. It returns at once if someone is waiting for the answers, and with an
+// error when closed is closed.
 func (b *beat) await(closed <-chan struct{}) error {
 	b.mu.Lock()
 	hurry := b.mu.hurry

@@ -65,7 +65,7 @@ func (g *Group) mayElect(lastTerm uint64) bool {
 	return lastTerm <= seedTerm || !g.blank() || mutant.On("blank-elects")
 }
 
-// saidTerm is the term that this member tells another one: 0 if it may have forgotten that it voted at a later one.
+// saidTerm returns the term that this member reports to others, or 0 if it may have forgotten a vote at a later term.
 func (g *Group) saidTerm(to string) uint64 {
 	if g.blank() || !g.host.ages.met(to) && !mutant.On("old-copy-vouches") {
 		return 0

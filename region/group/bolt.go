@@ -56,8 +56,9 @@ type boltFile struct {
 	seen     map[uint64]bool // pages, each of which has one place in the tree
 }
 
-// readBolt calls take with every record of one bucket; take must keep nothing of it. It returns whatever the file holds, and fails with
-// ErrCorrupt for what can't be read. The records' checksums must show that none is missing, and that each is as it was written.
+// readBolt calls take with every record of one bucket; take must not retain it. It returns whatever the file holds, and
+// fails with ErrCorrupt for what can't be read. The records' checksums must show that none is missing, and that each is as
+// it was written.
 func readBolt(path string, bucket []byte, take func(key, value []byte) error) error {
 	info, err := os.Stat(path)
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// book knows where the region's nodes are, whatever a group's stored configuration says, and which ones were removed from
-// the region.
+// book holds the current addresses of the region's nodes, which override groups' stored configurations, and the list of
+// removed nodes.
 type book struct {
 	mu        sync.RWMutex
 	addresses map[string]string
@@ -26,7 +26,7 @@ func newBook(members []Member) *book {
 	return b
 }
 
-// learn takes over what is known of nodes, and returns those of the removed ones that were not known to be.
+// learn records nodes' addresses, and returns the nodes that it did not yet know to be removed.
 func (b *book) learn(members []Member, removed []string) []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -92,8 +92,8 @@ func (b *book) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	return "", errUnknownMember
 }
 
-// Learn tells the host where the region's nodes are, and which were removed from it: those are turned away from here on,
-// by name, and their connections are ended.
+// Learn tells the host where the region's nodes are, and which were removed from it. From now on those are refused by name,
+// and their connections are closed.
 func (h *Host) Learn(members []Member, removed []string) {
 	news := h.book.learn(members, removed)
 	if len(news) > 0 {

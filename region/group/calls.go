@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// calls counts what was asked of Raft and has no answer yet. Raft never answers what its queues still hold when it shuts
-// down, so a group asks for nothing more and waits for its answers first.
+// calls counts Raft calls in progress. Raft never answers calls that are still queued when it shuts down, so a group first
+// stops making calls and waits for the answers.
 type calls struct {
 	mu      sync.Mutex
 	open    int
@@ -16,7 +16,7 @@ type calls struct {
 
 func newCalls() *calls { return &calls{idle: make(chan struct{})} }
 
-// begin counts a call, which end takes back; false when calls are no longer allowed.
+// begin registers a call until end. It returns false if calls are no longer allowed.
 func (c *calls) begin() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -20,10 +20,10 @@ const (
 	goneCheckPause = 25 * time.Millisecond
 )
 
-// watchPeers shortens a failover when the leader's process has ended: its connections break, and its address refuses new ones, long
-// before the heartbeat timeout. One survivor then campaigns as if leadership had been handed to it. Votes, terms and logs are checked
-// as usual. Only one check is given up: followers do not stay loyal to a leader that they heard from lately. A leader that lives after
-// all finds out when it verifies its leadership.
+// watchPeers shortens a failover when the leader's process has ended: its connections break, and its address refuses new
+// ones, long before the heartbeat timeout. One survivor then campaigns as if leadership had been handed to it. Votes, terms
+// and logs are checked as usual. Only one check is given up: followers vote even if they heard from a leader lately. A
+// leader that is still alive finds out when it verifies its leadership.
 func (g *Group) watchPeers() {
 	for {
 		select {
@@ -97,13 +97,13 @@ func (g *Group) shouldCampaign(peer string) bool {
 			return false
 		}
 		newest := g.raft.CurrentTerm()
-		if newest == term && rank > 0 { // who comes first may have asked, and the request is still on its way here
+		if newest == term && rank > 0 { // an earlier survivor's request may still be in transit
 			newest = g.newest(peer)
 		}
 		if newest == term || g.hopeless() {
 			return g.gone(peer)
 		}
-		if time.Since(began) > election.Most || !g.pause(goneCheckPause) { // probes see to the rest, and Raft's own timers
+		if time.Since(began) > election.Most || !g.pause(goneCheckPause) { // leave the rest to the probes and Raft's own timers
 			return false
 		}
 	}
@@ -225,10 +225,10 @@ func (g *Group) Campaign() {
 // nobody is at no address of a member.
 const nobody = "nobody"
 
-// stepBack makes a follower of a candidate. Raft leaves a candidate that has lost as it is for up to two election timeouts. Two members
-// that asked at the same moment have voted for themselves, and nobody would lead for so long. A follower is made by the news of a newer
-// term, so stepBack sends that in the name of a candidate without a log, who gets no vote. If the node has a leader by then, it keeps
-// it.
+// stepBack turns a candidate into a follower. Raft leaves a candidate that has lost as it is for up to two election
+// timeouts. Two members that asked at the same moment have voted for themselves, and nobody would lead for that long. News
+// of a newer term makes a follower, so stepBack sends that in the name of a candidate without a log, who gets no vote. If
+// the node has a leader by then, it keeps it.
 func (g *Group) stepBack() error {
 	self := raft.ServerID(g.host.cfg.NodeID)
 	args := &raft.RequestVoteRequest{

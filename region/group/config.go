@@ -14,8 +14,8 @@ import (
 	"github.com/watershed-db/watershed/region/secure"
 )
 
-// Member is one node of a region as its Raft groups know it. The identity is forever: a node whose disk was lost comes
-// back under another one, because a member that forgets its votes may vote twice.
+// Member is one node of a region as its Raft groups know it. A node whose disk was lost has forgotten its votes, and could
+// vote twice; apart.go says how it comes back.
 type Member struct {
 	ID      string // names the node, at most MaxName bytes
 	Address string // host:port of its Raft listener, as the other members dial it
@@ -37,30 +37,30 @@ type Config struct {
 	Listen string
 	// Listener, where set, is used instead of Listen. The Host owns it from Open on, also when Open fails.
 	Listener net.Listener
-	// Guard, if set, is put round the listener. A certificate that comes through it must be that of the node that the first frame
+	// Guard, if set, wraps the listener. A certificate that comes through it must be that of the node that the first frame
 	// names.
 	Guard func(net.Listener) net.Listener
 	// Identity secures the connections that this node dials; nil for plain text.
 	Identity *secure.Identity
 
-	// Expelled, if set, is told once when a node of the region says that this one was removed from it.
+	// Expelled, if set, is called once when a node of the region says that this one was removed from it.
 	Expelled func()
 
-	// Counted, if set, returns the number that the region's state has of a node's folder, as this node has it; not known where that
-	// can't be said yet. See ages.go.
+	// Counted, if set, returns the region's count for a node's folder, as this node knows it. It may not be known yet. See
+	// ages.go.
 	Counted func(node string) (number uint64, known bool)
-	// Behind, if set, is told of the number that another node has of this one's folder, and says whether the folder has a lower one.
+	// Behind, if set, gets another node's count for this node's folder, and reports whether the folder's own is lower.
 	Behind func(node string, number uint64) bool
 
 	Logger hclog.Logger // default: none
-	// Fatal is told of failures after which nothing this process says about its log can be trusted: a failed write or
-	// fsync, or one that hangs. It is to end the process and not to return; where it does return (tests), every later
-	// write of the node's stores fails with the first error, and Raft may panic over that. Required.
+	// Fatal is called with failures after which this process's log can't be trusted: a write or fsync that fails or hangs.
+	// It must end the process and not return. If it does return, as in tests, every later write to the node's stores fails
+	// with the first error, and Raft may panic. Required.
 	Fatal func(error)
 
 	// HeartbeatTimeout is how long a follower waits for its leader before it asks for votes (default 3 s). The only voter
-	// waits for nobody. Short ones cost: a leader sends heartbeats ten times as often, for every group. Whoever finds out
-	// sooner that a leader is lost calls Campaign.
+	// waits for nobody. A short timeout is expensive: a leader sends heartbeats ten times as often, for every group.
+	// Whoever finds out sooner that a leader is lost calls Campaign.
 	HeartbeatTimeout time.Duration
 	// ElectionTimeout is how long a candidate waits for votes; at least HeartbeatTimeout, which is the default.
 	ElectionTimeout time.Duration
@@ -80,13 +80,13 @@ type Config struct {
 	// StoreTimeout is how long one may take before the disk counts as hung, which is Fatal (default 10 s).
 	StoreTimeout time.Duration
 
-	// SnapshotEntries and SnapshotBytes are the commands applied since the last snapshot that make a new one (defaults
-	// 4,096 and 64 MiB); for a group that is a quarter more or less, so that not all of them are due together. They bound
-	// what is replayed after a crash.
+	// SnapshotEntries and SnapshotBytes say how much may be applied before the next snapshot (defaults 4,096 and 64 MiB).
+	// Each group varies them by up to a quarter, so that groups are not all due together. They bound what is replayed after
+	// a crash.
 	SnapshotEntries uint64
 	SnapshotBytes   uint64
-	// TrailingEntries and TrailingBytes are what the log keeps behind its end after a snapshot, whichever is less, for
-	// followers and for peers in other regions (defaults 16,384 and 64 MiB).
+	// TrailingEntries and TrailingBytes say how much of the log is kept after a snapshot, whichever is less, for followers
+	// and for peers in other regions (defaults 16,384 and 64 MiB).
 	TrailingEntries uint64
 	TrailingBytes   uint64
 	// SnapshotRate bounds the bytes a second of snapshots that the node sends to lagging members; 0 is no bound.

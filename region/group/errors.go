@@ -8,12 +8,12 @@ import (
 )
 
 var (
-	// ErrNotLeader is what every *NotLeaderError is: this node doesn't lead the group, and nothing was proposed.
+	// ErrNotLeader matches every *NotLeaderError: this node doesn't lead the group, and nothing was proposed.
 	ErrNotLeader = errors.New("not the leader")
-	// ErrUnavailable says that the group gave no answer within the bound, for want of a leader or of a majority. Alone it
+	// ErrUnavailable says that the group gave no answer within the bound, for lack of a leader or a majority. Alone it
 	// means that the command will not apply; together with ErrIndefinite it may.
 	ErrUnavailable = errors.New("group unavailable")
-	// ErrIndefinite says that the command may yet apply, or not: only its effects can tell.
+	// ErrIndefinite says that the command may or may not be applied. Only its effects can tell.
 	ErrIndefinite = errors.New("outcome unknown: the command may yet apply")
 	// ErrStopped says that the group was stopped here. A command that was in progress has ErrIndefinite too.
 	ErrStopped = errors.New("group stopped")
@@ -79,12 +79,12 @@ func (g *Group) proposeError(err error) error {
 		return fmt.Errorf("%w: %w", ErrUnavailable, ErrIndefinite)
 	case errors.Is(err, raft.ErrRaftShutdown):
 		return fmt.Errorf("%w: %w", ErrStopped, ErrIndefinite)
-	default: // leadership lost, a failed store: it may stand in some logs
+	default: // leadership lost, or a failed store: the entry may be in some logs
 		return fmt.Errorf("%w: %w", ErrIndefinite, err)
 	}
 }
 
-// readError sorts what Raft says of a barrier or a check of leadership: nothing can have been changed by those.
+// readError classifies Raft's error from a barrier or a leadership check, neither of which changes anything.
 func (g *Group) readError(err error) error {
 	switch {
 	case err == nil:

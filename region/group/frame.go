@@ -13,8 +13,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// What two nodes say to each other after the first frame travels in frames, since TCP's own checksum lets one damaged
-// segment in some tens of thousands pass. Numbers are big-endian, checksums CRC-32C:
+// After the first frame, all traffic between two nodes travels in checksummed frames, since TCP's own checksum misses one
+// damaged segment in some tens of thousands. Numbers are big-endian, checksums CRC-32C:
 //
 //	offset  size  what
 //	0       4     length of the payload, 1 to maxFrame

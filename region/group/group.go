@@ -107,7 +107,7 @@ func (h *Host) newGroup(shard uint32, machine Machine, first []Seat, awaits bool
 	if err != nil {
 		return nil, err
 	}
-	// Raft cuts the log behind a snapshot, so a snapshot's folder must survive whatever the log survives.
+	// Raft truncates the log up to a snapshot, so a snapshot's folder must survive whatever the log survives.
 	for _, path := range [...]string{h.cfg.Dir, filepath.Dir(dir), dir, snapshots.dir} {
 		if err := syncDir(vfs.Default, path); err != nil {
 			return nil, err
@@ -362,7 +362,7 @@ func spread(n uint64, node string, shard uint32) uint64 {
 	return n - n/4 + n/2*uint64(h.Sum32()%1024)/1024
 }
 
-// Snapshot makes a snapshot now and drops the log behind it, but for what is kept for followers and peers.
+// Snapshot makes a snapshot now and truncates the log, except for what is kept for followers and peers.
 func (g *Group) Snapshot() error {
 	if err := g.raft.ReloadConfig(g.reloadable()); err != nil {
 		return fmt.Errorf("set trailing logs: %w", err)
@@ -381,7 +381,7 @@ func (g *Group) Snapshot() error {
 	}
 }
 
-// reloadable bounds what a snapshot leaves of the log, in entries, by the bytes they have had of late.
+// reloadable bounds how many entries a snapshot leaves in the log, based on their recent sizes.
 func (g *Group) reloadable() raft.ReloadableConfig {
 	const least = 64
 	cfg := g.raft.ReloadableConfig()

@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// guard stands between Raft and the disk. It never repeats a write that failed, since the pages that the write was to make durable may
-// be gone from the cache. And it does not let a leader whose disk hangs go on leading. A call of the node's stores that has not
-// returned after soft counts as stalled: until it returns, the node's groups lead nothing. A call that has not returned after hard, or
-// a write that fails, ends the process through fatal. Meanwhile every call waits, because Raft panics over an error of its stores and
-// would end the process before it has said why. If fatal returns, every call fails with the first error, so that nothing is
-// acknowledged on top of it.
+// guard sits between Raft and the disk. It never repeats a write that failed, since the pages that the write was to make
+// durable may be gone from the cache. And it does not let a leader whose disk hangs keep leading. A call of the node's
+// stores that has not returned after soft counts as stalled: until it returns, the node's groups lead nothing. A call that
+// has not returned after hard, or a write that fails, ends the process through fatal. Meanwhile every call waits, because
+// Raft panics on an error from its stores and would end the process before it has said why. If fatal returns, every call
+// fails with the first error, so that nothing is acknowledged on top of it.
 type guard struct {
 	soft, hard time.Duration
 	fatal      func(error)

@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// StepDown hands leadership to another member that is up, where this node leads, and goes on as its follower. It takes no
+// StepDown hands leadership to another member that is up, if this node leads, and continues as a follower. It takes no
 // longer than a few election timeouts.
 func (g *Group) StepDown() { g.transferLeadership() }
 
@@ -38,8 +38,8 @@ func (g *Group) transferLeadership() {
 	}
 }
 
-// heirs returns the other voters, those first that have taken a heartbeat lately: one that is down holds the others up for an
-// election timeout. The first of them differs from shard to shard, so that not one has to take all that a node led.
+// heirs returns the other voters, starting with those that acknowledged a heartbeat lately: one that is down would delay
+// the others by an election timeout. The first differs from shard to shard, so that no single node inherits everything.
 func (g *Group) heirs() (up, down []Member) {
 	heard, _ := g.transport.acks.since(g.raft.CurrentTerm(), time.Now().Add(-g.host.cfg.LeaderLeaseTimeout))
 	for _, m := range g.voters() {
@@ -89,9 +89,9 @@ const heirWithin = 500 * time.Millisecond
 
 var errHeirBehind = errors.New("it does not have the end of the log")
 
-// TimeoutNow makes a follower campaign, to which Raft hands leadership, once the follower has all of the log. Raft counts entries as
-// stored that it has only sent, and this message may overtake them. Nobody votes for a follower that campaigns without them, but the
-// old leader steps down for it: then nobody leads for an election timeout.
+// TimeoutNow tells the target of a leadership transfer to campaign, once it has the whole log. Raft counts entries as
+// stored that it has only sent, and this message may overtake them. Nobody votes for a follower that campaigns without
+// them, but the old leader steps down for it: then nobody leads for an election timeout.
 func (t *transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest,
 	_ *raft.TimeoutNowResponse) error {
 	term, _ := t.reign()
@@ -137,10 +137,10 @@ func (g *Group) handedTo() (heir Member, ok bool) {
 // errNoFollower says that a member does not campaign.
 var errNoFollower = errors.New("it is a candidate already, or leads")
 
-// refuseHeir answers a leader that hands leadership to a member that is no follower, and returns false for any other call. Raft would
-// accept, but a candidate does nothing then. A member that was told to campaign and lost stays a candidate for up to two election
-// timeouts, beside the leader that won. If that leader handed over to it, nobody would lead until then, since a leader takes no commands
-// while it waits for its heir.
+// refuseHeir answers a leader that hands leadership to a member that is not a follower, and returns false for any other
+// call. Raft would accept, but a candidate does nothing then. A member that was told to campaign and lost stays a candidate
+// for up to two election timeouts, beside the leader that won. If that leader handed over to it, nobody would lead until
+// then, since a leader takes no commands while it waits for its heir.
 func refuseHeir(rpc raft.RPC, state raft.RaftState) bool {
 	if _, ok := rpc.Command.(*raft.TimeoutNowRequest); !ok || state == raft.Follower || mutant.On("candidate-as-heir") {
 		return false
@@ -156,14 +156,16 @@ func (t *transport) campaign(id raft.ServerID, target raft.ServerAddress, args *
 }
 
 const (
-	// openWithin is how long a call waits while no leader is known: long enough to hand leadership on, or to elect a member that knows
-	// that the leader is gone. Then the answer names the leader, and the caller need not ask one node after the other.
+	// openWithin is how long a call waits while no leader is known: long enough to transfer leadership, or to elect a
+	// member that knows that the leader is gone. Then the answer names the leader, and the caller need not ask one node
+	// after the other.
 	openWithin = 200 * time.Millisecond
-	// openPause is how long a command waits that came while leadership moved, if the node hears nothing about the outcome.
+	// openPause is how long a command waits if it arrived during a leadership change and the node hears nothing of the
+	// outcome.
 	openPause = 10 * time.Millisecond
 )
 
-// errMoving says that this node hands its leadership on: nothing was proposed.
+// errMoving says that this node is transferring its leadership. Nothing was proposed.
 var errMoving = errors.New("leadership is moving")
 
 // awaitLeader returns when a leader is known, or when there was none for openWithin after a time.
@@ -176,7 +178,7 @@ func (g *Group) awaitLeader(ctx context.Context, from time.Time) {
 	}
 }
 
-// pauseUntil returns true as soon as something is so, and false after a time or when ctx or the group ends.
+// pauseUntil returns true as soon as a condition holds, and false after a time or when ctx or the group ends.
 func (g *Group) pauseUntil(ctx context.Context, so <-chan struct{}, within time.Duration) bool {
 	if within <= 0 {
 		return false

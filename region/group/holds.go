@@ -64,7 +64,7 @@ func (h *holds) reached(id raft.ServerID, index, commit uint64) {
 	}
 }
 
-// least returns the index from which on the log is to be kept; not ok if nobody needs it.
+// least returns the index from which the log must be kept. ok is false if nobody needs it.
 func (h *holds) least(now time.Time) (index uint64, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -157,7 +157,7 @@ func (h *Host) Refused() map[string]uint64 {
 	return counts
 }
 
-// DamagedFrames returns how many frames came in from other nodes that did not have their checksums.
+// DamagedFrames returns how many frames came in from other nodes with wrong checksums.
 func (h *Host) DamagedFrames() uint64 { return h.listener.damaged.Load() }
 
 // Connections returns how many connections others have dialled, MaxConnections how many they may.

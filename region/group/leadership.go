@@ -7,8 +7,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Leadership reports whether this node leads a group. Term is at or above the term at which that began; it is what a later
-// leader's is above.
+// Leadership reports whether this node leads a group. Term is at or above the term at which that began, and below any later
+// leader's.
 type Leadership struct {
 	Leader bool
 	Term   uint64
@@ -36,10 +36,10 @@ func newLeaderships() *leaderships {
 	return &leaderships{changed: make(chan struct{}, 1)}
 }
 
-// OnLeader calls call with whether this node leads: soon, if it leads at present, and at each change. One goroutine of the group makes
-// all calls, one after another, until Stop returns, and each call holds it up. If the node led, the last call says that it no longer
-// does. A new leader's machine may not have applied everything that earlier leaders acknowledged: call Linearizable before acting on
-// its state.
+// OnLeader calls call with whether this node leads: promptly if it leads now, and at each change. One goroutine of the
+// group makes all calls, one after another, until Stop returns, and each call holds it up. If the node led, the last call
+// says that it no longer does. A new leader's machine may not have applied everything that earlier leaders acknowledged:
+// call Linearizable before acting on its state.
 func (g *Group) OnLeader(call func(Leadership)) {
 	l := g.leaderships
 	l.mu.Lock()
@@ -62,7 +62,7 @@ func (l *leaderships) set(now Leadership) {
 	l.signal()
 }
 
-// known returns a channel that is closed when another leader is known than now, or none any more.
+// known returns a channel that is closed when the known leader changes or becomes unknown.
 func (l *leaderships) known() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -99,7 +99,8 @@ func (l *leaderships) tell() {
 	}
 }
 
-// watchLeader takes Raft's word on leadership until the group stops, but for while the disk stalls: nobody leads then.
+// watchLeader follows Raft's leadership notifications until the group stops. While the disk stalls, it reports that this
+// node does not lead.
 func (g *Group) watchLeader(notices <-chan bool, known <-chan raft.Observation) {
 	var now Leadership // by Raft's word
 	for {
@@ -154,5 +155,5 @@ func (g *Group) Leader() Member {
 }
 
 // IsLeader reports whether this node believes that it leads. It may be wrong for as long as its lease: only Linearizable
-// and Propose know. While the disk stalls it does not lead.
+// and Propose verify it. While the disk stalls it does not lead.
 func (g *Group) IsLeader() bool { return g.raft.State() == raft.Leader && !g.host.Stalled() }

@@ -33,7 +33,7 @@ type listener struct {
 	logger   hclog.Logger
 	book     *book
 	refused  [refusedCertificate + 1]atomic.Uint64
-	damaged  atomic.Uint64 // frames that came in and did not have their checksums
+	damaged  atomic.Uint64 // frames that arrived with wrong checksums
 	slots    chan struct{} // bounds the connections without a first frame
 	repeats  repeats
 	expelled func() // called when another node says that this one was removed

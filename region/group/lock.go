@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// lockFolder makes dir and locks it for this process. The lock goes with the file that is returned, and with the
-// process at the latest.
+// lockFolder makes dir and locks it for this process. The lock is released when the returned file is closed or the process
+// ends.
 func lockFolder(dir string) (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, folderError(dir, err)

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// pebbleLogger hands Pebble's messages on. What is fatal to Pebble poisons the stores.
+// pebbleLogger forwards Pebble's messages. What is fatal to Pebble poisons the stores.
 type pebbleLogger struct {
 	logger hclog.Logger
 	guard  *guard

@@ -64,7 +64,7 @@ func openLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, guar
 	cache := pebble.NewCache(memory)
 	defer cache.Unref()
 	opts.Cache = cache
-	// The default scheduler looks ten times a second whether more compactions are allowed than were, which never changes here.
+	// The default scheduler checks ten times a second whether more compactions are allowed, which never changes here.
 	opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
 	opts.EventListener = &pebble.EventListener{
 		// A failed flush or compaction is not repeated: the next one could count pages as written that are lost.
@@ -94,8 +94,8 @@ func openLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, guar
 		return nil, errors.Join(fmt.Errorf("open log store: %w", err), db.Close())
 	}
 	if there == nil || there.FormatMajorVersion < pebble.FormatWALSyncChunks {
-		// A new database begins with a WAL of the oldest format, in which what stands behind a damaged record is taken for
-		// a torn end and dropped. From the next one on the records say how far the file was synced, and damage is an error.
+		// A new database begins with a WAL of the oldest format, in which everything after a damaged record is treated as a
+		// torn end and dropped. From the next one on the records say how far the file was synced, and damage is an error.
 		if err := db.Flush(); err != nil {
 			return nil, errors.Join(fmt.Errorf("open log store: %w", err), db.Close())
 		}
@@ -331,7 +331,7 @@ func (l *ShardLog) DeleteRange(low, high uint64) error {
 	if low > first && high < last {
 		return fmt.Errorf("delete log entries %d to %d of shard %d: would leave a gap in %d to %d", low, high, l.shard, first, last)
 	}
-	// The bounds move before the entries go, so that no reader takes a deleted entry for a hole; a write that fails ends
+	// The bounds move before the entries go, so that no reader mistakes a deleted entry for a hole; a write that fails ends
 	// the process.
 	l.mu.Lock()
 	if !mutant.On("tail-outlives-its-log") {

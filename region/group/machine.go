@@ -14,9 +14,8 @@ import (
 // Machine is the deterministic state machine behind a group. It persists itself. Its disk may lag behind what was applied, as long as
 // the log still holds the difference. One goroutine calls Apply, Checkpoint and Restore; any may call AppliedIndex.
 type Machine interface {
-	// Apply applies the command at index; indexes rise, and not every index is a command's. What it returns is handed to
-	// the proposer where that is this node, and dropped everywhere else. It must not keep or change command, and must
-	// come out the same on every node.
+	// Apply applies the command at index; indexes rise, and not every index is a command's. The result goes to the proposer
+	// if that is this node, and is dropped elsewhere. Apply must not retain or change command, and must be deterministic.
 	Apply(index uint64, command []byte) any
 	// AppliedIndex returns the index of the last command that the machine holds. It is asked after the machine was
 	// opened and after Restore: commands at or below it are not applied again.
@@ -24,8 +23,8 @@ type Machine interface {
 	// Checkpoint makes everything applied durable and writes a consistent copy of it to dir, which it makes (its parent
 	// exists, on the file system the group's folder is on; hard links will do). The index is read from the copy itself.
 	Checkpoint(dir string) (index uint64, err error)
-	// Restore replaces all state with the checkpoint in dir, durably and at once or not at all. It may link tables in dir,
-	// but changes nothing there: dir goes on being a snapshot.
+	// Restore replaces all state with the checkpoint in dir, durably and atomically. It may link tables in dir, but changes
+	// nothing there: dir remains a snapshot.
 	Restore(dir string) error
 }
 
@@ -90,7 +89,7 @@ func (f *fsm) count(size int) {
 	}
 }
 
-// Snapshot takes a checkpoint of the machine. It holds up Apply, so it is no more than that.
+// Snapshot takes a checkpoint of the machine. It blocks Apply, so it does nothing more.
 func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if f.seen < f.held { // Raft would give the snapshot an index below its state's
 		return nil, errReplaying

@@ -91,7 +91,7 @@ func (g *Group) Membership() (Membership, error) {
 	if mutant.On("members-of-the-first-look") {
 		made = 1
 	}
-	if c.looked.Load() != made { // the folder is read as seldom as may be: all ask often
+	if c.looked.Load() != made { // read the folder as rarely as possible: this is called often
 		newest, ok, err := g.snapshots.newest()
 		if err != nil {
 			return Membership{}, err
@@ -105,9 +105,9 @@ func (g *Group) Membership() (Membership, error) {
 }
 
 // Alter makes one change to the configuration at index, which must be the current one, and returns when it is committed.
-// address is used by AddNonvoter alone. It takes no longer than ctx and Config.ProposeTimeout allow. Errors are
-// ErrConfiguration, *NotLeaderError, ErrUnavailable and ErrStopped; where it is ErrIndefinite as well, the change may yet
-// be made.
+// address is used only by AddNonvoter. It takes no longer than ctx and Config.ProposeTimeout allow. Errors are
+// ErrConfiguration, *NotLeaderError, ErrUnavailable and ErrStopped; if it is also ErrIndefinite, the change may yet be
+// made.
 func (g *Group) Alter(ctx context.Context, what Alter, id, address string, index uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, g.host.cfg.ProposeTimeout)
 	defer cancel()

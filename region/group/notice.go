@@ -7,10 +7,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A follower learns what is committed from the leader's next message. While entries are in progress that comes soon. After the last entry
-// Raft would wait for CommitTimeout, which is long, since most of what an idle group costs is its leader repeating itself. So the
-// transport remembers what it sent last. If nothing has followed, it sends the commit index in the message that Raft would use: an
-// AppendEntries without entries, behind those that were sent.
+// A follower learns what is committed from the leader's next message. While entries are in progress that comes soon. After
+// the last entry Raft would wait for CommitTimeout, which is long, since most of what an idle group costs is its leader
+// repeating itself. So the transport remembers what it sent last. If nothing has followed, it sends the commit index in the
+// message that Raft would use: an AppendEntries without entries, after those that were sent.
 
 const (
 	// noticeAfter is how long after an entry was sent a follower is first told that it is committed.

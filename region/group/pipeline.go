@@ -8,8 +8,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// AppendEntriesPipeline returns a pipeline that sends nothing while the disk stalls, and that ends with the first answer that is no
-// success.
+// AppendEntriesPipeline returns a pipeline that sends nothing while the disk stalls, and that ends with the first answer
+// that is not a success.
 func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
 	under, err := t.NetworkTransport.AppendEntriesPipeline(id, target)
 	if err != nil {
@@ -20,10 +20,10 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	return p, nil
 }
 
-// pipeline sends entries to a follower without waiting for the answers. Raft stops reading answers at the first one that is no success,
-// and closes the pipeline when its sender returns. But the sender waits until an earlier answer was read. With the few requests that
-// may be in progress it would wait forever: the follower would get nothing more, and the group could not stop. So the answers pass
-// through here, and the pipeline closes itself behind such an answer.
+// pipeline sends entries to a follower without waiting for the answers. Raft stops reading answers at the first one that is
+// not a success, and closes the pipeline when its sender returns. But the sender waits until an earlier answer was read.
+// With the few requests that may be in progress it would wait forever: the follower would get nothing more, and the group
+// could not stop. So the answers pass through here, and the pipeline closes itself after such an answer.
 type pipeline struct {
 	under     raft.AppendPipeline
 	transport *transport

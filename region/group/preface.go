@@ -19,8 +19,8 @@ import (
 //	11            deployment, region, node: each one byte of length and as many bytes
 //	end-4   4     CRC-32C of the above, big-endian
 //
-// The listener answers with one byte, an admission, before anything else is sent; where that is refusedVersion, with its own
-// version behind it. All that follows travels in frames.
+// The listener answers with one byte, an admission, before anything else is sent; refusedVersion is followed by its own
+// version. All that follows travels in frames.
 type preface struct {
 	Deployment string
 	Region     string
@@ -88,7 +88,7 @@ var (
 	errPrefaceVersion = errors.New("another protocol version")
 )
 
-// appendTo appends the frame. The names must have at most MaxName bytes, as Config.Validate sees to.
+// appendTo appends the frame. The names must have at most MaxName bytes, which Config.Validate ensures.
 func (p preface) appendTo(dst []byte) []byte {
 	start := len(dst)
 	dst = append(dst, prefaceMagics[p.Kind]...)

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// busyWait is what a proposer is told while too much is in progress: a few rounds of replication.
+// busyWait is the retry delay for a proposer while too much is in flight: a few rounds of replication.
 const busyWait = 100 * time.Millisecond
 
 // Proposal is a command on its way through the log.
@@ -24,8 +24,9 @@ type Proposal struct {
 // Propose replicates and applies command, and returns its index and what the machine's Apply returned on this node. It takes no longer
 // than ctx and Config.ProposeTimeout allow. The command must not be changed any more. While no leader is known, it waits a moment.
 //
-// An error is one of *NotLeaderError, ErrUnavailable, ErrStopped, ErrTooLarge and, while Config.MaxUnderWay or Config.MaxBacklog is used
-// up, *limit.Exhausted; where it is ErrIndefinite as well, the command may yet apply, and where it isn't, it will not.
+// An error is one of *NotLeaderError, ErrUnavailable, ErrStopped, ErrTooLarge and, while Config.MaxUnderWay or
+// Config.MaxBacklog is used up, *limit.Exhausted. If it is also ErrIndefinite, the command may still be applied; otherwise
+// it will not.
 func (g *Group) Propose(ctx context.Context, command []byte) (index uint64, result any, err error) {
 	return g.propose(ctx, command, g.Submit)
 }
@@ -52,8 +53,8 @@ func (g *Group) propose(ctx context.Context, command []byte, submit func(context
 	}
 }
 
-// Submit proposes command and returns without waiting for its outcome. If one goroutine submits several commands to a leader, those
-// that reach the log stand there in that order.
+// Submit proposes command and returns without waiting for its outcome. If one goroutine submits several commands to a
+// leader, those that reach the log are in that order.
 func (g *Group) Submit(ctx context.Context, command []byte) *Proposal {
 	p := &Proposal{group: g, done: make(chan struct{})}
 	timeout := g.host.cfg.ProposeTimeout

@@ -19,7 +19,8 @@ func (g *Group) Linearizable(ctx context.Context) (uint64, error) {
 	return g.LinearizableFor(ctx, Witness{})
 }
 
-// LinearizableFor is Linearizable for a call that another member has sent on. If that member's word is enough, nobody else is asked.
+// LinearizableFor is Linearizable for a call that another member has forwarded. If that member's term is proof enough,
+// nobody else is asked.
 func (g *Group) LinearizableFor(ctx context.Context, w Witness) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, g.host.cfg.ProposeTimeout)
 	defer cancel()
@@ -137,9 +138,9 @@ func (g *Group) ReadLog(index uint64) (command []byte, ok bool, err error) {
 // Seen names the last entry of a log that somebody has looked at. Two logs that have this entry are equal up to it.
 type Seen struct{ index, term uint64 }
 
-// Unapplied calls each with the commands in this node's log that it has not applied, and returns up to where it has looked. After a
-// crash there are many until somebody leads, and some may never be committed. It goes on behind seen if the log still has that entry.
-// It leaves out commands that can't be read.
+// Unapplied calls each with the commands in this node's log that it has not applied, and returns up to where it has looked.
+// After a crash there are many until somebody leads, and some may never be committed. It continues after seen if the log
+// still has that entry. It leaves out commands that can't be read.
 func (g *Group) Unapplied(seen Seen, each func(index uint64, command []byte)) Seen {
 	next := g.position.get() + 1
 	if seen.index >= next && g.termAt(seen.index) == seen.term {

@@ -96,8 +96,8 @@ const agreedWithin = 250 * time.Millisecond
 
 // agreed reports whether, at some time after the call, enough others to make a majority with this node are at no later term
 // than the given one. This node must not be either. A later leader would have needed the vote of one of them, and members
-// vote only at their own term: so nobody had acknowledged anything at a later term when the call began. False means
-// nothing.
+// vote only at their own term: so nobody had acknowledged anything at a later term when the call began. A false result
+// proves nothing.
 func (g *Group) agreed(ctx context.Context, term uint64) bool {
 	stalled, changed := g.host.guard.stall()
 	others, missing := g.electors()
@@ -145,8 +145,8 @@ func (g *Group) electors() (others []raft.ServerID, missing int) {
 	return others, (len(others) + 1) / 2
 }
 
-// Witness is what a member says of itself with a read that it sends on to the leader: the term that it was at after the read had
-// reached it. The zero Witness says nothing.
+// Witness accompanies a read that a member forwards to the leader. It holds the member's term after the read reached it.
+// The zero Witness proves nothing.
 type Witness struct {
 	Node string
 	Term uint64
@@ -161,7 +161,7 @@ func (g *Group) Witness() Witness {
 	return Witness{g.host.cfg.NodeID, g.saidTerm(leader)}
 }
 
-// witnessed returns the commit index if the word of one other member makes it certain, for the same reasons as in agreed.
+// witnessed returns the commit index if one other member's term makes it certain, for the same reasons as in agreed.
 func (g *Group) witnessed(w Witness) (commit uint64, ok bool) {
 	term := g.raft.CurrentTerm()
 	if w.Term == 0 || w.Term > term || !g.barred(term) {

@@ -110,7 +110,7 @@ func (h *Host) ResumeRebuild(shard uint32, drop func() error) error {
 	return stable.setRebuild(rebuildSilent, last)
 }
 
-// silence holds back the calls of a member that has forgotten what it acknowledged. The zero silence holds nothing back.
+// silence blocks the calls of a member that has forgotten what it acknowledged. The zero silence blocks nothing.
 type silence struct {
 	until atomic.Uint64             // the index that the log must reach
 	raft  atomic.Pointer[raft.Raft] // nil at first

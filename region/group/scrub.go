@@ -5,8 +5,7 @@ import (
 	"path/filepath"
 )
 
-// Tables returns the names of the tables that the log store consists of, and the folder that they are in, for who reads
-// them through. They go away at any time.
+// Tables returns the names of the log store's tables and their folder, for the scrubber. They may be deleted at any time.
 func (s *LogStore) Tables() (dir string, names []string, err error) {
 	if err := s.guard.err(); err != nil {
 		return "", nil, err

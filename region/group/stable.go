@@ -23,8 +23,8 @@ import (
 // is opened, and compares it with its checksums. Later it answers groups from memory.
 //
 // Every value but the version is followed by the CRC-32C of its key and itself, big-endian. One more record, stableSum,
-// holds how many others there are, in 4 bytes, and the exclusive or of their checksums, in 4: a record that the database
-// lost, whose absence would be a vote forgotten, is found by it. Version 1 had neither.
+// holds how many others there are, in 4 bytes, and the exclusive or of their checksums, in 4. It reveals a record that the
+// database lost, which would mean a forgotten vote. Version 1 had neither.
 type stableStore struct {
 	bolt  *bbolt.DB
 	guard *guard

@@ -7,10 +7,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A leader whose disk hangs would lead forever: Raft's main loop waits for the write while heartbeats go out beside it, so its
-// followers stay loyal and nothing commits. Therefore, while a call of the node's stores is late (guard), a group that this node leads
-// tells its subscribers that it does not lead, takes no proposals and reads, sends its followers nothing, and makes one of them
-// campaign. Raft itself learns of it when the call returns.
+// A leader whose disk hangs would lead forever: Raft's main loop waits for the write while heartbeats go out beside it, so
+// its followers call no election and nothing commits. Therefore, while a call of the node's stores is late (guard), a group
+// that this node leads tells its subscribers that it does not lead, takes no proposals and reads, sends its followers
+// nothing, and makes one of them campaign. Raft itself learns of it when the call returns.
 
 var errStalled = fmt.Errorf("%w: %w", ErrUnavailable, ErrStalled)
 
@@ -33,8 +33,8 @@ func (g *Group) watchDisk() {
 	}
 }
 
-// handOn makes another member campaign at once. Raft's own transfer would wait for its main loop, which may be what hangs. If that
-// member's log lacks too much to win, the others campaign after a heartbeat timeout without a word.
+// handOn makes another member campaign at once. Raft's own transfer would wait for its main loop, which may be what hangs.
+// If that member's log lacks too much to win, the others campaign after a heartbeat timeout.
 func (g *Group) handOn() {
 	self := raft.ServerID(g.host.cfg.NodeID)
 	args := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{

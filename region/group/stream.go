@@ -118,7 +118,7 @@ func (c *streamConn) Close() error {
 	return c.Conn.Close()
 }
 
-// track takes conn among those that end with the stream, or closes it when that has been.
+// track registers conn to be closed with the stream, or closes it if the stream is already closed.
 func (s *stream) track(conn net.Conn, from string) (net.Conn, error) {
 	c := &streamConn{Conn: conn, stream: s, from: from}
 	s.mu.Lock()

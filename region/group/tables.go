@@ -25,8 +25,8 @@ import (
 //	leader:    the bytes asked for, file after file
 //	follower:  1 byte, 0: all files are here, on disk, and have their checksums
 //
-// Instead of an answer, the follower may send refusedTables, 2 bytes of length, and the reason. After a broken connection the leader
-// connects again, and the transfer goes on where it was.
+// Instead of an answer, the follower may send refusedTables, 2 bytes of length, and the reason. After a broken connection
+// the leader connects again, and the transfer resumes where it stopped.
 const (
 	// maxManifest bounds a manifest in bytes.
 	maxManifest = 64 << 20
@@ -173,7 +173,7 @@ func (t *transport) turn(needs func()) (end func(), err error) {
 	}
 }
 
-// sendTables sends a follower the files that it lacks, and goes on where it was after a cut, for as long as this node leads.
+// sendTables sends a follower the files that it lacks, and resumes after an interruption, for as long as this node leads.
 // needs is called while the follower is there and takes them.
 func (t *transport) sendTables(id raft.ServerID, target raft.ServerAddress, term uint64, manifest []byte, s *snapshotReader,
 	needs func()) error {
@@ -196,7 +196,7 @@ func (t *transport) sendTables(id raft.ServerID, target raft.ServerAddress, term
 	}
 }
 
-// endsSending reports whether it is of no use to send again what could not be sent.
+// endsSending reports whether an error makes it useless to retry the transfer.
 func endsSending(err error) bool {
 	var refused refusal
 	if errors.As(err, &refused) {

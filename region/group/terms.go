@@ -25,7 +25,7 @@ import (
 const (
 	nodeWide = math.MaxUint32
 	maxAsked = 1 << 10
-	// termsWithin bounds one round trip, and termsPause is how long a node is not asked again that did not answer.
+	// termsWithin bounds one round trip, and termsPause is the pause before a node that did not answer is asked again.
 	termsWithin = time.Second
 	termsPause  = 100 * time.Millisecond
 )
@@ -127,7 +127,7 @@ func readTermQuestions(r io.Reader) ([]uint32, error) {
 	return shards, nil
 }
 
-// ask has a node say which term its member of a group is at, some time after the call. The answer goes to a channel that has
+// ask asks a node for its term in a group, as of some time after the call. The answer goes to a channel, which must have
 // room for it.
 func (t *terms) ask(id raft.ServerID, shard uint32, to chan<- termAnswer) {
 	t.mu.Lock()

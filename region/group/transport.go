@@ -85,8 +85,7 @@ func (t *transport) leads(term uint64) bool {
 	return now == term
 }
 
-// sendNotice sends what tells a follower no more than what is committed. What goes wrong with it is left to the next
-// message of Raft's own.
+// sendNotice sends a follower just the commit index. If that fails, Raft's next message covers it.
 func (t *transport) sendNotice(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest) {
 	if stalled, _ := t.stall(); !stalled {
 		_ = t.NetworkTransport.AppendEntries(id, target, args, new(raft.AppendEntriesResponse))
@@ -107,7 +106,7 @@ func (t *transport) Close() error {
 	return err
 }
 
-// AppendEntries sends entries. Where the peer can't be reached it tries on until it can, the leadership is over, or the
+// AppendEntries sends entries. If the peer can't be reached, it retries until it can, the leadership is over, or the
 // transport is closed.
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {

@@ -14,17 +14,17 @@ import (
 // raftVoteTerm is where Raft keeps the term of its last vote. The candidate follows.
 var raftVoteTerm = []byte("LastVoteTerm")
 
-// votes is a group's part of the stable store, as its Raft writes it. To vote, Raft stores its new term, the vote's term and the
-// candidate one after the other, and two members must do so before a leader is elected. Each of these syncs takes two of the disk's,
-// and together they would be most of what it takes to hand leadership on. A member must never forget a vote, nor a term of which its
-// log or a snapshot has something. So the store holds both terms back until the candidate comes, or the first until something of that
-// term does. After a crash before that, the member has promised nothing.
+// votes is a group's part of the stable store, as its Raft writes it. To vote, Raft stores its new term, the vote's term
+// and the candidate one after the other, and two members must do so before a leader is elected. Each of these writes takes
+// two disk syncs, which would dominate a leadership transfer. A member must never forget a vote, or a term that its log or
+// a snapshot contains. So the store holds both terms back until the candidate arrives, or the first until an entry or
+// snapshot of that term does. After a crash before that, the member has promised nothing.
 type votes struct {
 	*shardStable
 
 	mu   sync.Mutex   // over the store's I/O too: what comes after must find it done
 	term *stableWrite // held back, as is the next; nil for none
-	vote *stableWrite // the vote's term. Stored alone it would be one for the candidate before, who is then not asked for his log
+	vote *stableWrite // the vote's term. Stored alone, it would be a vote for the previous candidate, whose log was not checked
 }
 
 var _ raft.StableStore = (*votes)(nil)
@@ -89,7 +89,7 @@ func (v *votes) storeLocked(writes ...*stableWrite) error {
 	return v.store.guard.do("store vote", func() error { return v.store.set(writes...) })
 }
 
-// votedLog is the log as Raft writes it: behind the term of what it is given.
+// votedLog is the log as Raft writes it. It stores the term before any entries of that term.
 type votedLog struct {
 	countedLog
 	votes *votes

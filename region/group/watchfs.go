@@ -9,7 +9,7 @@ import (
 )
 
 // WatchFS returns fs with every call that reaches a disk put under Config.StoreTimeout: one that takes longer is Fatal. It
-// is for the stores of a node's machines, which write behind: a slow call of theirs costs no leadership.
+// is for the stores of a node's machines, which write in the background, so a slow call there does not cost leadership.
 func (h *Host) WatchFS(fs vfs.FS) vfs.FS { return &watchFS{FS: fs, guard: h.guard} }
 
 type watchFS struct {

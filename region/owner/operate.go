@@ -198,7 +198,7 @@ func (l *leading) forced(ctx context.Context, o *order) error {
 		o.finish(ownership.Note{}, fmt.Errorf("shard %d: %w", l.id, out.Refused))
 		return nil
 	}
-	l.logger.Warn("ownership is forced on an operator's word", "without", regions, "may cost acknowledged writes", cost.Unknown)
+	l.logger.Warn("an operator is forcing ownership", "without", regions, "may cost acknowledged writes", cost.Unknown)
 	o.finish(ownership.Note{}, nil)
 	return nil
 }

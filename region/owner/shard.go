@@ -287,7 +287,7 @@ func (s *Shard) alone(ctx context.Context, own ownedlog.State) bool {
 		s.logger.Debug("the region does not go on alone", "error", err)
 		return false
 	}
-	s.logger.Warn("no other region is left, by the operator's word: this one owns the shard", "member", s.o.Incarnation)
+	s.logger.Warn("the operator says that no other region is left: this one owns the shard", "member", s.o.Incarnation)
 	return true
 }
 

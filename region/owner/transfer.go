@@ -67,7 +67,7 @@ func (l *leading) held(x incoming) (bool, error) {
 		defer l.fetching.Store(false)
 		if err := l.fetch(x.from, at); err != nil {
 			if l.ctx.Err() == nil {
-				l.logger.Warn("the state of the owned tables could not be taken over", "from", x.from, "at", at, "error", err)
+				l.logger.Warn("the state of the owned tables could not be fetched", "from", x.from, "at", at, "error", err)
 			}
 			return
 		}

@@ -45,7 +45,7 @@ func (p *puller) inherit(ctx context.Context) {
 		if err == nil || ctx.Err() != nil {
 			break
 		}
-		p.logger.Debug("what a removed region has of tables was not taken", "address", address, "error", err)
+		p.logger.Debug("could not import a removed region's writes to tables", "address", address, "error", err)
 	}
 	if n := p.legacy.taken - before.taken; n > 0 {
 		p.logger.Info("writes to tables that only a removed region had were taken", "writes", n)

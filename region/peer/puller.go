@@ -227,7 +227,7 @@ func (p *puller) note(address string, err error) {
 	case code == codes.PermissionDenied || errors.Is(err, ErrProtocol):
 		if now := time.Now(); now.Sub(p.warned) >= logEvery {
 			p.warned = now
-			p.logger.Error("peer and this region do not fit", "address", address, "error", err)
+			p.logger.Error("the peer's configuration does not match this region's", "address", address, "error", err)
 		}
 	default:
 		p.logger.Debug("stream ended", "address", address, "error", err)

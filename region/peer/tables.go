@@ -68,7 +68,7 @@ func (s *session) wantedEntry(a *ahead, c *tables.Forward, index uint64) bool {
 func (s *session) wait(c *tables.Forward, index uint64, due time.Time) {
 	if s.tables.early == 0 {
 		s.early.Add(1)
-		s.logger.Error("an operation waits, its stamp lies too far ahead: a clock is wrong, here or there", "member", c.Actor,
+		s.logger.Error("an operation waits, its stamp is too far ahead: a clock is wrong, here or there", "member", c.Actor,
 			"operation", c.Op.Op.ID.String(), "waits", time.Until(due))
 		s.tables.early, s.tables.earlyAt = index, due
 	}

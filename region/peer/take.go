@@ -358,7 +358,7 @@ func (s *session) level(ctx context.Context, g *shard.Generation, told *Summary,
 		return ctx.Err()
 	case errors.Is(err, errUnconfirmed):
 		s.refusals.Add(1)
-		s.logger.Error("an origin is behind and stays so", "generation", fmt.Sprintf("%x", key.generation), "origin", key.origin, "error", err)
+		s.logger.Error("an origin is behind and is not catching up", "generation", fmt.Sprintf("%x", key.generation), "origin", key.origin, "error", err)
 	case err != nil:
 		s.logger.Warn("an origin's state was not taken", "generation", fmt.Sprintf("%x", key.generation), "origin", key.origin, "error", err)
 	default:

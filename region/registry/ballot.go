@@ -10,8 +10,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// Ballot gathers what regions answer to a proposed seal of a log: each has promised to take no more of it, and told where
-// its shards stand. The greatest answer becomes the seal. The zero Ballot has no answer.
+// Ballot collects the regions' answers to a proposed seal. Each has promised to take no more of the log, and reported its
+// shards' points. The greatest answer becomes the seal. The zero Ballot has no answer.
 type Ballot struct {
 	answers int
 	stands  map[Stand]crdt.Point // by Stand without a point

@@ -10,9 +10,9 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// Tag is the random part of the names that a job's transactions and consumer groups have in Kafka. Without it two deployments of one
-// name would use the same names and take the right to write from each other. It is drawn when a job is applied and stands in the job's
-// registry entries, so that all regions have it. Jobs that were applied under format 1 have none, the zero Tag.
+// Tag is the random part of the names that a job's transactions and consumer groups have in Kafka. Without it two
+// deployments of one name would use the same names and fence each other. It is drawn when a job is applied and is stored in
+// the job's registry entries, so that all regions have it. Jobs that were applied under format 1 have none, the zero Tag.
 type Tag [8]byte
 
 // Suffix returns the end of such a name, behind the generation or the job.

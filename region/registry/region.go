@@ -14,7 +14,7 @@ type Stage uint8
 // The stages of a region.
 const (
 	Member  Stage = iota + 1
-	Leaving       // it takes no new records and writes, so that the others can come to hold all that it has
+	Leaving       // it takes no new records or writes, so that the others can catch up with it
 	Removed       // for good: its name is never used again
 )
 

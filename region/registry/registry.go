@@ -1,5 +1,5 @@
-// Package registry is the log of what a region's shards are told: jobs, tables, regions and seals of logs, each entered by the region
-// that owns shard 0, and copied by the others. It is pure: region/shard decides what is entered, and keeps it.
+// Package registry is the log from which a region's shards learn of jobs, tables, regions and seals. The region that owns
+// shard 0 writes it, and the others copy it. It is pure: region/shard decides what is added, and stores it.
 package registry
 
 import (
@@ -45,8 +45,8 @@ type Entry struct {
 	Tag             Tag
 }
 
-// GenerationOf returns the id of the generation that the entry at (epoch, position) began. Numbers handed out by a region
-// could be handed out again after a takeover; these can't.
+// GenerationOf returns the id of the generation that the entry at (epoch, position) began. A region's own counter could be
+// reused after a takeover; these can't.
 func GenerationOf(epoch, position uint64) (id crdt.GenerationID) {
 	binary.BigEndian.PutUint64(id[:8], epoch)
 	binary.BigEndian.PutUint64(id[8:], position)
@@ -139,8 +139,8 @@ func (r *Reader) Entry() (e Entry) {
 // Decided is a source of this region, the first point that was decided for it, and in which log.
 type Decided struct {
 	crdt.SourcePoint
-	// TopicID is what the log's keeper calls the topic, at most MaxTopicID bytes, "" where it has no name for it: a topic
-	// that is made again has another one.
+	// TopicID is the log's own id for the topic, at most MaxTopicID bytes, or "" if it has none. A recreated topic has a
+	// different one.
 	TopicID string
 }
 
@@ -189,8 +189,8 @@ func New() *Registry {
 // Position returns the position of the last entry, 0 before the first.
 func (r *Registry) Position() uint64 { return uint64(len(r.entries)) }
 
-// Last returns epoch and position of the last entry, 0 before the first. Of two registries that have parted the one whose
-// last entry is of the higher epoch stands.
+// Last returns epoch and position of the last entry, 0 before the first. If two registries have diverged, the one whose
+// last entry has the higher epoch wins.
 func (r *Registry) Last() (epoch, position uint64) {
 	if n := len(r.entries); n > 0 {
 		return r.entries[n-1].Epoch, uint64(n)
@@ -226,8 +226,9 @@ func (r *Registry) Job(name string) (Entry, bool) {
 	return e, ok
 }
 
-// Gone reports whether a job's generation was deleted, or began with an entry that was taken back. It is false for a generation that this
-// copy of the registry has yet to hear of: ids are those of entries, which only rise, and such a one lies above the last.
+// Gone reports whether a job's generation was deleted, or began with an entry that was rolled back. It is false for a
+// generation that this copy of the registry has yet to hear of: ids are those of entries, which only rise, so its id is
+// above the last.
 func (r *Registry) Gone(id crdt.GenerationID, name string) bool {
 	last := GenerationOf(r.Last())
 	return r.live[name].Generation != id && bytes.Compare(id[:], last[:]) <= 0
@@ -310,7 +311,7 @@ func (r *Registry) Sort() {
 	}
 }
 
-// Parted lists the entries that a registry would take back if it were given list, as a shard decides it.
+// Parted lists the entries that a shard would roll back if its registry were given list.
 func (r *Registry) Parted(list []Entry) []Entry {
 	epoch, position := r.Last()
 	for _, e := range list {

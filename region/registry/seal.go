@@ -25,7 +25,7 @@ type Seal struct {
 	Ends []SealedAt  // in order of generation, then source
 	// Whole is the offset below which every shard has all that its region read. Above it, up to the ends, some may lack records.
 	Whole int64
-	// Silent are the regions that had no say, sorted: what they alone have beyond the ends is given up.
+	// Silent are the regions that did not answer, sorted. Whatever only they have beyond the ends is given up.
 	Silent  []crdt.RegionID
 	First   int64  // the offset at which the next incarnation begins, or Undecided
 	TopicID string // in which log that is; see Decided.TopicID
@@ -67,8 +67,8 @@ func (s *Seal) Begins(start int64, replaced bool) (first int64, ok bool) {
 	return start, replaced || start >= s.Top()
 }
 
-// Begin returns the first point of the next incarnation of a source that begins at an offset: it takes the watermark over, so that
-// time does not go back.
+// Begin returns the first point of the next incarnation of a source that begins at an offset: it inherits the watermark, so
+// that time does not go back.
 func (s *Seal) Begin(id crdt.GenerationID, source crdt.Source, offset int64) crdt.SourcePoint {
 	old := source
 	source.Incarnation = s.Log.Incarnation + 1

@@ -14,7 +14,7 @@ import (
 // MaxVerdictReason bounds the bytes of a Verdict's Reason.
 const MaxVerdictReason = 400
 
-// Finding is what the regions have agreed on about a record that ends its processor.
+// Finding is what the regions have agreed on about a record that crashes its processor.
 type Finding uint8
 
 // The findings. The numbers are on disk.
@@ -27,7 +27,8 @@ const (
 // String returns the finding's name, which is a label of a metric.
 func (f Finding) String() string { return [...]string{"", "open", "passed", "dismissed"}[f] }
 
-// Verdict is the registry's word on one record of a job. One entry opens it, and a second one decides it; see region/verdict.
+// Verdict is the registry's decision about one record of a job. One entry opens it, and a second one decides it; see
+// region/verdict.
 type Verdict struct {
 	Generation crdt.GenerationID
 	Source     crdt.Source

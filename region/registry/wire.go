@@ -25,13 +25,13 @@ const (
 // RecordVersion is the first byte of most records that shards store.
 const RecordVersion = 1
 
-// ErrState marks a stored state that a shard can't take up: of another shard or deployment, of a newer version, or damaged.
+// ErrState marks a stored state that a shard can't load: from another shard or deployment, of a newer version, or damaged.
 var ErrState = errors.New("stored shard state does not fit")
 
 // ErrNewer marks what a newer build has written: the message says both versions. It is never guessed at.
 var ErrNewer = errors.New("written by a newer version of watershed")
 
-// Reader takes apart what the registry and the commands of shards are made of.
+// Reader decodes the parts of registry entries and shard commands.
 type Reader struct{ wire.Reader }
 
 // RecordVersion takes the first byte of a stored record.

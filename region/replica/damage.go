@@ -192,7 +192,7 @@ func (r *Replica) tellDamage(d *Damage) {
 // out ends a life: the group continues without this replica.
 func (r *Replica) out(l *life, d *Damage) {
 	if err := writeDamage(r.o.Dir, d); err != nil {
-		r.logger.Warn("that the replica is damaged is not recorded", "error", err)
+		r.logger.Warn("could not record that the replica is damaged", "error", err)
 	}
 	r.tellDamage(d)
 	select {
@@ -211,7 +211,7 @@ func (r *Replica) out(l *life, d *Damage) {
 		return
 	}
 	if err := l.stop(); err != nil {
-		r.logger.Warn("the damaged replica's group did not stop well", "error", err)
+		r.logger.Warn("the damaged replica's group did not stop cleanly", "error", err)
 	}
 	r.lead(group.Leadership{})
 	r.watchers.tell(shard.Change{Restored: true}) // so that they notice

@@ -103,7 +103,7 @@ func (r *Replica) Rebuild() error {
 	defer r.renewing.Unlock()
 	was, err := r.renewLocked("it is being rebuilt", func() error { return r.o.Host.Rebuild(uint32(r.id), r.drop) })
 	if err == nil {
-		r.logger.Info("the replica was dropped and is taken anew from the leader", "because", was.What)
+		r.logger.Info("the replica was dropped and is being fetched from the leader", "because", was.What)
 	}
 	return err
 }

@@ -110,7 +110,7 @@ func Open(o Options) (*Replica, error) {
 		}
 		found = newDamage(o.Dir, err)
 		if err := writeDamage(o.Dir, found); err != nil {
-			r.logger.Warn("that the replica is damaged is not recorded", "error", err)
+			r.logger.Warn("could not record that the replica is damaged", "error", err)
 		}
 	}
 	r.tellDamage(found)

@@ -60,7 +60,7 @@ func tableKey(v *watershedv1.Value) ([]byte, error) {
 	}
 	b := key.AppendKey(nil)
 	if len(b) > table.MaxKey {
-		return nil, status.Errorf(codes.InvalidArgument, "a key of %d bytes, at most %d are taken", len(b), table.MaxKey)
+		return nil, status.Errorf(codes.InvalidArgument, "a key of %d bytes, at most %d are allowed", len(b), table.MaxKey)
 	}
 	return b, nil
 }

@@ -1,4 +1,4 @@
-// Package tables is what a shard's replicas hold of tables: which ones there are, as the shard was told, and the values of those that
-// all regions write. What values and operations mean is crdt/table's. It is pure: the shard's machine hands commands over
-// in order, and keeps what they write.
+// Package tables is a shard's state for tables: the list of tables it was told of, and the values of those that all regions
+// write. crdt/table defines values and operations. It is pure: the shard's machine passes it commands in order, and stores
+// what they write.
 package tables

@@ -20,8 +20,9 @@ func (t *State) Covers(o table.Marks) bool { return t.Marks.Covers(o, t.Floor) }
 // only the state of that copy helps.
 func (t *State) Trails(o Summary) bool { return o.Swept > t.Floor }
 
-// BeginAs returns the command by which a region begins to write as an actor, nil while it must not. For a member that has written
-// before, born says by its clock which sessions its earlier actors may have closed: the new actor takes nothing of them.
+// BeginAs returns the command by which a region begins to write as an actor, or nil while it may not. For a member that has
+// written before, born says by its clock which sessions its earlier actors may have closed: the new actor takes nothing of
+// them.
 //
 // A new member needs the summaries of all other members, and must hold all that they tell of. Then each of them knows the actor and
 // raises no floor without it, and the region can begin at the highest floor among them.

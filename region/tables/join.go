@@ -37,8 +37,8 @@ type Chunk struct {
 	Sessions     []byte // encoded table.Sessions; nil for none
 }
 
-// Adopt takes a filled copy in, with the marks and the floor that speak of it: from here on a key's value is the join
-// of what both copies hold.
+// Adopt puts a filled copy into effect, with the marks and floor that cover it. From now on a key's value is the join of
+// both copies.
 type Adopt struct {
 	Copy, Chunks uint32
 	Floor        int64

@@ -54,9 +54,9 @@ func (s View) decode(of table.Type, row []byte, x *Beside, r stored) (table.Valu
 	return v, nil
 }
 
-// Scan calls each with the keys of a table and their values, in order of the encoded keys, from a key on, until it has
-// seen limit of them; next is the key to continue with then, nil after the last. A key that was emptied may be among them.
-// What each is given is its own; its error ends the scan and is returned as it is.
+// Scan calls each with the keys of a table and their values, in order of the encoded keys, from a key on, until it has seen
+// limit of them; next is the key to continue with then, nil after the last. A key that was emptied may be among them. each
+// may keep its arguments; its error ends the scan and is returned as it is.
 func (s View) Scan(id tabledef.ID, of table.Type, from []byte, limit int,
 	each func(key []byte, v table.Value) error) (next []byte, err error) {
 	_, end := keyspace.PrefixRange(id[:])
@@ -238,8 +238,8 @@ func (s View) whole(r named) ([]byte, error) {
 	return v.Append(nil), nil
 }
 
-// Digest returns a hash of all that the shard holds of tables but for what is this region's own: regions that hold
-// the same operations, have raised the same floor and dropped the same tables have the same. It reads everything.
+// Digest returns a hash of all that the shard holds of tables except what is specific to this region. Regions that hold the
+// same operations, have raised the same floor and dropped the same tables have the same digest. It reads everything.
 func (s View) Digest() (crdt.Hash, error) {
 	h := xxh3.New()
 	sessions := new(table.Sessions)

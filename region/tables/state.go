@@ -41,8 +41,8 @@ type State struct {
 	sessions *table.Sessions // shared by all versions: only the applying goroutine may look inside
 }
 
-// Beside is a copy of another region that lies beside the shard's own. Until it is adopted it counts for nothing; from
-// then on a key's value is the join of what both hold, until merging has passed the key.
+// Beside is another region's copy, stored beside the shard's own. It has no effect until it is adopted; from then on a
+// key's value is the join of what both hold, until merging has passed the key.
 type Beside struct {
 	Copy    uint32
 	Chunks  uint32
@@ -61,7 +61,7 @@ func (t *State) note() {
 	t.Floor, t.Closed, t.Open, t.Kept = t.sessions.Floor(), t.sessions.Closed(), t.sessions.Open(), t.sessions.Len()
 }
 
-// What the names of a shard's small values begin with that are of this package.
+// The name prefixes of this package's small values.
 const (
 	nameTold  = 'b' // how far the shard was told; before an id what a live table is
 	nameTable = 'w' // all else, by kind
@@ -134,7 +134,8 @@ func (t *State) readHead(r *registry.Reader) {
 	}
 }
 
-// Load reads a State, all but the values. Scan hands each the small values whose keys begin with prefix, by what the keys have behind it.
+// Load reads a State, all but the values. Scan calls each with the small values whose keys begin with prefix, and the rest
+// of each key.
 func Load(scan func(prefix []byte, each func(name, value *registry.Reader))) *State {
 	t := New()
 	scan(toldKey(), t.Told.load)

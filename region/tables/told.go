@@ -22,8 +22,8 @@ type Live struct {
 
 func compareLive(a, b Live) int { return bytes.Compare(a.ID[:], b.ID[:]) }
 
-// Tell tells the shard which tables are live, as the region's registry stood at an entry about a table. What the shard
-// was told at a later one stays. A table that is not among them any more goes, with all its rows.
+// Tell tells the shard which tables are live, as of a registry entry about a table. It does not override a later list. A
+// table that is no longer listed is dropped, with all its rows.
 type Tell struct {
 	At   tabledef.ID // of the registry's last entry about a table
 	Live []Live      // ascending by id

@@ -50,14 +50,14 @@ type Close struct {
 	Born  int64 // in ms
 }
 
-// Begin makes the region write as a new actor: a restored region would else give old numbers to new writes. Floor is the
-// highest that any member has told, and Need what all of them told they hold. It is refused while the shard lacks that.
+// Begin makes the region write as a new actor: a restored region would otherwise reuse old numbers for new writes. Floor is
+// the highest that any member has told, and Need what all of them told they hold. It is refused while the shard lacks that.
 type Begin struct {
 	Actor table.Actor
 	Floor int64
 	Need  table.Marks
-	// Closed ends the sessions born before as well: all that the region can have promised to close before, also where it was started from
-	// old disks and has forgotten that. Of drawn actors alone.
+	// Closed also ends the sessions born before it. It covers everything the region may have promised to close, even if it
+	// was started from old disks and has forgotten. Only drawn actors use it.
 	Closed int64
 }
 

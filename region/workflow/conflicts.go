@@ -196,7 +196,7 @@ func (w *Runner) ReplayConflict(ctx context.Context, in *watershedv1.ReplayConfl
 	op, err := owned.DecodeOp(c.GetPayload())
 	switch {
 	case c.GetOperation() == "state":
-		return nil, status.Errorf(codes.FailedPrecondition, "%s is a whole state, and no write", in.GetId())
+		return nil, status.Errorf(codes.FailedPrecondition, "%s is a whole state, not a single write", in.GetId())
 	case c.GetSettled():
 		return nil, status.Errorf(codes.FailedPrecondition, "%s was discarded: %s", in.GetId(), c.GetReason())
 	case err != nil:

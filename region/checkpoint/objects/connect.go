@@ -15,7 +15,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 )
 
-// reloadAfter is how long credentials without an end of their own are used before files and environment are read again.
+// reloadAfter is how long credentials without an expiry time are used before files and environment are read again.
 const reloadAfter = time.Minute
 
 // Open returns the store of a location. It reads the environment and files as the AWS tools do, and asks no server.
@@ -37,7 +37,7 @@ func Open(ctx context.Context, o Options) (*S3, error) {
 	}
 	credentials := aws.NewCredentialsCache(renewed{load})
 	cfg.Credentials = credentials
-	// The library takes a try that ran out of time for one more reason to try again.
+	// The library retries a try that timed out.
 	calls, ok := cfg.HTTPClient.(*awshttp.BuildableClient) // with the authorities of AWS_CA_BUNDLE
 	if !ok {
 		calls = awshttp.NewBuildableClient()
@@ -46,14 +46,14 @@ func Open(ctx context.Context, o Options) (*S3, error) {
 	callTransport, streamTransport := calls.GetTransport(), streams.GetTransport()
 	cfg.HTTPClient = &http.Client{Transport: callTransport, Timeout: o.Within, CheckRedirect: stay}
 	client := s3.NewFromConfig(cfg, func(c *s3.Options) {
-		c.DisableLogOutputChecksumValidationSkipped = true // many makes send none, and each answer would be a line on standard error
+		c.DisableLogOutputChecksumValidationSkipped = true // many servers send none, and each answer would print a line on standard error
 		if o.Endpoint != "" {
 			c.BaseEndpoint = aws.String(o.Endpoint)
 		}
 		if c.BaseEndpoint == nil {
 			return
 		}
-		c.UsePathStyle = true                    // servers of other makes have no host name for each bucket
+		c.UsePathStyle = true                    // other vendors' servers have no host name for each bucket
 		c.Region = cmp.Or(c.Region, "us-east-1") // what they take unless they were told otherwise
 	})
 	stream := s3.New(client.Options(), func(c *s3.Options) {

@@ -1,3 +1,3 @@
-// Package objects is the little that checkpoints need of an object store: small objects written under a condition, big
-// ones by parts, listing and removal. S3 speaks to any server of that protocol; Memory is one for tests.
+// Package objects is the small part of an object store that checkpoints need: conditional writes of small objects,
+// multipart uploads of large ones, listing and removal. S3 works with any S3-compatible server; Memory is for tests.
 package objects

@@ -11,7 +11,7 @@ import (
 	"github.com/aws/smithy-go"
 )
 
-// fail names what went wrong in words for people. What the server said stands behind it, without request identities.
+// fail describes a failure for people, followed by the server's message without request ids.
 func (s *S3) fail(doing, key string, err error) error {
 	hint, kind := kindOf(err)
 	if kind == ErrCredentials {

@@ -13,7 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 )
 
-// abortWithin bounds the removal of an upload that failed. What a crash leaves is Abandon's.
+// abortWithin bounds the removal of an upload that failed. Abandon removes what a crash leaves.
 const abortWithin = 10 * time.Second
 
 // uploadParts writes a big object part by part. It is seen when the last request of it has succeeded.

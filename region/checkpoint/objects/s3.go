@@ -43,7 +43,7 @@ const maxBackoff = 5 * time.Second
 const maxParts = 10_000
 
 // S3 is a Store in a bucket. Credentials are looked for where the AWS tools look: in the environment, in files, from the
-// machine's role; they are looked for again when they end or are refused, and once a minute where they have no end.
+// machine's role; they are looked for again when they expire or are refused, and once a minute if they have no expiry.
 type S3 struct {
 	o      Options
 	client *s3.Client
@@ -111,7 +111,7 @@ func (s *S3) Replace(ctx context.Context, key string, body []byte, old Tag) (Tag
 	return s.settle(ctx, key, body, tag, err)
 }
 
-// settle looks, after a refusal, whether what is there is what an earlier try of the same call has written.
+// settle checks, after a refusal, whether the existing object is what an earlier try of the same call wrote.
 func (s *S3) settle(ctx context.Context, key string, body []byte, tag Tag, err error) (Tag, error) {
 	if !errors.Is(err, ErrExists) {
 		return tag, err

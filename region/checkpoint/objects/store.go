@@ -47,12 +47,12 @@ type Tag string
 type Store interface {
 	// Get returns a small object, with ErrTooBig for one of more than max bytes.
 	Get(ctx context.Context, key string, max int) ([]byte, Tag, error)
-	// Create writes a small object that is not there, else it fails with ErrExists. To create the same bytes again
-	// succeeds: the answer to a first try may have been lost.
+	// Create writes a small object, or fails with ErrExists if it exists. Creating the same bytes again succeeds, since the
+	// answer to a first try may have been lost.
 	Create(ctx context.Context, key string, body []byte) (Tag, error)
-	// Replace writes a small object in the place of the content that tag names, else it fails with ErrExists.
+	// Replace overwrites a small object if it still has the content that tag names, and otherwise fails with ErrExists.
 	Replace(ctx context.Context, key string, body []byte, tag Tag) (Tag, error)
-	// Upload writes size bytes of body, whatever was there. Half an upload is never seen.
+	// Upload writes size bytes of body, replacing any existing object. A partial upload is never visible.
 	Upload(ctx context.Context, key string, body io.ReaderAt, size int64) error
 	// Download writes an object to w and returns its size. After an error w has seen some part of it.
 	Download(ctx context.Context, key string, w io.Writer) (int64, error)
