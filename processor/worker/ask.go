@@ -174,8 +174,9 @@ func (a *asker) waits() string {
 	return ""
 }
 
-// retraces reports whether batches hold records that some shard has taken, and that the function was asked about again. Nothing is flushed
-// until its answers are known to be the same: else a function that answers otherwise would do harm before it is found out.
+// retraces reports whether batches hold records that some shard has taken, and that the function was asked about again.
+// Nothing is flushed until its answers are known to be the same: otherwise a function that answers differently would do
+// harm before it is detected.
 func (t *task) retraces() bool {
 	return slices.ContainsFunc(t.sources, t.unproved) && !mutant.On("flushes-what-was-asked-again")
 }
@@ -190,8 +191,9 @@ func (t *task) unproved(s *source) bool {
 	return p.Offset < s.furthest.Offset && (t.feed.Unsent(s.ID) || mutant.On("a-function-holds-all"))
 }
 
-// retreat drops the batches where the rest of what must be compared does not come: the function has stopped answering, its log can't be read
-// on, or the task ends. Other sources would wait for it otherwise. Only before a log that can't be read again is all of it flushed.
+// retreat drops the batches if the rest of the records to compare does not arrive: the function has stopped answering, its
+// log can't be read further, or the task ends. Otherwise other sources would wait. Everything is flushed only if the log
+// can't be read again.
 func (t *task) retreat() error {
 	if len(t.broken) > 0 || mutant.On("waits-for-half-a-comparison") {
 		return nil
@@ -222,8 +224,8 @@ func (f *feeder) leftOut(input uint16) leftOut {
 	return f.mu.left[input]
 }
 
-// leaveOut has the next tasks do without an input for a while, and for longer each time. Nothing is decided about its sources: the function may
-// answer as before when it is asked again.
+// leaveOut makes the next tasks skip an input for a while, and for longer each time. Nothing is decided about its sources:
+// the function may answer as before when it is asked again.
 func (f *feeder) leaveOut(input uint16, why string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

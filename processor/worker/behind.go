@@ -11,10 +11,10 @@ import (
 // bearable returns how long reading waits for a shard that takes nothing before the shard is left behind. others are the times
 // that the other shards take.
 //
-// A shard that is left behind has to be fed alone, from records that are read a second time. That pays off only if the other
-// shards are faster. If all are slow, for want of processors or disks, it is just more work. So reading waits for four times
-// the median of others, and for at least least. If most shards are down, the rest must not wait forever: ten times the
-// fastest shard's time, or ten times least, is the limit.
+// A shard that is left behind has to be fed alone, from records that are read a second time. That pays off only if the
+// other shards are faster. If all are slow, for lack of processors or disks, it is just more work. So reading waits for
+// four times the median of others, and for at least least. If most shards are down, the rest must not wait forever: ten
+// times the fastest shard's time, or ten times least, is the limit.
 func bearable(least time.Duration, others []time.Duration) time.Duration {
 	if mutant.On("leaves-all-behind") {
 		return least
@@ -30,7 +30,7 @@ func bearable(least time.Duration, others []time.Duration) time.Duration {
 // hangs for a moment, or a turn on a crowded machine.
 const hiccups = 5
 
-// hiccup returns how long reading waits for the shard at least, where that is least for one that is always slow.
+// hiccup returns the minimum time that reading waits for the shard. For a shard that is always slow, that is least.
 func (to *target) hiccup(least time.Duration) time.Duration {
 	if to.lately() >= least || mutant.On("left-behind-for-a-hiccup") {
 		return least

@@ -87,7 +87,7 @@ func (t *task) askHorizons(ctx context.Context) map[int]int64 {
 	return out
 }
 
-// expire takes up the horizons of the shards that this node has a copy of, before records are judged. A record whose window
+// expire loads the horizons of the shards that this node has a copy of, before records are judged. A record whose window
 // expires on the way to the shard is counted as expired, and does not go to a side output.
 func (t *task) expire() {
 	for shard := range t.targets {
@@ -129,8 +129,8 @@ func (t *task) judge(now time.Time) {
 	}
 }
 
-// wakes removes the idle flags of sources that are awake from a shard, before the shard hears of anything that moves time on:
-// otherwise their next records would be late. It reports whether the shard has to do so first.
+// wakes removes the idle flags of sources that are awake from a shard, before the shard hears of anything that advances
+// time: otherwise their next records would be late. It reports whether the shard has to do so first.
 func (t *task) wakes(ctx context.Context, group *errgroup.Group, to *target) bool {
 	at := make(map[crdt.Source]crdt.Mark)
 	for s, m := range to.flags {

@@ -26,9 +26,9 @@ const (
 // silence decides whether a source is idle, from what was taken of its log and what the log says about its end. It has no
 // clock: times are arguments.
 //
-// That nothing comes proves nothing. A quota, a broker that hangs, a suspended process and an open transaction all look like a
-// log without records. So the log must confirm it: only an answer to a question asked at least idle_after after the last
-// record counts, and only until the next answer is due.
+// Silence proves nothing. A quota, a broker that hangs, a suspended process and an open transaction all look like a log
+// without records. So the log must confirm it: only an answer to a question asked at least idle_after after the last record
+// counts, and only until the next answer is due.
 type silence struct {
 	after time.Duration // idle_after
 	heard time.Time     // when the last record was taken, or reading began

@@ -21,8 +21,8 @@ const (
 	searchShare = 4
 )
 
-// suspect is a record that the function has no answer for. Only the regions together can pass it over: see region/verdict. Until then its source
-// waits, and the input's other sources continue.
+// suspect is a record that the function has no answer for. Only the regions together can skip it: see region/verdict. Until
+// then its source waits, and the input's other sources continue.
 type suspect struct {
 	partition log.Partition
 	offset    int64
@@ -79,7 +79,7 @@ func (f *feeder) passedOf(input uint16) map[log.Partition][]int64 {
 	return out
 }
 
-// passLocked takes the verdicts of an assignment. Sources go on whose suspect is skipped.
+// passLocked takes the verdicts of an assignment. Sources whose suspect is skipped resume.
 func (f *feeder) passLocked(passed map[crdt.Source][]int64) {
 	changed := false
 	for s := range f.mu.sources {

@@ -227,8 +227,8 @@ func (t *task) loop(ctx context.Context, group *errgroup.Group, changed <-chan s
 	}
 }
 
-// end has the task read nothing more, and end with err when the shards have taken what was read: it costs less to wait for them than
-// to read all of that again.
+// end makes the task stop reading, and end with err when the shards have taken what was read: it costs less to wait for
+// them than to read all of that again.
 func (t *task) end(err error) {
 	t.ending = err
 	t.hurry()

@@ -16,8 +16,8 @@ type wanted struct {
 // maxWanted is how many of them a feeder keeps that its task has not looked at yet. More wait for the next flush.
 const maxWanted = 64
 
-// Want has a shard's batch flushed as soon as it holds the records of its sources below some offsets, without waiting for more. It returns
-// at once, and does nothing for sources that another worker reads.
+// Want flushes a shard's batch as soon as it holds the records of its sources below some offsets, without waiting for more.
+// It returns at once, and does nothing for sources that another worker reads.
 func (w *Worker) Want(shard int, generation crdt.GenerationID, below map[crdt.Source]int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

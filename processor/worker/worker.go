@@ -81,7 +81,7 @@ type Assigned struct {
 	Pinned     []job.Pinned // versions of built-ins that the file is read with
 	Sources    []Source
 	Read       map[crdt.Source]Reading // how far logs were read before, if that is known
-	// Passed has the rising offsets of the records that verdicts have passed over.
+	// Passed has the rising offsets of the records that verdicts have skipped.
 	Passed map[crdt.Source][]int64
 	// Upstream has the logs whose records come to a source through pipes.
 	Upstream map[crdt.Source][]Upstream

@@ -43,7 +43,7 @@ type Options struct {
 	Conns      *router.Conns // not closed here
 	// Founding is the table that a region without one begins with; nil on a node that did not found it.
 	Founding *placement.Table
-	// Found, if set, is called before the first table of a new region is written, and holds that up where it fails.
+	// Found, if set, is called before the first table of a new region is written, and an error from it delays the write.
 	Found func(ctx context.Context) error
 	// Restored is the index of shard 0 that a restored region began at, else 0: a table that was written up to there is of
 	// the nodes that the region had before.
@@ -108,8 +108,8 @@ func (c *Carrier) write(ctx context.Context, t *placement.Table, revision uint64
 	return false, fmt.Errorf("the placement table is not taken: %v: %s", result.Outcome, result.Reason)
 }
 
-// Change has the table replaced by what change makes of it and of how the region stands. It is written down when Change
-// returns. It is for the leader of shard 0; elsewhere it fails with group.ErrNotLeader.
+// Change replaces the table with the result of change, which gets the table and the region's observed state. The new table
+// is stored when Change returns. It is for the leader of shard 0; elsewhere it fails with group.ErrNotLeader.
 func (c *Carrier) Change(ctx context.Context, change func(*placement.Table, placement.Observed) (*placement.Table, error)) (
 	*placement.Table, error,
 ) {

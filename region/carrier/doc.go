@@ -1,3 +1,3 @@
-// Package carrier carries out what a region has decided on its nodes and replicas: it keeps the placement table in a note of
-// shard 0, looks at how the groups stand, and makes the next steps, on the leader of shard 0.
+// Package carrier carries out a region's placement plans on the leader of shard 0. It keeps the placement table in a note
+// of shard 0, observes the groups, and takes the next steps.
 package carrier

@@ -69,8 +69,9 @@ func (a *ability) failed(now time.Time, t Task) bool {
 	return w.last.Sub(w.since) >= yieldAfter && now.Sub(w.last) < avoidFor && !mutant.On("waits-on-one-worker")
 }
 
-// candidates returns the workers that each task may go to, for tasks that need a function: those that have it and have not failed at the task, else
-// those that have it. If none has it the task is left out, and so may go to any: its worker keeps it from being idle, and says what it waits for.
+// candidates returns the workers that each task may go to, for tasks that need a function: those that have it and have not
+// failed at the taskor, failing that, all that have it. If none has it the task is left out, and so may go to any: its
+// worker keeps it from being idle, and says what it waits for.
 func candidates(now time.Time, needs map[Task]string, workers map[string]*ability) map[Task][]string {
 	out := make(map[Task][]string, len(needs))
 	for t, signature := range needs {

@@ -23,7 +23,8 @@ func CompareTasks(a, b Task) int {
 // generation than another worker. Within this rule, the workers' numbers of tasks per generation, and in total, differ as
 // little as possible. Without workers, no task is assigned.
 //
-// A task that among names goes to one of the workers that it lists for it, of which there must be one. That comes before the rules above.
+// A task listed in among goes to one of the workers listed for it, of which there must be at least one. This overrides the
+// rules above.
 //
 // The assignment is best effort: no result depends on which worker reads a source.
 func Assign(tasks []Task, workers []string, now map[Task]string, among map[Task][]string) map[Task]string {

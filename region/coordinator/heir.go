@@ -106,7 +106,7 @@ func orphans(state *shard.State, unfinished []crdt.Source) map[Task]int64 {
 	}
 	for _, g := range state.Generations() {
 		if g.Job.Pipe != nil && !mutant.On("pipe-has-an-heir") {
-			continue // its cursor lies in its own region: two regions would write two answers to one record
+			continue // its cursor is in its own region: two regions would write two answers for one record
 		}
 		for _, region := range g.Origins() {
 			away := slices.Contains(state.Unreachable, region)

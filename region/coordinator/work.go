@@ -242,7 +242,7 @@ func stopped(reg *registry.Registry, t Task) string {
 	return ""
 }
 
-// resume lets a source go on that was stopped because of its log, after its worker has found that the log fits again. (A
+// resume restarts a source that was stopped because of its log, after its worker has found that the log fits again. (A
 // worker that has not heard of the stop yet also reports that it reads the source.)
 func (c *Coordinator) resume(ctx context.Context, t Task) {
 	state := c.o.Shards.State(0)

@@ -26,8 +26,8 @@ const (
 // Space is the room of a file system in bytes: what there is, and what may still be used.
 type Space struct{ Total, Free uint64 }
 
-// Disk keeps some of a file system free: there must be room left for what makes room, and for the log of what was promised.
-// It is safe for concurrent use.
+// Disk keeps some of a file system free: there must be room left for the work that frees space, and for logging what was
+// promised. It is safe for concurrent use.
 type Disk struct {
 	path   string
 	floor  uint64 // as configured; 0: by default
@@ -105,9 +105,9 @@ type Shortage struct {
 	Free, Floor uint64 // bytes
 }
 
-// Majority fails with *Exhausted where so many of a group's voters are short that those with room are no majority. A
-// minority that is short stops nobody: what is acknowledged is on disks that have room, and the others can be cleared,
-// filled up and caught up later. It does not look at this node's own disk.
+// Majority fails with *Exhausted if fewer than a majority of a group's voters have room. A minority that is short stops
+// nobody: what is acknowledged is on disks that have room, and the others can be cleared, filled up and caught up later. It
+// does not look at this node's own disk.
 func (d *Disk) Majority(voters []string, short []Shortage) error {
 	var who []string
 	for _, s := range short {

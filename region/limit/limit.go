@@ -1,5 +1,5 @@
-// Package limit bounds what a node takes on: each bound has a name under which limit and present use are shown, and past
-// it the caller is told to come back later.
+// Package limit bounds a node's concurrent work. Each bound has a name, under which metrics show its limit and current use.
+// Beyond the bound, the caller is told to retry later.
 package limit
 
 import (
@@ -45,8 +45,8 @@ func New(name, unit string, most int64, wait time.Duration) *Limit {
 	return &Limit{name: name, unit: unit, most: most, wait: wait}
 }
 
-// Take takes n units, which Give gives back, or fails with *Exhausted. What is larger than the whole bound is let in
-// alone.
+// Take takes n units, which Give gives back, or fails with *Exhausted. A request larger than the whole bound is admitted
+// only by itself.
 func (l *Limit) Take(n int64) error {
 	if l == nil {
 		return nil

@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// Listener returns l with no more connections at a time than max lets in: one past that is closed as soon as it is
-// accepted, so that those who wait in line find out.
+// Listener limits l to max connections at a time. An excess connection is closed as soon as it is accepted, so that its
+// client finds out instead of waiting.
 func Listener(l net.Listener, most *Limit) net.Listener { return &listener{l, most} }
 
 type listener struct {

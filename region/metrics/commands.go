@@ -43,8 +43,8 @@ func (c *Commands) Describe(out chan<- *prometheus.Desc) { c.commits.Describe(ou
 // Collect implements prometheus.Collector.
 func (c *Commands) Collect(out chan<- prometheus.Metric) { c.commits.Collect(out) }
 
-// Observe is told what a command came to on a shard; see replica.Options. Every shard takes all records of a source, so that those of
-// shard 0 count; another region's are counted there.
+// Observe records a command's result on a shard; see replica.Options. Every shard takes all records of a source, so that
+// those of shard 0 count; another region's are counted there.
 func (c *Commands) Observe(id keyspace.ShardID, command shard.Command, r shard.Result, took time.Duration) {
 	if took > 0 {
 		c.commits.Observe(took.Seconds())

@@ -32,7 +32,7 @@ var (
 	ownerTaken      = counter("watershed_owner_messages_taken_total", "Messages of other regions.")
 )
 
-// Owners collects how the ownership of shards times. shard returns one that is on this node, nil if it isn't.
+// Owners collects metrics about the ownership of shards. shard returns a shard on this node, or nil.
 func Owners(shards int, shard func(keyspace.ShardID) *owner.Shard, x *owner.Exchange) prometheus.Collector {
 	return collector(func(out chan<- prometheus.Metric) {
 		dropped, distrusted := x.Dropped(), uint64(0)

@@ -152,7 +152,7 @@ func (p *Peers) each(do func(id keyspace.ShardID, leads bool, unreachable []crdt
 	}
 }
 
-// Forget takes up what was counted by a replica that goes: a counter must not fall.
+// Forget keeps the counts of a replica that is being removed, because a counter must not fall.
 func (p *Peers) Forget(s *peer.Shard) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

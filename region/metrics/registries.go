@@ -12,7 +12,8 @@ import (
 // Registries hold a node's series.
 type Registries struct {
 	Now *prometheus.Registry
-	// Old has what the first release showed and others in Now have taken the place of. Most of it grows with jobs times shards times regions.
+	// Old has the first release's metrics, which those in Now replace. Most of them grow with jobs times shards times
+	// regions.
 	Old *prometheus.Registry
 	// Shards has what Now adds up, shard by shard.
 	Shards *prometheus.Registry

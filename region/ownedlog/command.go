@@ -16,13 +16,14 @@ const (
 	maxChunk   = 4 << 20 // bytes of a Chunk
 )
 
-// Change is one step of the shard's owned log, as failover/ownership decides it. The proposer names the revision of the record that it
-// has computed the step from; at any other revision the step is refused. So what happens is what the proposer forecast.
+// Change is one step of the shard's owned log, as failover/ownership decides it. The proposer names the revision of the
+// record that it has computed the step from; at any other revision the step is refused. So the outcome is what the proposer
+// predicted.
 type Change struct {
 	Revision uint64
 	Command  ownership.Command
-	// Entries are the payloads of the entries behind Command.Write.Prev that are no control entries, in order; none at all
-	// where the region keeps none.
+	// Entries are the payloads of the entries after Command.Write.Prev, except control entries, in order. It is empty if
+	// the region keeps no payloads.
 	Entries [][]byte
 }
 
@@ -52,7 +53,7 @@ type Chunk struct {
 // Unstage drops the open copy, if it has that number.
 type Unstage struct{ Copy uint32 }
 
-// Discard settles an entry of the region's divergence ledger by an operator's word.
+// Discard settles an entry of the region's divergence ledger at an operator's request.
 type Discard struct {
 	Mark   ownership.Mark
 	Reason string

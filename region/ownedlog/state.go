@@ -1,6 +1,6 @@
-// Package ownedlog is a region's part of a shard's owned log, as the shard's replicas agree on it: what the region has promised and
-// holds, the payloads, and what they did. Which entries there are is decided by failover/ownership, what they do by failover/owned. It is
-// pure: the shard's machine hands commands over in order, and keeps what they write.
+// Package ownedlog is a region's part of a shard's owned log, as replicated within the region: what the region has promised
+// and holds, the payloads, and their effects. failover/ownership decides which entries there are, and failover/owned what
+// they do. It is pure: the shard's machine passes it commands in order, and stores what they write.
 package ownedlog
 
 import (
@@ -18,7 +18,7 @@ type State struct {
 	Record ownership.Record
 	// Incarnation is the number that the region's configuration gave it when the record was made. A region whose
 	// configuration gives another was restored and has forgotten what it promised: it takes no part until the others have
-	// taken it in.
+	// admitted it.
 	Incarnation ownership.MemberID
 	// Revision counts the changes of the record.
 	Revision uint64
@@ -42,8 +42,8 @@ func Found(self crdt.RegionID, regions []crdt.RegionID, owner bool) ownership.Re
 	return ownership.FoundOwned(mine, conf, max(first, 1))
 }
 
-// nameOf is what the names of the shard's small values begin with that are of this package: alone the State, before a name of
-// failover/owned what entries did.
+// nameOf is the name prefix of this package's small values. By itself it names the State; followed by a name of
+// failover/owned, the entries' effects.
 const nameOf = 'o'
 
 // Key returns the name of the stored State.

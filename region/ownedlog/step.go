@@ -168,8 +168,9 @@ func (s *Step) take(l *owned.Log, c *Change, out ownership.Result) {
 	}
 }
 
-// Yield moves to the divergence ledger what a removed region had written and does not know to be held by a quorum. The region never
-// sees the log that stands, so the ledger may list what the others have too. By is the epoch of the registry's entry about the removal.
+// Yield moves to the divergence ledger what a removed region had written and does not know to be held by a quorum. The
+// region never sees the surviving log, so the ledger may list what the others have too. By is the epoch of the registry's
+// entry about the removal.
 func (s *Step) Yield(by ownership.Epoch) {
 	rest, cut := s.Record.Yield()
 	if !s.holdsEntries(s.Record) || cut.Empty() {
@@ -205,9 +206,10 @@ func (s *Step) Rejoin(c *Rejoin) {
 	s.become(next, c.Incarnation)
 }
 
-// lostEpochs is how many counters of epochs a deployment has for itself between one loss of all its regions and the next, far more than
-// a shard has owners. Others may have owned it after this region's checkpoint, by epochs that stand in their own checkpoints and in
-// sinks, and a deployment may begin with the same savepoint twice: so counters go by the member number, which only rises.
+// lostEpochs is how many epoch counters a deployment has between one loss of all its regions and the next, far more than a
+// shard has owners. Other regions may have owned the shard after this region's checkpoint, with epochs recorded in their
+// own checkpoints and in sinks, and a deployment may start from the same savepoint twice. So counters are derived from the
+// member number, which only rises.
 const lostEpochs = 1 << 20
 
 // alone returns the record of the only member there is, which owns the shard with an epoch above all that was there, and a counter no

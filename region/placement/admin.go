@@ -24,9 +24,9 @@ var (
 	ErrMajority = errors.New("no majority without it")
 )
 
-// Add returns the table with a node admitted: it takes part as soon as it runs and has caught up. For an id that the table knows, what
-// n leaves empty stays as it is, a drained or removed node is taken back, and one that does not answer may get other addresses.
-// If nothing changes, the table is t itself.
+// Add returns the table with a node admitted: it takes part as soon as it runs and has caught up. For an id that the table
+// knows, what n leaves empty stays as it is, a drained or removed node is added again, and one that does not answer may get
+// other addresses. If nothing changes, the table is t itself.
 func (t *Table) Add(n Node, o Observed) (*Table, error) {
 	if i, ok := t.find(n.ID); ok {
 		return t.addAgain(i, n, o)
@@ -65,8 +65,8 @@ func (t *Table) Drain(id string) (*Table, error) {
 	return c, nil
 }
 
-// Remove returns the table with a node drained and then removed. It fails with ErrMajority where a group has no
-// majority without the node, as it stands, and with ErrTooFew where its replicas have nowhere to go.
+// Remove returns the table with a node drained and then removed. It fails with ErrMajority if a group currently has no
+// majority without the node, and with ErrTooFew if its replicas have nowhere to go.
 func (t *Table) Remove(id string, o Observed) (*Table, error) {
 	n, err := t.present(id)
 	if err != nil {

@@ -37,7 +37,7 @@ func (t *Table) replace(i int, n Node) (*Table, error) {
 	}
 	c := t.Clone()
 	c.Nodes[i] = n
-	// Nodes that ask around tell the newer table by its plan, so every change that they must not miss is one.
+	// Nodes recognise the newer table by its plan number, so every change that they must not miss starts a plan.
 	switch {
 	case old.State == Removed:
 		return c, c.plan("node %s is taken back", n.ID)

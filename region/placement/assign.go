@@ -19,8 +19,8 @@ type layout struct {
 	perZone int // replicas of one shard that a zone may hold
 }
 
-// assign gives every shard its voters afresh: no more moves than it takes to be off the nodes that are not active, to part
-// the replicas over zones, and to be balanced by weight. It is a function of the table alone.
+// assign recomputes every shard's voters. It makes only the moves needed to leave inactive nodes, spread replicas over
+// zones, and balance by weight. It depends only on the table.
 func (t *Table) assign() error {
 	l := &layout{t: t, load: map[string]int{}, leads: map[string]int{}}
 	zones := map[string]bool{}
@@ -163,7 +163,7 @@ func (l *layout) level() bool {
 	return false
 }
 
-// levelLeads has one shard led by another of its voters; false if that gains nothing.
+// levelLeads moves one shard's leadership to another of its voters. It returns false if no such move helps.
 func (l *layout) levelLeads() bool {
 	best, shard, voter := 0, 0, 0
 	for i, voters := range l.t.Shards {

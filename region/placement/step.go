@@ -74,9 +74,10 @@ type Step struct {
 // String tells the step.
 func (s Step) String() string { return fmt.Sprintf("shard %d: %v %s", s.Shard, s.Op, s.Node) }
 
-// Next returns what to do now to bring the groups to what the table says: at most one step a group, for at most limit
-// groups, those with a node that is catching up among them, in order of shards. No step leaves a group without a majority of voters that are up. When it returns nothing,
-// something is waited for, or all is as it should be (Settled).
+// Next returns what to do now to bring the groups in line with the table: at most one step a group, for at most limit
+// groups, those with a node that is catching up among them, in order of shards. No step leaves a group without a majority
+// of voters that are up. When it returns nothing, either it is waiting for something or the groups match the table
+// (Settled).
 func (t *Table) Next(o Observed, limit int) []Step {
 	var steps []Step
 	for i := range t.Shards {
@@ -146,8 +147,8 @@ func (t *Table) next(shard int, o Observed) (Step, bool) {
 	return Step{}, false
 }
 
-// shed takes a vote away where a group has more of them than it should: from one that is not to have one, the leader
-// last, who hands over its leadership first.
+// shed removes a vote from a group that has too many. It picks a node that should not vote, and the leader last, after
+// transferring its leadership.
 func (t *Table) shed(shard int, g *Group, o Observed) (Op, string) {
 	if g.voters() <= t.Replication {
 		return 0, ""
@@ -262,7 +263,7 @@ func (t *Table) Moving(o Observed) int {
 
 // Turn returns the table that follows from what is observed, nil if it stays: a node that has caught up with shard 0
 // becomes active and gets its share, one that leaves and holds nothing any more is removed, a plan that was carried out is
-// done. It must be written down before a step of it is made.
+// done. It must be stored before any of its steps is taken.
 func (t *Table) Turn(o Observed) *Table {
 	if len(o.Groups) != len(t.Shards) || o.Groups[0].Leader == "" {
 		return nil

@@ -29,7 +29,7 @@ var (
 	ErrNewer = errors.New("the placement table was written by a newer version of watershed")
 )
 
-// State is where a node is in its life. It only moves forward, but that a drained or removed node may join again.
+// State is where a node is in its life. It only moves forward, except that a drained or removed node may join again.
 type State string
 
 // The states of a node.
@@ -52,8 +52,8 @@ type Node struct {
 	Leave  bool   `json:"leave,omitempty"` // it is removed once it is drained
 }
 
-// Table is what a region has decided on its nodes and on who holds which shard. Shard 0 keeps it. What it says of a shard
-// is the aim; where the shard's group stands, the group alone knows.
+// Table is what a region has decided on its nodes and on who holds which shard. Shard 0 keeps it. It holds each shard's
+// target; only the shard's group knows its actual state.
 type Table struct {
 	Version     int        `json:"version"`
 	Replication int        `json:"replication"` // voters of each shard
@@ -153,8 +153,8 @@ func (n Node) check() error {
 	return nil
 }
 
-// Found returns the table of a new region. It is the same for any order of nodes, so each of them makes it by itself. The
-// replication is lowered to an odd number of nodes that there are.
+// Found returns the table of a new region. It is the same for any order of nodes, so each node computes it by itself. With
+// too few nodes, the replication is lowered to an odd number that they can provide.
 func Found(nodes []Node, shards, replication int) (*Table, error) {
 	for replication > len(nodes) && replication > 1 {
 		replication -= 2

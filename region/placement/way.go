@@ -18,9 +18,9 @@ const (
 	Returns            // the region is there: the node takes what it is given, and has no vote before
 )
 
-// Enter decides how a node that holds nothing comes in, by what it has heard of all others. Nodes found a region when all of them have seen
-// all others without data. So a node that finds a table took no part in the founding, or has forgotten it. And a silent node is waited for,
-// however long that takes: it may hold what the others have lost.
+// Enter decides how an empty node enters its region, from what it has heard of all others. Nodes found a region when all of
+// them have seen all others without data. So a node that finds a table took no part in the founding, or has forgotten it.
+// And a silent node is waited for, however long that takes: it may hold what the others have lost.
 func Enter(others []Heard) Way {
 	blank, tables := 0, false
 	for _, h := range others {

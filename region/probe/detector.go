@@ -17,8 +17,8 @@ type Timing struct {
 	// DeadAfter is how long nothing is heard of a node before it counts as dead. A node that pauses for less keeps
 	// its leaderships.
 	DeadAfter time.Duration
-	// Settle is how long a group has no known leader before a probe's reader helps it to one: an election may be
-	// in progress.
+	// Settle is how long a group has no known leader before the detector starts an election: an election may be in
+	// progress.
 	Settle time.Duration
 	// Step is how much longer each next survivor waits, so that they don't split the vote.
 	Step time.Duration
@@ -60,7 +60,7 @@ type watch struct {
 	elections election.Rounds
 }
 
-// askedFor is how long a member that is not heard of any more is taken to continue with an election.
+// askedFor is how long a silent member is assumed to continue its election.
 const askedFor = time.Second
 
 // NewDetector returns a Detector of the named node that has heard of nobody.
@@ -109,7 +109,8 @@ func (d *Detector) pace(now time.Time, own []Candidacy) {
 	}
 }
 
-// Dead reports whether a node has been heard of, and not for DeadAfter. One that was never heard of is unknown.
+// Dead reports whether a node was heard once but has been silent for DeadAfter. A node that was never heard is unknown, not
+// dead.
 func (d *Detector) Dead(now time.Time, node string) bool {
 	p := d.peers[node]
 	if p != nil && p.idle {
@@ -137,8 +138,9 @@ func (d *Detector) Forget(keep func(node string) bool) {
 // the shards whose groups on this node are to ask for votes now. stalled says that this node's disk hangs: it
 // can't promise a vote then, and asks for none. jitter is a random number from 0 to 1, another one each time.
 func (d *Detector) Tick(now time.Time, own []Candidacy, stalled bool, jitter float64) (campaign []uint32) {
-	// Who comes late himself can't tell who is: all others get a fresh grace. Where this one comes late again and again, as on a busy
-	// machine, one that is silent gets it once, and after that only the time that this one has missed: else nobody would ever count as dead.
+	// A node whose own tick is late can't tell who else is, so all others get a new grace period. If it is late repeatedly,
+	// as on a busy machine, a silent node gets that once, and afterwards only the time that this node missed. Otherwise
+	// nobody would ever count as dead.
 	if missed := now.Sub(d.ticked) - d.pause; !d.ticked.IsZero() && missed+d.timing.Interval > d.timing.DeadAfter/2 {
 		d.late++
 		for _, p := range d.peers {
@@ -190,7 +192,7 @@ func (d *Detector) term(now time.Time, g *Candidacy) uint64 {
 }
 
 // asked reports whether a member is known to wait for votes at a term and can be elected: too many whose logs go further,
-// or who are gone, would leave it without a majority. Who is not heard of for a moment may be busy with the election.
+// or who are gone, would leave it without a majority. A member that is briefly silent may be busy with the election.
 func (d *Detector) asked(now time.Time, g *Candidacy, term uint64) bool {
 	members, gone := []*Candidacy{g}, 0
 	for node, p := range d.peers {

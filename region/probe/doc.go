@@ -8,6 +8,6 @@
 // Nodes that have TLS sign both kinds (envelope.go).
 //
 // Only the timing of elections depends on it. A survivor is told to ask for votes at once, as it is told when leadership is
-// handed over; votes, terms and logs are checked as ever, and all that is given up is the followers' loyalty to a leader
-// that they heard from lately. Where datagrams don't get through nobody counts as dead, and Raft's own timeouts apply.
+// handed over; votes, terms and logs are checked as usual, except that followers vote even if they heard from a leader
+// lately. If datagrams don't get through, nobody counts as dead, and Raft's own timeouts apply.
 package probe

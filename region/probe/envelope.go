@@ -62,7 +62,7 @@ func seal(key, datagram []byte) []byte {
 	return append(append(append(out, EnvelopeVersion), macOf(key, datagram)...), datagram...)
 }
 
-// unseal returns the datagram in an envelope and its MAC. What is no envelope it returns as it is, without one.
+// unseal returns the datagram in an envelope and its MAC. It returns anything else unchanged, without a MAC.
 func unseal(raw []byte) (datagram, mac []byte, err error) {
 	switch {
 	case !bytes.HasPrefix(raw, []byte(envelopeMagic)):

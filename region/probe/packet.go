@@ -64,7 +64,7 @@ const (
 	MaxNodes  = 64
 	MaxGroups = 1024
 	MaxName   = 128
-	// MaxPacket is more than the longest packet takes that Append makes of sane numbers, and less than a datagram holds.
+	// MaxPacket is more than the longest packet that Append makes from sane numbers, and less than a datagram holds.
 	MaxPacket = 60 << 10
 )
 

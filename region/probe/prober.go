@@ -68,7 +68,7 @@ type Prober struct {
 	}
 }
 
-// warnAfter is how long a Prober runs before it says of whom it has heard nothing.
+// warnAfter is how long a Prober runs before it logs the nodes it has never heard.
 const warnAfter = 10 * time.Second
 
 // Open listens. Nothing is sent before Run.
@@ -256,8 +256,8 @@ func (p *Prober) hear(ctx context.Context, raw, mac []byte) error {
 	return nil
 }
 
-// Dead reports whether a node has been heard of, and no more for a while. One that was never heard of is not dead, but
-// unknown.
+// Dead reports whether a node was heard once but has been silent for a while. A node that was never heard is unknown, not
+// dead.
 func (p *Prober) Dead(node string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -43,7 +43,7 @@ const (
 	RoomVersion = 1
 	// roomEach is how many probes apart a Room is sent, where nothing has changed.
 	roomEach = 10
-	// roomFor is how long a Room counts. A node that is not heard of has other worries.
+	// roomFor is how long a Room stays valid. A silent node's disk no longer matters.
 	roomFor = 5 * time.Second
 )
 

@@ -15,19 +15,19 @@ import (
 	"google.golang.org/grpc/keepalive"
 )
 
-// MaxMessage bounds one gRPC message between nodes in bytes: a command of group.Config.MaxCommand and what goes round it.
+// MaxMessage bounds one gRPC message between nodes in bytes: a command of group.Config.MaxCommand plus its envelope.
 const MaxMessage = 17 << 20
 
-// StreamWindow and ConnWindow are how many bytes may be in progress, unread, to one stream and to a connection. They are fixed: to adapt
-// them gRPC would answer nearly every message with a ping, which doubles the system calls, and the wake-ups, of a small call.
+// StreamWindow and ConnWindow are how many bytes may be in flight, unread, on one stream and on one connection. They are
+// fixed because, to adapt them, gRPC would answer nearly every message with a ping, which doubles the system calls, and the
+// wake-ups, of a small call.
 const (
 	StreamWindow = 4 << 20
 	ConnWindow   = 16 << 20
 )
 
-// DialOptions are those of every connection between nodes of a deployment: bounded messages, a short back-off,
-// the version of what nodes of a region say to each other, and probes that find a node that is gone without a word. They lead past the
-// proxy that HTTPS_PROXY names: that is there for the way to an object store.
+// DialOptions are those of every connection between nodes of a deployment: bounded messages, a short back-off, the protocol
+// version, and keepalives that detect a silently lost node. They bypass HTTPS_PROXY, which is meant for the object store.
 func DialOptions() []grpc.DialOption {
 	return []grpc.DialOption{
 		grpc.WithNoProxy(),
@@ -62,8 +62,8 @@ type Conns struct {
 	}
 }
 
-// NewConns returns an empty set whose connections are made with options, by default DialOptions with fixed windows, which do for
-// the nodes of a region.
+// NewConns returns an empty set whose connections are made with options, by default DialOptions with fixed windows, which
+// suit the nodes of a region.
 func NewConns(options ...grpc.DialOption) *Conns {
 	if len(options) == 0 {
 		options = append(DialOptions(), grpc.WithStaticStreamWindowSize(StreamWindow), grpc.WithStaticConnWindowSize(ConnWindow))
@@ -80,7 +80,7 @@ func (c *Conns) Secure(region string, securing Securing) *Conns {
 	return c
 }
 
-// To returns the connection to a node of this region. It does not wait for it to stand.
+// To returns the connection to a node of this region. It does not wait for it to connect.
 func (c *Conns) To(address string) (*grpc.ClientConn, error) { return c.ToRegion(c.region, address) }
 
 // ToRegion is To for a node of any region.
@@ -106,8 +106,8 @@ func (c *Conns) ToRegion(region, address string) (*grpc.ClientConn, error) {
 	return conn, nil
 }
 
-// Break ends the TCP connections to an address: calls in progress there fail as UNAVAILABLE at once, where they would wait
-// for keepalive to find out. Later calls connect again.
+// Break ends the TCP connections to an address: calls in progress there fail as UNAVAILABLE at once, instead of waiting for
+// keepalives to time out. Later calls connect again.
 func (c *Conns) Break(address string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

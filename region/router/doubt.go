@@ -11,9 +11,9 @@ import (
 	"github.com/watershed-db/watershed/region/group"
 )
 
-// Doubt remembers, over the tries of one command, whether one of them may yet apply. A later one that is refused, by a node that
-// is busy or by a region that has ceased to own the shard, says nothing of those before it. The zero Doubt is ready; it is for
-// one goroutine.
+// Doubt tracks, over the tries of one command, whether any of them may still be applied. A later refusal, by a busy node or
+// by a region that no longer owns the shard, says nothing about earlier tries. The zero Doubt is ready. It is not safe for
+// concurrent use.
 type Doubt struct{ may bool }
 
 // Note takes what a try came to, and returns it.

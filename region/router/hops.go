@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// sentOn is the header of an operator's call that nodes send on: how often it was.
+	// sentOn is the header that counts how often an operator's call was forwarded.
 	sentOn  = "watershed-hops"
 	maxHops = 4
 )
@@ -24,7 +24,8 @@ func Hops(ctx context.Context) int {
 	return n
 }
 
-// Hop returns the context by which a node sends a call on. It fails if the call was sent on too often; the context is good in any case.
+// Hop returns the context for forwarding a call. It fails if the call was forwarded too often, but the context is valid
+// even then.
 func Hop(ctx context.Context) (context.Context, error) {
 	n := Hops(ctx)
 	ctx = metadata.AppendToOutgoingContext(ctx, sentOn, strconv.Itoa(n+1))

@@ -69,7 +69,8 @@ func (r *Router) Holders(id keyspace.ShardID) []Node {
 	return out
 }
 
-// guess returns who may lead a shard that this node has no replica of: who did last, or the turn-th of its holders.
+// guess returns the likely leader of a shard that this node has no replica of: the last known one, or the turn-th of its
+// holders.
 func (r *Router) guess(id keyspace.ShardID, turn int) group.Member {
 	holders := r.Holders(id)
 	last := r.leaders[id].Load()

@@ -24,11 +24,11 @@ const (
 	// firstPause and lastPause are between the tries of a call.
 	firstPause = 10 * time.Millisecond
 	lastPause  = 160 * time.Millisecond
-	// hops is how often in a row a call goes at once to where it was told that the leader is.
+	// hops is how many redirects in a row a call follows without a pause.
 	hops = 2
 	// attempt bounds one try at a node that may be gone without a word.
 	attempt = 3 * time.Second
-	// attemptDead bounds one at a node that the others don't hear of: not nothing, since it may be the probes that are lost.
+	// attemptDead bounds an attempt at a node that seems dead. It is not zero, because perhaps only its probes are lost.
 	attemptDead = 300 * time.Millisecond
 )
 
@@ -42,7 +42,7 @@ type Options struct {
 	Layout     Layout // what is known of the region at first, see Learn
 	Local      *Local // this node's replicas
 	Conns      *Conns // shared, not closed by the Router
-	// Dead reports whether a node is not heard of any more: it is not waited for as long. Default: all are heard of.
+	// Dead reports whether a node has gone silent, in which case calls wait less long for it. By default no node is dead.
 	Dead func(node string) bool
 	// Ahead lists the sources of which another region may have taken more than a shard that this node leads. Default: none.
 	Ahead func(id keyspace.ShardID, generation crdt.GenerationID) []crdt.Source
@@ -69,7 +69,7 @@ func (r *Router) Shards() int { return r.o.Local.Shards() }
 // Local returns this node's replicas.
 func (r *Router) Local() *Local { return r.o.Local }
 
-// Replica returns this node's replica of a shard, nil if it has none. Of shard 0 every node has one.
+// Replica returns this node's replica of a shard, nil if it has none. Every node has one of shard 0.
 func (r *Router) Replica(id keyspace.ShardID) *replica.Replica { return r.o.Local.Get(id) }
 
 // State returns a shard's state as this node has it, nil if it has none.
@@ -128,9 +128,9 @@ func (r *Router) Elsewhere(id keyspace.ShardID) error {
 // Status returns err as a gRPC status that names leaders by their address.
 func (r *Router) Status(err error) error { return Status(err, r.Address) }
 
-// Propose has a command applied by a shard, wherever that is led, and returns what it came to. It tries again while there
-// is no leader, until ctx ends, or for 10 s. Where it fails with group.ErrIndefinite the command may yet apply; that it is
-// proposed again after an unknown outcome is why commands must bear it.
+// Propose proposes a command to a shard's leader, wherever that is, and returns its result. It retries while there is no
+// leader, until ctx ends or for 10 s. After group.ErrIndefinite the command may still be applied. Commands must be
+// idempotent, because Propose repeats them after an unknown outcome.
 func (r *Router) Propose(ctx context.Context, id keyspace.ShardID, c shard.Command) (shard.Result, error) {
 	return r.ProposeEncoded(ctx, id, shard.Encode(c))
 }
@@ -160,7 +160,8 @@ type Progress struct {
 	Points crdt.Frontier
 	Index  uint64
 	Known  bool // the shard knows the generation
-	// Ahead are sources of which another region may have taken more: that is to come from there, not from their logs.
+	// Ahead are sources of which another region may have taken more. Those records should come from that region, not from
+	// the logs.
 	Ahead []crdt.Source
 	// Idle are sources that are flagged idle at their points, in order.
 	Idle []crdt.Source
@@ -168,7 +169,7 @@ type Progress struct {
 	Horizon int64
 }
 
-// Points returns where a shard stands in a generation. It reflects every command acknowledged before the call.
+// Points returns a shard's points of a generation. It reflects every command acknowledged before the call.
 func (r *Router) Points(ctx context.Context, id keyspace.ShardID, generation crdt.GenerationID) (at Progress, err error) {
 	err = r.AtLeader(ctx, id, func(ctx context.Context, here *replica.Replica, there *grpc.ClientConn) error {
 		if here != nil {
@@ -231,10 +232,9 @@ func (r *Router) Stand(ctx context.Context, here *replica.Replica, generation cr
 	return at, nil
 }
 
-// AtLeader calls call with this node's replica where it leads the shard, else with a connection to the node that does,
-// and calls it again, elsewhere if need be, when it fails for want of a leader: until ctx ends, or for 10 s. A status that
-// call returns is turned into the error that stands behind it. The last error is returned; without any it is
-// group.ErrUnavailable.
+// AtLeader calls call with this node's replica if it leads the shard, and otherwise with a connection to the leader. If
+// call fails for lack of a leader, it retries, elsewhere if need be, until ctx ends or for 10 s. It converts a status from
+// call back into the underlying error. It returns the last error, or group.ErrUnavailable if there was none.
 func (r *Router) AtLeader(ctx context.Context, id keyspace.ShardID,
 	call func(ctx context.Context, here *replica.Replica, there *grpc.ClientConn) error,
 ) error {

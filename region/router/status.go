@@ -25,15 +25,15 @@ var ErrDeployment = errors.New("another deployment")
 // indefinite is the ErrorDetail.reason of a command that may yet apply.
 const indefinite = "indefinite"
 
-// Status returns err as a gRPC status. UNAVAILABLE is only what another try can help; where another node leads, the
-// detail names the address that address gives for it. A status, and nil, are returned as they are.
+// Status converts err to a gRPC status. It uses UNAVAILABLE only if a retry can help. If another node leads, the detail has
+// its address, as given by address. A status, and nil, are returned unchanged.
 func Status(err error, address func(node string) string) error {
 	if err == nil {
 		return nil
 	}
 	var elsewhere *group.NotLeaderError
 	var exhausted *limit.Exhausted
-	if errors.Is(err, group.ErrIndefinite) { // whatever else it is: nobody may take the command for refused
+	if errors.Is(err, group.ErrIndefinite) { // in any case: the caller must not think that the command was refused
 		detail := &watershedv1.ErrorDetail{Reason: indefinite}
 		if errors.As(err, &elsewhere) && elsewhere.Leader.ID != "" {
 			detail.Leader = address(elsewhere.Leader.ID)
@@ -139,8 +139,8 @@ func Detail(err error) *watershedv1.ErrorDetail {
 	return nil
 }
 
-// fromStatus returns what a remote leader's status says, as the same errors that a local replica gives. member names the
-// node at an address.
+// fromStatus converts a remote leader's status into the same errors that a local replica gives. member names the node at an
+// address.
 func fromStatus(err error, member func(address string) group.Member) error {
 	switch code := status.Code(err); code {
 	case codes.OK:

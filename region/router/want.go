@@ -10,13 +10,14 @@ import (
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 )
 
-// wantWithin bounds how long a node is told what is waited for. After that the next flush brings it.
+// wantWithin bounds the call that tells a node which records a reader waits for. If it fails, the next regular flush
+// delivers them.
 const wantWithin = 500 * time.Millisecond
 
 // Wanted are the offsets below which somebody waits for the records of sources.
 type Wanted = map[crdt.Source]int64
 
-// OnWanted sets who is told of what is waited for at any shard: this node's worker. It must not wait.
+// OnWanted sets the function, this node's worker's, that is told which records readers wait for. It must not block.
 func (r *Router) OnWanted(tell func(id keyspace.ShardID, generation crdt.GenerationID, w Wanted)) {
 	r.wanted.Store(&tell)
 }

@@ -11,8 +11,8 @@ import (
 // Store takes the writes of a command. A nil value deletes.
 type Store interface{ Set(key, value []byte) }
 
-// Hold makes the shard take no more of a log until it is told the log's seal. So the greatest point that its region then tells stays the
-// greatest.
+// Hold makes the shard take no more of a log until it learns the log's seal, so the greatest point that its region reports
+// stays the greatest.
 type Hold struct{ Log crdt.Source }
 
 func (c *Hold) AppendBody(b []byte) []byte { return crdt.AppendSource(b, c.Log) }

@@ -54,8 +54,8 @@ func (s *State) Any() bool { return len(s.of) > 0 }
 // Promises reports whether the shard waits for the seal of a log. It refuses the log's records until then, and may take them after.
 func (s *State) Promises() bool { return len(s.held) > 0 }
 
-// Stands reports whether the shard was told up to where a source's log counts. Then the copy that has come further replaces any
-// other, without a proof that both are of one history: nobody may be able to read the log again.
+// Stands reports whether the shard knows where a source's log is sealed. The copy that is further then replaces any other,
+// without proof that they share a history, since the log may be unreadable.
 func (s *State) Stands(source crdt.Source) bool {
 	return s.Sealed(registry.LogOf(source)) && !mutant.On("sealed-and-unproved")
 }

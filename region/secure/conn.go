@@ -18,9 +18,9 @@ import (
 // handshakeWithin bounds a handshake.
 const handshakeWithin = 5 * time.Second
 
-// admission is the protocol (ALPN) of connections that an Identity dials. After the handshake each end sends its answer to the other's
-// certificate: two bytes of length, big-endian, and a text that is empty for yes. Then the port's own protocol begins. TLS itself would
-// say only "bad certificate", and the one who has to mend it would not know why.
+// admission is the protocol (ALPN) of connections that an Identity dials. After the handshake each end sends its answer to
+// the other's certificate: two bytes of length, big-endian, and a text that is empty for yes. Then the port's own protocol
+// begins. TLS itself would say only "bad certificate", and the operator would not know why.
 const admission = "watershed/1"
 
 // maxAnswer bounds the text of an answer.
@@ -51,7 +51,8 @@ type conn struct {
 
 func (c *conn) Peer() Peer { return c.peer }
 
-// Close closes the socket without TLS's farewell, which may wait for seconds. All protocols above know where their messages end.
+// Close closes the socket without TLS's close notification, which may wait for seconds. All protocols above know where
+// their messages end.
 func (c *conn) Close() error {
 	c.id.forget(c)
 	c.releaseWith(nil)

@@ -74,8 +74,8 @@ func (id *Identity) introduce(c *conn, region string) error {
 	return c.exchange(c.peer.Name.Is(Name{Role: Node, Region: region}))
 }
 
-// DialOptions returns the options that make a gRPC connection go through Dial; none in a mode that dials in plain text. They go
-// behind all others. refused, if not nil, is called with each Refusal.
+// DialOptions returns the options that make a gRPC connection go through Dial; none in a mode that dials in plain text.
+// They must come after all others. refused, if not nil, is called with each Refusal.
 func (id *Identity) DialOptions(region string, refused func(error)) []grpc.DialOption {
 	if !id.Mode().DialsTLS() {
 		return nil
@@ -94,7 +94,7 @@ func (id *Identity) DialOptions(region string, refused func(error)) []grpc.DialO
 		grpc.WithTransportCredentials(dialling(handshake)),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 300 * time.Millisecond},
-			MinConnectTimeout: 2 * time.Second, // connecting takes three round trips, perhaps round the world
+			MinConnectTimeout: 2 * time.Second, // connecting takes three round trips, perhaps around the world
 		}),
 	}
 }

@@ -1,13 +1,14 @@
 // Package secure makes TLS connections, and says who is at their other end.
 //
 // Each certificate carries one Name, such as spiffe://example.org/watershed/prod/us-east/node/us-east-1: deployment, region
-// and role of who shows it. Certificates that another issuer names in its own way get theirs by a Rule. Names.Of reads both.
+// and role of its holder. Certificates that another issuer names in its own way get theirs from a Rule. Names.Of reads
+// both.
 //
 // A node or a mirror has an Identity, which listens and dials, and follows its three files as they change. A client has a Folder.
 // An Authority makes the files of both.
 //
-// Who serves asks PeerOf(ctx), in a gRPC handler or interceptor, in the tap handle, and in the handler of a page. There are four
-// kinds of Peer:
+// A server calls PeerOf(ctx) in a gRPC handler or interceptor, in the tap handle, and in the handler of a page. There are
+// four kinds of Peer:
 //
 //   - Plain: nothing is encrypted, and nothing is known. Mode says what such a connection may do.
 //   - encrypted, without a certificate: Name is zero. People who have a token come so.

@@ -89,7 +89,7 @@ func (f Folder) read() (h holdings, err error) {
 	return h, err
 }
 
-// isNode returns why the client must not give its token or its calls to who shows a chain.
+// isNode returns why the client must not send its token or calls to the holder of a chain.
 func (h holdings) isNode(chain []*x509.Certificate) error {
 	if _, err := h.verify(chain, x509.ExtKeyUsageServerAuth, time.Now(), 0); err != nil {
 		return err

@@ -30,7 +30,7 @@ type Options struct {
 	Now     func() time.Time // default: the machine's clock
 }
 
-// Identity is one process's end of TLS connections: its certificate, its authorities, and the connections that stand. A nil
+// Identity is one process's end of TLS connections: its certificate, its authorities, and its open connections. A nil
 // Identity is that of a process without TLS. Its methods are safe for concurrent use, except Look.
 type Identity struct {
 	o        Options
@@ -118,7 +118,7 @@ func (id *Identity) Mode() Mode {
 	return id.o.Mode
 }
 
-// Ends returns when the own certificate ends, and when the last of the authorities that may have signed it does.
+// Ends returns when this process's certificate expires, and when the last authority that may have signed it does.
 func (id *Identity) Ends() (cert, ca time.Time) {
 	k := id.keys.Get()
 	top, _ := x509.ParseCertificate(k.own.Certificate[len(k.own.Certificate)-1]) // it was parsed before
@@ -136,7 +136,7 @@ func (id *Identity) Ends() (cert, ca time.Time) {
 // Broken reports whether the files hold something that could not be put in force.
 func (id *Identity) Broken() bool { return id.keys.Broken() }
 
-// Look reads the files again, and closes the connections that may stand no longer. revoked says that Options.Revoked has
+// Look reads the files again, and closes the connections that are no longer allowed. revoked says that Options.Revoked has
 // changed its answers. One goroutine calls it, about twice a second.
 func (id *Identity) Look(revoked bool) {
 	changed, err := id.keys.Look()
@@ -171,7 +171,7 @@ func (id *Identity) Look(revoked bool) {
 // perhaps with a better certificate.
 const refusedFor = 5 * time.Second
 
-// stands returns why a connection may stand no longer. The end of a node's certificate is no reason.
+// stands returns why a connection is no longer allowed. The expiry of a node's certificate is not a reason.
 func (id *Identity) stands(c *conn, k *keys, now time.Time, changed bool) error {
 	leaf := c.chain[0]
 	if c.peer.Name.Role != Node && now.After(leaf.NotAfter) {
@@ -194,8 +194,7 @@ func (id *Identity) revoked(c *x509.Certificate) error {
 	return nil
 }
 
-// know finds out who is at the other end of a connection whose handshake is made. A certificate that is refused leaves
-// the Peer without a name.
+// know identifies the other end of a connection after its handshake. A refused certificate leaves the Peer without a name.
 func (id *Identity) know(c *conn, k *keys, chain []*x509.Certificate, use x509.ExtKeyUsage) {
 	if len(chain) == 0 {
 		return

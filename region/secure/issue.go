@@ -98,8 +98,8 @@ func (a *Authority) Save(dir string) error {
 func (a *Authority) PEM() []byte { return encodeCertificate(a.cert.Raw) }
 
 // Issue makes a key and a certificate, and writes them to a folder. It adds the authority to the folder's CAFile, and keeps
-// those that are there. The name gets the authority's trust domain. hosts are names and addresses for programs that check those. The
-// certificate ends with the authority at the latest.
+// those that are there. The name gets the authority's trust domain. hosts are names and addresses for programs that check
+// those. The certificate expires no later than the authority.
 func (a *Authority) Issue(dir string, name Name, hosts []string, v Validity) (*x509.Certificate, error) {
 	name.Trust = a.Trust
 	if err := name.Validate(); err != nil {
@@ -184,7 +184,7 @@ func encodeKey(key crypto.Signer) ([]byte, error) {
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), err
 }
 
-// WriteFile replaces a file as a whole. A new file is for its owner alone, and so are folders that it makes; a file that is
+// WriteFile replaces a file atomically. A new file is private to its owner, as are folders that it creates; a file that is
 // replaced keeps its mode, and its owner if the caller may give it.
 func WriteFile(path string, content []byte) (err error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {

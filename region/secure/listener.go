@@ -16,7 +16,7 @@ const (
 	// maxHandshakes bounds the connections of a port whose other end is not known yet. One more closes the oldest, so silent
 	// connections keep nobody out.
 	maxHandshakes = 1024
-	// acceptPause is the pause after Accept has failed, as for want of descriptors.
+	// acceptPause is the pause after Accept has failed, for example for lack of file descriptors.
 	acceptPause = 50 * time.Millisecond
 	// tlsHandshake is the first byte of TLS. Neither HTTP nor Raft's first frame begins with it.
 	tlsHandshake = 0x16

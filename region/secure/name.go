@@ -128,8 +128,8 @@ func isPart(s string) bool {
 	return true
 }
 
-// Is returns an error that tells the first part in which n is not the one that is wanted. An empty part of want is not
-// compared, nor the name of a certificate without one: that stands for every node of its region.
+// Is returns an error that names the first part in which n differs from want. An empty part of want is not compared, nor
+// the name of a certificate without one: that stands for every node of its region.
 func (n Name) Is(want Name) error {
 	for _, x := range [...]struct{ what, is, want string }{
 		{"trust domain", n.Trust, want.Trust}, {"deployment", n.Deployment, want.Deployment},

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// Grace is how long nodes accept each other's certificates after their end. Without it an issuer that fails would stop all
-	// regions at the same moment.
+	// Grace is how long nodes accept each other's certificates after they expire. Without it an issuer that fails would
+	// stop all regions at the same moment.
 	Grace = 7 * 24 * time.Hour
 	// Leeway is how far the beginning of a certificate may be ahead of the clock.
 	Leeway = 5 * time.Minute

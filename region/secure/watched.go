@@ -12,7 +12,8 @@ import (
 // maxFile bounds a file of certificates, keys or tokens.
 const maxFile = 1 << 20
 
-// Watched is what some files held when they were last whole and right. Get and Broken are safe for concurrent use, Look for one.
+// Watched holds the last complete and valid contents of some files. Get and Broken are safe for concurrent use; Look is
+// not.
 type Watched[T any] struct {
 	paths       []string
 	parse       func(contents [][]byte) (*T, error)
@@ -42,8 +43,8 @@ func (w *Watched[T]) Get() *T { return w.value.Load() }
 // Broken reports whether the files hold something that could not be put in force.
 func (w *Watched[T]) Broken() bool { return w.broken.Load() }
 
-// Look reads the files again. New contents count once two looks in a row have found them: a file that is being written may be
-// valid where it ends for now. After an error the old contents stay in force.
+// Look reads the files again. New contents count once two looks in a row have found them: a file that is being written may
+// be valid but incomplete. After an error the old contents stay in force.
 func (w *Watched[T]) Look() (changed bool, err error) {
 	contents, err := readFiles(w.paths...)
 	steady := slices.EqualFunc(contents, w.seen, bytes.Equal)

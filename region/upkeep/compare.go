@@ -5,7 +5,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// Comparison says what a comparison of the replicas' hash chains at one index came to.
+// Comparison is the result of comparing the replicas' hash chains at one index.
 type Comparison uint8
 
 // The comparisons.

@@ -20,8 +20,8 @@ const (
 	stageAfter   = 2 * time.Second  // how long a copy is open that nobody fills, before it is given up
 )
 
-// Decider says what a shard's leader is to propose. It has no clock of its own and does nothing; it remembers what it
-// said before, for one leadership. It is not safe for concurrent use.
+// Decider decides what a shard's leader should propose. It has no clock and no side effects. It remembers its earlier
+// decisions for one leadership. It is not safe for concurrent use.
 type Decider struct {
 	// UnreachableAfter is how long nothing is heard from a region before it counts as unreachable.
 	UnreachableAfter time.Duration
@@ -101,9 +101,10 @@ func awake(g *shard.Generation, st *shard.SourceState) shard.Command {
 	return &shard.Idle{Generation: g.ID, Sources: []shard.SourceMark{{Source: st.Source, Mark: st.Point.Mark()}}}
 }
 
-// furthest moves time on when all sources are idle. The shard's watermark is the least of the active sources and stops when the last
-// of them falls silent, at a time that depends on which one that was. So the source with the greatest watermark loses its idle flag,
-// and the shard's watermark follows it. Whoever set the flag sets it again, and the watermark never goes back.
+// furthest advances time when all sources are idle. The shard's watermark is the least of the active sources and stops when
+// the last of them falls silent, at a time that depends on which one that was. So the source with the greatest watermark
+// loses its idle flag, and the shard's watermark follows it. Whoever set the flag sets it again, and the watermark never
+// goes back.
 func furthest(s *Seen) (list []shard.Command) {
 	for _, g := range s.State.Generations() {
 		if most := furthestIdle(s, g); most != nil && !mutant.On("time-of-the-last-to-fall-silent") {
@@ -139,8 +140,8 @@ func furthestIdle(s *Seen, g *shard.Generation) (most *shard.SourceState) {
 	return most
 }
 
-// silent reports whether a region can't be reached. A region that was unreachable counts as reachable only when it has told where it
-// stands: the idle flags that this shard has of it are from before.
+// silent reports whether a region can't be reached. A region that was unreachable counts as reachable only once it has
+// reported its points, because this shard's idle flags for it are stale.
 func (d *Decider) silent(s *Seen, p *peer.View) bool {
 	if s.Now.Sub(p.Heard) > d.UnreachableAfter {
 		return true
@@ -179,9 +180,8 @@ func (d *Decider) reach(s *Seen) shard.Command {
 	return c
 }
 
-// idle carries the idle flags of other regions' sources over, as their regions told them at the points where the shard
-// stands; and takes away those that their regions no longer hold, before anything else: a region that can be reached again
-// must not be found with flags from before.
+// idle copies the idle flags that other regions reported for their sources at the shard's points. First it clears the flags
+// that those regions no longer hold, so that a region that becomes reachable again has no stale flags.
 func (d *Decider) idle(s *Seen) []shard.Command {
 	var clears, sets []shard.Command
 	for _, g := range s.State.Generations() {
@@ -273,8 +273,8 @@ func (d *Decider) horizon(s *Seen) (list []shard.Command) {
 	return list
 }
 
-// sender reports whether the region that sends a generation's rows is known, and its floor with it. While a shard changes hands the
-// old owner bears every horizon again, and the next one has not told what is yet to be sent.
+// sender reports whether the region that sends a generation's rows is known, and its floor with it. While a shard changes
+// hands the old owner allows any horizon again, and the new one has not yet reported what remains to be sent.
 func (s *Seen) sender(g *shard.Generation) bool {
 	return !g.Sends() || g.Job.Emit.EveryRegion || s.State.Emits(g) || slices.ContainsFunc(s.Peers, func(p peer.View) bool {
 		told := p.Told[g.ID]

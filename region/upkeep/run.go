@@ -26,8 +26,8 @@ type Replica interface {
 
 // Options says what Run works on.
 type Options struct {
-	// Compare tells whether a majority of the replicas holds a chain at an index (default: it does). It sees to a leader that
-	// is Wrong.
+	// Compare tells whether a majority of the replicas holds a chain at an index (default: it does). It also stops a leader
+	// that is Wrong.
 	Compare func(ctx context.Context, index uint64, chain crdt.Hash) Comparison
 	Replica Replica
 	Peers   *peer.Shard // of the same shard
@@ -46,8 +46,8 @@ type Options struct {
 const (
 	// proposeWithin bounds one proposal.
 	proposeWithin = 5 * time.Second
-	// steadyFor is how long a shard must have been led without a break for a new leader to believe the idle flags of its own
-	// region's sources: the leaders of that time have seen to those from before.
+	// steadyFor is how long a shard must have been led without a break for a new leader to trust the idle flags of its own
+	// region's sources: earlier leaders have by then cleared the stale ones.
 	steadyFor = 30 * time.Second
 )
 
@@ -90,8 +90,8 @@ func Run(ctx context.Context, o Options) {
 	}
 }
 
-// forget takes the idle flags of this region's sources away, which are from before it was away: they may have been written to
-// meanwhile. Workers tell them again where they still hold.
+// forget clears the idle flags of this region's sources from before it was away, since those sources may have been written
+// to. Workers set the flags again where they still hold.
 func forget(ctx context.Context, o Options) error {
 	for _, c := range own(o.Replica.State(), o.Replica.Config().Self) {
 		if mutant.On("idle-kept-when-back") {

@@ -21,8 +21,8 @@ const (
 	mergeBytes = 256 << 10   // about how much of a copy that was taken is merged at once
 )
 
-// tables has the shard begin to write under the region's number once it knows of a table that all regions write,
-// ends old sessions, raises the floor, drops marks that nobody needs any more, and merges what was taken of another region.
+// tables makes the shard begin to write under the region's number once it knows of a table that all regions write, ends old
+// sessions, raises the floor, drops marks that nobody needs any more, and merges the copy fetched from another region.
 func (d *Decider) tables(s *Seen) (list []shard.Command) {
 	t := s.State.Tables()
 	begun := t.Begun && t.Actor == s.Actor
