@@ -14,7 +14,7 @@ import (
 
 // Functions calls the user functions that jobs' sources name.
 type Functions interface {
-	// Call returns what a function makes of records. Several goroutines may call it at once. An error that is about one of the records is
+	// Call returns a function's results for records. It is safe for concurrent use. An error about one particular record is
 	// a sheet.Fault.
 	Call(ctx context.Context, p *job.Process, records *sheet.Sheet) (*sheet.Answer, error)
 }
@@ -84,7 +84,8 @@ var sheetTypes = [...]sheet.Type{job.Text: sheet.Text, job.Integer: sheet.Int, j
 // Passed is why a record is invalid that a verdict has passed over.
 const Passed = "it ends its processor, so the regions have agreed to pass it over"
 
-// PassOver names the records of the next Look that a verdict has passed over, by their rising numbers. The function is not asked about them.
+// PassOver names the records of the next Look that a verdict has skipped, in ascending order. The function is not called
+// for them.
 func (l *Looked) PassOver(numbers []int) { l.passed = numbers }
 
 // wait notes that the record looked at last waits for its answer.
@@ -114,8 +115,8 @@ func own(to *Looked, v crdt.Value) crdt.Value {
 	return crdt.Text(unsafe.String(unsafe.SliceData(kept), len(kept)))
 }
 
-// Asked returns what the source's function is to be asked about the records that were looked at; nil if there is nothing. Where there is
-// something, Answer must follow before the records are taken.
+// Asked returns the batch to pass to the source's function for the records that were looked at, or nil if there is none. If
+// there is one, call Answer before taking the records.
 func (l *Looked) Asked() *sheet.Sheet {
 	if l.asked.sheet == nil || l.asked.sheet.Rows == 0 {
 		return nil
@@ -126,8 +127,8 @@ func (l *Looked) Asked() *sheet.Sheet {
 // Record returns the number of the record that is row number i of Asked.
 func (l *Looked) Record(i int) int { return int(l.asked.looks[i]) }
 
-// Answer completes what Look has seen by the function's answer to all of Asked: every row gets its key and arguments, and one that
-// has none makes its record invalid.
+// Answer completes Look's work with the function's answer to the whole of Asked. Every row gets its key and arguments; a
+// row for which that fails makes its record invalid.
 func (s *Scout) Answer(to *Looked, answer *sheet.Answer) {
 	var scratch []byte
 	kept := len(s.input.Process.Record)

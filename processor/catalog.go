@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/processor/schema"
 )
 
-// ErrNoCatalog is returned for a record that names its schema where nobody has said which schema registry knows the id.
+// ErrNoCatalog is returned for a record that names a schema id when no schema registry is configured for it.
 var ErrNoCatalog = errors.New("no schema registry is configured")
 
 // Catalog is the schema registry of one region's topics.
@@ -20,8 +20,8 @@ type Catalog interface {
 	LookUp(ctx context.Context, id int32) error
 }
 
-// Catalogs returns the schema registry whose ids stand in the records of an origin, or nil. Registries of two regions may give one id to
-// different schemas, so a copy of a log is read with that of its origin.
+// Catalogs returns the schema registry for the schema ids in an origin's records, or nil. Registries of two regions may
+// give one id to different schemas, so a copy of a log is read with its origin's registry.
 type Catalogs func(origin crdt.RegionID) Catalog
 
 // Of is a call of c, which may be nil.
@@ -32,8 +32,9 @@ func (c Catalogs) Of(origin crdt.RegionID) Catalog {
 	return c(origin)
 }
 
-// LookUp makes the schemas known that records name, which must happen before they are looked at. With an error it returns the number of the
-// record whose schema is lacking. An error decides nothing about that record: a registry that lacks an id now may have it later, or elsewhere.
+// LookUp fetches the schemas that records name. Call it before looking at them. On an error it returns the number of the
+// record whose schema is missing. An error decides nothing about that record: a registry that lacks an id now may have it
+// later, or elsewhere.
 func LookUp(ctx context.Context, c Catalog, records []log.Record) (int, error) {
 	var last int32
 	for i := range records {

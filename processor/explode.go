@@ -12,8 +12,8 @@ import (
 // maxExploded bounds the bytes of the keys and texts of one record's rows: each may repeat a large field of the record.
 const maxExploded = 4 << 20
 
-// explode makes a row of each element of the record's array that passes where. The record has one fate: if an element has no key or arguments,
-// none counts.
+// explode makes a row of each element of the record's array that passes where. The record has one outcome: if an element
+// has no key or arguments, none counts.
 func (k *looker) explode(l *look) (crdt.Outcome, string) {
 	from := k.view.last
 	if state := k.row.States[0]; state != decode.List {

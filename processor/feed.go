@@ -16,20 +16,20 @@ import (
 )
 
 var (
-	// ErrMismatch stops a source: a shard's point lies on another history of it than the log that was read.
+	// ErrMismatch stops a source: a shard's point belongs to a different history than the log that was read.
 	ErrMismatch = errors.New("the log does not fit the shard's point")
-	// ErrAnswers is returned where the log is the same, and the user's function makes something else of it than before.
+	// ErrAnswers is returned if the log is the same, but the user function's results differ from before.
 	ErrAnswers = errors.New("its function answers otherwise than when a shard took the same records: its code may have changed without its version")
 	// ErrNoSource is returned for a source that the feed does not hold.
 	ErrNoSource = errors.New("source is not fed")
 )
 
-// Feed turns the records of some sources of one origin into Advances for all shards. Sources are read one by one from
-// the least of the shards' points on; what a shard has already is not folded for it again. It is not safe for
-// concurrent use, and pure: what it returns is a function of the calls made.
+// Feed turns the records of some sources of one origin into Advances for all shards. Sources are read one by one from the
+// lowest of the shards' points; records that a shard already has are not folded for it again. It is not safe for concurrent
+// use, and it is pure: its results depend only on the calls made.
 //
-// Of each source and shard it keeps two points. Everything below `from` was sent, and the next Advance begins there.
-// Everything below `taken`, or below the source's own point if that is higher, was sent or lies in the shard's batch.
+// For each source and shard it keeps two points. Everything below `from` was sent, and the next Advance begins there.
+// Everything below `taken`, or below the source's own point if that is higher, was sent or is in the shard's batch.
 type Feed struct {
 	job        *job.Job
 	schema     *crdt.Schema
@@ -71,7 +71,7 @@ type Rewind struct {
 	To     crdt.Point
 }
 
-// NewFeed returns a feed without sources, of a job's generation and origin, for shards of them.
+// NewFeed returns a feed without sources for a job's generation and origin. shards is the number of shards.
 func NewFeed(j *job.Job, generation crdt.GenerationID, origin crdt.RegionID, shards int) *Feed {
 	f := &Feed{job: j, schema: j.Schema(), generation: generation, origin: origin}
 	cells := new(spare)
@@ -87,8 +87,8 @@ func NewFeed(j *job.Job, generation crdt.GenerationID, origin crdt.RegionID, sha
 // Expire notes a shard's horizon: see Decision.Expired. It never goes back.
 func (f *Feed) Expire(shard int, horizon int64) { f.horizons[shard] = max(f.horizons[shard], horizon) }
 
-// Add takes up a source at the points where the shards stand (one each, by shard), and returns the least of them: the
-// log is to be read from there. layout is as for NewOperator.
+// Add adds a source at the shards' points (one per shard), and returns the lowest, from which the log must be read. layout
+// is as for NewOperator.
 func (f *Feed) Add(source crdt.Source, layout decode.Layout, points []crdt.Point) (crdt.Point, error) {
 	if source.Region != f.origin {
 		return crdt.Point{}, fmt.Errorf("source %s in a feed of origin %s", source, f.origin)
@@ -148,8 +148,8 @@ func (s *fed) lookUpTo(parked []bool) {
 	}
 }
 
-// Park leaves a shard behind, so that it holds up no source: its batch is dropped, nothing is folded or flushed for it,
-// and Add does not look at its point. Reset takes it up again.
+// Park leaves a shard behind, so that it blocks no source: its batch is dropped, nothing is folded or flushed for it, and
+// Add does not look at its point. Reset resumes it.
 func (f *Feed) Park(shard int) {
 	f.empty(shard)
 	f.parked[shard] = true
@@ -174,7 +174,7 @@ func (f *Feed) find(source crdt.Source) (int, bool) {
 	})
 }
 
-// Point returns where a source stands: the next record to be read is the first at or above its offset.
+// Point returns a source's point. The next record to be read is the first at or above its offset.
 func (f *Feed) Point(source crdt.Source) (crdt.Point, bool) {
 	i, ok := f.find(source)
 	if !ok {
@@ -202,8 +202,8 @@ func (f *Feed) Reader(source crdt.Source) (Reader, error) {
 }
 
 // Read takes the source's next record: judges it, and folds it for its key's shard unless that has it already. After
-// ErrMismatch, ErrAnswers or ErrOrder the source must be removed: nothing of the record was folded. Records of a source with a function take the way
-// of a Scout.
+// ErrMismatch, ErrAnswers or ErrOrder the source must be removed: nothing of the record was folded. Records of a source
+// with a function must go through a Scout.
 func (r Reader) Read(rec *log.Record) (Decision, error) {
 	o := r.fed.op
 	o.look(rec, &o.own)
@@ -325,9 +325,9 @@ func (f *Feed) Unsent(source crdt.Source) bool {
 	return false
 }
 
-// Flush returns what a shard is to be told next: for each source that moved the range from the last Advance's end, and
-// the batch, which is empty afterwards. It returns nil if no source moved. The next Flush continues from where this
-// one ends, whatever comes of it: when the shard refuses, Reset.
+// Flush returns a shard's next Advance: the range of each source that moved since the last one, and the batch, which is
+// then empty. It returns nil if no source moved. The next Flush continues where this one ends, whatever the outcome; if the
+// shard refuses, call Reset.
 func (f *Feed) Flush(shard int) *crdt.Advance {
 	if f.parked[shard] {
 		return nil
@@ -351,11 +351,11 @@ func (f *Feed) Flush(shard int) *crdt.Advance {
 	return a
 }
 
-// Reset puts a shard to the points where it stands, which it told when it refused an Advance or when it comes back:
-// its batch is dropped, and so must be the Advances that are in progress to it; it is no longer parked. The sources that
-// Reset returns, in order, are to be read again from a lower point; the other shards' batches stay whole. Sources that points lacks go back to
-// where their last sent Advance ended. A misfit is a source of which the shard holds another history (ErrMismatch): it
-// must be removed.
+// Reset moves a shard back to the points that it reported when it refused an Advance or came back, and unparks it. Its
+// batch is dropped, and the caller must drop its Advances in flight. Reset returns, in order, the sources that must be read
+// again from a lower point; the other shards' batches are kept. Sources missing from points go back to the end of their
+// last sent Advance. A misfit is a source of which the shard holds a different history (ErrMismatch); the caller must
+// remove it.
 func (f *Feed) Reset(shard int, points crdt.Frontier) (back []Rewind, misfits []crdt.Source) {
 	f.empty(shard)
 	f.parked[shard] = false
@@ -381,8 +381,8 @@ func (f *Feed) Reset(shard int, points crdt.Frontier) (back []Rewind, misfits []
 	return back, misfits
 }
 
-// Remove drops a source. Shards whose batch holds something of it lose that batch whole, so other sources may have to
-// be read again: Remove returns them as Reset does. A source that was flushed for all shards costs the others nothing.
+// Remove drops a source. Shards whose batch holds any of its records lose the whole batch, so other sources may have to be
+// read again: Remove returns them as Reset does. A source that was flushed for all shards costs the others nothing.
 func (f *Feed) Remove(source crdt.Source) ([]Rewind, error) {
 	i, ok := f.find(source)
 	if !ok {

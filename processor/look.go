@@ -165,8 +165,8 @@ func (k *looker) eventTime() (int64, error) {
 	return ms, err
 }
 
-// implausible returns why an event time can't be right, or nothing: it lies more than max_future after the timestamp of the record's
-// log, or more than max_past before it, where both are known.
+// implausible returns why an event time can't be right, or "": it is more than max_future after the timestamp of the
+// record's log, or more than max_past before it, if both are known.
 func (k *looker) implausible(et, timestamp int64) (reason string) {
 	after, before := k.input.MaxFuture, k.input.MaxPast
 	switch {
@@ -232,7 +232,7 @@ func (k *looker) arguments(l *look) (reason string) {
 	return ""
 }
 
-// blame returns why an expression failed: a field that holds no value explains more than what became of it.
+// blame returns why an expression failed: a field that holds no value is a better explanation than the error it caused.
 func (k *looker) blame(err error) string {
 	for i, s := range k.row.States {
 		if s == decode.Unusable {

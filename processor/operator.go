@@ -1,6 +1,6 @@
-// Package processor holds the operator: what becomes of one record, decided by the record and the prefix of its own
-// source alone, and how what is counted folds into the Advances that shards take. It is pure; processor/bounded and
-// processor/worker put logs and shards around it.
+// Package processor holds the operator, which decides a record's outcome from the record and its own source's prefix alone.
+// It also folds counted records into the Advances that shards apply. It is pure; processor/bounded and processor/worker
+// connect it to logs and shards.
 package processor
 
 import (
@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// ErrOrder is returned for a record that does not stand after the operator's point: a bug of the log's reader.
+// ErrOrder is returned for a record that is not after the operator's point, which is a bug in the log's reader.
 var ErrOrder = errors.New("record out of order")
 
 // Why records are implausible.
@@ -27,11 +27,11 @@ const (
 // maxReason bounds the bytes of a Decision's Reason.
 const maxReason = 200
 
-// Decision is what became of one record, and why. It has four words, the most that the compiler keeps in registers.
+// Decision is a record's outcome and its reason. It has four words, the most that the compiler keeps in registers.
 type Decision struct {
 	Outcome crdt.Outcome
-	// Expired says of a counted record that its shard drops it: the horizon has passed its windows, in this region at least. No point
-	// tells of it, as horizons differ between regions.
+	// Expired marks a counted record that its shard drops, because this region's horizon has passed its windows. Points
+	// don't record that, since horizons differ between regions.
 	Expired bool
 	// Reason says why the record is late, implausible or invalid; empty otherwise. At most 200 bytes.
 	Reason string
@@ -40,8 +40,8 @@ type Decision struct {
 }
 
 // Operator judges the records of one source in the order of its log: decode, time, implausible, observe the watermark,
-// where, key, arguments, late. It holds no state but its point, so an operator made at any point of a source judges what
-// follows as the one that came from the start. It is not safe for concurrent use.
+// where, key, arguments, late. Its only state is its point, so an operator that starts at any point of a source judges the
+// rest exactly like one that started at the beginning. It is not safe for concurrent use.
 type Operator struct {
 	looker
 	window   keyspace.Window
@@ -61,8 +61,9 @@ type Operator struct {
 	own    look // of a record that nobody has looked at before
 }
 
-// NewOperator returns the operator of a source of j that stands at a point. layout is that of a CSV source (which a file shows, or
-// the declared one); other formats ignore it. It fails with decode.ErrColumns where the job reads a column that it has not.
+// NewOperator returns the operator of a source of j, starting at a point. layout describes a CSV source (detected in a
+// file, or declared); other formats ignore it. It fails with decode.ErrColumns if the job reads a column that the layout
+// lacks.
 func NewOperator(j *job.Job, source crdt.Source, layout decode.Layout, at crdt.Point) (*Operator, error) {
 	k, err := newLooker(j, source, layout)
 	if err != nil {
@@ -79,14 +80,15 @@ func (o *Operator) Point() crdt.Point { return o.point }
 // Source returns the operator's source.
 func (o *Operator) Source() crdt.Source { return *o.source }
 
-// Judge takes the next record and moves the point over it. It does not retain the record beyond the next call. It fails
-// with ErrOrder, and then the point stays.
+// Judge takes the next record and advances the point past it. It does not retain the record beyond the next call. It fails
+// with ErrOrder, and then leaves the point unchanged.
 func (o *Operator) Judge(r *log.Record) (Decision, error) {
 	o.look(r, &o.own)
 	return o.settle(r.Offset, &o.own)
 }
 
-// settle judges a record by what it says itself and by what came before it, as Judge does.
+// settle finishes judging a record that was looked at. It does the part that depends on earlier records: it advances the
+// watermark, decides whether the record is late, and moves the point.
 func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 	if offset < o.point.Offset {
 		return Decision{}, fmt.Errorf("%w: %s: offset %d at point %d", ErrOrder, o.source, offset, o.point.Offset)
@@ -130,8 +132,8 @@ func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 	return v, nil
 }
 
-// contribute sets c to what the last record that was judged adds, which must have been counted. keyHash is that of its key. Key and values are
-// valid until the next record.
+// contribute sets c to the contribution of the last judged record, which must have been counted. keyHash is its key's hash.
+// Key and values are valid until the next record.
 func (o *Operator) contribute(c *contribution, keyHash uint64) {
 	c.slot.Time, c.slot.Class, c.slot.Key = o.slot.Time, o.slot.Class, o.slot.Key
 	c.at.Time, c.at.Source, c.at.Offset = o.at, o.source, o.point.Offset-1

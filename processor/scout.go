@@ -10,8 +10,8 @@ import (
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
-// Scout looks at records before their Reader takes them, on another goroutine and in any order: most of what a record costs does not depend on
-// what came before it. Each goroutine needs its own.
+// Scout looks at records before their Reader takes them, on another goroutine and in any order: most of the work on a
+// record does not depend on earlier records. Each goroutine needs its own.
 type Scout struct {
 	// Partitions has the partition of each record of the next Look, where these are of several sources of one input.
 	Partitions []int32
@@ -23,7 +23,7 @@ type Scout struct {
 	lacks    int    // how many none had
 }
 
-// Looked is what a Scout has seen of a stretch of records. It shares their bytes with nobody.
+// Looked holds a Scout's results for a run of records. It shares no bytes with them.
 type Looked struct {
 	looks    []look
 	args     []crdt.Value
@@ -127,8 +127,8 @@ func keep[T string | []byte](l *Looked, s T) []byte {
 	return l.bytes[start:len(l.bytes):len(l.bytes)]
 }
 
-// Take is Read for the record of an offset that was number i of those that a Scout looked at, but that it leaves the folding to
-// Feed.FoldWaiting. Until then from must stay as it is.
+// Take is Read for the record at an offset, which was number i of those a Scout looked at, except that it leaves the
+// folding to Feed.FoldWaiting. from must not change until then.
 func (r Reader) Take(offset int64, from *Looked, i int) (Decision, error) {
 	if !from.lent {
 		from.lent, r.feed.lent = true, append(r.feed.lent, from)
@@ -136,8 +136,8 @@ func (r Reader) Take(offset int64, from *Looked, i int) (Decision, error) {
 	return r.take(offset, &from.looks[i])
 }
 
-// ReadAll does what Read does with each of the source's next records, in less time, and tells what became of them one by one. After an error
-// the records that were told of are folded.
+// ReadAll is a faster Read for the source's next records, and reports their outcomes one by one. After an error, the
+// records that were reported have been folded.
 func (r Reader) ReadAll(records []log.Record, tell func(*log.Record, Decision)) error {
 	s := r.fed
 	if s.scout == nil {

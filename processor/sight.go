@@ -5,8 +5,8 @@ import (
 	"github.com/watershed-db/watershed/processor/decode"
 )
 
-// Sight is what an operator has seen of its records beside what it decided: where a job reads what the records do not have, no
-// Decision tells.
+// Sight collects what an operator notices about its records beyond its decisions, such as fields that the job reads and no
+// record has.
 type Sight struct {
 	Fields []bool // by Input.Fields: a record had it
 	Mixed  []Mixed

@@ -37,7 +37,7 @@ type side struct {
 
 var (
 	errOversized = errors.New("the record is too long")
-	// errNoRow is returned for a record that is in order and holds no row for the job.
+	// errNoRow is returned for a valid record that holds no row for the job.
 	errNoRow = errors.New("no row")
 )
 
@@ -49,8 +49,8 @@ func undecoded(err error) Decision {
 	return Decision{Outcome: crdt.Invalid, Time: crdt.MinTime, Reason: err.Error()}
 }
 
-// settleSchema has the point tell which schema a record was read with, so that whoever compares points finds a node whose registry tells
-// another. It fails for a record whose schema is not known, about which nothing is decided.
+// settleSchema records in the point which schema a record was read with, so that comparing points detects a node whose
+// registry differs. It fails, deciding nothing, for a record whose schema is unknown.
 func (o *Operator) settleSchema(offset int64, l *look) error {
 	if l.decision.Reason == decode.ErrNotLookedUp.Error() {
 		return fmt.Errorf("%w: %s: offset %d", decode.ErrNotLookedUp, o.source, offset)

@@ -29,8 +29,8 @@ type Folded struct {
 	}
 }
 
-// Fold folds everything that was read, in the place of Rows. Time ends with the latest event, filtered ones included: later timers
-// don't fire, as they would not in a region until more comes.
+// Fold folds everything that was read, instead of Rows. Time ends with the latest event, filtered ones included: later
+// timers don't fire, as they would not in a region until more comes.
 func (r *Run) Fold(ctx context.Context, functions fold.Functions) (*Folded, error) {
 	j := r.cfg.Job
 	out := &Folded{job: j, Refused: LeftOut{Outcome: crdt.Invalid.String()}}

@@ -40,7 +40,7 @@ type Config struct {
 	FlushRecords int
 	// FlushBytes is the size in memory at which a partition's batch goes to the shard. Default: 32 MiB.
 	FlushBytes int
-	// Functions calls what the job's process members name. Only a job without any goes without.
+	// Functions calls what the job's process members name. It may be nil only if the job has none.
 	Functions processor.Functions
 	// Catalogs are the schema registries, for records that name their schemas.
 	Catalogs processor.Catalogs

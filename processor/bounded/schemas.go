@@ -34,7 +34,8 @@ func writerOf(f File) *schema.Type {
 	return nil
 }
 
-// lookUp makes the schemas known that records name. Where that fails the run does: it can't tell what these records hold.
+// lookUp fetches the schemas that records name. If that fails, so does the run, since it can't tell what these records
+// hold.
 func (t *taker) lookUp(ctx context.Context, in *job.Input, records []log.Record) error {
 	if t.writer != nil || !in.NeedsRegistry() {
 		return nil

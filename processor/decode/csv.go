@@ -33,8 +33,8 @@ type Column struct {
 var ErrColumns = errors.New("columns do not fit")
 
 // CSV decodes records of comma-separated fields with quotes as in RFC 4180. A record has as many fields as there are
-// columns and is valid UTF-8; a line end behind it is no part of it, and line breaks stand within quotes only, where
-// they are kept as they are. An empty field is null.
+// columns and is valid UTF-8; a trailing line end is not part of it, and line breaks may occur only within quotes, where
+// they are kept. An empty field is null.
 type CSV struct {
 	columns []Column
 	slots   []int // by column: index among the wanted fields, -1 if not wanted
@@ -42,7 +42,7 @@ type CSV struct {
 	scratch []byte
 }
 
-// NewCSV returns a decoder of the wanted columns. It fails with ErrColumns if one of them is no column, or if two
+// NewCSV returns a decoder of the wanted columns. It fails with ErrColumns if one of them is not a column, or if two
 // columns share a name.
 func NewCSV(columns []Column, wanted []string) (*CSV, error) {
 	d := &CSV{columns: columns, slots: make([]int, len(columns))}

@@ -28,8 +28,8 @@ const (
 	List                  // there is, with the array whose elements are in Row.Items
 )
 
-// unusable stands in a row for an object, an array, a number that no float64 can hold, or a CSV field that is not of its
-// column's type: a number without digits, which no key, no argument and no expression takes.
+// unusable represents an object, an array, a number that no float64 can hold, or a CSV field that is not of its column's
+// type: a number without digits, which no key, no argument and no expression takes.
 var unusable = crdt.Big("")
 
 // NoValue returns what stands in a row where the state is Unusable.

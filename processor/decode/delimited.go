@@ -11,8 +11,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// Delimited decodes CSV records in a Dialect: version 2 of the format. A record has a field for each column; empty ones too many at
-// its end are taken for what they are. Spaces may stand round a quoted field and round a number.
+// Delimited decodes CSV records in a Dialect: version 2 of the format. A record has a field for each column; extra empty
+// fields at its end are ignored. Spaces may surround a quoted field or a number.
 type Delimited struct {
 	dialect Dialect
 	columns []Column
@@ -24,8 +24,8 @@ type Delimited struct {
 	scratch []byte
 }
 
-// NewDelimited returns a decoder of the wanted columns; numbers tells of each whether the job computes with it. It fails with
-// ErrColumns if one of them is no column, or if several have its name.
+// NewDelimited returns a decoder of the wanted columns; numbers says for each whether the job computes with it. It fails
+// with ErrColumns if one of them is not a column, or if several have its name.
 func NewDelimited(layout Layout, wanted []string, numbers []bool) (*Delimited, error) {
 	dialect, columns := layout.Dialect, layout.Columns
 	d := &Delimited{dialect: dialect, columns: columns, slots: make([]int, len(columns)), numbers: make([]bool, len(columns))}

@@ -62,8 +62,8 @@ func Encoding(name string) (encoding.Encoding, error) {
 // ErrDecimals is wrapped by the error about a file whose numbers could mean two things.
 var ErrDecimals = errors.New("its numbers can be read in two ways")
 
-// Decimals finds out which decimal character a file has, from the numbers that the job reads of it: a comma and a point can't both
-// be it, and 1.234 alone could be either number. It is not safe for concurrent use.
+// Decimals finds out which decimal character a file has, from the numbers that the job reads of it: it can't be both a
+// comma and a point, and 1.234 alone could be either number. It is not safe for concurrent use.
 type Decimals struct {
 	Comma bool // what separates fields says that a lone comma is a decimal one
 	// The first number with a comma, and with a point, and whether one was seen that can't have a separator of thousands there.

@@ -10,7 +10,8 @@ import (
 // Clock says how version 2 reads event times: texts as ISO 8601 writes them, or in a layout, local ones in a zone; and numbers of a
 // unit, which may come as texts.
 //
-// It is not safe for concurrent use. A local time that a clock change skips is as much later as the clock was put forward, one that comes twice is the first.
+// It is not safe for concurrent use. A local time that a clock change skips moves forward by the size of the change. One
+// that occurs twice means the first.
 type Clock struct {
 	TimeFormat
 	named bool // the layout has the name of a zone
@@ -185,8 +186,8 @@ func (c *Clock) iso8601(s string) (int64, bool) {
 	return ms, !leap || endsMonth(ms)
 }
 
-// endsMonth reports whether ms lies in the last second of a month in UTC, behind which alone a leap second stands. It has no time of its
-// own, and counts as the end of that second.
+// endsMonth reports whether ms lies in the last second of a month in UTC, the only place where a leap second can follow.
+// That has no time of its own, and counts as the end of that second.
 func endsMonth(ms int64) bool {
 	t := time.UnixMilli(ms + 1).UTC()
 	return t.Day() == 1 && t.Hour() == 0 && t.Minute() == 0 && t.Second() == 0

@@ -11,8 +11,8 @@ const MaxItems = 10_000
 
 const tooManyItems = "an array of more than 10000 elements"
 
-// Items holds the wanted fields of each element of the one array whose elements are wanted (schema.Each). Who decodes into a row that has
-// some calls Clear first.
+// Items holds the wanted fields of each element of the one array whose elements are wanted (schema.Each). Call Clear before
+// decoding into a row that has some.
 type Items struct {
 	Slots  []int // of the fields of an element
 	N      int

@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// Shape is what a CSV file shows of itself by the columns that a job reads: which line names them, and what separates them.
+// Shape is what Recognize detects in a CSV file from the columns that a job reads: the header line and the separator.
 type Shape struct {
 	Line int // of the header, from 1
 	Size int // bytes up to the end of the header
@@ -204,8 +204,7 @@ func (c *candidate) find(name string) (int, error) {
 	return 0, fmt.Errorf("%q could be column %d (%q) or %d (%q)", name, fits[0]+1, c.columns[fits[0]].Name, fits[1]+1, c.columns[fits[1]].Name)
 }
 
-// foldName returns what two spellings of one name have in common: letter case, spaces or _ or - between words, and how accents are
-// encoded are left out.
+// foldName normalises a name. It ignores letter case, spaces, _ and - between words, and the encoding of accents.
 func foldName(name string) string {
 	words := strings.FieldsFunc(name, func(r rune) bool { return unicode.IsSpace(r) || r == '_' || r == '-' })
 	return cases.Fold().String(norm.NFC.String(strings.Join(words, " ")))

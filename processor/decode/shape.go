@@ -5,9 +5,9 @@ import "encoding/binary"
 // maxShape bounds the members of a shape: beyond so many, names are looked up in a map anyway.
 const maxShape = manyNames - 1
 
-// shape is the sequence of top-level names that the last record with another one had. Records of one source mostly have
-// the same names in the same order, so a record is first compared with it name by name: names that come as in the shape
-// differ from each other, and what is wanted of them is known. It is a cache: no result depends on it.
+// shape is the sequence of top-level names of the last record that differed. Records of one source mostly have the same
+// names in the same order, so a record is first compared with it name by name: names that come as in the shape differ from
+// each other, and what is wanted of them is known. It is a cache: no result depends on it.
 type shape struct {
 	members []shapeMember
 	places  [maxShape]uint32 // where in the record the members stand that came so far

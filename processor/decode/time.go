@@ -143,8 +143,8 @@ func (f *TimeFormat) float(v float64) (int64, error) {
 	return 0, ErrTime
 }
 
-// millisOf cuts seconds to milliseconds. Seconds written to the millisecond mean it, though the float that is nearest to
-// them mostly lies beside it.
+// millisOf cuts seconds to milliseconds. Seconds written to the millisecond mean exactly that, although the nearest float
+// is usually slightly off.
 func millisOf(s float64) float64 {
 	n := float64(s * 1000)
 	if r := math.Round(n); float64(r/1000) == s {

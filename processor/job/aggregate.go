@@ -11,7 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// aggregator is an aggregate of the job file: how many arguments it takes, and whether it is done yet.
+// aggregator describes an aggregate of the job file: how many arguments it takes, and whether it is implemented yet.
 type aggregator struct {
 	least, most int
 	later       bool
@@ -128,8 +128,8 @@ func (p *parser) aggregate(n *yaml.Node, what string, s *scope) (Aggregate, bool
 	return Aggregate{Op: op, Arg: arg}, arg != nil
 }
 
-// spelled makes a number of an untyped text that spells one, and leaves all else as it is, but for what is a number in other files: that
-// is no argument of the aggregate what.
+// spelled converts an untyped text that spells a number, and leaves other values alone. A text that is a number only in
+// another notation is not a valid argument for the aggregate what.
 func spelled(eval evalFn, what string) evalFn {
 	return func(rec []crdt.Value) (crdt.Value, error) {
 		v, err := eval(rec)

@@ -11,8 +11,8 @@ func isText(v crdt.Value) bool { return v.Kind() == crdt.KindText || v.Kind() ==
 
 func isNumber(v crdt.Value) bool { return v.Kind() == crdt.KindInt || v.Kind() == crdt.KindFloat }
 
-// logic is three-valued && (stop = false) or || (stop = true): what decides alone decides, null is unknown. The right
-// side is not evaluated where the left one decides.
+// logic is three-valued && (stop = false) or || (stop = true): null means unknown. The right side is not evaluated if the
+// left one decides.
 func logic(l, r evalFn, stop bool, f *EvalError) evalFn {
 	return func(rec []crdt.Value) (crdt.Value, error) {
 		x, err := l(rec)
@@ -149,8 +149,8 @@ func order(x, y crdt.Value) (int, bool) {
 	return 0, false
 }
 
-// orderSpelled is order from version 2 of expressions on: two untyped texts have the order of the numbers that they spell, or
-// that of texts if neither spells one. Of a number and a text it can't be told, nor of what is a number in other files.
+// orderSpelled is order from version 2 of expressions on: two untyped texts have the order of the numbers that they spell,
+// or that of texts if neither spells one. A number and a text have no order, and neither has a number in another notation.
 func orderSpelled(x, y crdt.Value) (int, bool) {
 	if x.Kind() != crdt.KindRaw || y.Kind() != crdt.KindRaw {
 		return order(x, y)

@@ -13,8 +13,8 @@ import (
 	"github.com/watershed-db/watershed/strict"
 )
 
-// CSVOptions say how a CSV source writes its records. What is not given is told by a file itself, and is that of RFC 4180 in a
-// topic.
+// CSVOptions say how a CSV source writes its records. Options that are not given are detected in a file, and follow RFC
+// 4180 in a topic.
 type CSVOptions struct {
 	Separator byte // 0 where it is not given
 	Decimal   byte // 0 where it is not given

@@ -123,7 +123,7 @@ type compiler struct {
 	fields []int // slots of the fields that were compiled
 }
 
-// maxTold bounds the errors reported of one expression: what is wrong inside often makes the outside wrong.
+// maxTold bounds the errors reported for one expression, since an inner error often causes outer ones.
 const maxTold = 3
 
 // maxParts bounds what an expression compiles to, and so what one evaluation costs: a < b < c compiles b twice, and so
@@ -138,8 +138,8 @@ func (p *parser) expression(n *yaml.Node, what string, s *scope, want typeSet) (
 	return p.compile(&compiler{p: p, at: n, what: what, s: s, v: p.job.versions, uses: make(map[string]bool)}, want)
 }
 
-// decision compiles a where or a key as expression does, but null does not go through it: a record whose fare is null
-// is neither above 0 nor not, so `fare > 0` fails on it, and the record is invalid.
+// decision compiles a where or a key as expression does, but null does not propagate. A null fare is neither above 0 nor at
+// most 0, so `fare > 0` fails on it, and the record is invalid.
 func (p *parser) decision(n *yaml.Node, what string, s *scope, want typeSet) (*Program, typeSet) {
 	return p.compile(&compiler{p: p, at: n, what: what, s: s, v: p.job.versions, uses: make(map[string]bool), sure: true}, want)
 }
@@ -204,7 +204,7 @@ func (p *parser) tree(n *yaml.Node, what string) (root ast.Node, ok bool) {
 		p.Fail(n, fmt.Sprintf("at most %d bytes", MaxExpressionBytes), "%s has %d bytes", what, len(n.Value))
 		return nil, false
 	}
-	// The parser is not ours and the text comes from outside: a bug of its own must not take the process down.
+	// The text comes from outside, and a panic in the third-party parser must not crash the process.
 	defer func() {
 		if r := recover(); r != nil {
 			p.Fail(n, expressionExpected, "%s cannot be read", what)
@@ -232,7 +232,7 @@ func (p *parser) tree(n *yaml.Node, what string) (root ast.Node, ok bool) {
 	return tree.Node, true
 }
 
-// allNames makes the parser read every call as a plain one, whatever built-in of its own bears the name.
+// allNames makes the parser read every call as a plain one, even if it has a built-in of that name.
 var allNames = func() conf.FunctionsTable {
 	t := make(conf.FunctionsTable)
 	for _, f := range builtin.Builtins {

@@ -22,7 +22,7 @@ type Fold struct {
 	Gives     []Column
 	// Every is the least time between two steps, by the clock. The rows don't depend on it.
 	Every int64
-	// ForgetAfter is the event time after a key's last event at which its state and timers go.
+	// ForgetAfter is the event time after a key's last event at which its state and timers are dropped.
 	ForgetAfter int64
 
 	at      position
@@ -160,7 +160,7 @@ func (p *parser) foldMembers(known []string) []string {
 	return append(slices.DeleteFunc(known, func(name string) bool { return name == "aggregates" }), "takes", "with")
 }
 
-// events reads what a fold takes of a source's records, in the place of its aggregates.
+// events reads what a fold takes of a source's records, instead of its aggregates.
 func (p *parser) events(n *yaml.Node, m map[string]strict.Pair, what string, s *scope, input int) {
 	f := p.job.Fold
 	t, ok := p.Need(n, m, what, "takes", foldTakesExpected)

@@ -28,10 +28,10 @@ type function struct {
 // maxArguments bounds the arguments of a call.
 const maxArguments = 16
 
-// functions is the allow-list. But for coalesce, which compiles to control flow, each is called with arguments that are
+// functions is the allow-list. Except for coalesce, which compiles to control flow, each is called with arguments that are
 // not null: a null argument makes the result null.
 //
-// lower, upper and trim go by the Unicode tables of the Go release: another Unicode version is another version of them.
+// lower, upper and trim follow the Unicode tables of the Go release: another Unicode version is another version of them.
 var functions = map[string]function{
 	"abs":   {1, 1, 1, numberType, numberType, "abs(x)", fnAbs},
 	"ceil":  {1, 1, 1, numberType, numberType, "ceil(x)", rounding(math.Ceil)},

@@ -19,7 +19,7 @@ func appendGeohash(b []byte, lat, lon float64, length int) ([]byte, bool) {
 }
 
 // cellOf returns in which of 2^30 equal cells of [low, low+width] x lies. Every boundary low + i*width/2^30 is a float64
-// exactly, since low and width are small integers: so one step from the estimate mends its rounding.
+// exactly, since low and width are small integers: so one step from the estimate corrects its rounding.
 func cellOf(x, low, width float64) uint64 {
 	const cells = 1 << 30
 	step := width / cells

@@ -1,5 +1,5 @@
-// Package job says what a job file means: it checks the file, compiles its expressions, and makes rows of merged cells.
-// It is pure: no I/O, no clock, no environment, and everything it returns is a function of its arguments.
+// Package job defines what a job file means. It validates the file, compiles its expressions, and turns merged cells into
+// rows. It is pure: no I/O, no clock, no environment.
 package job
 
 import (
@@ -23,7 +23,7 @@ const (
 	MaxSinks           = 16
 )
 
-// NoMaxFuture is the MaxFuture or MaxPast of an Input that judges no time implausible by it.
+// NoMaxFuture is the MaxFuture or MaxPast of an Input without that limit.
 const NoMaxFuture int64 = -1
 
 // Job is a checked job file. It is immutable and safe for concurrent use. Durations are milliseconds.
@@ -67,8 +67,8 @@ type Input struct {
 	Envelope Envelope
 	Explode  string // the array, Fields[0], whose elements count one by one; "" without
 
-	// Fields are the members that anything below uses, each once. A decoded record is a []crdt.Value with a value for
-	// each of them; one that is absent stands in it as null, and is told apart where KeyFields and Time need it.
+	// Fields are the members that anything below uses, each once. A decoded record is a []crdt.Value with a value for each
+	// of them; an absent one is null, and is distinguished from null where KeyFields and Time need it.
 	Fields    []Field
 	Time      Time
 	Bound     int64 // out_of_orderness
@@ -157,7 +157,7 @@ type Derived struct {
 type Emit struct {
 	EveryRegion bool // else the owner alone
 	// Partial says that windows fire without unreachable regions, PartialAfter milliseconds after they could have fired
-	// with them; else they wait.
+	// with them; otherwise they wait.
 	Partial      bool
 	PartialAfter int64
 	Sinks        []Sink
@@ -172,7 +172,7 @@ func (j *Job) Schema() *crdt.Schema {
 	return s
 }
 
-// InAnyOrder returns the job with sources whose watermark stands still until they end.
+// InAnyOrder returns the job with sources whose watermark does not move until they end.
 func (j *Job) InAnyOrder() *Job {
 	held := *j
 	held.Inputs = slices.Clone(j.Inputs)

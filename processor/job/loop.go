@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Loop says why a job can't run that reads its own rows: they count again, and so give rows without end. It is "" for a job that reads none,
-// or for which they are invalid.
+// Loop explains why a job that reads its own rows can't run: they would be counted again, and produce rows without end. It
+// returns "" if the job reads none, or if they would be invalid records.
 func (j *Job) Loop() string {
 	for i := range j.Inputs {
 		in := &j.Inputs[i]

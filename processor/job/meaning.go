@@ -16,8 +16,8 @@ type item struct {
 	inPlace bool
 }
 
-// items returns everything that a job says, except its name. To change the form of an item would change every job's meaning: only
-// add new ones.
+// items returns everything that a job says, except its name. Changing the form of an item would change every job's meaning,
+// so only add new ones.
 func (j *Job) items() []item {
 	if j.Pipe != nil {
 		return j.pipeItems()
@@ -109,7 +109,7 @@ func (in *Input) items(prefix string, keys []string, meaning, inPlace func(name,
 }
 
 // Meaning returns the hash of what the file means: equal for two files exactly if no log gives them different results.
-// Comments, spelling, the job's name, sinks, side outputs, emission and retention are no part of it.
+// Comments, spelling, the job's name, sinks, side outputs, emission and retention are not part of it.
 func (j *Job) Meaning() [32]byte {
 	h := sha256.New()
 	fmt.Fprintln(h, "watershed job 1")

@@ -7,7 +7,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// sqlisms are what people write in expressions by the habit of other languages, and what stands for it here.
+// sqlisms lists operators that people bring from other languages, with their equivalents here.
 var sqlisms = []struct{ token, what, write string }{
 	{`Operator("=")`, "= compares nothing", "=="},
 	{`Identifier("AND")`, "AND is written small", "and"},
@@ -22,7 +22,7 @@ var sqlisms = []struct{ token, what, write string }{
 // oddName is how an expression names a column of an export.
 const oddName = `$["net amount"] for a field whose name has spaces or signs`
 
-// misread says what is wrong with a text that is no expression, where people often mean one thing by it.
+// misread explains what is wrong with an invalid expression, if it is a common mistake.
 func misread(text string, at int, message string) (what, expected string, ok bool) {
 	if strings.Contains(strings.ReplaceAll(text, " ", ""), "(*)") {
 		return "(*) is SQL", "count()", true

@@ -25,13 +25,14 @@ var (
 	memberName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]{0,62}$`)
 )
 
-// Parse reads and checks a job file with the newest version of everything. filename stands in front of every message and means
-// nothing else. The error is a strict.ErrorList: everything that is wrong, each with its line and column. src is kept.
+// Parse reads and checks a job file with the newest version of everything. filename is only used to prefix messages. The
+// error is a strict.ErrorList: everything that is wrong, each with its line and column. src is kept.
 func Parse(filename string, src []byte) (*Job, error) {
 	return parseAs(filename, src, newestVersions, "job", jobMembers, (*parser).jobAlone)
 }
 
-// ParsePinned is Parse with the versions that a job has pinned; what pins does not name is of version 1. It reads pipes too.
+// ParsePinned is Parse with the versions that a job has pinned; anything that pins does not name has version 1. It reads
+// pipes too.
 func ParsePinned(filename string, src []byte, pins []Pinned) (*Job, error) {
 	return parseAs(filename, src, versionsOf(pins), "job", jobMembers, (*parser).jobOrPipe)
 }
@@ -139,7 +140,7 @@ func listed(names []string) string {
 	return ": " + strings.Join(names, ", ")
 }
 
-// horizons reads the durations that say how long state lives, and what they must keep among themselves.
+// horizons reads the durations that say how long state lives, and checks them against each other.
 func (p *parser) horizons(m map[string]strict.Pair, windowOK bool) {
 	j := p.job
 	ok := true

@@ -224,7 +224,8 @@ func addKept(list *[]Kept, path []string, field int) bool {
 	return len(path) == 1 || addKept(&(*list)[i].Members, path[1:], field)
 }
 
-// pipeItems is items for a pipe. What a pipe has written stands, so all can change in place but what it reads and where it writes.
+// pipeItems is items for a pipe. Written rows never change, so everything can change in place except what it reads and
+// where it writes.
 func (j *Job) pipeItems() []item {
 	in := &j.Inputs[0]
 	return []item{{name: "from.topic", value: in.Topic}, {name: "from.format", value: fmt.Sprint(in.Format)}, {name: "to.topic", value: j.Pipe.To}}

@@ -22,11 +22,11 @@ type Process struct {
 	Version   uint16 // of the function's meaning, from 1
 	Takes     []Taken
 	Gives     []Column
-	// Recorded says that its answers are written down, as a pipe's are: they may depend on more than the record.
+	// Recorded says that its answers are logged, as a pipe's are, so they may depend on more than the record.
 	Recorded bool
 
-	// Fields are what key and aggregates are evaluated over, in the place of Input.Fields: first all of Gives, then the fields of the
-	// record that they read besides. Record has the index in Input.Fields of each of the latter.
+	// Fields are what key and aggregates are evaluated over, instead of Input.Fields: first all of Gives, then the fields
+	// of the record that they also read. Record has the index in Input.Fields of each of the latter.
 	Fields []Field
 	Record []int
 }

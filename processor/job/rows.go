@@ -37,7 +37,7 @@ type Span struct {
 // Everything is the Span of all rows that having lets through, with nothing expired.
 func Everything() Span { return Span{From: crdt.MinTime, To: crdt.MaxTime, Horizon: crdt.MinTime} }
 
-// Row is one result of a job. It belongs to who made it and is valid until the next one: Clone it to keep it.
+// Row is one result of a job. It belongs to its producer and is valid until the next one: Clone it to keep it.
 type Row struct {
 	// Start and End bound the window in ms: [Start, End). For the global window they are crdt.MinTime and MaxTime.
 	Start, End int64
@@ -45,7 +45,7 @@ type Row struct {
 	KeyValues  []crdt.Value // in the order of Job.KeyNames
 	Values     []crdt.Value // aggregates, then derived values
 	Revision   uint64       // number of records merged into the row
-	// Complete says that the window has closed with no region left out: what makes rows leaves it false.
+	// Complete says that the window has closed with no region left out. This package leaves it false.
 	Complete bool
 	Hidden   bool // having is not true of it
 }
@@ -67,7 +67,7 @@ func (j *Job) SlotTimes(s Span) (from, to int64) {
 	low := max(s.From, s.Horizon)
 	switch w := j.Window; w.Kind {
 	case keyspace.Session:
-		// A session may begin any number of cells before its end, and is known to have ended by the cell behind it.
+		// A session may begin any number of cells before its end, and is known to have ended from the cell after it.
 		_, to = w.SlotRange(s.To)
 		if s.To < crdt.MaxTime-2*w.Size {
 			to = max(to, to+w.Size)

@@ -6,7 +6,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// RowType is what the job file tells of the values in a column of rows. Every column may also hold null.
+// RowType is what the job file determines about the values in a column of rows. Every column may also hold null.
 type RowType uint8
 
 // The types of the columns of rows.

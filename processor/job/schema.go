@@ -91,8 +91,8 @@ func (s *schemaFiles) file(name string) (schema.File, bool) {
 	return schema.File{Name: name, Text: text}, ok
 }
 
-// withImports adds a Protobuf file to files, behind those that it imports. An import is looked for in the file's folder, and in each above it
-// up to the job's. One that is nowhere does no harm until a field of its types is read.
+// withImports adds a Protobuf file to files, after those that it imports. An import is looked for in the file's folder, and
+// in each above it up to the job's. A missing one does no harm until a field of its types is read.
 func (s *schemaFiles) withImports(files []schema.File, f schema.File, seen map[string]bool) []schema.File {
 	if seen[f.Name] || len(seen) > schema.MaxFiles {
 		return files
@@ -294,8 +294,8 @@ func (p *parser) checkUnit(n *yaml.Node, what string, in *Input, s *scope) {
 	}
 }
 
-// items adds what an Avro or Protobuf source means. Of its schema that is what it says about the fields that the job reads; and all of it
-// where it alone tells how Avro records are laid out.
+// items adds what an Avro or Protobuf source means. That includes what its schema says about the fields that the job reads,
+// or the whole schema if nothing else says how Avro records are laid out.
 func (e *Encoding) items(prefix string, in *Input, meaning func(name, format string, args ...any)) {
 	meaning(prefix+"framing", "%t", e.Confluent)
 	meaning(prefix+"unframed", "%t", e.JSON)
@@ -316,7 +316,7 @@ func (e *Encoding) items(prefix string, in *Input, meaning func(name, format str
 	meaning(prefix+"schema", "%x %x", e.Type.Pinned(schema.NewWant(paths)), layout)
 }
 
-// ReadSchema reads a schema file as a job would that names it. read is as for Bundle.
+// ReadSchema reads a schema file as a job that names it would. read is as for Bundle.
 func ReadSchema(format schema.Format, name string, read func(name string) ([]byte, error)) (*schema.Schema, error) {
 	if _, err := read(name); err != nil {
 		return nil, err

@@ -19,8 +19,8 @@ func (j *Job) EndTimes(s Span) (from, to int64) {
 	return j.Window.LastCell(low + 1), j.Window.LastCell(s.To)
 }
 
-// Sessions is Rows for a session window, where the walk covers EndTimes alone. It looks up the other cells of the sessions that end
-// there, so its cost does not grow with what lies before the span.
+// Sessions is Rows for a session window, where the walk covers only EndTimes. It looks up the other cells of the sessions
+// that end there, so its cost does not grow with what lies before the span.
 func (j *Job) Sessions(span Span, s Stream, lookup keyspace.Lookup, emit func(*Row) error) error {
 	b := &ending{maker: j.newMaker(span, emit), lookup: lookup}
 	last := crdt.Slot{Time: crdt.MinTime} // the last slot that was followed
@@ -113,8 +113,8 @@ func (m *maker) session(r *run) error {
 	return nil
 }
 
-// SessionOver calls emit with the row that a key's session which once ended at end is part of now, wherever that ends: the bounds of
-// span are not used.
+// SessionOver calls emit with the row that now contains the key's session that once ended at end, wherever it ends now. The
+// bounds of span are ignored.
 func (j *Job) SessionOver(key []byte, end int64, span Span, lookup keyspace.Lookup, emit func(*Row) error) error {
 	m := j.newMaker(span, emit)
 	trail := j.Window.Trail(key, lookup)

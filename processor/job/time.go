@@ -11,8 +11,8 @@ import (
 	"github.com/watershed-db/watershed/strict"
 )
 
-// Time says where a record's event time is and how it is written: a number of a unit since 1970-01-01 UTC, or a text in
-// a layout, or of RFC 3339 where it has neither.
+// Time says where a record's event time is and how it is written: a number of a unit since 1970-01-01 UTC, or a text in a
+// layout, or RFC 3339 if neither is given.
 type Time struct {
 	Field  int    // in Input.Fields
 	Unit   string // ms, s, us or ns

@@ -22,7 +22,7 @@ type versions struct {
 	expression uint16
 	// time: from 2 on texts are ISO 8601 as it is written, numbers may be texts, and local times may be of any zone.
 	time uint16
-	// csv: from 2 on a source may declare how its files write things, and columns that nobody reads are as they are.
+	// csv: from 2 on a source may declare how its files write things, and columns that nobody reads are not checked.
 	csv uint16
 	// extremes of min and max: from 2 on an untyped text that spells a number is one.
 	extremes uint16

@@ -147,8 +147,8 @@ func (b *growing) close() error {
 	return nil
 }
 
-// sessions puts sessions together from cells: runs of neighbouring cells whose events are closer than the gap. The
-// slots come by time, so a run can be continued from the cell before the current one alone.
+// sessions puts sessions together from cells: runs of neighbouring cells whose events are closer than the gap. The slots
+// come by time, so a run can be continued only from the cell before the current one.
 type sessions struct {
 	*maker
 	time   int64           // of the present cell's slot
@@ -202,7 +202,7 @@ func (b *sessions) join() {
 	b.newer[key] = &run{key, b.job.Window.SlotStart(b.time), c.First, c.Last, c}
 }
 
-// step goes on to the cells at time. Runs that they can't continue are closed; those that end before these cells begin
+// step advances to the cells at time. Runs that they can't continue are closed; those that end before these cells begin
 // come before whatever is still to be closed.
 func (b *sessions) step(time int64) error {
 	if time == b.time {
