@@ -1,5 +1,5 @@
-// Command bench measures Watershed and prints what it measured: `watershed run` beside a loop that does the least that
-// could be called the same work, and a region of three nodes fed from Kafka. bench/run.sh runs all of it.
+// Command bench measures Watershed and prints the results: `watershed run` beside a minimal loop that does the same work,
+// and a region of three nodes fed from Kafka. bench/run.sh runs all of it.
 package main
 
 import (

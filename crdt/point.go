@@ -57,8 +57,8 @@ const HeaderPrefix = "watershed-"
 // concurrent use.
 type Hasher struct{ buf []byte }
 
-// Record returns the hash of one record alone: offset, origin timestamp, key, value and headers, each part
-// length-prefixed, null apart from empty, headers in order without those that begin with HeaderPrefix.
+// Record returns the hash of a single record: offset, origin timestamp, key, value and headers, each part length-prefixed,
+// null distinct from empty, headers in order without those that begin with HeaderPrefix.
 func (h *Hasher) Record(offset, timestamp int64, key, value []byte, headers []Header) (sum Hash) {
 	h.Load(offset, timestamp, key, value, headers)
 	h.Sum(&sum)

@@ -15,7 +15,7 @@ import (
 
 // Reader walks the nodes of one file and gathers what is wrong with it. It is used by one goroutine.
 type Reader struct {
-	File  string   // its name, which stands in front of every message
+	File  string   // its name, which prefixes every message
 	Lines [][]rune // of the file, set by Document
 	Errs  ErrorList
 }

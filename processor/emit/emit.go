@@ -1,5 +1,5 @@
-// Package emit says what an outlet is: the writer of one shard's rows to a sink. Each kind of sink has a package below this one, and
-// emittest holds the contract that they all keep.
+// Package emit defines outlets, which write one shard's rows to a sink. Each kind of sink has a subpackage, and emittest
+// checks the contract that they all keep.
 package emit
 
 import (
@@ -17,7 +17,8 @@ type Spec struct {
 	Deployment, Region string
 	Job                *job.Job
 	Generation         crdt.GenerationID
-	// Tag tells the generation from that of another deployment of the same name: a dash and random digits. The oldest jobs have none.
+	// Tag distinguishes the generation from that of another deployment of the same name: a dash and random digits. The
+	// oldest jobs have none.
 	Tag   string
 	Shard uint32
 	// Epoch is the one that rows are sent under. With 0 the outlet writes nothing: it only ends the region's earlier outlet and reads
@@ -44,8 +45,9 @@ type Opener interface {
 	Open(ctx context.Context, spec Spec) (Outlet, error)
 }
 
-// Outlet writes the rows of one generation and shard in transactions, each with a cursor. After an error nobody knows whether the
-// transaction stands: the caller closes the outlet, and the cursor of the next one says it. It is not safe for concurrent use.
+// Outlet writes the rows of one generation and shard in transactions, each with a cursor. After an error nobody knows
+// whether the transaction was committed. The caller closes the outlet, and the next one's cursor tells. It is not safe for
+// concurrent use.
 //
 // Rows of one identity (window and key) rank by generation, epoch, revision, and whether they are complete or retracted. A row may
 // come again with a rank that the sink has, or a lower one, when the region has forgotten what it sent: see Reader.
@@ -56,7 +58,7 @@ type Outlet interface {
 	// Write adds rows to the transaction. A Hidden row is a retraction. Rows of one identity keep their order. Write must not keep
 	// the rows.
 	Write(ctx context.Context, rows []job.Row) error
-	// Commit ends the transaction, or one without rows. It returns nil when rows and cursor stand.
+	// Commit ends the transaction, or one without rows. It returns nil when rows and cursor are committed.
 	Commit(ctx context.Context, cursor string) error
 	// Close takes back what is not committed. It can be called twice.
 	Close()

@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// askAgain is after how long one that waits asks for another outlet's place again.
+// askAgain is how long a waiting outlet waits before it asks for another's place again.
 const askAgain = time.Second
 
-// Places bounds how many outlets are open at once. One more waits until another one, that has nothing to send or has just sent
-// something, is closed for it. It is safe for concurrent use.
+// Places bounds how many outlets are open at once. A further one waits until an outlet that is idle, or has just sent
+// something, is closed to make room. It is safe for concurrent use.
 type Places struct {
 	taken  chan struct{} // holds one for each outlet
 	wanted chan struct{} // unbuffered: whoever takes one is to close its outlet

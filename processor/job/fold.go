@@ -48,7 +48,7 @@ const (
 // foldRowMembers are the members that every row of a fold has, or gets from a sink.
 var foldRowMembers = []string{"time", "key", "number", "epoch", "generation"}
 
-// fold reads the fold of a job, in the place of its window.
+// fold reads the fold of a job, instead of its window.
 func (p *parser) fold(m map[string]strict.Pair) {
 	f := &Fold{Every: defaultFoldEvery, ForgetAfter: defaultForgetAfter, at: position{m["fold"].Key.Line, m["fold"].Key.Column}}
 	j := p.job

@@ -17,7 +17,7 @@ import (
 // different conditions besides, code that depends on more than its record gives itself away.
 type Twice struct{ First, Second *Processor }
 
-// Call is Processor.Call. A record that the two answer otherwise is a sheet.Fault.
+// Call is Processor.Call. A record that the two answer differently is a sheet.Fault.
 func (t Twice) Call(ctx context.Context, process *job.Process, records *sheet.Sheet) (*sheet.Answer, error) {
 	var first, second *sheet.Answer
 	order := backwards(records.Rows)

@@ -175,7 +175,7 @@ func TestHalfAComparisonIsDropped(t *testing.T) {
 	b.await("they go on with the old code", func() bool { return b.everywhereAt(6000) })
 }
 
-// TestAnotherAnswerIsFoundFirst: the sources of a worker whose function answers otherwise than the one before wait before any shard has taken
+// TestAnotherAnswerIsFoundFirst: the sources of a worker whose function answers differently than the one before wait before any shard has taken
 // something of that, and go on when it answers as before.
 func TestAnotherAnswerIsFoundFirst(t *testing.T) {
 	f := &twice{}

@@ -192,7 +192,7 @@ func (t *task) replied(r reply) error {
 	case r.reply == Misfit:
 		t.f.w.metrics.refused.Inc()
 		for _, s := range r.misfits {
-			if t.askers[int(s.Input)] != nil { // another worker's function may have answered otherwise; the next task compares
+			if t.askers[int(s.Input)] != nil { // another worker's function may have answered differently; the next task compares
 				t.f.leaveOut(s.Input, processor.ErrAnswers.Error())
 				continue
 			}

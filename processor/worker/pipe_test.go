@@ -27,7 +27,7 @@ to: {topic: marked}
 side_outputs: {invalid: {topic: broken}}
 `
 
-// newPipeBench returns a bench with a pipe whose function answers otherwise each time.
+// newPipeBench returns a bench with a pipe whose function answers differently each time.
 func newPipeBench(t *testing.T, partitions int32) (*bench, *twice) {
 	b, f := newBench(t, 2), &twice{}
 	b.file, b.functions = pipeFile, fickle{f}

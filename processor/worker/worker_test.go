@@ -59,7 +59,7 @@ type fakeRegion struct {
 	most    int          // deltas that an Advance may have; 0: any
 	invalid bool         // every Advance is
 	full    bool         // no shard has room
-	refused int          // for want of it
+	refused int          // for lack of it
 	lost    int          // Advances to shards that are down
 	ahead   []crdt.Source
 	early   []crdt.Source // that a shard held for idle while it was told of others

@@ -61,7 +61,7 @@ func printable(s string) string {
 	return quoted[1 : len(quoted)-1]
 }
 
-// describe lists the fields of a request. Of bytes, which are files and users' values, it tells only how many they are.
+// describe lists the fields of a request. For bytes, which are files and users' values, it gives only the length.
 func describe(in any) string {
 	m, ok := in.(proto.Message)
 	if !ok {

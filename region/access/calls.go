@@ -92,7 +92,8 @@ func (g *Guard) judge(ctx context.Context, port, what string, row Row, authoriza
 	return c, nil
 }
 
-// identify returns who is behind a connection and a token. A token goes before a certificate, unless that is a node's.
+// identify returns who is behind a connection and a token. A token takes precedence over a certificate, unless that is a
+// node's.
 func (g *Guard) identify(port string, p secure.Peer, authorization []string) (caller, error) {
 	switch {
 	case p.Plain && port == httpPort:
@@ -190,8 +191,8 @@ func (g *Guard) track(ctx context.Context, c caller) context.Context {
 	return ctx
 }
 
-// judgeStreams ends the streams whose tokens have ended, are revoked or have another role. A client begins such a stream again, and
-// is told why then.
+// judgeStreams ends the streams whose tokens have expired, are revoked or have another role. A client begins such a stream
+// again, and is told why then.
 func (g *Guard) judgeStreams() {
 	g.mu.Lock()
 	streams := slices.Collect(maps.Keys(g.streams))

@@ -23,7 +23,7 @@ func AddToken(file string, t config.Token) error {
 	return edit(file, true, func(list *yaml.Node, _ []config.Token) { list.Content = append(list.Content, entry) })
 }
 
-// RemoveTokens takes the entries out of a file of tokens that match, and returns how many they were.
+// RemoveTokens removes the matching entries from a token file, and returns how many there were.
 func RemoveTokens(file string, match func(config.Token) bool) (n int, err error) {
 	err = edit(file, false, func(list *yaml.Node, held []config.Token) {
 		for i, t := range slices.Backward(held) {

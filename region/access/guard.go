@@ -16,12 +16,12 @@ import (
 	"github.com/watershed-db/watershed/region/secure"
 )
 
-// lookEvery is how often the files are read, and how often what stands is judged again.
+// lookEvery is how often the files are read, and how often open connections and streams are checked again.
 const lookEvery = 500 * time.Millisecond
 
 // Options says whose a Guard is.
 type Options struct {
-	Self   secure.Name      // what the own certificate must say; the deployment is needed
+	Self   secure.Name      // what the local certificate must say; the deployment is needed
 	TLS    *config.Security // may be nil
 	Access *config.Access   // may be nil
 	Logger hclog.Logger     // default: none

@@ -112,7 +112,7 @@ func (g *Guard) Pages(next http.Handler) http.Handler {
 	})
 }
 
-// Monitors reports whether who asks for a page may also see metrics, and so the names of jobs.
+// Monitors reports whether the caller of a page may also see metrics, and so the names of jobs.
 func (g *Guard) Monitors(r *http.Request) bool {
 	p, _ := secure.PeerOf(r.Context())
 	if g.id == nil || p.Plain && g.Mode().TakesPlain() {

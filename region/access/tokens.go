@@ -52,7 +52,7 @@ func watchTokens(file string) (*secure.Watched[tokens], error) {
 	}, file)
 }
 
-// holder returns whose the token with a SHA-256 is. The time that the look-up takes tells of sums alone, which are no secret.
+// holder returns the holder of the token with a SHA-256. The look-up's timing reveals only hashes, which are not secret.
 func (g *Guard) holder(sum string) (config.Token, error) {
 	if g.tokens == nil {
 		return config.Token{}, errors.New("this node takes no tokens: its configuration has no access.tokens")

@@ -280,7 +280,7 @@ func (c Config) Member(name string) (Region, bool) {
 	return Region{}, false
 }
 
-// Others lists the regions but the own one, in the order of the file.
+// Others lists the regions but the local one, in the order of the file.
 func (c Config) Others() []Region {
 	var out []Region
 	for _, r := range c.Regions {

@@ -108,8 +108,9 @@ func (c cursor) above(o cursor) bool {
 	return c.Index > o.Index
 }
 
-// stand decides how a shard's leader continues from the cursors that it found in a sink, when nobody else can write there any more. It
-// continues from cursor c; with begin, c has to be written first. With ErrNewerEpoch c is the cursor that was found. It is a pure function.
+// stand decides how a shard's leader continues from the cursors it found in a sink, once all other writers are fenced. It
+// continues from cursor c; with begin, c must be written first. With ErrNewerEpoch, c is the cursor that was found. It is a
+// pure function.
 func stand(st *shard.State, g *shard.Generation, found []string) (c cursor, begin bool, err error) {
 	var last *cursor
 	for _, s := range found {

@@ -1,11 +1,12 @@
 // Package emission sends the rows of closed windows to a job's sinks: a task of a shard's leader in a region that emits.
 //
-// Each outlet of a job has a runner and an outbox of its own, so that no sink waits for another.
-// What is to be sent stands in the outbox as references: a cursor over window ends, and dirty rows: rows that
-// changed behind it. A batch is planned by a command, made from one view at or after the plan, written to
-// the sink in one transaction with a cursor that names batch and view, and recorded as done; dirty rows that are younger than
-// the view stay. Whoever leads next, and a leader whose transaction had an unknown end, first takes the right to write from
-// everyone else and reads the cursor: it says whether the open batch was written. So no row is lost or written twice.
+// Each outlet of a job has its own runner and outbox, so no sink waits for another. The outbox holds only references to
+// what must be sent: a cursor over window ends, and the dirty rows, which changed after the cursor passed them.
+//
+// A command plans a batch. The runner builds it from one view at or after the plan, writes it to the sink in one
+// transaction with a cursor that names batch and view, and records it as done. Dirty rows newer than the view stay. A new
+// leader, or one whose transaction had an unknown outcome, first fences all other writers and reads the cursor, which says
+// whether the open batch was written. So no row is lost or written twice.
 package emission
 
 import (
@@ -46,7 +47,7 @@ type Config struct {
 	Replica Replica
 	Sinks   emit.Opener // completes the specs with Deployment and Tag
 	Others  Others      // nil: there are none
-	// Tell is told why rows of a generation wait, "" where they don't. Nil: nobody asks.
+	// Tell is called with the reason why a generation's rows wait, or "" if they don't. It may be nil.
 	Tell    func(id crdt.GenerationID, why string)
 	Sent    func(Batch) // nil, or told of each batch that is through
 	Logger  hclog.Logger
@@ -63,9 +64,9 @@ const (
 	maxDone = 8 << 20
 	// gather is the least time between two batches of changed rows, and between two batches of closed windows.
 	gather = 200 * time.Millisecond
-	// renewEvery is how often a cursor is written again where nothing is sent: Kafka forgets it after a week.
+	// renewEvery is how often a cursor is written again while nothing is sent: Kafka forgets it after a week.
 	renewEvery = 24 * time.Hour
-	// lookEvery is how often a generation without anything to send is looked at where nothing changes.
+	// lookEvery is how often an idle generation is checked while nothing changes.
 	lookEvery = 15 * time.Second
 	// restEvery bounds how often a generation is looked at when only others change.
 	restEvery = 5 * time.Millisecond

@@ -15,10 +15,10 @@ type hold struct {
 	over  chan struct{} // closed when sending may continue
 }
 
-// Hold stops sending as the shard's owner until release is called; the region calls it before it hands the shard over. If the region
-// has yet to learn what its own predecessor sent, it learns that first, since the next owner will ask. When Hold returns nil, nothing
-// is on its way any more, not even from a node that led the shard before. After an error that is uncertain. Call release in both cases.
-// Where Run is not running, nothing is sent, and nothing waited for.
+// Hold stops sending as the shard's owner until release is called; the region calls it before it hands the shard over. If
+// the region has yet to learn what its own predecessor sent, it learns that first, since the next owner will ask. When Hold
+// returns nil, nothing is in flight any more, not even from a node that led the shard before. After an error that is
+// uncertain. Call release in both cases. If Run is not running, nothing is sent and Hold does not wait.
 func (e *Emission) Hold(ctx context.Context) (release func(), err error) {
 	if !e.running.Load() {
 		return func() {}, nil
@@ -75,7 +75,7 @@ func (r *runner) still(ctx context.Context) error {
 	if g == nil {
 		return nil
 	}
-	// Whoever opens the outlet ends what is left of a transaction, and takes the right to write from everyone else.
+	// Opening the outlet ends any leftover transaction, and fences all other writers.
 	o, err := r.e.c.Sinks.Open(ctx, r.e.spec(g, r.sink, 0))
 	if err == nil {
 		o.Close()

@@ -22,8 +22,8 @@ import (
 type Others interface {
 	// Shown returns up to which window end any of them may have sent rows, as far as they have told; crdt.MinTime for none.
 	Shown(g *shard.Generation) int64
-	// Account asks a region for what it has sent before the owner of an epoch took over; see shard.Snapshot.Account. It fails with
-	// shard.ErrNoAccount where the region will never tell.
+	// Account asks a region for what it has sent before the owner of an epoch took over; see shard.Snapshot.Account. It
+	// fails with shard.ErrNoAccount where the region will never know.
 	Account(ctx context.Context, from crdt.RegionID, id crdt.GenerationID, outlet string, epoch uint64, at crdt.Frontier) (*shard.Account, error)
 }
 
@@ -47,8 +47,8 @@ const (
 	inheritBytes = 1 << 20
 )
 
-// inherit finds out what the former owner of the shard has sent. Where it can't be reached or does not know, the region sends
-// everything.
+// inherit finds out what the former owner of the shard has sent. If that region can't be reached or does not know, the
+// region sends everything.
 func (r *runner) inherit(ctx context.Context, st *shard.State, g *shard.Generation) error {
 	h := &heir{runner: r, from: g.Outbox.From, epoch: st.Epoch()}
 	within, cancel := context.WithTimeout(ctx, accountWithin)
@@ -182,8 +182,8 @@ type back struct {
 	key        []byte
 }
 
-// retractHidden retracts rows that `having` no longer passes and that another region may have sent, as one does that can't know of
-// this owner yet. Of many it takes the first ones; the next call continues.
+// retractHidden retracts rows that `having` no longer passes and that another region may have sentbecause it does not know
+// of this owner yet. If there are many, it retracts the first ones, and the next call continues.
 func (r *runner) retractHidden(ctx context.Context, st *shard.State, shown int64) error {
 	c := &outbox.Inherit{Generation: r.id, Epoch: st.Epoch(), Step: outbox.InheritShown, Shown: shown}
 	last, size, enough := back{}, 0, errors.New("enough")

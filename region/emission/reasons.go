@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 )
 
-// reasons keeps why the outlets of a shard wait, and tells it for each generation as one text.
+// reasons records why a shard's outlets wait, and reports one text for each generation.
 type reasons struct {
 	tell func(id crdt.GenerationID, why string)
 

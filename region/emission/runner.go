@@ -153,8 +153,8 @@ func (r *runner) run(ctx context.Context) {
 	}
 }
 
-// stranger adds ErrStranger to the error of a step, or to none, if another writer uses this outlet's name. The two take the right to
-// write from each other, so that each seems to get on now and then.
+// stranger adds ErrStranger to the error of a step, or to none, if another writer uses this outlet's name. The two keep
+// fencing each other, so each seems to make progress now and then.
 func (r *runner) stranger(err error) error {
 	switch {
 	case r.fenced < strangerAfter || mutant.On("stranger-unnamed"):
@@ -369,8 +369,8 @@ func (r *runner) begin(ctx context.Context) error {
 	return nil
 }
 
-// raise has the region own the shard above the epoch that a member has left in the sink, if nobody can own it by that epoch any more.
-// The region's own member number says that its state is an old copy: then the other regions must tell it more.
+// raise makes the region own the shard above the epoch that a member left in the sink, if nobody can own it by that epoch
+// any more. If that member is this region, its state is an old copy, and it must hear from the other regions first.
 func (r *runner) raise(ctx context.Context, st *shard.State, found ownership.Epoch, by ownership.MemberID) error {
 	newer := fmt.Errorf("%w: %v, not %v", ErrNewerEpoch, found, st.Epoch())
 	if r.e.owner == nil || by == st.Ownership().Incarnation {
@@ -382,8 +382,8 @@ func (r *runner) raise(ctx context.Context, st *shard.State, found ownership.Epo
 	return nil
 }
 
-// write writes a cursor without rows to the sinks. For that the outlet may take the right to write again, even from the next leader: so a
-// leader that was deposed meanwhile must not continue.
+// write writes a cursor without rows to the sinks. To do so the outlet may fence other writers again, even the next leader,
+// so a leader that was deposed meanwhile must not continue.
 func (r *runner) write(ctx context.Context, c cursor) error {
 	err := r.commit(ctx, c)
 	if err == nil {

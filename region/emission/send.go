@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// reading calls do with a view of the shard, and of the generation in it; not where that is gone.
+// reading calls do with a view of the shard and of the generation in it, unless the generation is gone.
 func (r *runner) reading(do func(snap *shard.Snapshot, g *shard.Generation) error) (err error) {
 	snap, err := r.e.c.Replica.Snapshot()
 	if err != nil {
@@ -180,8 +180,8 @@ type writer struct {
 // send writes what the open plan and the dirty rows of one view refer to. It returns the last dirty row that it took, nil if that
 // is all of them.
 //
-// Of a window that was not sent complete yet, rows go out only as long as they are incomplete: once its end has passed, the
-// plan that sends it whole has them all, and no row is there twice.
+// Rows of a window that was not yet sent complete go out only while they are incomplete. Once its end has passed, the plan
+// for the whole window sends them all, so no row is sent twice.
 func (w *writer) send(snap *shard.Snapshot) (last *outbox.DirtyRow, err error) {
 	o := w.g.Outbox
 	from := begin(w.g, o.Open.Partial)

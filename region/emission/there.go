@@ -23,8 +23,9 @@ const maxThere = 1 << 20
 // errTooMany says that a sink holds more rows than are remembered.
 var errTooMany = errors.New("the sink has too many rows to remember those of all windows")
 
-// there is what the first sink of a generation holds: for a region whose state is an old copy, which does not know what it has sent since.
-// Nil holds nothing. While it lasts the sink's cursor is Behind, so that whoever leads the shard next reads the sink too.
+// there is what a generation's first sink holds. A region whose state is an old copy needs it, because it does not know
+// what it has sent since. Nil holds nothing. While it exists the sink's cursor is Behind, so the shard's next leader reads
+// the sink too.
 type there struct {
 	rows map[rowID]rank
 	most int

@@ -77,7 +77,7 @@ func checkAfterCrash(t *testing.T, seed uint64, fs vfs.FS, acknowledged uint64) 
 	}
 }
 
-// TestFullDisk: a log that can't be written to for want of space is not written to again.
+// TestFullDisk: a log that can't be written to for lack of space is not written to again.
 func TestFullDisk(t *testing.T) {
 	var full atomic.Bool
 	var told atomic.Pointer[error]

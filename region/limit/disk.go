@@ -16,7 +16,7 @@ import (
 const (
 	// lookEvery is how often a Disk is looked at.
 	lookEvery = 250 * time.Millisecond
-	// diskWait is what those who are refused for want of room are told.
+	// diskWait is what those who are refused for lack of room are told.
 	diskWait = 2 * time.Second
 	// defaultFloor and defaultPart bound the room that is kept free by default: whichever is less.
 	defaultFloor = 1 << 30

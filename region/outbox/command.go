@@ -49,7 +49,7 @@ const (
 	InheritShown
 )
 
-// Inherit takes over what was sent by other regions, before an owner sends, or beside it (InheritShown). The shard must stand
+// Inherit takes over what was sent by other regions, before an owner sends, or beside it (InheritShown). The shard must be
 // at or above At, and have taken the cursors over at index Since, if ever.
 type Inherit struct {
 	Generation           crdt.GenerationID

@@ -1,5 +1,6 @@
-// Package outbox is what a shard's replicas know of a generation's rows that the sinks must still be told of: cursors, and dirty rows: rows
-// that have changed since, never rows. It is pure: the shard's machine hands commands over in order, and keeps what they write.
+// Package outbox tracks which of a generation's rows still have to be sent to the sinks. It holds cursors and dirty rows
+// (those that changed after they were sent), never the rows' values. It is pure: the shard's machine passes it commands in
+// order, and stores what they write.
 package outbox
 
 import (
@@ -20,8 +21,8 @@ import (
 // them is sent again, and sinks skip what they have.
 const MaxDirty = 1 << 16
 
-// State is the outbox of one outlet of a generation. In a region that does not emit the job the cursors stand still; one that emitted it before goes on
-// marking changes for the region that took over.
+// State is the outbox of one outlet of a generation. In a region that does not emit the job the cursors don't move; one
+// that emitted it before keeps marking changes for the region that took over.
 type State struct {
 	// Outlet is the name of the outlet, "" for Kafka's.
 	Outlet string
@@ -114,11 +115,11 @@ func (o *State) Note() {
 	}
 }
 
-// nameOf is what the names of the shard's small values begin with that are of this package: before a generation, the end of a window (8)
-// with its sign bit inverted, and a key, the index of the last change.
+// nameOf is the name prefix of this package's small values. A generation, a window end (8 bytes, sign bit inverted) and a
+// key follow it. The value is the index of the last change.
 const nameOf = 'd'
 
-// Key returns what the names of the dirty rows of a generation's Kafka outlet begin with; of all for none.
+// Key returns the name prefix of the dirty rows of a generation's Kafka outlet, or of all generations if none is given.
 func Key(id ...byte) []byte { return keyspace.MetaKey([]byte{nameOf}, id) }
 
 func (o *State) dirtyKey(id crdt.GenerationID, end int64, key string) []byte {

@@ -23,7 +23,7 @@ type Shard interface {
 
 // Sources says how far a generation's sources are.
 type Sources interface {
-	// Reached reports whether the shard stands at or above points, of all their sources.
+	// Reached reports whether the shard is at or above the given point of every source.
 	Reached(at crdt.Frontier) bool
 	// Latest returns the greatest time that a source is known to have reached, crdt.MinTime for none.
 	Latest() int64
@@ -160,9 +160,9 @@ func (s *Step) Unsent(c *Unsent) {
 	}
 }
 
-// Succeed makes a new owner wait for its predecessor's account. "" says that nobody can give one. If the predecessor was this very
-// region, it sends everything again: another region may have owned the shard in between and sent rows that rank above, without this
-// region having heard of it. Before format 2 its cursors stand.
+// Succeed makes a new owner wait for its predecessor's account. "" says that nobody can give one. If the predecessor was
+// this very region, it sends everything again: another region may have owned the shard in between and sent rows that rank
+// above, without this region having heard of it. Before format 2 its cursors are kept.
 func (s *Step) Succeed(former crdt.RegionID, self bool, format uint32) {
 	switch {
 	case s.Until == s.Epoch && s.Until > 0 && (format < 2 || mutant.On("nobody-in-between")):

@@ -32,7 +32,7 @@ func sessionKey(key []byte, start int64) []byte {
 	return binary.BigEndian.AppendUint64(key[:len(key):len(key)], uint64(^start)^1<<63)
 }
 
-// Session takes the Key of a session's dirty row apart. It is false for one that is too short.
+// Session decodes the Key of a session's dirty row. It returns false if the key is too short.
 func (m DirtyRow) Session() (key []byte, start int64, ok bool) {
 	n := len(m.Key) - startSize
 	if n < 0 {

@@ -111,7 +111,7 @@ func (x *Exchange) Send(to crdt.RegionID, id keyspace.ShardID, m ownership.Messa
 	}
 }
 
-// maxCouriers bounds the couriers of a node: to each region, and from each region to each node of the own one.
+// maxCouriers bounds the couriers of a node: to each region, and from each region to each node of the local one.
 const maxCouriers = 1 << 12
 
 func (x *Exchange) courier(r route) *courier {

@@ -318,7 +318,7 @@ func (o *schedule) batch(credit int64) (list []*peerv1.Entry, cost int64, err er
 	return list, cost, nil
 }
 
-// cut is a seeded bug: it takes out of an Advance what the own horizon has passed. A peer whose horizon is lower needs that
+// cut is a seeded bug: it takes out of an Advance what the local horizon has passed. A peer whose horizon is lower needs that
 // part, and would never get it.
 func (o *schedule) cut(raw []byte) []byte {
 	c, err := shard.Decode(raw)

@@ -55,7 +55,7 @@ type Prober struct {
 	counts   counts
 	rooms    rooms
 	names    names
-	key      []byte // the own one; nil if it does not sign
+	key      []byte // the local one; nil if it does not sign
 	keys     keys
 
 	toldShort bool // of Run

@@ -51,7 +51,7 @@ type Target struct{ Region, Address string }
 // Conns keeps one connection to each address, made at first use. It is safe for concurrent use.
 type Conns struct {
 	options  []grpc.DialOption
-	region   string   // the own one
+	region   string   // the local one
 	securing Securing // nil for plain text
 
 	mu struct {

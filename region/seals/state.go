@@ -61,7 +61,7 @@ func (s *State) Stands(source crdt.Source) bool {
 }
 
 // Outranks reports whether an origin's state at the points to replaces the shard's own state at the points own, although it may lack
-// some of that: it has more of the first sealed log in which they differ. Nobody can read that log any more, so the own state would
+// some of that: it has more of the first sealed log in which they differ. Nobody can read that log any more, so the local state would
 // never get there; what the other lacks of logs that are not sealed is read again. Points that the shard has told for a proposed seal
 // stay until it is told the seal.
 func (s *State) Outranks(to, own crdt.Frontier) bool {

@@ -19,7 +19,7 @@ import (
 type Options struct {
 	Mode          Mode   // one that takes TLS
 	CA, Cert, Key string // files
-	// Self is what the own certificate must say. Its empty parts are not compared; the deployment is needed.
+	// Self is what the local certificate must say. Its empty parts are not compared; the deployment is needed.
 	Self  Name
 	Rules []Rule
 	// Revoked, if set, reports whether a certificate is refused although it is valid.

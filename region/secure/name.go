@@ -152,7 +152,7 @@ type Rule struct {
 
 // Names reads certificates of one deployment.
 type Names struct {
-	Trust      string // of the own certificate; "": any
+	Trust      string // of the local certificate; "": any
 	Deployment string
 	Rules      []Rule
 }

@@ -139,7 +139,7 @@ func (sh *simShard) behind(to []crdt.SourcePoint) bool {
 	})
 }
 
-// bring is for when no delta of y fits: the own log, or y's state where it dominates. False: wait.
+// bring is for when no delta of y fits: the local log, or y's state where it dominates. False: wait.
 func (sh *simShard) bring(y *simShard, origin crdt.RegionID, to []crdt.SourcePoint, now bool) bool {
 	if !sh.behind(to) {
 		return true

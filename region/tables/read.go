@@ -189,7 +189,7 @@ func (s View) SessionParts(size int, each func(part []byte) error) (err error) {
 	return flush()
 }
 
-// Rows calls each with the values of all tables in parts of about size bytes, as they are stored: the own copy's, and
+// Rows calls each with the values of all tables in parts of about size bytes, as they are stored: the local copy's, and
 // joined with one that was adopted. They are valid during the call.
 func (s View) Rows(size int, each func(part []Row) error) error {
 	const page = 64

@@ -29,7 +29,7 @@ func decodeRow(of table.Type, b []byte, there bool, floor int64) (v table.Value,
 	return v, true, err
 }
 
-// joinRows returns the value that the rows of the own copy and of one beside, nil for none, make together.
+// joinRows returns the value that the rows of the local copy and of one beside, nil for none, make together.
 func joinRows(of table.Type, t *State, x *Beside, row stored) (v table.Value, ok bool, err error) {
 	if x == nil {
 		return decodeRow(of, row.own, row.inOwn, t.Floor)
@@ -44,7 +44,7 @@ func joinRows(of table.Type, t *State, x *Beside, row stored) (v table.Value, ok
 	return v, true, err
 }
 
-// stored is what the own copy and the one beside hold under one name.
+// stored is what the local copy and the one beside hold under one name.
 type stored struct {
 	own, beside     []byte
 	inOwn, inBeside bool

@@ -50,7 +50,7 @@ func decodeStands(list []*peerv1.SealedAt) (out []registry.Stand, err error) {
 	return out, nil
 }
 
-// holdAt asks one region, which may be the own one.
+// holdAt asks one region, which may be the local one.
 func (w *Runner) holdAt(ctx context.Context, region string, log crdt.Source, in *peerv1.HoldLogRequest) (out *peerv1.HoldLogResponse, err error) {
 	in.Hello, in.Log = w.hello(), crdt.AppendSource(nil, log)
 	err = w.Calls.AtRegion(ctx, region, func(ctx context.Context, there grpc.ClientConnInterface) (err error) {

@@ -39,7 +39,7 @@ type Coordinator interface {
 
 // Calls reaches other nodes, and what this node alone has; service.Server is one.
 type Calls interface {
-	// AtRegion calls call with a connection to a node of a region, or with none where the region is the own one.
+	// AtRegion calls call with a connection to a node of a region, or with none where the region is the local one.
 	AtRegion(ctx context.Context, region string, call func(ctx context.Context, there grpc.ClientConnInterface) error) error
 	// AtOwner calls call with a shard's owned log if this node leads the shard, and otherwise with a connection to the node
 	// of this region that does.

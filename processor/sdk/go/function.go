@@ -33,7 +33,7 @@ type Function struct {
 	takes    []field
 	gives    []field
 	answer   func(*processorv1.MapRequest) (*processorv1.MapResponse, error)
-	fold     func(*processorv1.FoldRequest) (*processorv1.FoldResponse, error) // in the place of answer
+	fold     func(*processorv1.FoldRequest) (*processorv1.FoldResponse, error) // instead of answer
 	mistake  error
 }
 
@@ -42,7 +42,7 @@ type Function struct {
 // float64, bool or []byte, or a pointer to one of the first four where it may be null; a []byte may always be. Any other error
 // than Skip makes the record invalid, as a panic does.
 //
-// Another version is another meaning: raise it when the function would answer otherwise than before.
+// Another version is another meaning: raise it when the function would answer differently than before.
 func Map[In, Out any](name string, version uint16, f func(In) (Out, error)) Function {
 	return define(name, version, func(in In, rows []Out) ([]Out, error) {
 		row, err := f(in)

@@ -23,7 +23,7 @@ const (
 	maxRequest = 64 << 20
 	// window is how much a caller may send unasked. A fixed one spares the pings by which gRPC would size it, one for each batch.
 	window = 4 << 20
-	// ballast counts as heap and is never touched. A program that holds little would else collect garbage every few batches, and each time
+	// ballast counts as heap and is never touched. A program that holds little would otherwise collect garbage every few batches, and each time
 	// a batch waits.
 	ballast = 16 << 20
 )

@@ -62,7 +62,7 @@ func TestEndpointOfTheEnvironment(t *testing.T) {
 
 func TestNoRegion(t *testing.T) {
 	environment(t, "AWS_REGION=", "AWS_DEFAULT_REGION=", "AWS_CONFIG_FILE="+filepath.Join(t.TempDir(), "none"))
-	s := open(t, Options{Location: Location{Bucket: "b"}, Attempts: 1}) // it asks nobody, for want of a name
+	s := open(t, Options{Location: Location{Bucket: "b"}, Attempts: 1}) // it asks nobody, for lack of a name
 	if _, _, err := s.Get(t.Context(), "k", 10); !errors.Is(err, ErrRegion) || strings.Contains(err.Error(), "\n") {
 		t.Error(err)
 	}
