@@ -32,6 +32,24 @@ type Part struct {
 	End    int64
 }
 
+// begin returns the time of the part's first timer or event.
+func (p *Part) begin() int64 {
+	begin := (&Held{Timers: p.Timers}).firstTimer()
+	if len(p.Events) > 0 {
+		begin = min(begin, p.Events[0].Place)
+	}
+	return begin
+}
+
+// First returns the least that can be asked of a part: its first event, or the timers of the one time that comes before.
+func (p *Part) First() Part {
+	at := p.begin()
+	if len(p.Timers) > 0 && p.Timers[0].At == at {
+		return Part{p.Key, p.State, p.Timers, nil, at + 1}
+	}
+	return Part{p.Key, p.State, p.Timers, p.Events[:min(1, len(p.Events))], at}
+}
+
 // Reply is what the function made of a Part. It may have stopped early: the rest comes in the next call.
 type Reply struct {
 	Taken    int // of the events, refused ones too
@@ -46,10 +64,7 @@ func (r *Reply) check(p *Part) error {
 	if r.Taken < 0 || r.Taken > len(p.Events) || len(r.State) > MaxState || len(r.Timers) > MaxTimers {
 		return fmt.Errorf("%d of %d events taken, a state of %d bytes, %d timers", r.Taken, len(p.Events), len(r.State), len(r.Timers))
 	}
-	begin := (&Held{Timers: p.Timers}).firstTimer()
-	if len(p.Events) > 0 {
-		begin = min(begin, p.Events[0].Place)
-	}
+	begin := p.begin()
 	now, last := begin, p.End-1 // time has come to now, and can't have passed last
 	if r.Taken > 0 {
 		now = p.Events[r.Taken-1].Place

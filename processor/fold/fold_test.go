@@ -81,10 +81,12 @@ func (k *key) fire(upto int64) bool {
 
 // sdk keeps the contract, stops early when it likes, and loses calls.
 type sdk struct {
-	rng   *rand.Rand
-	lost  bool
-	kills int64 // an event of this value never gets an answer
-	taken int
+	rng    *rand.Rand
+	lost   bool
+	kills  int64  // an event of this value never gets an answer
+	deadly string // nor does a timer of this name
+	court  fold.Court
+	taken  int
 }
 
 func (s *sdk) Fold(_ context.Context, j *job.Job, parts []fold.Part) (replies []fold.Reply, err error) {
@@ -99,6 +101,13 @@ func (s *sdk) Fold(_ context.Context, j *job.Job, parts []fold.Part) (replies []
 			k.timers[t.Name] = t.At
 		}
 		for ; left > 0; left-- {
+			upto := p.End - 1
+			if r.Taken < len(p.Events) {
+				upto = p.Events[r.Taken].Place
+			}
+			if at, set := k.timers[s.deadly]; set && at <= upto && at == slices.Min(slices.Collect(maps.Values(k.timers))) {
+				return nil, fold.ErrNoAnswer
+			}
 			if r.Taken == len(p.Events) {
 				if !k.fire(p.End - 1) {
 					break
@@ -127,6 +136,16 @@ func (s *sdk) Fold(_ context.Context, j *job.Job, parts []fold.Part) (replies []
 	}
 	s.taken += taken
 	return replies, nil
+}
+
+// Try implements fold.Court.
+func (s *sdk) Try(ctx context.Context, j *job.Job, c fold.Case) (replies []fold.Reply, err error) {
+	for range 2 { // it never loses two calls in a row
+		if replies, err = s.Fold(ctx, j, []fold.Part{c.Suspect}); err == nil {
+			return replies, nil
+		}
+	}
+	return nil, fold.ErrProved
 }
 
 type record struct {
@@ -186,6 +205,7 @@ type shard struct {
 	done      fold.Progress
 	held      map[string][]byte
 	rows      []string
+	refusals  []fold.Refusal
 }
 
 func newShard(t *testing.T, rng *rand.Rand) *shard {
@@ -250,13 +270,14 @@ func (s *shard) step(end int64) error {
 	for _, w := range work {
 		w.Held = read(string(w.Key))
 	}
-	if err := (&fold.Folder{Job: s.job, Functions: s.sdk}).Fold(context.Background(), work, end); err != nil {
+	if err := (&fold.Folder{Job: s.job, Functions: s.sdk, Court: s.sdk.court}).Fold(context.Background(), work, end); err != nil {
 		return err
 	}
 	for _, w := range work {
 		if s.held[string(w.Key)] = w.Append(nil); w.Empty() {
 			delete(s.held, string(w.Key))
 		}
+		s.refusals = append(s.refusals, w.Refusals...)
 		for _, row := range w.Rows {
 			r, err := row.Open(s.job)
 			s.check(err)
@@ -334,6 +355,32 @@ func TestAnEventWithoutAnAnswerIsNamed(t *testing.T) {
 	err := s.step(1000)
 	if !errors.Is(err, fold.ErrNoAnswer) || !strings.Contains(err.Error(), `here/in/0 offset 150, of the key {"k":"k"}`) || s.sdk.taken != 150 {
 		t.Fatalf("after %d events: %v", s.sdk.taken, err)
+	}
+}
+
+// An event that ends the processor is as one that the function refuses, whatever timers fire around it.
+func TestOnlyWhatEndsTheProcessorIsPassedOver(t *testing.T) {
+	passed := map[bool]int{}
+	for seed := range uint64(100) {
+		rng := rand.New(rand.NewPCG(seed, 2))
+		all, s := logs(rng), newShard(t, rng)
+		if s.sdk.kills, s.sdk.court = 13, s.sdk; seed%2 == 1 {
+			s.sdk.deadly = "far"
+		}
+		s.play(rng, all, 3, 200_000)
+		if want := byHand(slices.Concat(all[:]...), 200_000); seed%2 == 0 && !slices.Equal(s.rows, want) {
+			t.Fatalf("seed %d: %d rows, want %d", seed, len(s.rows), len(want))
+		}
+		for _, r := range s.refusals {
+			passed[r.Event != nil]++
+			withDeadly := func(x fold.Refusal) bool { return x.Timer == "far" && x.Time == r.Time }
+			if r.Event == nil && !slices.ContainsFunc(s.refusals, withDeadly) || r.Event != nil && all[r.Event.Source.Partition][r.Event.Offset].n != 13 {
+				t.Fatalf("seed %d: %v", seed, r)
+			}
+		}
+	}
+	if passed[true] < 100 || passed[false] < 100 {
+		t.Errorf("only %d events and %d timers were passed over", passed[true], passed[false])
 	}
 }
 

@@ -20,6 +20,9 @@ const (
 	tries = 3
 )
 
+// ErrTooMany says that a step's rows pass Folder.MaxBytes.
+var ErrTooMany = errors.New("gives too many rows in one step")
+
 // Work is one key's share of a step. Folding uses up Events, and changes the rest.
 type Work struct {
 	Key []byte // encoded
@@ -33,6 +36,8 @@ type Work struct {
 type Folder struct {
 	Job       *job.Job
 	Functions Functions
+	// Court, if set, tries what has no answer, and that is refused where it is proved to end the processor. Without one Fold fails there.
+	Court Court
 	// MaxBytes bounds the rows that one Fold gathers; 0 for no bound.
 	MaxBytes int
 	// Unanswered, if set, is told of each call without an answer. Finding its cause can take many deadlines.
@@ -48,7 +53,7 @@ func (f *Folder) Fold(ctx context.Context, work []*Work, end int64) error {
 			size += w.Rows[i].Size()
 		}
 	}
-	most, suspects, failed := callEvents, 0, 0 // suspects: so many events hold one that may have had no answer
+	s := search{most: callEvents}
 	for {
 		for len(work) > 0 && f.part(work[0], 1, end) == nil {
 			work = work[1:]
@@ -57,35 +62,69 @@ func (f *Folder) Fold(ctx context.Context, work []*Work, end int64) error {
 			return nil
 		}
 		if f.MaxBytes > 0 && size > f.MaxBytes {
-			return fmt.Errorf("%s gives more than %d bytes of rows in one step: does a timer set itself again and again?", f.Job.Fold.Call(), f.MaxBytes)
+			return fmt.Errorf("%s %w, more than %d bytes: does a timer set itself again and again?", f.Job.Fold.Call(), ErrTooMany, f.MaxBytes)
 		}
-		parts, of, events := f.call(work, most, end)
-		replies, err := f.Functions.Fold(ctx, f.Job, parts)
-		if err == nil {
-			err = checkReplies(parts, replies)
+		parts, of, events := f.call(work, s.most, end)
+		narrow := of[0] == s.key && parts[0].begin() <= s.until
+		if narrow {
+			parts, events = []Part{parts[0].First()}, 1
 		}
-		if f.Unanswered != nil && errors.Is(err, ErrNoAnswer) {
-			f.Unanswered(fmt.Errorf("%s is asked again: %w", f.Job.Fold.Call(), err))
+		replies, err := f.ask(ctx, parts)
+		if err != nil {
+			if !errors.Is(err, ErrNoAnswer) || ctx.Err() != nil {
+				return fmt.Errorf("%s: %w", f.Job.Fold.Call(), err)
+			}
+			if s.narrow(of[0], &parts[0], events); !narrow || s.failed < tries {
+				continue
+			}
+			if f.Court != nil {
+				replies, err = f.try(ctx, work, Case{Suspect: parts[0], Failed: err}, end)
+			}
+			if err != nil {
+				return fmt.Errorf("%s, asked %d times about %s: %w", f.Job.Fold.Call(), s.failed, f.show(&parts[0]), err)
+			}
 		}
-		switch {
-		case err == nil:
-			for i := range replies {
-				size += of[i].take(&replies[i])
-				suspects -= max(replies[i].Taken, 1)
-			}
-			if failed = 0; suspects <= 0 {
-				most = callEvents
-			}
-		case !errors.Is(err, ErrNoAnswer) || ctx.Err() != nil:
-			return fmt.Errorf("%s: %w", f.Job.Fold.Call(), err)
-		case events > 1:
-			most, suspects = max(events/shrink, 1), events
-		default:
-			if failed++; failed == tries {
-				return fmt.Errorf("%s, asked %d times about %s: %w", f.Job.Fold.Call(), tries, f.show(&parts[0]), err)
-			}
+		for i := range replies {
+			size += of[i].take(&replies[i])
+			s.suspects -= max(replies[i].Taken, 1)
+		}
+		if s.failed = 0; s.suspects <= 0 {
+			s.most = callEvents
 		}
 	}
+}
+
+// search looks for what has no answer.
+type search struct {
+	most     int // events in the next call
+	suspects int // so many events hold one that may have had no answer
+	failed   int // calls in a row of one event at most
+	// Events and timers of this key are asked about one by one, up to a time.
+	key   *Work
+	until int64
+}
+
+// narrow notes that a call had no answer, which began with a part of a key and had so many events.
+func (s *search) narrow(key *Work, first *Part, events int) {
+	if events > 1 {
+		s.most, s.suspects = max(events/shrink, 1), events
+		return
+	}
+	if s.failed++; key != s.key || first.End > s.until {
+		s.key, s.until = key, first.End
+	}
+}
+
+// ask makes one call, and checks its answer.
+func (f *Folder) ask(ctx context.Context, parts []Part) ([]Reply, error) {
+	replies, err := f.Functions.Fold(ctx, f.Job, parts)
+	if err == nil {
+		err = checkReplies(parts, replies)
+	}
+	if f.Unanswered != nil && errors.Is(err, ErrNoAnswer) {
+		f.Unanswered(fmt.Errorf("%s is asked again: %w", f.Job.Fold.Call(), err))
+	}
+	return replies, err
 }
 
 // call returns the next call's parts, whose work each is, and how many events they count as.

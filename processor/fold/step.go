@@ -54,6 +54,9 @@ func (p Progress) Needs(next Progress) int64 {
 	return least
 }
 
+// Lags reports whether points may have events that belong before p's end: time has not waited for their source.
+func (p Progress) Lags(points crdt.Frontier) bool { return p.Needs(p.To(points, p.End)) < p.End }
+
 // Step gathers the events that lie between two progresses, by key.
 type Step struct {
 	From, To Progress

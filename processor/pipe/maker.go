@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor"
@@ -15,11 +16,18 @@ import (
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
-// maxReason bounds the bytes of the reason why a record is invalid.
-const maxReason = 400
+const (
+	// maxReason bounds the bytes of the reason why a record is invalid.
+	maxReason = 400
+	// partBytes is about how much memory the rows take that Make hands on at once; headerBytes is what a row takes for a header of its record.
+	partBytes, headerBytes = 4 << 20, 40
+)
 
 // Maker makes the messages of one source of a pipe. It is not safe for concurrent use.
 type Maker struct {
+	// Passed has the offsets of records that end the processor, with why each is invalid. The function is not asked about them.
+	Passed map[int64]string
+
 	job     *job.Job
 	input   *job.Input
 	source  crdt.Source
@@ -73,6 +81,9 @@ func (m *Maker) Look(records []log.Record) *Poll {
 		var err error
 		if f.outcome, f.kept, err = m.look(&records[i], takes); err != nil {
 			f.outcome, f.reason = crdt.Invalid, err.Error()
+		}
+		if why, ok := m.Passed[records[i].Offset]; ok {
+			f.outcome, f.reason = crdt.Invalid, why
 		}
 		if f.outcome == crdt.Counted {
 			p.asked.Append(takes)
@@ -129,10 +140,12 @@ func (p *Poll) Asked() *sheet.Sheet {
 // Offset returns the offset of the record that is a row of Asked.
 func (p *Poll) Offset(row int) int64 { return p.records[p.numbers[row]].Offset }
 
-// Make returns the messages for a poll that follows the point at, and the point after it. answer is the function's answer to Asked, nil if
-// nothing was asked. The messages share bytes with the records.
-func (m *Maker) Make(at crdt.Point, p *Poll, answer *sheet.Answer) (out []kafka.Message, _ crdt.Point) {
-	asked := 0
+// Make makes the messages for a poll that follows the point at, and returns the point after it. answer is the function's answer to Asked, nil if
+// nothing was asked. It hands the messages to send in parts, since each of a record's rows repeats what is kept of it, and returns send's first
+// error. They share bytes with the records.
+func (m *Maker) Make(at crdt.Point, p *Poll, answer *sheet.Answer, send func([]kafka.Message) error) (crdt.Point, error) {
+	var out []kafka.Message
+	asked, size := 0, 0
 	for i := range p.records {
 		r, f := &p.records[i], p.fates[i]
 		if f.outcome == crdt.Counted {
@@ -144,6 +157,12 @@ func (m *Maker) Make(at crdt.Point, p *Poll, answer *sheet.Answer) (out []kafka.
 			}
 			for row := from; row < to; row++ {
 				out = append(out, m.message(r, m.job.Pipe.To, m.source.Partition, m.value(f.kept, answer, row), "row", strconv.Itoa(row-from)))
+				if size += len(out[len(out)-1].Value) + headerBytes*len(r.Headers); size >= partBytes && !mutant.On("pipe-holds-all-rows") {
+					if err := send(out); err != nil {
+						return at, err
+					}
+					out, size = nil, 0
+				}
 			}
 			asked++
 		}
@@ -152,7 +171,10 @@ func (m *Maker) Make(at crdt.Point, p *Poll, answer *sheet.Answer) (out []kafka.
 		}
 		at.Step(r.Offset, r.Hash(&m.hasher), at.Watermark, f.outcome)
 	}
-	return out, at
+	if len(out) == 0 {
+		return at, nil
+	}
+	return at, send(out)
 }
 
 // value returns a row as JSON: what is kept of its record, then what the function gave.

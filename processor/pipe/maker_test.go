@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
@@ -53,9 +54,16 @@ side_outputs: {invalid: {topic: bad}}
 	if err != nil {
 		t.Fatal(err)
 	}
-	messages, at := m.Make(crdt.FirstPoint(source, 10), poll, answer)
-	if want := records[len(records)-1].Offset + 1; at.Offset != want {
-		t.Errorf("the point is at %d, want %d", at.Offset, want)
+	var messages []kafka.Message
+	at, err := m.Make(crdt.FirstPoint(source, 10), poll, answer, func(part []kafka.Message) error {
+		if size := (len(part) - 1) * len(part[0].Value); size > partBytes {
+			t.Errorf("%d bytes of rows are held at once", size)
+		}
+		messages = append(messages, part...)
+		return nil
+	})
+	if want := records[len(records)-1].Offset + 1; at.Offset != want || err != nil {
+		t.Errorf("the point is at %d, want %d: %v", at.Offset, want, err)
 	}
 	var out strings.Builder
 	for _, x := range messages {
@@ -81,6 +89,14 @@ out/3 77 key {"pos":{},"id":"east/in/0/3/22"} h=1 source=east/in/3 offset=22 row
 `
 	if got != want || counts != (crdt.Counts{crdt.Counted: 3, crdt.Filtered: 2, crdt.Invalid: 2}) {
 		t.Errorf("counts %v, messages\n%swant\n%s", counts, got, want)
+	}
+}
+
+// Each row repeats what is kept, so a record may give far more than its function's answer has.
+func TestRowsAreHandedOnInParts(t *testing.T) {
+	got, _ := made(t, "format: json", "[text]", fmt.Sprintf(`{"n":100,"text":%q}`, strings.Repeat("x", 100_000)))
+	if strings.Count(got, "\n") != 100 || !strings.HasSuffix(got, "row=99\n") {
+		t.Errorf("%d rows", strings.Count(got, "\n"))
 	}
 }
 

@@ -109,11 +109,13 @@ func begin(cursors map[string]string, s Start) (crdt.Point, error) {
 // Point returns the point below which everything is committed.
 func (w *Writer) Point() crdt.Point { return w.at }
 
-// Write commits messages, of which there may be none, and the point that they lead to.
-func (w *Writer) Write(ctx context.Context, messages []kafka.Message, to crdt.Point) error {
-	if err := w.t.Produce(ctx, messages); err != nil {
-		return err
-	}
+// Write adds messages to the transaction.
+func (w *Writer) Write(ctx context.Context, messages []kafka.Message) error {
+	return w.t.Produce(ctx, messages)
+}
+
+// Commit commits what was written, which may be nothing, and the point that it leads to.
+func (w *Writer) Commit(ctx context.Context, to crdt.Point) error {
 	if mutant.On("pipe-rows-before-the-cursor") {
 		if err := w.t.CommitRecords(ctx); err != nil {
 			return err

@@ -15,6 +15,14 @@ import (
 // maxSocket is the longest path of a unix socket on every system.
 const maxSocket = 103
 
+// statusTryLater is the exit status of a process whose error speaks of the machine or of a service, not of the record.
+const statusTryLater = 75
+
+// tryLater says how such a process has ended.
+type tryLater string
+
+func (e tryLater) Error() string { return string(e) }
+
 // child is one life of a process that a Processor has started.
 type child struct {
 	cmd    *exec.Cmd
@@ -93,8 +101,11 @@ func (c *child) explain(closing context.Context, err error) error {
 	}
 	select {
 	case <-c.ended:
+		if c.cmd.ProcessState.ExitCode() == statusTryLater {
+			return tryLater(c.fate())
+		}
 		return errors.New(c.fate())
-	case <-time.After(time.Second): // connections close before a process has ended
+	case <-time.After(2 * c.cmd.WaitDelay): // connections close before a process has ended
 	case <-closing.Done():
 	}
 	return err

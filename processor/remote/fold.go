@@ -29,13 +29,14 @@ type foldCall struct {
 }
 
 // serveFolds hands calls of folds to one process, one at a time, until ctx ends. It ends the process that misses its deadline.
-func (p *Processor) serveFolds(ctx context.Context, client processorv1.ProcessorServiceClient, end func()) {
+func (p *Processor) serveFolds(ctx context.Context, client processorv1.ProcessorServiceClient, fate func(error) error, end func()) {
 	for ctx.Err() == nil {
 		select {
 		case c := <-p.folds:
 			p.folded.Add(1)
 			err := c.ask(ctx, client, p.cfg)
 			if err != nil && !resumable(err) {
+				err = fate(err)
 				end()
 			}
 			c.done <- err
@@ -91,18 +92,35 @@ func (p *Processor) sendFold(ctx context.Context, c *foldCall) error {
 
 // Fold implements fold.Functions.
 func (p *Processor) Fold(ctx context.Context, j *job.Job, parts []fold.Part) ([]fold.Reply, error) {
+	f, err := p.foldOf(ctx, j)
+	if err != nil {
+		return nil, err
+	}
+	replies, err := p.fold(ctx, j, f, parts)
+	if err == nil && len(replies) > 0 && replies[0].Taken > 0 && len(replies[0].Refusals) == 0 {
+		if witness, err := foldRequest(j, Fields(f.Takes), []fold.Part{parts[0].First()}); err == nil {
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			p.mu.foldWitnesses[f.Name] = witness
+		}
+	}
+	return replies, err
+}
+
+func (p *Processor) foldOf(ctx context.Context, j *job.Job) (*processorv1.Function, error) {
 	d, err := p.Describe(ctx)
 	if err != nil {
 		return nil, err
 	}
-	f, err := findFold(d, j.Fold)
+	return findFold(d, j.Fold)
+}
+
+func (p *Processor) fold(ctx context.Context, j *job.Job, f *processorv1.Function, parts []fold.Part) ([]fold.Reply, error) {
+	request, err := foldRequest(j, Fields(f.Takes), parts)
 	if err != nil {
 		return nil, err
 	}
-	c := &foldCall{done: make(chan error, 1)}
-	if c.request, err = foldRequest(j, Fields(f.Takes), parts); err != nil {
-		return nil, err
-	}
+	c := &foldCall{request: request, done: make(chan error, 1)}
 	if err := p.sendFold(ctx, c); err != nil {
 		return nil, err
 	}
@@ -239,6 +257,15 @@ func (s Set) Fold(ctx context.Context, j *job.Job, parts []fold.Part) ([]fold.Re
 		return nil, err
 	}
 	return p.Fold(ctx, j, parts)
+}
+
+// Try is Processor.Try at the first processor that has the job's fold.
+func (s Set) Try(ctx context.Context, j *job.Job, c fold.Case) ([]fold.Reply, error) {
+	p, err := s.findFold(j.Fold)
+	if err != nil {
+		return nil, err
+	}
+	return p.Try(ctx, j, c)
 }
 
 // CheckFold returns why none of the processors has a job's fold, or nil. It waits for those that have just been started.

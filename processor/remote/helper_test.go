@@ -78,7 +78,21 @@ func (s *server) Describe(context.Context, *processorv1.DescribeRequest) (*proce
 	n, text := processorv1.Type_TYPE_INT, processorv1.Type_TYPE_TEXT
 	return &processorv1.DescribeResponse{Name: "tests", Functions: []*processorv1.Function{{Name: "act", Version: 2,
 		Takes: []*processorv1.Field{{Name: "n", Type: n}, {Name: "what", Type: text}},
-		Gives: []*processorv1.Field{{Name: "n", Type: n}, {Name: "said", Type: text}}}}}, nil
+		Gives: []*processorv1.Field{{Name: "n", Type: n}, {Name: "said", Type: text}}}},
+		Folds: []*processorv1.Function{{Name: "acts", Version: 1, Takes: []*processorv1.Field{{Name: "what", Type: text}},
+			Gives: []*processorv1.Field{{Name: "said", Type: text}}}}}, nil
+}
+
+// Fold does what its events say, and gives nothing.
+func (s *server) Fold(_ context.Context, r *processorv1.FoldRequest) (*processorv1.FoldResponse, error) {
+	for _, what := range r.Takes[0].Texts {
+		s.act(&processorv1.MapResponse{Gives: []*processorv1.Column{{}, {Texts: []string{""}}}}, 0, what)
+	}
+	out := &processorv1.FoldResponse{Gives: []*processorv1.Column{{}}}
+	for _, k := range r.Keys {
+		out.Keys = append(out.Keys, &processorv1.FoldedKey{Events: k.Events})
+	}
+	return out, nil
 }
 
 func (s *server) Map(stream grpc.BidiStreamingServer[processorv1.MapRequest, processorv1.MapResponse]) error {
@@ -103,6 +117,9 @@ func (s *server) act(out *processorv1.MapResponse, i int, what string) {
 	case "die":
 		fmt.Println("goodbye")
 		os.Exit(9)
+	case "later":
+		fmt.Println("goodbye")
+		os.Exit(statusTryLater)
 	case "hang":
 		select {}
 	case "fork":

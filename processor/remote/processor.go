@@ -69,6 +69,7 @@ type Processor struct {
 	folded atomic.Uint64 // how many of those a process has taken
 	// trials holds a value while a record is tried in a process of its own.
 	trials chan struct{}
+	passed map[string][]time.Time // by function of a pipe or fold: when records were proved to end it; trials guards it
 	stop   context.CancelFunc
 	all    sync.WaitGroup
 
@@ -80,6 +81,8 @@ type Processor struct {
 		down      error // why the process that was started last did not come to serve
 		paces     map[string]int
 		witnesses map[string]*sheet.Sheet // by function: a record that it has answered
+		// foldWitnesses has, by fold, a request of one event that it has answered.
+		foldWitnesses map[string]*processorv1.FoldRequest
 	}
 }
 
@@ -91,6 +94,7 @@ func Start(cfg Config) *Processor {
 	ctx, stop := context.WithCancel(context.Background())
 	p := &Processor{cfg: cfg, calls: make(chan *call), folds: make(chan *foldCall), trials: make(chan struct{}, 1), stop: stop}
 	p.mu.changed, p.mu.paces, p.mu.witnesses = make(chan struct{}), make(map[string]int), make(map[string]*sheet.Sheet)
+	p.mu.foldWitnesses, p.passed = make(map[string]*processorv1.FoldRequest), make(map[string][]time.Time)
 	for range max(cfg.Processes, 1) {
 		p.all.Go(func() { p.keep(ctx) })
 	}
@@ -253,7 +257,7 @@ func (p *Processor) live(closing context.Context) (served bool, err error) {
 	}
 	folded := p.folded.Load()
 	p.tell(d, nil)
-	p.all.Go(func() { p.serveFolds(ctx, client, cancel) })
+	p.all.Go(func() { p.serveFolds(ctx, client, fate, cancel) })
 	for {
 		failed, err := p.stream(ctx, client)
 		if len(failed) > 0 && resumable(err) {

@@ -4,37 +4,80 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
-// maxWitnesses is how many other records a trial tries as its witness.
-const maxWitnesses = 3
+const (
+	// maxWitnesses is how many other records a trial tries as its witness.
+	maxWitnesses = 3
+	// maxPassed is how many records of a pipe's function, or events of a fold, are proved to end it within an hour. Beyond that it is the processor
+	// that is broken. The registry keeps such a bound for jobs.
+	maxPassed = 10
+)
 
-// try finds out who is at fault for a record that got no answer when it was asked about alone. A shared process proves nothing: another job's batch
-// may have ended it, or it may end whatever it is asked. So the record goes to fresh processes of its own, each of which has just answered a
-// witness, another record. If it ends maxTries of them, the Fault is proved.
-func (q *query) try(ctx context.Context, record *sheet.Sheet, number int, failed error) (*sheet.Answer, error) {
+// try finds out who is at fault for a record that got no answer when it was asked about alone.
+func (q *query) try(ctx context.Context, record *sheet.Sheet, number int, failed error) (a *sheet.Answer, _ error) {
+	named := func(why error) error {
+		return &sheet.Fault{Record: number, What: fmt.Sprintf("the processor does not answer this record, also when asked about it alone: %v", why)}
+	}
 	witnesses := q.witnesses(number)
-	if q.p.cfg.Socket != "" || q.process.Recorded || len(witnesses) == 0 {
-		return nil, &sheet.Fault{Record: number, What: fmt.Sprintf("the processor does not answer this record, also when asked about it alone: %v", failed)}
+	if q.p.cfg.Socket != "" || len(witnesses) == 0 || q.process.Recorded && passes(failed) {
+		return nil, named(failed)
 	}
+	proved, err := q.p.prove(ctx, q.process.Function, q.process.Recorded, func(fresh *Processor) (ended bool, err error) {
+		alone := *q
+		alone.p = fresh
+		a, ended, err = alone.trial(ctx, record, witnesses)
+		return (ended || mutant.On("verdict-without-a-witness")) && unanswered(err), err
+	})
+	switch {
+	case proved:
+		return nil, &sheet.Fault{Record: number, Proved: true,
+			What: fmt.Sprintf("the processor answers other records, and not this one, asked %d times: %v", maxTries, err)}
+	case err != nil && q.process.Recorded && ctx.Err() == nil: // so the pipe writes the records before it
+		return nil, named(err)
+	}
+	return a, err
+}
+
+// passes reports whether a process has said, as it ended, that its trouble may pass.
+func passes(err error) bool {
+	_, ok := errors.AsType[tryLater](err)
+	return ok && !mutant.On("verdict-for-a-service")
+}
+
+// prove reports whether a record is at fault. A shared process proves nothing: another job's batch may have ended it, or it may end whatever it is
+// asked. So the record must end maxTries fresh processes, each of which has just answered a witness, another record; trial reports whether it has
+// ended one. A function whose answers are recorded may ask a service, so it proves nothing by saying that the service is at fault. The error is the
+// last trial's.
+func (p *Processor) prove(ctx context.Context, function string, recorded bool, trial func(fresh *Processor) (ended bool, err error)) (_ bool, err error) {
 	select {
-	case q.p.trials <- struct{}{}: // each takes the memory of one more process
-		defer func() { <-q.p.trials }()
+	case p.trials <- struct{}{}: // each takes the memory of one more process
+		defer func() { <-p.trials }()
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		return false, ctx.Err()
 	}
+	lately := slices.DeleteFunc(p.passed[function], func(at time.Time) bool { return time.Since(at) > time.Hour })
+	if p.passed[function] = lately; recorded && len(lately) >= maxPassed && !mutant.On("verdict-for-every-event") {
+		return false, fmt.Errorf("%d others have ended it within an hour, so it is taken for broken", len(lately))
+	}
+	cfg := p.cfg
+	cfg.Processes = 1
 	for range maxTries {
-		a, witnessed, err := q.trial(ctx, record, witnesses)
-		if !witnessed && !mutant.On("verdict-without-a-witness") || !unanswered(err) || ctx.Err() != nil {
-			return a, err
+		fresh, ended := Start(cfg), false
+		ended, err = trial(fresh)
+		if fresh.Close(); !ended || ctx.Err() != nil || recorded && passes(err) {
+			return false, err
 		}
-		failed = err
 	}
-	return nil, &sheet.Fault{Record: number, Proved: true,
-		What: fmt.Sprintf("the processor answers other records, and not this one, asked %d times: %v", maxTries, failed)}
+	if recorded {
+		p.passed[function] = append(lately, time.Now())
+	}
+	return true, err
 }
 
 // witnesses returns records to ask about before the one of a number: one that the function has answered, and others of the same call.
@@ -55,13 +98,9 @@ func (q *query) witnesses(number int) (list []*sheet.Sheet) {
 
 // trial asks a fresh process about a witness, and then about the record. witnessed is false if it came no further than the witnesses.
 func (q *query) trial(ctx context.Context, record *sheet.Sheet, witnesses []*sheet.Sheet) (a *sheet.Answer, witnessed bool, err error) {
-	cfg, alone := q.p.cfg, *q
-	cfg.Processes = 1
-	alone.p = Start(cfg)
-	defer alone.p.Close()
 	for _, witness := range witnesses {
-		if a, err = alone.once(ctx, witness, cfg.Deadline); err == nil && a.Refused(0) == "" { // an SDK may refuse without calling the function
-			a, err = alone.once(ctx, record, cfg.Deadline)
+		if a, err = q.once(ctx, witness, q.p.cfg.Deadline); err == nil && a.Refused(0) == "" { // an SDK may refuse without calling the function
+			a, err = q.once(ctx, record, q.p.cfg.Deadline)
 			return a, true, err
 		}
 		if err != nil && !unanswered(err) {

@@ -158,7 +158,7 @@ func nextPoll(limit int, answer *sheet.Answer) int {
 	bytes, rows := answer.Size()
 	fits := maxAnswered * answer.Records() / max(1, bytes+rowBytes*rows)
 	if mutant.On("polls-whatever-it-gives") {
-		fits = pollLimit
+		fits = sheet.MaxBatch
 	}
 	return max(1, min(fits, 4*limit, sheet.MaxBatch))
 }

@@ -288,7 +288,7 @@ func TestPollsFitTheirAnswers(t *testing.T) {
 	}
 	a := &asker{limit: firstPoll}
 	for _, x := range []struct{ records, size, want int }{
-		{256, 10, 1024}, {1000, 10, 4096}, {4096, 10, 4096}, {4096, 1 << 19, 63}, {63, 1 << 19, 63}, {1, 1 << 20, 31}, {10, 0, 124},
+		{256, 10, 1024}, {1000, 10, 4000}, {4096, 10, 4000}, {4096, 1 << 19, 63}, {63, 1 << 19, 63}, {1, 1 << 20, 31}, {10, 0, 124},
 	} {
 		if a.learn(answer(x.records, x.size)); a.most() != x.want {
 			t.Errorf("%d records with %d bytes each: then %d; want %d", x.records, x.size, a.most(), x.want)

@@ -1,9 +1,11 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/pipe"
@@ -37,8 +40,9 @@ type piping struct {
 	f       *feeder
 	logger  hclog.Logger
 	stop    context.CancelFunc
-	limit   int       // of records in the next poll
-	written time.Time // when the last cursor was committed
+	limit   int              // of records in the next poll
+	written time.Time        // when the last cursor was committed
+	passed  map[int64]string // see pipe.Maker.Passed
 
 	mu struct {
 		sync.Mutex
@@ -51,7 +55,7 @@ type piping struct {
 }
 
 func (f *feeder) newPiping(s Source) *piping {
-	p := &piping{Source: s, f: f, logger: f.logger.With("source", s.ID.String()), limit: firstPipePoll}
+	p := &piping{Source: s, f: f, logger: f.logger.With("source", s.ID.String()), limit: firstPipePoll, passed: make(map[int64]string)}
 	p.mu.point = s.First
 	p.mu.silence = silence{after: time.Duration(f.job.Inputs[0].IdleAfter) * time.Millisecond, heard: time.Now(),
 		end: log.End{Committed: -1, Written: log.UnknownEnd}}
@@ -112,6 +116,8 @@ func (p *piping) work(ctx context.Context) error {
 		return err
 	}
 	defer w.Close()
+	maps.DeleteFunc(p.passed, func(offset int64, _ string) bool { return offset < w.Point().Offset })
+	maker.Passed = p.passed
 	r, err := p.f.log.Open(p.logger)
 	if err != nil {
 		return err
@@ -148,23 +154,24 @@ func (p *piping) openWriter(ctx context.Context) (*pipe.Writer, error) {
 	id := fmt.Sprintf("%s-%x%s-%s", p.f.w.config.Group, p.f.id[:], p.f.suffix, p.ID)
 	w, err := pipe.Open(ctx, p.f.w.config.Kafka, id, p.f.job, pipe.Start{Source: p.ID, First: p.First, Known: known}, p.logger)
 	if err == nil && time.Since(p.written) >= renewEvery { // also while the function does not answer
-		if err = p.write(ctx, w, nil, w.Point()); err != nil {
+		if err = p.commit(ctx, w, 0, w.Point()); err != nil {
 			w.Close()
 		}
 	}
 	return w, err
 }
 
-func (p *piping) write(ctx context.Context, w *pipe.Writer, messages []kafka.Message, to crdt.Point) error {
+// commit commits so many messages, which are written, and the point that they lead to.
+func (p *piping) commit(ctx context.Context, w *pipe.Writer, messages int, to crdt.Point) error {
 	from := w.Point()
-	if err := w.Write(ctx, messages, to); err != nil {
+	if err := w.Commit(ctx, to); err != nil {
 		return fmt.Errorf("its rows can't be written: %w", err)
 	}
 	p.written = time.Now()
 	for o, n := range to.Counts {
 		p.f.w.metrics.records[o].Add(float64(n - from.Counts[o]))
 	}
-	p.f.w.metrics.piped.WithLabelValues(p.f.job.Name).Add(float64(len(messages)))
+	p.f.w.metrics.piped.WithLabelValues(p.f.job.Name).Add(float64(messages))
 	return nil
 }
 
@@ -205,11 +212,16 @@ func (p *piping) pump(ctx context.Context, r Reader, maker *pipe.Maker, w *pipe.
 		if err != nil {
 			return fmt.Errorf("%w: %w", errUnanswered, err)
 		}
-		var messages []kafka.Message
-		messages, at = maker.Make(at, poll, answer)
+		messages := 0
+		if at, err = maker.Make(at, poll, answer, func(part []kafka.Message) error {
+			messages += len(part)
+			return w.Write(ctx, part)
+		}); err != nil {
+			return fmt.Errorf("its rows can't be written: %w", err)
+		}
 		age := time.Since(p.written)
-		if len(messages) > 0 || at != w.Point() && (age >= cursorEvery || broken != nil) || age >= renewEvery {
-			if err := p.write(ctx, w, messages, at); err != nil {
+		if messages > 0 || at != w.Point() && (age >= cursorEvery || broken != nil) || age >= renewEvery {
+			if err := p.commit(ctx, w, messages, at); err != nil {
 				return err
 			}
 		}
@@ -232,8 +244,14 @@ func (p *piping) ask(ctx context.Context, poll *pipe.Poll) (*sheet.Answer, error
 	began := time.Now()
 	answer, err := call(ctx, p.f.w.config.Functions, p.f.job.Inputs[0].Process, asked, p.f.w.metrics)
 	if fault, ok := errors.AsType[*sheet.Fault](err); ok {
-		p.limit = max(1, fault.Record) // the next try commits the records before it, so that they are not asked about again and again
-		return nil, fmt.Errorf("record %s@%d: %w", partition(p.ID), poll.Offset(fault.Record), err)
+		// The next try commits the records before it, so that they are not asked about again and again. Then those behind it are its witnesses.
+		p.limit = cmp.Or(fault.Record, firstPipePoll)
+		offset := poll.Offset(fault.Record)
+		if fault.Proved && !mutant.On("pipe-waits-for-ever") { // the transaction is the verdict: no other region asks about the record
+			p.passed[offset] = "it ends its processor, and is passed over: " + fault.What
+			p.logger.Error("a record ends its processor, and is passed over", "offset", offset, "error", err)
+		}
+		return nil, fmt.Errorf("record %s@%d: %w", partition(p.ID), offset, err)
 	}
 	if err != nil {
 		return nil, err

@@ -128,6 +128,38 @@ func TestAPipeWritesEachRecordsRowsOnce(t *testing.T) {
 	}
 }
 
+// deadly is a function that one record is proved to end, in each partition.
+type deadly struct {
+	*twice
+	ended *atomic.Int64
+}
+
+func (f deadly) Call(ctx context.Context, p *job.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
+	for row := range asked.Rows {
+		if strings.HasSuffix(asked.Value(row, 0).Text(), "/7") {
+			f.ended.Add(1)
+			return nil, &sheet.Fault{Record: row, What: "a crash", Proved: true}
+		}
+	}
+	return f.twice.Call(ctx, p, asked)
+}
+
+func TestAPipePassesOverARecordThatEndsItsProcessor(t *testing.T) {
+	b, f := newPipeBench(t, 2)
+	var ended atomic.Int64
+	b.functions = deadly{f, &ended}
+	b.start()
+	b.produce(40, event)
+	b.await("all is written, or the record is asked about again", func() bool {
+		return b.everywhereAt(20) || ended.Load() > 6
+	})
+	b.stop()
+	b.pipedOnce(20, func(offset int) bool { return offset == 7 })
+	if aside := b.committed("broken", 0); len(aside) != 2 || !strings.Contains(string(aside[0].Headers[2].Value), "passed over: a crash") {
+		t.Errorf("aside are %v", aside)
+	}
+}
+
 // TestAPipeWithoutItsCursorWaits and does not write everything again. It goes on when its file says so.
 func TestAPipeWithoutItsCursorWaits(t *testing.T) {
 	b, _ := newPipeBench(t, 2)

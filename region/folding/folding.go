@@ -46,6 +46,7 @@ type Owner interface {
 type Config struct {
 	Replica   Replica
 	Functions fold.Functions
+	Court     fold.Court
 	Sinks     emit.Opener // completes the specs with Deployment and Tag
 	// Told returns the points that other regions have told of a generation.
 	Told func(id crdt.GenerationID) map[crdt.RegionID]crdt.Frontier
@@ -76,12 +77,13 @@ type Folding struct {
 	owner   Owner
 	running atomic.Bool
 	holds   chan *hold
+	maxRows int // bytes that a batch of keys may give
 }
 
 // New returns the folding of a shard.
 func New(c Config) *Folding {
 	c.Logger = c.Logger.Named("fold").With("shard", c.Replica.Config().Shard)
-	return &Folding{c: c, holds: make(chan *hold)}
+	return &Folding{c: c, holds: make(chan *hold), maxRows: maxWaiting}
 }
 
 // Run folds while this node leads the shard: until ctx ends. It may be called again when it has returned.

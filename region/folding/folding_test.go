@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -12,6 +13,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/owned"
 	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/processor/fold"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/ownedlog"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -167,6 +170,100 @@ func TestAnOwnerWaitsForWhatItsPredecessorHasFolded(t *testing.T) {
 	})
 	next.bring("b", lost...)
 	next.expect(5000, s)
+}
+
+// Where time goes on without a lost region, its successor must have what it has folded.
+func TestAStepWaitsForOtherRegionsToHoldItsEvents(t *testing.T) {
+	t.Parallel()
+	r, s := newRig(t), &sink{}
+	r.bring("a", some(0, 20, 3, 0)...)
+	r.pass(1000)
+	var asked atomic.Int64
+	r.lead(s, func(f *Folding) {
+		f.c.Told = func(crdt.GenerationID) map[crdt.RegionID]crdt.Frontier {
+			if asked.Add(1) > 3 {
+				return map[crdt.RegionID]crdt.Frontier{"b": r.State().Generation(r.id).Points()}
+			}
+			if r.function.events.Load() > 0 {
+				t.Error("events are folded that the other region lacks")
+			}
+			return map[crdt.RegionID]crdt.Frontier{"b": nil}
+		}
+	})
+	if r.expect(1000, s); asked.Load() == 0 {
+		t.Error("nobody asked what the other region holds")
+	}
+}
+
+// A region that time did not wait for comes back, and nothing else happens.
+func TestLateEventsAreFoldedWhileTimeStands(t *testing.T) {
+	t.Parallel()
+	r, s := newRig(t), &sink{}
+	r.must(&shard.Reach{Unreachable: []crdt.RegionID{"b"}, Excluded: []shard.Exclusion{{Generation: r.id, Regions: []crdt.RegionID{"b"}}}})
+	r.bring("a", event{"k0", 1000, 0}, event{"k0", 5000, 0})
+	_, stop := r.lead(s)
+	r.folded(5000)
+	r.must(&shard.Reach{})
+	for i := range 3 {
+		r.bring("b", some(100*i, 6, 2, 0)...)
+		r.await("late events to be folded", func() bool { h, _ := r.head(); return h.Events == uint64(1+6*(i+1)) })
+		if i == 1 {
+			stop()
+			r.lead(s)
+		}
+	}
+	r.pass(6000)
+	r.folded(6000)
+	r.await("all rows to be sent", func() bool { _, unsent := r.head(); return unsent == 0 })
+	names, events := map[string]bool{}, 0
+	for _, row := range s.taken() {
+		name := fmt.Sprint(row.KeyValues[0].Text(), " ", row.End, row.Values[0].Int())
+		if names[name] {
+			t.Errorf("two rows are called %s", name)
+		}
+		names[name], events = true, events+strings.Count(row.Values[1].Text(), "event")
+	}
+	if h, _ := r.head(); events != 20 || h.Numbered != 0 {
+		t.Errorf("%d events have rows, and the next number is %d", events, h.Numbered)
+	}
+}
+
+// pulse is a fold that gives a row each second after an event.
+type pulse struct{}
+
+func (pulse) Fold(_ context.Context, _ *job.Job, parts []fold.Part) ([]fold.Reply, error) {
+	p := parts[0]
+	if p.Timers == nil && p.Events[0].Place == 0 { // they only begin time
+		return []fold.Reply{{Taken: len(p.Events)}}, nil
+	}
+	r := fold.Reply{Taken: len(p.Events), Timers: []fold.Timer{{Name: "t"}}}
+	at := &r.Timers[0].At
+	if *at = p.First().End - 1; len(p.Events) > 0 {
+		*at = p.Events[len(p.Events)-1].Place + 1
+	}
+	for ; *at < p.End && len(r.Rows) < 100; *at += 1000 {
+		r.Rows = append(r.Rows, fold.Row{Time: *at, Values: crdt.AppendValues(nil, crdt.Text(""), crdt.Int(0), crdt.Int(0), crdt.Text(""))})
+	}
+	return []fold.Reply{r}, nil
+}
+
+// Steps grow long over a stretch without events. The one that reaches the next event has more rows than a step may have.
+func TestAStepWithTooManyRowsIsMadeShorter(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	const next, end = 100_000_000, 101_000_000
+	r.pass(0)
+	r.bring("a", event{"k", next, 0})
+	r.pass(end)
+	r.lead(&sink{}, func(f *Folding) { f.c.Functions, f.maxRows = pulse{}, 20_000 })
+	r.await("the fold to be through, or to give up", func() bool {
+		h, _ := r.head()
+		why := r.why.Load().(string)
+		return h.Done.End == end || strings.Contains(why, "too many rows") && !strings.Contains(why, errSoon.Error())
+	})
+	if h, _ := r.head(); h.Written.Rows != (end-next)/1000 {
+		t.Errorf("%d rows: %s", h.Written.Rows, r.why.Load())
+	}
 }
 
 func TestAnEntryOfAnEarlierHeadChangesNothing(t *testing.T) {

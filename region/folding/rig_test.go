@@ -222,12 +222,15 @@ func (r *rig) takeOver() {
 }
 
 // lead runs a leader's tasks until stop is called.
-func (r *rig) lead(s *sink) (f *Folding, stop func()) {
+func (r *rig) lead(s *sink, changes ...func(*Folding)) (f *Folding, stop func()) {
 	s.rig = r
 	f = New(Config{Replica: r, Functions: &r.function, Sinks: s, Metrics: NewMetrics(nil), Logger: hclog.NewNullLogger(),
 		Told: func(crdt.GenerationID) map[crdt.RegionID]crdt.Frontier { return nil },
 		Gone: func(crdt.GenerationID, string) bool { return r.gone.Load() },
 		Tell: func(_ crdt.GenerationID, why string) { r.why.Store(why) }})
+	for _, change := range changes {
+		change(f)
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { f.Run(ctx, r) })

@@ -31,6 +31,8 @@ const (
 	maxWaiting = 256 << 20
 	// othersWithin is how long a step waits for other regions to hold its events.
 	othersWithin = 5 * time.Second
+	// restShare is how many times as long as it took to gather a step that leaves time standing the next such step waits.
+	restShare = 4
 
 	stepping = "the fold"
 )
@@ -39,8 +41,11 @@ const (
 type stepper struct {
 	*runner
 	span  int64
-	level bool  // the last step has reached the watermark,
-	end   int64 // which was this
+	level bool          // the last step has reached the watermark,
+	end   int64         // which was this
+	done  fold.Progress // of the last step that it knows of
+	// rested is when the next step may leave time standing. Such a step looks through all slots since its sources' last records.
+	rested time.Time
 }
 
 func (s *stepper) run(ctx context.Context) {
@@ -64,7 +69,7 @@ func (s *stepper) run(ctx context.Context) {
 
 // step makes the next step, or the rest of one that is written in part.
 func (s *stepper) step(ctx context.Context) error {
-	if g := s.c.Replica.State().Generation(s.id); g == nil || s.level && g.Partial <= s.end {
+	if g := s.c.Replica.State().Generation(s.id); g == nil || s.level && g.Partial <= s.end && !s.lags(g) {
 		s.level = true
 		return nil
 	}
@@ -98,6 +103,9 @@ func (s *stepper) step(ctx context.Context) error {
 		clear(batch.Work)
 		work = work[len(batch.Work):]
 	}
+	if step.Limit == nil {
+		s.done = step.To
+	}
 	s.c.Metrics.events.WithLabelValues(s.job.Name).Add(float64(step.Events))
 	if s.level = s.level && step.Limit == nil; s.level || rows >= fewRows {
 		s.span = firstSpan
@@ -107,15 +115,23 @@ func (s *stepper) step(ctx context.Context) error {
 	return nil
 }
 
-// plan gathers the next step; nil if time has not moved.
+// lags reports whether a step is due though time stands: a source that time did not wait for has brought records.
+func (s *stepper) lags(g *shard.Generation) bool {
+	return time.Now().After(s.rested) && s.done.Lags(g.Points()) && !mutant.On("fold-waits-for-time")
+}
+
+// plan gathers the next step; nil if there is nothing to do.
 func (s *stepper) plan(snap *shard.Snapshot, v *foldlog.View) (*fold.Step, error) {
 	g := snap.Generation(s.id)
 	if g == nil {
 		return nil, nil
 	}
-	s.end, s.span = min(g.Partial, fold.LastTime+1), max(s.span, firstSpan)
+	s.end, s.span, s.done = min(g.Partial, fold.LastTime+1), max(s.span, firstSpan), v.Done
 	if s.level = v.Open == nil && s.end <= v.Done.End; s.level {
-		return nil, nil
+		if !s.lags(g) {
+			return nil, nil
+		}
+		defer func(began time.Time) { s.rested = time.Now().Add(restShare * time.Since(began)) }(time.Now())
 	}
 	sent, err := v.Sent()
 	if err != nil {
@@ -228,10 +244,12 @@ func (s *stepper) awaitOthers(ctx context.Context, to fold.Progress) {
 	}
 }
 
-// fold folds the first keys of what is left of a step. It asks until it has all answers, and asks for none of them twice.
+// fold folds the first keys of what is left of a step. It asks until it has all answers, and asks for none of them twice, unless only a step of
+// another length can succeed.
 func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, expect owned.Expect) (batch *foldlog.Batch, err error) {
+	begun := false // a part of the step is written down, so its end is fixed
 	err = s.viewing(held, func(v *foldlog.View) (err error) {
-		if v.Expect.Version != expect.Version {
+		if begun = v.Open != nil; v.Expect.Version != expect.Version {
 			return errOvertaken
 		}
 		batch, err = v.Load(work, step.To, step.Limit)
@@ -240,13 +258,22 @@ func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, 
 	if err != nil {
 		return nil, err
 	}
-	folder := &fold.Folder{Job: s.job, Functions: s.c.Functions, MaxBytes: maxWaiting, Unanswered: func(err error) { s.note(stepping, err) }}
+	folder := &fold.Folder{Job: s.job, Functions: s.c.Functions, Court: s.c.Court, MaxBytes: s.maxRows,
+		Unanswered: func(err error) { s.note(stepping, err) }}
 	for pause := time.Duration(0); ; {
 		if err = folder.Fold(ctx, batch.Work, step.To.End); err == nil {
 			s.note(stepping, nil)
 			return batch, nil
 		}
-		if ctx.Err() != nil {
+		switch {
+		case ctx.Err() != nil:
+			return nil, err
+		case begun:
+		case errors.Is(err, fold.ErrTooMany) && s.span > firstSpan && !mutant.On("fold-keeps-a-long-step"):
+			s.span = firstSpan
+			return nil, fmt.Errorf("%w, %w", errSoon, err)
+		case errors.Is(err, fold.ErrNoWitness):
+			s.span = min(4*s.span, lastSpan)
 			return nil, err
 		}
 		folder.Unanswered = nil // err says more

@@ -61,7 +61,7 @@ func (v *View) Load(work []*fold.Work, to fold.Progress, limit []byte) (*Batch, 
 // Entries returns the entries that write down a batch that was folded. The first one must expect the head that the batch was loaded at,
 // each other one the head of the entry before it. The log may end after any of them: a key's state and its rows count with the same head.
 func (b *Batch) Entries(j *job.Job) []*owned.Op {
-	p := &piece{table: b.table, head: b.head}
+	p := &piece{table: b.table, head: b.head, from: b.head.Numbered, stands: b.to.End == b.head.Done.End}
 	p.head.Job = j.Name
 	p.whole, p.chunk.End = p.head, p.head.Written
 	for i, w := range b.Work {
@@ -86,7 +86,9 @@ type piece struct {
 	sets    []owned.Set
 	size    int
 	chunk   Chunk
-	rows    int // bytes in chunk
+	rows    int    // bytes in chunk
+	from    uint32 // the first number of rows whose time is the step's beginning
+	stands  bool   // the step leaves time where it is
 }
 
 func (p *piece) set(key, value []byte) {
@@ -98,6 +100,11 @@ func (p *piece) add(rows []fold.Row) {
 	for _, row := range rows {
 		if p.rows >= entryBytes {
 			p.entry(&p.whole, []owned.Set{p.seal()})
+		}
+		if row.Time == p.head.Done.End && !mutant.On("fold-numbers-rows-again") {
+			if row.Number += p.from; p.stands {
+				p.head.Numbered = max(p.head.Numbered, row.Number+1)
+			}
 		}
 		p.chunk.Rows, p.rows = append(p.chunk.Rows, row), p.rows+row.Size()
 		if !row.Refusal {
@@ -154,7 +161,9 @@ func (p *piece) end(to fold.Progress, next []byte) {
 	}
 	p.head.Written, p.head.Open, p.head.Next = p.chunk.End, &to, next
 	if next == nil {
-		p.head.Done, p.head.Open = to, nil
+		if p.head.Done, p.head.Open = to, nil; !p.stands {
+			p.head.Numbered = 0
+		}
 	}
 	p.entry(&p.head, p.sets)
 	p.whole, p.sets, p.size = p.head, nil, 0

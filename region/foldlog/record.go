@@ -86,6 +86,9 @@ type Head struct {
 	Next []byte
 	// Written is behind the last chunk that counts. Chunks beyond it are of a piece that was not finished.
 	Written Position
+	// Numbered is the first number that is free for rows of the time Done.End. Only steps that leave time standing give such rows ahead of the
+	// next step.
+	Numbered uint32
 
 	Keys        uint64 // with a state or a timer
 	Events      uint64 // folded or refused
@@ -98,7 +101,7 @@ func (h *Head) encode() []byte {
 	if h.Open != nil {
 		b = wire.AppendBytes(appendProgress(b, *h.Open), h.Next)
 	}
-	return wire.AppendBytes(appendNumbers(h.Written.append(b), h.Keys, h.Events, h.Refused), h.LastRefusal)
+	return wire.AppendBytes(appendNumbers(h.Written.append(b), uint64(h.Numbered), h.Keys, h.Events, h.Refused), h.LastRefusal)
 }
 
 func (h *Head) read(r *wire.Reader) {
@@ -107,7 +110,8 @@ func (h *Head) read(r *wire.Reader) {
 		open := readProgress(r)
 		h.Open, h.Next = &open, r.Bytes(keyspace.MaxUserKey)
 	}
-	h.Written, h.Keys, h.Events, h.Refused, h.LastRefusal = readPosition(r), r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Text(maxText)
+	h.Written, h.Numbered = readPosition(r), r.Uint32()
+	h.Keys, h.Events, h.Refused, h.LastRefusal = r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Text(maxText)
 }
 
 func appendProgress(b []byte, p fold.Progress) []byte {

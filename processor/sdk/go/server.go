@@ -64,6 +64,12 @@ func fail(format string, args ...any) {
 	os.Exit(1)
 }
 
+// tryLater ends the process with the exit status after which no pipe or fold passes the record over.
+func tryLater(name string, err error) {
+	fmt.Fprintf(os.Stderr, "%s ends: this error speaks of the machine, not of the record: %v\n", name, err)
+	os.Exit(75)
+}
+
 // endWithInput ends the process when its standard input, a pipe that nobody writes, ends: then the node is gone. Functions read
 // nothing there.
 func endWithInput() {
@@ -165,7 +171,7 @@ func (s *server) answer(request *processorv1.MapRequest) (*processorv1.MapRespon
 	defer s.turn.Unlock()
 	response, err := f.answer(request)
 	if machine := (machineError{}); errors.As(err, &machine) {
-		fail("%s ends: this error speaks of the machine, not of the record: %v", name, machine.error)
+		tryLater(name, machine.error)
 	}
 	if err != nil {
 		return nil, status.Errorf(codes.InvalidArgument, "%s: %v", name, err)

@@ -45,7 +45,7 @@ func (s *server) Fold(_ context.Context, request *processorv1.FoldRequest) (*pro
 	defer s.turn.Unlock()
 	response, err := f.fold(request)
 	if errors.As(err, new(machineError)) {
-		fail("%s ends: this error speaks of the machine, not of the event: %v", name, err)
+		tryLater(name, err)
 	}
 	if err != nil {
 		return nil, status.Errorf(codes.InvalidArgument, "%s: %v", name, err)

@@ -37,6 +37,7 @@ from watershed_processor.processor_pb2 import Function as FunctionMessage
 SERVICE = "watershed.processor.v1.ProcessorService"
 TYPES = {str: TYPE_TEXT, int: TYPE_INT, float: TYPE_FLOAT, bool: TYPE_BOOL, bytes: TYPE_BYTES}
 LARGEST = 64 << 20  # bytes of a request
+TRY_LATER = 75  # the exit status after which no pipe or fold passes the record over
 OPTIONS = [
     ("grpc.max_receive_message_length", LARGEST),
     ("grpc.http2.bdp_probe", 0),  # a fixed window spares the pings by which gRPC would size it
@@ -125,7 +126,8 @@ def end(error: BaseException) -> NoReturn:
     if isinstance(error, Broken):
         print("watershed_processor ends: this error speaks of the machine, not of the record", file=sys.stderr)
     sys.stderr.flush()
-    os._exit(1)
+    # A record may need too much memory wherever it is asked about.
+    os._exit(TRY_LATER if isinstance(error, Broken) and not isinstance(error.__cause__, MemoryError) else 1)
 
 
 def serve(service: Service, socket: str) -> None:

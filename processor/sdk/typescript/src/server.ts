@@ -19,6 +19,7 @@ type Folded = watershed.processor.v1.IFoldResponse;
 
 const service = "/watershed.processor.v1.ProcessorService/";
 const largest = 64 << 20; // bytes of a request
+const tryLater = 75; // the exit status after which no pipe or fold passes the record over
 
 const functions = new Map<string, Served>();
 const folds = new Map<string, Served>();
@@ -116,7 +117,7 @@ const fold: handleUnaryCall<ToFold, Folded> = ({ request }, callback) => {
 
 /** Returns the status for a request that is wrong. Any other error ends the process. */
 function failure(request: Request | ToFold, error: unknown): { code: status; details: string } {
-  if (error instanceof Broken) end(error.cause, "this error speaks of the machine, not of the record");
+  if (error instanceof Broken) end(error.cause, "this error speaks of the machine, not of the record", tryLater);
   if (!(error instanceof Other) && !(error instanceof Misfit)) end(error);
   const code = error instanceof Other ? status.FAILED_PRECONDITION : status.INVALID_ARGUMENT;
   return { code, details: `${name}.${request.function}: ${error.message}` };
@@ -138,9 +139,9 @@ function called(request: Request | ToFold, among: Map<string, Served>): Served {
 }
 
 /** Ends the process without an answer, so that the batch is asked again elsewhere. */
-function end(error: unknown, why = "it can't go on"): never {
+function end(error: unknown, why = "it can't go on", exitStatus = 1): never {
   console.error(`${name} ends: ${why}:`, error);
-  process.exit(1);
+  process.exit(exitStatus);
 }
 
 /**

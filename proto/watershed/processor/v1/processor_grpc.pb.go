@@ -31,6 +31,7 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // ProcessorService is served on the unix socket that WATERSHED_SOCKET names. The processor ends when its standard input does.
+// After an error that speaks of the machine or of a service, and not of the record, it ends with the exit status 75.
 type ProcessorServiceClient interface {
 	// Describe tells what functions there are. It is asked after each connect, before anything else.
 	Describe(ctx context.Context, in *DescribeRequest, opts ...grpc.CallOption) (*DescribeResponse, error)
@@ -89,6 +90,7 @@ func (c *processorServiceClient) Fold(ctx context.Context, in *FoldRequest, opts
 // for forward compatibility.
 //
 // ProcessorService is served on the unix socket that WATERSHED_SOCKET names. The processor ends when its standard input does.
+// After an error that speaks of the machine or of a service, and not of the record, it ends with the exit status 75.
 type ProcessorServiceServer interface {
 	// Describe tells what functions there are. It is asked after each connect, before anything else.
 	Describe(context.Context, *DescribeRequest) (*DescribeResponse, error)

@@ -1,0 +1,66 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor/fold"
+	"github.com/watershed-db/watershed/processor/job"
+	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
+)
+
+// Try implements fold.Court.
+func (p *Processor) Try(ctx context.Context, j *job.Job, c fold.Case) (replies []fold.Reply, _ error) {
+	if p.cfg.Socket != "" || passes(c.Failed) {
+		return nil, c.Failed
+	}
+	f, err := p.foldOf(ctx, j)
+	if err != nil {
+		return nil, err
+	}
+	witnesses, err := p.foldWitnesses(j, f, c.Others)
+	if err != nil {
+		return nil, err
+	}
+	if len(witnesses) == 0 {
+		return nil, fmt.Errorf("%w; %w", c.Failed, fold.ErrNoWitness)
+	}
+	proved, err := p.prove(ctx, f.Name, true, func(fresh *Processor) (ended bool, err error) {
+		if !slices.ContainsFunc(witnesses, func(r *processorv1.FoldRequest) bool { return fresh.answers(ctx, r) }) && !mutant.On("fold-verdict-without-a-witness") {
+			return false, fmt.Errorf("it answers other events no more than this one: %w", c.Failed)
+		}
+		replies, err = fresh.fold(ctx, j, f, []fold.Part{c.Suspect})
+		return errors.Is(err, fold.ErrNoAnswer) && !resumable(err), err
+	})
+	if proved {
+		return nil, fmt.Errorf("%w: %w", fold.ErrProved, err)
+	}
+	return replies, err
+}
+
+// foldWitnesses returns requests to make before the suspect's: one that the fold has answered, and those of other keys.
+func (p *Processor) foldWitnesses(j *job.Job, f *processorv1.Function, others []fold.Part) (list []*processorv1.FoldRequest, _ error) {
+	p.mu.Lock()
+	known := p.mu.foldWitnesses[f.Name]
+	p.mu.Unlock()
+	if known != nil {
+		list = append(list, known)
+	}
+	for i := range others {
+		r, err := foldRequest(j, Fields(f.Takes), others[i:i+1])
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, r)
+	}
+	return list, nil
+}
+
+// answers reports whether the fold answers a request of one key without a refusal: an SDK may refuse without calling it.
+func (p *Processor) answers(ctx context.Context, r *processorv1.FoldRequest) bool {
+	c := &foldCall{request: r, done: make(chan error, 1)}
+	return p.sendFold(ctx, c) == nil && len(c.response.Keys) == 1 && len(c.response.Keys[0].GetRefusals()) == 0
+}
