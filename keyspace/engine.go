@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
 
@@ -32,23 +33,26 @@ var (
 
 // engine is one open database. It closes when its last holder releases it.
 type engine struct {
-	fs      vfs.FS
-	dir     string
-	db      *pebble.DB
-	splits  splits
-	holders atomic.Int64
-	dispose atomic.Bool // remove the directory when it is closed
+	fs          vfs.FS
+	dir         string
+	db          *pebble.DB
+	splits      splits
+	ingestBytes int64
+	fileOptions sstable.WriterOptions // of files that are ingested
+	holders     atomic.Int64
+	dispose     atomic.Bool // remove the directory when it is closed
 }
 
 // engineOptions says how to open a database.
 type engineOptions struct {
-	fs       vfs.FS
-	cache    *pebble.Cache
-	memTable uint64
-	logger   hclog.Logger
-	fatal    func(error)
-	create   bool
-	readOnly bool
+	fs          vfs.FS
+	cache       *pebble.Cache
+	memTable    uint64
+	ingestBytes int64
+	logger      hclog.Logger
+	fatal       func(error)
+	create      bool
+	readOnly    bool
 }
 
 // openEngine opens the database in dir, held once, and checks that it is of a format this package reads.
@@ -79,13 +83,16 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 	// The default scheduler checks ten times a second whether more compactions are allowed. Here that never changes, and
 	// with a store for every shard it would keep waking an idle node.
 	opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
-	e := &engine{fs: o.fs, dir: dir}
+	// Without a log of the database's own, ingested files must not wait in memory behind a batch that is not flushed.
+	opts.Experimental.DisableIngestAsFlushable = func() bool { return true }
+	e := &engine{fs: o.fs, dir: dir, ingestBytes: o.ingestBytes}
 	opts.Experimental.SpanPolicyFunc = e.splits.policy
 	db, err := pebble.Open(dir, opts)
 	if err != nil {
 		return nil, fmt.Errorf("open database %s: %w", dir, err)
 	}
-	e.db = db
+	opts.EnsureDefaults()
+	e.db, e.fileOptions = db, opts.MakeWriterOptions(0, db.TableFormat())
 	e.holders.Store(1)
 	if o.create {
 		err = db.Set(keyFormat, binary.BigEndian.AppendUint32(nil, formatVersion), pebble.NoSync)
@@ -167,12 +174,17 @@ func (e *engine) release() error {
 	return nil
 }
 
-// write commits frozen tables, oldest first, in one batch with their last one's position.
+// write commits frozen tables, oldest first, in one batch or ingestion with their last one's position.
 func (e *engine) write(tables []*table) error {
 	if err := e.writeApart(tables[len(tables)-1]); err != nil {
 		return err
 	}
 	e.splits.note(tables)
+	if t, err := e.forIngest(tables); err != nil {
+		return fmt.Errorf("merge tables: %w", err)
+	} else if t != nil {
+		return e.ingest(t)
+	}
 	size := int64(1 << 10)
 	for _, t := range tables {
 		size += t.bytes
@@ -184,8 +196,7 @@ func (e *engine) write(tables []*table) error {
 		}
 	}
 	last := tables[len(tables)-1]
-	applied := append(binary.BigEndian.AppendUint64(nil, last.last), last.chain[:]...)
-	if err := b.Set(keyApplied, applied, nil); err != nil {
+	if err := b.Set(keyApplied, last.position(), nil); err != nil {
 		return errors.Join(fmt.Errorf("gather batch up to index %d: %w", last.last, err), b.Close())
 	}
 	if err := b.Commit(pebble.NoSync); err != nil {
@@ -207,7 +218,7 @@ func (e *engine) writeApart(t *table) error {
 		}
 	}
 	if index {
-		if err := b.Set(keyApplied, append(binary.BigEndian.AppendUint64(nil, t.last), t.chain[:]...), nil); err != nil {
+		if err := b.Set(keyApplied, t.position(), nil); err != nil {
 			return errors.Join(err, b.Close())
 		}
 	}
@@ -243,27 +254,33 @@ func appendDeletions(b *pebble.Batch, t *table) error {
 
 // appendSlots appends what a frozen table added, in key order, which is fastest for the database.
 func appendSlots(b *pebble.Batch, t *table) error {
-	var key, value []byte
+	merge := func(key, value []byte) error { return b.Merge(key, value, nil) }
 	for c, ct := range t.copies {
-		times := slices.Sorted(maps.Keys(ct.times))
-		key = appendCopy(key[:0], c)
-		prefix := len(key)
-		for _, time := range times {
+		for _, time := range slices.Sorted(maps.Keys(ct.times)) {
 			r, err := ct.times[time].merged()
+			if err == nil {
+				err = r.write(appendTime(appendCopy(nil, c), time), merge)
+			}
 			if err != nil {
 				return err
 			}
-			for i := range r.summands {
-				if i%2 == 1 && mutant.On("half-a-table-written") {
-					continue
-				}
-				o := r.operand(i)
-				key = append(appendTime(key[:prefix], time), r.tail(i)...)
-				value = append(appendOperandHead(value[:0], o.lo, o.hi), o.cell...)
-				if err := b.Merge(key, value, nil); err != nil {
-					return err
-				}
-			}
+		}
+	}
+	return nil
+}
+
+// write calls merge with the key and the operand of each slot. prefix is the key up to the tail.
+func (r *run) write(prefix []byte, merge func(key, value []byte) error) error {
+	key, value := prefix, []byte(nil)
+	for i := range r.summands {
+		if i%2 == 1 && mutant.On("half-a-table-written") {
+			continue
+		}
+		o := r.operand(i)
+		key = append(key[:len(prefix)], r.tail(i)...)
+		value = append(appendOperandHead(value[:0], o.lo, o.hi), o.cell...)
+		if err := merge(key, value); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -7,8 +7,8 @@ import (
 )
 
 // foldTables returns one frozen table that is equivalent to two adjacent ones. It shares what only one of them touched, and
-// changes neither. The newer one's spans all lie above the older one's.
-func foldTables(older, newer *table) (*table, error) {
+// changes neither. The newer one's spans all lie above the older one's. Without merge, runs are left for later.
+func foldTables(older, newer *table, merge bool) (*table, error) {
 	t := &table{
 		first: older.first, last: newer.last, chain: newer.chain,
 		copies:  make(map[Copy]*copyTable, len(older.copies)),
@@ -23,7 +23,7 @@ func foldTables(older, newer *table) (*table, error) {
 	}
 	maps.Copy(t.dropped, newer.dropped)
 	for c, ct := range newer.copies {
-		folded, err := foldCopies(t.copies[c], ct)
+		folded, err := foldCopies(t.copies[c], ct, merge)
 		if err != nil {
 			return nil, fmt.Errorf("fold %s: %w", c, err)
 		}
@@ -34,7 +34,7 @@ func foldTables(older, newer *table) (*table, error) {
 }
 
 // foldCopies is foldTables for one copy; older may be nil.
-func foldCopies(older, newer *copyTable) (*copyTable, error) {
+func foldCopies(older, newer *copyTable, merge bool) (*copyTable, error) {
 	if older == nil {
 		return newer, nil
 	}
@@ -51,7 +51,7 @@ func foldCopies(older, newer *copyTable) (*copyTable, error) {
 		both := tt
 		if old := c.times[time]; old != nil {
 			var err error
-			if both, err = foldTimes(old, tt); err != nil {
+			if both, err = foldTimes(old, tt, merge); err != nil {
 				return nil, err
 			}
 		}
@@ -60,8 +60,11 @@ func foldCopies(older, newer *copyTable) (*copyTable, error) {
 	return c, nil
 }
 
-// foldTimes is foldTables for one time of one copy. Its result has one run.
-func foldTimes(older, newer *timeTable) (*timeTable, error) {
-	r, err := mergeRuns(slices.Concat(older.all(), newer.all()))
-	return &timeTable{bytes: older.bytes + newer.bytes, runs: []run{r}}, err
+// foldTimes is foldTables for one time of one copy.
+func foldTimes(older, newer *timeTable, merge bool) (both *timeTable, err error) {
+	both = &timeTable{bytes: older.bytes + newer.bytes, runs: slices.Concat(older.all(), newer.all())}
+	if merge {
+		_, err = both.merged()
+	}
+	return both, err
 }

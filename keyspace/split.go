@@ -26,10 +26,8 @@ func (s *splits) note(tables []*table) {
 	sizes, all := map[Copy]int64{}, int64(0)
 	for _, t := range tables {
 		for c, ct := range t.copies {
-			for _, tt := range ct.times {
-				sizes[c] += tt.bytes
-				all += tt.bytes
-			}
+			sizes[c] += ct.size()
+			all += ct.size()
 		}
 	}
 	var bounds [][]byte

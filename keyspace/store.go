@@ -41,6 +41,8 @@ type Options struct {
 	TableBytes int64
 	// MaxAge is the longest that a table stays active, so that a restart has little to replay. Default 5 s.
 	MaxAge time.Duration
+
+	ingestBytes int64 // tests make it small
 }
 
 func (o Options) withDefaults() (Options, error) {
@@ -133,6 +135,7 @@ const minMemTable = 64 << 10
 func (s *Store) engineOptions() engineOptions {
 	return engineOptions{
 		fs: s.opts.FS, cache: s.opts.Cache, memTable: uint64(max(s.opts.TableBytes, minMemTable)), logger: s.opts.Logger, fatal: s.fail,
+		ingestBytes: cmp.Or(s.opts.ingestBytes, defaultIngestBytes),
 	}
 }
 

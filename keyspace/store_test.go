@@ -276,6 +276,7 @@ type held struct {
 type storeModel struct {
 	tb          testing.TB
 	tableBytes  int64
+	ingestBytes int64
 	fs          *vfs.MemFS
 	store       *Store
 	history     []*Writes // the replicated log: entry i has index i+1
@@ -285,7 +286,7 @@ type storeModel struct {
 
 func (m *storeModel) open(t *rapid.T) {
 	o := testOptions(m.tb, m.fs)
-	o.TableBytes = m.tableBytes
+	o.TableBytes, o.ingestBytes = m.tableBytes, m.ingestBytes
 	m.store = must[*Store](t)(Open(o))
 }
 
@@ -394,6 +395,7 @@ func TestStoreModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		size := rapid.SampledFrom([]int64{2 << 10, 1 << 20}).Draw(rt, "table bytes")
 		m := &storeModel{tb: t, tableBytes: size, fs: vfs.NewCrashableMem()}
+		m.ingestBytes = rapid.SampledFrom([]int64{1, 500, 0}).Draw(rt, "ingest bytes")
 		m.open(rt)
 		defer func() {
 			m.closeViews(rt)

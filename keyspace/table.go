@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"bytes"
+	"encoding/binary"
 
 	"github.com/watershed-db/watershed/crdt"
 )
@@ -41,6 +42,19 @@ func newTableAfter(t *table) *table {
 	next := newTable()
 	next.arena, t.arena = t.arena, arena{}
 	return next
+}
+
+// position returns the stored form of the table's last index and chain.
+func (t *table) position() []byte {
+	return append(binary.BigEndian.AppendUint64(nil, t.last), t.chain[:]...)
+}
+
+// size returns about how many bytes the copy's slots take.
+func (ct *copyTable) size() (bytes int64) {
+	for _, tt := range ct.times {
+		bytes += tt.bytes
+	}
+	return bytes
 }
 
 func (t *table) isEmpty() bool { return t.last == 0 }

@@ -102,7 +102,7 @@ func (s *Store) foldFrozen() {
 		if older == nil {
 			return
 		}
-		t, err := foldTables(older, newer)
+		t, err := foldTables(older, newer, true)
 		if err != nil {
 			s.fail(fmt.Errorf("fold tables: %w", err))
 			return

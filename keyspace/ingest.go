@@ -1,0 +1,232 @@
+package keyspace
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// defaultIngestBytes is the size of slots from which a write makes database files itself, and from which a copy or a time gets a file of its own.
+const defaultIngestBytes = 1 << 20
+
+// ingestSublevels is the number of overlapping files in level 0 from which writes go through a batch: only a batch waits for compactions.
+const ingestSublevels = 12
+
+// forIngest returns the tables as one, with its runs merged, if that is to be ingested. Otherwise it returns nil.
+func (e *engine) forIngest(tables []*table) (*table, error) {
+	size := int64(0)
+	for _, t := range tables {
+		if len(t.dropped) > 0 {
+			return nil, nil
+		}
+		for _, ct := range t.copies {
+			size += ct.size()
+		}
+	}
+	if size < e.ingestBytes {
+		return nil, nil
+	}
+	all := tables[0]
+	for _, t := range tables[1:] {
+		var err error
+		if all, err = foldTables(all, t, false); err != nil {
+			return nil, err
+		}
+	}
+	size = 0
+	for _, ct := range all.copies {
+		for _, tt := range ct.times {
+			r, err := tt.merged()
+			if err != nil {
+				return nil, err
+			}
+			size += r.size()
+		}
+	}
+	if size < e.ingestBytes || e.db.Metrics().Levels[0].Sublevels >= ingestSublevels {
+		return nil, nil
+	}
+	return all, nil
+}
+
+// ingest writes a frozen table and its position into files, and has the database take them all at once. The slots are in order already,
+// so this saves what a batch costs: copying them, sorting them again, and starting a merge for each when they are flushed.
+//
+// All of a file has one sequence number, and a range deletion hides only lower ones. So, as in a table, deletions do not touch what is added.
+func (e *engine) ingest(t *table) error {
+	f := &files{engine: e}
+	err := f.addSlots(t)
+	if err == nil {
+		err = f.addMeta(t)
+	}
+	if err = errors.Join(err, f.end()); err == nil {
+		err = e.db.Ingest(context.Background(), f.paths)
+	}
+	if err != nil {
+		return fmt.Errorf("ingest up to index %d: %w", t.last, err) // the store fails, and the next Open removes the files
+	}
+	return nil
+}
+
+// files writes keys in ascending order into one file after the other.
+type files struct {
+	engine *engine
+	paths  []string
+	writer *sstable.Writer // nil between two files
+	buffer *bufio.Writer
+}
+
+// open returns the current file, or begins one.
+func (f *files) open() (*sstable.Writer, error) {
+	if f.writer != nil {
+		return f.writer, nil
+	}
+	e := f.engine
+	path := e.fs.PathJoin(e.dir, fmt.Sprintf("temporary.%06d.dbtmp", len(f.paths))) // the database removes files of such names when it opens
+	file, err := e.fs.Create(path, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return nil, err
+	}
+	if f.buffer == nil {
+		f.buffer = bufio.NewWriterSize(nil, 128<<10)
+	}
+	f.buffer.Reset(file)
+	f.paths, f.writer = append(f.paths, path), sstable.NewWriter(syncedFile{file, f.buffer}, e.fileOptions)
+	return f.writer, nil
+}
+
+// end finishes and syncs the current file, if there is one.
+func (f *files) end() error {
+	w := f.writer
+	if f.writer = nil; w == nil {
+		return nil
+	}
+	return w.Close()
+}
+
+func (f *files) deleteRange(from, to []byte) error {
+	w, err := f.open()
+	if err != nil {
+		return err
+	}
+	return w.DeleteRange(from, to)
+}
+
+func (f *files) addSlots(t *table) error {
+	for _, c := range slices.SortedFunc(maps.Keys(t.copies), func(a, b Copy) int { return bytes.Compare(appendCopy(nil, a), appendCopy(nil, b)) }) {
+		if err := f.addCopy(c, t.copies[c]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addCopy gives a large copy files of its own, and ends them between times. Most of those overlap no other file, so they are never compacted.
+func (f *files) addCopy(c Copy, ct *copyTable) error {
+	enough := f.engine.ingestBytes
+	large := ct.size() >= enough
+	endIf := func(ok bool) error {
+		if ok && large {
+			return f.end()
+		}
+		return nil
+	}
+	if err := endIf(true); err != nil {
+		return err
+	}
+	if ct.isCut {
+		if err := f.deleteRange(appendCopy(nil, c), copyEnd(c, ct.cut)); err != nil {
+			return err
+		}
+	}
+	held := enough // by the current file; the deletion overlaps all older files, so it stays alone
+	for _, time := range slices.Sorted(maps.Keys(ct.times)) {
+		r, err := ct.times[time].merged()
+		if err != nil {
+			return err
+		}
+		// Files must not overlap each other, so none ends within the deletion.
+		if (held >= enough || r.size() >= enough) && (!ct.isCut || time > ct.cut) {
+			if err := endIf(true); err != nil {
+				return err
+			}
+			held = 0
+		}
+		w, err := f.open()
+		if err == nil {
+			err = r.write(appendTime(appendCopy(nil, c), time), w.Merge)
+		}
+		if err != nil {
+			return err
+		}
+		held += r.size()
+	}
+	return endIf(true)
+}
+
+// addMeta adds the small values and the position.
+func (f *files) addMeta(t *table) error {
+	// A file takes its range deletions in order, and none that overlap.
+	cuts := slices.SortedFunc(slices.Values(t.meta.cuts), func(a, b metaCut) int { return bytes.Compare(a.from, b.from) })
+	var done []byte
+	for _, c := range cuts {
+		if bytes.Compare(c.from, done) < 0 {
+			c.from = done
+		}
+		if bytes.Compare(c.from, c.to) >= 0 {
+			continue
+		}
+		if err := f.deleteRange(c.from, c.to); err != nil {
+			return err
+		}
+		done = c.to
+	}
+	w, err := f.open()
+	if err != nil {
+		return err
+	}
+	for _, key := range slices.Sorted(maps.Keys(t.meta.ops)) {
+		switch op, ok := t.meta.get(key); {
+		case !ok:
+		case op.deleted:
+			err = w.Delete([]byte(key))
+		default:
+			err = w.Set([]byte(key), op.value)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return w.Set(keyApplied, t.position())
+}
+
+// syncedFile is what the database's file writer writes to.
+type syncedFile struct {
+	file   vfs.File
+	buffer *bufio.Writer
+}
+
+// Write implements objstorage.Writable.
+func (s syncedFile) Write(p []byte) error {
+	_, err := s.buffer.Write(p)
+	return err
+}
+
+// Finish implements objstorage.Writable.
+func (s syncedFile) Finish() error {
+	err := s.buffer.Flush()
+	if err == nil {
+		err = s.file.Sync()
+	}
+	return errors.Join(err, s.file.Close())
+}
+
+// Abort implements objstorage.Writable.
+func (s syncedFile) Abort() { _ = s.file.Close() } // the error that caused it counts

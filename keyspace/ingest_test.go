@@ -1,0 +1,113 @@
+package keyspace
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/watershed-db/watershed/crdt"
+)
+
+const slotsEach = 100
+
+// window returns a command that adds a record to slotsEach slots of a time, and puts a small value.
+func window(index uint64, time int64) *Writes {
+	deltas := make([]crdt.Delta, slotsEach)
+	for i := range deltas {
+		deltas[i] = crdt.Delta{Slot: crdt.Slot{Time: time, Key: fmt.Appendf(nil, "%06d", i)}, Cell: cellOf(1)}
+	}
+	w := &Writes{Index: index}
+	w.Add(testCopies[0], deltas)
+	w.Put(MetaKey([]byte("a")), []byte("b"))
+	return w
+}
+
+func ingesting(t *testing.T, fs vfs.FS) Options {
+	o := testOptions(t, fs)
+	o.TableBytes, o.ingestBytes = 1<<20, 1<<10
+	return o
+}
+
+func TestLargeTimesGoToTheLowestLevel(t *testing.T) {
+	s := must[*Store](t)(Open(ingesting(t, vfs.NewMem())))
+	defer func() { check(t, s.Close()) }()
+	for i := range uint64(6) {
+		check(t, s.Apply(window(i+1, int64(i))))
+		if i%2 == 1 {
+			must[uint64](t)(s.writeBehind())
+		}
+	}
+	levels, err := s.mu.engine.db.SSTables()
+	check(t, err)
+	if n := len(levels[len(levels)-1]); n != 6 {
+		t.Errorf("%d files in the lowest level, want one for each time", n)
+	}
+}
+
+// Wherever the machine stops within an ingestion, the store opens at one index, and without the files that were being written.
+func TestIngestCrashes(t *testing.T) {
+	var (
+		mem     = vfs.NewCrashableMem()
+		mu      sync.Mutex
+		watched bool
+		crashes []*vfs.MemFS
+	)
+	s := must[*Store](t)(Open(ingesting(t, errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		mu.Lock()
+		defer mu.Unlock()
+		if watched && op.Kind.ReadOrWrite() == errorfs.OpIsWrite {
+			crashes = append(crashes, mem.CrashClone(vfs.CrashCloneCfg{}))
+		}
+		return nil
+	})))))
+	small := &Writes{Index: 1} // is in the database's memory when the files come
+	small.Add(testCopies[0], window(1, 0).ops[0].deltas[:1])
+	check(t, s.Apply(small))
+	must[uint64](t)(s.writeBehind())
+	mu.Lock()
+	watched = true
+	mu.Unlock()
+	check(t, s.Apply(window(2, 0)))
+	check(t, s.Apply(window(3, 1)))
+	check(t, s.Close())
+
+	seen := map[uint64]bool{}
+	for _, fs := range append(crashes, mem) {
+		s := must[*Store](t)(Open(ingesting(t, fs)))
+		v := must[*View](t)(s.View())
+		seen[v.Index()] = true
+		if got, want := must[uint64](t)(records(v, testCopies[0])), map[uint64]uint64{1: 1, 3: 1 + 2*slotsEach}[v.Index()]; got != want {
+			t.Errorf("%d records at index %d, want %d", got, v.Index(), want)
+		}
+		if names := strings.Join(must[[]string](t)(fs.List(s.mu.engine.dir)), " "); strings.Contains(names, "temporary") {
+			t.Errorf("left over: %s", names)
+		}
+		check(t, errors.Join(v.Close(), s.Close()))
+	}
+	if !seen[0] || !seen[1] || !seen[3] || seen[2] {
+		t.Errorf("opened at %v", seen)
+	}
+}
+
+func TestIngestOnAFullDisk(t *testing.T) {
+	var fatal atomic.Int64
+	o := ingesting(t, errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpFileSync && strings.HasSuffix(op.Path, "temporary.000000.dbtmp") {
+			return syscall.ENOSPC
+		}
+		return nil
+	})))
+	o.Fatal = func(error) { fatal.Add(1) }
+	s := must[*Store](t)(Open(o))
+	check(t, s.Apply(window(1, 0)))
+	if err := s.Close(); !errors.Is(err, ErrNoSpace) || fatal.Load() != 1 {
+		t.Errorf("%v, and %d calls of Fatal", err, fatal.Load())
+	}
+}
