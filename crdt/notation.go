@@ -2,6 +2,7 @@ package crdt
 
 import (
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"math"
 	"strconv"
@@ -81,8 +82,13 @@ func usual(s string) (Value, bool) {
 	if len(digits) == 0 || len(digits) > 16 {
 		return Value{}, false
 	}
-	mantissa, places := int64(0), 0
-	for i := range len(digits) {
+	mantissa, places, i := int64(0), 0, 0
+	if len(digits) >= 8 {
+		if n, ok := eightDigits(digits); ok {
+			mantissa, i = n, 8
+		}
+	}
+	for ; i < len(digits); i++ {
 		switch c := digits[i]; {
 		case c-'0' <= 9:
 			mantissa = mantissa*10 + int64(c-'0')
@@ -102,6 +108,17 @@ func usual(s string) (Value, bool) {
 		return Int(mantissa), true
 	}
 	return Float(Decimal(mantissa, places)), true
+}
+
+// eightDigits returns the number that the first eight bytes of s spell, if all are digits. It puts neighbours together three times.
+func eightDigits(s string) (int64, bool) {
+	const ones, pairs = 0x0101010101010101, 0x000000ff000000ff
+	w := binary.LittleEndian.Uint64([]byte(s[:8])) ^ '0'*ones
+	if (w+(0x80-10)*ones|w)&(0x80*ones) != 0 {
+		return 0, false
+	}
+	w = w*10 + w>>8
+	return int64((w&pairs*(100+1000000<<32) + w>>16&pairs*(1+10000<<32)) >> 32), true
 }
 
 // tens are the powers of ten that are exact as float64 and that 15 digits may need.

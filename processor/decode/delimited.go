@@ -22,6 +22,8 @@ type Delimited struct {
 	breaks  bool // there is a line break in the record
 	bare    bool // there is no quote in it
 	scratch []byte
+	wanted  []int    // the columns that have a slot
+	ends    []uint32 // of the fields of a simple record
 }
 
 // NewDelimited returns a decoder of the wanted columns; numbers says for each whether the job computes with it. It fails
@@ -43,6 +45,12 @@ func NewDelimited(layout Layout, wanted []string, numbers []bool) (*Delimited, e
 			return nil, fmt.Errorf("%w: columns %d and %d are both named %q", ErrColumns, fits[0]+1, fits[1]+1, name)
 		}
 	}
+	for c, slot := range d.slots {
+		if slot >= 0 {
+			d.wanted = append(d.wanted, c)
+		}
+	}
+	d.ends = make([]uint32, len(columns)+8)
 	e, err := Encoding(dialect.Encoding)
 	if err != nil {
 		return nil, err
@@ -62,6 +70,35 @@ func (d *Delimited) Decode(record []byte, row *Row) error {
 		}
 		record = text
 	}
+	if d.simple(record, row) {
+		return nil
+	}
+	return d.scan(record, row)
+}
+
+// simple decodes a record of ASCII without quotes that has a field for each column, as most do. It reports whether the record is one.
+func (d *Delimited) simple(record []byte, row *Row) bool {
+	if !hasVectors || len(record) < 32 || len(record) > MaxRecord || len(d.columns) == 0 {
+		return false
+	}
+	last := len(d.columns) - 1
+	if findSeparators(record, d.dialect.separator(), d.ends) != last {
+		return false
+	}
+	d.ends[last] = uint32(len(record))
+	row.Reset()
+	for _, c := range d.wanted {
+		start := uint32(0)
+		if c > 0 {
+			start = d.ends[c-1] + 1
+		}
+		d.take(c, d.slots[c], record[start:d.ends[c]], row)
+	}
+	return true
+}
+
+// scan decodes any record in UTF-8.
+func (d *Delimited) scan(record []byte, row *Row) error {
 	if err := checkText(record); err != nil {
 		return err
 	}

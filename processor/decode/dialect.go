@@ -1,6 +1,7 @@
 package decode
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"strings"
@@ -73,8 +74,11 @@ type Decimals struct {
 
 // see takes the text of a field that is used as a number.
 func (d *Decimals) see(text []byte) {
-	comma, point := 0, 0
-	for _, c := range text {
+	comma, point, rest := 0, 0, text
+	for len(rest) >= 8 && noDigits(binary.LittleEndian.Uint64(rest)^zeros) == 0 {
+		rest = rest[8:]
+	}
+	for _, c := range rest {
 		switch {
 		case c == ',':
 			comma++

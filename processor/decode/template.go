@@ -138,7 +138,7 @@ func (t *template) drop() {
 // scanned hears of a valid record while there is no template, and makes one of it if the pause is over.
 func (d *JSON) scanned(b []byte) {
 	t := &d.template
-	if t.pause--; t.pause >= 0 || !canFollow || len(b) > smallRecord {
+	if t.pause--; t.pause >= 0 || !hasVectors || len(b) > smallRecord {
 		return
 	}
 	l := learner{d: d, b: b}

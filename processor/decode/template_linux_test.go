@@ -9,7 +9,7 @@ import (
 
 // TestTemplatesLoadNothingBehindThePage: a load from the page behind the record would end the process.
 func TestTemplatesLoadNothingBehindThePage(t *testing.T) {
-	needsFollow(t)
+	needsVectors(t)
 	size := os.Getpagesize()
 	pages, err := syscall.Mmap(-1, 0, 2*size, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_ANON|syscall.MAP_PRIVATE)
 	if err != nil {

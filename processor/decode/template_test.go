@@ -66,15 +66,15 @@ func agree(t testing.TB, d, scanner *JSON, in []byte) (fitted bool) {
 	return d.template.credit > firstCredit
 }
 
-func needsFollow(t testing.TB) {
-	if !canFollow {
-		t.Skip("this processor uses no templates")
+func needsVectors(t testing.TB) {
+	if !hasVectors {
+		t.Skip("this processor has no vector routines")
 	}
 }
 
 // TestTemplatesAgainstTheScanner: other values, a changed byte, an early end, and whatever lies behind the record.
 func TestTemplatesAgainstTheScanner(t *testing.T) {
-	needsFollow(t)
+	needsVectors(t)
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, wanted := range [][]string{wantedJSON, {"a", "user.id", "user.home.city", "b.c.d"}, {"other"}} {
 		for _, template := range templated {
@@ -121,7 +121,7 @@ func FuzzTemplate(f *testing.F) {
 
 // Where every record has another shape, few are compared in vain; where one shape comes back, it is learned.
 func TestTemplatesPause(t *testing.T) {
-	needsFollow(t)
+	needsVectors(t)
 	d, row, tried := newJSON(t, "a"), NewRow(1), 0
 	const records = 20_000
 	for i := range records {

@@ -118,6 +118,9 @@ func (f *TimeFormat) number(v crdt.Value) (int64, error) {
 	switch v.Kind() {
 	case crdt.KindInt:
 		i := v.Int()
+		if f.millis == 1 && f.perMilli == 1 {
+			return inRange(i)
+		}
 		if f.millis > 1 && (i < minEventTime/f.millis || i > maxEventTime/f.millis) {
 			return 0, ErrTime
 		}
