@@ -34,6 +34,7 @@ type looker struct {
 	time     clock
 	millis   bool // times are numbers of milliseconds
 	hasher   crdt.Hasher
+	unhashed bool // see Scout.SkipHashes
 	row      *decode.Row
 	call     *caller // nil if the input has no function
 }
@@ -67,6 +68,10 @@ func newLooker(j *job.Job, source crdt.Source, layout decode.Layout) (k looker, 
 // look looks at a record. l shares bytes with it and with the looker: they are valid until the next look.
 func (k *looker) look(r *log.Record, l *look) {
 	l.moves, l.states, l.taken, l.made = false, nil, 0, nil
+	if k.unhashed {
+		l.decision = k.judge(r, l)
+		return
+	}
 	k.hasher.Load(r.Offset, r.Timestamp, r.Key, r.Value, r.Headers)
 	l.decision = k.judge(r, l)
 	k.hasher.Sum(&l.hash)

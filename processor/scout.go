@@ -49,6 +49,10 @@ func (r Reader) Scout() (*Scout, error) {
 	return s, nil
 }
 
+// SkipHashes leaves the records' hashes zero. Points then do not tell one history of a log from another: it is for those that are never stored or
+// compared.
+func (s *Scout) SkipHashes() { s.unhashed = true }
+
 // keepBytes bounds the memory for keys and texts that a Looked keeps for the next stretch: large texts are rare.
 const keepBytes = 1 << 20
 

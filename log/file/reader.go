@@ -265,11 +265,57 @@ func (r *Reader) Read(dst []log.Record) (int, error) {
 		}
 		return 0, io.EOF
 	}
-	n := 1
+	n := 1 + r.plainLines(dst[1:])
 	for n < len(dst) && r.buffered(&dst[n]) {
 		n++
 	}
 	return n, nil
+}
+
+// plainLines does what buffered does for the next records, as long as each is a line that is not blank and in which quotes mean nothing. It returns
+// how many it took.
+func (r *Reader) plainLines(dst []log.Record) (n int) {
+	if r.values != nil || r.scan != (scan{}) {
+		return 0
+	}
+	rest := r.buf[r.r:min(r.w, r.r+r.options.MaxRecord, r.r+len(dst)*oversizedPrefix)]
+	separator := byte(' ')
+	if r.framing != nil {
+		separator = r.framing.separator()
+		if q := bytes.IndexByte(rest, '"'); q >= 0 {
+			rest = rest[:q]
+		}
+	}
+	for ; n < len(dst); n++ {
+		end := bytes.IndexByte(rest, '\n')
+		if end <= 0 {
+			break
+		}
+		line := rest[:end:end]
+		if line[end-1] == '\r' {
+			line = line[:end-1]
+		}
+		if (rest[0] <= ' ' || rest[0] == separator) && r.blank(line) {
+			break
+		}
+		rest = rest[end+1:]
+		r.r += end + 1
+		r.line++
+		r.emit(&dst[n], line, false, Lines{r.line, r.line})
+	}
+	return n
+}
+
+// Keep hands over the buffer in which the records of the last Read lie, so that they stay valid, and goes on in spare. It does not if that means
+// copying more than half as much as was read.
+func (r *Reader) Keep(spare []byte) (kept []byte, ok bool) {
+	if unread := r.w - r.r; unread > r.r/2 || unread > len(spare)/2 {
+		return nil, false
+	}
+	kept, r.buf = r.buf, spare
+	r.base += int64(r.r)
+	r.r, r.w = 0, copy(spare, kept[r.r:r.w])
+	return kept, true
 }
 
 // frame takes the next record, reading as it must. It returns false at the end and on an error.
@@ -348,7 +394,7 @@ func (r *Reader) stepOver(size int) Lines {
 
 func (r *Reader) emit(rec *log.Record, value []byte, oversized bool, at Lines) {
 	r.lines = append(r.lines, at)
-	*rec = log.Record{Offset: r.offset, Timestamp: r.timestamp, Value: value, Oversized: oversized}
+	rec.Offset, rec.Timestamp, rec.Key, rec.Value, rec.Headers, rec.Oversized = r.offset, r.timestamp, nil, value, nil, oversized
 	r.offset++
 }
 

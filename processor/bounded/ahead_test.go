@@ -15,7 +15,7 @@ import (
 // TestLookingAheadChangesNothing reads files with many lots, in which some records are broken, late or of another kind, with
 // one goroutine and with several. Rows, counts and reports must be the same.
 func TestLookingAheadChangesNothing(t *testing.T) {
-	const count = 20 * readRecords
+	const count = 10_000
 	var rides, sales bytes.Buffer
 	for i, line := range rideLines(count, 1) {
 		switch i % 701 {
@@ -56,7 +56,7 @@ func TestLookingAheadChangesNothing(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				r.scouts = scouts
+				r.processors = scouts
 				stats, err := r.Read(t.Context())
 				if err != nil {
 					t.Fatal(err)

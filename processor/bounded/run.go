@@ -101,11 +101,7 @@ func openError(name string, err error) error {
 	return fmt.Errorf("open input: %w", err)
 }
 
-const (
-	defaultFlushBytes = 32 << 20
-	readRecords       = 512  // records requested from a reader at once
-	askRecords        = 4000 // the same, where a function is asked about them: a call costs the less the more it has
-)
+const defaultFlushBytes = 32 << 20
 
 // Stats counts events by outcome, over all sources. A record that two sources read counts as two events.
 type Stats struct {
@@ -114,12 +110,13 @@ type Stats struct {
 
 // Run is one run of a job. Its methods are safe for concurrent use.
 type Run struct {
-	cfg    Config
-	parts  []part
-	scouts int // goroutines that decode ahead, one at least for each part that is read
-	shard  Shard
-	events atomic.Uint64
-	mu     struct {
+	cfg        Config
+	parts      []part
+	processors int
+	spare      chan struct{} // a token for each processor that no file has
+	shard      Shard
+	events     atomic.Uint64
+	mu         struct {
 		sync.Mutex
 		counts crdt.Counts
 		points crdt.Frontier // where the sources ended
@@ -138,7 +135,7 @@ func New(cfg Config) (*Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Run{cfg: cfg, parts: parts, scouts: max(1, runtime.GOMAXPROCS(0)/max(len(parts), 1)), shard: cfg.Shard}
+	r := &Run{cfg: cfg, parts: parts, processors: runtime.GOMAXPROCS(0), shard: cfg.Shard}
 	r.mu.points = make(crdt.Frontier)
 	if r.shard == nil {
 		r.shard = NewMemory()
@@ -161,8 +158,10 @@ func (r *Run) Read(ctx context.Context) (Stats, error) {
 	errs := make([]error, len(r.parts))
 	var next atomic.Int64
 	var wg sync.WaitGroup
-	for range min(runtime.GOMAXPROCS(0), len(r.parts)) {
+	r.spare = make(chan struct{}, r.processors)
+	for range r.processors { // one that finds no input left helps with the others
 		wg.Go(func() {
+			defer func() { r.spare <- struct{}{} }()
 			for i := int(next.Add(1)) - 1; i < len(r.parts); i = int(next.Add(1)) - 1 {
 				if errs[i] = r.readPart(ctx, &r.parts[i]); errs[i] != nil {
 					stop()
@@ -269,11 +268,11 @@ func (r *Run) readPart(ctx context.Context, p *part) (err error) {
 	if shape != nil {
 		decimals = shape.Dialect.Decimals
 	}
-	scouts, size := r.scouts, readRecords
+	least, size := 1, usualLot
 	if slices.ContainsFunc(inputs, func(in *job.Input) bool { return in.Process != nil }) {
-		scouts, size = max(r.scouts, 2), askRecords // one decodes while another waits for its answer
+		least, size = 2, askedLot // one decodes while another waits for its answer
 	}
-	if err := t.readAhead(ctx, f, scouts, size, decimals); err != nil {
+	if err := t.readAll(ctx, f, least, size, decimals); err != nil {
 		return err
 	}
 	if err := decimals.Err(true); err != nil {

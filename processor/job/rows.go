@@ -102,7 +102,7 @@ func (j *Job) Rows(span Span, s Stream, emit func(*Row) error) error {
 	case keyspace.Session:
 		b = &sessions{maker: m, older: map[string]*run{}, newer: map[string]*run{}}
 	default:
-		b = &single{maker: m}
+		b = &single{maker: m, cell: crdt.NewCell(m.schema)}
 	}
 	last := crdt.Slot{Time: crdt.MinTime}
 	var key []byte
@@ -224,7 +224,8 @@ func (b *single) add(slot crdt.Slot, cell []byte) error {
 		return nil
 	}
 	if !b.open {
-		b.open, b.end, b.key, b.cell = true, slot.Time, append(b.key[:0], slot.Key...), crdt.NewCell(b.schema)
+		b.open, b.end, b.key = true, slot.Time, append(b.key[:0], slot.Key...)
+		b.cell.Reset()
 	}
 	return b.fold(b.cell, cell)
 }
