@@ -105,6 +105,7 @@ func NewReader(client *Client, config ReaderConfig, logger hclog.Logger) (*Reade
 		kgo.RetryBackoffFn(func(fails int) time.Duration {
 			return min(firstBackoff<<min(max(fails-1, 0), 8), maxRetryPause)
 		}),
+		kgo.Dialer(client.config.dialPaced),
 		kgo.WithPools(new(pool)),
 		kgo.KeepControlRecords(), // without them, a log that retention has emptied up to a marker would seem to have lost records
 	)

@@ -1,0 +1,46 @@
+package kafka
+
+import (
+	"io"
+	"net"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
+)
+
+func TestOnlyAFetchAfterASmallOneWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, broker := net.Pipe()
+		defer client.Close()
+		go func() { _, _ = io.Copy(io.Discard, broker) }()
+		conn := &paced{Conn: client}
+		for i, step := range []struct {
+			request      kmsg.Request
+			waits, takes time.Duration
+			brings       int
+		}{
+			{kmsg.NewPtrFetchRequest(), 0, time.Millisecond, 100},
+			{kmsg.NewPtrMetadataRequest(), 0, 0, 100},
+			{kmsg.NewPtrFetchRequest(), fetchEvery - time.Millisecond, 0, smallFetch},
+			{kmsg.NewPtrFetchRequest(), 0, fetchEvery, 100},
+			{kmsg.NewPtrFetchRequest(), 0, 0, 100},
+		} {
+			began := time.Now()
+			if _, err := conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, step.request, 1)); err != nil {
+				t.Fatal(err)
+			}
+			if waited := time.Since(began); waited != step.waits {
+				t.Errorf("request %d waited for %v, want %v", i, waited, step.waits)
+			}
+			clock.Sleep(t.Context(), step.takes) // by the test's own clock
+			go func() { _, _ = broker.Write(make([]byte, step.brings)) }()
+			if _, err := io.ReadFull(conn, make([]byte, step.brings)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+}
