@@ -79,7 +79,7 @@ nodes:
 #  http: "0.0.0.0:7402"        # /metrics /healthz /readyz /debug/pprof
 
 # TLS on all ports, and towards other nodes (docs/security.md). Without this section the ports take plain text, whoever reaches them
-# may do everything, and the node warns of it unless it listens on loopback alone. The files may be replaced while the node runs.
+# may do everything, and the node warns of it unless it listens only on loopback. The files may be replaced while the node runs.
 #tls:
 #  mode: require               # off | accept | prefer | require. A running deployment takes the last three in turn. No default
 #  ca: /etc/watershed/tls/ca.crt     # the authorities whose certificates count, one or more
@@ -120,7 +120,7 @@ kafka:
 # Schema registries with Confluent's API, for Avro and Protobuf (docs/formats.md). All nodes of a region need the same list.
 #schema_registries:
 #  - url: https://schemas.us-east.example.org   # Apicurio: https://HOST/apis/ccompat/v7
-#    regions: [us-east]        # whose topics hold this registry's ids. Default: this node's region. A region that may go on with another's
+#    regions: [us-east]        # whose topics hold this registry's ids. Default: this node's region. A region that may continue another's
                               # sources (deploy/mirror.yaml) needs that region's registry too, or a replica of it with the same ids.
 #    user: watershed           # with password; leave out both for none
 #    password: "env:REGISTRY_PASSWORD"   # the secret's name, env:NAME or file:PATH. A file is read for each request
@@ -190,9 +190,9 @@ kafka:
 #limits:
 #  grpc_connections: 20000     # on the gRPC port; with TLS, those of nodes don't count. Default: 20000
 #  http_connections: 256       # on the HTTP port. Default: 256
-#  calls: 4096                 # calls under way that return a single message. Default: 4096
-#  scans: 128                  # scans under way. Default: 128
-#  watchers: 20000             # watches under way. Default: 20000
+#  calls: 4096                 # calls in progress that return a single message. Default: 4096
+#  scans: 128                  # scans in progress. Default: 128
+#  watchers: 20000             # watches in progress. Default: 20000
 #  jobs: 1000                  # live jobs; beyond that, delete one: waiting does not help. Default: 1000
 #  proposals: 64MiB            # writes without an outcome, per shard. Default: 64MiB
 #  backlog: 64MiB              # writes that are committed but not applied yet, per shard. Default: 64MiB

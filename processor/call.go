@@ -25,7 +25,7 @@ type made struct {
 	hash crdt.Hash // of the answer
 	// exploded says that the rows are of an array's elements, and no function was asked.
 	exploded bool
-	// passed says that a verdict stands instead of an answer.
+	// passed says that a verdict stands in place of an answer.
 	passed bool
 }
 

@@ -168,7 +168,7 @@ func (k *deck) leader(region string, shard uint32) int {
 	return node - 1
 }
 
-// One region of three nodes, while records flow: the leader of a shard is killed, then a second node instead of the
+// One region of three nodes, while records flow: the leader of a shard is killed, then a second node in place of the
 // restarted one, then all of them at once.
 func TestOneRegionAgreesThroughKills(t *testing.T) {
 	t.Parallel()

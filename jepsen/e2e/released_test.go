@@ -77,7 +77,7 @@ func released(t testing.TB) string {
 	return path
 }
 
-// exchange puts another build instead of the one that runs a deployment. What runs continues; what is started or restarted
+// exchange puts another build in place of the one that runs a deployment. What runs continues; what is started or restarted
 // from then on is of that build.
 func (d *deployment) exchange(build string) {
 	d.t.Helper()

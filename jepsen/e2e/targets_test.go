@@ -19,7 +19,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/postgres"
 )
 
-// tryIt runs the commands of a sink's page as they are printed, with texts instead of its placeholders. It returns the last
+// tryIt runs the commands of a sink's page as they are printed, with texts in place of its placeholders. It returns the last
 // command, which the page's reader repeats until rows are there.
 func tryIt(t *testing.T, page string, placeholders ...string) (d *deployment, last func() string) {
 	t.Helper()

@@ -16,7 +16,7 @@ var ErrMalformed = errors.New("malformed record")
 // MaxRecord bounds the bytes of a record's value; a longer one is malformed, whatever it holds.
 const MaxRecord = 16 << 20
 
-// State says what a record has instead of a wanted field.
+// State says what a record has in place of a wanted field.
 type State uint8
 
 // The states of a field.

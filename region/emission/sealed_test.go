@@ -51,7 +51,7 @@ func TestWhatAStateJoinHidesIsTakenBack(t *testing.T) {
 	check(t, s, `-.010 x "n":2,"revision":2,"complete":false`, `-.010 x "revision":3,"retracted":true`)
 }
 
-// install puts a whole state of what a region contributes instead of the current one.
+// install puts a whole state of what a region contributes in place of the current one.
 func (m *machine) install(r crdt.RegionID, to crdt.Point, deltas ...crdt.Delta) {
 	m.t.Helper()
 	res, err := m.Propose(context.Background(), &shard.StageBegin{Generation: m.id, Origin: r})

@@ -69,7 +69,7 @@ func (t *table) add(row *job.Row) (int, error) {
 			t.text = t.text[:before]
 			return 0, fmt.Errorf("column %s is of type %s, which can't hold %.60s exactly; declare another one in types", c.Name, c.Type, v.AppendJSON(nil))
 		}
-		t.cells[i] = append(t.cells[i][:len(t.ranks)], converted) // instead of a rejected row's
+		t.cells[i] = append(t.cells[i][:len(t.ranks)], converted) // in place of a rejected row's
 	}
 	start, end := row.Bounds()
 	t.ranks = append(t.ranks, rank{start.UnixMicro(), end.UnixMicro(), row.Revision, row.Global(), row.Complete && !row.Hidden, row.Hidden})
