@@ -105,7 +105,7 @@ func TestEventsIn1970AreWarnedOf(t *testing.T) {
 		{Input: 1, Topic: "pings", Counted: 1, Watermark: at("1970-01-20T18:53:49Z")}, {Input: 1, Topic: "pings", Counted: 1, Watermark: at("2024-03-05T09:00:00Z")},
 		{Input: 2, Topic: "tests", Counted: 1, Watermark: at("1970-01-01T00:00:07Z")},
 	}}
-	if w := j.in1970(); len(w) != 1 || !strings.HasPrefix(w[0], "the latest event of topic rides lies at 1970-01-20T18:53:49.2Z") {
+	if w := j.in1970(); len(w) != 1 || !strings.HasPrefix(w[0], "the latest event of topic rides is at 1970-01-20T18:53:49.2Z") {
 		t.Errorf("%q", w)
 	}
 }
