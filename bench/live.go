@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -231,6 +232,7 @@ func (l *live) probe(ctx context.Context, n int) {
 	defer l.mu.Unlock()
 	if err != nil {
 		l.lost++
+		fmt.Fprintln(os.Stderr, "an update was not seen:", err)
 		return
 	}
 	l.seen = append(l.seen, took)
@@ -253,6 +255,7 @@ func (l *live) name(ctx context.Context, n int) {
 	defer l.mu.Unlock()
 	if err != nil {
 		l.lost++
+		fmt.Fprintln(os.Stderr, "an update was not seen:", err)
 		return
 	}
 	l.named = append(l.named, took)
