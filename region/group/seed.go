@@ -114,7 +114,7 @@ func configurationOf(seats []Seat) raft.Configuration {
 	return out
 }
 
-// linkTree copies a folder of immutable files to to, with hard links where possible.
+// linkTree copies a folder of immutable files, with hard links where possible.
 func linkTree(from, to string) error {
 	return filepath.WalkDir(from, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil {
