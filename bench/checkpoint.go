@@ -2,9 +2,7 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -35,9 +33,6 @@ func measureCheckpoint(ctx context.Context, args []string) error {
 	pad := f.Int("pad", 0, "bytes that each event adds to the state, besides what it counts")
 	change := f.Int64("change", 10_000, "events of a small change")
 	_ = f.Parse(args) // exits by itself
-	if *watershed == "" {
-		return errors.New("--watershed is needed")
-	}
 	dir, err := os.MkdirTemp("", "bench")
 	if err != nil {
 		return err
@@ -84,7 +79,7 @@ func (c *checkpoints) live(ctx context.Context, watershed, jobs string, events, 
 	if err != nil {
 		return err
 	}
-	fmt.Printf("| loading all of it from Kafka, checkpoints every 15 s beside | %.1f | | |\n", took.Seconds())
+	fmt.Printf("| loading all of it from Kafka, checkpoints every 15 s beside | %.1f | | |\n", took.wall.Seconds())
 	if err := c.restarts(ctx, 1); err != nil {
 		return err
 	}
@@ -140,24 +135,8 @@ func (c *checkpoints) now(ctx context.Context, what string) error {
 func megabytes(n float64) string { return strconv.FormatFloat(n/(1<<20), 'f', 1, 64) }
 
 // sent returns the bytes that all nodes have sent so far.
-func (c *checkpoints) sent(ctx context.Context) (sum float64, err error) {
-	for _, address := range c.http {
-		text, err := fetch(ctx, "http://"+address+"/metrics")
-		if err != nil {
-			return 0, err
-		}
-		for line := range strings.Lines(string(text)) {
-			if !strings.HasPrefix(line, `watershed_checkpoint_bytes_total{how="sent"`) {
-				continue
-			}
-			v, err := strconv.ParseFloat(strings.TrimSpace(line[strings.LastIndexByte(line, ' '):]), 64)
-			if err != nil {
-				return 0, err
-			}
-			sum += v
-		}
-	}
-	return sum, nil
+func (c *checkpoints) sent(ctx context.Context) (float64, error) {
+	return c.counter(ctx, `watershed_checkpoint_bytes_total{how="sent"`)
 }
 
 // restore measures a node of another name, alone, that begins with the last checkpoint.
@@ -192,11 +171,8 @@ func (c *checkpoints) restore(ctx context.Context, watershed, dir string) error 
 		_ = node.Wait()
 	}()
 	err := await(ctx, startWithin, func() (bool, error) {
-		answer, err := http.Get("http://" + ports[2] + "/readyz")
-		if err != nil {
-			return false, nil
-		}
-		return answer.StatusCode == http.StatusOK, answer.Body.Close()
+		_, err := fetch(ctx, "http://"+ports[2]+"/readyz")
+		return err == nil, nil
 	})
 	if err != nil {
 		return err

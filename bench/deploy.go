@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -19,8 +21,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/failover/workload"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/proto/client"
 )
 
@@ -55,6 +63,9 @@ func deploy(ctx context.Context, watershed string, shards int, more ...string) (
 
 // deployOn is deploy on so many nodes.
 func deployOn(ctx context.Context, watershed string, nodes, shards int, more ...string) (_ *deployment, err error) {
+	if watershed == "" {
+		return nil, errors.New("--watershed is needed")
+	}
 	dir, err := os.MkdirTemp("", "bench")
 	if err != nil {
 		return nil, err
@@ -85,7 +96,7 @@ func (d *deployment) start(ctx context.Context) (err error) {
 			return false, fmt.Errorf("watershed dev ended: %w: %s", err, said.Bytes())
 		default:
 		}
-		err := d.readEndpoints()
+		_, err := d.endpoints() // the file is written when all regions are ready
 		return err == nil, notYet(err)
 	})
 	if err != nil {
@@ -107,26 +118,12 @@ func notYet(err error) error {
 func await(ctx context.Context, within time.Duration, so func() (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	t := time.NewTicker(20 * time.Millisecond)
-	defer t.Stop()
-	for {
+	for range clock.Rounds(ctx, 20*time.Millisecond) {
 		if ok, err := so(); ok || err != nil {
 			return err
 		}
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
 	}
-}
-
-func (d *deployment) readEndpoints() error {
-	pids, err := d.endpoints()
-	if err == nil && len(pids) != d.nodes {
-		err = fmt.Errorf("%d nodes in endpoints.json, not %d", len(pids), d.nodes)
-	}
-	return err
+	return ctx.Err()
 }
 
 // endpoints reads endpoints.json and returns the nodes' process ids.
@@ -147,6 +144,18 @@ func (d *deployment) endpoints() ([]int, error) {
 	r := e.Regions[region]
 	d.kafka, d.grpc, d.http = r.Kafka, r.GRPC, r.HTTP
 	return r.PIDs, nil
+}
+
+// signal sends a signal to a node, and returns its process id.
+func (d *deployment) signal(node int, sig syscall.Signal) (pid int, err error) {
+	pids, err := d.endpoints()
+	if err != nil {
+		return 0, err
+	}
+	if err := syscall.Kill(pids[node], sig); err != nil {
+		return 0, fmt.Errorf("signal node %d: %w", node+1, err)
+	}
+	return pids[node], nil
 }
 
 // restart starts a node again whose process ends, and returns how long that took until it was ready with all its shards.
@@ -184,6 +193,21 @@ func (d *deployment) halt() {
 	}
 	d.cmd = nil
 	_ = os.Remove(filepath.Join(d.dir, "endpoints.json")) // which says that the region is there
+}
+
+// during runs do, and returns how long that took and the nodes' processor time meanwhile.
+func (d *deployment) during(do func() error) (usage, error) {
+	before, err := d.cpu()
+	if err != nil {
+		return usage{}, err
+	}
+	start := time.Now()
+	if err := do(); err != nil {
+		return usage{}, err
+	}
+	wall := time.Since(start)
+	after, err := d.cpu()
+	return usage{wall: wall, cpu: after - before}, err
 }
 
 // cpu returns the processor time that the nodes have taken so far, without Kafka's.
@@ -226,27 +250,40 @@ func processTime(pid int) (time.Duration, error) {
 }
 
 // bytes returns what the nodes hold on disk.
-func (d *deployment) bytes() (int64, error) {
-	var sum int64
-	nodes, err := filepath.Glob(filepath.Join(d.dir, region, region+"-*", "data"))
-	for _, node := range nodes {
-		walk := filepath.WalkDir(node, func(_ string, e fs.DirEntry, err error) error {
-			if err != nil || e.IsDir() {
-				return notYet(err)
-			}
-			info, err := e.Info()
-			if err == nil {
-				sum += info.Size()
-			}
-			return notYet(err)
-		})
-		err = errors.Join(err, walk)
+func (d *deployment) bytes() (sum int64, err error) {
+	for node := range d.nodes {
+		n, e := d.bytesAt(node)
+		sum, err = sum+n, errors.Join(err, e)
 	}
 	return sum, err
 }
 
-// apply makes the topics and starts the job.
-func (d *deployment) apply(ctx context.Context, file string, topics ...string) error {
+// bytesAt returns what a node holds on disk; a file that has several names counts once.
+func (d *deployment) bytesAt(node int) (sum int64, err error) {
+	dir := filepath.Join(d.dir, region, fmt.Sprintf("%s-%d", region, node+1), "data")
+	seen := map[uint64]bool{}
+	err = filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return notYet(err)
+		}
+		info, err := e.Info()
+		if err != nil {
+			return notYet(err)
+		}
+		if s, ok := info.Sys().(*syscall.Stat_t); ok {
+			if seen[s.Ino] {
+				return nil
+			}
+			seen[s.Ino] = true
+		}
+		sum += info.Size()
+		return nil
+	})
+	return sum, err
+}
+
+// makeTopics makes topics.
+func (d *deployment) makeTopics(ctx context.Context, topics ...string) error {
 	k, err := kgo.NewClient(kgo.SeedBrokers(d.kafka...))
 	if err != nil {
 		return err
@@ -259,9 +296,11 @@ func (d *deployment) apply(ctx context.Context, file string, topics ...string) e
 	if err != nil {
 		return fmt.Errorf("make topics: %w", err)
 	}
-	if file == "" {
-		return nil
-	}
+	return nil
+}
+
+// apply starts a job.
+func (d *deployment) apply(ctx context.Context, file string) error {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return err
@@ -270,49 +309,39 @@ func (d *deployment) apply(ctx context.Context, file string, topics ...string) e
 	return err
 }
 
-// counter returns the sum of a counter without labels, or of all its labels, over the nodes.
+// counter returns the sum of a metric over the nodes.
 func (d *deployment) counter(ctx context.Context, name string) (sum float64, err error) {
 	for _, address := range d.http {
 		text, err := d.metrics(ctx, address)
 		if err != nil {
 			return 0, err
 		}
-		for line := range strings.Lines(string(text)) {
-			rest, ok := strings.CutPrefix(line, name)
-			if !ok || rest[0] != ' ' && rest[0] != '{' {
-				continue
-			}
-			v, err := strconv.ParseFloat(strings.TrimSpace(rest[strings.LastIndexByte(rest, ' '):]), 64)
-			if err != nil {
-				return 0, fmt.Errorf("metric %s: %w", name, err)
-			}
-			sum += v
-		}
+		v, _ := metric(text, name) // a counter may be missing until it has counted
+		sum += v
 	}
 	return sum, nil
 }
 
-// keepProfiles writes a CPU profile of every node, of so long a time, to files of that folder.
-func (d *deployment) keepProfiles(ctx context.Context, folder string, take time.Duration) error {
-	errs := make(chan error, nodes)
-	for i, address := range d.http {
-		go func() {
-			errs <- fetchProfile(ctx, address, filepath.Join(folder, fmt.Sprintf("node-%d.pprof", i+1)), take)
-		}()
+// metric returns the sum of a metric's series. The name may be followed by the beginning of its labels.
+func metric(text []byte, name string) (sum float64, found bool) {
+	for line := range strings.Lines(string(text)) {
+		if rest, ok := strings.CutPrefix(line, name); ok && strings.ContainsAny(rest[:1], " {,}") {
+			v, err := strconv.ParseFloat(strings.TrimSpace(rest[strings.LastIndexByte(rest, ' '):]), 64)
+			sum, found = sum+v, err == nil
+		}
 	}
-	var err error
-	for range d.http {
-		err = errors.Join(err, <-errs)
-	}
-	return err
+	return sum, found
 }
 
-func fetchProfile(ctx context.Context, address, file string, take time.Duration) error {
-	text, err := fetch(ctx, fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", address, int(take.Seconds())))
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(file, text, 0o644)
+// keepProfiles writes a CPU profile of every node, of so long a time, to files of that folder.
+func (d *deployment) keepProfiles(ctx context.Context, folder string, take time.Duration) error {
+	return workload.Each(len(d.http), func(i int) error {
+		text, err := fetch(ctx, fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", d.http[i], int(take.Seconds())))
+		if err != nil {
+			return err
+		}
+		return os.WriteFile(filepath.Join(folder, fmt.Sprintf("node-%d.pprof", i+1)), text, 0o644)
+	})
 }
 
 func fetch(ctx context.Context, url string) ([]byte, error) {
@@ -334,4 +363,38 @@ func answerTo(c *http.Client, req *http.Request) ([]byte, error) {
 		err = fmt.Errorf("get %s: %s", req.URL, res.Status)
 	}
 	return text, err
+}
+
+// table makes a table, and returns it with a key of each shard.
+func (d *deployment) table(ctx context.Context, name, kind, durability string) (*client.Table, []string, error) {
+	file := "name: " + name + "\ntype: " + kind + "\n"
+	if kind == "owned" {
+		file += "durability: " + durability + "\n"
+	}
+	made, err := d.client.ApplyTable(ctx, name+".yaml", []byte(file))
+	if err != nil {
+		return nil, nil, err
+	}
+	id := table.ID(made.GetTable().GetId())
+	return d.client.Table(name), keysBy(d.shards, "k", func(key []byte, shards int) keyspace.ShardID { return table.ShardOf(id, key, shards) }), nil
+}
+
+// keys returns a job's key of each shard that begins with prefix.
+func (d *deployment) keys(prefix string) []string {
+	return keysBy(d.shards, prefix+"-", keyspace.ShardOf)
+}
+
+func keysBy(shards int, prefix string, shardOf func(key []byte, shards int) keyspace.ShardID) []string {
+	keys := make([]string, shards)
+	for n := 0; slices.Contains(keys, ""); n++ {
+		key := prefix + strconv.Itoa(n)
+		s := shardOf(crdt.Text(key).AppendKey(nil), shards)
+		keys[s] = cmp.Or(keys[s], key)
+	}
+	return keys
+}
+
+// dial returns a connection in plain text.
+func dial(address string) (*grpc.ClientConn, error) {
+	return grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()))
 }

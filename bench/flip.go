@@ -2,27 +2,25 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/watershed-db/watershed/crdt"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/watershed-db/watershed/failover/drill"
+	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/keyspace/clock"
-	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/proto/client"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
 // far is the region that shards are flipped to, and back from.
 const far = "far"
-
-// flipTable is the table that is written to meanwhile.
-const flipTable = "flips"
 
 // flips writes to every shard of two regions while their owners change.
 type flips struct {
@@ -60,11 +58,10 @@ func measureFlips(ctx context.Context, args []string) error {
 		return err
 	}
 	defer d.stop()
-	w, err := newFlips(ctx, d, *durability, *every)
-	if err != nil {
+	w := &flips{d: d, every: *every, settle: 4**delay + 4**every, took: make([]time.Duration, d.shards)}
+	if w.table, w.keys, err = d.table(ctx, "flips", "owned", *durability); err != nil {
 		return err
 	}
-	w.settle = 4**delay + 4**every
 	stop := w.write(ctx)
 	defer stop()
 	var pauses, writes []float64
@@ -88,45 +85,6 @@ func measureFlips(ctx context.Context, args []string) error {
 	return nil
 }
 
-func newFlips(ctx context.Context, d *deployment, durability string, every time.Duration) (*flips, error) {
-	// The command line gave the regions in this order: the first owns the shards.
-	if err := d.awaitRegion(ctx, far); err != nil {
-		return nil, err
-	}
-	made, err := d.client.ApplyTable(ctx, flipTable+".yaml", []byte("name: "+flipTable+"\ntype: owned\ndurability: "+durability+"\n"))
-	if err != nil {
-		return nil, err
-	}
-	return &flips{d: d, table: d.client.Table(flipTable), keys: rowKeys(table.ID(made.GetTable().GetId()), d.shards), every: every,
-		took: make([]time.Duration, d.shards)}, nil
-}
-
-// rowKeys returns a key of a table in each shard.
-func rowKeys(id table.ID, shards int) []string {
-	keys := make([]string, shards)
-	for found, n := 0, 0; found < shards; n++ {
-		key := "k" + strconv.Itoa(n)
-		if s := table.ShardOf(id, crdt.Text(key).AppendKey(nil), shards); keys[s] == "" {
-			keys[s] = key
-			found++
-		}
-	}
-	return keys
-}
-
-// awaitRegion waits until the file that tells where everything listens names a region.
-func (d *deployment) awaitRegion(ctx context.Context, name string) error {
-	return await(ctx, startWithin, func() (bool, error) {
-		text, err := os.ReadFile(filepath.Join(d.dir, "endpoints.json"))
-		if err != nil {
-			return false, err
-		}
-		var e struct{ Regions map[string]any }
-		err = json.Unmarshal(text, &e)
-		return e.Regions[name] != nil, err
-	})
-}
-
 // write writes to every shard until what it returns is called. Each write expects what the one before has left: so one that is
 // lost is found by the next.
 func (w *flips) write(ctx context.Context) (stop func()) {
@@ -135,26 +93,27 @@ func (w *flips) write(ctx context.Context) (stop func()) {
 	for shard, key := range w.keys {
 		writing.Go(func() {
 			expect := client.Expect{}
-			for n := 0; ctx.Err() == nil; n++ {
-				began, value := time.Now(), []byte(strconv.Itoa(n))
-				version, err := w.table.CompareAndSet(context.WithoutCancel(ctx), key, expect, value)
-				now := time.Now()
-				switch {
-				case errors.Is(err, client.ErrCompare):
-					w.lost.Add(1)
-					expect = client.Expect{Version: version}
-					fmt.Fprintf(os.Stderr, "shard %d: write %d finds %v\n", shard, n, version)
-				case err != nil:
-					w.errors.Add(1)
-					fmt.Fprintf(os.Stderr, "shard %d: write %d: %v\n", shard, n, err)
-				default:
+			var version *watershedv1.Version
+			write := func(n int) (err error) {
+				version, err = w.table.CompareAndSet(context.WithoutCancel(ctx), key, expect, []byte(strconv.Itoa(n)))
+				return err
+			}
+			for c := range workload.Calls(ctx, workload.Pause(w.every), write) {
+				switch c.Outcome() {
+				case drill.Acknowledged:
 					w.writes.Add(1)
-					expect = client.Expect{Version: version}
+					expect.Version = version
+				case drill.Differs:
+					w.lost.Add(1)
+					expect.Version = version
+					fmt.Fprintf(os.Stderr, "shard %d: write %d finds %v\n", shard, c.N, version)
+				default:
+					w.errors.Add(1)
+					fmt.Fprintf(os.Stderr, "shard %d: write %d: %v\n", shard, c.N, c.Err)
 				}
 				w.mu.Lock()
-				w.took[shard] = max(w.took[shard], now.Sub(began))
+				w.took[shard] = max(w.took[shard], c.Took)
 				w.mu.Unlock()
-				clock.Sleep(ctx, w.every-time.Since(now))
 			}
 		})
 	}
@@ -166,28 +125,22 @@ func (w *flips) write(ctx context.Context) (stop func()) {
 
 // all hands every shard over, so many at a time, and returns the pauses in ms: as the old owners and as the clients saw them.
 func (w *flips) all(ctx context.Context, to string, atOnce int) (pauses, writes []float64, err error) {
-	var flipping sync.WaitGroup
-	var mu sync.Mutex
-	turn := make(chan struct{}, atOnce)
+	pauses, writes = make([]float64, len(w.keys)), make([]float64, len(w.keys))
+	var flipping errgroup.Group
+	flipping.SetLimit(atOnce)
 	for shard := range w.keys {
-		turn <- struct{}{}
-		flipping.Go(func() {
-			defer func() { <-turn }()
+		flipping.Go(func() error {
 			w.longest(shard)
-			out, e := w.d.client.Flip(ctx, uint32(shard), to)
-			clock.Sleep(ctx, w.settle)
-			mu.Lock()
-			defer mu.Unlock()
-			if e != nil {
-				err = errors.Join(err, fmt.Errorf("flip shard %d to %s: %w", shard, to, e))
-				return
+			out, err := w.d.client.Flip(ctx, uint32(shard), to)
+			if err != nil {
+				return fmt.Errorf("flip shard %d to %s: %w", shard, to, err)
 			}
-			pauses = append(pauses, float64(out.GetPauseUs())/1000)
-			writes = append(writes, w.longest(shard))
+			clock.Sleep(ctx, w.settle)
+			pauses[shard], writes[shard] = float64(out.GetPauseUs())/1000, w.longest(shard)
+			return nil
 		})
 	}
-	flipping.Wait()
-	return pauses, writes, err
+	return pauses, writes, flipping.Wait()
 }
 
 // longest returns how many ms the longest write to a shard has taken since it was asked last.
@@ -196,5 +149,5 @@ func (w *flips) longest(shard int) float64 {
 	defer w.mu.Unlock()
 	d := w.took[shard]
 	w.took[shard] = 0
-	return float64(d.Microseconds()) / 1000
+	return workload.Millis(d)
 }

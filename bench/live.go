@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,6 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/watershed-db/watershed/failover/workload"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/log/embedded"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -59,16 +62,7 @@ func measureLive(ctx context.Context, watershed, jobs string, keys int, rate flo
 		return err
 	}
 	defer l.stop()
-	d := l.d
-	cpu, err := d.cpu()
-	if err != nil {
-		return err
-	}
-	start := time.Now()
-	if err := l.run(ctx, keys, take); err != nil {
-		return err
-	}
-	after, err := d.cpu()
+	u, err := l.d.during(func() error { return l.run(ctx, keys, take) })
 	if err != nil {
 		return err
 	}
@@ -82,8 +76,7 @@ func measureLive(ctx context.Context, watershed, jobs string, keys int, rate flo
 	first, all := l.emissions()
 	printQuantiles("watermark to emission: to a window's first row at a consumer", first)
 	printQuantiles("the same, to every row", all)
-	fmt.Printf("\nUpdates not seen in %s: %d. The three nodes took %.2f cores.\n", probeSlack, l.lost,
-		(after-cpu).Seconds()/time.Since(start).Seconds())
+	fmt.Printf("\nUpdates not seen in %s: %d. The three nodes took %.2f cores.\n", probeSlack, l.lost, u.cores())
 	return nil
 }
 
@@ -97,8 +90,8 @@ func newLive(ctx context.Context, watershed, file string, rate float64, shards i
 	for p := range l.crossed {
 		l.crossed[p] = map[int64]time.Time{}
 	}
-	if err = d.apply(ctx, "", "bench-rows"); err == nil {
-		err = d.apply(ctx, file, "bench-live")
+	if err = d.makeTopics(ctx, "bench-rows", "bench-live"); err == nil {
+		err = d.apply(ctx, file)
 	}
 	if err == nil {
 		l.k, err = producer(d.kafka)
@@ -117,15 +110,9 @@ func newLoaded(ctx context.Context, watershed, file string, rate float64, shards
 		return nil, err
 	}
 	loading, stop := context.WithCancel(ctx)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		l.load(loading, newRides(3, 10_000, false))
-	}()
-	l.unload = func() {
-		stop()
-		<-done
-	}
+	var loader sync.WaitGroup
+	loader.Go(func() { l.load(loading, newRides(3, 10_000, false)) })
+	l.unload = func() { stop(); loader.Wait() }
 	return l, nil
 }
 
@@ -142,9 +129,8 @@ func printQuantiles(name string, ms []float64) {
 		fmt.Printf("| %s | none | | | | 0 |\n", name)
 		return
 	}
-	s := slices.Sorted(slices.Values(ms))
-	fmt.Printf("| %s | %.1f | %.1f | %.1f | %.1f | %d |\n", name, quantile(s, 0.5), quantile(s, 0.9), quantile(s, 0.99),
-		s[len(s)-1], len(s))
+	fmt.Printf("| %s | %.1f | %.1f | %.1f | %.1f | %d |\n", name, workload.Quantile(ms, 0.5), workload.Quantile(ms, 0.9), workload.Quantile(ms, 0.99),
+		slices.Max(ms), len(ms))
 }
 
 // run produces, probes and consumes until take is over and what is in progress has been seen.
@@ -156,21 +142,12 @@ func (l *live) run(ctx context.Context, keys int, take time.Duration) error {
 	loading, stopLoading := context.WithTimeout(ctx, take)
 	defer stopLoading()
 	probes.Go(func() { l.load(loading, newRides(2, keys, false)) })
-	t := time.NewTicker(probeEvery)
-	defer t.Stop()
-	// What comes before the first two seconds is start-up: connections, first leaders, first assignments.
-	warm := time.Now().Add(2 * time.Second)
-	for n := 0; loading.Err() == nil; n++ {
-		select {
-		case <-t.C:
-			if time.Now().After(warm) {
-				if n/partitions%2 == 0 {
-					probes.Go(func() { l.probe(ctx, n) })
-				} else {
-					probes.Go(func() { l.name(ctx, n) })
-				}
-			}
-		case <-loading.Done():
+	clock.Sleep(loading, 2*time.Second) // for connections, first leaders and first assignments
+	for n := range clock.Rounds(loading, probeEvery) {
+		if n/partitions%2 == 0 {
+			probes.Go(func() { l.probe(ctx, n) })
+		} else {
+			probes.Go(func() { l.name(ctx, n) })
 		}
 	}
 	probes.Wait()
@@ -183,22 +160,12 @@ func (l *live) run(ctx context.Context, keys int, take time.Duration) error {
 
 // load produces at the rate, in steps of 5 ms, with event times that are now.
 func (l *live) load(ctx context.Context, g *rides) {
-	start := time.Now()
-	t := time.NewTicker(5 * time.Millisecond)
-	defer t.Stop()
 	var line []byte
-	for {
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			return
-		}
-		now := time.Now()
-		for due := int64(now.Sub(start).Seconds() * l.rate); g.n < due; {
+	for now, due := range workload.Due(ctx, l.rate, 5*time.Millisecond, math.MaxInt32) {
+		for range due {
 			p := int32(g.n % partitions)
 			line = g.append(line[:0], now.UnixMilli())
-			value := slices.Clone(line[:len(line)-1])
-			l.produce(ctx, p, value, g.ts)
+			l.produce(ctx, p, slices.Clone(line[:len(line)-1]), g.ts)
 		}
 	}
 }
@@ -227,7 +194,12 @@ func (l *live) probe(ctx context.Context, n int) {
 	key := "probe-" + strconv.Itoa(n)
 	start := time.Now()
 	l.produce(ctx, int32(n%partitions), single(key, start), start.UnixMilli())
-	took, err := l.await(ctx, key, start, probeSlack)
+	l.note(&l.seen, start, l.await(ctx, key, probeSlack))
+}
+
+// note adds the time since start to a sample, or counts an update that was not seen.
+func (l *live) note(sample *[]float64, start time.Time, err error) {
+	took := workload.Millis(time.Since(start))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err != nil {
@@ -235,7 +207,7 @@ func (l *live) probe(ctx context.Context, n int) {
 		fmt.Fprintln(os.Stderr, "an update was not seen:", err)
 		return
 	}
-	l.seen = append(l.seen, took)
+	*sample = append(*sample, took)
 }
 
 // name produces an event of a key of its own, and notes how long it took until a call that names its record had an answer.
@@ -250,15 +222,7 @@ func (l *live) name(ctx context.Context, n int) {
 		in.Seen = []*watershedv1.SourcePoint{{Region: region, Topic: r.Topic, Partition: r.Partition, Offset: r.Offset + 1}}
 		_, err = l.d.client.Get(within, in)
 	}
-	took := float64(time.Since(start).Microseconds()) / 1000
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err != nil {
-		l.lost++
-		fmt.Fprintln(os.Stderr, "an update was not seen:", err)
-		return
-	}
-	l.named = append(l.named, took)
+	l.note(&l.named, start, err)
 }
 
 // single returns an event of a key.
@@ -266,23 +230,14 @@ func single(key string, at time.Time) []byte {
 	return fmt.Appendf(nil, `{"ts":%d,"cell":%q,"fare":1.5}`, at.UnixMilli(), key)
 }
 
-// await asks for a key until there is a row of it, within a time, and returns how many ms that was after start.
-func (l *live) await(ctx context.Context, key string, start time.Time, within time.Duration) (float64, error) {
+// await asks for a key until there is a row of it.
+func (l *live) await(ctx context.Context, key string, within time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	t := time.NewTicker(2 * time.Millisecond)
-	defer t.Stop()
-	for {
+	return workload.AwaitEvery(ctx, 2*time.Millisecond, key+" was not seen", func() (bool, error) {
 		out, err := l.d.client.Get(ctx, liveKey(key))
-		if err == nil && len(out.GetRows()) > 0 {
-			return float64(time.Since(start).Microseconds()) / 1000, nil
-		}
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			return 0, fmt.Errorf("%s was not seen: %w", key, errors.Join(ctx.Err(), err))
-		}
-	}
+		return len(out.GetRows()) > 0, err
+	})
 }
 
 // liveKey selects one key of the live job, linearizably.
@@ -307,7 +262,7 @@ func (l *live) emissions() (first, all []float64) {
 			continue
 		}
 		for i, at := range rows {
-			ms := float64(at.Sub(from).Microseconds()) / 1000
+			ms := workload.Millis(at.Sub(from))
 			if all = append(all, ms); i == 0 {
 				first = append(first, ms)
 			}

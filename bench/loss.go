@@ -9,10 +9,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/keyspace/clock"
-	"github.com/watershed-db/watershed/keyspace/table"
 )
 
 // measureLoss kills, pauses or stops one node after the other, under some load, and measures how long it takes until every
@@ -38,7 +38,7 @@ func measureLoss(ctx context.Context, args []string) error {
 		return err
 	}
 	defer l.stop()
-	if _, err := l.all(ctx, "warm", time.Now()); err != nil {
+	if err := l.all(ctx, "warm"); err != nil {
 		return err
 	}
 	w, err := newWriters(l.d.grpc, l.d.shards)
@@ -46,7 +46,7 @@ func measureLoss(ctx context.Context, args []string) error {
 		return err
 	}
 	defer w.close()
-	if _, err := w.all(ctx, -1, time.Now()); err != nil {
+	if err := w.all(ctx, -1); err != nil {
 		return err
 	}
 	write := w.follow()
@@ -86,23 +86,14 @@ func measureLoss(ctx context.Context, args []string) error {
 
 // rows makes a table and returns what writes to the one key of it in a shard.
 func (d *deployment) rows(ctx context.Context, kind string) (func(ctx context.Context, shard int) error, error) {
-	const name = "losses"
-	file := "name: " + name + "\ntype: " + kind + "\n"
-	if kind == "owned" {
-		file += "durability: region\n"
-	}
-	made, err := d.client.ApplyTable(ctx, name+".yaml", []byte(file))
-	if err != nil {
-		return nil, err
-	}
-	t, keys := d.client.Table(name), rowKeys(table.ID(made.GetTable().GetId()), d.shards)
+	t, keys, err := d.table(ctx, "losses", kind, "region")
 	return func(ctx context.Context, shard int) error {
 		if kind == "counter" {
 			return t.Increment(ctx, keys[shard], 1)
 		}
 		_, err := t.Put(ctx, keys[shard], []byte("x"))
 		return err
-	}, nil
+	}, err
 }
 
 // lossSpan is how long writes are watched before and after a node is lost.
@@ -121,18 +112,14 @@ func (l *live) gap(ctx context.Context, write func(context.Context, int) error, 
 	longest := steadily(writing, l.d.shards, write)
 	clock.Sleep(ctx, lossSpan)
 	before = longest()
-	pids, err := l.d.endpoints()
+	pid, err := l.d.signal(n%nodes, sig)
 	if err != nil {
 		return 0, 0, err
-	}
-	node := n % nodes
-	if err := syscall.Kill(pids[node], sig); err != nil {
-		return 0, 0, fmt.Errorf("signal node %d: %w", node+1, err)
 	}
 	clock.Sleep(ctx, lossSpan)
 	after = longest()
 	stop()
-	_, err = l.revive(ctx, n, pids[node], sig)
+	_, err = l.revive(ctx, n, pid, sig)
 	return before, after, err
 }
 
@@ -148,88 +135,54 @@ func (l *live) revive(ctx context.Context, n, pid int, sig syscall.Signal) (ms f
 		return 0, err
 	}
 	l.revived++
-	_, err = l.all(ctx, fmt.Sprintf("back-%d", l.revived), time.Now())
-	return float64(took.Microseconds()) / 1000, err
+	return workload.Millis(took), l.all(ctx, fmt.Sprintf("back-%d", l.revived))
 }
 
 // loss is how many ms after a signal everything was there again.
 type loss struct{ write, read, update, back float64 }
 
 func (l *live) lose(ctx context.Context, w *writers, n int, sig syscall.Signal) (r loss, err error) {
-	pids, err := l.d.endpoints()
+	pid, err := l.d.signal(n%nodes, sig)
 	if err != nil {
 		return r, err
 	}
-	node := n % nodes
 	start := time.Now()
-	if err := syscall.Kill(pids[node], sig); err != nil {
-		return r, fmt.Errorf("signal node %d: %w", node+1, err)
+	var waiting errgroup.Group
+	until := func(ms *float64, wait func() error) {
+		waiting.Go(func() error {
+			defer func() { *ms = workload.Millis(time.Since(start)) }()
+			return wait()
+		})
 	}
-	done := make(chan error, 2)
-	go func() {
-		var err error
-		r.write, err = w.all(ctx, node, start)
-		done <- err
-	}()
-	go func() {
-		var err error
-		r.update, err = l.all(ctx, fmt.Sprintf("lost-%d", n), start)
-		done <- err
-	}()
-	r.read, err = l.answers(ctx, start)
-	if err = errors.Join(err, <-done, <-done); err != nil {
+	until(&r.write, func() error { return w.all(ctx, n%nodes) })
+	until(&r.update, func() error { return l.all(ctx, fmt.Sprintf("lost-%d", n)) })
+	until(&r.read, func() error { return l.answers(ctx) })
+	if err := waiting.Wait(); err != nil {
 		return r, err
 	}
-	r.back, err = l.revive(ctx, n, pids[node], sig)
+	r.back, err = l.revive(ctx, n, pid, sig)
 	return r, err
 }
 
-// keysOf returns a key of each shard that begins with prefix.
-func keysOf(shards int, prefix string) []string {
-	keys := make([]string, shards)
-	for found, n := 0, 0; found < shards; n++ {
-		key := fmt.Sprintf("%s-%d", prefix, n)
-		if s := keyspace.ShardOf(crdt.Text(key).AppendKey(nil), shards); keys[s] == "" {
-			keys[s] = key
-			found++
-		}
-	}
-	return keys
-}
-
-// all produces an event for each shard to each partition, and returns how many ms after start all were seen. An event counts when a worker has
+// all produces an event for each shard to each partition, and waits until all are seen. An event counts when a worker has
 // read it from Kafka, behind those before it: on a machine that lacks processors that takes as long as it takes, and is what is measured.
-func (l *live) all(ctx context.Context, prefix string, start time.Time) (float64, error) {
-	results := make(chan error, partitions*l.d.shards)
+func (l *live) all(ctx context.Context, prefix string) error {
+	var seeing errgroup.Group
 	for p := range int32(partitions) {
-		for _, key := range keysOf(l.d.shards, fmt.Sprintf("%s-%d", prefix, p)) {
+		for _, key := range l.d.keys(fmt.Sprintf("%s-%d", prefix, p)) {
 			now := time.Now()
 			l.produce(ctx, p, single(key, now), now.UnixMilli())
-			go func() {
-				_, err := l.await(ctx, key, start, startWithin)
-				results <- err
-			}()
+			seeing.Go(func() error { return l.await(ctx, key, startWithin) })
 		}
 	}
-	var err error
-	for range partitions * l.d.shards {
-		err = errors.Join(err, <-results)
-	}
-	return float64(time.Since(start).Microseconds()) / 1000, err
+	return seeing.Wait()
 }
 
-// answers returns how many ms after start every shard had answered a linearizable read.
-func (l *live) answers(ctx context.Context, start time.Time) (float64, error) {
-	results := make(chan error, l.d.shards)
-	for _, key := range keysOf(l.d.shards, "warm-0") {
-		go func() {
-			_, err := l.d.client.Get(ctx, liveKey(key))
-			results <- err
-		}()
-	}
-	var err error
-	for range l.d.shards {
-		err = errors.Join(err, <-results)
-	}
-	return float64(time.Since(start).Microseconds()) / 1000, err
+// answers waits until every shard has answered a linearizable read.
+func (l *live) answers(ctx context.Context) error {
+	keys := l.d.keys("warm-0")
+	return workload.Each(len(keys), func(i int) error {
+		_, err := l.d.client.Get(ctx, liveKey(keys[i]))
+		return err
+	})
 }

@@ -3,11 +3,16 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime/pprof"
 	"slices"
 	"time"
+
+	"github.com/watershed-db/watershed/failover/workload"
+	"github.com/watershed-db/watershed/processor/job"
 )
 
 // usage is what a process took.
@@ -15,6 +20,9 @@ type usage struct {
 	wall, cpu time.Duration // cpu is user and system time of all its threads
 	stdout    []byte
 }
+
+// cores returns how many cores were busy on average.
+func (u usage) cores() float64 { return float64(u.cpu) / float64(u.wall) }
 
 // measure runs a program to its end. Its standard output goes to a file if discard is set, else it is returned.
 func measure(ctx context.Context, discard bool, name string, args ...string) (usage, error) {
@@ -37,13 +45,8 @@ func measure(ctx context.Context, discard bool, name string, args ...string) (us
 type spread struct{ min, median, max float64 }
 
 func spreadOf(xs []float64) spread {
-	xs = slices.Clone(xs)
-	slices.Sort(xs)
-	return spread{xs[0], quantile(xs, 0.5), xs[len(xs)-1]}
+	return spread{slices.Min(xs), workload.Quantile(xs, 0.5), slices.Max(xs)}
 }
-
-// quantile returns the value at rank floor(q(n-1)) of sorted numbers.
-func quantile(sorted []float64, q float64) float64 { return sorted[int(q*float64(len(sorted)-1))] }
 
 // String implements fmt.Stringer.
 func (s spread) String() string { return fmt.Sprintf("%.3g (%.3g-%.3g)", s.median, s.min, s.max) }
@@ -55,4 +58,30 @@ func load() string {
 		return string(one)
 	}
 	return "unknown"
+}
+
+// profiled runs do, and writes a CPU profile of it to a file unless that is "".
+func profiled(file string, do func() error) error {
+	if file == "" {
+		return do()
+	}
+	to, err := os.Create(file)
+	if err != nil {
+		return err
+	}
+	if err = pprof.StartCPUProfile(to); err == nil {
+		err = do()
+		pprof.StopCPUProfile()
+	}
+	return errors.Join(err, to.Close())
+}
+
+// readJob returns a job and the text of its file.
+func readJob(file string) (*job.Job, []byte, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, nil, err
+	}
+	j, err := job.Parse(file, text)
+	return j, text, err
 }

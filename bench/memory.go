@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
-	"time"
 
+	"github.com/watershed-db/watershed/failover/workload"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -30,7 +30,7 @@ func measureMemory(ctx context.Context, args []string) error {
 		return err
 	}
 	defer d.stop()
-	if err := d.apply(ctx, filepath.Join(*jobs, "fill.yaml"), "bench-rides"); err != nil {
+	if err := errors.Join(d.makeTopics(ctx, "bench-rides"), d.apply(ctx, filepath.Join(*jobs, "fill.yaml"))); err != nil {
 		return err
 	}
 	// A prime multiplier spreads the keys, so that they don't come in the order in which they are stored.
@@ -40,10 +40,12 @@ func measureMemory(ctx context.Context, args []string) error {
 	if err := produce(ctx, d.kafka, "bench-rides", 0, *keys, event); err != nil {
 		return err
 	}
-	if err := await(ctx, time.Hour, func() (bool, error) { return d.reached(ctx, "bench-fill", endsOf(*keys)) }); err != nil {
+	if err := d.awaitEvents(ctx, *keys); err != nil {
 		return err
 	}
-	if rows, err := d.countRows(ctx, "bench-fill"); err != nil || rows != *keys {
+	rows := int64(0)
+	_, err = workload.Scan(ctx, d.client, &watershedv1.Selection{Job: "bench-fill"}, func(*watershedv1.Columns, *watershedv1.Row) error { rows++; return nil })
+	if err != nil || rows != *keys {
 		return errors.Join(fmt.Errorf("%d rows of %d keys", rows, *keys), err)
 	}
 	judged, err := d.counter(ctx, "watershed_worker_records_total")
@@ -54,18 +56,6 @@ func measureMemory(ctx context.Context, args []string) error {
 	fmt.Printf("%d keys, a limit of %s, load %s: at most %v MiB resident; each record was judged %.2f times\n", *keys, *limit, load(), peaks,
 		judged/float64(*keys))
 	return err
-}
-
-// countRows counts the rows of a job.
-func (d *deployment) countRows(ctx context.Context, job string) (n int64, _ error) {
-	scan, err := d.client.Scan(ctx, &watershedv1.ScanRequest{Selection: &watershedv1.Selection{Job: job}})
-	if err != nil {
-		return 0, err
-	}
-	for scan.Next() {
-		n++
-	}
-	return n, scan.Err()
 }
 
 var peakLine = regexp.MustCompile(`VmHWM:\s*(\d+) kB`)

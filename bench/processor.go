@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/remote"
@@ -143,7 +144,7 @@ func (l language) measure(ctx context.Context, records, rounds int, steadily tim
 				return err
 			}
 			batch, stolen = append(batch, float64(sampleEvery*len(delays)/calls)), append(stolen, 100*(stolenTime()-before).Seconds()/steadily.Seconds())
-			p50, p99 = append(p50, quantile(delays, 0.5)), append(p99, quantile(delays, 0.99))
+			p50, p99 = append(p50, workload.Quantile(delays, 0.5)), append(p99, workload.Quantile(delays, 0.99))
 		}
 		return nil
 	})

@@ -1,11 +1,7 @@
 package main
 
 import (
-	"bufio"
 	"context"
-	"fmt"
-	"os"
-	"runtime/pprof"
 
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/bounded"
@@ -19,53 +15,26 @@ func profile(ctx context.Context, args []string) (err error) {
 	source := f.String("input", "", "TOPIC=FILE")
 	out := f.String("out", "cpu.pprof", "the profile")
 	_ = f.Parse(args) // exits by itself
-	text, err := os.ReadFile(*jobFile)
+	j, _, err := readJob(*jobFile)
 	if err != nil {
-		return err
-	}
-	cfg := bounded.Config{RecordTime: log.NoTimestamp}
-	if cfg.Job, err = job.Parse(*jobFile, text); err != nil {
 		return err
 	}
 	in, err := bounded.ParseInput(*source)
 	if err != nil {
 		return err
 	}
-	cfg.Inputs = []bounded.Input{in}
-	run, err := bounded.New(cfg)
+	run, err := bounded.New(bounded.Config{Job: j, Inputs: []bounded.Input{in}, RecordTime: log.NoTimestamp})
 	if err != nil {
 		return err
 	}
-	to, err := os.Create(*out)
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if e := to.Close(); err == nil {
-			err = e
+	return profiled(*out, func() error {
+		if _, err := run.Read(ctx); err != nil {
+			return err
 		}
-	}()
-	if err := pprof.StartCPUProfile(to); err != nil {
-		return fmt.Errorf("profile: %w", err)
-	}
-	defer pprof.StopCPUProfile()
-	if _, err := run.Read(ctx); err != nil {
-		return err
-	}
-	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
-	if err != nil {
-		return err
-	}
-	defer null.Close()
-	w := bufio.NewWriter(null)
-	var line []byte
-	err = run.Rows(func(row *job.Row) error {
-		line = append(cfg.Job.AppendRow(line[:0], row, false), '\n')
-		_, err := w.Write(line)
-		return err
+		var line []byte
+		return run.Rows(func(row *job.Row) error {
+			line = j.AppendRow(line[:0], row, false)
+			return nil
+		})
 	})
-	if err == nil {
-		err = w.Flush()
-	}
-	return err
 }

@@ -2,18 +2,16 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
-	"sync"
+	"slices"
 	"time"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/watershed-db/watershed/failover/workload"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -27,16 +25,13 @@ func measureReads(ctx context.Context, args []string) error {
 	perSecond := f.Float64("reads", 200, "reads a second of each kind")
 	take := f.Duration("take", 20*time.Second, "for each kind")
 	_ = f.Parse(args) // exits by itself
-	if *watershed == "" {
-		return errors.New("--watershed is needed")
-	}
 	before := load()
 	l, err := newLoaded(ctx, *watershed, filepath.Join(*jobs, "live.yaml"), *rate, usualShards)
 	if err != nil {
 		return err
 	}
 	defer l.stop()
-	if _, err := l.all(ctx, "warm", time.Now()); err != nil {
+	if err := l.all(ctx, "warm"); err != nil {
 		return err
 	}
 	fmt.Println("| ms | p50 | p90 | p99 | max | samples |\n|---|---|---|---|---|---|")
@@ -65,7 +60,7 @@ func measureReads(ctx context.Context, args []string) error {
 func (l *live) calls(ctx context.Context, callers int, perSecond float64, take time.Duration) ([]float64, error) {
 	var conns []grpc_health_v1.HealthClient
 	for _, address := range l.d.grpc {
-		conn, err := grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()))
+		conn, err := dial(address)
 		if err != nil {
 			return nil, err
 		}
@@ -80,31 +75,16 @@ func (l *live) calls(ctx context.Context, callers int, perSecond float64, take t
 
 // atRate calls at a steady rate, several at a time, and returns how many ms each call took.
 func atRate(ctx context.Context, callers int, perSecond float64, take time.Duration, call func(context.Context) error) ([]float64, error) {
-	ctx, cancel := context.WithTimeout(ctx, take+startWithin)
+	calling, cancel := context.WithTimeout(ctx, take)
 	defer cancel()
-	var mu sync.Mutex
-	var took []float64
-	var failed error
-	var calling sync.WaitGroup
-	end := time.Now().Add(take)
-	for range callers {
-		calling.Go(func() {
-			tick := time.NewTicker(time.Duration(float64(callers) / perSecond * float64(time.Second)))
-			defer tick.Stop()
-			for time.Now().Before(end) && ctx.Err() == nil {
-				<-tick.C
-				start := time.Now()
-				err := call(ctx)
-				ms := float64(time.Since(start).Microseconds()) / 1000
-				mu.Lock()
-				took, failed = append(took, ms), errors.Join(failed, err)
-				mu.Unlock()
-				if err != nil {
-					return
-				}
+	took, pace := make([][]float64, callers), workload.Every(time.Duration(float64(callers)/perSecond*float64(time.Second)))
+	err := workload.Each(callers, func(i int) error {
+		for c := range workload.Calls(calling, pace, func(int) error { return call(ctx) }) {
+			if took[i] = append(took[i], workload.Millis(c.Took)); c.Err != nil {
+				return c.Err
 			}
-		})
-	}
-	calling.Wait()
-	return took, failed
+		}
+		return ctx.Err()
+	})
+	return slices.Concat(took...), err
 }

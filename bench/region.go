@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -69,11 +67,11 @@ func measureRegion(ctx context.Context, args []string) error {
 
 // filled is what one throughput measurement gave.
 type filled struct {
-	wall, cpu time.Duration
-	idle      float64 // cores
-	bytes     int64
-	flushes   float64 // Advances accepted
-	judged    float64 // records, those read again too
+	usage
+	idle    float64 // cores
+	bytes   int64
+	flushes float64 // Advances accepted
+	judged  float64 // records, those read again too
 }
 
 // fill puts all events into Kafka, then starts the job, and stops the time when every shard has all of them.
@@ -85,41 +83,16 @@ func fill(ctx context.Context, watershed, jobs string, shards int, events int64,
 		return r, err
 	}
 	defer d.stop()
-	if r.idle, err = d.idle(ctx, idle); err != nil {
-		return r, err
-	}
-	if err := d.apply(ctx, "", "bench-rides"); err != nil {
-		return r, err
-	}
-	if err := produceAll(ctx, d.kafka, "bench-rides", newRides(1, keys, false), events); err != nil {
-		return r, err
-	}
-	before, err := d.cpu()
+	rest, err := d.during(func() error { clock.Sleep(ctx, idle); return ctx.Err() })
 	if err != nil {
 		return r, err
 	}
-	start := time.Now()
-	text, err := os.ReadFile(filepath.Join(jobs, "fill.yaml"))
-	if err != nil {
+	r.idle = rest.cores()
+	c := newLaden(keys, 0)
+	c.deployment, c.profiles = d, profiles
+	if r.usage, err = c.fill(ctx, jobs, events); err != nil {
 		return r, err
 	}
-	if _, err := d.client.ApplyJob(ctx, "fill.yaml", text); err != nil {
-		return r, err
-	}
-	if profiles != "" {
-		if err := d.keepProfiles(ctx, profiles, 3*time.Second); err != nil {
-			return r, err
-		}
-	}
-	if err := await(ctx, 10*time.Minute, func() (bool, error) { return d.reached(ctx, "bench-fill", endsOf(events)) }); err != nil {
-		return r, err
-	}
-	r.wall = time.Since(start)
-	after, err := d.cpu()
-	if err != nil {
-		return r, err
-	}
-	r.cpu = after - before
 	if r.flushes, err = d.counter(ctx, "watershed_worker_flushes_total"); err != nil {
 		return r, err
 	}
@@ -130,58 +103,26 @@ func fill(ctx context.Context, watershed, jobs string, shards int, events int64,
 	return r, err
 }
 
-// endsOf returns where the partitions end that have got so many events in turn.
-func endsOf(events int64) map[int32]int64 {
-	ends := map[int32]int64{}
-	for p := range int32(partitions) {
-		ends[p] = (events-int64(p)-1)/partitions + 1
-	}
-	return ends
-}
-
-// idle returns how many cores the nodes use while nothing is asked of them.
-func (d *deployment) idle(ctx context.Context, take time.Duration) (float64, error) {
-	before, err := d.cpu()
-	if err != nil {
-		return 0, err
-	}
-	start := time.Now()
-	if !clock.Sleep(ctx, take) {
-		return 0, ctx.Err()
-	}
-	after, err := d.cpu()
-	return float64(after-before) / float64(time.Since(start)), err
-}
-
-// reached reports whether every shard has every partition to its end.
-func (d *deployment) reached(ctx context.Context, job string, ends map[int32]int64) (bool, error) {
-	out, err := d.client.ShowJob(ctx, job)
-	if err != nil {
-		return false, err
-	}
-	at := 0
-	for _, s := range out.GetShards() {
-		for _, p := range s.GetPoints() {
-			if p.GetOffset() >= ends[p.GetPartition()] {
-				at++
+// awaitEvents waits until every shard has so many events, which went to the partitions in turn.
+func (d *deployment) awaitEvents(ctx context.Context, events int64) error {
+	return await(ctx, time.Hour, func() (bool, error) {
+		out, err := d.client.ShowJob(ctx, "bench-fill")
+		at := 0
+		for _, s := range out.GetShards() {
+			for _, p := range s.GetPoints() {
+				if p.GetOffset() > (events-int64(p.GetPartition())-1)/partitions {
+					at++
+				}
 			}
 		}
-	}
-	return at == d.shards*partitions, nil
+		return at == d.shards*partitions, err
+	})
 }
 
 // producer returns a client that produces to the partition each record names.
 func producer(kafka []string) (*kgo.Client, error) {
 	return kgo.NewClient(kgo.SeedBrokers(kafka...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerLinger(0), kgo.MaxBufferedRecords(50_000))
-}
-
-// produceAll produces rides until there are so many.
-func produceAll(ctx context.Context, kafka []string, topic string, g *rides, events int64) error {
-	return produce(ctx, kafka, topic, g.n, events, func(n int64) []byte {
-		line := g.append(nil, g.at(n))
-		return line[:len(line)-1]
-	})
 }
 
 // produce produces the events from first to below events in turn to the partitions, and waits until all are there.

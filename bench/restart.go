@@ -1,10 +1,9 @@
 package main
 
 import (
+	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"syscall"
 	"time"
@@ -13,9 +12,9 @@ import (
 // laden is a region with a state of some size.
 type laden struct {
 	*deployment
-	made  int64 // events in Kafka
-	rides *rides
-	job   string // its file
+	rides    *rides
+	job      string // its file
+	profiles string // a folder for CPU profiles of the nodes while they are filled; "" for none
 }
 
 // newLaden returns one without a deployment yet, each of whose events adds pad bytes to the state, besides what it counts.
@@ -39,9 +38,6 @@ func measureRestart(ctx context.Context, args []string) (err error) {
 	rounds := f.Int("rounds", 3, "how many times each node is killed")
 	bulk := f.Float64("bulk", 0, "GB that are added to the state of every node directly, see bulk.go")
 	_ = f.Parse(args) // exits by itself
-	if *watershed == "" {
-		return errors.New("--watershed is needed")
-	}
 	before := load()
 	c := newLaden(*keys, *pad)
 	if c.deployment, err = deployOn(ctx, *watershed, *on, usualShards); err != nil {
@@ -53,7 +49,7 @@ func measureRestart(ctx context.Context, args []string) (err error) {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("| loading all of it from Kafka | %.1f | | |\n", took.Seconds())
+	fmt.Printf("| loading all of it from Kafka | %.1f | | |\n", took.wall.Seconds())
 	if *bulk > 0 {
 		took, err := c.grow(ctx, int64(*bulk*1e9))
 		if err != nil {
@@ -69,23 +65,25 @@ func measureRestart(ctx context.Context, args []string) (err error) {
 	return nil
 }
 
-// fill puts events into Kafka, and returns how long it took until all shards had them.
-func (c *laden) fill(ctx context.Context, jobs string, events int64) (time.Duration, error) {
-	if err := c.apply(ctx, "", "bench-rides"); err != nil {
-		return 0, err
+// fill puts events into Kafka, starts the job, and returns what it took until all shards had them.
+func (c *laden) fill(ctx context.Context, jobs string, events int64) (usage, error) {
+	if err := c.makeTopics(ctx, "bench-rides"); err != nil {
+		return usage{}, err
 	}
 	if err := c.produce(ctx, events); err != nil {
-		return 0, err
+		return usage{}, err
 	}
-	began := time.Now()
-	text, err := os.ReadFile(filepath.Join(jobs, c.job))
-	if err == nil {
-		_, err = c.client.ApplyJob(ctx, c.job, text)
-	}
-	if err == nil {
-		err = c.taken(ctx)
-	}
-	return time.Since(began), err
+	return c.during(func() error {
+		if err := c.apply(ctx, filepath.Join(jobs, c.job)); err != nil {
+			return err
+		}
+		if c.profiles != "" {
+			if err := c.keepProfiles(ctx, c.profiles, 3*time.Second); err != nil {
+				return err
+			}
+		}
+		return c.taken(ctx)
+	})
 }
 
 // restarts kills each node in turn and starts it again, in so many rounds.
@@ -97,14 +95,11 @@ func (c *laden) restarts(ctx context.Context, rounds int) error {
 	fmt.Printf("| (on disk at a node: %s MB) | | | |\n", megabytes(float64(size)/float64(c.nodes)))
 	for n := range c.nodes * rounds {
 		i := n % c.nodes
-		pids, err := c.endpoints()
+		pid, err := c.signal(i, syscall.SIGKILL)
 		if err != nil {
 			return err
 		}
-		if err := syscall.Kill(pids[i], syscall.SIGKILL); err != nil {
-			return fmt.Errorf("kill node %d: %w", i+1, err)
-		}
-		took, err := c.restart(ctx, i, pids[i])
+		took, err := c.restart(ctx, i, pid)
 		if err != nil {
 			return err
 		}
@@ -118,15 +113,10 @@ func (c *laden) restarts(ctx context.Context, rounds int) error {
 
 // produce puts n more events into Kafka.
 func (c *laden) produce(ctx context.Context, n int64) error {
-	c.made += n
-	return produceAll(ctx, c.kafka, "bench-rides", c.rides, c.made)
+	return produce(ctx, c.kafka, "bench-rides", c.rides.n, c.rides.n+n, func(n int64) []byte {
+		return bytes.TrimSuffix(c.rides.append(nil, c.rides.at(n)), []byte{'\n'})
+	})
 }
 
 // taken waits until every shard has all events.
-func (c *laden) taken(ctx context.Context) error {
-	ends := map[int32]int64{}
-	for p := range int32(partitions) {
-		ends[p] = (c.made-int64(p)-1)/partitions + 1
-	}
-	return await(ctx, time.Hour, func() (bool, error) { return c.reached(ctx, "bench-fill", ends) })
-}
+func (c *laden) taken(ctx context.Context) error { return c.awaitEvents(ctx, c.rides.n) }

@@ -4,12 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"path/filepath"
-	"strconv"
 	"strings"
-	"syscall"
 	"time"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 // gauges are what a soak looks at, by the name in /metrics; disk is added to them.
@@ -57,7 +56,7 @@ func measureSoak(ctx context.Context, args []string) error {
 	defer l.mu.Unlock()
 	fmt.Printf("\n**%d minutes of %.0f events a second, 5 s windows kept for 30 s**: %d events, 3 nodes, %d shards, Raft logs of %s, after %d minutes of the same, load %s before "+
 		"and %s after\n\n", *minutes, *rate, l.produced, l.d.shards, *logBytes, *settle, before, load())
-	return errors.Join(l.failed, verdict(tracks))
+	return errors.Join(l.failed, printTracks(tracks))
 }
 
 // sample looks at every node until take is over.
@@ -69,71 +68,33 @@ func (l *live) sample(ctx context.Context, take, every time.Duration) (map[strin
 		}
 	}
 	start := time.Now()
-	t := time.NewTicker(every)
-	defer t.Stop()
-	for time.Since(start) < take {
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
-		at := time.Since(start).Seconds()
+	sampling, cancel := context.WithTimeout(ctx, take)
+	defer cancel()
+	for now := range clock.Ticks(sampling, every) {
+		at := now.Sub(start).Seconds()
 		for n, address := range l.d.http {
-			text, err := fetch(ctx, "http://"+address+"/metrics")
+			text, err := l.d.metrics(ctx, address)
 			if err != nil {
 				return nil, err
 			}
 			for _, g := range gauges {
-				v, err := gauge(string(text), g)
-				if err != nil {
-					return nil, err
+				v, found := metric(text, g)
+				if !found {
+					return nil, fmt.Errorf("no metric %s", g)
 				}
 				out[g][n].add(at, v)
 			}
-			bytes, err := folderBytes(filepath.Join(l.d.dir, region, fmt.Sprintf("%s-%d", region, n+1), "data"))
+			bytes, err := l.d.bytesAt(n)
 			if err != nil {
 				return nil, err
 			}
 			out[disk][n].add(at, float64(bytes))
 		}
 	}
-	return out, nil
+	return out, ctx.Err()
 }
 
 func (t *track) add(at, v float64) { t.at, t.values = append(t.at, at), append(t.values, v) }
-
-// gauge finds a metric without labels.
-func gauge(text, name string) (float64, error) {
-	for line := range strings.Lines(text) {
-		if rest, ok := strings.CutPrefix(line, name+" "); ok {
-			return strconv.ParseFloat(strings.TrimSpace(rest), 64)
-		}
-	}
-	return 0, fmt.Errorf("no metric %s", name)
-}
-
-// folderBytes returns the bytes of the files below a folder; one that has several names counts once.
-func folderBytes(dir string) (sum int64, err error) {
-	seen := map[uint64]bool{}
-	err = filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error {
-		if err != nil || e.IsDir() {
-			return notYet(err)
-		}
-		info, err := e.Info()
-		if err != nil {
-			return notYet(err)
-		}
-		if s, ok := info.Sys().(*syscall.Stat_t); ok {
-			if seen[s.Ino] {
-				return nil
-			}
-			seen[s.Ino] = true
-		}
-		sum += info.Size()
-		return nil
-	})
-	return sum, err
-}
 
 // fit returns the mean of what was seen, and by how much a line through it rises (least squares).
 func (t *track) fit() (mean, rise float64) {
@@ -152,8 +113,8 @@ func (t *track) fit() (mean, rise float64) {
 	return y, xy / xx * (at[len(at)-1] - at[0])
 }
 
-// verdict prints the table, and fails where a gauge of a node rises.
-func verdict(tracks map[string][]*track) error {
+// printTracks prints the table, and fails where a gauge of a node rises.
+func printTracks(tracks map[string][]*track) error {
 	fmt.Println("| | node | at the start | at the end | mean | rise of the fitted line | verdict |\n|---|---|---|---|---|---|---|")
 	var rising []string
 	for _, g := range append([]string{disk}, gauges...) {

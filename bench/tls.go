@@ -68,20 +68,21 @@ func callCosts(ctx context.Context, watershed string, calls int, more []string) 
 		return 0, 0, err
 	}
 	defer d.stop()
-	if _, err := d.client.ApplyTable(ctx, "kept.yaml", []byte("name: kept\ntype: owned\ndurability: region\n")); err != nil {
+	table, _, err := d.table(ctx, "kept", "owned", "region")
+	if err != nil {
 		return 0, 0, err
 	}
-	table, value := d.client.Table("kept"), make([]byte, 100)
+	value := make([]byte, 100)
 	cost := func(call func(key string) error) (float64, error) {
-		before, err := d.cpu()
-		var calling errgroup.Group
-		calling.SetLimit(callers)
-		for i := range calls {
-			calling.Go(func() error { return call(fmt.Sprint(i)) })
-		}
-		err = errors.Join(err, calling.Wait())
-		after, later := d.cpu()
-		return float64((after - before).Microseconds()) / float64(calls), errors.Join(err, later)
+		u, err := d.during(func() error {
+			var calling errgroup.Group
+			calling.SetLimit(callers)
+			for i := range calls {
+				calling.Go(func() error { return call(fmt.Sprint(i)) })
+			}
+			return calling.Wait()
+		})
+		return float64(u.cpu.Microseconds()) / float64(calls), err
 	}
 	if write, err = cost(func(key string) error { _, err := table.Put(ctx, key, value); return err }); err != nil {
 		return 0, 0, err

@@ -8,15 +8,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/watershed-db/watershed/failover/workload"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -33,16 +33,13 @@ func measureWatchers(ctx context.Context, args []string) error {
 	rate := f.Float64("rate", 1_000, "events a second of 10,000 keys")
 	take := f.Duration("take", 20*time.Second, "for each number of watchers")
 	_ = f.Parse(args) // exits by itself
-	if *watershed == "" {
-		return errors.New("--watershed is needed")
-	}
 	before := load()
 	l, err := newLoaded(ctx, *watershed, filepath.Join(*jobs, "live.yaml"), *rate, usualShards)
 	if err != nil {
 		return err
 	}
 	defer l.stop()
-	if _, err := l.all(ctx, "warm", time.Now()); err != nil {
+	if err := l.all(ctx, "warm"); err != nil {
 		return err
 	}
 	fmt.Println("| watchers | acknowledged write p50 ms | p99 ms | update to query p50 ms | p99 ms | changes told/s | cores of the nodes |\n|---|---|---|---|---|---|---|")
@@ -58,7 +55,7 @@ func measureWatchers(ctx context.Context, args []string) error {
 // watched prints what goes on while n watch a key of one shard, which changes all the time.
 func (l *live) watched(ctx context.Context, n int, take time.Duration) error {
 	const watchedShard = 0
-	key := keysOf(l.d.shards, "warm-0")[watchedShard]
+	key := l.d.keys("warm-0")[watchedShard]
 	told, stop, err := l.d.follow(ctx, n, key)
 	if err != nil {
 		return err
@@ -72,34 +69,30 @@ func (l *live) watched(ctx context.Context, n int, take time.Duration) error {
 	l.mu.Lock()
 	l.seen = nil
 	l.mu.Unlock()
-	cpu, err := l.d.cpu()
-	if err != nil {
-		return err
-	}
-	writing, end := context.WithCancel(ctx)
-	wrote := make(chan []float64)
-	go func() { wrote <- w.timed(writing, watchedShard) }()
-	start, was := time.Now(), told.Load()
-	for i := 0; time.Since(start) < take; i++ {
-		l.probe(ctx, i%l.d.shards+1_000_000*n)
-		l.produce(ctx, 0, single(key, time.Now()), time.Now().UnixMilli())
-	}
-	end()
-	writes := <-wrote
-	after, err := l.d.cpu()
+	var writes []float64
+	was := told.Load()
+	u, err := l.d.during(func() error {
+		writing, end := context.WithCancel(ctx)
+		var writer sync.WaitGroup
+		writer.Go(func() { writes = w.timed(writing, watchedShard) })
+		defer writer.Wait()
+		defer end()
+		for i, start := 0, time.Now(); time.Since(start) < take; i++ {
+			l.probe(ctx, i%l.d.shards+1_000_000*n)
+			l.produce(ctx, 0, single(key, time.Now()), time.Now().UnixMilli())
+		}
+		return ctx.Err()
+	})
 	if err != nil {
 		return err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	seconds := time.Since(start).Seconds()
-	s := slices.Sorted(slices.Values(l.seen))
-	slices.Sort(writes)
-	if len(s) == 0 || len(writes) == 0 {
+	if len(l.seen) == 0 || len(writes) == 0 {
 		return errors.New("no update was seen, or no write acknowledged")
 	}
-	fmt.Printf("| %d | %.1f | %.1f | %.1f | %.1f | %.0f | %.2f |\n", n, quantile(writes, 0.5), quantile(writes, 0.99), quantile(s, 0.5),
-		quantile(s, 0.99), float64(told.Load()-was)/seconds, (after-cpu).Seconds()/seconds)
+	fmt.Printf("| %d | %.1f | %.1f | %.1f | %.1f | %.0f | %.2f |\n", n, workload.Quantile(writes, 0.5), workload.Quantile(writes, 0.99),
+		workload.Quantile(l.seen, 0.5), workload.Quantile(l.seen, 0.99), float64(told.Load()-was)/u.wall.Seconds(), u.cores())
 	return nil
 }
 
@@ -159,7 +152,7 @@ func follow(ctx context.Context, args []string) error {
 	_ = f.Parse(args) // exits by itself
 	var begun, told atomic.Int64
 	for i := 0; i < *n; i += watchersPerConn {
-		conn, err := grpc.NewClient(*endpoint, grpc.WithTransportCredentials(insecure.NewCredentials()))
+		conn, err := dial(*endpoint)
 		if err != nil {
 			return err
 		}
@@ -168,18 +161,12 @@ func follow(ctx context.Context, args []string) error {
 			go watchKey(ctx, conn, *key, &begun, &told)
 		}
 	}
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	for range clock.Ticks(ctx, 100*time.Millisecond) {
 		if begun.Load() == int64(*n) {
 			fmt.Println(told.Load())
 		}
 	}
+	return nil
 }
 
 // watchKey watches one key and counts what it is told.

@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"runtime/pprof"
+	"slices"
 	"syscall"
 	"time"
 
@@ -43,11 +43,7 @@ func measureWay(_ context.Context, args []string) (err error) {
 	rounds := f.Int("rounds", 3, "measurements")
 	out := f.String("profile", "", "a file for a CPU profile")
 	_ = f.Parse(args) // exits by itself
-	text, err := os.ReadFile(*jobFile)
-	if err != nil {
-		return err
-	}
-	j, err := job.Parse(*jobFile, text)
+	j, text, err := readJob(*jobFile)
 	if err != nil {
 		return err
 	}
@@ -55,26 +51,16 @@ func measureWay(_ context.Context, args []string) (err error) {
 	for i := range values {
 		values[i] = bytes.TrimSuffix(g.append(nil, firstEvent + int64(i) / *each), []byte{'\n'})
 	}
-	if *out != "" {
-		to, err := os.Create(*out)
-		if err != nil {
-			return err
-		}
-		if err := pprof.StartCPUProfile(to); err != nil {
-			return err
-		}
-		defer func() {
-			pprof.StopCPUProfile()
-			err = errors.Join(err, to.Close())
-		}()
-	}
+
 	fmt.Println("| ns a record: all | judge and fold | drain and encode | apply, all replicas | cells | bytes of Advances |\n|---|---|---|---|---|---|")
-	for range *rounds {
-		if err := measureOneWay(j, text, values, *shards, *replicas, *every); err != nil {
-			return err
+	return profiled(*out, func() error {
+		for range *rounds {
+			if err := measureOneWay(j, text, values, *shards, *replicas, *every); err != nil {
+				return err
+			}
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 func measureOneWay(j *job.Job, text []byte, values [][]byte, shards, replicas, every int) (err error) {
@@ -91,12 +77,10 @@ func measureOneWay(j *job.Job, text []byte, values [][]byte, shards, replicas, e
 	}
 	runtime.GC()
 	began := spent(syscall.RUSAGE_SELF)
-	for len(values) > 0 {
-		n := min(every, len(values))
-		if err := w.take(values[:n]); err != nil {
+	for part := range slices.Chunk(values, every) {
+		if err := w.take(part); err != nil {
 			return err
 		}
-		values = values[n:]
 	}
 	for _, all := range w.replicas {
 		for _, m := range all {

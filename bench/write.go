@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/proto/client"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -36,7 +36,7 @@ type writers struct {
 func newWriters(addresses []string, shards int) (*writers, error) {
 	w := &writers{addresses: addresses, command: shard.Encode(&shard.Raise{Format: 1}), shards: shards}
 	for _, a := range addresses {
-		c, err := grpc.NewClient(a, grpc.WithTransportCredentials(insecure.NewCredentials()))
+		c, err := dial(a)
 		if err != nil {
 			w.close()
 			return nil, fmt.Errorf("dial %s: %w", a, err)
@@ -52,24 +52,9 @@ func (w *writers) close() {
 	}
 }
 
-// all writes to every shard at nodes other than lost, and returns how many ms after start the last write was acknowledged.
-func (w *writers) all(ctx context.Context, lost int, start time.Time) (float64, error) {
-	var mu sync.Mutex
-	var last time.Time
-	var failed error
-	var writing sync.WaitGroup
-	for s := range uint32(w.shards) {
-		writing.Go(func() {
-			err := w.write(ctx, s, lost)
-			mu.Lock()
-			defer mu.Unlock()
-			if failed = err; err == nil {
-				last = time.Now()
-			}
-		})
-	}
-	writing.Wait()
-	return float64(last.Sub(start).Microseconds()) / 1000, failed
+// all writes to every shard at nodes other than lost.
+func (w *writers) all(ctx context.Context, lost int) error {
+	return workload.Each(w.shards, func(s int) error { return w.write(ctx, uint32(s), lost) })
 }
 
 // write asks the nodes but the lost one in turn until one acknowledges.
@@ -129,14 +114,12 @@ func steadily(ctx context.Context, shards int, write func(ctx context.Context, s
 	for s := range last {
 		last[s] = time.Now()
 		go func() {
-			for ctx.Err() == nil {
-				if err := write(ctx, s); err == nil {
+			for c := range workload.Calls(ctx, workload.Pause(steadyEvery), func(int) error { return write(ctx, s) }) {
+				if now := time.Now(); c.Err == nil {
 					mu.Lock()
-					now := time.Now()
 					gaps[s], last[s] = max(gaps[s], now.Sub(last[s])), now
 					mu.Unlock()
 				}
-				clock.Sleep(ctx, steadyEvery)
 			}
 		}()
 	}
@@ -148,23 +131,16 @@ func steadily(ctx context.Context, shards int, write func(ctx context.Context, s
 		}
 		most := slices.Max(gaps)
 		clear(gaps)
-		return float64(most.Microseconds()) / 1000
+		return workload.Millis(most)
 	}
 }
 
 // timed writes to one shard every 10 ms until ctx ends, and returns how many ms each write took to be acknowledged.
 func (w *writers) timed(ctx context.Context, s uint32) (took []float64) {
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return took
-		case <-tick.C:
-		}
-		start := time.Now()
-		if err := w.write(ctx, s, -1); err == nil {
-			took = append(took, float64(time.Since(start).Microseconds())/1000)
+	for c := range workload.Calls(ctx, workload.Every(steadyEvery), func(int) error { return w.write(ctx, s, -1) }) {
+		if c.Err == nil {
+			took = append(took, workload.Millis(c.Took))
 		}
 	}
+	return took
 }

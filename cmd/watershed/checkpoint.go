@@ -4,7 +4,8 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strconv"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -38,39 +39,29 @@ func newSavepoint() *cobra.Command {
 const checkpointWithin = 10 * time.Minute
 
 func newCheckpointNow() *cobra.Command {
-	var o connection
-	cmd := &cobra.Command{
-		Use:               "now",
-		Short:             "Make a checkpoint and wait until it is complete",
-		Long:              "Make a checkpoint of the current state of every shard, and wait until all of it is in the object store.",
-		Example:           "  watershed checkpoint now --endpoint 127.0.0.1:7001",
-		Args:              exactArgs(0),
-		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE:              func(cmd *cobra.Command, _ []string) error { return makeCheckpoint(cmd, &o, "") },
-	}
-	o.flags(cmd, checkpointWithin, "how long to try")
-	return cmd
+	return makesCheckpoint(&cobra.Command{
+		Use:     "now",
+		Short:   "Make a checkpoint and wait until it is complete",
+		Long:    "Make a checkpoint of the current state of every shard, and wait until all of it is in the object store.",
+		Example: "  watershed checkpoint now --endpoint 127.0.0.1:7001",
+	})
 }
 
 func newSavepointCreate() *cobra.Command {
-	var o connection
-	cmd := &cobra.Command{
+	return makesCheckpoint(&cobra.Command{
 		Use:   "create NAME",
 		Short: "Make a checkpoint that is kept until you delete it",
 		Long: "Make a checkpoint of the current state of every shard under a name, and wait until all of it is in the object\n" +
 			"store. Retention does not remove it.",
-		Example:           "  watershed savepoint create before-upgrade --endpoint 127.0.0.1:7001",
-		Args:              exactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE:              func(cmd *cobra.Command, args []string) error { return makeCheckpoint(cmd, &o, args[0]) },
-	}
-	o.flags(cmd, checkpointWithin, "how long to try")
-	return cmd
+		Example: "  watershed savepoint create before-upgrade --endpoint 127.0.0.1:7001",
+		Args:    exactArgs(1),
+	})
 }
 
-func makeCheckpoint(cmd *cobra.Command, o *connection, savepoint string) error {
-	return o.with(cmd, func(ctx context.Context, c *client.Client, f output.Format) error {
-		made, err := c.Checkpoint(ctx, savepoint)
+// makesCheckpoint makes cmd make a checkpoint, which is a savepoint if an argument names it.
+func makesCheckpoint(cmd *cobra.Command) *cobra.Command {
+	return new(connection).calls(cmd, checkpointWithin, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
+		made, err := c.Checkpoint(ctx, strings.Join(args, ""))
 		if err != nil {
 			return fmt.Errorf("checkpoint: %w", err)
 		}
@@ -80,15 +71,15 @@ func makeCheckpoint(cmd *cobra.Command, o *connection, savepoint string) error {
 
 func newCheckpointList() *cobra.Command {
 	return listCheckpoints("List checkpoints and savepoints, the newest checkpoint last", "checkpoint",
-		func(*watershedv1.Checkpoint) bool { return true })
+		func(*watershedv1.Checkpoint) bool { return false })
 }
 
 func newSavepointList() *cobra.Command {
 	return listCheckpoints("List savepoints by name", "savepoint",
-		func(c *watershedv1.Checkpoint) bool { return c.GetSavepoint() != "" })
+		func(c *watershedv1.Checkpoint) bool { return c.GetSavepoint() == "" })
 }
 
-func listCheckpoints(short, parent string, which func(*watershedv1.Checkpoint) bool) *cobra.Command {
+func listCheckpoints(short, parent string, omit func(*watershedv1.Checkpoint) bool) *cobra.Command {
 	var o connection
 	cmd := &cobra.Command{
 		Use:     "list",
@@ -102,25 +93,18 @@ func listCheckpoints(short, parent string, which func(*watershedv1.Checkpoint) b
 			return fmt.Errorf("checkpoints: %w", err)
 		}
 		warn(cmd, answer.GetPlace(), answer.GetProblems())
-		var list []*watershedv1.Checkpoint
-		for _, x := range answer.GetCheckpoints() {
-			if which(x) {
-				list = append(list, x)
-			}
-		}
-		return printCheckpoints(cmd.OutOrStdout(), f, list)
+		return printCheckpoints(cmd.OutOrStdout(), f, slices.DeleteFunc(answer.GetCheckpoints(), omit))
 	})
 }
 
 func newSavepointDelete() *cobra.Command {
 	var o connection
 	cmd := &cobra.Command{
-		Use:               "delete NAME",
-		Short:             "Delete a savepoint",
-		Long:              "Delete a savepoint. Objects that nothing else needs are removed from the object store some hours later.",
-		Example:           "  watershed savepoint delete before-upgrade --endpoint 127.0.0.1:7001",
-		Args:              exactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Use:     "delete NAME",
+		Short:   "Delete a savepoint",
+		Long:    "Delete a savepoint. Objects that nothing else needs are removed from the object store some hours later.",
+		Example: "  watershed savepoint delete before-upgrade --endpoint 127.0.0.1:7001",
+		Args:    exactArgs(1),
 	}
 	return o.calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, _ output.Format, args []string) error {
 		if err := c.DeleteSavepoint(ctx, args[0]); err != nil {
@@ -140,24 +124,13 @@ type checkpointJSON struct {
 	Indexes   []uint64 `json:"applied_indexes"` // by shard
 }
 
-func printCheckpoints(w io.Writer, f output.Format, list []*watershedv1.Checkpoint) error {
-	if f == output.Table {
-		table := output.NewTable(w, "ID", "SAVEPOINT", "REGION", "MEMBER", "TIME", "BYTES")
-		for _, c := range list {
-			table.Add(strconv.FormatUint(c.GetId(), 10), c.GetSavepoint(), c.GetRegion(), strconv.FormatUint(uint64(c.GetMember()), 10),
-				timeOf(c), strconv.FormatInt(c.GetBytes(), 10))
-		}
-		return table.Flush()
+func printCheckpoints(w io.Writer, f output.Format, checkpoints []*watershedv1.Checkpoint) error {
+	var list []checkpointJSON
+	for _, c := range checkpoints {
+		at := time.UnixMilli(c.GetTimeMs()).UTC().Format(time.RFC3339Nano)
+		list = append(list, checkpointJSON{c.GetId(), c.GetSavepoint(), c.GetRegion(), c.GetMember(), at, c.GetBytes(), c.GetIndexes()})
 	}
-	objects := make([]checkpointJSON, 0, len(list))
-	for _, c := range list {
-		objects = append(objects, checkpointJSON{
-			c.GetId(), c.GetSavepoint(), c.GetRegion(), c.GetMember(), timeOf(c), c.GetBytes(), c.GetIndexes(),
-		})
-	}
-	return output.Objects(w, f, objects)
-}
-
-func timeOf(c *watershedv1.Checkpoint) string {
-	return time.UnixMilli(c.GetTimeMs()).UTC().Format(time.RFC3339Nano)
+	return output.List(w, f, list, []string{"ID", "SAVEPOINT", "REGION", "MEMBER", "TIME", "BYTES"}, func(c checkpointJSON) []any {
+		return []any{c.ID, c.Savepoint, c.Region, c.Member, c.Time, c.Bytes}
+	})
 }

@@ -71,18 +71,14 @@ func keyText(v *watershedv1.Value) string {
 	return "null"
 }
 
-func (c conflictJSON) cells() []string {
+func (c conflictJSON) cells() []any {
 	state := "open"
 	if c.Settled {
 		state = "discarded: " + c.Reason
 	} else if c.Doubt {
 		state = "open, may stand"
 	}
-	at := ""
-	if c.Time != nil {
-		at = *c.Time
-	}
-	return []string{c.ID, c.Table, c.Key, c.Operation, strconv.FormatUint(c.Bytes, 10), at, strings.Join(c.Regions, ", "), state}
+	return []any{c.ID, c.Table, c.Key, c.Operation, c.Bytes, c.Time, strings.Join(c.Regions, ", "), state}
 }
 
 func newConflictsList() *cobra.Command {
@@ -117,20 +113,13 @@ func printConflicts(w io.Writer, f output.Format, answer *watershedv1.ConflictsR
 	for _, c := range answer.GetConflicts() {
 		list = append(list, newConflictJSON(c))
 	}
-	switch f {
-	case output.JSON:
+	if f == output.JSON {
 		return output.Object(w, f, struct {
 			Conflicts []conflictJSON `json:"conflicts"`
 			Missing   []string       `json:"missing"`
 		}{list, append([]string{}, answer.GetMissing()...)})
-	case output.Lines:
-		return output.Objects(w, f, list)
 	}
-	t := output.NewTable(w, "ID", "TABLE", "KEY", "OPERATION", "BYTES", "TIME", "REGIONS", "STATE")
-	for _, c := range list {
-		t.Add(c.cells()...)
-	}
-	return t.Flush()
+	return output.List(w, f, list, []string{"ID", "TABLE", "KEY", "OPERATION", "BYTES", "TIME", "REGIONS", "STATE"}, conflictJSON.cells)
 }
 
 // shownConflictJSON is a ledger entry with its values, as text or, if they are not text, as base64.
@@ -150,11 +139,10 @@ func lostValue(b []byte) any {
 func newConflictsShow() *cobra.Command {
 	var o connection
 	cmd := &cobra.Command{
-		Use:               "show ID",
-		Short:             "Show a lost write, and what it replaced",
-		Example:           "  watershed conflicts show 3-2@1-17 --endpoint 127.0.0.1:7001",
-		Args:              exactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Use:     "show ID",
+		Short:   "Show a lost write, and what it replaced",
+		Example: "  watershed conflicts show 3-2@1-17 --endpoint 127.0.0.1:7001",
+		Args:    exactArgs(1),
 	}
 	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
 		answer, err := c.Conflicts(ctx, &watershedv1.ConflictsRequest{Id: args[0], Settled: true})
@@ -187,9 +175,8 @@ func newConflictsReplay() *cobra.Command {
 		Short: "Repeat a lost write",
 		Long: "Repeat a lost write at the shard's owner. If the write had a condition, it must still hold:\n" +
 			"if not, the exit status is 1. The write counts once, even if the client that made it retries it too.",
-		Example:           "  watershed conflicts replay 3-2@1-17 --endpoint 127.0.0.1:7001",
-		Args:              exactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  watershed conflicts replay 3-2@1-17 --endpoint 127.0.0.1:7001",
+		Args:    exactArgs(1),
 	}
 	cmd.Flags().BoolVar(&anyway, "anyway", false, "replay even if the row has changed since")
 	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, _ output.Format, args []string) error {
@@ -208,28 +195,26 @@ func newConflictsDiscard() *cobra.Command {
 	var o connection
 	var reason string
 	cmd := &cobra.Command{
-		Use:               "discard ID --reason TEXT",
-		Short:             "Give up a lost write",
-		Example:           "  watershed conflicts discard 3-2@1-17 --reason 'the driver has logged off' --endpoint 127.0.0.1:7001",
-		Args:              exactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: func(cmd *cobra.Command, args []string) error {
+		Use:     "discard ID --reason TEXT",
+		Short:   "Give up a lost write",
+		Example: "  watershed conflicts discard 3-2@1-17 --reason 'the driver has logged off' --endpoint 127.0.0.1:7001",
+		Args:    exactArgs(1),
+		PreRunE: func(*cobra.Command, []string) error {
 			if strings.TrimSpace(reason) == "" {
 				return usagef("conflicts discard needs --reason TEXT")
 			}
-			return o.with(cmd, func(ctx context.Context, c *client.Client, _ output.Format) error {
-				answer, err := c.DiscardConflict(ctx, args[0], reason)
-				if err != nil {
-					return fmt.Errorf("conflicts discard: %w", err)
-				}
-				for _, region := range answer.GetMissing() {
-					fmt.Fprintf(cmd.ErrOrStderr(), "region %s did not answer: its ledger may still hold it\n", region)
-				}
-				return nil
-			})
+			return nil
 		},
 	}
 	cmd.Flags().StringVar(&reason, "reason", "", "the reason, which is kept in the ledger")
-	o.flags(cmd, 10*time.Second, "how long to try")
-	return cmd
+	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, _ output.Format, args []string) error {
+		answer, err := c.DiscardConflict(ctx, args[0], reason)
+		if err != nil {
+			return fmt.Errorf("conflicts discard: %w", err)
+		}
+		for _, region := range answer.GetMissing() {
+			fmt.Fprintf(cmd.ErrOrStderr(), "region %s did not answer: its ledger may still hold it\n", region)
+		}
+		return nil
+	})
 }

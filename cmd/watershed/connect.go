@@ -74,7 +74,7 @@ func (c *connection) with(cmd *cobra.Command, f func(context.Context, *client.Cl
 		return usagef("--timeout %s: want more than 0", c.timeout)
 	}
 	options := []client.Option{client.WithPatience(c.timeout)}
-	if isTerminal(cmd.ErrOrStderr()) {
+	if output.IsTerminal(cmd.ErrOrStderr()) {
 		options = append(options, client.WithSlow(func() {
 			fmt.Fprintf(cmd.ErrOrStderr(), "watershed: no answer from %s yet; trying for %s\n", listed(addresses), c.timeout)
 		}))
@@ -97,12 +97,15 @@ func (c *connection) with(cmd *cobra.Command, f func(context.Context, *client.Cl
 }
 
 // calls makes cmd a command that calls a deployment by run, for no longer than within unless --timeout says otherwise. A command without
-// Args takes none.
+// Args takes none, and its arguments are no files. Its PreRunE checks what needs no deployment.
 func (c *connection) calls(cmd *cobra.Command, within time.Duration,
 	run func(ctx context.Context, c *client.Client, f output.Format, args []string) error,
 ) *cobra.Command {
 	if cmd.Args == nil {
-		cmd.Args, cmd.ValidArgsFunction = exactArgs(0), cobra.NoFileCompletions
+		cmd.Args = exactArgs(0)
+	}
+	if cmd.ValidArgsFunction == nil {
+		cmd.ValidArgsFunction = cobra.NoFileCompletions
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return c.with(cmd, func(ctx context.Context, cl *client.Client, f output.Format) error { return run(ctx, cl, f, args) })

@@ -5,18 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/demo"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
 )
 
-// errVerdict says that the demo has found something wrong. The details are on standard output.
-var errVerdict = errors.New("the demo found something wrong")
+// errDemo says that the demo has found something wrong. The details are on standard output.
+var errDemo = errors.New("the demo found something wrong")
 
 func newDemo() *cobra.Command {
 	var o demo.Options
@@ -52,7 +50,7 @@ func newDemo() *cobra.Command {
 }
 
 func runDemo(ctx context.Context, o demo.Options, format output.Format, stdout, stderr io.Writer) error {
-	o.Progress, o.Terminal = stderr, isTerminal(stderr)
+	o.Progress, o.Terminal = stderr, output.IsTerminal(stderr)
 	dropAccess()
 	v, err := demo.Run(ctx, o)
 	if err != nil {
@@ -67,12 +65,7 @@ func runDemo(ctx context.Context, o demo.Options, format output.Format, stdout, 
 		return fmt.Errorf("print the verdict: %w", err)
 	}
 	if !v.OK {
-		return fmt.Errorf("%w: %s", errVerdict, v.Problems[0])
+		return fmt.Errorf("%w: %s", errDemo, v.Problems[0])
 	}
 	return nil
-}
-
-func isTerminal(w io.Writer) bool {
-	f, ok := w.(*os.File)
-	return ok && term.IsTerminal(int(f.Fd()))
 }

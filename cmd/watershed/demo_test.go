@@ -36,7 +36,7 @@ func TestDemo(t *testing.T) {
 	t.Setenv(commandVar, "1")
 	t.Setenv("TMPDIR", t.TempDir())
 	out, stderr, status := watershed(t, "demo", "--duration", "20s", "--rate", "400", "--output", "json")
-	var v demo.Verdict
+	var v demo.Report
 	if err := json.Unmarshal(out, &v); err != nil || status != 0 {
 		t.Fatalf("status %d, %v\n%s%s", status, err, out, stderr)
 	}

@@ -48,7 +48,7 @@ func askFirst(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
 		return nil
 	}
 	in, _ := cmd.InOrStdin().(io.Writer)
-	if yes, _ := cmd.Flags().GetBool("yes"); yes || !isTerminal(in) || !isTerminal(cmd.ErrOrStderr()) {
+	if yes, _ := cmd.Flags().GetBool("yes"); yes || !output.IsTerminal(in) || !output.IsTerminal(cmd.ErrOrStderr()) {
 		return nil
 	}
 	t, err := c.Topology(ctx)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -226,18 +225,6 @@ func newExplain() *cobra.Command {
 			return output.Object(cmd.OutOrStdout(), f, open)
 		}
 		warn(cmd, open.Job, answer.GetJob().GetWarnings())
-		return printLines(cmd, open.lines())
+		return output.Text(cmd.OutOrStdout(), open.lines()...)
 	})
-}
-
-func printLines(cmd *cobra.Command, lines []string) error {
-	var errs []error
-	for _, line := range lines {
-		_, err := fmt.Fprintln(cmd.OutOrStdout(), output.Printable(line))
-		errs = append(errs, err)
-	}
-	if err := errors.Join(errs...); err != nil {
-		return fmt.Errorf("print: %w", err)
-	}
-	return nil
 }

@@ -194,10 +194,8 @@ func printValidations(cmd *cobra.Command, f output.Format, found []validation) e
 		if v.Valid {
 			lines = []string{v.File + ": ok"}
 		}
-		for _, line := range lines {
-			if _, err := fmt.Fprintln(cmd.OutOrStdout(), output.Printable(line)); err != nil {
-				return fmt.Errorf("print: %w", err)
-			}
+		if err := output.Text(cmd.OutOrStdout(), lines...); err != nil {
+			return err
 		}
 	}
 	return errCounted(found)
@@ -213,6 +211,9 @@ type application struct {
 	Warnings   []string `json:"warnings"`
 }
 
+// appliedText says whether a file has changed anything.
+var appliedText = map[bool]string{true: "applied", false: "unchanged"}
+
 func newJobApply() *cobra.Command {
 	return ofJobs.applies(&cobra.Command{
 		Use:   "apply FILE...",
@@ -224,17 +225,24 @@ func newJobApply() *cobra.Command {
 	})
 }
 
-// applies makes cmd apply files.
+// applies makes cmd apply files of jobs or pipes.
 func (k registered) applies(cmd *cobra.Command) *cobra.Command {
+	return appliesFiles(cmd, k.noun, k.applyAll)
+}
+
+// appliesFiles makes cmd read the files that its arguments name, and pass them to apply.
+func appliesFiles(cmd *cobra.Command, noun string,
+	apply func(ctx context.Context, cmd *cobra.Command, c *client.Client, f output.Format, files []string, texts [][]byte) error,
+) *cobra.Command {
 	var o connection
 	cmd.Args = someArgs
 	cmd.RunE = func(cmd *cobra.Command, files []string) error {
-		texts, err := readFiles(k.noun, files)
+		texts, err := readFiles(noun, files)
 		if err != nil {
 			return err
 		}
 		return o.with(cmd, func(ctx context.Context, c *client.Client, f output.Format) error {
-			return k.applyAll(ctx, cmd, c, f, files, texts)
+			return apply(ctx, cmd, c, f, files, texts)
 		})
 	}
 	o.flags(cmd, time.Minute, "how long to try, for each file")
@@ -270,21 +278,12 @@ func (k registered) applyAll(ctx context.Context, cmd *cobra.Command, c *client.
 }
 
 func (k registered) printApplications(cmd *cobra.Command, f output.Format, done []application) error {
-	if f != output.Table {
-		return output.Objects(cmd.OutOrStdout(), f, done)
-	}
-	if len(done) == 0 {
+	if f == output.Table && len(done) == 0 {
 		return nil
 	}
-	t := output.NewTable(cmd.OutOrStdout(), strings.ToUpper(k.noun), "RESULT", "RUNS IN", "NOT YET IN")
-	for _, a := range done {
-		result := "unchanged"
-		if a.Changed {
-			result = "applied"
-		}
-		t.Add(a.name(), result, listed(a.Regions), listed(a.Missing))
-	}
-	return t.Flush()
+	return output.List(cmd.OutOrStdout(), f, done, []string{strings.ToUpper(k.noun), "RESULT", "RUNS IN", "NOT YET IN"}, func(a application) []any {
+		return []any{a.name(), appliedText[a.Changed], listed(a.Regions), listed(a.Missing)}
+	})
 }
 
 func newJobDelete() *cobra.Command {

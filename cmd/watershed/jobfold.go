@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
 	"github.com/watershed-db/watershed/crdt"
@@ -56,11 +55,10 @@ func (f *foldJSON) warnings() []string {
 // foldTable prints the shards of a job with a fold.
 func foldTable(w io.Writer, states []*watershedv1.ShardState) error {
 	t := output.NewTable(w, "SHARD", "OWNER", "WATERMARK", "FOLDED TO", "EVENTS", "REFUSED", "KEYS", "ROWS", "UNSENT")
-	number := func(n uint64) string { return strconv.FormatUint(n, 10) }
 	for _, s := range states {
 		if f := s.GetFold(); f != nil {
-			t.Add(number(uint64(s.GetShard())), f.GetOwner(), output.Time(s.GetWatermarkMs()), output.Time(f.GetEndMs()), number(f.GetEvents()),
-				number(f.GetRefused()), number(f.GetKeys()), number(f.GetRows()), number(f.GetUnsent()))
+			t.Add(s.GetShard(), f.GetOwner(), output.Time(s.GetWatermarkMs()), output.Time(f.GetEndMs()), f.GetEvents(),
+				f.GetRefused(), f.GetKeys(), f.GetRows(), f.GetUnsent())
 		}
 	}
 	return t.Flush()

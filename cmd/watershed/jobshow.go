@@ -1,12 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -83,8 +83,7 @@ func newSourceJSON(s *watershedv1.JobSource) sourceJSON {
 		Sealed: s.GetSealed(), Copied: s.GetCopied(), Expired: s.GetExpired(),
 	}
 	if src.LogEnd != nil {
-		behind := max(*src.LogEnd-max(s.GetRead(), src.Offset), 0)
-		src.Behind = &behind
+		src.Behind = new(max(*src.LogEnd-max(s.GetRead(), src.Offset), 0))
 	}
 	for i, to := range []*uint64{&src.Counted, &src.Filtered, &src.Late, &src.Implausible, &src.Invalid} {
 		if i < len(p.GetCounts()) {
@@ -95,14 +94,15 @@ func newSourceJSON(s *watershedv1.JobSource) sourceJSON {
 	return src
 }
 
-// behind adds up how many records a job's sources are behind their logs. ok is false if that is not known for any source.
-func (j jobJSON) behind() (n int64, ok bool) {
+// behind adds up how many records a job's sources are behind their logs. It is nil if that is not known for any source.
+func (j jobJSON) behind() (sum *int64) {
 	for _, s := range j.Sources {
 		if s.Behind != nil {
-			n, ok = n+*s.Behind, true
+			sum = cmp.Or(sum, new(int64))
+			*sum += *s.Behind
 		}
 	}
-	return n, ok
+	return sum
 }
 
 // invalid returns a warning for each topic whose records were all invalid so far. Most often the job names a field that they
@@ -197,11 +197,8 @@ func jobTable(cmd *cobra.Command, list []jobJSON) error {
 				stopped++
 			}
 		}
-		behind := ""
-		if n, ok := j.behind(); ok {
-			behind = strconv.FormatInt(n, 10)
-		}
-		t.Add(j.Job, j.State, strconv.Itoa(len(j.Sources)), strconv.Itoa(stopped), behind, j.Generation)
+
+		t.Add(j.Job, j.State, len(j.Sources), stopped, j.behind(), j.Generation)
 		warn(cmd, j.Job, slices.Concat(j.Warnings, j.invalid(), j.in1970()))
 	}
 	return t.Flush()
@@ -238,47 +235,31 @@ func newJobShow() *cobra.Command {
 
 func shownTables(cmd *cobra.Command, j shownJSON, open openJSON, states []*watershedv1.ShardState) error {
 	w := cmd.OutOrStdout()
-	watermark := "none"
-	if j.Watermark != nil {
-		watermark = *j.Watermark
-	}
-	if _, err := fmt.Fprintf(w, "job %s is %s, generation %s, watermark %s\n\n", output.Printable(j.Job), output.Printable(j.State),
-		j.Generation, watermark); err != nil {
-		return fmt.Errorf("print: %w", err)
-	}
+	watermark := *cmp.Or(j.Watermark, new("none"))
+	fmt.Fprintf(w, "job %s is %s, generation %s, watermark %s\n\n", output.Printable(j.Job), output.Printable(j.State),
+		j.Generation, watermark)
 	sources := output.NewTable(w, "SOURCE", "OFFSET", "BEHIND", "WATERMARK", "COUNTED", "FILTERED", "LATE", "IMPLAUSIBLE", "INVALID",
 		"EVENTS", "EXPIRED", "WORKER", "STATE")
-	number := func(n uint64) string { return strconv.FormatUint(n, 10) }
 	for _, s := range j.Sources {
-		behind, at := "", ""
-		if s.Behind != nil {
-			behind = strconv.FormatInt(*s.Behind, 10)
-		}
-		if s.Watermark != nil {
-			at = *s.Watermark
-		}
-		sources.Add(s.name(), strconv.FormatInt(s.Offset, 10), behind, at, number(s.Counted), number(s.Filtered), number(s.Late),
-			number(s.Implausible), number(s.Invalid), number(s.Events), number(s.Expired), s.Worker, s.state())
+
+		sources.Add(s.name(), s.Offset, s.Behind, s.Watermark, s.Counted, s.Filtered, s.Late,
+			s.Implausible, s.Invalid, s.Events, s.Expired, s.Worker, s.state())
 	}
 	if err := sources.Flush(); err != nil {
 		return err
 	}
-	if _, err := fmt.Fprintf(w, "\n%s\n\n", j.balance()); err != nil {
-		return fmt.Errorf("print: %w", err)
-	}
+	fmt.Fprintf(w, "\n%s\n\n", j.balance())
 	open.folds = j.Fold != nil
-	if err := printLines(cmd, open.lines()); err != nil {
+	if err := output.Text(cmd.OutOrStdout(), open.lines()...); err != nil {
 		return err
 	}
-	if _, err := fmt.Fprintln(w); err != nil {
-		return fmt.Errorf("print: %w", err)
-	}
+	fmt.Fprintln(w)
 	if j.Fold != nil {
 		return foldTable(w, states)
 	}
 	shards := output.NewTable(w, "SHARD", "APPLIED", "WATERMARK", "HORIZON", "CUT OFF FROM")
 	for _, s := range states {
-		shards.Add(number(uint64(s.GetShard())), number(s.GetAppliedIndex()), output.Time(s.GetWatermarkMs()),
+		shards.Add(s.GetShard(), s.GetAppliedIndex(), output.Time(s.GetWatermarkMs()),
 			output.Time(s.GetHorizonMs()), strings.Join(s.GetMissing(), ", "))
 	}
 	return shards.Flush()

@@ -71,9 +71,7 @@ func newMirror() *cobra.Command {
 // runMirror mirrors until ctx ends.
 func runMirror(ctx context.Context, c config.Mirror, stderr io.Writer) error {
 	outliveOutput()
-	logger := hclog.New(&hclog.LoggerOptions{
-		Name: "mirror", Level: hclog.LevelFromString(c.Log.Level), JSONFormat: c.Log.Format == "json", Output: stderr,
-	})
+	logger := newLogger("mirror", c.Log, stderr)
 	guard, err := access.Open(access.Options{Self: secure.Name{Deployment: c.Deployment}, TLS: c.TLS, Access: c.Access, Logger: logger})
 	if err != nil {
 		return err

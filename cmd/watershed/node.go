@@ -30,12 +30,7 @@ func newNode() *cobra.Command {
 		Example: "  watershed node --config /etc/watershed/node.yaml\n" +
 			"  watershed node --config /etc/watershed/node.yaml --node watershed-0 --zone us-east-1a",
 		Args: exactArgs(0),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if file.name == "" {
-				return usagef("%s needs --config FILE", cmd.CommandPath())
-			}
-			return runNode(cmd.Context(), file, cmd.ErrOrStderr())
-		},
+		RunE: func(cmd *cobra.Command, _ []string) error { return runNode(cmd.Context(), file, cmd.ErrOrStderr()) },
 	}
 	file.flags(cmd)
 	cmd.Flags().StringVar(&file.Zone, "zone", "", "this node's zone, instead of the one in the file; the node tells its region")
@@ -51,7 +46,7 @@ func runNode(ctx context.Context, file nodeFile, stderr io.Writer) error {
 	}
 	outliveOutput()
 	keepPrivate()
-	logger := nodeLogger(c, stderr)
+	logger := newLogger(c.Node, c.Log, stderr)
 	awaitNames(ctx, c.Listen, namedWithin, logger, net.DefaultResolver.LookupHost)
 	if ctx.Err() != nil {
 		return nil // stopped before it was ready
@@ -125,6 +120,12 @@ type nodeFile struct {
 }
 
 func (f *nodeFile) flags(cmd *cobra.Command) {
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		if f.name == "" {
+			return usagef("%s needs --config FILE", cmd.CommandPath())
+		}
+		return nil
+	}
 	cmd.Flags().StringVar(&f.name, "config", "", "the node's configuration file")
 	cmd.Flags().StringVar(&f.Node, "node", "", "this node's id, instead of the one in the file")
 }
@@ -138,9 +139,7 @@ func (f *nodeFile) read() (config.Config, error) {
 	return config.ParseWith(f.name, src, f.Flags)
 }
 
-// nodeLogger returns a logger as the node's configuration describes it.
-func nodeLogger(c config.Config, w io.Writer) hclog.Logger {
-	return hclog.New(&hclog.LoggerOptions{
-		Name: c.Node, Level: hclog.LevelFromString(c.Log.Level), JSONFormat: c.Log.Format == "json", Output: w,
-	})
+// newLogger returns a logger as a configuration describes it.
+func newLogger(name string, c config.Log, w io.Writer) hclog.Logger {
+	return hclog.New(&hclog.LoggerOptions{Name: name, Level: hclog.LevelFromString(c.Level), JSONFormat: c.Format == "json", Output: w})
 }

@@ -20,27 +20,22 @@ type nodeAdmin struct {
 }
 
 // nodeChange is a call that changes a region's nodes.
-type nodeChange func(ctx context.Context, c *client.Client, id string) (*watershedv1.NodeResponse, error)
+type nodeChange func(c *client.Client, ctx context.Context, id string) (*watershedv1.NodeResponse, error)
 
 func (a *nodeAdmin) command(use, short, long, until string, change nodeChange) *cobra.Command {
-	cmd := &cobra.Command{
-		Use: use + " ID", Short: short, Long: long,
-		Args: exactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.with(cmd, func(ctx context.Context, c *client.Client, f output.Format) error {
-				answer, err := change(ctx, c, args[0])
-				if err == nil && a.wait {
-					answer, err = a.await(ctx, cmd, c, args[0], answer.GetPlacement().GetPlan(), until)
-				}
-				if err != nil {
-					return fmt.Errorf("node %s: %w", use, err)
-				}
-				return printNode(cmd, f, answer)
-			})
-		},
-	}
+	cmd := &cobra.Command{Use: use + " ID", Short: short, Long: long, Args: exactArgs(1)}
 	cmd.Flags().BoolVar(&a.wait, "wait", false, "wait until the change is carried out, at most for --timeout")
-	a.flags(cmd, 30*time.Second, "how long to try and to wait")
+	a.calls(cmd, 30*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
+		answer, err := change(c, ctx, args[0])
+		if err == nil && a.wait {
+			answer, err = a.await(ctx, cmd, c, args[0], answer.GetPlacement().GetPlan(), until)
+		}
+		if err != nil {
+			return fmt.Errorf("node %s: %w", use, err)
+		}
+		return printNode(cmd, f, answer)
+	})
+	cmd.Flags().Lookup("timeout").Usage += " and to wait"
 	return cmd
 }
 
@@ -129,14 +124,13 @@ func printNode(cmd *cobra.Command, f output.Format, n *watershedv1.NodeResponse)
 }
 
 func newNodeAdd() *cobra.Command {
-	var a nodeAdmin
 	n := &watershedv1.AddNodeRequest{}
-	cmd := a.command("add", "Add a new or removed node to a region, or change its addresses or zone",
+	cmd := new(nodeAdmin).command("add", "Add a new or removed node to a region, or change its addresses or zone",
 		"Admit a node to the region of the node that answers. The new node needs join: true in its configuration. It joins\n"+
 			"when it runs and has caught up, and then gets its share of replicas.\n\n"+
 			"For a node that the region knows, flags that you leave out keep their values. A drained or removed node is taken\n"+
 			"back. Zone and weight can change at any time, addresses while the node does not answer at the old ones.", "active",
-		func(ctx context.Context, c *client.Client, id string) (*watershedv1.NodeResponse, error) {
+		func(c *client.Client, ctx context.Context, id string) (*watershedv1.NodeResponse, error) {
 			n.Id = id
 			return c.AddNode(ctx, n)
 		})
@@ -160,26 +154,18 @@ func newNodeAdd() *cobra.Command {
 }
 
 func newNodeDrain() *cobra.Command {
-	var a nodeAdmin
-	cmd := a.command("drain", "Move a node's replicas to other nodes",
+	cmd := new(nodeAdmin).command("drain", "Move a node's replicas to other nodes",
 		"Move all replicas of a node to the other nodes of its region. The command is refused if these are too few.\n"+
-			"`node add` gives the node replicas again.", "draining",
-		func(ctx context.Context, c *client.Client, id string) (*watershedv1.NodeResponse, error) {
-			return c.DrainNode(ctx, id)
-		})
+			"`node add` gives the node replicas again.", "draining", (*client.Client).DrainNode)
 	cmd.Example = "  watershed node drain n1 --wait --timeout 10m --endpoint 10.0.1.2:7401"
 	return cmd
 }
 
 func newNodeRemove() *cobra.Command {
-	var a nodeAdmin
-	cmd := a.command("remove", "Drain a node and remove it from its region",
+	cmd := new(nodeAdmin).command("remove", "Drain a node and remove it from its region",
 		"Drain a node, which need not be running, and then remove it from its region. From then on it is refused by its\n"+
 			"id, unless `node add` takes it back. The command is refused if a shard has no majority without the node, and lists\n"+
-			"these shards.", removed,
-		func(ctx context.Context, c *client.Client, id string) (*watershedv1.NodeResponse, error) {
-			return c.RemoveNode(ctx, id)
-		})
+			"these shards.", removed, (*client.Client).RemoveNode)
 	cmd.Example = "  watershed node remove n1 --wait --timeout 10m --endpoint 10.0.1.2:7401"
 	return cmd
 }

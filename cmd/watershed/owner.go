@@ -157,39 +157,28 @@ func warnLacking(w io.Writer, views []ownershipJSON) {
 }
 
 func printOwnership(w io.Writer, f output.Format, views []ownershipJSON) error {
-	switch f {
-	case output.JSON:
-		return output.Object(w, f, struct {
-			Shards []ownershipJSON `json:"shards"`
-		}{views})
-	case output.Lines:
-		for _, v := range views {
-			if err := output.Object(w, f, v); err != nil {
-				return err
-			}
-		}
-		return nil
+	if f == output.JSON {
+		return output.Object(w, f, map[string]any{"shards": views})
 	}
-	t := output.NewTable(w, "SHARD", "SEEN BY", "OWNER", "EPOCH", "STANDING", "SERVES", "LEASE", "LAST", "CONFIRMED", "MEMBERS")
-	for _, v := range views {
-		if v.Note != "" {
-			what, _, _ := strings.Cut(v.Note, ":") // the reason is long; the other formats have it
-			t.Add(strconv.FormatUint(uint64(v.Shard), 10), v.Region, "", "", what)
-			continue
-		}
-		var members []string
-		for _, m := range v.Members {
-			name := fmt.Sprintf("%s=%d", m.Region, m.Member)
-			if m.State != "copy" {
-				name += " (" + m.State + ")"
-			}
-			members = append(members, name)
-		}
-		t.Add(strconv.FormatUint(uint64(v.Shard), 10), v.Region, v.Owner, epochText(v.Epoch), v.Standing, strconv.FormatBool(v.Serves),
-			(time.Duration(v.Lease) * time.Millisecond).String(), strconv.FormatUint(v.Last, 10), strconv.FormatUint(v.Confirmed, 10),
-			strings.Join(members, ", "))
+	header := []string{"SHARD", "SEEN BY", "OWNER", "EPOCH", "STANDING", "SERVES", "LEASE", "LAST", "CONFIRMED", "MEMBERS"}
+	return output.List(w, f, views, header, ownershipJSON.cells)
+}
+
+func (v ownershipJSON) cells() []any {
+	if v.Note != "" {
+		what, _, _ := strings.Cut(v.Note, ":") // the reason is long; the other formats have it
+		return []any{v.Shard, v.Region, "", "", what}
 	}
-	return t.Flush()
+	var members []string
+	for _, m := range v.Members {
+		name := fmt.Sprintf("%s=%d", m.Region, m.Member)
+		if m.State != "copy" {
+			name += " (" + m.State + ")"
+		}
+		members = append(members, name)
+	}
+	return []any{v.Shard, v.Region, v.Owner, epochText(v.Epoch), v.Standing, v.Serves, time.Duration(v.Lease) * time.Millisecond, v.Last, v.Confirmed,
+		strings.Join(members, ", ")}
 }
 
 // epochText prints an epoch as its counter and its owner's member number.
@@ -238,7 +227,6 @@ func (c certificateJSON) text() string {
 }
 
 func newOwnerFlip() *cobra.Command {
-	var o connection
 	var s shardChoice
 	var to string
 	cmd := &cobra.Command{
@@ -248,26 +236,13 @@ func newOwnerFlip() *cobra.Command {
 			"region holds everything, and then gives the shard up. Nothing that was acknowledged is lost. A flip that can't\n" +
 			"be finished is undone by itself. With --all, shards that the region already owns are skipped, and the first\n" +
 			"failure ends the command.",
-		Example:           "  watershed owner flip --to eu-west --all --endpoint 127.0.0.1:7001",
-		Args:              exactArgs(0),
-		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if to == "" {
-				return usagef("owner flip needs --to REGION")
-			}
-			return o.with(cmd, func(ctx context.Context, c *client.Client, f output.Format) error {
-				shards, err := s.list(ctx, c, false)
-				if err != nil {
-					return err
-				}
-				return flipAll(ctx, cmd.OutOrStdout(), c, f, shards, to, s.all)
-			})
-		},
+		Example: "  watershed owner flip --to eu-west --all --endpoint 127.0.0.1:7001",
 	}
 	cmd.Flags().StringVar(&to, "to", "", "the new owner")
 	s.flags(cmd, "all shards")
-	o.flags(cmd, 30*time.Second, "how long to try, for each shard")
-	return cmd
+	return s.movesTo(cmd, &to, func(ctx context.Context, c *client.Client, f output.Format, shards []uint32) error {
+		return flipAll(ctx, cmd.OutOrStdout(), c, f, shards, to, s.all)
+	})
 }
 
 // flipsAtOnce is how many shards are handed over at the same time: enough to finish soon, but few enough that shards without
@@ -339,4 +314,23 @@ func flipOne(ctx context.Context, w io.Writer, c *client.Client, f output.Format
 		output.Printable(to), epochText(out.GetFromEpoch()), epochText(x.Epoch), epochText(out.GetPositionEpoch()), x.Position,
 		(time.Duration(x.Pause) * time.Microsecond).Round(100*time.Microsecond), x.Certificate.text())
 	return err
+}
+
+// movesTo makes cmd a command that gives the chosen shards to the region of --to.
+func (s *shardChoice) movesTo(cmd *cobra.Command, to *string, run func(context.Context, *client.Client, output.Format, []uint32) error) *cobra.Command {
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		if *to == "" {
+			return usagef("owner %s needs --to REGION", cmd.Name())
+		}
+		return nil
+	}
+	new(connection).calls(cmd, 30*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
+		shards, err := s.list(ctx, c, false)
+		if err != nil {
+			return err
+		}
+		return run(ctx, c, f, shards)
+	})
+	cmd.Flags().Lookup("timeout").Usage += ", for each shard"
+	return cmd
 }

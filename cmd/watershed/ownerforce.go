@@ -27,7 +27,6 @@ type forceJSON struct {
 }
 
 func newOwnerForce() *cobra.Command {
-	var o connection
 	var s shardChoice
 	var to string
 	var yes bool
@@ -41,38 +40,25 @@ func newOwnerForce() *cobra.Command {
 			"meanwhile goes to its divergence ledger.\n" +
 			"With --all, shards whose owner answers are skipped. If a shard can't be forced, the command continues with the\n" +
 			"others and fails in the end. It also fails if every owner answers.",
-		Example:           "  watershed owner force --to eu-west --all --endpoint 127.0.0.1:7101",
-		Args:              exactArgs(0),
-		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if to == "" {
-				return usagef("owner force needs --to REGION")
-			}
-			return o.with(cmd, func(ctx context.Context, c *client.Client, f output.Format) error {
-				shards, err := s.list(ctx, c, false)
-				if err != nil {
-					return err
-				}
-				x := forcing{c: c, w: cmd.ErrOrStderr(), to: to, all: s.all}
-				shards, err = x.tellCost(ctx, shards)
-				if err == nil && len(shards) > 0 && !yes {
-					err = confirm(cmd.InOrStdin(), cmd.ErrOrStderr(), to)
-				}
-				if err == nil {
-					err = x.force(ctx, cmd.OutOrStdout(), f, shards)
-				}
-				if err != nil {
-					return fmt.Errorf("owner force: %w", err)
-				}
-				return nil
-			})
-		},
+		Example: "  watershed owner force --to eu-west --all --endpoint 127.0.0.1:7101",
 	}
 	cmd.Flags().StringVar(&to, "to", "", "the new owner; one of its nodes must be an endpoint, or reachable from one")
 	cmd.Flags().BoolVar(&yes, "yes", false, "don't ask")
 	s.flags(cmd, "all shards whose owner does not answer")
-	o.flags(cmd, 30*time.Second, "how long to try, for each shard")
-	return cmd
+	return s.movesTo(cmd, &to, func(ctx context.Context, c *client.Client, f output.Format, shards []uint32) error {
+		x := forcing{c: c, w: cmd.ErrOrStderr(), to: to, all: s.all}
+		shards, err := x.tellCost(ctx, shards)
+		if err == nil && len(shards) > 0 && !yes {
+			err = confirm(cmd.InOrStdin(), cmd.ErrOrStderr(), to)
+		}
+		if err == nil {
+			err = x.force(ctx, cmd.OutOrStdout(), f, shards)
+		}
+		if err != nil {
+			return fmt.Errorf("owner force: %w", err)
+		}
+		return nil
+	})
 }
 
 // forcing is one run of `owner force`.

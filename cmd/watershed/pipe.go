@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -124,16 +123,14 @@ func newPipeList() *cobra.Command {
 		}
 		t := output.NewTable(cmd.OutOrStdout(), "PIPE", "FROM", "TO", "FUNCTION", "VERSION", "SOURCES", "HELD", "BEHIND")
 		for i, p := range list {
-			held, behind := 0, ""
+			held := 0
 			for _, s := range p.Sources {
 				if s.Why != "" {
 					held++
 				}
 			}
-			if n, ok := newJobJSON(pipes[i]).behind(); ok {
-				behind = strconv.FormatInt(n, 10)
-			}
-			t.Add(p.Pipe, p.From, p.To, p.Function, strconv.Itoa(int(p.Version)), strconv.Itoa(len(p.Sources)), strconv.Itoa(held), behind)
+
+			t.Add(p.Pipe, p.From, p.To, p.Function, p.Version, len(p.Sources), held, newJobJSON(pipes[i]).behind())
 			warn(cmd, p.Pipe, p.Warnings)
 		}
 		return t.Flush()
@@ -161,20 +158,15 @@ func newPipeShow() *cobra.Command {
 			return output.Object(cmd.OutOrStdout(), f, p)
 		}
 		warn(cmd, p.Pipe, p.Warnings)
-		if _, err := fmt.Fprintf(cmd.OutOrStdout(), "pipe %s writes from %s to %s, through %s version %d\n\n", output.Printable(p.Pipe), p.From, p.To,
-			p.Function, p.Version); err != nil {
-			return fmt.Errorf("print: %w", err)
-		}
+		fmt.Fprintf(cmd.OutOrStdout(), "pipe %s writes from %s to %s, through %s version %d\n\n", output.Printable(p.Pipe), p.From, p.To,
+			p.Function, p.Version)
 		t := output.NewTable(cmd.OutOrStdout(), "SOURCE", "OFFSET", "BEHIND", "WRITTEN", "FILTERED", "INVALID", "WORKER", "STATE")
 		for _, s := range p.Sources {
-			behind := ""
-			if s.Behind != nil {
-				behind = strconv.FormatInt(*s.Behind, 10)
-			}
+
 			if s.Why != "" {
 				s.State += ": " + s.Why
 			}
-			t.Add(s.Source, fmt.Sprint(s.Offset), behind, fmt.Sprint(s.Written), fmt.Sprint(s.Filtered), fmt.Sprint(s.Invalid), s.Worker, s.State)
+			t.Add(s.Source, s.Offset, s.Behind, s.Written, s.Filtered, s.Invalid, s.Worker, s.State)
 		}
 		return t.Flush()
 	})

@@ -193,7 +193,7 @@ func (p *rowPrinter) add(row *watershedv1.Row) error {
 		if err != nil {
 			return err
 		}
-		p.table.Add(cells...)
+		p.table.AddTexts(cells)
 		return nil
 	}
 	p.line = p.line[:0]

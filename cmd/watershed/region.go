@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 	"time"
 
@@ -38,7 +37,6 @@ func newRegionList() *cobra.Command {
 	var o connection
 	cmd := &cobra.Command{
 		Use: "list", Short: "List the regions of the deployment", Example: "  watershed region list --endpoint 127.0.0.1:7001",
-		Args: exactArgs(0), ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
 		t, err := c.Topology(ctx)
@@ -54,25 +52,12 @@ func newRegionList() *cobra.Command {
 }
 
 func printRegions(w io.Writer, f output.Format, list []membershipJSON) error {
-	switch f {
-	case output.JSON:
-		return output.Object(w, f, struct {
-			Regions []membershipJSON `json:"regions"`
-		}{list})
-	case output.Lines:
-		for _, r := range list {
-			if err := output.Object(w, f, r); err != nil {
-				return err
-			}
-		}
-		return nil
+	if f == output.JSON {
+		return output.Object(w, f, map[string]any{"regions": list})
 	}
-	t := output.NewTable(w, "REGION", "MEMBER", "STAGE", "HOLDS DATA", "REACHABLE", "NODES")
-	for _, r := range list {
-		t.Add(r.Name, strconv.FormatUint(uint64(r.Member), 10), r.Stage, strconv.FormatBool(!r.Witness), strconv.FormatBool(r.Reachable),
-			strconv.Itoa(r.Nodes))
-	}
-	return t.Flush()
+	return output.List(w, f, list, []string{"REGION", "MEMBER", "STAGE", "HOLDS DATA", "REACHABLE", "NODES"}, func(r membershipJSON) []any {
+		return []any{r.Name, r.Member, r.Stage, !r.Witness, r.Reachable, r.Nodes}
+	})
 }
 
 func newRegionAdd() *cobra.Command {
@@ -83,7 +68,7 @@ func newRegionAdd() *cobra.Command {
 			"From then on windows wait for it, so start its nodes at once. Adding a region that is leaving cancels its\n" +
 			"removal.",
 		Example: "  watershed region add ap-south --endpoint 127.0.0.1:7001",
-		Args:    exactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
+		Args:    exactArgs(1),
 	}
 	return o.calls(cmd, 30*time.Second, func(ctx context.Context, c *client.Client, _ output.Format, args []string) error {
 		missing, err := c.AddRegion(ctx, args[0])
@@ -110,7 +95,7 @@ func newRegionCheck() *cobra.Command {
 		Long: "Print a line for each thing that only this region has, or may have. The exit status is 0 if there are none, and\n" +
 			"1 otherwise.",
 		Example: "  watershed region check eu-west --endpoint 127.0.0.1:7001",
-		Args:    exactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
+		Args:    exactArgs(1),
 	}
 	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
 		lost, err := c.CheckRegion(ctx, args[0])
@@ -134,12 +119,7 @@ func printLost(w io.Writer, f output.Format, region string, lost []string) error
 			Lost   []string `json:"lost"`
 		}{region, append([]string{}, lost...)})
 	}
-	for _, line := range lost {
-		if _, err := fmt.Fprintln(w, output.Printable(line)); err != nil {
-			return fmt.Errorf("print: %w", err)
-		}
-	}
-	return nil
+	return output.Text(w, lost...)
 }
 
 func newRegionRemove() *cobra.Command {
@@ -152,7 +132,7 @@ func newRegionRemove() *cobra.Command {
 			"be lost, the command is refused and the region stays. With --force the command gives up what would be lost, and\n" +
 			"prints it.",
 		Example: "  watershed region remove eu-west --endpoint 127.0.0.1:7001",
-		Args:    exactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
+		Args:    exactArgs(1),
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "give up what only this region has")
 	return o.calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {

@@ -1,15 +1,12 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/region"
-	"github.com/watershed-db/watershed/region/config"
 )
 
 func newCheckpointRestore() *cobra.Command {
@@ -25,12 +22,7 @@ func newCheckpointRestore() *cobra.Command {
 			"the data aside.",
 		Example: "  watershed checkpoint restore latest --config /etc/watershed/node.yaml",
 		Args:    exactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if file.name == "" {
-				return usagef("%s needs --config FILE", cmd.CommandPath())
-			}
-			return restore(cmd, file, args[0], replace)
-		},
+		RunE:    func(cmd *cobra.Command, args []string) error { return restore(cmd, file, args[0], replace) },
 	}
 	file.flags(cmd)
 	cmd.Flags().BoolVar(&replace, "replace", false, "move existing data aside")
@@ -49,15 +41,12 @@ func newCheckpointFollow() *cobra.Command {
 		Example: "  watershed checkpoint follow --config /etc/watershed/standby.yaml",
 		Args:    exactArgs(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if file.name == "" {
-				return usagef("%s needs --config FILE", cmd.CommandPath())
-			}
 			c, err := file.read()
 			if err != nil {
 				return err
 			}
 			keepPrivate()
-			return region.Follow(cmd.Context(), c, nodeLogger(c, cmd.ErrOrStderr()), nil)
+			return region.Follow(cmd.Context(), c, newLogger(c.Node, c.Log, cmd.ErrOrStderr()), nil)
 		},
 	}
 	file.flags(cmd)
@@ -74,17 +63,12 @@ func restore(cmd *cobra.Command, file nodeFile, which string, replace bool) erro
 	}
 	c.Checkpoints.Restore = which
 	keepPrivate()
-	err = restoreNode(cmd.Context(), c, replace, nodeLogger(c, cmd.ErrOrStderr()))
+	logger := newLogger(c.Node, c.Log, cmd.ErrOrStderr())
+	if err = region.Restore(cmd.Context(), c, logger); replace && errors.Is(err, region.ErrNotEmpty) {
+		err = region.Replace(cmd.Context(), c, logger)
+	}
 	if errors.Is(err, region.ErrNotEmpty) {
 		return fmt.Errorf("%w; --replace moves it aside", err)
 	}
 	return err
-}
-
-func restoreNode(ctx context.Context, c config.Config, replace bool, logger hclog.Logger) error {
-	err := region.Restore(ctx, c, logger)
-	if !errors.Is(err, region.ErrNotEmpty) || !replace {
-		return err
-	}
-	return region.Replace(ctx, c, logger)
 }

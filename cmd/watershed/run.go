@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
 	"github.com/watershed-db/watershed/log"
@@ -208,7 +207,7 @@ func readAll(ctx context.Context, r *bounded.Run, stderr io.Writer) (bounded.Sta
 		done <- result{stats, err}
 	}()
 	var tick <-chan time.Time
-	if f, ok := stderr.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+	if output.IsTerminal(stderr) {
 		t := time.NewTicker(200 * time.Millisecond)
 		defer t.Stop()
 		tick = t.C

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strconv"
+	"slices"
 	"strings"
 	"time"
 
@@ -72,9 +72,8 @@ func newSourceShow() *cobra.Command {
 		Long: "Show how far every region has come in the sources of all jobs, in one source, or in a topic's; how far that is\n" +
 			"behind the end of the log; and which node works on it. That is a node of the log's own region, or, while that\n" +
 			"region is lost, a node of another region that reads the copy of the log.",
-		Example:           "  watershed source show us-east/rides/3 --endpoint 127.0.0.1:7001",
-		Args:              cobra.MaximumNArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  watershed source show us-east/rides/3 --endpoint 127.0.0.1:7001",
+		Args:    cobra.MaximumNArgs(1),
 	}
 	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
 		regions, err := c.Sources(ctx)
@@ -93,10 +92,7 @@ func newSourceShow() *cobra.Command {
 				return fmt.Errorf("no job reads %s; source show lists what they read", args[0])
 			}
 		}
-		if f != output.Table {
-			return output.Objects(cmd.OutOrStdout(), f, list)
-		}
-		return sourceTable(cmd.OutOrStdout(), list)
+		return output.List(cmd.OutOrStdout(), f, list, []string{"SOURCE", "JOB", "IN", "OFFSET", "BEHIND", "WATERMARK", "WORKER", "STATE"}, standJSON.cells)
 	})
 }
 
@@ -112,37 +108,24 @@ func standsOf(r *watershedv1.RegionSources) (list []standJSON) {
 }
 
 // only returns the entries about one source, about all its incarnations if none is named, or about a region's topic.
-func only(list []standJSON, source string) (out []standJSON) {
-	for _, x := range list {
-		if x.Source == source || strings.HasPrefix(x.Source, source+"@") || strings.HasPrefix(x.Source, source+"/") {
-			out = append(out, x)
-		}
-	}
-	return out
+func only(list []standJSON, source string) []standJSON {
+	return slices.DeleteFunc(list, func(x standJSON) bool {
+		return x.Source != source && !strings.HasPrefix(x.Source, source+"@") && !strings.HasPrefix(x.Source, source+"/")
+	})
 }
 
-func sourceTable(w io.Writer, list []standJSON) error {
-	t := output.NewTable(w, "SOURCE", "JOB", "IN", "OFFSET", "BEHIND", "WATERMARK", "WORKER", "STATE")
-	for _, x := range list {
-		behind, at, state := "", "", x.state()
-		if x.Behind != nil {
-			behind = strconv.FormatInt(*x.Behind, 10)
-		}
-		if x.Watermark != nil {
-			at = *x.Watermark
-		}
-		if x.Expired > 0 {
-			state += fmt.Sprintf(", %d records expired", x.Expired)
-		}
-		if x.Advice != "" {
-			state += ". " + strings.ToUpper(x.Advice[:1]) + x.Advice[1:]
-		}
-		if x.Stopped == "" && x.Worker == "" && !x.Sealed {
-			state = "from " + x.Region
-		}
-		t.Add(x.Source, x.Job, x.In, strconv.FormatInt(x.Offset, 10), behind, at, x.Worker, state)
+func (x standJSON) cells() []any {
+	state := x.state()
+	if x.Expired > 0 {
+		state += fmt.Sprintf(", %d records expired", x.Expired)
 	}
-	return t.Flush()
+	if x.Advice != "" {
+		state += ". " + strings.ToUpper(x.Advice[:1]) + x.Advice[1:]
+	}
+	if x.Stopped == "" && x.Worker == "" && !x.Sealed {
+		state = "from " + x.Region
+	}
+	return []any{x.Source, x.Job, x.In, x.Offset, x.Behind, x.Watermark, x.Worker, state}
 }
 
 // sealedJSON is a sealed log.
@@ -169,7 +152,7 @@ func newSourceSeal() *cobra.Command {
 			"its outcome is not known, run the same command again.",
 		Example: "  watershed source seal us-east/rides/3 --endpoint 127.0.0.1:7001\n" +
 			"  watershed source seal us-east/rides --endpoint 127.0.0.1:7001",
-		Args: exactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
+		Args: exactArgs(1),
 	}
 	cmd.Flags().Int64Var(&from, "from", 0, "offset of the first record to process, if the log still holds records that were processed")
 	cmd.Flags().BoolVar(&in.LeaveCopies, "leave-copies", false, "do not first read records that only other regions' copies of the log hold")

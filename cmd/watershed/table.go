@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -55,15 +54,8 @@ func newTableJSON(t *watershedv1.Table) tableJSON {
 }
 
 // cells returns the columns of tableHeader.
-func (t tableJSON) cells() []string {
-	durability, ttl := "", ""
-	if t.Durability != nil {
-		durability = *t.Durability
-	}
-	if t.TTL != nil {
-		ttl = *t.TTL
-	}
-	return []string{t.Table, t.Type, durability, ttl, strconv.FormatUint(uint64(t.MaxBytes), 10), t.ID}
+func (t tableJSON) cells() []any {
+	return []any{t.Table, t.Type, t.Durability, t.TTL, t.MaxBytes, t.ID}
 }
 
 var tableHeader = []string{"TABLE", "TYPE", "DURABILITY", "TTL", "MAX BYTES", "ID"}
@@ -78,27 +70,14 @@ type tableApplication struct {
 }
 
 func newTableApply() *cobra.Command {
-	var o connection
-	cmd := &cobra.Command{
+	return appliesFiles(&cobra.Command{
 		Use:   "apply FILE...",
 		Short: "Create tables in every region",
 		Long: "Apply table files. When the command returns, each table exists in every region that can be reached. The other\n" +
 			"regions are listed, and learn of it later. Applying the same file again changes nothing. A file that changes\n" +
 			"what a table means is refused. If any file has a problem, none is applied.",
 		Example: "  watershed table apply drivers.yaml --endpoint 127.0.0.1:7001",
-		Args:    someArgs,
-		RunE: func(cmd *cobra.Command, files []string) error {
-			texts, err := readFiles("table", files)
-			if err != nil {
-				return err
-			}
-			return o.with(cmd, func(ctx context.Context, c *client.Client, f output.Format) error {
-				return applyTables(ctx, cmd, c, f, files, texts)
-			})
-		},
-	}
-	o.flags(cmd, time.Minute, "how long to try, for each file")
-	return cmd
+	}, "table", applyTables)
 }
 
 func applyTables(ctx context.Context, cmd *cobra.Command, c *client.Client, f output.Format, files []string, texts [][]byte) error {
@@ -130,21 +109,12 @@ func applyTables(ctx context.Context, cmd *cobra.Command, c *client.Client, f ou
 }
 
 func printTableApplications(cmd *cobra.Command, f output.Format, done []tableApplication) error {
-	if f != output.Table {
-		return output.Objects(cmd.OutOrStdout(), f, done)
-	}
-	if len(done) == 0 {
+	if f == output.Table && len(done) == 0 {
 		return nil
 	}
-	t := output.NewTable(cmd.OutOrStdout(), "TABLE", "RESULT", "IS IN", "NOT YET IN")
-	for _, a := range done {
-		result := "unchanged"
-		if a.Changed {
-			result = "applied"
-		}
-		t.Add(a.Table, result, listed(a.Regions), listed(a.Missing))
-	}
-	return t.Flush()
+	return output.List(cmd.OutOrStdout(), f, done, []string{"TABLE", "RESULT", "IS IN", "NOT YET IN"}, func(a tableApplication) []any {
+		return []any{a.Table, appliedText[a.Changed], listed(a.Regions), listed(a.Missing)}
+	})
 }
 
 func newTableList() *cobra.Command {
@@ -164,14 +134,7 @@ func newTableList() *cobra.Command {
 		for i, t := range tables {
 			list[i] = newTableJSON(t)
 		}
-		if f != output.Table {
-			return output.Objects(cmd.OutOrStdout(), f, list)
-		}
-		t := output.NewTable(cmd.OutOrStdout(), tableHeader...)
-		for _, x := range list {
-			t.Add(x.cells()...)
-		}
-		return t.Flush()
+		return output.List(cmd.OutOrStdout(), f, list, tableHeader, tableJSON.cells)
 	})
 }
 
@@ -194,9 +157,7 @@ func newTableShow() *cobra.Command {
 		if f != output.Table {
 			return output.Object(cmd.OutOrStdout(), f, shown)
 		}
-		t := output.NewTable(cmd.OutOrStdout(), tableHeader...)
-		t.Add(shown.cells()...)
-		return t.Flush()
+		return output.List(cmd.OutOrStdout(), f, []tableJSON{shown.tableJSON}, tableHeader, tableJSON.cells)
 	})
 }
 

@@ -48,7 +48,7 @@ func (w tableWrite) command() *cobra.Command {
 		if err := w.run(ctx, c.Table(args[0]), args[1], args[2:]); err != nil {
 			return fmt.Errorf("%s %s %s: %w", cmd.Name(), args[0], args[1], err)
 		}
-		if w.done != nil && isTerminal(cmd.ErrOrStderr()) {
+		if w.done != nil && output.IsTerminal(cmd.ErrOrStderr()) {
 			fmt.Fprintf(cmd.ErrOrStderr(), "watershed: %s: %s\n", args[0], output.Printable(w.done(args[1], args[2:])))
 		}
 		return nil

@@ -127,10 +127,8 @@ func known(n int64) *int64 {
 }
 
 func topologyTables(w io.Writer, t *watershedv1.TopologyResponse) error {
-	if _, err := fmt.Fprintf(w, "deployment %s, %d shards, seen by %s in %s\n\n", output.Printable(t.GetDeployment()), t.GetShards(),
-		output.Printable(t.GetNode()), output.Printable(t.GetRegion())); err != nil {
-		return fmt.Errorf("print: %w", err)
-	}
+	fmt.Fprintf(w, "deployment %s, %d shards, seen by %s in %s\n\n", output.Printable(t.GetDeployment()), t.GetShards(),
+		output.Printable(t.GetNode()), output.Printable(t.GetRegion()))
 	nodes := output.NewTable(w, "REGION", "NODE", "GRPC", "HTTP", "STATE")
 	shards := output.NewTable(w, "REGION", "SHARD", "LEADER", "TERM", "APPLIED", "OWNER", "EPOCH", "LAG")
 	for _, r := range t.GetRegions() {
@@ -154,16 +152,14 @@ func topologyTables(w io.Writer, t *watershedv1.TopologyResponse) error {
 			nodes.Add(r.GetName(), n.GetId(), n.GetGrpc(), n.GetHttp(), state)
 		}
 		for _, s := range r.GetShards() {
-			shards.Add(r.GetName(), strconv.FormatUint(uint64(s.GetShard()), 10), s.GetLeader(), strconv.FormatUint(s.GetTerm(), 10),
-				strconv.FormatUint(s.GetAppliedIndex(), 10), s.GetOwner(), epochText(s.GetEpoch()), lags(s.GetLag()))
+			shards.Add(r.GetName(), s.GetShard(), s.GetLeader(), s.GetTerm(),
+				s.GetAppliedIndex(), s.GetOwner(), epochText(s.GetEpoch()), lags(s.GetLag()))
 		}
 	}
 	if err := nodes.Flush(); err != nil {
 		return err
 	}
-	if _, err := fmt.Fprintln(w); err != nil {
-		return fmt.Errorf("print: %w", err)
-	}
+	fmt.Fprintln(w)
 	return shards.Flush()
 }
 

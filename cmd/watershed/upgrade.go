@@ -114,9 +114,7 @@ func newUpgradeRegion(r *watershedv1.Region) upgradeRegion {
 }
 
 func (u upgradeJSON) table(w io.Writer) error {
-	if _, err := fmt.Fprintf(w, "region %s, format %d in force\n\n", output.Printable(u.Region), u.InForce); err != nil {
-		return fmt.Errorf("print: %w", err)
-	}
+	fmt.Fprintf(w, "region %s, format %d in force\n\n", output.Printable(u.Region), u.InForce)
 	t := output.NewTable(w, "REGION", "IN FORCE", "NODE", "KNOWS UP TO")
 	for _, r := range append([]upgradeRegion{{u.Region, &u.InForce, u.Nodes}}, u.Others...) {
 		if len(r.Nodes) == 0 {

@@ -8,7 +8,7 @@ const (
 	Acknowledged Outcome = iota
 	Unknown              // it may have been taken
 	Refused              // it was not taken
-	Again                // it had been taken when it was tried again, and did not pass for the same write
+	Differs              // it expected another value; in a drill it had been taken before, and the retry did not pass for the same write
 )
 
 // Place of a write, as it was read back in the end.
@@ -40,7 +40,7 @@ func (c *Count) Values(outcomes []Outcome, found []byte) {
 		switch {
 		case o == Acknowledged && at == 0:
 			c.Lost++
-		case o == Again, o == Refused && at&Standing != 0:
+		case o == Differs, o == Refused && at&Standing != 0:
 			c.Doubled++
 		}
 	}

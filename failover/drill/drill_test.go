@@ -118,7 +118,7 @@ func TestSeries(t *testing.T) {
 
 func TestCounts(t *testing.T) {
 	var c Count
-	c.Values([]Outcome{Acknowledged, Acknowledged, Acknowledged, Unknown, Unknown, Refused, Refused, Again},
+	c.Values([]Outcome{Acknowledged, Acknowledged, Acknowledged, Unknown, Unknown, Refused, Refused, Differs},
 		[]byte{Standing, InLedger, 0, 0, InLedger, 0, Standing, Standing})
 	if c != (Count{Written: 8, Acknowledged: 3, Unknown: 2, Refused: 2, Lost: 1, Doubled: 2, Diverged: 2}) {
 		t.Errorf("values: %+v", c)

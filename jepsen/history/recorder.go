@@ -2,12 +2,13 @@ package history
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/watershed-db/watershed/failover/drill"
+	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -43,6 +44,9 @@ func (r *Recorder) Client(number int, table *client.Table) *Client {
 	return &Client{r, number, table, map[string]*watershedv1.Version{}}
 }
 
+// outcomes has the names that histories give to outcomes.
+var outcomes = [...]Outcome{drill.Acknowledged: Done, drill.Differs: Differs, drill.Unknown: Unknown, drill.Refused: Refused}
+
 // Do carries out an operation, of which Key, Kind and, for writes, Value are set. What a Swap expects is the version at which the
 // client last saw the key. It returns the operation as recorded.
 func (c *Client) Do(ctx context.Context, o Operation) Operation {
@@ -65,18 +69,11 @@ func (c *Client) Do(ctx context.Context, o Operation) Operation {
 		o.Value, version = string(v.GetBytes()), v.GetVersion()
 	}
 	o.Return = time.Since(c.r.began).Nanoseconds()
-	switch {
-	case err == nil:
-		o.Outcome = Done
-	case errors.Is(err, client.ErrCompare):
-		o.Outcome = Differs
-	case errors.Is(err, client.ErrOutcomeUnknown):
-		o.Outcome, o.Error = Unknown, err.Error()
-	default:
-		o.Outcome, o.Error = Refused, err.Error()
-	}
+	o.Outcome = outcomes[workload.OutcomeOf(err)]
 	if o.Outcome == Done || o.Outcome == Differs {
 		o.Version = name(version)
+	} else {
+		o.Error = err.Error()
 	}
 	if o.Outcome == Done { // else it is a version whose value the client has not seen
 		c.seen[o.Key] = version

@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"sync"
+	"slices"
 	"sync/atomic"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/proto/client"
 )
 
@@ -28,31 +28,23 @@ type Workload struct {
 // Run records operations until ctx ends. None is broken off: each takes no longer than the patience.
 func (w Workload) Run(ctx context.Context, r *Recorder) error {
 	var count atomic.Int64
-	var working sync.WaitGroup
-	errs := make(chan error, w.Clients)
-	for i := range w.Clients {
+	return workload.Each(w.Clients, func(i int) error {
 		at := i % len(w.Endpoints)
-		c, err := client.New(append(append([]string{}, w.Endpoints[at:]...), w.Endpoints[:at]...), client.WithPatience(w.Patience))
+		c, err := client.New(slices.Concat(w.Endpoints[at:], w.Endpoints[:at]), client.WithPatience(w.Patience))
 		if err != nil {
 			return err
 		}
-		working.Go(func() {
-			defer func() { errs <- c.Close() }()
-			w.work(ctx, i, r.Client(i, c.Table(w.Table)), &count)
-		})
-	}
-	working.Wait()
-	for range w.Clients {
-		if err := <-errs; err != nil {
-			return err
-		}
-	}
-	return nil
+		w.work(ctx, i, r.Client(i, c.Table(w.Table)), &count)
+		return c.Close()
+	})
 }
 
 func (w Workload) work(ctx context.Context, number int, c *Client, count *atomic.Int64) {
 	random := rand.New(rand.NewPCG(w.Seed, uint64(number)))
-	for n := 0; ctx.Err() == nil; n++ {
+	pace := func(workload.Call) time.Duration {
+		return w.Pause/2 + time.Duration(random.Int64N(max(int64(w.Pause), 1)))
+	}
+	operate := func(n int) error {
 		set := (count.Add(1) - 1) / int64(w.Keys*w.Rounds)
 		o := Operation{Key: fmt.Sprintf("%d-%d", set, random.IntN(w.Keys)), Kind: Get}
 		switch p := random.IntN(100); {
@@ -67,8 +59,8 @@ func (w Workload) work(ctx context.Context, number int, c *Client, count *atomic
 			o.Value = fmt.Sprintf("%d.%d", number, n)
 		}
 		c.Do(context.WithoutCancel(ctx), o)
-		if w.Pause > 0 {
-			clock.Sleep(ctx, w.Pause/2+time.Duration(random.Int64N(int64(w.Pause))))
-		}
+		return nil
+	}
+	for range workload.Calls(ctx, pace, operate) { // the recorder has each
 	}
 }

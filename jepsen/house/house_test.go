@@ -97,14 +97,15 @@ var may = map[string][]string{
 	"failover/ownership": {"crdt/wire"},
 	"failover/owned":     {"crdt/table", "crdt/wire", "failover/ownership"},
 	"failover/drill":     {"strict"},
+	"failover/workload":  {"failover/drill", "log", "proto", "proto/client"},
 
 	"cmd/watershed": {"processor/catalog", "processor/dump", "processor/schema", "crdt", "failover/drill", "log", "processor", "processor/bounded", "processor/conformance", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region", "region/config", "strict",
 		"cmd/watershed/...", "region/access", "region/secure"},
-	"cmd/watershed/internal/demo": {"failover/drill", "log", "proto", "proto/client", "cmd/watershed/internal/dev",
+	"cmd/watershed/internal/demo": {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev",
 		"cmd/watershed/internal/output", "cmd/watershed/internal/player"},
 	"cmd/watershed/internal/dev":    {"processor/dump", "crdt", "log", "processor/job", "proto", "region/config", "region/access", "region/secure"},
 	"cmd/watershed/internal/output": {"crdt", "proto"},
-	"cmd/watershed/internal/player": {"failover/drill", "log", "proto", "proto/client", "cmd/watershed/internal/dev"},
+	"cmd/watershed/internal/player": {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev"},
 	"cmd/watershed/internal/link": {"crdt", "keyspace", "log", "processor/job", "processor/worker", "proto", "region/group", "region/router",
 		"region/shard"},
 	"cmd/watershed/internal/parts": {"processor", "processor/catalog", "crdt", "keyspace", "log", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/worker", "region",
@@ -115,11 +116,11 @@ var may = map[string][]string{
 	"jepsen":              {},
 	"jepsen/oracle":       {},
 	"jepsen/cases":        {"jepsen/oracle"},
-	"jepsen/history":      {"proto", "proto/client"},
+	"jepsen/history":      {"failover/drill", "failover/workload", "proto", "proto/client"},
 	"jepsen/linear":       {"jepsen/history"},
 	"jepsen/e2e":          {"proto", "region/shard", "jepsen/cases", "jepsen/history", "jepsen/linear", "jepsen/oracle"},
 	"examples/processors": {"processor/sdk/go"},
-	"bench":               {"crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region/shard", "jepsen"},
+	"bench":               {"failover/drill", "failover/workload", "crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region/shard", "jepsen"},
 }
 
 // everywhere may be imported by every room: they import nothing themselves.

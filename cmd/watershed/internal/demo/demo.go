@@ -9,14 +9,15 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/dev"
 	"github.com/watershed-db/watershed/cmd/watershed/internal/player"
 	"github.com/watershed-db/watershed/failover/drill"
+	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/proto/client"
 )
 
@@ -71,7 +72,7 @@ type run struct {
 
 // Run runs the demo and returns what it found. An error says why there is no verdict; a bad verdict is not an error. The
 // temporary folder is kept if something is wrong.
-func Run(ctx context.Context, o Options) (v *Verdict, err error) {
+func Run(ctx context.Context, o Options) (v *Report, err error) {
 	started, asked := time.Now(), ctx
 	o.Rate = cmp.Or(o.Rate, 1000)
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
@@ -172,34 +173,25 @@ func (r *run) close() {
 // closed.
 func (r *run) flow(ctx context.Context, flows time.Duration, logger hclog.Logger) (closed int64, err error) {
 	watching, stopWatching := context.WithCancel(ctx)
-	var watchers errgroup.Group
-	defer func() {
-		stopWatching()
-		_ = watchers.Wait() // the goroutines return nil
-	}()
+	var watchers sync.WaitGroup
+	defer watchers.Wait()
+	defer stopWatching()
 	for _, p := range r.probes {
 		for _, region := range r.regions {
-			watchers.Go(func() error {
-				p.watch(watching, region, r.clients[region])
-				return nil
-			})
+			watchers.Go(func() { p.watch(watching, region, r.clients[region]) })
 		}
 	}
-	watchers.Go(func() error {
-		r.screen.run(watching, r)
-		return nil
-	})
+	watchers.Go(func() { r.screen.run(watching, r) })
 	flowing, stop := context.WithCancel(ctx)
 	defer stop()
 	over := time.After(flows)
-	watchers.Go(func() error {
+	watchers.Go(func() {
 		defer stop()
 		r.play(flowing, flows)
 		select {
 		case <-over:
 		case <-flowing.Done():
 		}
-		return nil
 	})
 	return r.traffic.run(flowing, r.brokers, logger)
 }
@@ -221,6 +213,6 @@ func (r *run) play(ctx context.Context, flows time.Duration) {
 }
 
 // look returns a region's state.
-func (r *run) look(ctx context.Context, region string) (player.View, error) {
-	return player.Look(ctx, r.clients[region], jobName)
+func (r *run) look(ctx context.Context, region string) (workload.View, error) {
+	return workload.Look(ctx, r.clients[region], jobName)
 }

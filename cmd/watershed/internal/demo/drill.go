@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/failover/drill"
+	"github.com/watershed-db/watershed/failover/workload"
 )
 
 // settle is the time after a fault before the deployment counts as calm.
@@ -58,7 +59,7 @@ type Drill struct {
 
 // newDrill sums up the steps that ran, out of planned ones. failed lists those that failed or did not run.
 func newDrill(steps []drill.Played, planned int) (d Drill, failed []string) {
-	millis := func(from, to time.Duration) float64 { return float64((to - from).Microseconds()) / 1000 }
+	millis := func(from, to time.Duration) float64 { return workload.Millis(to - from) }
 	var cut time.Duration
 	for i, s := range steps {
 		if s.Err != "" {

@@ -2,6 +2,7 @@ package demo
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -212,10 +213,7 @@ func compare(want, got map[rowID]string) difference {
 
 func sortedIDs(rows map[rowID]string) []rowID {
 	return slices.SortedFunc(maps.Keys(rows), func(a, b rowID) int {
-		if a.end != b.end {
-			return int(min(max(a.end-b.end, -1), 1))
-		}
-		return strings.Compare(a.cell, b.cell)
+		return cmp.Or(cmp.Compare(a.end, b.end), strings.Compare(a.cell, b.cell))
 	})
 }
 

@@ -30,8 +30,8 @@ func play(t *testing.T, keep func(n int, e event) int) *tally {
 
 func all(int, event) int { return 1 }
 
-func verdict(want, got *tally) *Verdict {
-	v := &Verdict{}
+func verdict(want, got *tally) *Report {
+	v := &Report{}
 	v.check(want.expect(), []string{"us-east", "eu-west"}, map[string]map[rowID]string{"us-east": want.expect(), "eu-west": got.expect()})
 	return v
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -124,11 +125,7 @@ func summarise(sample []time.Duration) Latency {
 	if len(sample) == 0 {
 		return Latency{}
 	}
-	sorted := slices.Sorted(slices.Values(sample))
-	rank := func(q float64) float64 {
-		return float64(sorted[int(q*float64(len(sorted)-1))].Microseconds()) / 1000
-	}
-	return Latency{P50: rank(0.5), P99: rank(0.99), Samples: len(sorted)}
+	return Latency{workload.Millis(workload.Quantile(sample, 0.5)), workload.Millis(workload.Quantile(sample, 0.99)), len(sample)}
 }
 
 // take returns the measurements of a path.

@@ -4,11 +4,15 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"math"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 	"unicode/utf8"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 const (
@@ -85,17 +89,9 @@ func (s *screen) run(ctx context.Context, r *run) {
 	if s.terminal {
 		every = drawEvery
 	}
-	tick := time.NewTicker(every)
-	defer tick.Stop()
 	last, at := map[string]int64{}, time.Now()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for now := range clock.Ticks(ctx, every) {
 		var lines []regionLine
-		now := time.Now()
 		for _, region := range r.regions {
 			l := r.line(ctx, region)
 			l.rate = float64(l.written-last[region]) / now.Sub(at).Seconds()
@@ -144,9 +140,7 @@ func (r *run) line(ctx context.Context, region string) regionLine {
 	if v.Watermark > 0 && v.Watermark < math.MaxInt64 {
 		l.watermark = max(time.Since(time.UnixMilli(v.Watermark)), 0)
 	}
-	for name := range v.Missing {
-		l.missing = append(l.missing, name)
-	}
+	l.missing = slices.Sorted(maps.Keys(v.Missing))
 	return l
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/watershed-db/watershed/cmd/watershed/internal/player"
+	"github.com/watershed-db/watershed/failover/workload"
 )
 
 // sinkLog is the content of the result topics: for every row, the version with the highest rank.
@@ -144,7 +144,7 @@ func awaitSink(ctx context.Context, brokers map[string][]string, want map[rowID]
 	l := newSinkLog()
 	var d difference
 	next := map[string]map[int32]int64{} // how far each topic was read
-	err := player.Await(ctx, "read the sink", func() (bool, error) {
+	err := workload.Await(ctx, "read the sink", func() (bool, error) {
 		for region, of := range brokers {
 			if next[region] == nil {
 				next[region] = map[int32]int64{}

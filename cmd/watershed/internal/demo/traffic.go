@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/log/kafka"
 )
 
@@ -64,33 +65,24 @@ func (t *traffic) markers(region string) *source {
 // run writes until ctx ends, then closes all windows and returns the time up to which they are closed. brokers lists each
 // region's brokers. If it returns nil, every record is in its log once, in the order in which the tallies counted it.
 func (t *traffic) run(ctx context.Context, brokers map[string][]string, logger hclog.Logger) (closed int64, err error) {
-	producers := map[string]*kafka.Producer{}
-	for region, addresses := range brokers {
-		client, err := kafka.Dial(ctx, kafka.Config{Brokers: addresses}, logger)
-		if err != nil {
-			return 0, fmt.Errorf("generate events: %w", err)
-		}
-		defer client.Close()
-		p, err := kafka.NewProducer(client, kafka.ProducerConfig{}, logger)
-		if err != nil {
-			return 0, fmt.Errorf("generate events: %w", err)
-		}
-		defer p.Close()
-		producers[region] = p
+	logs, err := workload.DialLogs(ctx, brokers, logger)
+	if err != nil {
+		return 0, fmt.Errorf("generate events: %w", err)
 	}
+	defer logs.Close()
 	// A record with an unknown outcome would spoil the verdict, so the last batch is written completely after ctx has ended.
 	writing := context.WithoutCancel(ctx)
 	g, ctx := errgroup.WithContext(ctx)
 	for _, s := range t.sources {
 		rate := float64(t.rate) / float64(len(t.sources))
-		g.Go(func() error { return s.run(ctx, writing, producers[s.region], rate) })
+		g.Go(func() error { return s.run(ctx, writing, logs[s.region], rate) })
 	}
 	if err := g.Wait(); err != nil {
 		return 0, fmt.Errorf("generate events: %w", err)
 	}
 	now := time.Now().UnixMilli()
 	for _, s := range t.sources {
-		if err := s.write(writing, producers[s.region], now, []event{s.script.closing(now)}); err != nil {
+		if err := s.write(writing, logs[s.region], now, []event{s.script.closing(now)}); err != nil {
 			return 0, fmt.Errorf("generate events: %w", err)
 		}
 	}
@@ -99,20 +91,11 @@ func (t *traffic) run(ctx context.Context, brokers map[string][]string, logger h
 
 // run writes rate events per second until ctx ends. It catches up after a slow log has held it up, with batches of at most
 // maxBatch.
-func (s *source) run(ctx, writing context.Context, p *kafka.Producer, rate float64) error {
-	tick := time.NewTicker(batchEvery)
-	defer tick.Stop()
-	owed, last, marked := 0.0, time.Now(), time.Time{}
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-		now := time.Now()
+func (s *source) run(ctx, writing context.Context, p workload.Log, rate float64) error {
+	var marked time.Time
+	for now, due := range workload.Due(ctx, rate, batchEvery, maxBatch) {
 		var batch []event
-		owed = min(owed+rate*now.Sub(last).Seconds(), maxBatch)
-		for last = now; owed >= 1; owed-- {
+		for range due {
 			batch = append(batch, s.script.next(now.UnixMilli()))
 		}
 		if s.probe != nil && now.Sub(marked) >= markerEvery {
@@ -123,10 +106,11 @@ func (s *source) run(ctx, writing context.Context, p *kafka.Producer, rate float
 			return err
 		}
 	}
+	return nil
 }
 
 // write writes a batch to the log at the time now, and counts it.
-func (s *source) write(ctx context.Context, p *kafka.Producer, now int64, batch []event) error {
+func (s *source) write(ctx context.Context, p workload.Log, now int64, batch []event) error {
 	messages := make([]kafka.Message, len(batch))
 	for i, e := range batch {
 		messages[i] = kafka.Message{Topic: s.topic, Partition: s.partition, Timestamp: now, Value: e.body}

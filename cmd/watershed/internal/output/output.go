@@ -26,7 +26,7 @@ func ParseFormat(s string, stdout io.Writer) (Format, error) {
 	case Table, JSON, Lines:
 		return f, nil
 	case "":
-		if file, ok := stdout.(*os.File); ok && term.IsTerminal(int(file.Fd())) {
+		if IsTerminal(stdout) {
 			return Table, nil
 		}
 		return Lines, nil
@@ -65,4 +65,10 @@ func wrote(err error) error {
 		return fmt.Errorf("print: %w", err)
 	}
 	return nil
+}
+
+// IsTerminal reports whether w is a terminal.
+func IsTerminal(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
 }

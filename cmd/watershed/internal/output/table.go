@@ -2,7 +2,9 @@ package output
 
 import (
 	"bytes"
+	"fmt"
 	"io"
+	"reflect"
 	"strconv"
 	"strings"
 	"unicode"
@@ -24,12 +26,23 @@ type TableWriter struct {
 // NewTable returns a table with a header.
 func NewTable(w io.Writer, header ...string) *TableWriter {
 	t := &TableWriter{w: w}
-	t.Add(header...)
+	t.AddTexts(header)
 	return t
 }
 
-// Add appends a row. Characters that a cell can't show, such as line breaks, are escaped.
-func (t *TableWriter) Add(cells ...string) {
+// Add appends a row of texts, numbers and the like, or of pointers to them. A nil pointer leaves its cell empty.
+func (t *TableWriter) Add(cells ...any) {
+	texts := make([]string, len(cells))
+	for i, c := range cells {
+		if v := reflect.Indirect(reflect.ValueOf(c)); v.IsValid() {
+			texts[i] = fmt.Sprint(v.Interface())
+		}
+	}
+	t.AddTexts(texts)
+}
+
+// AddTexts appends a row. Characters that a cell can't show, such as line breaks, are escaped.
+func (t *TableWriter) AddTexts(cells []string) {
 	if t.err != nil {
 		return // Flush returns the error
 	}
@@ -78,4 +91,26 @@ func Printable(s string) string {
 		}
 	}
 	return s
+}
+
+// List prints a list in any format. A table has a header, and the cells of each element in a row.
+func List[T any](w io.Writer, f Format, list []T, header []string, cells func(T) []any) error {
+	if f != Table {
+		return Objects(w, f, list)
+	}
+	t := NewTable(w, header...)
+	for _, x := range list {
+		t.Add(cells(x)...)
+	}
+	return t.Flush()
+}
+
+// Text prints lines, each made printable.
+func Text(w io.Writer, lines ...string) error {
+	var b bytes.Buffer
+	for _, line := range lines {
+		b.WriteString(Printable(line) + "\n")
+	}
+	_, err := w.Write(b.Bytes())
+	return wrote(err)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -40,18 +41,8 @@ func toValue(v *watershedv1.Value) (crdt.Value, error) {
 }
 
 func digits(s string) bool {
-	if len(s) > 1 && s[0] == '-' {
-		s = s[1:]
-	}
-	if s == "" || s[0] == '0' || len(s) > bigDigits {
-		return false
-	}
-	for _, c := range []byte(s) {
-		if c < '0' || c > '9' {
-			return false
-		}
-	}
-	return true
+	s = strings.TrimPrefix(s, "-")
+	return s != "" && s[0] != '0' && len(s) <= bigDigits && strings.Trim(s, "0123456789") == ""
 }
 
 // Times outside this range, in ms, are not in the years 1 to 9999. They stand for minus and plus infinity.

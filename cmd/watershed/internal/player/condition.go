@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/failover/drill"
+	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -34,7 +35,7 @@ func (p *Player) await(ctx context.Context, s drill.Step) error {
 		}
 		met = func() (bool, error) { return p.agreed(ctx, goal) }
 	}
-	return Await(ctx, "wait until "+string(s.Until), met)
+	return workload.Await(ctx, "wait until "+string(s.Until), met)
 }
 
 // led reports whether every shard has a leader in every region.
@@ -129,8 +130,8 @@ func joined(views []*watershedv1.ShardOwnership, owner string, regions []string)
 }
 
 // goal returns, by job, how far the most advanced region has taken each source.
-func (p *Player) goal(ctx context.Context) (map[string]map[SourceID]int64, error) {
-	goal := map[string]map[SourceID]int64{}
+func (p *Player) goal(ctx context.Context) (map[string]map[workload.SourceID]int64, error) {
+	goal := map[string]map[workload.SourceID]int64{}
 	for _, region := range p.target.Place.Data() {
 		c, err := p.client(region)
 		if err != nil {
@@ -141,12 +142,12 @@ func (p *Player) goal(ctx context.Context) (map[string]map[SourceID]int64, error
 			return nil, fmt.Errorf("%s: %w", region, err)
 		}
 		for _, j := range jobs {
-			v, err := Look(ctx, c, j.GetName())
+			v, err := workload.Look(ctx, c, j.GetName())
 			if err != nil {
 				return nil, fmt.Errorf("%s: %s: %w", region, j.GetName(), err)
 			}
 			if goal[j.GetName()] == nil {
-				goal[j.GetName()] = map[SourceID]int64{}
+				goal[j.GetName()] = map[workload.SourceID]int64{}
 			}
 			for id, offset := range v.Offsets {
 				goal[j.GetName()][id] = max(goal[j.GetName()][id], offset)
@@ -157,14 +158,14 @@ func (p *Player) goal(ctx context.Context) (map[string]map[SourceID]int64, error
 }
 
 // agreed reports whether every region has reached a goal.
-func (p *Player) agreed(ctx context.Context, goal map[string]map[SourceID]int64) (bool, error) {
+func (p *Player) agreed(ctx context.Context, goal map[string]map[workload.SourceID]int64) (bool, error) {
 	for _, region := range p.target.Place.Data() {
 		c, err := p.client(region)
 		if err != nil {
 			return false, err
 		}
 		for job, offsets := range goal {
-			v, err := Look(ctx, c, job)
+			v, err := workload.Look(ctx, c, job)
 			if err != nil {
 				return false, fmt.Errorf("%s: %w", region, err)
 			}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/failover/drill"
-	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/proto/client"
 )
 
@@ -104,12 +104,13 @@ func (l *load) prepare(ctx context.Context) (err error) {
 		}
 	}
 	if l.wants.Events {
-		if l.stream, err = l.openStream(ctx); err != nil {
+		if err := l.openStream(ctx); err != nil {
 			return err
 		}
 	}
 	if l.wants.Counters {
-		return each(l.player.target.Place.Data(), func(region string) error { return l.warm(ctx, region) })
+		regions := l.player.target.Place.Data()
+		return workload.Each(len(regions), func(i int) error { return l.warm(ctx, regions[i]) })
 	}
 	return nil
 }
@@ -125,7 +126,7 @@ func (l *load) warm(ctx context.Context, region string) error {
 	defer cancel()
 	for i := range 8 * l.player.target.Place.Shards {
 		key := fmt.Sprintf("begin-%d", i)
-		err := Await(ctx, "begin to write in "+region, func() (bool, error) {
+		err := workload.Await(ctx, "begin to write in "+region, func() (bool, error) {
 			err := c.Table(l.prefix+"-counters").Increment(ctx, key, 1)
 			return err == nil, err
 		})
@@ -177,41 +178,33 @@ func increment(t *client.Table, writer int) func(context.Context, int) error {
 	return func(ctx context.Context, _ int) error { return t.Increment(ctx, strconv.Itoa(writer), 1) }
 }
 
-func outcome(err error) drill.Outcome {
-	switch {
-	case err == nil:
-		return drill.Acknowledged
-	case errors.Is(err, client.ErrCompare):
-		return drill.Again
-	case errors.Is(err, client.ErrOutcomeUnknown):
-		return drill.Unknown
-	}
-	return drill.Refused
-}
-
 // run makes a write in every interval until writing ends. A write that is under way then continues until ctx ends.
 func (l *load) run(ctx, writing context.Context, w *writer, every time.Duration) {
 	p := l.player
 	defer w.ended.Store(true)
-	next, since := time.Now(), time.Duration(-1) // since when it has waited for an acknowledgement; negative if it does not wait
-	for n := 0; n < maxWrites && clock.Sleep(writing, time.Until(next)); n++ {
-		next = time.Now().Add(every)
-		began := p.now()
+	pace := func(c workload.Call) time.Duration {
+		if c.Err != nil {
+			return restAfter
+		}
+		return every - c.Took
+	}
+	since := time.Duration(-1) // since when it has waited for an acknowledgement; negative if it does not wait
+	for c := range workload.Calls(writing, pace, func(n int) error { return w.write(ctx, n) }) {
+		began := c.Began.Sub(p.mu.started)
 		if since < 0 {
 			since = began
 		}
-		err := w.write(ctx, n)
-		o := outcome(err)
-		w.outcomes = append(w.outcomes, o)
-		if o != drill.Acknowledged {
-			w.trouble.Store(&err)
-			next = time.Now().Add(restAfter)
-			continue
+		if w.outcomes = append(w.outcomes, c.Outcome()); c.Err != nil {
+			w.trouble.Store(&c.Err)
+		} else {
+			w.latest.Store(int64(began))
+			w.trouble.Store(nil)
+			p.wrote(w, since, true)
+			since = -1
 		}
-		w.latest.Store(int64(began))
-		w.trouble.Store(nil)
-		p.wrote(w, since, true)
-		since = -1
+		if len(w.outcomes) == maxWrites {
+			break
+		}
 	}
 	if since >= 0 {
 		p.wrote(w, since, false)
@@ -258,7 +251,7 @@ func (l *load) end() {
 func (l *load) close() error {
 	l.end()
 	if l.stream != nil {
-		l.stream.close()
+		l.stream.logs.Close()
 	}
 	var all error
 	for _, c := range l.clients {

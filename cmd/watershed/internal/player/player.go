@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/failover/drill"
+	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/proto/client"
 )
@@ -113,24 +114,14 @@ func (p *Player) mend(ctx context.Context) error {
 	orders := p.mu.broken.Mend()
 	p.mu.Unlock()
 	// Killed nodes wait for each other, so they are restarted together.
-	return each(orders, func(o drill.Order) error {
+	return workload.Each(len(orders), func(i int) error {
+		o := orders[i]
 		p.o.Say("%s, which the drill left broken", o)
 		if err := p.order(ctx, o.Verb, o.Ends...); err != nil {
 			return fmt.Errorf("%s: not repaired: %w", o, err)
 		}
 		return nil
 	})
-}
-
-// each calls f for all elements at the same time and returns the errors.
-func each[T any](list []T, f func(T) error) error {
-	failed := make([]error, len(list))
-	var all sync.WaitGroup
-	for i, x := range list {
-		all.Go(func() { failed[i] = f(x) })
-	}
-	all.Wait()
-	return errors.Join(failed...)
 }
 
 // order acts on a node or a link, and records what that breaks or repairs.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/failover/drill"
+	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -49,7 +50,7 @@ func (p *Player) readBack(ctx context.Context, last time.Duration, f *drill.Find
 	defer cancel()
 	ledger := map[string]bool{}
 	f.Complete = -1
-	err := Await(ctx, "read everything back", func() (bool, error) {
+	err := workload.Await(ctx, "read everything back", func() (bool, error) {
 		counts, err := p.load.count(ctx, ledger)
 		if err != nil {
 			return false, err

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/failover/drill"
+	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/proto/client"
 )
@@ -40,7 +41,7 @@ func (p *Player) do(ctx context.Context, s drill.Step) (note string, err error) 
 	if rolling {
 		return strings.Join(nodes, ", ") + ", one after another", p.roll(ctx, nodes)
 	}
-	err = each(nodes, func(n string) error { return p.order(ctx, s.Verb, n) })
+	err = workload.Each(len(nodes), func(i int) error { return p.order(ctx, s.Verb, nodes[i]) })
 	if s.Leader || len(nodes) > 1 {
 		note = strings.Join(nodes, ", ")
 	}
@@ -89,7 +90,7 @@ func (p *Player) roll(ctx context.Context, nodes []string) error {
 			return err
 		}
 		within, cancel := context.WithTimeout(ctx, time.Minute)
-		err := Await(within, "a leader for every shard after the restart of "+n, func() (bool, error) { return p.led(within) })
+		err := workload.Await(within, "a leader for every shard after the restart of "+n, func() (bool, error) { return p.led(within) })
 		cancel()
 		if err != nil {
 			return err
@@ -102,7 +103,7 @@ func (p *Player) roll(ctx context.Context, nodes []string) error {
 func (p *Player) leader(ctx context.Context, region string) (node string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 4*callWithin)
 	defer cancel()
-	err = Await(ctx, "find a leader in "+region, func() (bool, error) {
+	err = workload.Await(ctx, "find a leader in "+region, func() (bool, error) {
 		leaders, err := p.leaders(ctx, region)
 		leads := map[string]int{}
 		node = ""
@@ -152,7 +153,7 @@ func (p *Player) owner(ctx context.Context, s drill.Step, do func(context.Contex
 	}
 	notes := map[string]int{}
 	for _, shard := range shards {
-		err := Await(ctx, fmt.Sprintf("shard %d", shard), func() (bool, error) {
+		err := workload.Await(ctx, fmt.Sprintf("shard %d", shard), func() (bool, error) {
 			c, err := p.client(s.Target)
 			if err != nil {
 				return false, err

@@ -13,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/dev"
 	"github.com/watershed-db/watershed/failover/drill"
+	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/proto/client"
 )
 
@@ -53,7 +54,7 @@ func Reach(ctx context.Context, endpoints []string, hands Hands) (*Target, error
 
 // look polls the topology until every region has described itself.
 func (t *Target) look(ctx context.Context, c *client.Client) error {
-	return Await(ctx, "look at the deployment", func() (bool, error) {
+	return workload.Await(ctx, "look at the deployment", func() (bool, error) {
 		top, err := c.Topology(ctx)
 		if err != nil {
 			return false, err
@@ -195,25 +196,4 @@ func (t *Target) Close() error {
 	}
 	clear(t.clients)
 	return all
-}
-
-// pollEvery is the pause between two polls.
-const pollEvery = 100 * time.Millisecond
-
-// Await polls until done returns true. If ctx ends first, it fails with the last error of done.
-func Await(ctx context.Context, what string, done func() (bool, error)) error {
-	for {
-		ok, err := done()
-		if ok {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			if err == nil {
-				err = context.Cause(ctx)
-			}
-			return fmt.Errorf("%s: %w", what, err)
-		case <-time.After(pollEvery):
-		}
-	}
 }

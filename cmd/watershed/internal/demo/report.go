@@ -7,22 +7,22 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/watershed-db/watershed/cmd/watershed/internal/player"
+	"github.com/watershed-db/watershed/failover/workload"
 )
 
-// Verdict is the result of a demo.
-type Verdict struct {
+// Report is the result of a demo.
+type Report struct {
 	OK       bool     `json:"ok"`
 	Problems []string `json:"problems,omitempty"`
 	Seconds  float64  `json:"seconds"`
 	Data     string   `json:"data"` // the folder, which is removed if all is well
 
-	Events  Events          `json:"events"`
-	Windows int             `json:"windows"` // checked
-	Rows    int             `json:"rows"`    // checked in each region
-	Regions []RegionVerdict `json:"regions"`
-	Alike   bool            `json:"regions_alike"` // byte for byte
-	Sink    SinkVerdict     `json:"sink"`
+	Events  Events         `json:"events"`
+	Windows int            `json:"windows"` // checked
+	Rows    int            `json:"rows"`    // checked in each region
+	Regions []RegionReport `json:"regions"`
+	Alike   bool           `json:"regions_alike"` // byte for byte
+	Sink    SinkReport     `json:"sink"`
 
 	Drill Drill `json:"drill"`
 	// Query is the time from just before an event was sent to its region's log until a watcher of that region saw it counted,
@@ -43,8 +43,8 @@ type Events struct {
 	Invalid     uint64 `json:"invalid"`
 }
 
-// RegionVerdict compares a region's rows with what was sent.
-type RegionVerdict struct {
+// RegionReport compares a region's rows with what was sent.
+type RegionReport struct {
 	Region    string `json:"region"`
 	Rows      int    `json:"rows"`
 	Equal     int    `json:"equal"`
@@ -53,8 +53,8 @@ type RegionVerdict struct {
 	Different int    `json:"different"`
 }
 
-// SinkVerdict compares the result topics with what a query shows.
-type SinkVerdict struct {
+// SinkReport compares the result topics with what a query shows.
+type SinkReport struct {
 	Records int  `json:"records"`
 	Rows    int  `json:"rows"`
 	Equal   bool `json:"equal"`
@@ -66,14 +66,14 @@ const (
 	sinkWithin  = 40 * time.Second
 )
 
-func (v *Verdict) problem(format string, args ...any) {
+func (v *Report) problem(format string, args ...any) {
 	v.Problems = append(v.Problems, fmt.Sprintf(format, args...))
 }
 
 // judge waits until both regions have everything, and compares all results with what was sent.
-func (r *run) judge(ctx context.Context, closed int64) (*Verdict, error) {
+func (r *run) judge(ctx context.Context, closed int64) (*Report, error) {
 	r.screen.event("waiting for the last events")
-	v := &Verdict{}
+	v := &Report{}
 	v.Drill, v.Problems = newDrill(r.played, r.planned)
 	if r.unmended != nil {
 		v.problem("drill: %v", r.unmended)
@@ -105,15 +105,15 @@ func (r *run) judge(ctx context.Context, closed int64) (*Verdict, error) {
 func (r *run) drain(ctx context.Context, closed int64) error {
 	ctx, cancel := context.WithTimeout(ctx, drainWithin)
 	defer cancel()
-	goal := map[player.SourceID]int64{}
+	goal := map[workload.SourceID]int64{}
 	for _, s := range r.traffic.sources {
 		goal[s.id()] = s.written.Load()
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	for _, region := range r.regions {
 		g.Go(func() error {
-			var last player.View
-			err := player.Await(ctx, region+" does not take everything that was sent", func() (bool, error) {
+			var last workload.View
+			err := workload.Await(ctx, region+" does not take everything that was sent", func() (bool, error) {
 				v, err := r.look(ctx, region)
 				if err == nil {
 					last = v
@@ -130,7 +130,7 @@ func (r *run) drain(ctx context.Context, closed int64) error {
 }
 
 // lacks describes what a region lacks.
-func lacks(v player.View, goal map[player.SourceID]int64, closed int64) string {
+func lacks(v workload.View, goal map[workload.SourceID]int64, closed int64) string {
 	n := int64(0)
 	for id, want := range goal {
 		n += max(want-v.Offsets[id], 0)
@@ -139,7 +139,7 @@ func lacks(v player.View, goal map[player.SourceID]int64, closed int64) string {
 }
 
 // balance compares a region's counts for every source with what was sent.
-func (r *run) balance(region string, v player.View) error {
+func (r *run) balance(region string, v workload.View) error {
 	for _, s := range r.traffic.sources {
 		if got := v.Counts[s.id()]; got != s.tally.counts {
 			return fmt.Errorf("%s counts %v of %s/%s/%d, which holds %v (counted, filtered, late, implausible, invalid)", region, got,
@@ -155,7 +155,7 @@ func (r *run) readAll(ctx context.Context) (map[string]map[rowID]string, error) 
 	got := make(map[string]map[rowID]string, len(r.regions))
 	for _, region := range r.regions {
 		// A read that breaks off is not an answer. On a slow machine it may take several tries.
-		err := player.Await(ctx, "read the rows of "+region, func() (ok bool, err error) {
+		err := workload.Await(ctx, "read the rows of "+region, func() (ok bool, err error) {
 			got[region], err = rows(ctx, r.clients[region])
 			return err == nil, err
 		})
@@ -167,11 +167,11 @@ func (r *run) readAll(ctx context.Context) (map[string]map[rowID]string, error) 
 }
 
 // check compares each region's rows with the expected ones, and the regions with each other.
-func (v *Verdict) check(want map[rowID]string, regions []string, got map[string]map[rowID]string) {
+func (v *Report) check(want map[rowID]string, regions []string, got map[string]map[rowID]string) {
 	v.Rows, v.Windows, v.Alike = len(want), windows(want), true
 	for _, region := range regions {
 		d := compare(want, got[region])
-		v.Regions = append(v.Regions, RegionVerdict{Region: region, Rows: len(got[region]),
+		v.Regions = append(v.Regions, RegionReport{Region: region, Rows: len(got[region]),
 			Equal: len(want) - d.missing - d.other, Missing: d.missing, Extra: d.extra, Different: d.other})
 		if !d.none() {
 			v.problem("%s differs from what was sent: %s", region, d)
@@ -187,12 +187,12 @@ func (v *Verdict) check(want map[rowID]string, regions []string, got map[string]
 }
 
 // checkSink compares the result topics, written by the regions that owned the shards in turn, with the answer of a query.
-func (r *run) checkSink(ctx context.Context, v *Verdict, want map[rowID]string) error {
+func (r *run) checkSink(ctx context.Context, v *Report, want map[rowID]string) error {
 	l, d, err := awaitSink(ctx, r.brokers, want)
 	if err != nil {
 		return err
 	}
-	v.Sink = SinkVerdict{Records: l.records, Rows: len(l.final()), Equal: d.none()}
+	v.Sink = SinkReport{Records: l.records, Rows: len(l.final()), Equal: d.none()}
 	if !d.none() {
 		v.problem("the topics %s differ from what a query shows: %s", sinkTopic, d)
 	}
@@ -200,7 +200,7 @@ func (r *run) checkSink(ctx context.Context, v *Verdict, want map[rowID]string) 
 }
 
 // checkAsides checks the number of records in each region's side outputs.
-func (r *run) checkAsides(ctx context.Context, v *Verdict) error {
+func (r *run) checkAsides(ctx context.Context, v *Report) error {
 	ctx, cancel := context.WithTimeout(ctx, sinkWithin)
 	defer cancel()
 	for _, region := range r.regions {
@@ -217,7 +217,7 @@ func (r *run) checkAsides(ctx context.Context, v *Verdict) error {
 			what  outcome
 		}{{"surge-late", late}, {"surge-implausible", implausible}, {"surge-invalid", invalid}} {
 			n := 0
-			err := player.Await(ctx, "read "+side.topic, func() (ok bool, err error) {
+			err := workload.Await(ctx, "read "+side.topic, func() (ok bool, err error) {
 				n, err = asides(ctx, r.brokers[region], side.topic)
 				return uint64(n) == sent[side.what], err
 			})
@@ -230,7 +230,7 @@ func (r *run) checkAsides(ctx context.Context, v *Verdict) error {
 }
 
 // latencies combines the measurements of the probes.
-func (r *run) latencies(v *Verdict) {
+func (r *run) latencies(v *Report) {
 	var query, faults, across []time.Duration
 	for i, p := range r.probes {
 		for region, path := range p.paths {
@@ -249,7 +249,7 @@ func (r *run) latencies(v *Verdict) {
 }
 
 // Table returns the verdict as text.
-func (v *Verdict) Table() string {
+func (v *Report) Table() string {
 	word := func(ok bool, text string) string {
 		if ok {
 			return "ok    " + text

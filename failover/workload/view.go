@@ -1,12 +1,17 @@
-package player
+package workload
 
 import (
 	"context"
+	"maps"
 	"math"
+	"time"
 
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
+
+// lookWithin bounds a Look.
+const lookWithin = 5 * time.Second
 
 // SourceID identifies a source as points do.
 type SourceID struct {
@@ -28,22 +33,30 @@ type View struct {
 
 // Look returns a region's state.
 func Look(ctx context.Context, c *client.Client, job string) (View, error) {
-	ctx, cancel := context.WithTimeout(ctx, callWithin)
+	ctx, cancel := context.WithTimeout(ctx, lookWithin)
 	defer cancel()
 	never := int64(math.MaxInt32) * 1000 * 60 // after all events: the scan returns no rows
-	scan, err := c.Scan(ctx, &watershedv1.ScanRequest{Selection: &watershedv1.Selection{
-		Job: job, FromMs: &never, Consistency: watershedv1.Consistency_CONSISTENCY_LINEARIZABLE,
-	}})
+	summary, err := Scan(ctx, c, &watershedv1.Selection{Job: job, FromMs: &never}, func(*watershedv1.Columns, *watershedv1.Row) error { return nil })
 	if err != nil {
 		return View{}, err
 	}
+	return newView(summary.GetShards()), nil
+}
+
+// Scan makes a selection linearizable, and passes each of its rows to take.
+func Scan(ctx context.Context, c *client.Client, s *watershedv1.Selection, take func(*watershedv1.Columns, *watershedv1.Row) error) (*watershedv1.ScanSummary, error) {
+	s.Consistency = watershedv1.Consistency_CONSISTENCY_LINEARIZABLE
+	scan, err := c.Scan(ctx, &watershedv1.ScanRequest{Selection: s})
+	if err != nil {
+		return nil, err
+	}
 	defer scan.Close()
-	for scan.Next() { // only the summary at the end is needed
+	for scan.Next() {
+		if err := take(scan.Columns(), scan.Row()); err != nil {
+			return nil, err
+		}
 	}
-	if err := scan.Err(); err != nil {
-		return View{}, err
-	}
-	return newView(scan.Summary().GetShards()), nil
+	return scan.Summary(), scan.Err()
 }
 
 func newView(shards []*watershedv1.ShardState) View {
@@ -66,11 +79,7 @@ func newView(shards []*watershedv1.ShardState) View {
 			}
 		}
 	}
-	for id, n := range seen {
-		if n < len(shards) {
-			delete(v.Offsets, id)
-		}
-	}
+	maps.DeleteFunc(v.Offsets, func(id SourceID, _ int64) bool { return seen[id] < len(shards) })
 	return v
 }
 
