@@ -35,8 +35,7 @@ func openDamage(dir string, err error) error {
 		errors.Is(err, fs.ErrPermission) {
 		return err
 	}
-	var number syscall.Errno
-	if errors.As(err, &number) && number != syscall.ENOENT && number != syscall.EIO {
+	if number, ok := errors.AsType[syscall.Errno](err); ok && number != syscall.ENOENT && number != syscall.EIO {
 		return err
 	}
 	return &DamageError{File: dir, Err: err}

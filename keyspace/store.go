@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 var (
@@ -170,10 +171,7 @@ func (s *Store) tellFailure() {
 }
 
 func (s *Store) wakeWriter() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	clock.Wake(s.wake)
 }
 
 func (s *Store) usableLocked() error {

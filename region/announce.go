@@ -29,7 +29,7 @@ func (n *Node) announce(ctx context.Context) {
 	}
 	x, _ := c.Self()
 	self := placement.Node{ID: x.ID, Raft: x.Raft, GRPC: x.GRPC, HTTP: x.HTTP, Zone: cmp.Or(c.Zone, x.Zone), Weight: x.Weight}
-	var warned time.Time
+	var warned clock.Seldom
 	for clock.Sleep(ctx, announceEvery) {
 		known := false
 		if table, _, _ := n.carrier.Table(); table != nil {
@@ -45,8 +45,7 @@ func (n *Node) announce(ctx context.Context) {
 			continue
 		}
 		err := n.announceAtAny(ctx, self)
-		if refused(err) && time.Since(warned) > time.Minute {
-			warned = time.Now()
+		if refused(err) && warned.Due("") {
 			n.o.Logger.Warn("the region does not accept this node's configuration", "reason", status.Convert(err).Message())
 		}
 	}

@@ -142,7 +142,7 @@ func (n *Node) enter(ctx context.Context) error {
 		}
 	}
 	known := false // what the region's shards began with
-	var warned time.Time
+	var warned clock.Seldom
 	for pause := enterEvery; ; {
 		apart := slices.DeleteFunc(n.local.All(), func(r *replica.Replica) bool { return !r.Apart() })
 		var err error
@@ -152,8 +152,7 @@ func (n *Node) enter(ctx context.Context) error {
 		if err == nil {
 			err = n.admitAll(ctx, apart)
 		}
-		if errors.Is(err, errDoubled) && time.Since(warned) > time.Minute {
-			warned = time.Now()
+		if errors.Is(err, errDoubled) && warned.Due("") {
 			n.o.Logger.Warn("the node stays out of its region", "error", err)
 		}
 		if err != nil {

@@ -51,15 +51,14 @@ func Follow(ctx context.Context, c config.Config, logger hclog.Logger, told func
 }
 
 func follow(ctx context.Context, f *checkpoint.Follower, every time.Duration, logger hclog.Logger, told func(id uint64)) error {
-	var logged time.Time
+	var logged clock.Seldom
 	last := uint64(0)
 	for range clock.Rounds(ctx, every) {
 		cut, err := f.Step(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case err != nil && time.Since(logged) >= time.Minute:
-			logged = time.Now()
+		case err != nil && logged.Due(""):
 			logger.Warn("the newest checkpoint can't be followed", "error", err)
 		case err == nil && cut.ID != last:
 			last = cut.ID

@@ -16,6 +16,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/durable"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/region/config"
@@ -179,10 +180,7 @@ func (n *Node) openReplica(id int, first []group.Seat) error {
 	}
 	n.local.Set(keyspace.ShardID(id), r)
 	if !mutant.On("opened-in-silence") {
-		select {
-		case n.opened <- struct{}{}:
-		default:
-		}
+		clock.Wake(n.opened)
 	}
 	return nil
 }

@@ -36,7 +36,7 @@ type membership struct {
 	retry    time.Time         // nothing is opened before
 	dropping []atomic.Bool     // by shard: it is being deleted
 	asked    time.Time         // when the other nodes were asked last
-	told     time.Time         // when it was last logged that the node waits
+	told     clock.Seldom      // when it was last logged that the node waits
 }
 
 // departure records a leader's statement that this node is no longer in its group.
@@ -119,8 +119,7 @@ func (m *membership) ask(ctx context.Context) *placement.Table {
 	if newest == nil {
 		return nil
 	}
-	if _, known := newest.Node(c.Node); !known && c.Join != config.JoinAuto && time.Since(m.told) > time.Minute {
-		m.told = time.Now()
+	if _, known := newest.Node(c.Node); !known && c.Join != config.JoinAuto && m.told.Due("") {
 		m.o.Logger.Warn("the region does not know this node: it waits for `watershed node add`", "node", c.Node)
 	}
 	return newest

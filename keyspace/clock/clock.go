@@ -1,7 +1,8 @@
-// Package clock waits.
+// Package clock waits, wakes who waits, and spaces out log lines.
 package clock
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"time"
@@ -52,3 +53,34 @@ func await(ctx context.Context, tick *time.Ticker) bool {
 	}
 	return ctx.Err() == nil
 }
+
+// Wake puts a value into a channel with room for one, unless it holds one already.
+func Wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// Backoff is the pause between tries, which doubles from First to Last.
+type Backoff struct {
+	First, Last time.Duration
+
+	pause time.Duration
+}
+
+// Pause returns the pause that is due.
+func (b *Backoff) Pause() time.Duration { return cmp.Or(b.pause, b.First) }
+
+// Next returns the pause that is due, and doubles it.
+func (b *Backoff) Next() time.Duration {
+	pause := b.Pause()
+	b.pause = min(2*pause, b.Last)
+	return pause
+}
+
+// Sleep waits for the Next pause, and returns false when ctx has ended.
+func (b *Backoff) Sleep(ctx context.Context) bool { return Sleep(ctx, b.Next()) }
+
+// Reset makes the next pause the first.
+func (b *Backoff) Reset() { b.pause = 0 }

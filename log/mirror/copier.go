@@ -82,7 +82,7 @@ func (c *copier) partition(i int32) log.Partition { return log.Partition{Topic: 
 
 // run copies until ctx ends or the topic turns out to be impossible to copy.
 func (c *copier) run(ctx context.Context) {
-	wait, said := firstPause, ""
+	backoff, said := clock.Backoff{First: firstPause, Last: maxPause}, ""
 	for ctx.Err() == nil {
 		began := time.Now()
 		err := c.choose(ctx)
@@ -93,7 +93,7 @@ func (c *copier) run(ctx context.Context) {
 			return
 		}
 		if time.Since(began) > maxPause {
-			wait = firstPause
+			backoff.Reset()
 		}
 		switch {
 		case errors.Is(err, errGrown), errors.Is(err, errElsewhere), errors.Is(err, errRested):
@@ -117,12 +117,11 @@ func (c *copier) run(ctx context.Context) {
 			level = hclog.Debug // it was logged as a warning already
 		}
 		said = err.Error()
-		c.logger.Log(level, "the topic can't be mirrored now; retrying", "error", err, "in", wait)
+		c.logger.Log(level, "the topic can't be mirrored now; retrying", "error", err, "in", backoff.Pause())
 		c.tell(Retrying, err)
-		if !clock.Sleep(ctx, wait) {
+		if !backoff.Sleep(ctx) {
 			return
 		}
-		wait = min(2*wait, maxPause)
 	}
 }
 

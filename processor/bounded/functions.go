@@ -35,8 +35,7 @@ func (l *lot) look(ctx context.Context, functions processor.Functions, t *taker,
 	process := t.run.cfg.Job.Inputs[t.part.sources[reader].Input].Process
 	answer, err := functions.Call(ctx, process, asked)
 	if err != nil {
-		var fault *sheet.Fault
-		if errors.As(err, &fault) {
+		if fault, ok := errors.AsType[*sheet.Fault](err); ok {
 			place := LeftOut{File: t.part.File}
 			if i := looked.Record(fault.Record); i < len(l.lines) {
 				place.Line, place.LastLine = l.lines[i].First, l.lines[i].Last

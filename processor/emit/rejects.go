@@ -1,11 +1,10 @@
 package emit
 
 import (
-	"sync"
-	"time"
-
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 // Rejects counts and logs the rows that a target can't take, and that outlets have put aside. It is safe for concurrent use.
@@ -13,8 +12,7 @@ type Rejects struct {
 	*prometheus.CounterVec
 	logger hclog.Logger
 
-	mu     sync.Mutex
-	logged time.Time
+	logged clock.Seldom
 }
 
 // NewRejects returns the count of a node.
@@ -30,10 +28,7 @@ func (r *Rejects) Add(spec Spec, rows int, where, why string) {
 		return
 	}
 	r.WithLabelValues(spec.Job.Name, spec.Sinks[0].Kind()).Add(float64(rows))
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if time.Since(r.logged) >= time.Minute {
-		r.logged = time.Now()
+	if r.logged.Due("") {
 		r.logger.Warn("a sink can't take some rows; they are put aside", "job", spec.Job.Name, "rows", rows, "in", where, "reason", why)
 	}
 }

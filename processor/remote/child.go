@@ -83,8 +83,7 @@ func (c *child) kill() {
 // fate says how the child ended, with the last line that it printed.
 func (c *child) fate() string {
 	how := "ended"
-	var exit *exec.ExitError
-	if errors.As(c.err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](c.err); ok {
 		how = exit.Error()
 	}
 	if last := c.output.lastLine(); last != "" {

@@ -32,8 +32,7 @@ func (t Twice) Call(ctx context.Context, process *job.Process, records *sheet.Sh
 			n := (len(rest) + 2) / 3
 			a, err := t.Second.Call(ctx, process, records.Pick(rest[:n]))
 			if err != nil {
-				var fault *sheet.Fault
-				if errors.As(err, &fault) {
+				if fault, ok := errors.AsType[*sheet.Fault](err); ok {
 					fault.Record = rest[fault.Record]
 				}
 				return err

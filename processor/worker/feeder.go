@@ -281,10 +281,7 @@ func (f *feeder) rejoin(shard int) {
 	delete(f.mu.parked, shard)
 	f.w.metrics.parked.Dec()
 	f.logger.Info("a shard has caught up", "shard", shard)
-	select {
-	case f.rejoined <- struct{}{}:
-	default: // the main task is about to begin again
-	}
+	clock.Wake(f.rejoined) // the main task is about to begin again
 }
 
 // forgetParked removes the shards that are still left behind from the metric.

@@ -10,6 +10,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 // maxHints bounds how many redirects to another node are followed in a row.
@@ -73,7 +75,7 @@ func (c *Client) each(ctx context.Context, try func(ctx context.Context, part ti
 		defer time.AfterFunc(slowAfter, c.o.slow).Stop()
 	}
 	s := search{turn: c.firstTurn()}
-	pause := c.o.minPause
+	backoff := clock.Backoff{First: c.o.minPause, Last: c.o.maxPause}
 	var last error
 	for ctx.Err() == nil {
 		address := s.hint
@@ -97,8 +99,7 @@ func (c *Client) each(ctx context.Context, try func(ctx context.Context, part ti
 		}
 		told, _ := RetryAfter(err)
 		if s.failed(err, address, len(c.endpoints)) {
-			rest(ctx, max(pause, told))
-			pause = min(2*pause, c.o.maxPause)
+			rest(ctx, max(backoff.Next(), told))
 		}
 	}
 	if last == nil || errors.Is(ctx.Err(), context.Canceled) {
@@ -143,11 +144,4 @@ func again(err error) bool {
 }
 
 // rest waits for about d.
-func rest(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d/2 + rand.N(d/2+1))
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
-}
+func rest(ctx context.Context, d time.Duration) { clock.Sleep(ctx, d/2+rand.N(d/2+1)) }

@@ -34,9 +34,9 @@ type Guard struct {
 	id       *secure.Identity        // nil without TLS
 	tokens   *secure.Watched[tokens] // nil without a file
 	counts   counts
-	refusals secure.Seldom
-	plain    secure.Seldom
-	files    secure.Seldom
+	refusals clock.Seldom
+	plain    clock.Seldom
+	files    clock.Seldom
 	close    func()
 
 	mu      sync.Mutex

@@ -247,8 +247,7 @@ const filesAtOnce = 8
 // not. It fails with ErrTorn.
 func Fetch(ctx context.Context, store objects.Store, p *Plan, dir string, logger hclog.Logger) error {
 	err := fetchCut(ctx, store, p.Cut, dir, logger, isThere)
-	var torn *tornFile
-	if errors.As(err, &torn) {
+	if torn, ok := errors.AsType[*tornFile](err); ok {
 		return errors.Join(err, offer(ctx, store, p.Cut, torn.SHA256),
 			errors.New("to begin with another one, give the region its next member number and name that one"))
 	}

@@ -2,17 +2,15 @@ package coordinator
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
-
-// repeatAfter is the least time between two logs of the same warning.
-const repeatAfter = time.Minute
 
 // notes keeps warnings for operators. Each is logged at most once a minute, and shown by `job show`.
 type notes struct {
@@ -22,7 +20,7 @@ type notes struct {
 	of     map[crdt.GenerationID][]string
 	shared []string // warnings for all jobs: see Coordinator.shared
 	silent string   // why the log tells nothing about topics; "" if it does
-	logged map[string]time.Time
+	logged *clock.Seldom
 
 	undecided map[crdt.GenerationID][]string // about records that end their processors
 }
@@ -30,7 +28,7 @@ type notes struct {
 func (n *notes) clear() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.of, n.shared, n.silent, n.logged = map[crdt.GenerationID][]string{}, nil, "", map[string]time.Time{}
+	n.of, n.shared, n.silent, n.logged = map[crdt.GenerationID][]string{}, nil, "", &clock.Seldom{Lines: math.MaxInt}
 	n.undecided = nil
 }
 
@@ -58,15 +56,7 @@ func (n *notes) silence(err error) {
 func (n *notes) warn(id crdt.GenerationID, what string, args ...any) {
 	key := fmt.Sprintf("%x %s %v", id, what, args)
 	n.mu.Lock()
-	due := time.Since(n.logged[key]) >= repeatAfter
-	if due {
-		for k, at := range n.logged {
-			if time.Since(at) >= repeatAfter {
-				delete(n.logged, k)
-			}
-		}
-		n.logged[key] = time.Now()
-	}
+	due := n.logged.Due(key)
 	n.mu.Unlock()
 	if due {
 		n.logger.Warn(what, args...)

@@ -39,10 +39,7 @@ type worker struct {
 type session struct{ news chan struct{} } // holds one value
 
 func (s *session) wake() {
-	select {
-	case s.news <- struct{}{}:
-	default:
-	}
+	clock.Wake(s.news)
 }
 
 // SourceStatus is the last report about a source from its worker.

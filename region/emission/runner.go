@@ -64,10 +64,7 @@ func (e *Emission) start(ctx context.Context, n name, job string) *runner {
 	go func() {
 		defer func() {
 			close(r.done)
-			select {
-			case e.ended <- struct{}{}:
-			default:
-			}
+			clock.Wake(e.ended)
 		}()
 		defer func() {
 			st := e.c.Replica.State()

@@ -295,10 +295,7 @@ func (s *stepper) enter(ctx context.Context, batch *foldlog.Batch, expect owned.
 		expect = owned.Expect{Kind: owned.AtVersion, Version: at}
 	}
 	for _, to := range s.senders {
-		select {
-		case to.wake <- struct{}{}:
-		default:
-		}
+		clock.Wake(to.wake)
 	}
 	return expect, nil
 }

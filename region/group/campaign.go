@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/region/election"
 )
@@ -48,10 +49,7 @@ func (g *Group) watchAlone() {
 		if l.Leader {
 			return
 		}
-		select {
-		case ended <- struct{}{}:
-		default:
-		}
+		clock.Wake(ended)
 	})
 	for {
 		for g.raft.State() != raft.Leader && g.alone() {

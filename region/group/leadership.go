@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 // Leadership reports whether this node leads a group. Term is at or above the term at which that began, and below any later
@@ -49,10 +51,7 @@ func (g *Group) OnLeader(call func(Leadership)) {
 }
 
 func (l *leaderships) signal() {
-	select {
-	case l.changed <- struct{}{}:
-	default:
-	}
+	clock.Wake(l.changed)
 }
 
 func (l *leaderships) set(now Leadership) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/region/secure"
 )
@@ -35,7 +36,7 @@ type listener struct {
 	refused  [refusedCertificate + 1]atomic.Uint64
 	damaged  atomic.Uint64 // frames that arrived with wrong checksums
 	slots    chan struct{} // bounds the connections without a first frame
-	repeats  repeats
+	repeats  clock.Seldom
 	expelled func() // called when another node says that this one was removed
 	closed   chan struct{}
 	done     sync.WaitGroup
@@ -66,7 +67,6 @@ func newListener(l net.Listener, self preface, book *book, expelled func(), logg
 	m := &listener{net: l, self: self, book: book, expelled: sync.OnceFunc(expelled), logger: logger, slots: make(chan struct{}, maxPrefaces), closed: make(chan struct{})}
 	m.mu.streams = make(map[uint32]*stream)
 	m.mu.pending = make(map[net.Conn]struct{})
-	m.repeats.mu.last = make(map[string]time.Time)
 	m.done.Go(m.run)
 	return m
 }
@@ -104,7 +104,7 @@ func (m *listener) run() {
 				return
 			case <-time.After(50 * time.Millisecond): // out of descriptors, say
 			}
-			if m.repeats.due("accept", time.Now()) {
+			if m.repeats.Due("accept") {
 				m.logger.Warn("accepting a connection failed", "error", err)
 			}
 			continue
@@ -144,7 +144,7 @@ func (m *listener) greet(conn net.Conn) {
 // framed puts frames round what goes over a connection from now on.
 func (m *listener) framed(conn net.Conn) net.Conn {
 	return newFramed(conn, &m.damaged, func() {
-		if m.repeats.due("frame", time.Now()) {
+		if m.repeats.Due("frame") {
 			m.logger.Error("a damaged frame came in: its connection is closed", "from", conn.RemoteAddr().String())
 		}
 	})
@@ -188,7 +188,7 @@ func (m *listener) refuse(conn net.Conn, p preface, v admission, err error) {
 	if v == refusedShard { // usual while a node starts or stops
 		return
 	}
-	if m.repeats.due(v.String(), time.Now()) {
+	if m.repeats.Due(v.String()) {
 		reason := v.String()
 		if v == refusedVersion {
 			reason = err.Error()

@@ -3,12 +3,12 @@ package group
 import (
 	"fmt"
 	"runtime"
-	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 // pebbleLogger forwards Pebble's messages. What is fatal to Pebble poisons the stores.
@@ -30,28 +30,16 @@ func (l pebbleLogger) Fatalf(format string, args ...any) {
 	runtime.Goexit()
 }
 
-// quietEvery is how often one message of a group may repeat.
-const quietEvery = time.Minute
-
 // quietLogger reduces Raft's log: Info becomes Debug, and a repeated warning or error, as about a peer that is down, appears once a
 // minute.
 type quietLogger struct {
 	hclog.Logger
-	seen  *repeats
+	seen  *clock.Seldom
 	muted *atomic.Bool // while the group stops, all is Debug: its peers' connections break as they should
 }
 
-type repeats struct {
-	mu struct {
-		sync.Mutex
-		last map[string]time.Time // by message; Raft's messages are constants
-	}
-}
-
 func newQuietLogger(logger hclog.Logger) *quietLogger {
-	seen := &repeats{}
-	seen.mu.last = make(map[string]time.Time)
-	return &quietLogger{Logger: logger, seen: seen, muted: new(atomic.Bool)}
+	return &quietLogger{Logger: logger, seen: new(clock.Seldom), muted: new(atomic.Bool)}
 }
 
 func (l *quietLogger) mute() { l.muted.Store(true) }
@@ -68,21 +56,6 @@ var usual = map[string]bool{
 	"skipping application of old log":                   true,
 }
 
-// due reports whether the message may be said now.
-func (r *repeats) due(message string, now time.Time) bool {
-	const bound = 1024
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if last, ok := r.mu.last[message]; ok && now.Sub(last) < quietEvery {
-		return false
-	}
-	if len(r.mu.last) >= bound {
-		clear(r.mu.last)
-	}
-	r.mu.last[message] = now
-	return true
-}
-
 // Log maps the level as the methods named after levels do.
 func (l *quietLogger) Log(level hclog.Level, message string, args ...any) {
 	switch {
@@ -90,7 +63,7 @@ func (l *quietLogger) Log(level hclog.Level, message string, args ...any) {
 		l.Logger.Trace(message, args...)
 	case level == hclog.Info || usual[message]:
 		l.Logger.Debug(message, args...)
-	case !l.muted.Load() && l.seen.due(message, time.Now()):
+	case !l.muted.Load() && l.seen.Due(message):
 		l.Logger.Log(level, message, args...)
 	default:
 		l.Logger.Debug(message, args...)

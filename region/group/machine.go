@@ -9,6 +9,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 // Machine is the deterministic state machine behind a group. It persists itself. Its disk may lag behind what was applied, as long as
@@ -83,10 +85,7 @@ func (f *fsm) count(size int) {
 	if entries < f.limitEntries && bytes < f.limitBytes {
 		return
 	}
-	select {
-	case f.due <- struct{}{}:
-	default:
-	}
+	clock.Wake(f.due)
 }
 
 // Snapshot takes a checkpoint of the machine. It blocks Apply, so it does nothing more.

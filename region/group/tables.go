@@ -198,8 +198,7 @@ func (t *transport) sendTables(id raft.ServerID, target raft.ServerAddress, term
 
 // endsSending reports whether an error makes it useless to retry the transfer.
 func endsSending(err error) bool {
-	var refused refusal
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[refusal](err); ok {
 		return admission(refused) != refusedShard // which is usual while a node starts
 	}
 	return errors.Is(err, errSnapshotRefused) || errors.Is(err, ErrCorrupt)

@@ -75,10 +75,7 @@ func (l *courier) put(shard uint32, m ownership.Message, entries [][]byte) {
 		}
 		l.mu.messages, l.mu.bytes = append(l.mu.messages, x), l.mu.bytes+size
 	}
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
+	clock.Wake(l.wake)
 }
 
 func (l *courier) putLease(shard ownership.ShardID, m ownership.Message) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/region/ownedlog"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -132,10 +133,7 @@ func (l *leading) end() {
 }
 
 func (l *leading) signal() {
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
+	clock.Wake(l.wake)
 }
 
 func (l *leading) offer(x incoming) {
@@ -356,10 +354,7 @@ func (l *leading) toProve(list []ownership.Message) {
 			l.in.proofs = append(l.in.proofs, outgoing{to, m})
 		}
 	}
-	select {
-	case l.proofs <- struct{}{}:
-	default:
-	}
+	clock.Wake(l.proofs)
 }
 
 // prove sends the messages that wait for proof of leadership, with one proof for all of them.

@@ -144,8 +144,7 @@ func (l *leading) obey(ctx context.Context, o *order) error {
 	if out.Refused != nil {
 		l.flipping = nil
 		err := fmt.Errorf("shard %d: %w", l.id, out.Refused)
-		var other *ownership.NotOwnerError
-		if errors.As(out.Refused, &other) {
+		if _, ok := errors.AsType[*ownership.NotOwnerError](out.Refused); ok {
 			err = l.notOwner()
 		}
 		o.finish(ownership.Note{}, err)
@@ -233,8 +232,7 @@ func (l *leading) takeIn(ctx context.Context, o *order) error {
 	out, _, err := l.stepFor(ctx, e, l.o.Clock.Now(), nil)
 	if err == nil && out.Refused != nil {
 		err := fmt.Errorf("shard %d: %w", l.id, out.Refused)
-		var other *ownership.NotOwnerError
-		if errors.As(out.Refused, &other) {
+		if _, ok := errors.AsType[*ownership.NotOwnerError](out.Refused); ok {
 			err = l.notOwner()
 		}
 		o.finish(ownership.Note{}, err)

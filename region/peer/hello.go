@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"google.golang.org/grpc/codes"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/members"
 	"github.com/watershed-db/watershed/region/registry"
@@ -88,20 +88,17 @@ func (id *Identity) check(h *peerv1.Hello) (reason, text string) {
 	return "", ""
 }
 
-// logEvery is the minimum interval between log lines for one kind of refusal.
-const logEvery = time.Minute
-
 // refusals counts refused callers, and logs them at a limited rate. It is safe for concurrent use.
 type refusals struct {
 	logger hclog.Logger
 
 	mu     sync.Mutex
 	counts map[string]uint64
-	logged map[string]time.Time
+	logged clock.Seldom
 }
 
 func newRefusals(logger hclog.Logger) *refusals {
-	return &refusals{logger: logger, counts: map[string]uint64{}, logged: map[string]time.Time{}}
+	return &refusals{logger: logger, counts: map[string]uint64{}}
 }
 
 // note counts a refusal and returns it as a status.
@@ -109,8 +106,7 @@ func (r *refusals) note(reason, text string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.counts[reason]++
-	if now := time.Now(); now.Sub(r.logged[reason]) >= logEvery {
-		r.logged[reason] = now
+	if r.logged.Due(reason) {
 		r.logger.Warn("a region was refused", "reason", text, "refused", r.counts[reason])
 	}
 	return status.Error(codes.PermissionDenied, text)

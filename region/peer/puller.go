@@ -43,8 +43,8 @@ type puller struct {
 	behind  map[originKey]*lateOrigin
 	goals   map[originKey]*goal
 	tables  tableGoal
-	legacy  legacy    // of a peer that was removed
-	warned  time.Time // when a refusal by the peer was last logged
+	legacy  legacy       // of a peer that was removed
+	warned  clock.Seldom // when a refusal by the peer was last logged
 
 	mu sync.Mutex
 	in struct { // by mu
@@ -107,7 +107,7 @@ func (p *puller) begin(now time.Time) {
 // run keeps a stream to the peer's leader until ctx ends.
 func (p *puller) run(ctx context.Context) {
 	var way route
-	pause, failed := p.timing.FirstPause, 0
+	backoff, failed := clock.Backoff{First: p.timing.FirstPause, Last: p.timing.LastPause}, 0
 	for ctx.Err() == nil {
 		if !p.shard.counts(p.peer.Region) { // not yet, or not any more
 			pause := p.timing.LastPause
@@ -117,9 +117,7 @@ func (p *puller) run(ctx context.Context) {
 				}
 				pause = p.timing.Apart
 			}
-			if !clock.Sleep(ctx, pause) {
-				return
-			}
+			clock.Sleep(ctx, pause)
 			continue
 		}
 		addresses := p.addresses()
@@ -143,16 +141,15 @@ func (p *puller) run(ctx context.Context) {
 			p.mu.Unlock()
 		}
 		if p.leave(ctx, err) {
-			if !clock.Sleep(ctx, p.timing.Apart) {
-				return
-			}
+			clock.Sleep(ctx, p.timing.Apart)
 			continue
 		}
 		if worked {
-			pause, failed = p.timing.FirstPause, 0
+			backoff.Reset()
+			failed = 0
 		}
 		if wait := router.RetryAfter(err); wait > 0 { // it has said when it has room
-			if !clock.Sleep(ctx, min(max(wait, pause), longestRest)) {
+			if !clock.Sleep(ctx, min(max(wait, backoff.Pause()), longestRest)) {
 				return
 			}
 			way = route{next: way.next + 1} // it may not even lead the shard
@@ -162,13 +159,9 @@ func (p *puller) run(ctx context.Context) {
 			continue
 		}
 		// Skip a node that does not lead at once, and pause after each full round.
-		if failed++; failed%len(addresses) != 0 {
-			continue
+		if failed++; failed%len(addresses) == 0 {
+			backoff.Sleep(ctx)
 		}
-		if !clock.Sleep(ctx, pause) {
-			return
-		}
-		pause = min(2*pause, p.timing.LastPause)
 	}
 }
 
@@ -225,8 +218,7 @@ const longestRest = 2 * time.Second
 func (p *puller) note(address string, err error) {
 	switch code := status.Code(err); {
 	case code == codes.PermissionDenied || errors.Is(err, ErrProtocol):
-		if now := time.Now(); now.Sub(p.warned) >= logEvery {
-			p.warned = now
+		if p.warned.Due("") {
 			p.logger.Error("the peer's configuration does not match this region's", "address", address, "error", err)
 		}
 	default:

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/limit"
@@ -197,10 +198,7 @@ func (in *intake) clear() {
 func (in *intake) receive(stream grpc.BidiStreamingServer[peerv1.PullRequest, peerv1.PullResponse]) {
 	for {
 		err := in.add(stream.Recv())
-		select {
-		case in.wake <- struct{}{}:
-		default:
-		}
+		clock.Wake(in.wake)
 		if err != nil {
 			return
 		}
@@ -229,10 +227,7 @@ func (in *intake) first(ctx context.Context, quit chan struct{}) (*peerv1.PullRe
 	case <-quit:
 		return nil, status.Error(codes.Unavailable, "the node is stopping")
 	}
-	select {
-	case in.wake <- struct{}{}:
-	default: // another message has come
-	}
+	clock.Wake(in.wake) // another message has come
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if len(in.list) == 0 {

@@ -161,10 +161,7 @@ func (s *session) receive(watch *time.Timer) {
 			s.enqueue(item{m.Entries, m.Registry, m.Applied})
 		}
 		s.queue.Unlock()
-		select {
-		case s.wake <- struct{}{}:
-		default:
-		}
+		clock.Wake(s.wake)
 		if err != nil {
 			return
 		}

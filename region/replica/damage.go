@@ -54,8 +54,7 @@ func isDamage(err error) bool {
 
 func newDamage(dir string, err error) *Damage {
 	d := &Damage{Version: damageVersion, Time: time.Now().UTC(), File: dir, What: err.Error()}
-	var at *keyspace.DamageError
-	if errors.As(err, &at) {
+	if at, ok := errors.AsType[*keyspace.DamageError](err); ok {
 		d.File = at.File
 	}
 	return d

@@ -244,7 +244,7 @@ func (r *Router) AtLeader(ctx context.Context, id keyspace.ShardID,
 	ctx, cancel := context.WithTimeout(ctx, bound)
 	defer cancel()
 	var hint group.Member
-	pause, hopped := firstPause, 0
+	backoff, hopped := clock.Backoff{First: firstPause, Last: lastPause}, 0
 	for turn := 0; ; turn++ {
 		leader := r.leader(id, turn)
 		if hint.ID != "" {
@@ -257,21 +257,19 @@ func (r *Router) AtLeader(ctx context.Context, id keyspace.ShardID,
 			}
 			return err
 		}
-		var elsewhere *group.NotLeaderError
-		if errors.As(err, &elsewhere) && elsewhere.Leader.ID != leader.ID {
+		if elsewhere, ok := errors.AsType[*group.NotLeaderError](err); ok && elsewhere.Leader.ID != leader.ID {
 			if hint = elsewhere.Leader; hint.ID != "" && hopped < hops {
 				hopped++
 				continue
 			}
 		}
 		hopped = 0
-		if !clock.Sleep(ctx, pause) {
+		if !backoff.Sleep(ctx) {
 			if errors.Is(err, group.ErrUnavailable) || errors.Is(err, group.ErrIndefinite) {
 				return fmt.Errorf("shard %d: %w", id, err)
 			}
 			return fmt.Errorf("shard %d: %w: %w", id, group.ErrUnavailable, err)
 		}
-		pause = min(2*pause, lastPause)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
@@ -35,9 +36,9 @@ type Options struct {
 type Identity struct {
 	o        Options
 	keys     *Watched[keys]
-	refusals Seldom
-	hourly   Seldom // of the own files
-	ended    Seldom // of others' certificates
+	refusals clock.Seldom
+	hourly   clock.Seldom // of the own files
+	ended    clock.Seldom // of others' certificates
 
 	mu    sync.Mutex
 	conns map[*conn]struct{} // on which a certificate was shown

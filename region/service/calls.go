@@ -4,7 +4,6 @@ import (
 	"context"
 	"runtime/debug"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -13,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/watershed-db/watershed/keyspace/clock"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/router"
 )
@@ -100,22 +100,12 @@ type refusals struct {
 	logger  hclog.Logger
 	counter *prometheus.CounterVec
 
-	mu   sync.Mutex
-	last map[string]time.Time
+	logged clock.Seldom
 }
 
 func (r *refusals) note(from, reason string) {
 	r.counter.WithLabelValues(reason).Inc()
-	r.mu.Lock()
-	due := time.Since(r.last[reason]) >= time.Minute
-	if due {
-		if r.last == nil {
-			r.last = map[string]time.Time{}
-		}
-		r.last[reason] = time.Now()
-	}
-	r.mu.Unlock()
-	if due {
+	if r.logged.Due(reason) {
 		const most = 80
 		r.logger.Warn("refused", "reason", reason, "says", from[:min(len(from), most)])
 	}

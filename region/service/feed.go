@@ -250,10 +250,7 @@ func (f *feed) observe(c shard.Change) {
 		f.mu.dirty[string(slot.Key)] = ends{min(x.from, from), max(x.to, to)}
 		f.mu.all = len(f.mu.dirty) >= maxDirty
 	}
-	select {
-	case f.wake <- struct{}{}:
-	default:
-	}
+	clock.Wake(f.wake)
 }
 
 // moved reports whether there is anything to read.

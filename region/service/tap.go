@@ -35,8 +35,7 @@ func (s *Server) tap(ctx context.Context, call *tap.Info) (context.Context, erro
 	}
 	if err := bound.Take(1); err != nil {
 		s.metrics.seconds.WithLabelValues(call.FullMethodName, codes.ResourceExhausted.String()).Observe(0)
-		var full *limit.Exhausted
-		if errors.As(err, &full) {
+		if full, ok := errors.AsType[*limit.Exhausted](err); ok {
 			err = router.Exhausted(full)
 		}
 		return ctx, err

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/replica"
@@ -187,10 +188,7 @@ func (w *watch) fail(err error) {
 }
 
 func (w *watch) rouse() {
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
+	clock.Wake(w.wake)
 }
 
 // flush sends the queued rows.

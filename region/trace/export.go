@@ -12,6 +12,7 @@ import (
 	tracepb "go.opentelemetry.io/proto/slim/otlp/trace/v1"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 const (
@@ -62,7 +63,7 @@ type exporter struct {
 	resource  *resourcepb.Resource
 	logger    hclog.Logger
 	queue     chan *tracepb.Span
-	warned    time.Time // when a failure was last logged
+	warned    clock.Seldom // when a failure was last logged
 
 	exported, failed, dropped prometheus.Counter
 }
@@ -120,8 +121,7 @@ func (e *exporter) export(ctx context.Context, spans []*tracepb.Span) {
 	}
 	e.exported.Add(float64(int64(len(spans)) - lost))
 	e.failed.Add(float64(lost))
-	if lost > 0 && time.Since(e.warned) >= time.Minute {
-		e.warned = time.Now()
+	if lost > 0 && e.warned.Due("") {
 		e.logger.Warn("spans can't be exported, and are lost; everything else continues", "error", err)
 	}
 }

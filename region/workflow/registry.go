@@ -44,7 +44,7 @@ func (w *Runner) Submit(ctx context.Context, command shard.Command) (shard.Resul
 		return shard.Result{}, OwnerStatus(owner.ErrRemoved)
 	}
 	known, _ := w.Router.State(0).Owner()
-	owner, pause, began := string(known), seekPause, time.Now()
+	owner, backoff, began := string(known), clock.Backoff{First: seekPause, Last: seekPauses}, time.Now()
 	for turn := 1; ; turn++ {
 		result, err := w.submitAt(ctx, owner, command)
 		next := ownerOf(err)
@@ -57,10 +57,9 @@ func (w *Runner) Submit(ctx context.Context, command shard.Command) (shard.Resul
 				continue
 			}
 		}
-		if !clock.Sleep(ctx, pause) {
+		if !backoff.Sleep(ctx) {
 			return result, err
 		}
-		pause = min(2*pause, seekPauses)
 	}
 }
 

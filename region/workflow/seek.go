@@ -28,7 +28,7 @@ const (
 // error that asking another region would not fix. A try in another region is cancelled when later says that this region has
 // heard of an owner newer than epoch, by which the other one was named.
 func SeekOwner(ctx context.Context, self string, later func(epoch uint64) bool, try func(ctx context.Context, region string) error) error {
-	region, pause, within, epoch := self, seekPause, seekWithin, uint64(0)
+	region, backoff, within, epoch := self, clock.Backoff{First: seekPause, Last: seekPauses}, seekWithin, uint64(0)
 	for {
 		trying, cancel := ctx, func() {}
 		if region != self {
@@ -51,10 +51,9 @@ func SeekOwner(ctx context.Context, self string, later func(epoch uint64) bool, 
 			owner = self
 		}
 		region = owner
-		if !clock.Sleep(ctx, pause) {
+		if !backoff.Sleep(ctx) {
 			return router.WithReason(codes.Unavailable, router.ReasonNotBegun, "no region that owns the shard was found in time: %v", err)
 		}
-		pause = min(2*pause, seekPauses)
 	}
 }
 

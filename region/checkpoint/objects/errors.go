@@ -32,8 +32,7 @@ func (s *S3) fail(doing, key string, err error) error {
 
 // server returns the server's own words, short.
 func server(err error) string {
-	var api smithy.APIError
-	if errors.As(err, &api) {
+	if api, ok := errors.AsType[smithy.APIError](err); ok {
 		return api.ErrorCode() + ": " + api.ErrorMessage()
 	}
 	return "no answer"
@@ -41,8 +40,7 @@ func server(err error) string {
 
 // cause returns what a request failed for, without the library's words around it.
 func cause(err error) error {
-	var operation *smithy.OperationError
-	if errors.As(err, &operation) && operation.Err != nil {
+	if operation, ok := errors.AsType[*smithy.OperationError](err); ok && operation.Err != nil {
 		return operation.Err
 	}
 	return err
@@ -56,8 +54,7 @@ func kindOf(err error) (hint string, kind error) {
 		code = api.ErrorCode()
 	}
 	status := 0
-	var response *awshttp.ResponseError
-	if errors.As(err, &response) {
+	if response, ok := errors.AsType[*awshttp.ResponseError](err); ok {
 		status = response.HTTPStatusCode()
 	}
 	switch code {

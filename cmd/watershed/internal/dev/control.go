@@ -109,8 +109,7 @@ func call(ctx context.Context, dir, order string, args url.Values) error {
 	}
 	req.Header.Set("Authorization", "Bearer "+file.Token)
 	answer, err := http.DefaultClient.Do(req)
-	var dial *net.OpError
-	if errors.As(err, &dial) && dial.Op == "dial" {
+	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" {
 		return fmt.Errorf("%s: %w", dir, ErrNotRunning) // the dev was killed and left the file
 	}
 	if err != nil {

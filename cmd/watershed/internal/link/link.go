@@ -17,6 +17,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/worker"
@@ -126,7 +127,7 @@ func holds(st *shard.State, c *shard.Idle) bool {
 // Session keeps up the session with the coordinator until ctx ends, and then gives back the worker's sources. Without a
 // session, the worker continues with its last assignment: no result depends on which worker reads a source.
 func (l *Link) Session(ctx context.Context, report func() []worker.Report, take func([]worker.Assigned)) error {
-	pause, hint := firstPause, ""
+	backoff, hint := clock.Backoff{First: firstPause, Last: maxPause}, ""
 	for ctx.Err() == nil {
 		began := time.Now()
 		err := l.session(ctx, hint, report, take)
@@ -140,15 +141,9 @@ func (l *Link) Session(ctx context.Context, report func() []worker.Report, take 
 			}
 		}
 		if time.Since(began) > maxPause {
-			pause = firstPause
+			backoff.Reset()
 		}
-		t := time.NewTimer(pause)
-		select {
-		case <-ctx.Done():
-		case <-t.C:
-		}
-		t.Stop()
-		pause = min(2*pause, maxPause)
+		backoff.Sleep(ctx)
 	}
 	return nil
 }

@@ -1,17 +1,16 @@
-package secure
+package clock
 
 import (
+	"cmp"
 	"maps"
 	"sync"
 	"time"
 )
 
-// maxLines bounds the different lines that a Seldom lets through in one period.
-const maxLines = 128
-
 // Seldom keeps a log from repeating itself, and strangers from filling it. It is safe for concurrent use.
 type Seldom struct {
-	Every time.Duration
+	Every time.Duration // the least time between two of the same line; default a minute
+	Lines int           // the most different lines in that time; default 128
 
 	mu   sync.Mutex
 	last map[string]time.Time
@@ -19,14 +18,14 @@ type Seldom struct {
 
 // Due reports whether a line is to be written now.
 func (s *Seldom) Due(line string) bool {
-	now := time.Now()
+	now, every := time.Now(), cmp.Or(s.Every, time.Minute)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if at, ok := s.last[line]; ok && now.Sub(at) < s.Every {
+	if at, ok := s.last[line]; ok && now.Sub(at) < every {
 		return false
 	}
-	maps.DeleteFunc(s.last, func(_ string, at time.Time) bool { return now.Sub(at) >= s.Every })
-	if len(s.last) >= maxLines {
+	maps.DeleteFunc(s.last, func(_ string, at time.Time) bool { return now.Sub(at) >= every })
+	if len(s.last) >= cmp.Or(s.Lines, 128) {
 		return false
 	}
 	if s.last == nil {
