@@ -40,12 +40,17 @@ func (r *Reader) FailAt(line, column int, expected, format string, args ...any) 
 
 // Document parses src, which must be one YAML document about one thing, such as a job, that has the members expected. It
 // returns nil when it has reported an error.
-func (r *Reader) Document(src []byte, thing, expected string) (root *yaml.Node) {
+func (r *Reader) Document(src []byte, thing, expected string) *yaml.Node {
 	if !utf8.Valid(src) {
 		at := bytes.IndexFunc(src, func(c rune) bool { return c == utf8.RuneError })
 		r.FailAt(1+bytes.Count(src[:at], []byte("\n")), 1, "", "the file is not UTF-8")
 		return nil
 	}
+	return r.AnyDocument(src, thing, expected)
+}
+
+// AnyDocument is Document for a file in any encoding that YAML allows.
+func (r *Reader) AnyDocument(src []byte, thing, expected string) (root *yaml.Node) {
 	for _, line := range strings.Split(string(src), "\n") {
 		r.Lines = append(r.Lines, []rune(line))
 	}

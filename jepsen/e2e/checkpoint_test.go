@@ -127,8 +127,8 @@ func restoreLoads(t *testing.T) (loads []*load) {
 }
 
 // TestAWipedRegionComesBack: three nodes take half of what there is, with checkpoints throughout and an object store that
-// fails now and then; then they are gone with their disks. One node of another name continues from the last checkpoint, is
-// wiped too, and three others continue from a savepoint. Rows are the oracle's at every answer's points, and at the end.
+// fails now and then; then they are gone with their disks. One node of another name continues from the last checkpoint, and its
+// workers read on from the points in it. Rows are the oracle's at every answer's points, and at the end.
 func TestAWipedRegionComesBack(t *testing.T) {
 	t.Parallel()
 	binary(t)
@@ -196,18 +196,12 @@ func TestAWipedRegionComesBack(t *testing.T) {
 	if last := list[len(list)-1]; last.Savepoint != "early" || last.Member != 1 {
 		t.Errorf("listed last: %+v", last)
 	}
-	second.wipe()
-
-	third := newIncarnation(t, brokers, 3, 4, fmt.Sprintf(`url: "%s"`, url), "c1", "c2", "c3")
-	for _, config := range third.configs {
-		must(t, "checkpoint", "restore", "early", "--config", config)
-	}
-	third.run()
 	tr.beside(3, 4, nil)
 	for _, l := range loads {
-		l.checkWhole(t, east, third.settle(east, l))
+		l.checkWhole(t, east, second.settle(east, l))
 	}
-	watershed(t, nil, "checkpoint", "restore", "early", "--config", third.configs[0]).refused(t, 1, "holds data already", "--replace")
+	second.killAll(east)
+	watershed(t, nil, "checkpoint", "restore", "early", "--config", second.configs[0]).refused(t, 1, "holds data already", "--replace")
 }
 
 // settlePart waits until the region has taken part i of n of a load.

@@ -12,13 +12,7 @@ import (
 // Founder asks the node at an address what it holds, for an operator who founds the region. With permit the node may found it from
 // then on. A node that waits for that permission counts as blank here, and only here.
 func Founder(ctx context.Context, conns *router.Conns, deployment, address string, permit bool) (placement.Heard, error) {
-	ctx, cancel := context.WithTimeout(ctx, askWithin)
-	defer cancel()
-	conn, err := conns.To(address)
-	if err != nil {
-		return placement.Heard{}, err
-	}
-	answer, err := regionv1.NewShardServiceClient(conn).Placement(ctx, &regionv1.PlacementRequest{Deployment: deployment, Permit: permit})
+	answer, err := askPlacement(ctx, conns, address, &regionv1.PlacementRequest{Deployment: deployment, Permit: permit})
 	table := len(answer.GetTable()) > 0
 	return placement.Heard{Table: table, Blank: !table && (!answer.GetHolds() || answer.GetAwaits())}, err
 }

@@ -135,13 +135,7 @@ var errStep = errors.New("unknown placement step")
 
 // Enters tells the node at an address that self holds nothing of the region, and asks how it is there.
 func Enters(ctx context.Context, conns *router.Conns, deployment, self, address string) (placement.Heard, error) {
-	ctx, cancel := context.WithTimeout(ctx, askWithin)
-	defer cancel()
-	conn, err := conns.To(address)
-	if err != nil {
-		return placement.Heard{}, err
-	}
-	answer, err := regionv1.NewShardServiceClient(conn).Placement(ctx, &regionv1.PlacementRequest{Deployment: deployment, Blank: self})
+	answer, err := askPlacement(ctx, conns, address, &regionv1.PlacementRequest{Deployment: deployment, Blank: self})
 	if err != nil {
 		return placement.Heard{}, err
 	}
@@ -151,13 +145,7 @@ func Enters(ctx context.Context, conns *router.Conns, deployment, self, address 
 
 // Ask returns the table of the node at an address, nil if that has none.
 func Ask(ctx context.Context, conns *router.Conns, deployment, address string) (*placement.Table, error) {
-	ctx, cancel := context.WithTimeout(ctx, askWithin)
-	defer cancel()
-	conn, err := conns.To(address)
-	if err != nil {
-		return nil, err
-	}
-	answer, err := regionv1.NewShardServiceClient(conn).Placement(ctx, &regionv1.PlacementRequest{Deployment: deployment})
+	answer, err := askPlacement(ctx, conns, address, &regionv1.PlacementRequest{Deployment: deployment})
 	if err != nil || len(answer.GetTable()) == 0 {
 		return nil, err
 	}
@@ -166,12 +154,17 @@ func Ask(ctx context.Context, conns *router.Conns, deployment, address string) (
 
 // Founded asks the node at an address what the region's shards began with; nil if it holds nothing, or is of an older build.
 func Founded(ctx context.Context, conns *router.Conns, deployment, address string) ([]byte, error) {
+	answer, err := askPlacement(ctx, conns, address, &regionv1.PlacementRequest{Deployment: deployment})
+	return answer.GetFounded(), err
+}
+
+// askPlacement asks the node at an address what it knows of its region.
+func askPlacement(ctx context.Context, conns *router.Conns, address string, in *regionv1.PlacementRequest) (*regionv1.PlacementResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
 	conn, err := conns.To(address)
 	if err != nil {
 		return nil, err
 	}
-	answer, err := regionv1.NewShardServiceClient(conn).Placement(ctx, &regionv1.PlacementRequest{Deployment: deployment})
-	return answer.GetFounded(), err
+	return regionv1.NewShardServiceClient(conn).Placement(ctx, in)
 }

@@ -24,13 +24,7 @@ func StartsOf(kept shard.KeptNote, restored uint64) uint64 {
 
 // Starts returns the number that the region has of self's data folder, by the node at an address: 0 where that doesn't lead shard 0.
 func Starts(ctx context.Context, conns *router.Conns, deployment, self, address string) (uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, askWithin)
-	defer cancel()
-	conn, err := conns.To(address)
-	if err != nil {
-		return 0, err
-	}
-	answer, err := regionv1.NewShardServiceClient(conn).Placement(ctx, &regionv1.PlacementRequest{Deployment: deployment, Starts: self})
+	answer, err := askPlacement(ctx, conns, address, &regionv1.PlacementRequest{Deployment: deployment, Starts: self})
 	return answer.GetStarts(), err
 }
 

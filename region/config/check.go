@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -73,11 +74,7 @@ func (c Config) problems() []problem {
 }
 
 func (k *checker) name(path, name string) {
-	ok := name != "" && len(name) <= MaxName
-	for _, r := range name {
-		ok = ok && (r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' || r == '_' || r == '.')
-	}
-	k.refuse(!ok, path, fmt.Sprintf("1 to %d letters, digits, dots, dashes and underscores", MaxName), "is %q", name)
+	k.refuse(!isName(name, MaxName), path, fmt.Sprintf("1 to %d letters, digits, dots, dashes and underscores", MaxName), "is %q", name)
 }
 
 func (k *checker) regions(c Config) {
@@ -285,3 +282,8 @@ func (k *checker) limits(l Limits, minFree Size) {
 	k.refuse(l.UnderWay < 1<<20 || l.UnderWay > 1<<30, "limits.proposals", "1MiB to 1GiB", "is %v", l.UnderWay)
 	k.refuse(minFree < 0 || minFree > 1<<50, "store.min_free", "0B to 1048576GiB", "is %v", minFree)
 }
+
+// isName reports whether s has 1 to most letters, digits, dots, dashes and underscores.
+func isName(s string, most int) bool { return len(s) <= most && nameLetters.MatchString(s) }
+
+var nameLetters = regexp.MustCompile(`^[a-zA-Z0-9._-]+$`)

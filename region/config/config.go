@@ -2,6 +2,8 @@
 package config
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -250,12 +252,7 @@ func (c Config) Defaults() Config {
 	return c
 }
 
-func or[T comparable](field *T, fallback T) {
-	var zero T
-	if *field == zero {
-		*field = fallback
-	}
-}
+func or[T comparable](field *T, fallback T) { *field = cmp.Or(*field, fallback) }
 
 // Self returns the entry of this node.
 func (c Config) Self() (Node, bool) {
@@ -282,13 +279,7 @@ func (c Config) Member(name string) (Region, bool) {
 
 // Others lists the regions but the local one, in the order of the file.
 func (c Config) Others() []Region {
-	var out []Region
-	for _, r := range c.Regions {
-		if r.Name != c.Region {
-			out = append(out, r)
-		}
-	}
-	return out
+	return slices.DeleteFunc(slices.Clone(c.Regions), func(r Region) bool { return r.Name == c.Region })
 }
 
 // Witness reports whether this region is a witness.
@@ -318,6 +309,6 @@ func (c Config) RegionIDs() []crdt.RegionID {
 			out = append(out, crdt.RegionID(r.Name))
 		}
 	}
-	sortIDs(out)
+	slices.Sort(out)
 	return out
 }

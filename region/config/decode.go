@@ -1,13 +1,9 @@
 package config
 
 import (
-	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
-	"io"
 	"reflect"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -45,45 +41,27 @@ func ParseWith(filename string, src []byte, flags Flags) (Config, error) {
 
 // parse fills into from a file that should be what. problems fills in defaults and lists the rules that are broken.
 func parse(filename string, src []byte, what string, into any, problems func() []problem) error {
-	d := &decoder{file: filename, what: what, places: map[string]*yaml.Node{}}
-	if root := d.document(src); root != nil {
+	d := &decoder{strict.Reader{File: filename}, map[string]*yaml.Node{}}
+	if len(src) > MaxFileBytes {
+		d.FailAt(1, 1, "", "the file has %d bytes, at most %d are read", len(src), MaxFileBytes)
+	} else if root := d.AnyDocument(src, "document", what); root != nil {
 		d.decode(root, reflect.ValueOf(into).Elem(), "")
 	}
-	if len(d.errs) > 0 {
-		return d.sorted()
+	if len(d.Errs) == 0 {
+		for _, p := range problems() {
+			d.Fail(d.place(p.path), p.expected, "%s %s", p.path, p.what)
+		}
 	}
-	for _, p := range problems() {
-		n := d.place(p.path)
-		d.fail(n, p.expected, "%s %s", p.path, p.what)
-	}
-	if len(d.errs) > 0 {
-		return d.sorted()
+	if len(d.Errs) > 0 {
+		return d.Errs.Sorted()
 	}
 	return nil
 }
 
-// decoder fills a struct from YAML nodes and gathers what does not fit.
+// decoder fills a struct from YAML, and remembers where each field stands.
 type decoder struct {
-	file   string
-	what   string                // the file should be
+	strict.Reader
 	places map[string]*yaml.Node // by path, such as nodes[0].grpc
-	errs   strict.ErrorList
-}
-
-func (d *decoder) fail(n *yaml.Node, expected, format string, args ...any) {
-	d.errs = append(d.errs, strict.Error{
-		File: d.file, Line: max(n.Line, 1), Column: max(n.Column, 1), What: fmt.Sprintf(format, args...), Expected: expected,
-	})
-}
-
-func (d *decoder) sorted() strict.ErrorList {
-	slices.SortStableFunc(d.errs, func(a, b strict.Error) int {
-		if a.Line != b.Line {
-			return a.Line - b.Line
-		}
-		return a.Column - b.Column
-	})
-	return d.errs[:min(len(d.errs), strict.MaxErrors)]
 }
 
 // place returns the node at a path, or of what is nearest around it.
@@ -100,54 +78,6 @@ func (d *decoder) place(path string) *yaml.Node {
 	}
 }
 
-// document returns the one YAML document of a file, nil when it has reported an error.
-func (d *decoder) document(src []byte) (root *yaml.Node) {
-	top := &yaml.Node{}
-	d.places[""] = top
-	if len(src) > MaxFileBytes {
-		d.fail(top, "", "the file has %d bytes, at most %d are read", len(src), MaxFileBytes)
-		return nil
-	}
-	// A panic in the third-party parser must not crash the process.
-	defer func() {
-		if p := recover(); p != nil {
-			d.fail(top, "", "the file cannot be read as YAML: %v", p)
-			root = nil
-		}
-	}()
-	dec := yaml.NewDecoder(bytes.NewReader(src))
-	var doc, next yaml.Node
-	switch err := dec.Decode(&doc); {
-	case errors.Is(err, io.EOF):
-		d.fail(top, d.what, "the file is empty")
-		return nil
-	case err != nil:
-		d.syntax(err)
-		return nil
-	}
-	if err := dec.Decode(&next); err == nil {
-		d.fail(&next, "one document in a file", "a second YAML document")
-		return nil
-	} else if !errors.Is(err, io.EOF) {
-		d.syntax(err)
-		return nil
-	}
-	return doc.Content[0]
-}
-
-// syntax reports an error of the YAML parser, which knows only the line.
-func (d *decoder) syntax(err error) {
-	what, line := strings.TrimPrefix(err.Error(), "yaml: "), 1
-	if rest, ok := strings.CutPrefix(what, "line "); ok {
-		if n, msg, ok := strings.Cut(rest, ": "); ok {
-			if i, err := strconv.Atoi(n); err == nil {
-				line, what = i, msg
-			}
-		}
-	}
-	d.fail(&yaml.Node{Line: line}, "YAML", "%s", what)
-}
-
 func (d *decoder) decode(n *yaml.Node, v reflect.Value, path string) {
 	d.places[path] = n
 	if v.Kind() == reflect.Pointer {
@@ -155,10 +85,8 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, path string) {
 		v = v.Elem()
 	}
 	if u, ok := v.Addr().Interface().(unit); ok {
-		if n.Kind != yaml.ScalarNode {
-			d.fail(n, u.expects(), "%s is %s", path, kindOf(n))
-		} else if err := u.parse(n.Value); err != nil {
-			d.fail(n, u.expects(), "%s is %s", path, kindOf(n))
+		if n.Kind != yaml.ScalarNode || u.parse(n.Value) != nil {
+			d.Fail(n, u.expects(), "%s is %s", path, kindOf(n))
 		}
 		return
 	}
@@ -167,7 +95,7 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, path string) {
 		d.mapping(n, v, path)
 	case reflect.Slice:
 		if n.Kind != yaml.SequenceNode {
-			d.fail(n, "a list", "%s is %s", path, kindOf(n))
+			d.Fail(n, "a list", "%s is %s", path, kindOf(n))
 			return
 		}
 		v.Set(reflect.MakeSlice(v.Type(), len(n.Content), len(n.Content)))
@@ -178,7 +106,7 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, path string) {
 		d.texts(n, v, path)
 	case reflect.String:
 		if n.Kind != yaml.ScalarNode || n.ShortTag() != "!!str" {
-			d.fail(n, "a text (in quotes where it looks like something else)", "%s is %s", path, kindOf(n))
+			d.Fail(n, "a text (in quotes where it looks like something else)", "%s is %s", path, kindOf(n))
 			return
 		}
 		v.SetString(n.Value)
@@ -189,7 +117,7 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, path string) {
 		}
 	case reflect.Bool:
 		if n.Kind != yaml.ScalarNode || n.ShortTag() != "!!bool" || n.Decode(v.Addr().Interface()) != nil {
-			d.fail(n, "true or false", "%s is %s", path, kindOf(n))
+			d.Fail(n, "true or false", "%s is %s", path, kindOf(n))
 		}
 	case reflect.Uint16:
 		i, err := strconv.ParseUint(n.Value, 10, 16)
@@ -205,18 +133,18 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, path string) {
 func (d *decoder) texts(n *yaml.Node, v reflect.Value, path string) {
 	const expected = "names and texts such as {name: text}"
 	if n.Kind != yaml.MappingNode {
-		d.fail(n, expected, "%s is %s", path, kindOf(n))
+		d.Fail(n, expected, "%s is %s", path, kindOf(n))
 		return
 	}
 	all := make(map[string]string)
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		k, value := n.Content[i], n.Content[i+1]
 		if _, again := all[k.Value]; again || k.Kind != yaml.ScalarNode {
-			d.fail(k, "each name once", "%s has %q again", path, k.Value)
+			d.Fail(k, "each name once", "%s has %q again", path, k.Value)
 			continue
 		}
 		if value.Kind != yaml.ScalarNode {
-			d.fail(value, expected, "%s.%s is %s", path, k.Value, kindOf(value))
+			d.Fail(value, expected, "%s.%s is %s", path, k.Value, kindOf(value))
 			continue
 		}
 		all[k.Value] = value.Value
@@ -226,7 +154,7 @@ func (d *decoder) texts(n *yaml.Node, v reflect.Value, path string) {
 
 func (d *decoder) whole(n *yaml.Node, err error, path string) bool {
 	if n.Kind != yaml.ScalarNode || n.ShortTag() != "!!int" || err != nil {
-		d.fail(n, "a whole number in range", "%s is %s", path, kindOf(n))
+		d.Fail(n, "a whole number in range", "%s is %s", path, kindOf(n))
 		return false
 	}
 	return true
@@ -234,11 +162,10 @@ func (d *decoder) whole(n *yaml.Node, err error, path string) bool {
 
 // mapping fills a struct. A field is required unless its tag has omitempty.
 func (d *decoder) mapping(n *yaml.Node, v reflect.Value, path string) {
-	what := path
-	what = cmp.Or(what, "the configuration")
+	what := cmp.Or(path, "the configuration")
 	fields, required, names := fieldsOf(v)
 	if n.Kind != yaml.MappingNode {
-		d.fail(n, "a mapping with "+strings.Join(names, ", "), "%s is %s", what, kindOf(n))
+		d.Fail(n, "a mapping with "+strings.Join(names, ", "), "%s is %s", what, kindOf(n))
 		return
 	}
 	seen := map[string]int{}
@@ -249,16 +176,16 @@ func (d *decoder) mapping(n *yaml.Node, v reflect.Value, path string) {
 		seen[k.Value] = k.Line
 		switch {
 		case k.Kind != yaml.ScalarNode || !known:
-			d.fail(k, "one of "+strings.Join(names, ", "), "unknown field %q in %s", k.Value, what)
+			d.Fail(k, "one of "+strings.Join(names, ", "), "unknown field %q in %s", k.Value, what)
 		case again:
-			d.fail(k, "each field once", "duplicate %q in %s, first at line %d", k.Value, what, line)
+			d.Fail(k, "each field once", "duplicate %q in %s, first at line %d", k.Value, what, line)
 		default:
 			d.decode(value, field, strings.TrimPrefix(path+"."+k.Value, "."))
 		}
 	}
 	for _, name := range required {
 		if _, ok := seen[name]; !ok {
-			d.fail(n, name, "%s lacks %q", what, name)
+			d.Fail(n, name, "%s lacks %q", what, name)
 		}
 	}
 }

@@ -131,9 +131,5 @@ func (m Mirror) problems() []problem {
 // topic checks a topic's name, which its copy prefixes with a region's.
 func (k *checker) topic(path, name string) {
 	const most = 180
-	ok := name != "" && len(name) <= most
-	for _, r := range name {
-		ok = ok && (r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' || r == '_' || r == '.')
-	}
-	k.refuse(!ok, path, fmt.Sprintf("a topic's name of at most %d letters, digits, dots, dashes and underscores", most), "is %q", name)
+	k.refuse(!isName(name, most), path, fmt.Sprintf("a topic's name of at most %d letters, digits, dots, dashes and underscores", most), "is %q", name)
 }

@@ -49,13 +49,10 @@ func (k *checker) schemaRegistries(c Config) {
 			k.refuse(slices.Contains(served, region), at, "one registry for each region", "is a second one for the topics of %s", region)
 			served = append(served, region)
 		}
-		isSecret := func(name string) bool {
-			scheme, place, _ := strings.Cut(name, ":")
-			return (scheme == "env" || scheme == "file") && place != ""
-		}
-		k.refuse((r.User != "" || r.Password != "") && !isSecret(r.Password), at+".password", "env:NAME or file:PATH", "is not the name of a secret")
+
+		k.refuse((r.User != "" || r.Password != "") && !namesSecret(r.Password), at+".password", "env:NAME or file:PATH", "is not the name of a secret")
 		k.refuse(r.Password != "" && r.User == "", at+".user", "a user beside the password", "is empty")
-		k.refuse(r.Token != "" && !isSecret(r.Token), at+".token", "env:NAME or file:PATH", "is not the name of a secret")
+		k.refuse(r.Token != "" && !namesSecret(r.Token), at+".token", "env:NAME or file:PATH", "is not the name of a secret")
 		k.refuse(r.Token != "" && r.User != "", at, "user and password, or token", "has both")
 		if r.TLS != nil {
 			k.refuse(!strings.HasPrefix(r.URL, "https:"), at+".tls", "an address with https", "is given")

@@ -2,12 +2,9 @@ package config
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/watershed-db/watershed/crdt"
 )
 
 // Duration is a time.Duration written as Go writes it, such as 15ms or 1m30s.
@@ -80,5 +77,3 @@ func (s *Size) Set(text string) error { return s.parse(text) }
 func (*Size) Type() string { return "size" }
 
 func (*Size) expects() string { return "a size such as 512KiB, 256MiB or 1GiB" }
-
-func sortIDs(ids []crdt.RegionID) { slices.Sort(ids) }
