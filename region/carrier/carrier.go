@@ -100,7 +100,7 @@ func (c *Carrier) write(ctx context.Context, t *placement.Table, revision uint64
 	switch {
 	case err != nil:
 		return false, err
-	case result.Outcome == shard.Applied, result.Outcome == shard.Duplicate:
+	case result.Outcome.Accepted():
 		return true, nil
 	case result.Outcome == shard.Refused:
 		return false, nil

@@ -220,7 +220,7 @@ func (c *Coordinator) propose(ctx context.Context, id keyspace.ShardID, command 
 		c.notes.warn(crdt.GenerationID{}, "a shard did not accept the registry's changes; retrying",
 			"shard", id, "error", err)
 		return false
-	case result.Outcome == shard.Applied || result.Outcome == shard.Duplicate:
+	case result.Outcome.Accepted():
 		return true
 	case result.Outcome == shard.Unknown: // the generation was dropped in the meantime, or the next look tells the shard again
 		return false

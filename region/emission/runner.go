@@ -407,7 +407,7 @@ func (r *runner) propose(ctx context.Context, c outbox.Command) error {
 	if err != nil {
 		return err
 	}
-	if res.Outcome != shard.Applied && res.Outcome != shard.Duplicate {
+	if !res.Outcome.Accepted() {
 		return fmt.Errorf("%s: %s", res.Outcome, res.Reason)
 	}
 	return nil

@@ -94,7 +94,7 @@ func (s stateService) Write(ctx context.Context, in *watershedv1.WriteRequest) (
 	switch {
 	case err != nil:
 		return nil, err
-	case result.Outcome == shard.Applied || result.Outcome == shard.Duplicate:
+	case result.Outcome.Accepted():
 		return &watershedv1.WriteResponse{Region: s.o.Region, Again: result.Outcome == shard.Duplicate}, nil
 	case result.Outcome == shard.Refused:
 		return nil, s.refusedWrite(e.Name, result)

@@ -30,6 +30,9 @@ func (o Outcome) String() string {
 	return [...]string{"applied", "duplicate", "refused", "mismatch", "unknown", "malformed", "elsewhere"}[o-Applied]
 }
 
+// Accepted reports whether the state has the command: a proposal that is retried may be applied twice.
+func (o Outcome) Accepted() bool { return o == Applied || o == Duplicate }
+
 // Result is the result of applying a command. It is the same on every replica.
 type Result struct {
 	Index      uint64 // of the command in the shard's log

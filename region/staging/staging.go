@@ -58,10 +58,10 @@ func (c *Copy) Abandon(ctx context.Context, command shard.Command) error {
 	return err
 }
 
-// do takes a duplicate for a success: a proposal that is retried may be applied twice.
+// do proposes a command, and fails unless it is accepted.
 func (c *Copy) do(ctx context.Context, what string, command shard.Command) (shard.Result, error) {
 	res, err := c.propose(ctx, command)
-	if err == nil && res.Outcome != shard.Applied && res.Outcome != shard.Duplicate {
+	if err == nil && !res.Outcome.Accepted() {
 		err = fmt.Errorf("%s: %v %s", what, res.Outcome, res.Reason)
 	}
 	return res, err

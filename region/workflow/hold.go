@@ -90,7 +90,22 @@ func (w *Runner) HoldLog(ctx context.Context, log crdt.Source, in *peerv1.HoldLo
 		out.Stopped, out.TopicId, out.Start, out.Replaced = now.Stopped, now.TopicID, now.Start, now.Replaced
 		return out, nil
 	}
-	for _, a := range Each(w.shardIDs(), holdAtOnce, func(id keyspace.ShardID) ([]registry.Stand, error) { return w.holdShard(ctx, id, log) }) {
+	return w.stopShards(ctx, &seals.Hold{Log: log}, func(id keyspace.ShardID) ([]registry.Stand, error) { return w.standsIn(ctx, id, log) })
+}
+
+// stopShards gives every shard a command that makes it take no more of a log, and reports where each stands after it.
+func (w *Runner) stopShards(ctx context.Context, stop shard.Command, stands func(keyspace.ShardID) ([]registry.Stand, error)) (*peerv1.HoldLogResponse, error) {
+	out := &peerv1.HoldLogResponse{}
+	for _, a := range Each(w.shardIDs(), holdAtOnce, func(id keyspace.ShardID) ([]registry.Stand, error) {
+		result, err := w.Router.Propose(ctx, id, stop)
+		if err != nil {
+			return nil, err
+		}
+		if !result.Outcome.Accepted() {
+			return nil, fmt.Errorf("shard %d: %v %s", id, result.Outcome, result.Reason)
+		}
+		return stands(id)
+	}) {
 		if a.Err != nil {
 			return nil, a.Err
 		}
@@ -99,18 +114,6 @@ func (w *Runner) HoldLog(ctx context.Context, log crdt.Source, in *peerv1.HoldLo
 		}
 	}
 	return out, nil
-}
-
-// holdShard makes a shard take no more of a log, and returns where the shard stands in it.
-func (w *Runner) holdShard(ctx context.Context, id keyspace.ShardID, log crdt.Source) ([]registry.Stand, error) {
-	result, err := w.Router.Propose(ctx, id, &seals.Hold{Log: log})
-	if err == nil && result.Outcome != shard.Applied && result.Outcome != shard.Duplicate {
-		err = fmt.Errorf("shard %d: %v %s", id, result.Outcome, result.Reason)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return w.standsIn(ctx, id, log)
 }
 
 // standsIn returns where a shard stands in a log, in every generation that reads it.

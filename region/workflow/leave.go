@@ -168,7 +168,7 @@ func (w *Runner) empty(ctx context.Context, r config.Region, resigned bool) (lef
 // stage enters a region's new stage into the registry, and names the regions that have yet to hear of it.
 func (w *Runner) stage(ctx context.Context, region string, to registry.Stage) (missing []string, err error) {
 	res, err := w.Submit(ctx, &shard.ChangeRegion{Region: crdt.RegionID(region), Stage: to})
-	if err == nil && res.Outcome != shard.Applied && res.Outcome != shard.Duplicate {
+	if err == nil && !res.Outcome.Accepted() {
 		err = status.Error(codes.FailedPrecondition, res.Reason)
 	}
 	if err != nil {

@@ -91,7 +91,7 @@ func (w *Runner) openCase(ctx context.Context, v registry.Verdict) error {
 // enterVerdict reports whether it was this call that entered the verdict.
 func (w *Runner) enterVerdict(ctx context.Context, v registry.Verdict) (entered bool, err error) {
 	result, err := w.Submit(ctx, &verdict.Enter{Verdict: v})
-	if err == nil && result.Outcome != shard.Applied && result.Outcome != shard.Duplicate {
+	if err == nil && !result.Outcome.Accepted() {
 		err = errors.New(result.Reason)
 	}
 	return err == nil && result.Outcome == shard.Applied, err
@@ -141,24 +141,9 @@ func (w *Runner) hear(ctx context.Context, id []byte) (*peerv1.HoldLogResponse, 
 	if i < 0 {
 		return nil, status.Error(codes.NotFound, "its job is gone")
 	}
-	v, out := tell.Verdicts[i], &peerv1.HoldLogResponse{}
-	for _, a := range Each(w.shardIDs(), holdAtOnce, func(id keyspace.ShardID) ([]registry.Stand, error) {
-		result, err := w.Router.Propose(ctx, id, tell)
-		if err == nil && result.Outcome != shard.Applied && result.Outcome != shard.Duplicate {
-			err = fmt.Errorf("shard %d: %v %s", id, result.Outcome, result.Reason)
-		}
-		if err != nil {
-			return nil, err
-		}
+	v := tell.Verdicts[i]
+	return w.stopShards(ctx, tell, func(id keyspace.ShardID) ([]registry.Stand, error) {
 		at, err := w.Router.Points(ctx, id, v.Generation) // a shard that does not know the source has taken nothing of it
 		return []registry.Stand{{Shard: id, Generation: v.Generation, SourcePoint: crdt.SourcePoint{Source: v.Source, Point: at.Points[v.Source]}}}, err
-	}) {
-		if a.Err != nil {
-			return nil, a.Err
-		}
-		for _, s := range a.Value {
-			out.Ends = append(out.Ends, encodeStand(s))
-		}
-	}
-	return out, nil
+	})
 }

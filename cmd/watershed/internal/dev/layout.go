@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -101,7 +102,7 @@ func openLayout(o Options) (*layout, error) {
 		if len(o.Regions) == 0 {
 			o.Regions = []string{"us-east", "eu-west"}
 		}
-		l, err := newLayout(o.Regions, o.Witness, or(o.Nodes, 3), or(o.Shards, 8))
+		l, err := newLayout(o.Regions, o.Witness, cmp.Or(o.Nodes, 3), cmp.Or(o.Shards, 8))
 		if err == nil {
 			err = l.knows(o.Kafka)
 		}
@@ -146,14 +147,6 @@ func (l *layout) check(name string) error {
 	return nil
 }
 
-func or[T comparable](value, fallback T) T {
-	var zero T
-	if value == zero {
-		return fallback
-	}
-	return value
-}
-
 func (l *layout) fits(name string, o Options) error {
 	differs := func(what string, is, want any) error {
 		return fmt.Errorf("%s holds a deployment with %s %v, not %v; take another folder", o.Data, what, is, want)
@@ -163,7 +156,7 @@ func (l *layout) fits(name string, o Options) error {
 	case len(o.Regions) > 0 && !slices.Equal(names, o.Regions):
 		return differs("regions", strings.Join(names, ","), strings.Join(o.Regions, ","))
 	case o.Witness != "" && o.Witness != witness:
-		return differs("the witness", or(witness, "none"), o.Witness)
+		return differs("the witness", cmp.Or(witness, "none"), o.Witness)
 	case o.Nodes != 0 && o.Nodes != nodes:
 		return differs("nodes", nodes, o.Nodes)
 	case o.Shards != 0 && o.Shards != l.Shards:

@@ -94,7 +94,7 @@ func (l *Link) Idle(ctx context.Context, id int, g crdt.GenerationID, at map[crd
 	if err != nil {
 		return false, err
 	}
-	return res.Outcome == shard.Applied || res.Outcome == shard.Duplicate, nil
+	return res.Outcome.Accepted(), nil
 }
 
 // Awake removes idle flags. It always asks the shard's leader: this node's copy may lag behind a flag.
