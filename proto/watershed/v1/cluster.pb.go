@@ -65,7 +65,7 @@ type TopologyResponse struct {
 	Shards        uint32                 `protobuf:"varint,4,opt,name=shards,proto3" json:"shards,omitempty"`
 	Regions       []*Region              `protobuf:"bytes,5,rep,name=regions,proto3" json:"regions,omitempty"`
 	Version       string                 `protobuf:"bytes,6,opt,name=version,proto3" json:"version,omitempty"`
-	Format        uint32                 `protobuf:"varint,7,opt,name=format,proto3" json:"format,omitempty"` // highest that the answering node knows
+	Format        uint32                 `protobuf:"varint,7,opt,name=format,proto3" json:"format,omitempty"` // the highest format that the answering node knows
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -157,7 +157,7 @@ type AddNodeRequest struct {
 	Http          string                 `protobuf:"bytes,4,opt,name=http,proto3" json:"http,omitempty"`
 	Zone          string                 `protobuf:"bytes,5,opt,name=zone,proto3" json:"zone,omitempty"`
 	Weight        uint32                 `protobuf:"varint,6,opt,name=weight,proto3" json:"weight,omitempty"`               // 0: 1 for a new node
-	BySelf        bool                   `protobuf:"varint,7,opt,name=by_self,json=bySelf,proto3" json:"by_self,omitempty"` // the node itself asks: that adds a new node, and changes only the zone of a known one
+	BySelf        bool                   `protobuf:"varint,7,opt,name=by_self,json=bySelf,proto3" json:"by_self,omitempty"` // the node itself is asking: this adds a new node, but changes only the zone of a known one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -425,7 +425,7 @@ func (x *RemoveNodeRequest) GetId() string {
 	return ""
 }
 
-// NodeResponse says what was decided; Topology shows how it is carried out.
+// NodeResponse holds the decision. Topology shows its progress.
 type NodeResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          *Node                  `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
@@ -478,14 +478,14 @@ func (x *NodeResponse) GetPlacement() *Placement {
 	return nil
 }
 
-// Placement is what a region has decided on who holds which shard, and how far it is with it.
+// Placement is a region's decision on which node holds which shard, and the progress in carrying it out.
 type Placement struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Plan          uint64                 `protobuf:"varint,1,opt,name=plan,proto3" json:"plan,omitempty"`    // rises with each decision
-	Done          uint64                 `protobuf:"varint,2,opt,name=done,proto3" json:"done,omitempty"`    // the last one that was carried out
-	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"` // of the last one
+	Done          uint64                 `protobuf:"varint,2,opt,name=done,proto3" json:"done,omitempty"`    // the last plan that was carried out
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"` // the reason for the last decision
 	Replication   uint32                 `protobuf:"varint,4,opt,name=replication,proto3" json:"replication,omitempty"`
-	Moving        uint32                 `protobuf:"varint,5,opt,name=moving,proto3" json:"moving,omitempty"` // shards that are not yet as decided
+	Moving        uint32                 `protobuf:"varint,5,opt,name=moving,proto3" json:"moving,omitempty"` // shards that are not yet placed as planned
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -564,10 +564,10 @@ type Region struct {
 	Shards    []*Shard               `protobuf:"bytes,5,rep,name=shards,proto3" json:"shards,omitempty"`
 	Placement *Placement             `protobuf:"bytes,7,opt,name=placement,proto3" json:"placement,omitempty"`
 	Note      string                 `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`        // why nothing is known, e.g. the region cannot be reached
-	Witness   bool                   `protobuf:"varint,8,opt,name=witness,proto3" json:"witness,omitempty"` // it has a say in who owns the shards, and holds no data
-	Stage     string                 `protobuf:"bytes,9,opt,name=stage,proto3" json:"stage,omitempty"`      // member, leaving, or added: in the answering node's file, and not let in yet
-	// The format that the region may begin at by itself: the newest that all nodes know that it has heard of since it was
-	// founded. 0 where that is not known, as before it was founded.
+	Witness   bool                   `protobuf:"varint,8,opt,name=witness,proto3" json:"witness,omitempty"` // it votes on who owns the shards, and holds no data
+	Stage     string                 `protobuf:"bytes,9,opt,name=stage,proto3" json:"stage,omitempty"`      // member, leaving, or added (listed in the answering node's file but not yet admitted)
+	// The format at which the region may start without a raise: the newest one known to every node it has heard of since it
+	// was founded. 0 if unknown, as before it was founded.
 	Begins        uint32 `protobuf:"varint,10,opt,name=begins,proto3" json:"begins,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -679,8 +679,8 @@ type Node struct {
 	Grpc          string                 `protobuf:"bytes,2,opt,name=grpc,proto3" json:"grpc,omitempty"`
 	Http          string                 `protobuf:"bytes,3,opt,name=http,proto3" json:"http,omitempty"`
 	Up            bool                   `protobuf:"varint,4,opt,name=up,proto3" json:"up,omitempty"`
-	Format        uint32                 `protobuf:"varint,5,opt,name=format,proto3" json:"format,omitempty"`  // highest that it knows; 0 where it did not say
-	Damaged       []*Damage              `protobuf:"bytes,6,rep,name=damaged,proto3" json:"damaged,omitempty"` // replicas that are out
+	Format        uint32                 `protobuf:"varint,5,opt,name=format,proto3" json:"format,omitempty"`  // the highest format it knows; 0 if it did not say
+	Damaged       []*Damage              `protobuf:"bytes,6,rep,name=damaged,proto3" json:"damaged,omitempty"` // replicas that are out of service
 	Zone          string                 `protobuf:"bytes,10,opt,name=zone,proto3" json:"zone,omitempty"`
 	Weight        uint32                 `protobuf:"varint,7,opt,name=weight,proto3" json:"weight,omitempty"`
 	State         string                 `protobuf:"bytes,8,opt,name=state,proto3" json:"state,omitempty"` // joining, active, draining or removed
@@ -789,13 +789,13 @@ func (x *Node) GetRaft() string {
 	return ""
 }
 
-// Damage says why a replica is out until it is rebuilt.
+// Damage says why a replica is out of service until it is rebuilt.
 type Damage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Shard         uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
 	File          string                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"` // where it was found
 	What          string                 `protobuf:"bytes,3,opt,name=what,proto3" json:"what,omitempty"`
-	TimeMs        int64                  `protobuf:"varint,4,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"` // when
+	TimeMs        int64                  `protobuf:"varint,4,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"` // when it was found
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -868,7 +868,7 @@ type Shard struct {
 	Epoch         uint64                 `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	Lag           []*PeerLag             `protobuf:"bytes,7,rep,name=lag,proto3" json:"lag,omitempty"`          // behind each other region
 	Voters        []string               `protobuf:"bytes,9,rep,name=voters,proto3" json:"voters,omitempty"`    // node ids, as the leader knows them
-	Members       []string               `protobuf:"bytes,10,rep,name=members,proto3" json:"members,omitempty"` // those without a vote
+	Members       []string               `protobuf:"bytes,10,rep,name=members,proto3" json:"members,omitempty"` // non-voters
 	Format        uint32                 `protobuf:"varint,8,opt,name=format,proto3" json:"format,omitempty"`   // in force
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -979,9 +979,9 @@ type PeerLag struct {
 	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
 	Reachable     bool                   `protobuf:"varint,2,opt,name=reachable,proto3" json:"reachable,omitempty"`
 	SilentMs      int64                  `protobuf:"varint,3,opt,name=silent_ms,json=silentMs,proto3" json:"silent_ms,omitempty"`                // since the peer was last heard
-	RecordsBehind int64                  `protobuf:"varint,4,opt,name=records_behind,json=recordsBehind,proto3" json:"records_behind,omitempty"` // records the peer's shard has taken and this one has not; -1: unknown
-	TablesBehind  uint64                 `protobuf:"varint,5,opt,name=tables_behind,json=tablesBehind,proto3" json:"tables_behind,omitempty"`    // the same of entries of tables that every region writes
-	LevelMs       int64                  `protobuf:"varint,6,opt,name=level_ms,json=levelMs,proto3" json:"level_ms,omitempty"`                   // since this shard was last found to have all that the peer's has; -1: never
+	RecordsBehind int64                  `protobuf:"varint,4,opt,name=records_behind,json=recordsBehind,proto3" json:"records_behind,omitempty"` // records the peer's shard has applied and this one has not; -1: unknown
+	TablesBehind  uint64                 `protobuf:"varint,5,opt,name=tables_behind,json=tablesBehind,proto3" json:"tables_behind,omitempty"`    // the same for entries of tables that every region writes
+	LevelMs       int64                  `protobuf:"varint,6,opt,name=level_ms,json=levelMs,proto3" json:"level_ms,omitempty"`                   // since this shard was last known to be caught up with the peer's; -1: never
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1060,9 +1060,9 @@ func (x *PeerLag) GetLevelMs() int64 {
 
 type RebuildRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`             // whose; "": the answering one's
+	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`             // the node whose replicas to rebuild; "": the answering node
 	Shards        []uint32               `protobuf:"varint,2,rep,packed,name=shards,proto3" json:"shards,omitempty"` // none: all damaged ones
-	Whole         bool                   `protobuf:"varint,3,opt,name=whole,proto3" json:"whole,omitempty"`          // replicas that are not known to be damaged, too
+	Whole         bool                   `protobuf:"varint,3,opt,name=whole,proto3" json:"whole,omitempty"`          // also rebuild replicas that are not known to be damaged
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1377,7 +1377,7 @@ func (*CheckpointsRequest) Descriptor() ([]byte, []int) {
 type CheckpointsResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Checkpoints   []*Checkpoint          `protobuf:"bytes,1,rep,name=checkpoints,proto3" json:"checkpoints,omitempty"`
-	Problems      []string               `protobuf:"bytes,2,rep,name=problems,proto3" json:"problems,omitempty"` // what is there and can't be read
+	Problems      []string               `protobuf:"bytes,2,rep,name=problems,proto3" json:"problems,omitempty"` // objects that exist but can't be read
 	Place         string                 `protobuf:"bytes,3,opt,name=place,proto3" json:"place,omitempty"`       // s3://BUCKET/PREFIX
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1521,9 +1521,9 @@ type Checkpoint struct {
 	Savepoint     string                 `protobuf:"bytes,2,opt,name=savepoint,proto3" json:"savepoint,omitempty"` // its name, "" for a checkpoint
 	Region        string                 `protobuf:"bytes,3,opt,name=region,proto3" json:"region,omitempty"`
 	Member        uint32                 `protobuf:"varint,4,opt,name=member,proto3" json:"member,omitempty"`               // of the region when it was made
-	TimeMs        int64                  `protobuf:"varint,5,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"` // when it was begun
-	Bytes         int64                  `protobuf:"varint,6,opt,name=bytes,proto3" json:"bytes,omitempty"`                 // of all files it is made of
-	Indexes       []uint64               `protobuf:"varint,7,rep,packed,name=indexes,proto3" json:"indexes,omitempty"`      // of each shard, the last command in it
+	TimeMs        int64                  `protobuf:"varint,5,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"` // when it began
+	Bytes         int64                  `protobuf:"varint,6,opt,name=bytes,proto3" json:"bytes,omitempty"`                 // total size of its files
+	Indexes       []uint64               `protobuf:"varint,7,rep,packed,name=indexes,proto3" json:"indexes,omitempty"`      // for each shard, the last command included
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1607,13 +1607,13 @@ func (x *Checkpoint) GetIndexes() []uint64 {
 	return nil
 }
 
-// ErrorDetail stands beside a status where a client can act on it.
+// ErrorDetail is attached to an error status that a client can act on.
 type ErrorDetail struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Leader        string                 `protobuf:"bytes,1,opt,name=leader,proto3" json:"leader,omitempty"` // gRPC address of the shard's leader
 	Owner         string                 `protobuf:"bytes,2,opt,name=owner,proto3" json:"owner,omitempty"`   // region that owns the shard
 	OwnerEpoch    uint64                 `protobuf:"varint,3,opt,name=owner_epoch,json=ownerEpoch,proto3" json:"owner_epoch,omitempty"`
-	Points        []*SourcePoint         `protobuf:"bytes,4,rep,name=points,proto3" json:"points,omitempty"` // present points, when a flush was refused
+	Points        []*SourcePoint         `protobuf:"bytes,4,rep,name=points,proto3" json:"points,omitempty"` // the current points, if a flush was refused
 	Reason        string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1730,7 +1730,7 @@ func (x *CheckRegionRequest) GetRegion() string {
 
 type CheckRegionResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Lost          []string               `protobuf:"bytes,1,rep,name=lost,proto3" json:"lost,omitempty"` // a line for each thing; none: nothing
+	Lost          []string               `protobuf:"bytes,1,rep,name=lost,proto3" json:"lost,omitempty"` // one line for each loss; empty if nothing would be lost
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1775,8 +1775,8 @@ func (x *CheckRegionResponse) GetLost() []string {
 type RemoveRegionRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
-	Force         bool                   `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`       // give up what only it has
-	Shard         *uint32                `protobuf:"varint,3,opt,name=shard,proto3,oneof" json:"shard,omitempty"` // between nodes: only leave it out of the owned log of one shard
+	Force         bool                   `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`       // accept losing data that only this region has
+	Shard         *uint32                `protobuf:"varint,3,opt,name=shard,proto3,oneof" json:"shard,omitempty"` // between nodes: only remove it from the owned log of this shard
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1834,7 +1834,7 @@ func (x *RemoveRegionRequest) GetShard() uint32 {
 
 type RemoveRegionResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Lost          []string               `protobuf:"bytes,1,rep,name=lost,proto3" json:"lost,omitempty"`       // what was given up
+	Lost          []string               `protobuf:"bytes,1,rep,name=lost,proto3" json:"lost,omitempty"`       // what was lost
 	Missing       []string               `protobuf:"bytes,2,rep,name=missing,proto3" json:"missing,omitempty"` // regions that have yet to hear of it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2060,23 +2060,24 @@ func (x *OwnershipResponse) GetRegions() []*ShardOwnership {
 	return nil
 }
 
-// ShardOwnership is how one region sees who owns a shard.
+// ShardOwnership is one region's view of who owns a shard.
 type ShardOwnership struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Region    string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"` // whose view it is
 	Owner     string                 `protobuf:"bytes,2,opt,name=owner,proto3" json:"owner,omitempty"`   // region
 	Epoch     uint64                 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	Standing  string                 `protobuf:"bytes,4,opt,name=standing,proto3" json:"standing,omitempty"`                     // following, asking, claiming, owning or out; "" where its leader did not answer
-	Serves    bool                   `protobuf:"varint,5,opt,name=serves,proto3" json:"serves,omitempty"`                        // it may answer for owned tables at this moment
+	Standing  string                 `protobuf:"bytes,4,opt,name=standing,proto3" json:"standing,omitempty"`                     // following, asking, claiming, owning or out; "" if its leader did not answer
+	Serves    bool                   `protobuf:"varint,5,opt,name=serves,proto3" json:"serves,omitempty"`                        // it may serve owned tables right now
 	LeaseMs   int64                  `protobuf:"varint,6,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`       // what is left of the owner's lease
 	Last      uint64                 `protobuf:"varint,7,opt,name=last,proto3" json:"last,omitempty"`                            // position of the last entry of the owned log
-	LastEpoch uint64                 `protobuf:"varint,8,opt,name=last_epoch,json=lastEpoch,proto3" json:"last_epoch,omitempty"` // that wrote it
+	LastEpoch uint64                 `protobuf:"varint,8,opt,name=last_epoch,json=lastEpoch,proto3" json:"last_epoch,omitempty"` // the epoch that wrote that entry
 	Confirmed uint64                 `protobuf:"varint,9,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
 	Members   []*OwnershipMember     `protobuf:"bytes,10,rep,name=members,proto3" json:"members,omitempty"`
 	Note      string                 `protobuf:"bytes,11,opt,name=note,proto3" json:"note,omitempty"` // why nothing is known
-	// Of the owner: these regions were not heard of lately, and if the owner were lost now, nobody could take over by itself.
+	// Set by the owner: regions it has not heard from lately, without which there could be no automatic takeover if the owner
+	// were lost now.
 	Lacking       []string         `protobuf:"bytes,12,rep,name=lacking,proto3" json:"lacking,omitempty"`
-	Turns         []*OwnershipTurn `protobuf:"bytes,13,rep,name=turns,proto3" json:"turns,omitempty"` // the last ones, the oldest first
+	Turns         []*OwnershipTurn `protobuf:"bytes,13,rep,name=turns,proto3" json:"turns,omitempty"` // the most recent ones, oldest first
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2202,8 +2203,8 @@ func (x *ShardOwnership) GetTurns() []*OwnershipTurn {
 	return nil
 }
 
-// OwnershipTurn is an entry of the owned log by which an owner began or members changed, and what a region held of the shard's
-// owned tables there.
+// OwnershipTurn is an entry of the owned log that started an owner's epoch or changed the members, with the state of the
+// shard's owned tables that a region held at that entry.
 type OwnershipTurn struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Epoch         uint64                 `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
@@ -2264,7 +2265,7 @@ func (x *OwnershipTurn) GetState() *HeldState {
 	return nil
 }
 
-// HeldState is the state of a shard's owned tables at an entry of its log. States of equal digests are equal.
+// HeldState is the state of a shard's owned tables at an entry of its log. Equal digests mean equal states.
 type HeldState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Rows          uint64                 `protobuf:"varint,1,opt,name=rows,proto3" json:"rows,omitempty"`
@@ -2458,9 +2459,9 @@ type FlipResponse struct {
 	From          string                 `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
 	FromEpoch     uint64                 `protobuf:"varint,2,opt,name=from_epoch,json=fromEpoch,proto3" json:"from_epoch,omitempty"`
 	Epoch         uint64                 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`       // of the new owner
-	Position      uint64                 `protobuf:"varint,4,opt,name=position,proto3" json:"position,omitempty"` // that the old owner ended with, and the new one begins behind
+	Position      uint64                 `protobuf:"varint,4,opt,name=position,proto3" json:"position,omitempty"` // the old owner's last position; the new one starts after it
 	PositionEpoch uint64                 `protobuf:"varint,5,opt,name=position_epoch,json=positionEpoch,proto3" json:"position_epoch,omitempty"`
-	PauseUs       int64                  `protobuf:"varint,6,opt,name=pause_us,json=pauseUs,proto3" json:"pause_us,omitempty"` // from when the old owner took nothing any more until it knew that the new one answers
+	PauseUs       int64                  `protobuf:"varint,6,opt,name=pause_us,json=pauseUs,proto3" json:"pause_us,omitempty"` // from when the old owner stopped taking writes until it knew that the new one was serving
 	Certificate   *FlipCertificate       `protobuf:"bytes,7,opt,name=certificate,proto3" json:"certificate,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2545,12 +2546,12 @@ func (x *FlipResponse) GetCertificate() *FlipCertificate {
 	return nil
 }
 
-// FlipCertificate says what both regions held where one owner ended and the next one began, each as its own leader tells.
+// FlipCertificate says what both regions held at the handover, each as reported by its own leader.
 type FlipCertificate struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Given         *HeldState             `protobuf:"bytes,1,opt,name=given,proto3" json:"given,omitempty"`  // of the old owner: all that it has acknowledged
-	Taken         *HeldState             `protobuf:"bytes,2,opt,name=taken,proto3" json:"taken,omitempty"`  // of the new one
-	Equal         bool                   `protobuf:"varint,3,opt,name=equal,proto3" json:"equal,omitempty"` // both are known, and the same
+	Given         *HeldState             `protobuf:"bytes,1,opt,name=given,proto3" json:"given,omitempty"`  // the old owner's: everything it acknowledged
+	Taken         *HeldState             `protobuf:"bytes,2,opt,name=taken,proto3" json:"taken,omitempty"`  // the new owner's
+	Equal         bool                   `protobuf:"varint,3,opt,name=equal,proto3" json:"equal,omitempty"` // both are known and equal
 	Note          string                 `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`    // why one of them is not known
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2677,10 +2678,10 @@ func (x *ForceRequest) GetDry() bool {
 type ForceResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Without       []string               `protobuf:"bytes,1,rep,name=without,proto3" json:"without,omitempty"`              // the regions left out
-	Unknown       bool                   `protobuf:"varint,2,opt,name=unknown,proto3" json:"unknown,omitempty"`             // they may have acknowledged what this region lacks, in tables of any durability
-	Last          uint64                 `protobuf:"varint,3,opt,name=last,proto3" json:"last,omitempty"`                   // what this region holds
-	Confirmed     uint64                 `protobuf:"varint,4,opt,name=confirmed,proto3" json:"confirmed,omitempty"`         // and what is certain to stay
-	WaitMs        int64                  `protobuf:"varint,5,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"` // until a lease that may be in force has run out
+	Unknown       bool                   `protobuf:"varint,2,opt,name=unknown,proto3" json:"unknown,omitempty"`             // they may have acknowledged writes that this region lacks, in tables of any durability
+	Last          uint64                 `protobuf:"varint,3,opt,name=last,proto3" json:"last,omitempty"`                   // the last position this region holds
+	Confirmed     uint64                 `protobuf:"varint,4,opt,name=confirmed,proto3" json:"confirmed,omitempty"`         // the position up to which entries are certain to stay
+	WaitMs        int64                  `protobuf:"varint,5,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"` // time until any lease that may be in force has expired
 	Epoch         uint64                 `protobuf:"varint,6,opt,name=epoch,proto3" json:"epoch,omitempty"`                 // of the new owner, unless dry
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2760,10 +2761,10 @@ func (x *ForceResponse) GetEpoch() uint64 {
 
 type ConflictsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`              // this one alone, with its values
-	Settled       bool                   `protobuf:"varint,2,opt,name=settled,proto3" json:"settled,omitempty"`   // also those that were discarded
-	Region        string                 `protobuf:"bytes,3,opt,name=region,proto3" json:"region,omitempty"`      // of this region's ledgers alone, which is the answering node's
-	Shard         *uint32                `protobuf:"varint,4,opt,name=shard,proto3,oneof" json:"shard,omitempty"` // of this shard alone
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`              // return only this conflict, with its values
+	Settled       bool                   `protobuf:"varint,2,opt,name=settled,proto3" json:"settled,omitempty"`   // include discarded conflicts
+	Region        string                 `protobuf:"bytes,3,opt,name=region,proto3" json:"region,omitempty"`      // only this region's ledgers; it is the answering node's region
+	Shard         *uint32                `protobuf:"varint,4,opt,name=shard,proto3,oneof" json:"shard,omitempty"` // only this shard
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2830,7 +2831,7 @@ type ConflictsResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Conflicts     []*Conflict            `protobuf:"bytes,1,rep,name=conflicts,proto3" json:"conflicts,omitempty"`
 	Missing       []string               `protobuf:"bytes,2,rep,name=missing,proto3" json:"missing,omitempty"` // regions that did not answer: what their ledgers hold is not in the list
-	More          bool                   `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"`      // a shard has more than are listed at a time
+	More          bool                   `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"`      // a shard has more conflicts than one call lists
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2889,25 +2890,25 @@ func (x *ConflictsResponse) GetMore() bool {
 // Conflict is an entry of the divergence ledger.
 type Conflict struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // shard, epoch and position of the entry that was cut off
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // shard, epoch and position of the truncated entry
 	Shard         uint32                 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
 	Regions       []string               `protobuf:"bytes,3,rep,name=regions,proto3" json:"regions,omitempty"` // whose ledgers hold it
-	Table         string                 `protobuf:"bytes,4,opt,name=table,proto3" json:"table,omitempty"`     // "" where it was dropped
+	Table         string                 `protobuf:"bytes,4,opt,name=table,proto3" json:"table,omitempty"`     // "" if the table was dropped
 	TableId       []byte                 `protobuf:"bytes,5,opt,name=table_id,json=tableId,proto3" json:"table_id,omitempty"`
 	Key           *Value                 `protobuf:"bytes,6,opt,name=key,proto3" json:"key,omitempty"`
-	Operation     string                 `protobuf:"bytes,7,opt,name=operation,proto3" json:"operation,omitempty"`          // put or delete; "state" where a whole state was replaced that may hold more than the standing one
-	TimeMs        int64                  `protobuf:"varint,8,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"` // of the owner that took it
+	Operation     string                 `protobuf:"bytes,7,opt,name=operation,proto3" json:"operation,omitempty"`          // put or delete; "state" if a whole state was replaced and may have held more than the surviving one
+	TimeMs        int64                  `protobuf:"varint,8,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"` // by the clock of the owner that accepted the write
 	Epoch         uint64                 `protobuf:"varint,9,opt,name=epoch,proto3" json:"epoch,omitempty"`                 // of that owner
 	Position      uint64                 `protobuf:"varint,10,opt,name=position,proto3" json:"position,omitempty"`
-	ByEpoch       uint64                 `protobuf:"varint,11,opt,name=by_epoch,json=byEpoch,proto3" json:"by_epoch,omitempty"` // of the owner that has another entry there
+	ByEpoch       uint64                 `protobuf:"varint,11,opt,name=by_epoch,json=byEpoch,proto3" json:"by_epoch,omitempty"` // the epoch of the owner that has a different entry at this position
 	ValueBytes    uint64                 `protobuf:"varint,12,opt,name=value_bytes,json=valueBytes,proto3" json:"value_bytes,omitempty"`
-	Value         []byte                 `protobuf:"bytes,13,opt,name=value,proto3" json:"value,omitempty"` // where one entry was asked for
+	Value         []byte                 `protobuf:"bytes,13,opt,name=value,proto3" json:"value,omitempty"` // set if a single entry was requested
 	HadBefore     bool                   `protobuf:"varint,14,opt,name=had_before,json=hadBefore,proto3" json:"had_before,omitempty"`
 	Before        []byte                 `protobuf:"bytes,15,opt,name=before,proto3" json:"before,omitempty"` // likewise: the value that it replaced
-	Doubt         bool                   `protobuf:"varint,16,opt,name=doubt,proto3" json:"doubt,omitempty"`  // the standing history no longer tells whether it holds the write
+	Doubt         bool                   `protobuf:"varint,16,opt,name=doubt,proto3" json:"doubt,omitempty"`  // the surviving history can no longer tell whether it holds the write
 	Settled       bool                   `protobuf:"varint,17,opt,name=settled,proto3" json:"settled,omitempty"`
 	Reason        string                 `protobuf:"bytes,18,opt,name=reason,proto3" json:"reason,omitempty"`
-	Payload       []byte                 `protobuf:"bytes,19,opt,name=payload,proto3" json:"payload,omitempty"` // where one entry was asked for: the operation as it was logged
+	Payload       []byte                 `protobuf:"bytes,19,opt,name=payload,proto3" json:"payload,omitempty"` // set if a single entry was requested: the operation as it was logged
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3137,8 +3138,8 @@ func (x *DiscardConflictRequest) GetRegion() string {
 
 type DiscardConflictResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Regions       []string               `protobuf:"bytes,1,rep,name=regions,proto3" json:"regions,omitempty"` // that have settled it
-	Missing       []string               `protobuf:"bytes,2,rep,name=missing,proto3" json:"missing,omitempty"` // that did not answer: their ledgers may hold it still
+	Regions       []string               `protobuf:"bytes,1,rep,name=regions,proto3" json:"regions,omitempty"` // regions that have settled it
+	Missing       []string               `protobuf:"bytes,2,rep,name=missing,proto3" json:"missing,omitempty"` // regions that did not answer: their ledgers may still hold it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3190,8 +3191,8 @@ func (x *DiscardConflictResponse) GetMissing() []string {
 type ReplayConflictRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Anyway        bool                   `protobuf:"varint,2,opt,name=anyway,proto3" json:"anyway,omitempty"`  // also where the row has changed since and the write expected something of it
-	Payload       []byte                 `protobuf:"bytes,3,opt,name=payload,proto3" json:"payload,omitempty"` // between nodes: the operation to be done
+	Anyway        bool                   `protobuf:"varint,2,opt,name=anyway,proto3" json:"anyway,omitempty"`  // replay even a conditional write whose row has changed since
+	Payload       []byte                 `protobuf:"bytes,3,opt,name=payload,proto3" json:"payload,omitempty"` // between nodes: the operation to apply
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3250,9 +3251,9 @@ func (x *ReplayConflictRequest) GetPayload() []byte {
 type ReplayConflictResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Applied       bool                   `protobuf:"varint,1,opt,name=applied,proto3" json:"applied,omitempty"`
-	Again         bool                   `protobuf:"varint,2,opt,name=again,proto3" json:"again,omitempty"` // it stood already
+	Again         bool                   `protobuf:"varint,2,opt,name=again,proto3" json:"again,omitempty"` // it had already been applied
 	Verdict       string                 `protobuf:"bytes,3,opt,name=verdict,proto3" json:"verdict,omitempty"`
-	Owner         string                 `protobuf:"bytes,4,opt,name=owner,proto3" json:"owner,omitempty"` // region that has done it
+	Owner         string                 `protobuf:"bytes,4,opt,name=owner,proto3" json:"owner,omitempty"` // the region that applied it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3467,9 +3468,9 @@ func (x *RegionSources) GetJobs() []*Job {
 type SealSourceRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Source        string                 `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`                               // REGION/TOPIC/PARTITION, or REGION/TOPIC for all partitions that are stopped
-	From          *int64                 `protobuf:"varint,2,opt,name=from,proto3,oneof" json:"from,omitempty"`                            // where the next incarnation of a single partition begins; none: where the log does
-	LeaveCopies   bool                   `protobuf:"varint,3,opt,name=leave_copies,json=leaveCopies,proto3" json:"leave_copies,omitempty"` // do not take first what copies hold beyond the regions' points
-	Lost          bool                   `protobuf:"varint,4,opt,name=lost,proto3" json:"lost,omitempty"`                                  // also where the log's region does not answer
+	From          *int64                 `protobuf:"varint,2,opt,name=from,proto3,oneof" json:"from,omitempty"`                            // where the next incarnation of a single partition begins; unset: at the start of the log
+	LeaveCopies   bool                   `protobuf:"varint,3,opt,name=leave_copies,json=leaveCopies,proto3" json:"leave_copies,omitempty"` // do not first read what copies of the log hold beyond the regions' points
+	Lost          bool                   `protobuf:"varint,4,opt,name=lost,proto3" json:"lost,omitempty"`                                  // seal even if the log's region does not answer
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3587,12 +3588,12 @@ func (x *SealSourceResponse) GetMissing() []string {
 type SealedSource struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Source        string                 `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`            // REGION/TOPIC/PARTITION
-	Problem       string                 `protobuf:"bytes,2,opt,name=problem,proto3" json:"problem,omitempty"`          // why it is not sealed; the rest then says nothing
+	Problem       string                 `protobuf:"bytes,2,opt,name=problem,proto3" json:"problem,omitempty"`          // why it is not sealed; if set, the other fields mean nothing
 	Incarnation   uint32                 `protobuf:"varint,3,opt,name=incarnation,proto3" json:"incarnation,omitempty"` // the next one
-	End           int64                  `protobuf:"varint,4,opt,name=end,proto3" json:"end,omitempty"`                 // the greatest offset up to which the sealed one was taken
-	First         int64                  `protobuf:"varint,5,opt,name=first,proto3" json:"first,omitempty"`             // the offset at which the next one begins; -1: its region has yet to say
-	Whole         int64                  `protobuf:"varint,6,opt,name=whole,proto3" json:"whole,omitempty"`             // from here on up to the end, some shards may lack records
-	Silent        []string               `protobuf:"bytes,7,rep,name=silent,proto3" json:"silent,omitempty"`            // regions that had no say: what they alone have beyond the end is given up
+	End           int64                  `protobuf:"varint,4,opt,name=end,proto3" json:"end,omitempty"`                 // the highest offset up to which the sealed incarnation was applied
+	First         int64                  `protobuf:"varint,5,opt,name=first,proto3" json:"first,omitempty"`             // the offset at which the next one begins; -1: its region has not reported it yet
+	Whole         int64                  `protobuf:"varint,6,opt,name=whole,proto3" json:"whole,omitempty"`             // between this offset and end, some shards may lack records
+	Silent        []string               `protobuf:"bytes,7,rep,name=silent,proto3" json:"silent,omitempty"`            // regions that were not heard: anything beyond end that only they have is discarded
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

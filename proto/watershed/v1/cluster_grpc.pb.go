@@ -46,63 +46,66 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// ClusterService tells how the deployment stands, and takes an operator's word.
+// ClusterService reports the state of the deployment and carries out operators' commands.
 type ClusterServiceClient interface {
 	Topology(ctx context.Context, in *TopologyRequest, opts ...grpc.CallOption) (*TopologyResponse, error)
-	// AddNode admits a node to the answering node's region: it takes part once it runs and has caught up. The same again
-	// changes nothing. For an id that the region knows, empty fields stay as they are: a drained node is taken back, from format 5
-	// on a removed one too, and zone and weight may change. Addresses may change while the node does not answer at the old ones.
+	// AddNode admits a node to the answering node's region. The node takes part once it runs and has caught up. The call is
+	// idempotent. For an id that the region knows, empty fields keep their values, a drained node is readmitted (from format
+	// 5 on, a removed one too), and zone and weight may change. Addresses may change while the node does not answer at the
+	// old ones.
 	AddNode(ctx context.Context, in *AddNodeRequest, opts ...grpc.CallOption) (*NodeResponse, error)
-	// FoundRegion founds the answering node's region, whose nodes wait for that (`join: auto`). UNAVAILABLE while one of them, another
-	// region or the store of checkpoints does not answer; FAILED_PRECONDITION if the region has existed under its member number.
-	// It may be repeated.
+	// FoundRegion founds the answering node's region, whose nodes are waiting to be founded (`join: auto`). It fails with
+	// UNAVAILABLE while one of them, another region or the checkpoint store does not answer, and with FAILED_PRECONDITION if
+	// the region has existed under its member number before. It is safe to retry.
 	FoundRegion(ctx context.Context, in *FoundRegionRequest, opts ...grpc.CallOption) (*FoundRegionResponse, error)
-	// DrainNode has a node's replicas move to others. FAILED_PRECONDITION where they are too few.
+	// DrainNode moves a node's replicas to other nodes. It fails with FAILED_PRECONDITION if there are too few of them.
 	DrainNode(ctx context.Context, in *DrainNodeRequest, opts ...grpc.CallOption) (*NodeResponse, error)
-	// RemoveNode drains a node, which need not be up, and then removes it. FAILED_PRECONDITION, with the shards,
-	// where a group has no majority without it, or its replicas have nowhere to go.
+	// RemoveNode drains a node, which need not be up, and then removes it. It fails with FAILED_PRECONDITION, naming the
+	// shards, if a group has no majority without the node or its replicas have nowhere to go.
 	RemoveNode(ctx context.Context, in *RemoveNodeRequest, opts ...grpc.CallOption) (*NodeResponse, error)
-	// Raise puts a format in force in the answering node's region, for good: from then on logs and stores may hold what only
-	// builds that know it can read. It fails with FAILED_PRECONDITION unless every node of every region is up and knows it,
-	// for what this region writes reaches the others too. It may be repeated.
+	// Raise permanently raises the format of the answering node's region. From then on, logs and stores may hold data that
+	// only builds which know the format can read. It fails with FAILED_PRECONDITION unless every node of every region is up
+	// and knows the format, because what this region writes reaches the others too. It is safe to retry.
 	Raise(ctx context.Context, in *RaiseRequest, opts ...grpc.CallOption) (*RaiseResponse, error)
-	// Checkpoint makes a checkpoint of every shard as it is now, on the leader of shard 0; with a name it is a savepoint,
-	// which stays until it is deleted. It takes as long as it takes to send what has changed.
+	// Checkpoint checkpoints every shard now. It runs on the leader of shard 0. With a name it makes a savepoint, which is
+	// kept until it is deleted. It returns once all changes are uploaded.
 	Checkpoint(ctx context.Context, in *CheckpointRequest, opts ...grpc.CallOption) (*CheckpointResponse, error)
 	// Checkpoints lists checkpoints, oldest first, then savepoints by name.
 	Checkpoints(ctx context.Context, in *CheckpointsRequest, opts ...grpc.CallOption) (*CheckpointsResponse, error)
 	DeleteSavepoint(ctx context.Context, in *DeleteSavepointRequest, opts ...grpc.CallOption) (*DeleteSavepointResponse, error)
-	// Rebuild drops a node's damaged replicas and takes them anew from their leaders, and returns when they have caught up.
-	// It fails with FAILED_PRECONDITION where a replica is not damaged, unless that is said to be meant, and where no other
-	// node leads the shard. It may be repeated.
+	// Rebuild drops a node's damaged replicas, copies them again from their leaders, and returns when they have caught up. It
+	// fails with FAILED_PRECONDITION if a replica is not damaged (unless `whole` is set) or if no other node leads the shard.
+	// It is safe to retry.
 	Rebuild(ctx context.Context, in *RebuildRequest, opts ...grpc.CallOption) (*RebuildResponse, error)
-	// Ownership tells who owns a shard, as the leader of the shard in each region sees it.
+	// Ownership reports who owns a shard, as seen by the shard's leader in each region.
 	Ownership(ctx context.Context, in *OwnershipRequest, opts ...grpc.CallOption) (*OwnershipResponse, error)
-	// Flip hands a shard to another region, as planned: it returns when the old owner has given it up and the new one
-	// answers, or fails, and the old owner goes on. FAILED_PRECONDITION where the region named can't take it.
+	// Flip is the planned handover of a shard to another region. It returns once the old owner has given the shard up and the
+	// new one is serving. If it fails, the old owner continues. FAILED_PRECONDITION means the named region can't take the
+	// shard.
 	Flip(ctx context.Context, in *FlipRequest, opts ...grpc.CallOption) (*FlipResponse, error)
-	// Force makes a region the owner of a shard without the regions that it does not hear of, which are left out and come
-	// back as new members. FAILED_PRECONDITION while the owner may be alive. With `dry` it tells what that would cost.
+	// Force makes a region the owner of a shard without the regions it cannot reach. Those are left out and come back as new
+	// members. It fails with FAILED_PRECONDITION while the owner may be alive. With `dry` it only reports the cost.
 	Force(ctx context.Context, in *ForceRequest, opts ...grpc.CallOption) (*ForceResponse, error)
-	// Conflicts lists what the divergence ledgers of the regions hold: writes to owned tables that a new owner did not have.
+	// Conflicts lists the entries of the regions' divergence ledgers: writes to owned tables that a new owner did not have.
 	Conflicts(ctx context.Context, in *ConflictsRequest, opts ...grpc.CallOption) (*ConflictsResponse, error)
-	// DiscardConflict gives a lost write up, in every region whose ledger holds it. NOT_FOUND where none of those that answer
-	// holds it unsettled. It may be repeated.
+	// DiscardConflict discards a lost write in every region whose ledger holds it. It fails with NOT_FOUND if no region that
+	// answers holds it unsettled. It is safe to retry.
 	DiscardConflict(ctx context.Context, in *DiscardConflictRequest, opts ...grpc.CallOption) (*DiscardConflictResponse, error)
-	// ReplayConflict does a lost write again, at the shard's owner. Applied, it leaves the ledgers as regions learn of it. It
-	// counts once, also beside the client's own retry, for as long as the client's session lives.
+	// ReplayConflict repeats a lost write at the shard's owner. Once it is applied, each region that learns of it removes it
+	// from its ledger. While the client's session lives, the write counts once, even if the client retries it too.
 	ReplayConflict(ctx context.Context, in *ReplayConflictRequest, opts ...grpc.CallOption) (*ReplayConflictResponse, error)
-	// Sources tells where every region stands in the sources of all jobs, and who works them.
+	// Sources reports every region's progress in the sources of all jobs, and which workers read them.
 	Sources(ctx context.Context, in *SourcesRequest, opts ...grpc.CallOption) (*SourcesResponse, error)
-	// CheckRegion tells what would be lost if a region were removed now.
+	// CheckRegion reports what would be lost if a region were removed now.
 	CheckRegion(ctx context.Context, in *CheckRegionRequest, opts ...grpc.CallOption) (*CheckRegionResponse, error)
-	// RemoveRegion removes a region for good: when the others hold all that it has, else FAILED_PRECONDITION says what would be lost.
+	// RemoveRegion permanently removes a region once the others hold all its data. Otherwise it fails with
+	// FAILED_PRECONDITION and says what would be lost.
 	RemoveRegion(ctx context.Context, in *RemoveRegionRequest, opts ...grpc.CallOption) (*RemoveRegionResponse, error)
-	// AddRegion lets a region in that the nodes' files have, or has one stay that was to be removed.
+	// AddRegion admits a region that is listed in the nodes' files, or cancels a region's pending removal.
 	AddRegion(ctx context.Context, in *AddRegionRequest, opts ...grpc.CallOption) (*AddRegionResponse, error)
-	// SealSource ends the incarnation of a log that can't be gone on from, at the furthest point that any region holds, and begins
-	// the next one. FAILED_PRECONDITION while the log is read, or where a majority of the regions does not answer. Of one that is
-	// sealed already, and goes on, it tells the same again.
+	// SealSource ends the incarnation of a log that can't be resumed, at the furthest point that any region holds, and begins
+	// the next one. It fails with FAILED_PRECONDITION while the log is being read or if a majority of the regions does not
+	// answer. For a log that is already sealed and has resumed, it returns the same answer again.
 	SealSource(ctx context.Context, in *SealSourceRequest, opts ...grpc.CallOption) (*SealSourceResponse, error)
 }
 
@@ -328,63 +331,66 @@ func (c *clusterServiceClient) SealSource(ctx context.Context, in *SealSourceReq
 // All implementations must embed UnimplementedClusterServiceServer
 // for forward compatibility.
 //
-// ClusterService tells how the deployment stands, and takes an operator's word.
+// ClusterService reports the state of the deployment and carries out operators' commands.
 type ClusterServiceServer interface {
 	Topology(context.Context, *TopologyRequest) (*TopologyResponse, error)
-	// AddNode admits a node to the answering node's region: it takes part once it runs and has caught up. The same again
-	// changes nothing. For an id that the region knows, empty fields stay as they are: a drained node is taken back, from format 5
-	// on a removed one too, and zone and weight may change. Addresses may change while the node does not answer at the old ones.
+	// AddNode admits a node to the answering node's region. The node takes part once it runs and has caught up. The call is
+	// idempotent. For an id that the region knows, empty fields keep their values, a drained node is readmitted (from format
+	// 5 on, a removed one too), and zone and weight may change. Addresses may change while the node does not answer at the
+	// old ones.
 	AddNode(context.Context, *AddNodeRequest) (*NodeResponse, error)
-	// FoundRegion founds the answering node's region, whose nodes wait for that (`join: auto`). UNAVAILABLE while one of them, another
-	// region or the store of checkpoints does not answer; FAILED_PRECONDITION if the region has existed under its member number.
-	// It may be repeated.
+	// FoundRegion founds the answering node's region, whose nodes are waiting to be founded (`join: auto`). It fails with
+	// UNAVAILABLE while one of them, another region or the checkpoint store does not answer, and with FAILED_PRECONDITION if
+	// the region has existed under its member number before. It is safe to retry.
 	FoundRegion(context.Context, *FoundRegionRequest) (*FoundRegionResponse, error)
-	// DrainNode has a node's replicas move to others. FAILED_PRECONDITION where they are too few.
+	// DrainNode moves a node's replicas to other nodes. It fails with FAILED_PRECONDITION if there are too few of them.
 	DrainNode(context.Context, *DrainNodeRequest) (*NodeResponse, error)
-	// RemoveNode drains a node, which need not be up, and then removes it. FAILED_PRECONDITION, with the shards,
-	// where a group has no majority without it, or its replicas have nowhere to go.
+	// RemoveNode drains a node, which need not be up, and then removes it. It fails with FAILED_PRECONDITION, naming the
+	// shards, if a group has no majority without the node or its replicas have nowhere to go.
 	RemoveNode(context.Context, *RemoveNodeRequest) (*NodeResponse, error)
-	// Raise puts a format in force in the answering node's region, for good: from then on logs and stores may hold what only
-	// builds that know it can read. It fails with FAILED_PRECONDITION unless every node of every region is up and knows it,
-	// for what this region writes reaches the others too. It may be repeated.
+	// Raise permanently raises the format of the answering node's region. From then on, logs and stores may hold data that
+	// only builds which know the format can read. It fails with FAILED_PRECONDITION unless every node of every region is up
+	// and knows the format, because what this region writes reaches the others too. It is safe to retry.
 	Raise(context.Context, *RaiseRequest) (*RaiseResponse, error)
-	// Checkpoint makes a checkpoint of every shard as it is now, on the leader of shard 0; with a name it is a savepoint,
-	// which stays until it is deleted. It takes as long as it takes to send what has changed.
+	// Checkpoint checkpoints every shard now. It runs on the leader of shard 0. With a name it makes a savepoint, which is
+	// kept until it is deleted. It returns once all changes are uploaded.
 	Checkpoint(context.Context, *CheckpointRequest) (*CheckpointResponse, error)
 	// Checkpoints lists checkpoints, oldest first, then savepoints by name.
 	Checkpoints(context.Context, *CheckpointsRequest) (*CheckpointsResponse, error)
 	DeleteSavepoint(context.Context, *DeleteSavepointRequest) (*DeleteSavepointResponse, error)
-	// Rebuild drops a node's damaged replicas and takes them anew from their leaders, and returns when they have caught up.
-	// It fails with FAILED_PRECONDITION where a replica is not damaged, unless that is said to be meant, and where no other
-	// node leads the shard. It may be repeated.
+	// Rebuild drops a node's damaged replicas, copies them again from their leaders, and returns when they have caught up. It
+	// fails with FAILED_PRECONDITION if a replica is not damaged (unless `whole` is set) or if no other node leads the shard.
+	// It is safe to retry.
 	Rebuild(context.Context, *RebuildRequest) (*RebuildResponse, error)
-	// Ownership tells who owns a shard, as the leader of the shard in each region sees it.
+	// Ownership reports who owns a shard, as seen by the shard's leader in each region.
 	Ownership(context.Context, *OwnershipRequest) (*OwnershipResponse, error)
-	// Flip hands a shard to another region, as planned: it returns when the old owner has given it up and the new one
-	// answers, or fails, and the old owner goes on. FAILED_PRECONDITION where the region named can't take it.
+	// Flip is the planned handover of a shard to another region. It returns once the old owner has given the shard up and the
+	// new one is serving. If it fails, the old owner continues. FAILED_PRECONDITION means the named region can't take the
+	// shard.
 	Flip(context.Context, *FlipRequest) (*FlipResponse, error)
-	// Force makes a region the owner of a shard without the regions that it does not hear of, which are left out and come
-	// back as new members. FAILED_PRECONDITION while the owner may be alive. With `dry` it tells what that would cost.
+	// Force makes a region the owner of a shard without the regions it cannot reach. Those are left out and come back as new
+	// members. It fails with FAILED_PRECONDITION while the owner may be alive. With `dry` it only reports the cost.
 	Force(context.Context, *ForceRequest) (*ForceResponse, error)
-	// Conflicts lists what the divergence ledgers of the regions hold: writes to owned tables that a new owner did not have.
+	// Conflicts lists the entries of the regions' divergence ledgers: writes to owned tables that a new owner did not have.
 	Conflicts(context.Context, *ConflictsRequest) (*ConflictsResponse, error)
-	// DiscardConflict gives a lost write up, in every region whose ledger holds it. NOT_FOUND where none of those that answer
-	// holds it unsettled. It may be repeated.
+	// DiscardConflict discards a lost write in every region whose ledger holds it. It fails with NOT_FOUND if no region that
+	// answers holds it unsettled. It is safe to retry.
 	DiscardConflict(context.Context, *DiscardConflictRequest) (*DiscardConflictResponse, error)
-	// ReplayConflict does a lost write again, at the shard's owner. Applied, it leaves the ledgers as regions learn of it. It
-	// counts once, also beside the client's own retry, for as long as the client's session lives.
+	// ReplayConflict repeats a lost write at the shard's owner. Once it is applied, each region that learns of it removes it
+	// from its ledger. While the client's session lives, the write counts once, even if the client retries it too.
 	ReplayConflict(context.Context, *ReplayConflictRequest) (*ReplayConflictResponse, error)
-	// Sources tells where every region stands in the sources of all jobs, and who works them.
+	// Sources reports every region's progress in the sources of all jobs, and which workers read them.
 	Sources(context.Context, *SourcesRequest) (*SourcesResponse, error)
-	// CheckRegion tells what would be lost if a region were removed now.
+	// CheckRegion reports what would be lost if a region were removed now.
 	CheckRegion(context.Context, *CheckRegionRequest) (*CheckRegionResponse, error)
-	// RemoveRegion removes a region for good: when the others hold all that it has, else FAILED_PRECONDITION says what would be lost.
+	// RemoveRegion permanently removes a region once the others hold all its data. Otherwise it fails with
+	// FAILED_PRECONDITION and says what would be lost.
 	RemoveRegion(context.Context, *RemoveRegionRequest) (*RemoveRegionResponse, error)
-	// AddRegion lets a region in that the nodes' files have, or has one stay that was to be removed.
+	// AddRegion admits a region that is listed in the nodes' files, or cancels a region's pending removal.
 	AddRegion(context.Context, *AddRegionRequest) (*AddRegionResponse, error)
-	// SealSource ends the incarnation of a log that can't be gone on from, at the furthest point that any region holds, and begins
-	// the next one. FAILED_PRECONDITION while the log is read, or where a majority of the regions does not answer. Of one that is
-	// sealed already, and goes on, it tells the same again.
+	// SealSource ends the incarnation of a log that can't be resumed, at the furthest point that any region holds, and begins
+	// the next one. It fails with FAILED_PRECONDITION while the log is being read or if a majority of the regions does not
+	// answer. For a log that is already sealed and has resumed, it returns the same answer again.
 	SealSource(context.Context, *SealSourceRequest) (*SealSourceResponse, error)
 	mustEmbedUnimplementedClusterServiceServer()
 }

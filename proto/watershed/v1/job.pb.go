@@ -189,8 +189,8 @@ type ApplyJobResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           *Job                   `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	Changed       bool                   `protobuf:"varint,2,opt,name=changed,proto3" json:"changed,omitempty"`
-	Regions       []string               `protobuf:"bytes,3,rep,name=regions,proto3" json:"regions,omitempty"` // run it
-	Missing       []string               `protobuf:"bytes,4,rep,name=missing,proto3" json:"missing,omitempty"` // cannot be reached just now and will learn of it
+	Regions       []string               `protobuf:"bytes,3,rep,name=regions,proto3" json:"regions,omitempty"` // regions that run it
+	Missing       []string               `protobuf:"bytes,4,rep,name=missing,proto3" json:"missing,omitempty"` // regions that are unreachable now and will learn of it later
 	Warnings      []string               `protobuf:"bytes,5,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -355,16 +355,16 @@ func (x *Job) GetPipe() bool {
 
 type JobSource struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Point         *SourcePoint           `protobuf:"bytes,1,opt,name=point,proto3" json:"point,omitempty"`                  // the least over the shards of the answering region
-	Worker        string                 `protobuf:"bytes,2,opt,name=worker,proto3" json:"worker,omitempty"`                // node that works it, "" if none or another region's
+	Point         *SourcePoint           `protobuf:"bytes,1,opt,name=point,proto3" json:"point,omitempty"`                  // the lowest point among the answering region's shards
+	Worker        string                 `protobuf:"bytes,2,opt,name=worker,proto3" json:"worker,omitempty"`                // the node that reads it; "" if there is none or the source is another region's
 	LogEnd        int64                  `protobuf:"varint,3,opt,name=log_end,json=logEnd,proto3" json:"log_end,omitempty"` // -1: unknown
 	Idle          bool                   `protobuf:"varint,4,opt,name=idle,proto3" json:"idle,omitempty"`
 	Stopped       string                 `protobuf:"bytes,5,opt,name=stopped,proto3" json:"stopped,omitempty"`     // why it was stopped, "" if it runs
-	Sealed        bool                   `protobuf:"varint,7,opt,name=sealed,proto3" json:"sealed,omitempty"`      // its log goes on as the next incarnation
-	Copied        bool                   `protobuf:"varint,6,opt,name=copied,proto3" json:"copied,omitempty"`      // another region's, worked in its place from the copy of its log
-	Read          int64                  `protobuf:"varint,8,opt,name=read,proto3" json:"read,omitempty"`          // how far the log was taken, markers of transactions included; 0: no further than the point
-	Waits         string                 `protobuf:"bytes,9,opt,name=waits,proto3" json:"waits,omitempty"`         // why time waits for it though it may bring nothing; "" if it is idle, or where that is not known here
-	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`   // of the counted records, those whose windows retention had removed: as its present worker has seen
+	Sealed        bool                   `protobuf:"varint,7,opt,name=sealed,proto3" json:"sealed,omitempty"`      // its log continues as the next incarnation
+	Copied        bool                   `protobuf:"varint,6,opt,name=copied,proto3" json:"copied,omitempty"`      // another region's source, read here on its behalf from the copy of its log
+	Read          int64                  `protobuf:"varint,8,opt,name=read,proto3" json:"read,omitempty"`          // how far the log was consumed, including transaction markers; 0: no further than the point
+	Waits         string                 `protobuf:"bytes,9,opt,name=waits,proto3" json:"waits,omitempty"`         // why it holds the watermark back although it may have no records; "" if it is idle, or if that is not known here
+	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`   // counted records whose windows retention had already removed, as seen by its current worker
 	Troubled      bool                   `protobuf:"varint,11,opt,name=troubled,proto3" json:"troubled,omitempty"` // it is not being read, and waits says why
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

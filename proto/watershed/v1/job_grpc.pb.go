@@ -34,8 +34,8 @@ const (
 type JobServiceClient interface {
 	// Validate checks a job file and starts nothing.
 	Validate(ctx context.Context, in *ValidateJobRequest, opts ...grpc.CallOption) (*ValidateJobResponse, error)
-	// Apply registers a job. It returns when every reachable region runs it, and names the others. The same file again
-	// changes nothing; a changed meaning is FAILED_PRECONDITION with what changed.
+	// Apply registers a job. It returns once every reachable region runs it, and names the others. Applying the same file
+	// again changes nothing. If the file changes the job's meaning, it fails with FAILED_PRECONDITION and says what changed.
 	Apply(ctx context.Context, in *ApplyJobRequest, opts ...grpc.CallOption) (*ApplyJobResponse, error)
 	List(ctx context.Context, in *ListJobsRequest, opts ...grpc.CallOption) (*ListJobsResponse, error)
 	Show(ctx context.Context, in *ShowJobRequest, opts ...grpc.CallOption) (*ShowJobResponse, error)
@@ -109,8 +109,8 @@ func (c *jobServiceClient) Delete(ctx context.Context, in *DeleteJobRequest, opt
 type JobServiceServer interface {
 	// Validate checks a job file and starts nothing.
 	Validate(context.Context, *ValidateJobRequest) (*ValidateJobResponse, error)
-	// Apply registers a job. It returns when every reachable region runs it, and names the others. The same file again
-	// changes nothing; a changed meaning is FAILED_PRECONDITION with what changed.
+	// Apply registers a job. It returns once every reachable region runs it, and names the others. Applying the same file
+	// again changes nothing. If the file changes the job's meaning, it fails with FAILED_PRECONDITION and says what changed.
 	Apply(context.Context, *ApplyJobRequest) (*ApplyJobResponse, error)
 	List(context.Context, *ListJobsRequest) (*ListJobsResponse, error)
 	Show(context.Context, *ShowJobRequest) (*ShowJobResponse, error)

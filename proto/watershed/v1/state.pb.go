@@ -74,7 +74,7 @@ func (Consistency) EnumDescriptor() ([]byte, []int) {
 	return file_watershed_v1_state_proto_rawDescGZIP(), []int{0}
 }
 
-// Value is one value of a key or a result; none set is null.
+// Value is one value of a key or a result. With no field set, it is null.
 type Value struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Kind:
@@ -205,7 +205,7 @@ func (*Value_Text) isValue_Kind() {}
 
 func (*Value_Big) isValue_Kind() {}
 
-// Row is one result. Its names stand in Columns.
+// Row is one result. Columns holds the names of its values.
 type Row struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	WindowStartMs *int64                 `protobuf:"zigzag64,1,opt,name=window_start_ms,json=windowStartMs,proto3,oneof" json:"window_start_ms,omitempty"` // absent for a global window
@@ -358,7 +358,7 @@ func (x *Columns) GetValues() []string {
 	return nil
 }
 
-// SourcePoint is where a shard stands in a source.
+// SourcePoint is a shard's progress in a source.
 type SourcePoint struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Input         uint32                 `protobuf:"varint,1,opt,name=input,proto3" json:"input,omitempty"`
@@ -366,7 +366,7 @@ type SourcePoint struct {
 	Topic         string                 `protobuf:"bytes,3,opt,name=topic,proto3" json:"topic,omitempty"`
 	Partition     int32                  `protobuf:"varint,4,opt,name=partition,proto3" json:"partition,omitempty"`
 	Incarnation   uint32                 `protobuf:"varint,5,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	Offset        int64                  `protobuf:"varint,6,opt,name=offset,proto3" json:"offset,omitempty"` // after the last record taken
+	Offset        int64                  `protobuf:"varint,6,opt,name=offset,proto3" json:"offset,omitempty"` // after the last record applied
 	WatermarkMs   int64                  `protobuf:"zigzag64,7,opt,name=watermark_ms,json=watermarkMs,proto3" json:"watermark_ms,omitempty"`
 	Chain         []byte                 `protobuf:"bytes,8,opt,name=chain,proto3" json:"chain,omitempty"` // running hash of the records before offset
 	Last          []byte                 `protobuf:"bytes,9,opt,name=last,proto3" json:"last,omitempty"`
@@ -475,7 +475,7 @@ func (x *SourcePoint) GetCounts() []uint64 {
 	return nil
 }
 
-// ShardState says what an answer of one shard reflects.
+// ShardState says what one shard's answer reflects.
 type ShardState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Shard         uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
@@ -487,8 +487,8 @@ type ShardState struct {
 	Missing       []string               `protobuf:"bytes,7,rep,name=missing,proto3" json:"missing,omitempty"`                             // regions that cannot be reached from here
 	StalenessMs   int64                  `protobuf:"varint,8,opt,name=staleness_ms,json=stalenessMs,proto3" json:"staleness_ms,omitempty"` // since the replica last heard from its leader; 0 on the leader
 	Generation    []byte                 `protobuf:"bytes,9,opt,name=generation,proto3" json:"generation,omitempty"`
-	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"` // records that came below the horizon: they are in no row
-	Fold          *FoldState             `protobuf:"bytes,20,opt,name=fold,proto3" json:"fold,omitempty"`        // none for a job without a fold
+	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"` // records that arrived below the horizon: they are in no row
+	Fold          *FoldState             `protobuf:"bytes,20,opt,name=fold,proto3" json:"fold,omitempty"`        // unset for a job without a fold
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -600,15 +600,15 @@ func (x *ShardState) GetFold() *FoldState {
 	return nil
 }
 
-// FoldState is how far a job's fold has come on a shard, by the steps that are confirmed.
+// FoldState is the progress of a job's fold on a shard. It counts only confirmed steps.
 type FoldState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Owner         string                 `protobuf:"bytes,1,opt,name=owner,proto3" json:"owner,omitempty"`                 // the region that folds
 	EndMs         int64                  `protobuf:"zigzag64,2,opt,name=end_ms,json=endMs,proto3" json:"end_ms,omitempty"` // the events before it are folded
-	Keys          uint64                 `protobuf:"varint,3,opt,name=keys,proto3" json:"keys,omitempty"`                  // with a state or a timer
+	Keys          uint64                 `protobuf:"varint,3,opt,name=keys,proto3" json:"keys,omitempty"`                  // keys with a state or a timer
 	Events        uint64                 `protobuf:"varint,4,opt,name=events,proto3" json:"events,omitempty"`              // folded or refused
-	Rows          uint64                 `protobuf:"varint,5,opt,name=rows,proto3" json:"rows,omitempty"`                  // given
-	Unsent        uint64                 `protobuf:"varint,6,opt,name=unsent,proto3" json:"unsent,omitempty"`              // of them, those that some sink is not known to have
+	Rows          uint64                 `protobuf:"varint,5,opt,name=rows,proto3" json:"rows,omitempty"`                  // rows produced
+	Unsent        uint64                 `protobuf:"varint,6,opt,name=unsent,proto3" json:"unsent,omitempty"`              // rows that some sink is not yet known to have
 	Refused       uint64                 `protobuf:"varint,7,opt,name=refused,proto3" json:"refused,omitempty"`            // events and timers for which the fold raised an error
 	LastRefusal   string                 `protobuf:"bytes,8,opt,name=last_refusal,json=lastRefusal,proto3" json:"last_refusal,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -793,12 +793,12 @@ func (x *Selection) GetSeen() []*SourcePoint {
 	return nil
 }
 
-// KeyFilter compares one part of the key. A text also matches the number, boolean or null that it spells.
+// KeyFilter matches one part of the key. A string also matches the number, boolean or null that it spells.
 type KeyFilter struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Value         *Value                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
-	Exact         bool                   `protobuf:"varint,3,opt,name=exact,proto3" json:"exact,omitempty"` // value is meant by type; otherwise a text matches as described
+	Exact         bool                   `protobuf:"varint,3,opt,name=exact,proto3" json:"exact,omitempty"` // the type must match too; otherwise a string matches as described above
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -961,7 +961,7 @@ func (x *GetResponse) GetShard() *ShardState {
 type ScanRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Selection     *Selection             `protobuf:"bytes,1,opt,name=selection,proto3" json:"selection,omitempty"`
-	Top           uint32                 `protobuf:"varint,2,opt,name=top,proto3" json:"top,omitempty"` // keep the greatest N by `by` a window; 0: all
+	Top           uint32                 `protobuf:"varint,2,opt,name=top,proto3" json:"top,omitempty"` // keep the top N rows of each window, ranked by `by`; 0: all
 	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1308,8 +1308,8 @@ func (x *WatchResponse) GetShard() *ShardState {
 	return nil
 }
 
-// WriteSession names a client's session, which numbers its operations on each shard from 1 without gaps: those on owned
-// tables apart from those on all others.
+// WriteSession identifies a client's session. A session numbers its operations on each shard from 1 without gaps, with one
+// sequence for owned tables and one for all others.
 type WriteSession struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	BornMs        int64                  `protobuf:"varint,1,opt,name=born_ms,json=bornMs,proto3" json:"born_ms,omitempty"` // by the clock of the region that opened it
@@ -1409,7 +1409,7 @@ func (x *OpenSessionRequest) GetTable() string {
 type OpenSessionResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Session       *WriteSession          `protobuf:"bytes,1,opt,name=session,proto3" json:"session,omitempty"`
-	LifeMs        int64                  `protobuf:"varint,2,opt,name=life_ms,json=lifeMs,proto3" json:"life_ms,omitempty"` // from its birth on; a client opens another one in time
+	LifeMs        int64                  `protobuf:"varint,2,opt,name=life_ms,json=lifeMs,proto3" json:"life_ms,omitempty"` // counted from born_ms; a client opens a new session before this one expires
 	Region        string                 `protobuf:"bytes,3,opt,name=region,proto3" json:"region,omitempty"`                // the answering node's
 	TableId       []byte                 `protobuf:"bytes,4,opt,name=table_id,json=tableId,proto3" json:"table_id,omitempty"`
 	Type          string                 `protobuf:"bytes,5,opt,name=type,proto3" json:"type,omitempty"`      // of the table
@@ -1543,10 +1543,10 @@ func (x *OperationID) GetSequence() uint64 {
 	return 0
 }
 
-// Version names the entry of a shard's owned log that wrote a value. A later one is greater.
+// Version identifies the entry of a shard's owned log that wrote a value. Later versions are greater.
 type Version struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Epoch         uint64                 `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"` // of the owner that took the write
+	Epoch         uint64                 `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"` // of the owner that accepted the write
 	Position      uint64                 `protobuf:"varint,2,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1599,11 +1599,11 @@ func (x *Version) GetPosition() uint64 {
 type WriteRequest struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Table    string                 `protobuf:"bytes,1,opt,name=table,proto3" json:"table,omitempty"`
-	TableId  []byte                 `protobuf:"bytes,2,opt,name=table_id,json=tableId,proto3" json:"table_id,omitempty"` // as the session's opening said: a table that was made again is another one
+	TableId  []byte                 `protobuf:"bytes,2,opt,name=table_id,json=tableId,proto3" json:"table_id,omitempty"` // as returned by OpenSession: a recreated table has a new id
 	Key      *Value                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
 	Session  *WriteSession          `protobuf:"bytes,4,opt,name=session,proto3" json:"session,omitempty"`
 	Sequence uint64                 `protobuf:"varint,5,opt,name=sequence,proto3" json:"sequence,omitempty"` // among the session's operations on the key's shard
-	Refuse   bool                   `protobuf:"varint,6,opt,name=refuse,proto3" json:"refuse,omitempty"`     // on an owned table: refuse with FAILED_PRECONDITION where another region owns, do not forward
+	Refuse   bool                   `protobuf:"varint,6,opt,name=refuse,proto3" json:"refuse,omitempty"`     // for an owned table: if another region is the owner, fail with FAILED_PRECONDITION instead of forwarding
 	// Types that are valid to be assigned to Operation:
 	//
 	//	*WriteRequest_Put
@@ -1613,10 +1613,10 @@ type WriteRequest struct {
 	//	*WriteRequest_Add
 	//	*WriteRequest_Remove
 	Operation isWriteRequest_Operation `protobuf_oneof:"operation"`
-	// Of registers and lww-sets: a hybrid time, milliseconds x 2^16 and a counter, above that of what the client has read and
-	// not before the session's birth. It is the same in every try.
+	// For registers and lww-sets: a hybrid timestamp (milliseconds x 2^16 plus a counter). It must be later than anything the
+	// client has read, not before the session was opened, and the same in every retry.
 	Time uint64 `protobuf:"fixed64,13,opt,name=time,proto3" json:"time,omitempty"`
-	// Of sets: the inserts of the element that the client has read, as GetValue gave them. The same in every try.
+	// For sets: the inserts of the element that the client has read, as GetValue returned them. The same in every retry.
 	Observed      []*OperationID `protobuf:"bytes,14,rep,name=observed,proto3" json:"observed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1953,9 +1953,9 @@ func (*Delete) Descriptor() ([]byte, []int) {
 
 type WriteResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`   // that took it, now or before
-	Again         bool                   `protobuf:"varint,2,opt,name=again,proto3" json:"again,omitempty"`    // it was taken by an earlier try
-	Failed        bool                   `protobuf:"varint,3,opt,name=failed,proto3" json:"failed,omitempty"`  // of a compare-and-set: the comparison; nothing was changed, and version is what stands, if anything does
+	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`   // the region that applied it, now or earlier
+	Again         bool                   `protobuf:"varint,2,opt,name=again,proto3" json:"again,omitempty"`    // an earlier attempt applied it
+	Failed        bool                   `protobuf:"varint,3,opt,name=failed,proto3" json:"failed,omitempty"`  // the comparison of a compare-and-set failed: nothing changed, and version is the current one, if any
 	Version       *Version               `protobuf:"bytes,4,opt,name=version,proto3" json:"version,omitempty"` // of an owned table
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2024,7 +2024,7 @@ type GetValueRequest struct {
 	Table         string                 `protobuf:"bytes,1,opt,name=table,proto3" json:"table,omitempty"`
 	Key           *Value                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	Consistency   Consistency            `protobuf:"varint,3,opt,name=consistency,proto3,enum=watershed.v1.Consistency" json:"consistency,omitempty"`
-	Element       []byte                 `protobuf:"bytes,4,opt,name=element,proto3,oneof" json:"element,omitempty"` // of a set, about to be added or removed: the answer says what was observed
+	Element       []byte                 `protobuf:"bytes,4,opt,name=element,proto3,oneof" json:"element,omitempty"` // a set's element that is about to be added or removed: the response lists its observed inserts
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2089,12 +2089,12 @@ func (x *GetValueRequest) GetElement() []byte {
 
 type GetValueResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Value         *TableValue            `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"` // none where the key has none
+	Value         *TableValue            `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"` // unset if the key has no value
 	Region        string                 `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`
 	AppliedIndex  uint64                 `protobuf:"varint,3,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
 	StalenessMs   int64                  `protobuf:"varint,4,opt,name=staleness_ms,json=stalenessMs,proto3" json:"staleness_ms,omitempty"` // since the replica last heard from its leader; 0 on the leader
-	Time          uint64                 `protobuf:"fixed64,5,opt,name=time,proto3" json:"time,omitempty"`                                 // of a register and of an lww-set's element: the time of what was written last, 0 for nothing
-	Observed      []*OperationID         `protobuf:"bytes,6,rep,name=observed,proto3" json:"observed,omitempty"`                           // of a set's element: the inserts that hold it
+	Time          uint64                 `protobuf:"fixed64,5,opt,name=time,proto3" json:"time,omitempty"`                                 // for a register or an lww-set's element: the timestamp of the last write, 0 if there is none
+	Observed      []*OperationID         `protobuf:"bytes,6,rep,name=observed,proto3" json:"observed,omitempty"`                           // for a set's element: the inserts that keep it in the set
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2340,7 +2340,7 @@ func (x *Elements) GetElements() [][]byte {
 type ScanTableRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Table         string                 `protobuf:"bytes,1,opt,name=table,proto3" json:"table,omitempty"`
-	From          *Value                 `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`    // the first key; none set: all
+	From          *Value                 `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`    // the first key; unset: all keys
 	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"` // 0: all
 	Consistency   Consistency            `protobuf:"varint,4,opt,name=consistency,proto3,enum=watershed.v1.Consistency" json:"consistency,omitempty"`
 	unknownFields protoimpl.UnknownFields

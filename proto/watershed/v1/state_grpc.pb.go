@@ -34,26 +34,26 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// StateService reads what the shards hold, rows of windows with the points they reflect and values of tables, and writes
-// values of tables.
+// StateService reads the rows of windows, with the points they reflect, and reads and writes the values of tables.
 type StateServiceClient interface {
 	// Get returns the rows of one key.
 	Get(ctx context.Context, in *GetRequest, opts ...grpc.CallOption) (*GetResponse, error)
 	// Scan streams rows in the order (window end, window start, key) over all shards, then one summary.
 	Scan(ctx context.Context, in *ScanRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ScanResponse], error)
-	// Watch streams a row for each change from now on, until the caller hangs up. A slow reader sees the latest row of a
-	// key, not each step to it.
+	// Watch streams a row for each change from now on, until the caller cancels. A slow reader sees the latest row of a key,
+	// not every change.
 	Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error)
 	// OpenSession begins a session of writes in the answering node's region.
 	OpenSession(ctx context.Context, in *OpenSessionRequest, opts ...grpc.CallOption) (*OpenSessionResponse, error)
-	// Write takes one operation on a key of a table. It counts once, however often it is tried under its session and
-	// sequence, and wherever. After an error that is UNAVAILABLE, DEADLINE_EXCEEDED or CANCELLED it may have been taken, but
-	// for UNAVAILABLE with the reason "not the leader" beside it; trying it again, the same, tells. ABORTED says that its
-	// session has ended and that nobody knows any more; any other error that nothing was taken.
+	// Write applies one operation to a key of a table. The operation counts once, however often and wherever it is retried
+	// with the same session and sequence. After UNAVAILABLE, DEADLINE_EXCEEDED or CANCELLED it may have been applied; retry
+	// it unchanged to find out. The exception is UNAVAILABLE with the reason "not the leader": it was not applied. ABORTED
+	// means that the session has ended and the outcome can no longer be known. Any other error means that nothing was
+	// applied.
 	Write(ctx context.Context, in *WriteRequest, opts ...grpc.CallOption) (*WriteResponse, error)
 	// GetValue returns the value of a key of a table, as the answering node's region has it.
 	GetValue(ctx context.Context, in *GetValueRequest, opts ...grpc.CallOption) (*GetValueResponse, error)
-	// ScanTable streams the keys of a table and their values in order of keys, each as it was at some moment of the call.
+	// ScanTable streams a table's keys and values in key order, each as it was at some moment during the call.
 	ScanTable(ctx context.Context, in *ScanTableRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ScanTableResponse], error)
 }
 
@@ -166,26 +166,26 @@ type StateService_ScanTableClient = grpc.ServerStreamingClient[ScanTableResponse
 // All implementations must embed UnimplementedStateServiceServer
 // for forward compatibility.
 //
-// StateService reads what the shards hold, rows of windows with the points they reflect and values of tables, and writes
-// values of tables.
+// StateService reads the rows of windows, with the points they reflect, and reads and writes the values of tables.
 type StateServiceServer interface {
 	// Get returns the rows of one key.
 	Get(context.Context, *GetRequest) (*GetResponse, error)
 	// Scan streams rows in the order (window end, window start, key) over all shards, then one summary.
 	Scan(*ScanRequest, grpc.ServerStreamingServer[ScanResponse]) error
-	// Watch streams a row for each change from now on, until the caller hangs up. A slow reader sees the latest row of a
-	// key, not each step to it.
+	// Watch streams a row for each change from now on, until the caller cancels. A slow reader sees the latest row of a key,
+	// not every change.
 	Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error
 	// OpenSession begins a session of writes in the answering node's region.
 	OpenSession(context.Context, *OpenSessionRequest) (*OpenSessionResponse, error)
-	// Write takes one operation on a key of a table. It counts once, however often it is tried under its session and
-	// sequence, and wherever. After an error that is UNAVAILABLE, DEADLINE_EXCEEDED or CANCELLED it may have been taken, but
-	// for UNAVAILABLE with the reason "not the leader" beside it; trying it again, the same, tells. ABORTED says that its
-	// session has ended and that nobody knows any more; any other error that nothing was taken.
+	// Write applies one operation to a key of a table. The operation counts once, however often and wherever it is retried
+	// with the same session and sequence. After UNAVAILABLE, DEADLINE_EXCEEDED or CANCELLED it may have been applied; retry
+	// it unchanged to find out. The exception is UNAVAILABLE with the reason "not the leader": it was not applied. ABORTED
+	// means that the session has ended and the outcome can no longer be known. Any other error means that nothing was
+	// applied.
 	Write(context.Context, *WriteRequest) (*WriteResponse, error)
 	// GetValue returns the value of a key of a table, as the answering node's region has it.
 	GetValue(context.Context, *GetValueRequest) (*GetValueResponse, error)
-	// ScanTable streams the keys of a table and their values in order of keys, each as it was at some moment of the call.
+	// ScanTable streams a table's keys and values in key order, each as it was at some moment during the call.
 	ScanTable(*ScanTableRequest, grpc.ServerStreamingServer[ScanTableResponse]) error
 	mustEmbedUnimplementedStateServiceServer()
 }

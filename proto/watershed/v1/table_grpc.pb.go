@@ -30,16 +30,18 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// TableService keeps the registry of tables. A table applied in one region reaches all of them. Values are StateService's.
+// TableService keeps the registry of tables. A table applied in one region reaches all of them. StateService handles their
+// values.
 type TableServiceClient interface {
-	// Validate checks a table's file and makes nothing.
+	// Validate checks a table's file and creates nothing.
 	Validate(ctx context.Context, in *ValidateTableRequest, opts ...grpc.CallOption) (*ValidateTableResponse, error)
-	// Apply makes a table. It returns when every reachable region has it, and names the others. The same again changes
-	// nothing; a changed meaning is FAILED_PRECONDITION with what changed.
+	// Apply creates a table. It returns once every reachable region has it, and names the others. Applying the same file
+	// again changes nothing. If the file changes the table's meaning, it fails with FAILED_PRECONDITION and says what
+	// changed.
 	Apply(ctx context.Context, in *ApplyTableRequest, opts ...grpc.CallOption) (*ApplyTableResponse, error)
 	List(ctx context.Context, in *ListTablesRequest, opts ...grpc.CallOption) (*ListTablesResponse, error)
 	Show(ctx context.Context, in *ShowTableRequest, opts ...grpc.CallOption) (*ShowTableResponse, error)
-	// Drop drops a table with all its values in every region. One of the same name that is made later is another table.
+	// Drop drops a table with all its values in every region. A table created later under the same name is a different table.
 	Drop(ctx context.Context, in *DropTableRequest, opts ...grpc.CallOption) (*DropTableResponse, error)
 }
 
@@ -105,16 +107,18 @@ func (c *tableServiceClient) Drop(ctx context.Context, in *DropTableRequest, opt
 // All implementations must embed UnimplementedTableServiceServer
 // for forward compatibility.
 //
-// TableService keeps the registry of tables. A table applied in one region reaches all of them. Values are StateService's.
+// TableService keeps the registry of tables. A table applied in one region reaches all of them. StateService handles their
+// values.
 type TableServiceServer interface {
-	// Validate checks a table's file and makes nothing.
+	// Validate checks a table's file and creates nothing.
 	Validate(context.Context, *ValidateTableRequest) (*ValidateTableResponse, error)
-	// Apply makes a table. It returns when every reachable region has it, and names the others. The same again changes
-	// nothing; a changed meaning is FAILED_PRECONDITION with what changed.
+	// Apply creates a table. It returns once every reachable region has it, and names the others. Applying the same file
+	// again changes nothing. If the file changes the table's meaning, it fails with FAILED_PRECONDITION and says what
+	// changed.
 	Apply(context.Context, *ApplyTableRequest) (*ApplyTableResponse, error)
 	List(context.Context, *ListTablesRequest) (*ListTablesResponse, error)
 	Show(context.Context, *ShowTableRequest) (*ShowTableResponse, error)
-	// Drop drops a table with all its values in every region. One of the same name that is made later is another table.
+	// Drop drops a table with all its values in every region. A table created later under the same name is a different table.
 	Drop(context.Context, *DropTableRequest) (*DropTableResponse, error)
 	mustEmbedUnimplementedTableServiceServer()
 }

@@ -4,7 +4,7 @@
 // 	protoc        v3.21.12
 // source: watershed/peer/v1/peer.proto
 
-// What regions say to each other. Not a public API.
+// The protocol between regions. Not a public API.
 
 package peerv1
 
@@ -23,7 +23,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Hello opens every stream: who asks, and of what deployment. Anything that does not fit is refused and counted.
+// Hello opens every stream and identifies the caller and its deployment. A mismatch is refused and counted.
 type Hello struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Deployment    string                 `protobuf:"bytes,1,opt,name=deployment,proto3" json:"deployment,omitempty"`
@@ -108,7 +108,8 @@ func (x *Hello) GetVersion() uint32 {
 	return 0
 }
 
-// Removed stands beside a refusal of a region that was removed from the deployment: how the answering one was told of it.
+// Removed is attached to the refusal of a region that was removed from the deployment. It holds the command that told the
+// answering region of the removal.
 type Removed struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Regions       []byte                 `protobuf:"bytes,1,opt,name=regions,proto3" json:"regions,omitempty"`
@@ -157,10 +158,10 @@ type PullRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`                                       // in the first message
 	Cursor        uint64                 `protobuf:"varint,2,opt,name=cursor,proto3" json:"cursor,omitempty"`                                    // in the first message: last index taken from this region's log; 0: none
-	Credit        uint64                 `protobuf:"varint,3,opt,name=credit,proto3" json:"credit,omitempty"`                                    // bytes the peer may send beyond what it was told before
+	Credit        uint64                 `protobuf:"varint,3,opt,name=credit,proto3" json:"credit,omitempty"`                                    // additional bytes the peer may send
 	Standings     []*Standing            `protobuf:"bytes,4,rep,name=standings,proto3" json:"standings,omitempty"`                               // the puller's, when they have changed
 	Registry      uint64                 `protobuf:"varint,5,opt,name=registry,proto3" json:"registry,omitempty"`                                // position of the last registry entry taken (shard 0)
-	RegistryEpoch uint64                 `protobuf:"varint,7,opt,name=registry_epoch,json=registryEpoch,proto3" json:"registry_epoch,omitempty"` // of that entry: two registries that hold it are the same up to it
+	RegistryEpoch uint64                 `protobuf:"varint,7,opt,name=registry_epoch,json=registryEpoch,proto3" json:"registry_epoch,omitempty"` // of that entry: two registries that hold it are identical up to it
 	Marks         []byte                 `protobuf:"bytes,6,opt,name=marks,proto3" json:"marks,omitempty"`                                       // crdt/table's Marks of the puller, when they have changed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -245,8 +246,8 @@ func (x *PullRequest) GetMarks() []byte {
 	return nil
 }
 
-// Standing is how a shard stands in one generation. A stream's first one of a generation is whole, later ones hold what
-// has changed.
+// Standing is a shard's progress in one generation. A stream's first Standing of a generation is complete; later ones hold
+// only the changes.
 type Standing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Generation    []byte                 `protobuf:"bytes,1,opt,name=generation,proto3" json:"generation,omitempty"`
@@ -257,7 +258,7 @@ type Standing struct {
 	Declared      []string               `protobuf:"bytes,6,rep,name=declared,proto3" json:"declared,omitempty"`    // regions whose sources it knows
 	Idle          [][]byte               `protobuf:"bytes,7,rep,name=idle,proto3" json:"idle,omitempty"`            // sources of its own region that are idle at the point in frontier (crdt.AppendSource)
 	Sent          *int64                 `protobuf:"zigzag64,8,opt,name=sent,proto3,oneof" json:"sent,omitempty"`   // from the shard's owner: window end up to which all rows are with the job's sinks
-	Shown         *int64                 `protobuf:"zigzag64,9,opt,name=shown,proto3,oneof" json:"shown,omitempty"` // window end up to which any owner that it knows of may have sent rows, complete or not
+	Shown         *int64                 `protobuf:"zigzag64,9,opt,name=shown,proto3,oneof" json:"shown,omitempty"` // window end up to which any owner it knows of may have sent rows, complete or not
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -359,15 +360,15 @@ type PullResponse struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Entries        []*Entry               `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
 	Standings      []*Standing            `protobuf:"bytes,2,rep,name=standings,proto3" json:"standings,omitempty"`
-	Applied        uint64                 `protobuf:"varint,3,opt,name=applied,proto3" json:"applied,omitempty"`                                     // index up to which the peer has told everything (heartbeat)
-	BeyondLog      bool                   `protobuf:"varint,4,opt,name=beyond_log,json=beyondLog,proto3" json:"beyond_log,omitempty"`                // the cursor lies before the log's start: take the state, then go on from `applied`
+	Applied        uint64                 `protobuf:"varint,3,opt,name=applied,proto3" json:"applied,omitempty"`                                     // index up to which the peer has sent everything (heartbeat)
+	BeyondLog      bool                   `protobuf:"varint,4,opt,name=beyond_log,json=beyondLog,proto3" json:"beyond_log,omitempty"`                // the cursor is before the log's start: copy the state, then continue from `applied`
 	Registry       [][]byte               `protobuf:"bytes,5,rep,name=registry,proto3" json:"registry,omitempty"`                                    // registry entries, in order
 	StandingsIndex uint64                 `protobuf:"varint,6,opt,name=standings_index,json=standingsIndex,proto3" json:"standings_index,omitempty"` // of the peer's log, at which the standings were taken
 	Marks          []byte                 `protobuf:"bytes,7,opt,name=marks,proto3" json:"marks,omitempty"`                                          // crdt/table's Marks of the peer, when they have changed
-	MarksIndex     uint64                 `protobuf:"varint,8,opt,name=marks_index,json=marksIndex,proto3" json:"marks_index,omitempty"`             // of the peer's log, at which they were so
-	Floor          int64                  `protobuf:"varint,9,opt,name=floor,proto3" json:"floor,omitempty"`                                         // of its tables, told with the marks, as are the next two
+	MarksIndex     uint64                 `protobuf:"varint,8,opt,name=marks_index,json=marksIndex,proto3" json:"marks_index,omitempty"`             // of the peer's log, at which the marks were taken
+	Floor          int64                  `protobuf:"varint,9,opt,name=floor,proto3" json:"floor,omitempty"`                                         // of its tables; sent with the marks, like the next two
 	Actor          uint64                 `protobuf:"varint,10,opt,name=actor,proto3" json:"actor,omitempty"`                                        // under which the region writes tables; 0: its member number
-	Swept          int64                  `protobuf:"varint,11,opt,name=swept,proto3" json:"swept,omitempty"`                                        // the floor at which it has dropped marks of actors that are over
+	Swept          int64                  `protobuf:"varint,11,opt,name=swept,proto3" json:"swept,omitempty"`                                        // the floor at which it dropped the marks of finished actors
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -536,7 +537,7 @@ type StateRequest struct {
 	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
 	Generation    []byte                 `protobuf:"bytes,2,opt,name=generation,proto3" json:"generation,omitempty"`
 	Group         string                 `protobuf:"bytes,3,opt,name=group,proto3" json:"group,omitempty"`
-	Have          []byte                 `protobuf:"bytes,4,opt,name=have,proto3" json:"have,omitempty"` // crdt.AppendFrontier: the receiver's points of the group, to be confirmed
+	Have          []byte                 `protobuf:"bytes,4,opt,name=have,proto3" json:"have,omitempty"` // crdt.AppendFrontier: the receiver's points of the origin, to be confirmed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -663,7 +664,7 @@ type StateHead struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Frontier      []byte                 `protobuf:"bytes,1,opt,name=frontier,proto3" json:"frontier,omitempty"`
 	Horizon       int64                  `protobuf:"zigzag64,2,opt,name=horizon,proto3" json:"horizon,omitempty"`
-	Unconfirmed   [][]byte               `protobuf:"bytes,3,rep,name=unconfirmed,proto3" json:"unconfirmed,omitempty"` // sources whose point of the receiver is not known to lie on this history
+	Unconfirmed   [][]byte               `protobuf:"bytes,3,rep,name=unconfirmed,proto3" json:"unconfirmed,omitempty"` // sources for which the receiver's point is not known to lie on this history
 	AppliedIndex  uint64                 `protobuf:"varint,4,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
 	Declared      bool                   `protobuf:"varint,5,opt,name=declared,proto3" json:"declared,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -839,7 +840,7 @@ func (x *TablesChunk) GetEnd() bool {
 	return false
 }
 
-// TablesHead says what the values that follow are told with.
+// TablesHead holds the metadata of the values that follow.
 type TablesHead struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Marks         []byte                 `protobuf:"bytes,1,opt,name=marks,proto3" json:"marks,omitempty"` // crdt/table's Marks
@@ -948,7 +949,7 @@ type SummaryResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Region        []byte                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`                                     // an encoded watershed.v1.Region
 	Jobs          [][]byte               `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`                                         // generations that this region runs on all its shards
-	Registry      uint64                 `protobuf:"varint,3,opt,name=registry,proto3" json:"registry,omitempty"`                                // position of the last registry entry that all its shards have taken
+	Registry      uint64                 `protobuf:"varint,3,opt,name=registry,proto3" json:"registry,omitempty"`                                // position of the last registry entry that all its shards have applied
 	RegistryEpoch uint64                 `protobuf:"varint,4,opt,name=registry_epoch,json=registryEpoch,proto3" json:"registry_epoch,omitempty"` // of that entry
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1157,7 +1158,7 @@ type NodesResponse struct {
 	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
 	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"` // of the region's placement table; 0 before there is one
 	Grpc          []string               `protobuf:"bytes,3,rep,name=grpc,proto3" json:"grpc,omitempty"`          // addresses of all nodes
-	Kafka         string                 `protobuf:"bytes,4,opt,name=kafka,proto3" json:"kafka,omitempty"`        // id of the Kafka cluster that the region reads; "" where it is not known
+	Kafka         string                 `protobuf:"bytes,4,opt,name=kafka,proto3" json:"kafka,omitempty"`        // id of the Kafka cluster that the region reads; "" if unknown
 	Met           bool                   `protobuf:"varint,5,opt,name=met,proto3" json:"met,omitempty"`           // the region has seen the caller's region founded, under the member number in its hello
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1230,7 +1231,7 @@ func (x *NodesResponse) GetMet() bool {
 
 type OwnRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`          // in the first message; its shard counts for nothing
+	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`          // in the first message; its shard is ignored
 	Forwarded     bool                   `protobuf:"varint,2,opt,name=forwarded,proto3" json:"forwarded,omitempty"` // in the first message: by another node of the receiving region
 	Leases        [][]byte               `protobuf:"bytes,3,rep,name=leases,proto3" json:"leases,omitempty"`        // ownership.Leases
 	Messages      []*OwnMessage          `protobuf:"bytes,4,rep,name=messages,proto3" json:"messages,omitempty"`
@@ -1404,7 +1405,7 @@ type JoinRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
 	Instead       uint32                 `protobuf:"varint,2,opt,name=instead,proto3" json:"instead,omitempty"`
-	Held          []*OwnMark             `protobuf:"bytes,3,rep,name=held,proto3" json:"held,omitempty"` // entries of the owned log that the region holds, the last one first
+	Held          []*OwnMark             `protobuf:"bytes,3,rep,name=held,proto3" json:"held,omitempty"` // entries of the owned log that the region holds, newest first
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1463,7 +1464,7 @@ func (x *JoinRequest) GetHeld() []*OwnMark {
 type JoinResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Member        uint32                 `protobuf:"varint,1,opt,name=member,proto3" json:"member,omitempty"`
-	Stands        uint64                 `protobuf:"varint,2,opt,name=stands,proto3" json:"stands,omitempty"` // the first of them that the owner's log is known to hold for good; 0 where none is
+	Stands        uint64                 `protobuf:"varint,2,opt,name=stands,proto3" json:"stands,omitempty"` // the first of them that the owner's log is known to hold permanently; 0 if none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1680,9 +1681,10 @@ type HoldLogRequest struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Hello  *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
 	Log    []byte                 `protobuf:"bytes,2,opt,name=log,proto3" json:"log,omitempty"`        // crdt.AppendSource, of input 0
-	Look   bool                   `protobuf:"varint,3,opt,name=look,proto3" json:"look,omitempty"`     // hold nothing, and tell of the log alone
-	Finish bool                   `protobuf:"varint,4,opt,name=finish,proto3" json:"finish,omitempty"` // hold nothing, and take all that the region's copy of the log holds
-	// The id of the registry entry that opened the case of a record in the log. Hold nothing but that record, and tell where every shard stands in its source.
+	Look   bool                   `protobuf:"varint,3,opt,name=look,proto3" json:"look,omitempty"`     // hold nothing, only describe the log
+	Finish bool                   `protobuf:"varint,4,opt,name=finish,proto3" json:"finish,omitempty"` // hold nothing, and apply everything in the region's copy of the log
+	// The id of the registry entry that opened the case of a record in the log. Hold only that record, and report every
+	// shard's progress in its source.
 	Hear          []byte `protobuf:"bytes,5,opt,name=hear,proto3" json:"hear,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1755,10 +1757,10 @@ func (x *HoldLogRequest) GetHear() []byte {
 
 type HoldLogResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Ends  []*SealedAt            `protobuf:"bytes,1,rep,name=ends,proto3" json:"ends,omitempty"` // where every shard stands in the log
-	// Of the region whose log it is:
-	Stopped       string `protobuf:"bytes,2,opt,name=stopped,proto3" json:"stopped,omitempty"`                // why it is not read any more; "" where it is
-	TopicId       string `protobuf:"bytes,3,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"` // of the present topic
+	Ends  []*SealedAt            `protobuf:"bytes,1,rep,name=ends,proto3" json:"ends,omitempty"` // every shard's progress in the log
+	// Set by the region that the log belongs to:
+	Stopped       string `protobuf:"bytes,2,opt,name=stopped,proto3" json:"stopped,omitempty"`                // why it is no longer read; "" if it is read
+	TopicId       string `protobuf:"bytes,3,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"` // of the current topic
 	Start         int64  `protobuf:"varint,4,opt,name=start,proto3" json:"start,omitempty"`                   // first offset that it holds
 	Replaced      bool   `protobuf:"varint,5,opt,name=replaced,proto3" json:"replaced,omitempty"`             // the topic is not the one that was read
 	unknownFields protoimpl.UnknownFields
@@ -1902,8 +1904,8 @@ type AccountRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
 	Generation    []byte                 `protobuf:"bytes,2,opt,name=generation,proto3" json:"generation,omitempty"`
-	Epoch         uint64                 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`  // of the owner that asks
-	At            []byte                 `protobuf:"bytes,4,opt,name=at,proto3" json:"at,omitempty"`         // crdt.AppendFrontier: the region must stand at or above it; empty: marks are left out
+	Epoch         uint64                 `protobuf:"varint,3,opt,name=epoch,proto3" json:"epoch,omitempty"`  // of the calling owner
+	At            []byte                 `protobuf:"bytes,4,opt,name=at,proto3" json:"at,omitempty"`         // crdt.AppendFrontier: the region must be at or beyond it; empty: marks are left out
 	Outlet        string                 `protobuf:"bytes,5,opt,name=outlet,proto3" json:"outlet,omitempty"` // whose account it is; empty: kafka
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

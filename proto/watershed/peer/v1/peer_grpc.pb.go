@@ -4,7 +4,7 @@
 // - protoc             v3.21.12
 // source: watershed/peer/v1/peer.proto
 
-// What regions say to each other. Not a public API.
+// The protocol between regions. Not a public API.
 
 package peerv1
 
@@ -38,34 +38,34 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// PeerService is served by every node; a shard's streams are answered by its leader, other nodes answer UNAVAILABLE and
-// name the leader.
+// PeerService is served by every node. A shard's leader answers its streams; other nodes answer UNAVAILABLE and name the
+// leader.
 type PeerServiceClient interface {
-	// Pull streams what a shard of this region applied, from a cursor on, in its order, within the credit given.
+	// Pull streams the commands that a shard of this region applied, in order, starting at a cursor and within the credit
+	// given.
 	Pull(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[PullRequest, PullResponse], error)
-	// State streams one group of a shard as it stands, from one snapshot (state join).
+	// State streams a shard's current state of one origin, from one snapshot (state join).
 	State(ctx context.Context, in *StateRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[StateChunk], error)
-	// Tables streams all values of tables of a shard that every region writes at once, from one snapshot.
+	// Tables streams a shard's values of the tables that every region writes, from one snapshot.
 	Tables(ctx context.Context, in *TablesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[TablesChunk], error)
-	// Summary tells how this region sees itself, for topology and job calls made in another region.
+	// Summary returns this region's view of itself, for topology and job calls made in another region.
 	Summary(ctx context.Context, in *SummaryRequest, opts ...grpc.CallOption) (*SummaryResponse, error)
 	// Submit hands a registry command to the region that owns the registry.
 	Submit(ctx context.Context, in *SubmitRequest, opts ...grpc.CallOption) (*SubmitResponse, error)
-	// Nodes tells of which region the node is that answers, and the present addresses of that region's nodes.
+	// Nodes returns the answering node's region and the current addresses of that region's nodes.
 	Nodes(ctx context.Context, in *NodesRequest, opts ...grpc.CallOption) (*NodesResponse, error)
-	// Own carries what the members of shards' owned logs say to each other: of all shards between two nodes, one way, with a
-	// word back for each message taken, by which the sender knows that somebody listens. What is for a shard that the node
-	// does not lead it sends on, once.
+	// Own carries the owned-log messages of all shards from one node to another. The receiver acknowledges each message, so
+	// the sender knows that it is listening. It forwards a message for a shard that it does not lead, at most once.
 	Own(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[OwnRequest, OwnResponse], error)
-	// Join asks the owner of a shard to take the asking region in as a new member, in the place of an old one of its own.
+	// Join asks a shard's owner to admit the calling region as a new member, replacing the region's old member.
 	Join(ctx context.Context, in *JoinRequest, opts ...grpc.CallOption) (*JoinResponse, error)
-	// OwnState streams the state of a shard's owned tables at an entry of the owned log, as owned.Export hands it out.
-	// FAILED_PRECONDITION where the log is of another history there, or does not reach back so far any more.
+	// OwnState streams the state of a shard's owned tables at an entry of the owned log, as owned.Export produces it. It
+	// fails with FAILED_PRECONDITION if the log has a different history at that entry or no longer reaches back to it.
 	OwnState(ctx context.Context, in *OwnStateRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[OwnStateResponse], error)
-	// HoldLog has every shard of this region take no more of a log that is to be sealed, and tells how far they have come.
+	// HoldLog stops every shard of this region from applying more of a log that is to be sealed, and reports their progress.
 	HoldLog(ctx context.Context, in *HoldLogRequest, opts ...grpc.CallOption) (*HoldLogResponse, error)
-	// Account streams what this region has sent of a generation's rows as the owner of a shard, to the owner that took over from
-	// it. Any replica answers: UNAVAILABLE where that can't be said yet, FAILED_PRECONDITION where it never will.
+	// Account streams what this region sent of a generation's rows while it owned a shard, to the owner that took over. Any
+	// replica answers: with UNAVAILABLE if the account is not available yet, with FAILED_PRECONDITION if it never will be.
 	Account(ctx context.Context, in *AccountRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[AccountResponse], error)
 }
 
@@ -233,34 +233,34 @@ type PeerService_AccountClient = grpc.ServerStreamingClient[AccountResponse]
 // All implementations must embed UnimplementedPeerServiceServer
 // for forward compatibility.
 //
-// PeerService is served by every node; a shard's streams are answered by its leader, other nodes answer UNAVAILABLE and
-// name the leader.
+// PeerService is served by every node. A shard's leader answers its streams; other nodes answer UNAVAILABLE and name the
+// leader.
 type PeerServiceServer interface {
-	// Pull streams what a shard of this region applied, from a cursor on, in its order, within the credit given.
+	// Pull streams the commands that a shard of this region applied, in order, starting at a cursor and within the credit
+	// given.
 	Pull(grpc.BidiStreamingServer[PullRequest, PullResponse]) error
-	// State streams one group of a shard as it stands, from one snapshot (state join).
+	// State streams a shard's current state of one origin, from one snapshot (state join).
 	State(*StateRequest, grpc.ServerStreamingServer[StateChunk]) error
-	// Tables streams all values of tables of a shard that every region writes at once, from one snapshot.
+	// Tables streams a shard's values of the tables that every region writes, from one snapshot.
 	Tables(*TablesRequest, grpc.ServerStreamingServer[TablesChunk]) error
-	// Summary tells how this region sees itself, for topology and job calls made in another region.
+	// Summary returns this region's view of itself, for topology and job calls made in another region.
 	Summary(context.Context, *SummaryRequest) (*SummaryResponse, error)
 	// Submit hands a registry command to the region that owns the registry.
 	Submit(context.Context, *SubmitRequest) (*SubmitResponse, error)
-	// Nodes tells of which region the node is that answers, and the present addresses of that region's nodes.
+	// Nodes returns the answering node's region and the current addresses of that region's nodes.
 	Nodes(context.Context, *NodesRequest) (*NodesResponse, error)
-	// Own carries what the members of shards' owned logs say to each other: of all shards between two nodes, one way, with a
-	// word back for each message taken, by which the sender knows that somebody listens. What is for a shard that the node
-	// does not lead it sends on, once.
+	// Own carries the owned-log messages of all shards from one node to another. The receiver acknowledges each message, so
+	// the sender knows that it is listening. It forwards a message for a shard that it does not lead, at most once.
 	Own(grpc.BidiStreamingServer[OwnRequest, OwnResponse]) error
-	// Join asks the owner of a shard to take the asking region in as a new member, in the place of an old one of its own.
+	// Join asks a shard's owner to admit the calling region as a new member, replacing the region's old member.
 	Join(context.Context, *JoinRequest) (*JoinResponse, error)
-	// OwnState streams the state of a shard's owned tables at an entry of the owned log, as owned.Export hands it out.
-	// FAILED_PRECONDITION where the log is of another history there, or does not reach back so far any more.
+	// OwnState streams the state of a shard's owned tables at an entry of the owned log, as owned.Export produces it. It
+	// fails with FAILED_PRECONDITION if the log has a different history at that entry or no longer reaches back to it.
 	OwnState(*OwnStateRequest, grpc.ServerStreamingServer[OwnStateResponse]) error
-	// HoldLog has every shard of this region take no more of a log that is to be sealed, and tells how far they have come.
+	// HoldLog stops every shard of this region from applying more of a log that is to be sealed, and reports their progress.
 	HoldLog(context.Context, *HoldLogRequest) (*HoldLogResponse, error)
-	// Account streams what this region has sent of a generation's rows as the owner of a shard, to the owner that took over from
-	// it. Any replica answers: UNAVAILABLE where that can't be said yet, FAILED_PRECONDITION where it never will.
+	// Account streams what this region sent of a generation's rows while it owned a shard, to the owner that took over. Any
+	// replica answers: with UNAVAILABLE if the account is not available yet, with FAILED_PRECONDITION if it never will be.
 	Account(*AccountRequest, grpc.ServerStreamingServer[AccountResponse]) error
 	mustEmbedUnimplementedPeerServiceServer()
 }

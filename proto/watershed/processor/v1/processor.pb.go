@@ -4,7 +4,8 @@
 // 	protoc        v3.21.12
 // source: watershed/processor/v1/processor.proto
 
-// What a node says to a processor: a process with users' functions, which the node has started. An SDK speaks it for them.
+// The protocol between a node and a processor: a process that the node starts to run users' functions. The SDKs implement
+// it.
 
 package processorv1
 
@@ -119,11 +120,11 @@ func (*DescribeRequest) Descriptor() ([]byte, []int) {
 
 type DescribeResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // of the processor: functions are called NAME.FUNCTION in jobs
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // of the processor: jobs call its functions as NAME.FUNCTION
 	Functions     []*Function            `protobuf:"bytes,2,rep,name=functions,proto3" json:"functions,omitempty"`
-	Sdk           string                 `protobuf:"bytes,3,opt,name=sdk,proto3" json:"sdk,omitempty"`      // its name and version, shown only
-	Build         string                 `protobuf:"bytes,4,opt,name=build,proto3" json:"build,omitempty"`  // names the code, so that two nodes can be compared; shown only
-	Folds         []*Function            `protobuf:"bytes,10,rep,name=folds,proto3" json:"folds,omitempty"` // takes are the fields of an event
+	Sdk           string                 `protobuf:"bytes,3,opt,name=sdk,proto3" json:"sdk,omitempty"`      // the SDK's name and version, for display only
+	Build         string                 `protobuf:"bytes,4,opt,name=build,proto3" json:"build,omitempty"`  // identifies the code, so that two nodes can be compared; for display only
+	Folds         []*Function            `protobuf:"bytes,10,rep,name=folds,proto3" json:"folds,omitempty"` // their `takes` are the fields of an event
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -196,10 +197,10 @@ func (x *DescribeResponse) GetFolds() []*Function {
 type Function struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Version       uint32                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"` // 1 to 65535; another version is another meaning
+	Version       uint32                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"` // 1 to 65535; a new version means new behaviour
 	Takes         []*Field               `protobuf:"bytes,3,rep,name=takes,proto3" json:"takes,omitempty"`
 	Gives         []*Field               `protobuf:"bytes,4,rep,name=gives,proto3" json:"gives,omitempty"`
-	MaxBatch      uint32                 `protobuf:"varint,5,opt,name=max_batch,json=maxBatch,proto3" json:"max_batch,omitempty"` // records that a batch may hold at most; 0: as many as the node likes
+	MaxBatch      uint32                 `protobuf:"varint,5,opt,name=max_batch,json=maxBatch,proto3" json:"max_batch,omitempty"` // the most records in a batch; 0: the node chooses
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -321,7 +322,8 @@ func (x *Field) GetType() Type {
 	return Type_TYPE_UNSPECIFIED
 }
 
-// Column holds the values of one field, one for each row, in the list of the field's type. A null's place holds 0, false or "".
+// Column holds one field's values, one for each row, in the list that matches the field's type. A null is stored as 0,
+// false or "".
 type Column struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Texts         []string               `protobuf:"bytes,1,rep,name=texts,proto3" json:"texts,omitempty"`
@@ -329,7 +331,7 @@ type Column struct {
 	Floats        []float64              `protobuf:"fixed64,3,rep,packed,name=floats,proto3" json:"floats,omitempty"`
 	Bools         []bool                 `protobuf:"varint,4,rep,packed,name=bools,proto3" json:"bools,omitempty"`
 	Blobs         [][]byte               `protobuf:"bytes,5,rep,name=blobs,proto3" json:"blobs,omitempty"`
-	Nulls         []uint32               `protobuf:"varint,6,rep,packed,name=nulls,proto3" json:"nulls,omitempty"` // the rows that are null, rising
+	Nulls         []uint32               `protobuf:"varint,6,rep,packed,name=nulls,proto3" json:"nulls,omitempty"` // the rows that are null, in ascending order
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -406,13 +408,13 @@ func (x *Column) GetNulls() []uint32 {
 	return nil
 }
 
-// MapRequest holds nothing but values: no offset, time or region, for what is not there no answer can depend on.
+// MapRequest holds only values. It has no offset, time or region, so no answer can depend on them.
 type MapRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Function      string                 `protobuf:"bytes,1,opt,name=function,proto3" json:"function,omitempty"` // without the processor's name
 	Version       uint32                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
 	Count         uint32                 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"` // of records
-	Takes         []*Column              `protobuf:"bytes,4,rep,name=takes,proto3" json:"takes,omitempty"`  // as the function's fields
+	Takes         []*Column              `protobuf:"bytes,4,rep,name=takes,proto3" json:"takes,omitempty"`  // in the order of the function's fields
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -478,9 +480,9 @@ func (x *MapRequest) GetTakes() []*Column {
 type MapResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Count         uint32                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`      // the request's
-	Gives         []*Column              `protobuf:"bytes,2,rep,name=gives,proto3" json:"gives,omitempty"`       // the rows of all records, one after the other
-	Rows          []uint32               `protobuf:"varint,3,rep,packed,name=rows,proto3" json:"rows,omitempty"` // how many each record gave, 0 where it was filtered or refused; empty: each gave one
-	Refusals      []*Refusal             `protobuf:"bytes,4,rep,name=refusals,proto3" json:"refusals,omitempty"` // rising
+	Gives         []*Column              `protobuf:"bytes,2,rep,name=gives,proto3" json:"gives,omitempty"`       // the rows of all records, concatenated
+	Rows          []uint32               `protobuf:"varint,3,rep,packed,name=rows,proto3" json:"rows,omitempty"` // how many rows each record produced, 0 if it was filtered or refused; empty: one each
+	Refusals      []*Refusal             `protobuf:"bytes,4,rep,name=refusals,proto3" json:"refusals,omitempty"` // in ascending order
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -543,7 +545,7 @@ func (x *MapResponse) GetRefusals() []*Refusal {
 	return nil
 }
 
-// Refusal says that the function answered, and that its answer is an error: the record is invalid.
+// Refusal says that the function answered with an error: the record is invalid.
 type Refusal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Record        uint32                 `protobuf:"varint,1,opt,name=record,proto3" json:"record,omitempty"`
@@ -596,24 +598,26 @@ func (x *Refusal) GetReason() string {
 	return ""
 }
 
-// FoldRequest has some keys of one fold, each with its next events. For each key in turn the processor goes through its events. Before
-// an event it fires the timers up to the event's place; after the last one, those before the key's end. Timers fire by time, then by
-// the bytes of their names; one that is set meanwhile fires in its turn. Times are milliseconds of event time.
+// FoldRequest holds some keys of one fold, each with its next events. The processor handles the keys in turn, and each
+// key's events in order. Before an event it fires the timers up to the event's place. After the last event it fires those
+// before the key's end. Timers fire in order of time, then of the bytes of their names; a timer set along the way fires in
+// that order too. Times are milliseconds of event time.
 //
-// A timer must be set for after the time of what sets it, and before the year 10000. One that a late event sets for before its own
-// place is set for that place. The function sees the state as it reads back from its bytes, every time.
+// A timer's time must be after that of the event or timer that sets it, and before the year 10000. If a late event sets a
+// timer for a time before its own place, the timer is moved to that place. The function always sees the state as decoded
+// from its bytes.
 //
-// An event or timer is refused, and changes nothing but that the timer is gone, where the function raises an error, gives a number that
-// is not finite, or leaves more than this: 64 KiB of state, 256 timers with names of 1 to 128 bytes, 128 KiB of rows (8 bytes for each
-// value, and the texts).
+// An event or timer is refused if the function raises an error, returns a number that is not finite, or exceeds a limit: 64
+// KiB of state, 256 timers with names of 1 to 128 bytes, 128 KiB of rows (8 bytes for each value, plus the strings). A
+// refusal changes nothing, except that a refused timer is removed.
 type FoldRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Function      string                 `protobuf:"bytes,1,opt,name=function,proto3" json:"function,omitempty"`
 	Version       uint32                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
 	Keys          []*FoldKey             `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`
-	Times         *Column                `protobuf:"bytes,4,opt,name=times,proto3" json:"times,omitempty"`   // ints: of the events of all keys, one after the other
-	Places        *Column                `protobuf:"bytes,5,opt,name=places,proto3" json:"places,omitempty"` // ints: when each is folded; after its time where it is late
-	Takes         []*Column              `protobuf:"bytes,6,rep,name=takes,proto3" json:"takes,omitempty"`   // as the function's fields
+	Times         *Column                `protobuf:"bytes,4,opt,name=times,proto3" json:"times,omitempty"`   // ints: the event times of all keys, concatenated
+	Places        *Column                `protobuf:"bytes,5,opt,name=places,proto3" json:"places,omitempty"` // ints: the time at which each event is folded; later than its own time if it is late
+	Takes         []*Column              `protobuf:"bytes,6,rep,name=takes,proto3" json:"takes,omitempty"`   // in the order of the function's fields
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -693,9 +697,9 @@ func (x *FoldRequest) GetTakes() []*Column {
 type FoldKey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`     // a JSON object, as in rows
-	State         []byte                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"` // as the processor last gave it; empty at first
+	State         []byte                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"` // as the processor last returned it; empty at first
 	Timers        []*Timer               `protobuf:"bytes,3,rep,name=timers,proto3" json:"timers,omitempty"`
-	Events        uint32                 `protobuf:"varint,4,opt,name=events,proto3" json:"events,omitempty"` // how many of the request's are this key's
+	Events        uint32                 `protobuf:"varint,4,opt,name=events,proto3" json:"events,omitempty"` // how many of the request's events belong to this key
 	End           int64                  `protobuf:"varint,5,opt,name=end,proto3" json:"end,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -818,13 +822,13 @@ func (x *Timer) GetAt() int64 {
 	return 0
 }
 
-// FoldResponse answers for the first keys. The processor stops after the event or timer with which a second has passed or the
-// response has grown to 4 MiB; the rest comes in the next request.
+// FoldResponse covers the request's first keys. The processor stops after the current event or timer once a second has
+// passed or the response has reached 4 MiB. The node sends the rest in the next request.
 type FoldResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Keys          []*FoldedKey           `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
-	Times         *Column                `protobuf:"bytes,2,opt,name=times,proto3" json:"times,omitempty"` // ints: of each row, the place of its event or the time of its timer
-	Gives         []*Column              `protobuf:"bytes,3,rep,name=gives,proto3" json:"gives,omitempty"` // the rows of all keys, one after the other
+	Times         *Column                `protobuf:"bytes,2,opt,name=times,proto3" json:"times,omitempty"` // ints: for each row, the place of its event or the time of its timer
+	Gives         []*Column              `protobuf:"bytes,3,rep,name=gives,proto3" json:"gives,omitempty"` // the rows of all keys, concatenated
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -882,7 +886,7 @@ func (x *FoldResponse) GetGives() []*Column {
 
 type FoldedKey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	State         []byte                 `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`    // empty where nothing is to be kept
+	State         []byte                 `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`    // empty if there is nothing to keep
 	Timers        []*Timer               `protobuf:"bytes,2,rep,name=timers,proto3" json:"timers,omitempty"`  // all that are set
 	Events        uint32                 `protobuf:"varint,3,opt,name=events,proto3" json:"events,omitempty"` // how many were folded or refused
 	Rows          uint32                 `protobuf:"varint,4,opt,name=rows,proto3" json:"rows,omitempty"`
@@ -958,7 +962,7 @@ func (x *FoldedKey) GetRefusals() []*FoldRefusal {
 
 type FoldRefusal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Event         uint32                 `protobuf:"varint,1,opt,name=event,proto3" json:"event,omitempty"` // among the key's, where timer is empty
+	Event         uint32                 `protobuf:"varint,1,opt,name=event,proto3" json:"event,omitempty"` // index among the key's events, if timer is empty
 	Timer         string                 `protobuf:"bytes,2,opt,name=timer,proto3" json:"timer,omitempty"`
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"` // the first 200 bytes are kept
 	At            int64                  `protobuf:"varint,4,opt,name=at,proto3" json:"at,omitempty"`        // of the timer

@@ -4,7 +4,8 @@
 // - protoc             v3.21.12
 // source: watershed/processor/v1/processor.proto
 
-// What a node says to a processor: a process with users' functions, which the node has started. An SDK speaks it for them.
+// The protocol between a node and a processor: a process that the node starts to run users' functions. The SDKs implement
+// it.
 
 package processorv1
 
@@ -30,17 +31,18 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// ProcessorService is served on the unix socket that WATERSHED_SOCKET names. The processor ends when its standard input does.
-// After an error that speaks of the machine or of a service, and not of the record, it ends with the exit status 75.
+// ProcessorService is served on the unix socket that WATERSHED_SOCKET names. The processor exits when its standard input
+// closes. After an error caused by the machine or a service, not by the record, it exits with status 75.
 type ProcessorServiceClient interface {
-	// Describe tells what functions there are. It is asked after each connect, before anything else.
+	// Describe lists the functions. The node calls it first on every connection.
 	Describe(ctx context.Context, in *DescribeRequest, opts ...grpc.CallOption) (*DescribeResponse, error)
-	// Map calls functions: a request is a batch of records, and has one response, in the order of requests. The same batch may
-	// come again, and to two processes at once. When a stream ends, the processor waits for the next one. A stream ends with
-	// FAILED_PRECONDITION where the function is missing or has another version or other fields, and with INVALID_ARGUMENT
-	// where columns don't fit the batch.
+	// Map calls functions. Each request is a batch of records and gets one response, in request order. The same batch may be
+	// sent again, even to two processes at once. When a stream ends, the processor waits for the next one. A stream ends with
+	// FAILED_PRECONDITION if the function is missing or has a different version or different fields, and with
+	// INVALID_ARGUMENT if the columns don't fit the batch.
 	Map(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[MapRequest, MapResponse], error)
-	// Fold calls a fold. It fails as a stream of Map ends. The same request may come again, if its response was not written down.
+	// Fold calls a fold. It fails with the same errors as Map. The same request may be sent again if its response was not
+	// logged.
 	Fold(ctx context.Context, in *FoldRequest, opts ...grpc.CallOption) (*FoldResponse, error)
 }
 
@@ -89,17 +91,18 @@ func (c *processorServiceClient) Fold(ctx context.Context, in *FoldRequest, opts
 // All implementations must embed UnimplementedProcessorServiceServer
 // for forward compatibility.
 //
-// ProcessorService is served on the unix socket that WATERSHED_SOCKET names. The processor ends when its standard input does.
-// After an error that speaks of the machine or of a service, and not of the record, it ends with the exit status 75.
+// ProcessorService is served on the unix socket that WATERSHED_SOCKET names. The processor exits when its standard input
+// closes. After an error caused by the machine or a service, not by the record, it exits with status 75.
 type ProcessorServiceServer interface {
-	// Describe tells what functions there are. It is asked after each connect, before anything else.
+	// Describe lists the functions. The node calls it first on every connection.
 	Describe(context.Context, *DescribeRequest) (*DescribeResponse, error)
-	// Map calls functions: a request is a batch of records, and has one response, in the order of requests. The same batch may
-	// come again, and to two processes at once. When a stream ends, the processor waits for the next one. A stream ends with
-	// FAILED_PRECONDITION where the function is missing or has another version or other fields, and with INVALID_ARGUMENT
-	// where columns don't fit the batch.
+	// Map calls functions. Each request is a batch of records and gets one response, in request order. The same batch may be
+	// sent again, even to two processes at once. When a stream ends, the processor waits for the next one. A stream ends with
+	// FAILED_PRECONDITION if the function is missing or has a different version or different fields, and with
+	// INVALID_ARGUMENT if the columns don't fit the batch.
 	Map(grpc.BidiStreamingServer[MapRequest, MapResponse]) error
-	// Fold calls a fold. It fails as a stream of Map ends. The same request may come again, if its response was not written down.
+	// Fold calls a fold. It fails with the same errors as Map. The same request may be sent again if its response was not
+	// logged.
 	Fold(context.Context, *FoldRequest) (*FoldResponse, error)
 	mustEmbedUnimplementedProcessorServiceServer()
 }

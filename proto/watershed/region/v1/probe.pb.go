@@ -59,7 +59,7 @@ func (*KeyRequest) Descriptor() ([]byte, []int) {
 
 type KeyResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"` // who answers
+	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"` // the answering node
 	Key           []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`   // 32 bytes; none if the node does not sign
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -4,7 +4,7 @@
 // 	protoc        v3.21.12
 // source: watershed/region/v1/region.proto
 
-// What nodes and workers of one region say to each other. Not a public API.
+// The protocol between the nodes and workers of one region. Not a public API.
 
 package regionv1
 
@@ -199,7 +199,7 @@ func (x *ChainRequest) GetIndex() uint64 {
 
 type ChainResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Known         bool                   `protobuf:"varint,1,opt,name=known,proto3" json:"known,omitempty"` // false where that index was applied too long ago
+	Known         bool                   `protobuf:"varint,1,opt,name=known,proto3" json:"known,omitempty"` // false if that index was applied too long ago
 	Chain         []byte                 `protobuf:"bytes,2,opt,name=chain,proto3" json:"chain,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -255,7 +255,7 @@ type WantRequest struct {
 	Shard         uint32                 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
 	Generation    []byte                 `protobuf:"bytes,3,opt,name=generation,proto3" json:"generation,omitempty"`
 	Sources       [][]byte               `protobuf:"bytes,4,rep,name=sources,proto3" json:"sources,omitempty"`         // crdt.AppendSource
-	Offsets       []int64                `protobuf:"varint,5,rep,packed,name=offsets,proto3" json:"offsets,omitempty"` // below which they are to be taken, one for each source
+	Offsets       []int64                `protobuf:"varint,5,rep,packed,name=offsets,proto3" json:"offsets,omitempty"` // for each source, the offset below which records are wanted
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -426,8 +426,8 @@ type PointsResponse struct {
 	Frontier      []byte                 `protobuf:"bytes,1,opt,name=frontier,proto3" json:"frontier,omitempty"` // crdt.AppendFrontier
 	Known         bool                   `protobuf:"varint,2,opt,name=known,proto3" json:"known,omitempty"`      // the shard knows the generation
 	AppliedIndex  uint64                 `protobuf:"varint,3,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
-	Ahead         [][]byte               `protobuf:"bytes,4,rep,name=ahead,proto3" json:"ahead,omitempty"`                                   // crdt.AppendSource: of these another region may have taken more, which is to come from there
-	Idle          [][]byte               `protobuf:"bytes,5,rep,name=idle,proto3" json:"idle,omitempty"`                                     // crdt.AppendSource: these are flagged idle where the shard stands
+	Ahead         [][]byte               `protobuf:"bytes,4,rep,name=ahead,proto3" json:"ahead,omitempty"`                                   // crdt.AppendSource: sources in which another region may be ahead; the difference is to come from that region
+	Idle          [][]byte               `protobuf:"bytes,5,rep,name=idle,proto3" json:"idle,omitempty"`                                     // crdt.AppendSource: sources flagged idle at the shard's points
 	HorizonMs     *int64                 `protobuf:"zigzag64,6,opt,name=horizon_ms,json=horizonMs,proto3,oneof" json:"horizon_ms,omitempty"` // of the generation
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -568,8 +568,8 @@ func (x *AdvanceRequest) GetAdvance() []byte {
 type AdvanceResponse struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
 	Outcome           Outcome                `protobuf:"varint,1,opt,name=outcome,proto3,enum=watershed.region.v1.Outcome" json:"outcome,omitempty"`
-	Frontier          []byte                 `protobuf:"bytes,2,opt,name=frontier,proto3" json:"frontier,omitempty"`                                            // present points of the sources named, when refused or mismatched
-	Mismatched        []string               `protobuf:"bytes,3,rep,name=mismatched,proto3" json:"mismatched,omitempty"`                                        // sources, for people
+	Frontier          []byte                 `protobuf:"bytes,2,opt,name=frontier,proto3" json:"frontier,omitempty"`                                            // current points of the named sources, if refused or mismatched
+	Mismatched        []string               `protobuf:"bytes,3,rep,name=mismatched,proto3" json:"mismatched,omitempty"`                                        // source names, for display
 	MismatchedSources [][]byte               `protobuf:"bytes,4,rep,name=mismatched_sources,json=mismatchedSources,proto3" json:"mismatched_sources,omitempty"` // crdt.AppendSource
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -737,13 +737,13 @@ func (x *ProposeResponse) GetResult() *Result {
 	return nil
 }
 
-// Result is what applying a command came to.
+// Result is the result of applying a command.
 type Result struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Outcome       uint32                 `protobuf:"varint,2,opt,name=outcome,proto3" json:"outcome,omitempty"` // as region/shard numbers them
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
-	Points        [][]byte               `protobuf:"bytes,4,rep,name=points,proto3" json:"points,omitempty"`   // crdt.AppendSource, then crdt.AppendPoint: where sources stand, when refused
+	Points        [][]byte               `protobuf:"bytes,4,rep,name=points,proto3" json:"points,omitempty"`   // crdt.AppendSource, then crdt.AppendPoint: the sources' current points, if refused
 	Sources       [][]byte               `protobuf:"bytes,5,rep,name=sources,proto3" json:"sources,omitempty"` // crdt.AppendSource: the mismatched ones
 	Copy          uint32                 `protobuf:"varint,6,opt,name=copy,proto3" json:"copy,omitempty"`
 	Generation    []byte                 `protobuf:"bytes,7,opt,name=generation,proto3" json:"generation,omitempty"`
@@ -898,7 +898,7 @@ func (x *ReadRequest) GetScan() *v1.ScanRequest {
 	return nil
 }
 
-// ReadResponse is one part of a shard's answer: first what it reflects, then rows in order until the stream ends.
+// ReadResponse is one part of a shard's answer: first the state it reflects, then rows in order until the stream ends.
 type ReadResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	State         *v1.ShardState         `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
@@ -973,7 +973,7 @@ type ReadTableRequest struct {
 	Shard         uint32                 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
 	Table         []byte                 `protobuf:"bytes,3,opt,name=table,proto3" json:"table,omitempty"`           // id
 	Key           []byte                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`               // encoded; none: a page of keys
-	From          []byte                 `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`             // of a page: the least encoded key
+	From          []byte                 `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`             // for a page: the lowest encoded key
 	Local         bool                   `protobuf:"varint,6,opt,name=local,proto3" json:"local,omitempty"`          // any replica
 	Element       []byte                 `protobuf:"bytes,7,opt,name=element,proto3,oneof" json:"element,omitempty"` // see GetValueRequest
 	unknownFields protoimpl.UnknownFields
@@ -1063,7 +1063,7 @@ type ReadTableResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Values        []*v1.TableValue       `protobuf:"bytes,1,rep,name=values,proto3" json:"values,omitempty"`
 	Keys          [][]byte               `protobuf:"bytes,2,rep,name=keys,proto3" json:"keys,omitempty"`     // encoded, of the values
-	Next          []byte                 `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"`     // of a page: where the next one begins, none at the end
+	Next          []byte                 `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"`     // for a page: where the next one begins; empty at the end
 	Answer        *v1.GetValueResponse   `protobuf:"bytes,4,opt,name=answer,proto3" json:"answer,omitempty"` // of a key
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1189,9 +1189,9 @@ func (x *StandRequest) GetGeneration() []byte {
 
 type StandResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	State         *v1.ShardState         `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`        // none where the shard does not know the generation
-	Registry      uint64                 `protobuf:"varint,2,opt,name=registry,proto3" json:"registry,omitempty"` // position up to which the shard has taken the registry, 0 where it lags behind it
-	Waits         string                 `protobuf:"bytes,3,opt,name=waits,proto3" json:"waits,omitempty"`        // why rows of the generation are not sent, "" where they are
+	State         *v1.ShardState         `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`        // unset if the shard does not know the generation
+	Registry      uint64                 `protobuf:"varint,2,opt,name=registry,proto3" json:"registry,omitempty"` // position up to which the shard has applied the registry; 0 if it lags behind
+	Waits         string                 `protobuf:"bytes,3,opt,name=waits,proto3" json:"waits,omitempty"`        // why the generation's rows are not being sent; "" if they are
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1603,9 +1603,9 @@ func (*AlterResponse) Descriptor() ([]byte, []int) {
 type PlacementRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Deployment    string                 `protobuf:"bytes,1,opt,name=deployment,proto3" json:"deployment,omitempty"`
-	Blank         string                 `protobuf:"bytes,2,opt,name=blank,proto3" json:"blank,omitempty"`    // the node that asks, where it holds nothing of the region
-	Starts        string                 `protobuf:"bytes,3,opt,name=starts,proto3" json:"starts,omitempty"`  // the node whose folder's number is asked for
-	Permit        bool                   `protobuf:"varint,4,opt,name=permit,proto3" json:"permit,omitempty"` // an operator founds the region: a node that waits for that may go on
+	Blank         string                 `protobuf:"bytes,2,opt,name=blank,proto3" json:"blank,omitempty"`    // the calling node, if it holds no data of the region
+	Starts        string                 `protobuf:"bytes,3,opt,name=starts,proto3" json:"starts,omitempty"`  // the node whose folder's start number is requested
+	Permit        bool                   `protobuf:"varint,4,opt,name=permit,proto3" json:"permit,omitempty"` // an operator is founding the region: a node waiting for that may continue
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1670,11 +1670,11 @@ func (x *PlacementRequest) GetPermit() bool {
 
 type PlacementResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Table         []byte                 `protobuf:"bytes,1,opt,name=table,proto3" json:"table,omitempty"`     // placement.Table, empty where the node has none
-	Holds         bool                   `protobuf:"varint,2,opt,name=holds,proto3" json:"holds,omitempty"`    // the node holds something of the region, though it may have no table yet
-	Starts        uint64                 `protobuf:"varint,3,opt,name=starts,proto3" json:"starts,omitempty"`  // the number that the region has seen of that folder; 0 from who doesn't lead shard 0
-	Founded       []byte                 `protobuf:"bytes,4,opt,name=founded,proto3" json:"founded,omitempty"` // the founded.json of a node that holds something; empty from older builds
-	Awaits        bool                   `protobuf:"varint,5,opt,name=awaits,proto3" json:"awaits,omitempty"`  // the node holds nothing and waits for an operator; it sets holds, so that nobody founds the region with it
+	Table         []byte                 `protobuf:"bytes,1,opt,name=table,proto3" json:"table,omitempty"`     // placement.Table; empty if the node has none
+	Holds         bool                   `protobuf:"varint,2,opt,name=holds,proto3" json:"holds,omitempty"`    // the node holds data of the region, though it may have no table yet
+	Starts        uint64                 `protobuf:"varint,3,opt,name=starts,proto3" json:"starts,omitempty"`  // the start number that the region has seen for that folder; 0 unless this node leads shard 0
+	Founded       []byte                 `protobuf:"bytes,4,opt,name=founded,proto3" json:"founded,omitempty"` // the founded.json of a node that holds data; empty from older builds
+	Awaits        bool                   `protobuf:"varint,5,opt,name=awaits,proto3" json:"awaits,omitempty"`  // the node is empty and waits for an operator; it sets holds so that nobody founds the region with it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1750,7 +1750,7 @@ type WorkerReport struct {
 	Worker         string                 `protobuf:"bytes,2,opt,name=worker,proto3" json:"worker,omitempty"`      // node id
 	Revision       uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"` // of the assignment it follows
 	Sources        []*SourceReport        `protobuf:"bytes,4,rep,name=sources,proto3" json:"sources,omitempty"`
-	TellsFunctions bool                   `protobuf:"varint,5,opt,name=tells_functions,json=tellsFunctions,proto3" json:"tells_functions,omitempty"` // older builds don't, and may have any
+	TellsFunctions bool                   `protobuf:"varint,5,opt,name=tells_functions,json=tellsFunctions,proto3" json:"tells_functions,omitempty"` // older builds don't report their functions, and may have any
 	Functions      []*WorkerFunction      `protobuf:"bytes,6,rep,name=functions,proto3" json:"functions,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -1832,7 +1832,7 @@ func (x *WorkerReport) GetFunctions() []*WorkerFunction {
 type WorkerFunction struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Signature     string                 `protobuf:"bytes,1,opt,name=signature,proto3" json:"signature,omitempty"` // job.Process.Signature
-	Build         string                 `protobuf:"bytes,2,opt,name=build,proto3" json:"build,omitempty"`         // what its processor calls its code
+	Build         string                 `protobuf:"bytes,2,opt,name=build,proto3" json:"build,omitempty"`         // the processor's identifier for its code
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1887,13 +1887,13 @@ type SourceReport struct {
 	Source        []byte                 `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"` // crdt.AppendSource
 	LogEnd        int64                  `protobuf:"varint,3,opt,name=log_end,json=logEnd,proto3" json:"log_end,omitempty"`
 	Idle          bool                   `protobuf:"varint,4,opt,name=idle,proto3" json:"idle,omitempty"`
-	Stopped       string                 `protobuf:"bytes,5,opt,name=stopped,proto3" json:"stopped,omitempty"` // why, when the log does not fit the point
+	Stopped       string                 `protobuf:"bytes,5,opt,name=stopped,proto3" json:"stopped,omitempty"` // why it stopped, if the log does not match the point
 	Offset        int64                  `protobuf:"varint,6,opt,name=offset,proto3" json:"offset,omitempty"`
-	Read          int64                  `protobuf:"varint,7,opt,name=read,proto3" json:"read,omitempty"`              // how far the log was read, behind the markers of transactions that follow the record before offset; 0: not told
-	Reads         bool                   `protobuf:"varint,8,opt,name=reads,proto3" json:"reads,omitempty"`            // the log has shown that it fits the point, and is being read
-	Waits         string                 `protobuf:"bytes,9,opt,name=waits,proto3" json:"waits,omitempty"`             // why it is not idle though it may bring nothing
-	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`       // records that were counted when retention had removed their windows
-	Suspect       *int64                 `protobuf:"varint,11,opt,name=suspect,proto3,oneof" json:"suspect,omitempty"` // the offset of a record that is proved to end the processor
+	Read          int64                  `protobuf:"varint,7,opt,name=read,proto3" json:"read,omitempty"`              // how far the log was read, past the transaction markers that follow the record before offset; 0: not reported
+	Reads         bool                   `protobuf:"varint,8,opt,name=reads,proto3" json:"reads,omitempty"`            // the log matches the point and is being read
+	Waits         string                 `protobuf:"bytes,9,opt,name=waits,proto3" json:"waits,omitempty"`             // why it is not idle although it may have no records
+	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`       // records that were counted after retention had removed their windows
+	Suspect       *int64                 `protobuf:"varint,11,opt,name=suspect,proto3,oneof" json:"suspect,omitempty"` // the offset of a record that is proved to crash the processor
 	Unanswered    bool                   `protobuf:"varint,12,opt,name=unanswered,proto3" json:"unanswered,omitempty"` // it waits for its function
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2078,8 +2078,8 @@ type JobAssignment struct {
 	Generation    []byte                 `protobuf:"bytes,1,opt,name=generation,proto3" json:"generation,omitempty"`
 	File          []byte                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`
 	Sources       []*AssignedSource      `protobuf:"bytes,3,rep,name=sources,proto3" json:"sources,omitempty"`
-	Pinned        []*PinnedVersion       `protobuf:"bytes,4,rep,name=pinned,proto3" json:"pinned,omitempty"` // of the job's built-ins; what is not named is of version 1
-	Suffix        string                 `protobuf:"bytes,5,opt,name=suffix,proto3" json:"suffix,omitempty"` // what the job's transactions and consumer groups are called by behind the generation or the name
+	Pinned        []*PinnedVersion       `protobuf:"bytes,4,rep,name=pinned,proto3" json:"pinned,omitempty"` // of the job's built-ins; those not listed have version 1
+	Suffix        string                 `protobuf:"bytes,5,opt,name=suffix,proto3" json:"suffix,omitempty"` // appended to the generation or job name in the names of the job's transactions and consumer groups
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2207,9 +2207,9 @@ type AssignedSource struct {
 	First         []byte                 `protobuf:"bytes,2,opt,name=first,proto3" json:"first,omitempty"`                        // crdt.AppendPoint: the first point
 	TopicId       string                 `protobuf:"bytes,3,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"`     // recorded when the first point was decided
 	ReadFrom      int64                  `protobuf:"varint,4,opt,name=read_from,json=readFrom,proto3" json:"read_from,omitempty"` // from here on
-	ReadTo        int64                  `protobuf:"varint,5,opt,name=read_to,json=readTo,proto3" json:"read_to,omitempty"`       // up to here a worker has found no record, only markers of transactions
+	ReadTo        int64                  `protobuf:"varint,5,opt,name=read_to,json=readTo,proto3" json:"read_to,omitempty"`       // up to here a worker has found only transaction markers, no record
 	Upstream      []*Upstream            `protobuf:"bytes,6,rep,name=upstream,proto3" json:"upstream,omitempty"`
-	Passed        []int64                `protobuf:"varint,7,rep,packed,name=passed,proto3" json:"passed,omitempty"` // rising offsets of the records that verdicts have passed over
+	Passed        []int64                `protobuf:"varint,7,rep,packed,name=passed,proto3" json:"passed,omitempty"` // ascending offsets of the records that verdicts have skipped
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2293,13 +2293,13 @@ func (x *AssignedSource) GetPassed() []int64 {
 	return nil
 }
 
-// Upstream is a log whose records come to a source's log through pipes.
+// Upstream is a log whose records reach a source's log through pipes.
 type Upstream struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Pipe          string                 `protobuf:"bytes,1,opt,name=pipe,proto3" json:"pipe,omitempty"` // the one that reads it
 	Topic         string                 `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
 	Partition     int32                  `protobuf:"varint,3,opt,name=partition,proto3" json:"partition,omitempty"`
-	Through       int64                  `protobuf:"zigzag64,4,opt,name=through,proto3" json:"through,omitempty"` // the pipe has written everything below, and is idle; -1 while it is not
+	Through       int64                  `protobuf:"zigzag64,4,opt,name=through,proto3" json:"through,omitempty"` // the pipe has written everything below this and is idle; -1 while it is not
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2367,9 +2367,9 @@ type UploadRequest struct {
 	Deployment    string                 `protobuf:"bytes,1,opt,name=deployment,proto3" json:"deployment,omitempty"`
 	Shard         uint32                 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
 	Term          uint64                 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`      // of the uploader
-	Look          bool                   `protobuf:"varint,4,opt,name=look,proto3" json:"look,omitempty"`      // at what is in the store instead of remembering it
+	Look          bool                   `protobuf:"varint,4,opt,name=look,proto3" json:"look,omitempty"`      // list the store instead of relying on what the node remembers of it
 	Lineage       string                 `protobuf:"bytes,5,opt,name=lineage,proto3" json:"lineage,omitempty"` // of the region
-	Least         uint64                 `protobuf:"varint,6,opt,name=least,proto3" json:"least,omitempty"`    // index that the replica is to have applied first
+	Least         uint64                 `protobuf:"varint,6,opt,name=least,proto3" json:"least,omitempty"`    // index that the replica must apply first
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2449,7 +2449,7 @@ func (x *UploadRequest) GetLeast() uint64 {
 type UploadResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Outcome       UploadOutcome          `protobuf:"varint,1,opt,name=outcome,proto3,enum=watershed.region.v1.UploadOutcome" json:"outcome,omitempty"`
-	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`  // where it is not done
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`  // set if the upload was not done
 	Number        uint64                 `protobuf:"varint,3,opt,name=number,proto3" json:"number,omitempty"` // of the manifest
 	Sha256        string                 `protobuf:"bytes,4,opt,name=sha256,proto3" json:"sha256,omitempty"`  // of the manifest
 	Index         uint64                 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"`

@@ -4,7 +4,7 @@
 // - protoc             v3.21.12
 // source: watershed/region/v1/region.proto
 
-// What nodes and workers of one region say to each other. Not a public API.
+// The protocol between the nodes and workers of one region. Not a public API.
 
 package regionv1
 
@@ -41,27 +41,28 @@ const (
 // ShardService is served by every node; a call that needs the shard's leader fails elsewhere with UNAVAILABLE and a
 // watershed.v1.ErrorDetail that names the leader.
 type ShardServiceClient interface {
-	// Points returns a shard's present points of a generation.
+	// Points returns a shard's current points of a generation.
 	Points(ctx context.Context, in *PointsRequest, opts ...grpc.CallOption) (*PointsResponse, error)
 	// Advance proposes one crdt.Advance and returns its outcome once it is applied and durable on a majority.
 	Advance(ctx context.Context, in *AdvanceRequest, opts ...grpc.CallOption) (*AdvanceResponse, error)
 	// Propose takes an encoded shard command from a node of the same region.
 	Propose(ctx context.Context, in *ProposeRequest, opts ...grpc.CallOption) (*ProposeResponse, error)
-	// Read answers a linearizable scan for shards that this node leads, asked by the node that merges them.
-	// A scan with local consistency is answered by any node that holds the shard.
+	// Read answers a linearizable scan of shards that this node leads. The caller is the node that merges the shards'
+	// answers. Any node that holds the shard answers a scan with local consistency.
 	Read(ctx context.Context, in *ReadRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ReadResponse], error)
-	// ReadTable reads keys of a table on one shard for another node of the region. Where it isn't local, only the shard's leader
-	// answers.
+	// ReadTable reads keys of a table on one shard for another node of the region. Unless the read is local, only the shard's
+	// leader answers.
 	ReadTable(ctx context.Context, in *ReadTableRequest, opts ...grpc.CallOption) (*ReadTableResponse, error)
-	// Chain returns the answering replica's hash chain at an index, whoever leads.
+	// Chain returns the answering replica's hash chain at an index, whether or not it leads.
 	Chain(ctx context.Context, in *ChainRequest, opts ...grpc.CallOption) (*ChainResponse, error)
-	// Stand tells how a shard stands in one generation, and how far it is with the registry, as its leader sees it.
+	// Stand reports a shard's progress in one generation and in the registry, as its leader sees it.
 	Stand(ctx context.Context, in *StandRequest, opts ...grpc.CallOption) (*StandResponse, error)
-	// Observe tells how a node sees the groups that it is a member of.
+	// Observe returns a node's view of the groups that it is a member of.
 	Observe(ctx context.Context, in *ObserveRequest, opts ...grpc.CallOption) (*ObserveResponse, error)
-	// Alter makes one change to the members of a group, or has another of them lead it. Only its leader can.
+	// Alter makes one change to a group's membership, or transfers its leadership. Only the leader can.
 	Alter(ctx context.Context, in *AlterRequest, opts ...grpc.CallOption) (*AlterResponse, error)
-	// Want says that somebody waits until a shard has taken certain records: a worker that reads them flushes them at once. Any node answers.
+	// Want says that a caller is waiting for a shard to apply certain records, so a worker that reads them flushes them at
+	// once. Any node answers.
 	Want(ctx context.Context, in *WantRequest, opts ...grpc.CallOption) (*WantResponse, error)
 	// Placement returns the region's placement table as the node has it.
 	Placement(ctx context.Context, in *PlacementRequest, opts ...grpc.CallOption) (*PlacementResponse, error)
@@ -201,27 +202,28 @@ func (c *shardServiceClient) Placement(ctx context.Context, in *PlacementRequest
 // ShardService is served by every node; a call that needs the shard's leader fails elsewhere with UNAVAILABLE and a
 // watershed.v1.ErrorDetail that names the leader.
 type ShardServiceServer interface {
-	// Points returns a shard's present points of a generation.
+	// Points returns a shard's current points of a generation.
 	Points(context.Context, *PointsRequest) (*PointsResponse, error)
 	// Advance proposes one crdt.Advance and returns its outcome once it is applied and durable on a majority.
 	Advance(context.Context, *AdvanceRequest) (*AdvanceResponse, error)
 	// Propose takes an encoded shard command from a node of the same region.
 	Propose(context.Context, *ProposeRequest) (*ProposeResponse, error)
-	// Read answers a linearizable scan for shards that this node leads, asked by the node that merges them.
-	// A scan with local consistency is answered by any node that holds the shard.
+	// Read answers a linearizable scan of shards that this node leads. The caller is the node that merges the shards'
+	// answers. Any node that holds the shard answers a scan with local consistency.
 	Read(*ReadRequest, grpc.ServerStreamingServer[ReadResponse]) error
-	// ReadTable reads keys of a table on one shard for another node of the region. Where it isn't local, only the shard's leader
-	// answers.
+	// ReadTable reads keys of a table on one shard for another node of the region. Unless the read is local, only the shard's
+	// leader answers.
 	ReadTable(context.Context, *ReadTableRequest) (*ReadTableResponse, error)
-	// Chain returns the answering replica's hash chain at an index, whoever leads.
+	// Chain returns the answering replica's hash chain at an index, whether or not it leads.
 	Chain(context.Context, *ChainRequest) (*ChainResponse, error)
-	// Stand tells how a shard stands in one generation, and how far it is with the registry, as its leader sees it.
+	// Stand reports a shard's progress in one generation and in the registry, as its leader sees it.
 	Stand(context.Context, *StandRequest) (*StandResponse, error)
-	// Observe tells how a node sees the groups that it is a member of.
+	// Observe returns a node's view of the groups that it is a member of.
 	Observe(context.Context, *ObserveRequest) (*ObserveResponse, error)
-	// Alter makes one change to the members of a group, or has another of them lead it. Only its leader can.
+	// Alter makes one change to a group's membership, or transfers its leadership. Only the leader can.
 	Alter(context.Context, *AlterRequest) (*AlterResponse, error)
-	// Want says that somebody waits until a shard has taken certain records: a worker that reads them flushes them at once. Any node answers.
+	// Want says that a caller is waiting for a shard to apply certain records, so a worker that reads them flushes them at
+	// once. Any node answers.
 	Want(context.Context, *WantRequest) (*WantResponse, error)
 	// Placement returns the region's placement table as the node has it.
 	Placement(context.Context, *PlacementRequest) (*PlacementResponse, error)
@@ -548,9 +550,9 @@ const (
 //
 // CoordinatorService is served by the leader of shard 0. It assigns the sources of each job to the region's workers.
 type CoordinatorServiceClient interface {
-	// Work is one worker's session. The worker tells what it does; the coordinator answers with whole assignments. A
-	// worker whose stream breaks keeps working until its assignment's lease ends, so that a change of coordinator stops
-	// nothing; no result depends on who works a source.
+	// Work is one worker's session. The worker reports its progress, and the coordinator answers with complete assignments.
+	// If the stream breaks, the worker continues until its assignment's lease ends, so a change of coordinator stops nothing.
+	// No result depends on which worker reads a source.
 	Work(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[WorkerReport, Assignment], error)
 }
 
@@ -581,9 +583,9 @@ type CoordinatorService_WorkClient = grpc.BidiStreamingClient[WorkerReport, Assi
 //
 // CoordinatorService is served by the leader of shard 0. It assigns the sources of each job to the region's workers.
 type CoordinatorServiceServer interface {
-	// Work is one worker's session. The worker tells what it does; the coordinator answers with whole assignments. A
-	// worker whose stream breaks keeps working until its assignment's lease ends, so that a change of coordinator stops
-	// nothing; no result depends on who works a source.
+	// Work is one worker's session. The worker reports its progress, and the coordinator answers with complete assignments.
+	// If the stream breaks, the worker continues until its assignment's lease ends, so a change of coordinator stops nothing.
+	// No result depends on which worker reads a source.
 	Work(grpc.BidiStreamingServer[WorkerReport, Assignment]) error
 	mustEmbedUnimplementedCoordinatorServiceServer()
 }
@@ -653,10 +655,11 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// CheckpointService is served by every node. The leader of shard 0 asks the nodes to upload what they are uploaders of.
+// CheckpointService is served by every node. The leader of shard 0 asks each node to upload the shards it is the uploader
+// of.
 type CheckpointServiceClient interface {
-	// Upload sends a checkpoint of this node's replica of a shard to the object store. What the node refuses or fails at
-	// stands in the answer; a status says that it could not be asked.
+	// Upload sends a checkpoint of this node's replica of a shard to the object store. Refusals and failures are reported in
+	// the response; an error status means that the node could not be asked.
 	Upload(ctx context.Context, in *UploadRequest, opts ...grpc.CallOption) (*UploadResponse, error)
 	// Vouch says whether the node's state belongs to a history of the region.
 	Vouch(ctx context.Context, in *VouchRequest, opts ...grpc.CallOption) (*VouchResponse, error)
@@ -694,10 +697,11 @@ func (c *checkpointServiceClient) Vouch(ctx context.Context, in *VouchRequest, o
 // All implementations must embed UnimplementedCheckpointServiceServer
 // for forward compatibility.
 //
-// CheckpointService is served by every node. The leader of shard 0 asks the nodes to upload what they are uploaders of.
+// CheckpointService is served by every node. The leader of shard 0 asks each node to upload the shards it is the uploader
+// of.
 type CheckpointServiceServer interface {
-	// Upload sends a checkpoint of this node's replica of a shard to the object store. What the node refuses or fails at
-	// stands in the answer; a status says that it could not be asked.
+	// Upload sends a checkpoint of this node's replica of a shard to the object store. Refusals and failures are reported in
+	// the response; an error status means that the node could not be asked.
 	Upload(context.Context, *UploadRequest) (*UploadResponse, error)
 	// Vouch says whether the node's state belongs to a history of the region.
 	Vouch(context.Context, *VouchRequest) (*VouchResponse, error)
