@@ -211,7 +211,7 @@ func (p *Producer) Close() {
 
 // size returns an upper bound on the bytes that the message takes in a batch.
 func (m *Message) size() int {
-	const frame, header = 100, 10
+	const frame, header = 40, 10 // of varints at their longest
 	n := frame + len(m.Key) + len(m.Value)
 	for _, h := range m.Headers {
 		n += header + len(h.Key) + len(h.Value)

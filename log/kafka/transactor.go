@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -27,9 +28,6 @@ const (
 	abortTimeout = 2 * time.Second
 	// concurrentPause is the pause between two tries while the cluster is still ending the previous transaction.
 	concurrentPause = 20 * time.Millisecond
-	// linger is how long queued records wait for more, unless Produce or Commit asks for them. Records that leave together add their
-	// partitions to the transaction in one step. Two such steps at once collide in the coordinator, and the later one waits 20 ms.
-	linger = 10 * time.Millisecond
 	// maxRecord bounds a record before compression. It is far above what topics accept, so that a topic's settings alone
 	// decide.
 	maxRecord = 64 << 20
@@ -44,24 +42,19 @@ const (
 // After an error of any method but Cursors the outcome is unknown, and the Transactor can't be used further: close it, create
 // a new one, and read the cursor. It is not safe for concurrent use.
 type Transactor struct {
-	client  *Client
-	id      string
-	options []kgo.Opt
-	batch   int // bytes in one batch
-	cl      *kgo.Client
-	queued  []queued          // what is on its way, oldest first
-	bytes   int               // of that
-	open    bool              // records were written that are not committed yet
-	spoiled bool              // a record of the open transaction was refused, so the others must not be committed
-	cursors map[string]string // the committed ones, by the topic that they lie beside; nil: not read yet
-	failed  int               // how often old cursors could not be removed
-}
-
-// queued are records that were handed to the client together.
-type queued struct {
-	*call
-	records []kgo.Record
-	cancel  context.CancelFunc
+	client   *Client
+	id       string
+	options  []kgo.Opt
+	batch    int  // bytes in one batch
+	implicit bool // the cluster adds partitions and groups to a transaction by itself
+	cl       *kgo.Client
+	queued   []part            // what is on its way, oldest first
+	bytes    int               // of that
+	lingers  int               // bytes of the newest of that, which the client may still hold back
+	open     bool              // records were written that are not committed yet
+	spoiled  bool              // a record of the open transaction was refused, so the others must not be committed
+	cursors  map[string]string // the committed ones, by the topic that they lie beside; nil: not read yet
+	failed   int               // how often old cursors could not be removed
 }
 
 // ErrFenced says that another Transactor of the id has begun to write.
@@ -84,11 +77,18 @@ func newTransactor(ctx context.Context, client *Client, id string, together int,
 	if err != nil {
 		return nil, fmt.Errorf("kafka %s: %w", client.config, err)
 	}
-	versions := kversion.Tip()
+	ctx, cancel := stepContext(ctx)
+	defer cancel()
+	implicit := client.addsImplicitly(ctx)
+	versions := kversion.V3_9_0()
+	if implicit {
+		versions = kversion.Stable()
+	}
 	versions.SetMaxKeyVersion(int16(kmsg.TxnOffsetCommit), 5) // later versions name topics by id
 	opts = append(opts,
 		kgo.WithLogger(newClientLogger(logger)),
 		kgo.MaxVersions(versions),
+		kgo.DisableClientMetrics(), // a node has up to dozens of these clients
 		kgo.TransactionalID(id),
 		kgo.TransactionTimeout(transactionTimeout),
 		kgo.RequiredAcks(kgo.AllISRAcks()),
@@ -96,13 +96,25 @@ func newTransactor(ctx context.Context, client *Client, id string, together int,
 		kgo.ProducerBatchMaxBytes(maxBatch),
 		kgo.ProducerLinger(linger),
 		kgo.RetryTimeout(stepTimeout/3),
+		kgo.RetryBackoffFn(func(fails int) time.Duration { return min(concurrentPause<<min(fails, 10)/2, maxBackoff) }),
 		kgo.RecordPartitioner(partitioner{byKey: kgo.StickyKeyPartitioner(nil)}),
 	)
-	t := &Transactor{client: client, id: id, options: opts, batch: together}
+	t := &Transactor{client: client, id: id, options: opts, batch: together, implicit: implicit}
 	if err := t.claim(ctx); err != nil {
 		return nil, err
 	}
 	return t, nil
+}
+
+// addsImplicitly reports whether the cluster has version 2 of the transaction protocol (KIP-890). That saves a writer two requests
+// in each transaction, and gives each transaction an epoch of its own. Version 1 works everywhere, so an error is a no.
+func (c *Client) addsImplicitly(ctx context.Context) bool {
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName, req.ClientSoftwareVersion = "watershed", "1"
+	resp, err := req.RequestWith(ctx, c.cl)
+	return err == nil && resp.FinalizedFeaturesEpoch >= 0 && slices.ContainsFunc(resp.FinalizedFeatures, func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
+		return f.Name == "transaction.version" && f.MaxVersionLevel >= 2
+	})
 }
 
 // claim opens the connections and fences every other producer of the id.
@@ -141,119 +153,6 @@ func asTransactorError(ctx context.Context, err error) error {
 	return asLogError(err)
 }
 
-// Produce adds messages to the open transaction, or begins one, and waits until all in-sync replicas have them. They count
-// once Commit has returned.
-func (t *Transactor) Produce(ctx context.Context, messages []Message) error {
-	if err := t.Queue(ctx, messages); err != nil {
-		return err
-	}
-	return t.flush(ctx)
-}
-
-// Queue is Produce without the wait, as long as no more than one batch is on its way. It keeps the messages' bytes, and ctx, until the next
-// Produce or Commit has returned; that call also reports what has failed meanwhile.
-func (t *Transactor) Queue(ctx context.Context, messages []Message) error {
-	for len(messages) > 0 {
-		n := 0
-		for ; n < len(messages); n++ {
-			size := messages[n].size()
-			if size > t.batch-t.bytes && t.bytes > 0 {
-				break
-			}
-			t.bytes += size
-		}
-		err := t.queue(ctx, messages[:n])
-		if err == nil && n < len(messages) {
-			err = t.flush(ctx)
-		}
-		if err != nil {
-			return err
-		}
-		messages = messages[n:]
-	}
-	return nil
-}
-
-func (t *Transactor) queue(ctx context.Context, messages []Message) error {
-	if len(messages) == 0 {
-		return nil
-	}
-	if !t.open {
-		if err := t.cl.BeginTransaction(); err != nil {
-			return fmt.Errorf("begin a transaction of %s: %w", t.id, asTransactorError(ctx, err))
-		}
-		t.open = true
-	}
-	ctx, cancel := stepContext(ctx)
-	q := queued{newCall(len(messages)), make([]kgo.Record, len(messages)), cancel}
-	for i := range messages {
-		m := messages[i]
-		if i > 0 && len(m.Headers) > 0 && len(m.Headers) == len(messages[i-1].Headers) && &m.Headers[0] == &messages[i-1].Headers[0] {
-			m.Headers, q.records[i].Headers = nil, q.records[i-1].Headers // the rows of a batch share theirs
-		}
-		m.into(&q.records[i])
-		t.cl.Produce(ctx, &q.records[i], q.promise)
-	}
-	t.queued = append(t.queued, q)
-	return nil
-}
-
-// flush sends what is queued, and waits until all in-sync replicas have it.
-func (t *Transactor) flush(ctx context.Context) (err error) {
-	if len(t.queued) == 0 {
-		return nil
-	}
-	ctx, cancel := stepContext(ctx)
-	defer cancel()
-	defer t.forget()
-	if t.cl.Flush(ctx) != nil {
-		t.abort() // fails the records under way, so that their calls are done
-		err = context.Cause(ctx)
-	}
-	for _, q := range t.queued {
-		if <-q.done; err == nil {
-			err = asTransactorError(ctx, q.mu.err)
-		}
-		if err == nil {
-			err = t.awaitPartitions(ctx, q.records)
-		}
-	}
-	t.spoiled = t.spoiled || err != nil
-	return err
-}
-
-// forget drops what was queued.
-func (t *Transactor) forget() {
-	for _, q := range t.queued {
-		q.cancel()
-	}
-	t.queued, t.bytes = nil, 0
-}
-
-// awaitPartitions waits until the client lists the partitions of written records. The client lists them only after it has
-// written a topic's first records. A transaction that ended in between would end without these records: they would not count,
-// and no error would say so.
-func (t *Transactor) awaitPartitions(ctx context.Context, records []kgo.Record) error {
-	var listed *kgo.Record // the client lists all partitions of a topic together
-	for i := range records {
-		r := &records[i]
-		if listed != nil && listed.Topic == r.Topic && listed.Partition >= r.Partition {
-			continue
-		}
-		listed = r
-		for {
-			leader, _, err := t.cl.PartitionLeader(r.Topic, r.Partition)
-			if leader >= 0 || err != nil { // without a leader there is an error
-				break
-			}
-			if !clock.Sleep(ctx, time.Millisecond) {
-				return context.Cause(ctx)
-			}
-		}
-	}
-	return nil
-}
-
 // Commit ends the open transaction, or one without records, and stores cursor beside partition 0 of topic, or of CursorTopic. When it
 // returns nil, records and cursor are committed.
 func (t *Transactor) Commit(ctx context.Context, topic, cursor string) error {
@@ -276,7 +175,7 @@ func (t *Transactor) Commit(ctx context.Context, topic, cursor string) error {
 		t.open = false
 	}
 	id, epoch, err := t.cl.ProducerID(ctx)
-	if err == nil {
+	if err == nil && !t.implicit {
 		err = t.addGroup(ctx, id, epoch)
 	}
 	if err == nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/watershed-db/watershed/log/kafka"
 )
@@ -192,11 +193,27 @@ func testTransactorFences(t *testing.T, c *cluster) {
 // Whichever request of a commit fails, and whether or not the cluster had executed it, the records exist exactly if the cursor
 // does.
 func TestACommitThatFailsAnywhere(t *testing.T) {
-	fake, err := kfake.NewCluster(kfake.NumBrokers(1))
+	t.Run("protocol 1", func(t *testing.T) {
+		failAnywhere(t, kversion.V3_9_0(), kmsg.AddPartitionsToTxn, kmsg.Produce, kmsg.AddOffsetsToTxn, kmsg.TxnOffsetCommit, kmsg.EndTxn)
+	})
+	t.Run("protocol 2", func(t *testing.T) { failAnywhere(t, kversion.Stable(), kmsg.Produce, kmsg.TxnOffsetCommit, kmsg.EndTxn) })
+}
+
+// failAnywhere fails each of the requests that a transaction takes with a broker of some versions.
+func failAnywhere(t *testing.T, versions *kversion.Versions, requests ...kmsg.Key) {
+	fake, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.MaxVersions(versions))
 	check(t, "start a broker", err)
 	t.Cleanup(fake.Close)
 	c := newCluster(t, fake.ListenAddrs())
-	for _, key := range []kmsg.Key{kmsg.Produce, kmsg.AddOffsetsToTxn, kmsg.TxnOffsetCommit, kmsg.EndTxn} {
+	for _, key := range []kmsg.Key{kmsg.AddPartitionsToTxn, kmsg.AddOffsetsToTxn} {
+		if !slices.Contains(requests, key) {
+			fake.ControlKey(int16(key), func(kmsg.Request) (kmsg.Response, error, bool) {
+				t.Errorf("%s was sent, which this broker does not need", key.Name())
+				return nil, nil, false
+			})
+		}
+	}
+	for _, key := range requests {
 		for _, fault := range []*kerr.Error{kerr.UnknownServerError, kerr.RequestTimedOut} {
 			t.Run(key.Name()+" "+fault.Message, func(t *testing.T) {
 				topic := c.topic(t, 2)
