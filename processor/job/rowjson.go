@@ -29,9 +29,12 @@ func (j *Job) AppendRow(b []byte, r *Row, revision bool) []byte {
 	if j.Fold != nil {
 		return j.appendFolded(b, r)
 	}
-	b = appendBounds(b, r)
-	b = append(b, `,"key":`...)
-	b = j.AppendKey(b, r.KeyValues)
+	b = append(appendBounds(b, r), `,"key":`...)
+	return j.appendValues(j.AppendKey(b, r.KeyValues), r, revision)
+}
+
+// appendValues appends what follows the key in a row.
+func (j *Job) appendValues(b []byte, r *Row, revision bool) []byte {
 	for i, v := range r.Values {
 		b = append(b, ',')
 		b = append(b, j.labels.values[i]...)
@@ -48,9 +51,12 @@ func (j *Job) AppendRow(b []byte, r *Row, revision bool) []byte {
 
 // AppendRetraction appends the JSON object that takes back a row: its window, key, and the revision that caused it.
 func (j *Job) AppendRetraction(b []byte, r *Row) []byte {
-	b = appendBounds(b, r)
-	b = append(b, `,"key":`...)
-	b = j.AppendKey(b, r.KeyValues)
+	b = append(appendBounds(b, r), `,"key":`...)
+	return appendRetracted(j.AppendKey(b, r.KeyValues), r)
+}
+
+// appendRetracted appends what follows the key in a retraction.
+func appendRetracted(b []byte, r *Row) []byte {
 	b = append(b, `,"revision":`...)
 	b = strconv.AppendUint(b, r.Revision, 10)
 	return append(b, `,"retracted":true}`...)
@@ -62,6 +68,35 @@ func (j *Job) AppendSent(b []byte, r *Row) []byte {
 		return j.AppendRetraction(b, r)
 	}
 	return j.AppendRow(b, r, true)
+}
+
+// Printer is AppendSent for many rows in turn: it formats the bounds once for the rows of a window.
+type Printer struct {
+	Job        *Job
+	start, end int64
+	head       []byte // of a row of that window, up to its key
+}
+
+// Append appends the JSON of r and of its key to b, and returns the new b and those two parts of it. They may overlap.
+func (p *Printer) Append(b []byte, r *Row) (_, row, key []byte) {
+	j, from := p.Job, len(b)
+	if j.Fold != nil {
+		b = j.AppendSent(b, r)
+		to := len(b)
+		b = j.AppendKey(b, r.KeyValues)
+		return b, b[from:to:to], b[to:len(b):len(b)]
+	}
+	if p.head == nil || r.Start != p.start || r.End != p.end {
+		p.start, p.end, p.head = r.Start, r.End, append(appendBounds(p.head[:0], r), `,"key":`...)
+	}
+	b = j.AppendKey(append(b, p.head...), r.KeyValues)
+	to := len(b)
+	if r.Hidden {
+		b = appendRetracted(b, r)
+	} else {
+		b = j.appendValues(b, r, true)
+	}
+	return b, b[from:len(b):len(b)], b[from+len(p.head) : to : to]
 }
 
 // AppendKey appends a row's key as a JSON object: its members in declared order.

@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -17,29 +18,27 @@ import (
 // The buffer for the next rows has room for what the last ones took, rowSlack bytes more each, and at most maxRowGuess.
 const rowSlack, maxRowGuess = 8, 4096
 
-// messages makes a record of each row for each topic. Its key is the JSON of the row's key and chooses the partition, so the rows of
+// appendMessages makes a record of each row for each topic. Its key is the JSON of the row's key and chooses the partition, so the rows of
 // one identity keep their order. Its value is the row, its headers are job, generation (hexadecimal) and epoch.
-func (o *outlet) messages(rows []job.Row) []kafka.Message {
+func (o *outlet) appendMessages(messages []kafka.Message, rows []job.Row) []kafka.Message {
 	j := o.spec.Job
 	headers := []crdt.Header{
 		{Key: "job", Value: []byte(j.Name)},
 		{Key: "generation", Value: hex.AppendEncode(nil, o.spec.Generation[:])},
 		{Key: "epoch", Value: strconv.AppendUint(nil, o.spec.Epoch, 10)},
 	}
-	messages := make([]kafka.Message, 0, len(rows)*len(o.sinks))
+	messages = slices.Grow(messages, len(rows)*len(o.sinks))
+	printer := job.Printer{Job: j}
 	b := make([]byte, 0, len(rows)*o.rowBytes)
 	for i := range rows {
-		at := len(b)
-		b = j.AppendKey(b, rows[i].KeyValues)
-		key := len(b)
-		b = j.AppendSent(b, &rows[i])
+		var value, key []byte
+		b, value, key = printer.Append(b, &rows[i])
 		for k, to := range o.sinks {
 			if to.HasSchema() {
-				messages = append(messages, o.formats.message(k, to, b[at:key:key], &rows[i], headers))
+				messages = append(messages, o.formats.message(k, to, key, &rows[i], headers))
 				continue
 			}
-			messages = append(messages, kafka.Message{Topic: to.Topic, Partition: kafka.AnyPartition, Key: b[at:key:key],
-				Value: b[key:len(b):len(b)], Headers: headers})
+			messages = append(messages, kafka.Message{Topic: to.Topic, Partition: kafka.AnyPartition, Key: key, Value: value, Headers: headers})
 		}
 	}
 	o.rowBytes = min(len(b)/max(len(rows), 1)+rowSlack, maxRowGuess)

@@ -105,13 +105,18 @@ func (o *outlet) Cursors(ctx context.Context) ([]string, error) {
 	return slices.Sorted(maps.Values(found)), err
 }
 
+var spareMessages = sync.Pool{New: func() any { return new([]kafka.Message) }}
+
 // Write implements emit.Outlet.
 func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
-	messages := o.messages(rows)
+	messages := spareMessages.Get().(*[]kafka.Message)
+	defer spareMessages.Put(messages)
+	*messages = o.appendMessages((*messages)[:0], rows)
+	defer clear(*messages)
 	if o.formats.err != nil {
 		return o.formats.err
 	}
-	return fenced(o.t.Queue(ctx, messages))
+	return fenced(o.t.Queue(ctx, *messages))
 }
 
 // Commit implements emit.Outlet.
