@@ -271,7 +271,7 @@ func TestASlowOpenRemovesNothingOfALaterOutlet(t *testing.T) {
 	l, spec := at(t, t.TempDir()), emittest.Spec(t, counts, sink(""))
 	slow, later := &dying{store: folder(l.url), left: 100}, newOutlet(folder(l.url), spec, l.rejects)
 	slow.before = func() { // its removal of what was left
-		l.must(errors.Join(later.open(t.Context()), later.Write(t.Context(), []job.Row{count(0, 1)}), later.stage(t.Context())))
+		l.must(errors.Join(later.open(t.Context()), later.Write(t.Context(), []job.Row{count(0, 1)}), later.stage(t.Context(), false)))
 	}
 	l.must(newOutlet(slow, spec, l.rejects).open(t.Context()))
 	l.must(later.Commit(t.Context(), "1"))

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
 	"github.com/watershed-db/watershed/keyspace/clock"
@@ -101,7 +102,11 @@ func (f folder) Replace(ctx context.Context, key string, body []byte, old object
 	if tag != old {
 		return "", fmt.Errorf("write %s: %w", key, objects.ErrExists)
 	}
-	if err := writeFile(path+".new", bytes.NewReader(body)); err != nil {
+	file, err := os.Create(path + ".new")
+	if err == nil {
+		err = fill(file, bytes.NewReader(body))
+	}
+	if err != nil {
 		return "", err
 	}
 	if err := os.Rename(path+".new", path); err != nil {
@@ -129,16 +134,14 @@ func lockFile(ctx context.Context, path string) (*os.File, error) {
 	}
 }
 
-func writeFile(path string, content io.Reader) error {
-	file, err := os.Create(path)
-	if err != nil {
-		return err
-	}
-	if _, err = io.Copy(file, content); err == nil {
+// fill writes, syncs and closes a new file. If that fails, it removes the file.
+func fill(file *os.File, content io.Reader) error {
+	_, err := io.Copy(file, content)
+	if err == nil {
 		err = file.Sync()
 	}
 	if err = errors.Join(err, file.Close()); err != nil {
-		_ = os.Remove(path) // it may be what fills the disk
+		_ = os.Remove(file.Name()) // it may be what fills the disk
 	}
 	return err
 }
@@ -149,10 +152,13 @@ func (f folder) Upload(_ context.Context, key string, body io.ReaderAt, size int
 	if err := f.ensure(filepath.Dir(path)); err != nil {
 		return err
 	}
-	if err := writeFile(path, io.NewSectionReader(body, 0, size)); err != nil {
+	file, err := os.Create(path)
+	if err != nil {
 		return err
 	}
-	return durable.SyncFolder(filepath.Dir(path))
+	var g errgroup.Group // name and content are synced side by side
+	g.Go(func() error { return durable.SyncFolder(filepath.Dir(path)) })
+	return errors.Join(fill(file, io.NewSectionReader(body, 0, size)), g.Wait())
 }
 
 // Move implements store.

@@ -182,7 +182,7 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 			file.rows, o.gathered = file.rows+1, o.gathered+size
 		}
 		if o.gathered >= maxGathered {
-			if err := o.stage(ctx); err != nil {
+			if err := o.stage(ctx, false); err != nil {
 				return err
 			}
 			file = nil
@@ -223,8 +223,8 @@ func (o *outlet) upload(ctx context.Context, m move, body []byte) error {
 	return o.store.Upload(ctx, o.key(m.From), bytes.NewReader(body), int64(len(body)))
 }
 
-// stage writes the gathered rows to staged files.
-func (o *outlet) stage(ctx context.Context) error {
+// stage writes the gathered rows to staged files, and with the last ones of a batch its manifest.
+func (o *outlet) stage(ctx context.Context, last bool) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(atOnce)
 	for _, hour := range slices.Sorted(maps.Keys(o.hours)) {
@@ -245,22 +245,21 @@ func (o *outlet) stage(ctx context.Context) error {
 		g.Go(func() error { return o.upload(ctx, m, aside) })
 	}
 	o.hours, o.aside, o.gathered = nil, nil, 0
+	if last && len(o.files) > 0 {
+		body, err := json.Marshal(manifest{headVersion, o.spec.Job.Name, o.spec.Life(), o.spec.Region, o.spec.Shard, o.spec.Epoch, o.files})
+		if err != nil {
+			return errors.Join(err, g.Wait())
+		}
+		m := o.name("_manifests", ".json")
+		g.Go(func() error { return o.upload(ctx, m, append(body, '\n')) })
+	}
 	return g.Wait()
 }
 
 // Commit implements emit.Outlet.
 func (o *outlet) Commit(ctx context.Context, cursor string) error {
-	if err := o.stage(ctx); err != nil {
+	if err := o.stage(ctx, true); err != nil {
 		return err
-	}
-	if len(o.files) > 0 {
-		body, err := json.Marshal(manifest{headVersion, o.spec.Job.Name, o.spec.Life(), o.spec.Region, o.spec.Shard, o.spec.Epoch, o.files})
-		if err == nil {
-			err = o.upload(ctx, o.name("_manifests", ".json"), append(body, '\n'))
-		}
-		if err != nil {
-			return err
-		}
 	}
 	err := o.update(ctx, func(h *head) error {
 		if err := o.heed(h); err != nil {

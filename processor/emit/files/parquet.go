@@ -19,6 +19,9 @@ type table struct {
 	ranks  []rank
 	cells  [][]cell // by column of the job
 	text   []byte   // what cells point into
+
+	perRow int // bytes that a row took in the last file
+	values [1024]parquet.Value
 }
 
 // rank has the columns of a row that are not the job's.
@@ -36,6 +39,9 @@ type cell struct {
 }
 
 const rankBytes, cellBytes = 32, 16
+
+// maxPerRow bounds the room that is made for a row before it is encoded.
+const maxPerRow = 256
 
 // spare has tables that were encoded, for their memory: to allocate it again takes as long as to fill it.
 var spare = sync.Pool{New: func() any { return new(table) }}
@@ -105,15 +111,12 @@ func (t *table) convert(to string, v crdt.Value) (c cell, ok bool) {
 }
 
 // field is a column of the file. fill sets values to those of the rows from one on: a loop for each column, since a call for each
-// value costs more than the library takes to write it.
+// value costs more than the library takes to write it. In an optional column, definition level 1 says that a value is not null.
 type field struct {
 	name string
 	node parquet.Node
 	fill func(values []parquet.Value, from int)
 }
-
-// defined marks a value of an optional column as not null.
-func defined(v parquet.Value) parquet.Value { return v.Level(0, 1, 0) }
 
 // repeating returns a fill for a column whose value seldom changes from row to row.
 func repeating(ranks []rank, of func(*rank) int64, value func(int64) parquet.Value) func([]parquet.Value, int) {
@@ -137,7 +140,7 @@ func (t *table) fields() []field {
 			if t.ranks[0].global { // then all rows of the file are
 				return parquet.NullValue()
 			}
-			return defined(parquet.Int64Value(at))
+			return parquet.Int64Value(at).Level(0, 1, 0)
 		})}
 	}
 	flag := func(name string, of func(*rank) int64) field {
@@ -186,24 +189,18 @@ func (t *table) field(c column, cells []cell) field {
 	}
 	kind := node.Type().Kind()
 	return field{c.Name, parquet.Optional(parquet.Encoded(node, &parquet.Plain)), func(values []parquet.Value, from int) {
-		cells := cells[from : from+len(values)]
-		for i, c := range cells {
-			switch kind {
-			case parquet.Boolean:
-				values[i] = parquet.BooleanValue(c.bits != 0)
-			case parquet.Int64:
-				values[i] = parquet.Int64Value(int64(c.bits))
-			case parquet.Double:
-				values[i] = parquet.DoubleValue(math.Float64frombits(c.bits))
-			default:
-				values[i] = parquet.ByteArrayValue(t.text[c.bits : c.bits+uint64(c.size)])
-			}
-		}
-		for i, c := range cells {
-			if c.set {
-				values[i] = defined(values[i])
-			} else {
+		for i, c := range cells[from : from+len(values)] {
+			switch {
+			case !c.set:
 				values[i] = parquet.NullValue()
+			case kind == parquet.Int64:
+				values[i] = parquet.Int64Value(int64(c.bits)).Level(0, 1, 0)
+			case kind == parquet.Double:
+				values[i] = parquet.DoubleValue(math.Float64frombits(c.bits)).Level(0, 1, 0)
+			case kind == parquet.Boolean:
+				values[i] = parquet.BooleanValue(c.bits != 0).Level(0, 1, 0)
+			default:
+				values[i] = parquet.ByteArrayValue(t.text[c.bits:c.bits+uint64(c.size)]).Level(0, 1, 0)
 			}
 		}
 	}}
@@ -229,10 +226,10 @@ func schemaOf(fields []field) *parquet.Schema {
 
 func (t *table) encode() ([]byte, error) {
 	defer spare.Put(t)
-	var out bytes.Buffer
-	fields := t.fields()
-	w := parquet.NewWriter(&out, schemaOf(fields), parquet.Compression(&parquet.Snappy), parquet.DataPageVersion(1), parquet.WriteBufferSize(0))
-	buffer := make([]parquet.Value, 1024)
+	out := bytes.NewBuffer(make([]byte, 0, len(t.ranks)*t.perRow))
+	fields, buffer := t.fields(), t.values[:]
+	// A writer is not used again: Reset loses the paths of its columns.
+	w := parquet.NewWriter(out, schemaOf(fields), parquet.Compression(&parquet.Snappy), parquet.DataPageVersion(1), parquet.WriteBufferSize(0))
 	for i, to := range w.ColumnWriters() {
 		for from := 0; from < len(t.ranks); from += len(buffer) {
 			values := buffer[:min(len(buffer), len(t.ranks)-from)]
@@ -245,5 +242,6 @@ func (t *table) encode() ([]byte, error) {
 	if err := w.Close(); err != nil {
 		return nil, fmt.Errorf("encode a Parquet file: %w", err)
 	}
+	t.perRow = min(out.Len()/len(t.ranks)+1, maxPerRow)
 	return out.Bytes(), nil
 }
