@@ -2,6 +2,7 @@ package job
 
 import (
 	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -19,6 +20,9 @@ func (WebhookSink) Kind() string { return "webhook" }
 
 // Target implements Sink.
 func (s WebhookSink) Target() string { return s.Endpoint }
+
+// Exposes reports whether an outlet's reader may see rows of a batch that fails: a webhook has no transactions.
+func Exposes(outlet string) bool { return strings.HasPrefix(outlet, OutletOf(WebhookSink{})) }
 
 // DeadLetters returns the topics that get what the job's webhooks don't take.
 func (e Emit) DeadLetters() (topics []string) {

@@ -13,6 +13,11 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
+const (
+	hookSink = "{webhook: {target: alerts}}"
+	hook     = "webhook alerts" // its outlet
+)
+
 // endpoint is a sink without transactions or a cursor: its reader sees each row that is written.
 type endpoint struct {
 	sink
@@ -72,5 +77,25 @@ func TestARowOfAFailedBatchIsRetracted(t *testing.T) {
 		if !retracted("x") || changed == 0 && retracted("never seen") {
 			t.Errorf("with %d other changes: x is retracted: %v; a row that nobody has seen: %v", changed, retracted("x"), retracted("never seen"))
 		}
+	}
+}
+
+// The same where the shard is flipped before the next try: the next owner retracts the row.
+func TestARowOfAFailedBatchIsRetractedAfterAFlip(t *testing.T) {
+	p := newPairOf(t, 1, withSinks(lateFile, hookSink))
+	a, b := p.world.Region("a"), p.world.Region("b")
+	p.hooks["a"].set(errors.New("down"))
+	p.now = 15
+	p.record(a, "x", 5)
+	p.record(b, "y", 15)
+	p.world.Await("the row is seen", func() bool { return len(p.hooks["a"].taken()) > 0 })
+	p.record(a, "x", 5) // hides it
+	p.flip()
+	p.world.Await("the window is sent", func() bool {
+		o := p.generation(b).For(hook).Outbox
+		return o.From == "" && o.Open == nil && o.Pending == 0 && o.Full == 10
+	})
+	if got := p.hooks["b"].taken(); len(got) != 1 || !strings.Contains(got[0], " x ") || !strings.Contains(got[0], "retracted") {
+		t.Errorf("the next owner has sent %q", got)
 	}
 }

@@ -35,6 +35,7 @@ type pair struct {
 	times map[string][]int64 // of all records, by key
 	// tables are the sinks of a second outlet, which the job has with an even seed.
 	tables map[crdt.RegionID]*sink
+	hooks  map[crdt.RegionID]*endpoint // for a job with hookSink
 
 	mu       sync.Mutex
 	emission map[crdt.RegionID]*Emission
@@ -52,6 +53,7 @@ func newPairOf(t *testing.T, seed uint64, file string) *pair {
 	if seed%2 == 0 {
 		file, p.tables = withSinks(file, kafkaSink, tableSink), map[crdt.RegionID]*sink{"a": mortal(seed + 2), "b": mortal(seed + 3)}
 	}
+	p.hooks = map[crdt.RegionID]*endpoint{"a": {}, "b": {}}
 	p.world = peertest.New(t, peertest.Options{Lead: p.emit}, "a", "b")
 	p.owner, p.times = p.world.Region("a"), map[string][]int64{}
 	var err error
@@ -59,7 +61,7 @@ func newPairOf(t *testing.T, seed uint64, file string) *pair {
 		t.Fatal(err)
 	}
 	for _, r := range p.world.Regions {
-		if p.tables != nil {
+		if p.tables != nil || strings.Contains(file, hookSink) {
 			r.Must(&shard.Raise{Format: shard.Format})
 		}
 		s := source(r.Name)
@@ -77,7 +79,8 @@ func mortal(seed uint64) *sink {
 
 // emit is a task of a region's leader.
 func (p *pair) emit(ctx context.Context, r *peertest.Region) {
-	e := New(Config{Replica: r.Replica, Sinks: byOutlet{job.KafkaKind: p.sinks[r.Name], table: p.tables[r.Name]}, Others: r.Shard})
+	e := New(Config{Replica: r.Replica, Sinks: byOutlet{job.KafkaKind: p.sinks[r.Name], table: p.tables[r.Name], hook: p.hooks[r.Name]},
+		Others: r.Shard})
 	p.mu.Lock()
 	p.emission[r.Name] = e
 	p.mu.Unlock()

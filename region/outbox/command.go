@@ -61,7 +61,7 @@ type Inherit struct {
 	Dirty                []DirtyRow
 }
 
-// Unsent closes plan N, of which nothing has reached a sink, where the region sends no more.
+// Unsent closes plan N, of which nothing stands in a sink, where the region sends no more.
 type Unsent struct {
 	Generation crdt.GenerationID
 	N          uint64

@@ -156,6 +156,9 @@ func (s *Step) Unsent(c *Unsent) {
 	case s.Open == nil || s.Last != c.N:
 		s.Duplicate("plan %d is not open", c.N)
 	default:
+		if job.Exposes(s.Outlet) && !mutant.On("exposed-row-outlives-flip") { // the next owner retracts what `having` hides by then
+			s.Shown = max(s.Shown, s.Open.To)
+		}
 		s.Changed, s.Open = true, nil
 	}
 }
