@@ -60,6 +60,8 @@ const (
 	batchRows  = 1000
 	dirtyBatch = 4096
 	batchSlots = 100_000
+	// largeWindow is from how many rows on a window is worth a transaction of its own.
+	largeWindow = 20_000
 	// maxDone bounds the keys of the dirty rows that one plan takes and one command clears, in bytes.
 	maxDone = 8 << 20
 	// gather is the least time between two batches of changed rows, and between two batches of closed windows.

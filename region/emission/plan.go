@@ -66,8 +66,17 @@ func (r *runner) pace(g *shard.Generation, plan *outbox.Plan) time.Duration {
 	return 0
 }
 
-// cut takes windows from the end of a plan of several until about batchSlots are left.
-func cut(snap *shard.Snapshot, g *shard.Generation, plan *outbox.Plan) error {
+// slots returns how many slots the next plan may have. To count them costs half as much as to send them, so after a window that was worth
+// a transaction of its own the next one goes alone, uncounted.
+func (r *runner) slots(g *shard.Generation) int {
+	if k := g.Job.Window.Kind; r.lastWindow >= largeWindow && (k == keyspace.Tumbling || k == keyspace.Hopping) {
+		return 1
+	}
+	return batchSlots
+}
+
+// cut takes windows from the end of a plan of several until about slots are left, or those of one window.
+func cut(snap *shard.Snapshot, g *shard.Generation, plan *outbox.Plan, slots int) error {
 	w, span := g.Job.Window, job.Span{From: begin(g, plan.Partial), To: plan.To, Horizon: g.Horizon}
 	from, to := g.Job.SlotTimes(span)
 	if w.Kind == keyspace.Session {
@@ -77,7 +86,7 @@ func cut(snap *shard.Snapshot, g *shard.Generation, plan *outbox.Plan) error {
 		return nil
 	}
 	for _, region := range g.Origins() {
-		c := &cutter{window: w, from: max(span.From, span.Horizon), to: plan.To}
+		c := &cutter{window: w, most: slots, from: max(span.From, span.Horizon), to: plan.To}
 		if err := snap.Slots(g, region, from, to, c.see); err != nil {
 			return err
 		}
@@ -90,6 +99,7 @@ func cut(snap *shard.Snapshot, g *shard.Generation, plan *outbox.Plan) error {
 type cutter struct {
 	window   keyspace.Window
 	from, to int64 // of the plan
+	most     int   // slots in it
 	slots    int
 	first    int64  // the time of the first slot
 	keys     int    // at that time
@@ -109,7 +119,7 @@ func (c *cutter) see(slot crdt.Slot, _ []byte) bool {
 		return true
 	case c.window.Kind == keyspace.Cumulative && int64(c.slots)*(c.window.Size/c.window.Every) >= batchSlots:
 		c.to = min(c.to, c.window.Start(slot.Time))
-	case c.slots < batchSlots:
+	case c.slots < c.most:
 		return true
 	case c.window.Kind == keyspace.Session: // a cell's sessions end in the gap before its time
 		c.to = min(c.to, max(slot.Time-c.window.Size, c.first)-1)

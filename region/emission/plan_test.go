@@ -43,7 +43,7 @@ func TestPlansAreCut(t *testing.T) {
 		"some windows of a period":       {cumulative, batchSlots / 4, 20, 60},
 		"one window of the first period": {cumulative, batchSlots, crdt.MinTime, 10},
 	} {
-		cutter, more := &cutter{window: c.window, from: c.from, to: 1000}, true
+		cutter, more := &cutter{window: c.window, most: batchSlots, from: c.from, to: 1000}, true
 		time, _, _ := c.window.Place(0, crdt.MinTime, 0)
 		for ; more && time <= 1000; time = c.window.NextSlot(time) {
 			for k := 0; more && k < c.keys; k++ {
@@ -52,6 +52,23 @@ func TestPlansAreCut(t *testing.T) {
 		}
 		if got := cutter.end(); got != c.want {
 			t.Errorf("%s: the plan ends at %d, want %d", name, got, c.want)
+		}
+	}
+}
+
+// Without counting, a plan ends with the first window that has slots.
+func TestAPlanOfOneWindow(t *testing.T) {
+	for _, c := range []struct {
+		window           keyspace.Window
+		from, slot, want int64
+	}{
+		{keyspace.Window{Kind: keyspace.Tumbling, Size: 10}, 0, 10, 10},
+		{keyspace.Window{Kind: keyspace.Tumbling, Size: 10}, 0, 500, 500},
+		{keyspace.Window{Kind: keyspace.Hopping, Size: 30, Every: 10}, 20, 30, 30},
+	} {
+		cutter := &cutter{window: c.window, most: 1, from: c.from, to: 1000}
+		if more := cutter.see(crdt.Slot{Time: c.slot}, nil); more || cutter.end() != c.want {
+			t.Errorf("%+v: it wants more slots: %v; the plan ends at %d", c, more, cutter.end())
 		}
 	}
 }

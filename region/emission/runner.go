@@ -44,9 +44,10 @@ type runner struct {
 
 	closed time.Time // when the last plan was made that closes windows
 	// exposed is the number of a batch that readers may have seen although it does not stand, since the sink keeps no cursor.
-	exposed uint64
-	cut     bool              // the last plan had no room for all windows
-	seen    *shard.Generation // as it was when a change last woke the runner
+	exposed    uint64
+	lastWindow int               // rows of the last window that was sent
+	cut        bool              // the last plan had no room for all windows
+	seen       *shard.Generation // as it was when a change last woke the runner
 }
 
 // sent is the window end up to which the region has sent everything under an epoch, and where the shard stood then. It is void under a

@@ -30,7 +30,7 @@ func (r *runner) reading(do func(snap *shard.Snapshot, g *shard.Generation) erro
 
 // plan proposes a plan, cut to what fits into one transaction.
 func (r *runner) plan(ctx context.Context, plan *outbox.Plan) error {
-	err := r.reading(func(snap *shard.Snapshot, g *shard.Generation) error { return cut(snap, g, plan) })
+	err := r.reading(func(snap *shard.Snapshot, g *shard.Generation) error { return cut(snap, g, plan, r.slots(g)) })
 	if err == nil {
 		err = r.propose(ctx, plan)
 	}
@@ -67,7 +67,9 @@ func (r *runner) batch(ctx context.Context) error {
 			r.release()
 			return err
 		}
-		r.scanning = w.scanning
+		if r.scanning = w.scanning; g.Outbox.Open.To > begin(g, g.Outbox.Open.Partial) {
+			r.lastWindow = w.lastWindow
+		}
 		r.reportLost(g, w.lost)
 		if last != nil {
 			next.Bounded, next.End, next.Key = true, last.End, hashKey(last.Key)
@@ -172,6 +174,7 @@ type writer struct {
 	keys           []byte       // what rows point into
 	values         []crdt.Value // the same
 	sent           int
+	lastWindow     int // rows of the last window of the plan that has any
 	lost           lost
 	// writing is the time that the outlet has taken, scanning the time that it took to find the sessions that have ended.
 	writing, scanning time.Duration
@@ -219,7 +222,11 @@ func (w *writer) windows(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, fu
 	o := w.g.Outbox
 	if o.Open.To > from {
 		marked := max(o.Full, o.Partial) // above it, rows that `having` no longer passes are not dirty
+		end := from
 		err := snap.Rows(w.g, job.Span{From: from, To: o.Open.To, Hidden: o.Shown > marked || w.there != nil || w.blind}, func(row *job.Row) error {
+			if w.lastWindow++; row.End != end {
+				end, w.lastWindow = row.End, 1
+			}
 			switch {
 			case row.Hidden && (row.End <= marked || row.End > o.Shown):
 				return w.takeBack(row)
