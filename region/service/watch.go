@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -109,8 +110,9 @@ type watch struct {
 	wake    chan struct{}     // holds one value
 
 	// since is an index at which the shard's state had the job.
-	since uint64
-	sent  map[sentKey]struct{} // rows that were sent, so that they can be retracted; nil if there were too many
+	since    uint64
+	sent     map[sentKey]struct{} // rows that were sent, so that they can be retracted; nil if there were too many
+	sessions sentSessions         // their bounds, for a session window
 
 	mu struct {
 		sync.Mutex
@@ -127,7 +129,8 @@ type sentKey struct {
 }
 
 func newWatch(s *Server, r *replica.Replica, q *query, send func(m any) error) *watch {
-	return &watch{server: s, replica: r, q: q, send: send, wake: make(chan struct{}, 1), sent: map[sentKey]struct{}{}}
+	return &watch{server: s, replica: r, q: q, send: send, wake: make(chan struct{}, 1), sent: map[sentKey]struct{}{},
+		sessions: sentSessions{}}
 }
 
 // run sends every change after it has sent to begun, which has room for that, until ctx ends.
@@ -217,6 +220,9 @@ func (w *watch) flush(ctx context.Context) error {
 		w.expire(t.g)
 		shown := t.shown()
 		for i, r := range t.rows {
+			if r.End > span.To { // a session may have grown out of the span
+				b.retractParts(r)
+			}
 			if r.End <= span.From || r.End > span.To || len(queue) > 1 && latest[keyOf(r)] != t {
 				continue
 			}
@@ -269,13 +275,16 @@ func (w *watch) expire(g *shard.Generation) {
 	}
 	before := len(w.sent)
 	maps.DeleteFunc(w.sent, func(k sentKey, _ struct{}) bool { return k.end <= g.Horizon })
+	if len(w.sent) < before {
+		w.sessions.expire(g.Horizon)
+	}
 	w.server.bounds.remember.Give(int64(before - len(w.sent)))
 }
 
 // forget frees the memory of sent rows. From then on every hidden row that changes is retracted, whether it was sent or not.
 func (w *watch) forget() {
 	w.server.bounds.remember.Give(int64(len(w.sent)))
-	w.sent = nil
+	w.sent, w.sessions = nil, nil
 }
 
 // remember records that a row was sent, if there is room.
@@ -304,7 +313,7 @@ func (b *watchBatch) add(r *job.Row) error { return b.put(r, toRow(r, uint32(b.r
 
 // put adds a row that watchers share, and that nobody may modify.
 func (b *watchBatch) put(r *job.Row, row *watershedv1.Row) error {
-	if !b.q.sel.wants(r) {
+	if b.retractParts(r) || !b.q.sel.wants(r) {
 		return b.ctx.Err()
 	}
 	k := sentKey{r.End, string(r.Key)}
@@ -321,7 +330,9 @@ func (b *watchBatch) put(r *job.Row, row *watershedv1.Row) error {
 			b.server.bounds.remember.Give(1)
 		}
 	default:
-		b.remember(k)
+		if b.remember(k); b.sent != nil && b.q.sel.job.Window.Kind == keyspace.Session {
+			b.sessions.add(r)
+		}
 	}
 	if b.rows = append(b.rows, row); len(b.rows) < batchRows {
 		return b.ctx.Err()

@@ -1,0 +1,71 @@
+package service
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// sentSession is a session that a watcher was sent.
+type sentSession struct{ start, end int64 }
+
+// sentSessions are those of a watcher by key, in order. Those of a key don't overlap. They are among the watch's sent rows, and so
+// have the same bound.
+type sentSessions map[string][]sentSession
+
+// overlapping returns the range of a key's list that a row overlaps, or its place there.
+func overlapping(list []sentSession, r *job.Row) (from, to int) {
+	from, _ = slices.BinarySearchFunc(list, r.Start+1, func(s sentSession, t int64) int { return cmp.Compare(s.end, t) })
+	for to = from; to < len(list) && list[to].start < r.End; {
+		to++
+	}
+	return from, to
+}
+
+// add records that a session was sent. Other bounds that it overlaps must have been retracted.
+func (s sentSessions) add(r *job.Row) {
+	list := s[string(r.Key)]
+	from, to := overlapping(list, r)
+	s[string(r.Key)] = slices.Replace(list, from, to, sentSession{r.Start, r.End})
+}
+
+// keep sets the list of a key.
+func (s sentSessions) keep(key string, list []sentSession) {
+	if s[key] = list; len(list) == 0 {
+		delete(s, key)
+	}
+}
+
+// expire forgets the sessions that end at or below the horizon.
+func (s sentSessions) expire(horizon int64) {
+	for key, list := range s {
+		s.keep(key, slices.DeleteFunc(list, func(x sentSession) bool { return x.end <= horizon }))
+	}
+}
+
+// retractParts retracts the sent sessions that have grown or merged into r, each by its own bounds and with r's revision. stale says
+// that r itself is a part of a session that was sent: a read of all rows has overtaken it.
+func (b *watchBatch) retractParts(r *job.Row) (stale bool) {
+	list := b.sessions[string(r.Key)]
+	from, to := overlapping(list, r)
+	if from == to {
+		return false
+	}
+	if first := list[from]; first.start <= r.Start && r.End <= first.end {
+		stale = first != sentSession{r.Start, r.End}
+		if r.Hidden && !stale { // put retracts it
+			b.sessions.keep(string(r.Key), slices.Delete(list, from, to))
+		}
+		return stale
+	}
+	for _, part := range list[from:to] {
+		row := toRow(&job.Row{Start: part.start, End: part.end, KeyValues: r.KeyValues, Revision: r.Revision}, b.state.GetShard())
+		row.Retracted = true
+		b.rows, b.own = append(b.rows, row), true
+		delete(b.sent, sentKey{part.end, string(r.Key)})
+	}
+	b.server.bounds.remember.Give(int64(to - from))
+	b.sessions.keep(string(r.Key), slices.Delete(list, from, to))
+	return false
+}
