@@ -13,7 +13,7 @@ import (
 )
 
 func TestContractReal(t *testing.T) {
-	b := realBroker(t, t.TempDir(), nil)
+	b := realBroker(t, t.TempDir(), map[string]string{"log.retention.ms": "-1"}) // the records' times are of 1970
 	for _, c := range contract {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

@@ -196,7 +196,9 @@ func TestACommitThatFailsAnywhere(t *testing.T) {
 	t.Run("protocol 1", func(t *testing.T) {
 		failAnywhere(t, kversion.V3_9_0(), kmsg.AddPartitionsToTxn, kmsg.Produce, kmsg.AddOffsetsToTxn, kmsg.TxnOffsetCommit, kmsg.EndTxn)
 	})
-	t.Run("protocol 2", func(t *testing.T) { failAnywhere(t, kversion.Stable(), kmsg.Produce, kmsg.TxnOffsetCommit, kmsg.EndTxn) })
+	t.Run("protocol 2", func(t *testing.T) {
+		failAnywhere(t, kversion.Stable(), kmsg.Produce, kmsg.TxnOffsetCommit, kmsg.EndTxn)
+	})
 }
 
 // failAnywhere fails each of the requests that a transaction takes with a broker of some versions.
