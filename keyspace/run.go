@@ -15,16 +15,24 @@ import (
 type run struct {
 	data     []byte // the tail and the encoded cell of each summand
 	summands []summand
+	spans    []indexSpan // by summand; nil in the run of one command,
+	index    uint64      // which has this applied index
 }
 
-// summand is the sum of what some commands added to a slot.
-type summand struct {
-	lo, hi     uint64 // applied indexes of the first and the last of them
-	tail, cell int    // where they begin in the run's data; the cell ends where the next summand begins
-}
+// summand locates the sum of what some commands added to a slot: where its tail begins in the run's data, and in the lowest 16 bits how long
+// that is. The cell follows, up to the next summand.
+type summand uint64
 
-// summandBytes is the size of a summand, and runBytes that of a run without any.
-const summandBytes, runBytes = 32, 64
+func summandAt(start, tail int) summand { return summand(start)<<16 | summand(tail) }
+
+func (s summand) tail() int { return int(s >> 16) }
+func (s summand) cell() int { return s.tail() + int(uint16(s)) }
+
+// indexSpan has the applied indexes of the first and the last command in a summand.
+type indexSpan struct{ lo, hi uint64 }
+
+// summandBytes is the size of a summand with the span that a merge gives it, and runBytes that of a run without any.
+const summandBytes, runBytes = 24, 80
 
 // runOf copies the longest run that deltas begin with.
 func runOf(deltas []crdt.Delta, index uint64) run {
@@ -32,11 +40,11 @@ func runOf(deltas []crdt.Delta, index uint64) run {
 	for ; n < len(deltas) && (n == 0 || ascends(deltas[n-1].Slot, deltas[n].Slot)); n++ {
 		size += len(deltas[n].Slot.Key) + classSize + len(deltas[n].Cell)
 	}
-	r := run{data: make([]byte, 0, size), summands: make([]summand, n)}
+	r := run{data: make([]byte, 0, size), summands: make([]summand, n), index: index}
 	for i := range r.summands {
 		tail := len(r.data)
 		r.data = appendTail(r.data, deltas[i].Slot)
-		r.summands[i] = summand{index, index, tail, len(r.data)}
+		r.summands[i] = summandAt(tail, len(r.data)-tail)
 		r.data = append(r.data, deltas[i].Cell...)
 	}
 	return r
@@ -56,14 +64,17 @@ func ascends(a, b crdt.Slot) bool {
 
 func (r *run) size() int64 { return int64(runBytes + len(r.data) + summandBytes*len(r.summands)) }
 
-func (r *run) tail(i int) []byte { return r.data[r.summands[i].tail:r.summands[i].cell] }
+func (r *run) tail(i int) []byte { return r.data[r.summands[i].tail():r.summands[i].cell()] }
 
 func (r *run) operand(i int) operand {
-	e, end := &r.summands[i], len(r.data)
-	if i+1 < len(r.summands) {
-		end = r.summands[i+1].tail
+	s, end := indexSpan{r.index, r.index}, len(r.data)
+	if r.spans != nil {
+		s = r.spans[i]
 	}
-	return operand{e.lo, e.hi, r.data[e.cell:end:end]}
+	if i+1 < len(r.summands) {
+		end = r.summands[i+1].tail()
+	}
+	return operand{s.lo, s.hi, r.data[r.summands[i].cell():end:end]}
 }
 
 // search returns the number of the first summand whose tail is at or above tail.
@@ -162,7 +173,7 @@ func mergeRuns(runs []run) (run, error) {
 	for i := len(next)/2 - 1; i >= 0; i-- {
 		next.sink(i)
 	}
-	out := run{data: make([]byte, 0, size), summands: make([]summand, 0, count)}
+	out := run{data: make([]byte, 0, size), summands: make([]summand, 0, count), spans: make([]indexSpan, 0, count)}
 	var sum adder
 	for len(next) > 0 {
 		tail := next[0].tail
@@ -177,11 +188,11 @@ func mergeRuns(runs []run) (run, error) {
 				*h, next = next[len(next)-1], next[:len(next)-1]
 			}
 		}
-		out.summands = append(out.summands, summand{sum.first.lo, sum.hi, len(out.data), len(out.data) + len(tail)})
+		out.summands, out.spans = append(out.summands, summandAt(len(out.data), len(tail))), append(out.spans, indexSpan{sum.first.lo, sum.hi})
 		out.data = sum.appendTo(append(out.data, tail...))
 	}
 	if 2*len(out.summands) < count { // the runs had most slots in common
-		out = run{slices.Clone(out.data), slices.Clone(out.summands)}
+		out = run{data: slices.Clone(out.data), summands: slices.Clone(out.summands), spans: slices.Clone(out.spans)}
 	}
 	return out, nil
 }

@@ -182,6 +182,7 @@ func (v *View) Slot(c Copy, s crdt.Slot) (cell []byte, ok bool, err error) {
 type summing struct {
 	parts []operand
 	buf   []byte
+	sum   *crdt.Cell // kept for the next slot, which has the same schema
 }
 
 func (s *summing) push(o operand) { s.parts = append(s.parts, o) }
@@ -200,16 +201,21 @@ func (s *summing) result() (cell []byte, ok bool, err error) {
 				older.lo, older.hi, newer.lo, newer.hi)
 		}
 	}
-	sum, err := crdt.DecodeCell(s.parts[0].cell)
+	if s.sum == nil {
+		s.sum, err = crdt.DecodeCell(s.parts[0].cell)
+	} else {
+		s.sum.Reset()
+		err = s.sum.MergeEncoded(s.parts[0].cell)
+	}
 	for _, o := range s.parts[1:] {
 		if err == nil {
-			err = sum.MergeEncoded(o.cell)
+			err = s.sum.MergeEncoded(o.cell)
 		}
 	}
 	if err != nil {
 		return nil, false, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
-	s.buf = sum.AppendTo(s.buf[:0])
+	s.buf = s.sum.AppendTo(s.buf[:0])
 	return s.buf, true, nil
 }
 
