@@ -96,7 +96,7 @@ func (j *Job) Rows(span Span, s Stream, emit func(*Row) error) error {
 	var b builder
 	switch j.Window.Kind {
 	case keyspace.Hopping:
-		b = &hops{maker: m}
+		b = &hops{maker: m, byKey: map[string]*hopKey{}}
 	case keyspace.Cumulative:
 		b = &growing{maker: m}
 	case keyspace.Session:

@@ -2,82 +2,10 @@ package job
 
 import (
 	"bytes"
-	"cmp"
-	"maps"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 )
-
-// hops puts hopping windows together from slices. The slots come by time, so the windows that a slice can still feed
-// are those that end no more than a window's length before it.
-type hops struct {
-	*maker
-	open []*hop // by end
-}
-
-// hop is a hopping window that more slices may come for.
-type hop struct {
-	end   int64
-	cells map[string]*crdt.Cell
-}
-
-func (b *hops) add(slot crdt.Slot, cell []byte) error {
-	w := b.job.Window
-	for least, _ := w.Windows(slot.Time, 0); len(b.open) > 0 && b.open[0].end < least; {
-		if err := b.shut(); err != nil {
-			return err
-		}
-	}
-	first, last := w.Windows(slot.Time, slot.Class)
-	for end := first; end <= min(last, b.span.To); end = w.NextEnd(end) {
-		if !b.wanted(end) {
-			continue
-		}
-		cells := b.at(end).cells
-		into, ok := cells[string(slot.Key)]
-		if !ok {
-			into = crdt.NewCell(b.schema)
-			cells[string(slot.Key)] = into
-		}
-		if err := b.fold(into, cell); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// at returns the open window that ends at end.
-func (b *hops) at(end int64) *hop {
-	i, ok := slices.BinarySearchFunc(b.open, end, func(h *hop, end int64) int { return cmp.Compare(h.end, end) })
-	if !ok {
-		b.open = slices.Insert(b.open, i, &hop{end, make(map[string]*crdt.Cell)})
-	}
-	return b.open[i]
-}
-
-// shut makes the rows of the oldest open window.
-func (b *hops) shut() error {
-	h := b.open[0]
-	b.open[0] = nil
-	b.open = b.open[1:]
-	start := b.job.Window.Start(h.end)
-	for _, key := range slices.Sorted(maps.Keys(h.cells)) {
-		if err := b.make(start, h.end, []byte(key), h.cells[key]); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (b *hops) close() error {
-	for len(b.open) > 0 {
-		if err := b.shut(); err != nil {
-			return err
-		}
-	}
-	return nil
-}
 
 // growing puts cumulative windows together from slices. All slices of windows with one start have one time, and come by key and class.
 type growing struct {
