@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt/wire"
 )
@@ -35,7 +36,11 @@ func (a *Advance) AppendTo(b []byte) []byte {
 	if len(a.Deltas) == 0 {
 		return b
 	}
-	b = appendTimes(b, a.Deltas)
+	size := 64
+	for i := range a.Deltas {
+		size += 2 + len(a.Deltas[i].Slot.Key) + len(a.Deltas[i].Cell)
+	}
+	b = appendTimes(slices.Grow(b, size+size/64), a.Deltas)
 	b = appendClasses(b, a.Deltas)
 	for i := range a.Deltas {
 		b = appendUvarint(b, uint64(len(a.Deltas[i].Slot.Key)))

@@ -84,8 +84,14 @@ func usual(s string) (Value, bool) {
 	}
 	mantissa, places, i := int64(0), 0, 0
 	if len(digits) >= 8 {
-		if n, ok := eightDigits(digits); ok {
+		if n, ok := eightDigits(binary.LittleEndian.Uint64([]byte(digits[:8]))); ok {
 			mantissa, i = n, 8
+			// The last eight bytes, with zeros in the place of those that are among the first.
+			more := len(digits) - 8
+			old := uint64(1)<<(64-8*uint(more)) - 1
+			if n, ok := eightDigits(binary.LittleEndian.Uint64([]byte(digits[more:]))&^old | '0'*eachByte&old); ok {
+				mantissa, i = mantissa*int64(tens[more])+n, len(digits)
+			}
 		}
 	}
 	for ; i < len(digits); i++ {
@@ -110,11 +116,12 @@ func usual(s string) (Value, bool) {
 	return Float(Decimal(mantissa, places)), true
 }
 
-// eightDigits returns the number that the first eight bytes of s spell, if all are digits. It puts neighbours together three times.
-func eightDigits(s string) (int64, bool) {
-	const ones, pairs = 0x0101010101010101, 0x000000ff000000ff
-	w := binary.LittleEndian.Uint64([]byte(s[:8])) ^ '0'*ones
-	if (w+(0x80-10)*ones|w)&(0x80*ones) != 0 {
+const eachByte = 0x0101010101010101
+
+// eightDigits returns the number that eight bytes spell, the first in the lowest, if all are digits. It puts neighbours together three times.
+func eightDigits(w uint64) (int64, bool) {
+	const pairs = 0x000000ff000000ff
+	if w ^= '0' * eachByte; (w+(0x80-10)*eachByte|w)&(0x80*eachByte) != 0 {
 		return 0, false
 	}
 	w = w*10 + w>>8

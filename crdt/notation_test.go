@@ -74,3 +74,19 @@ func TestUsualNumbers(t *testing.T) {
 		t.Error("no number was usual")
 	}
 }
+
+// TestUsualDigits: every length, with a point or a stranger at every place.
+func TestUsualDigits(t *testing.T) {
+	const digits = "90817263544536271"
+	for n := 1; n <= len(digits); n++ {
+		for at := range n {
+			for _, c := range []string{digits[at : at+1], ".", "/", ":", "\xb9"} {
+				s := digits[:at] + c + digits[at+1:n]
+				got, ok := usual(s)
+				if want, spells := spelled(s); ok && (!spells || got != want) || !ok && n <= 15 && c[0]-'0' <= 9 {
+					t.Errorf("%q: %v, %v; want %v, %v", s, got, ok, want, spells)
+				}
+			}
+		}
+	}
+}

@@ -146,8 +146,15 @@ func (k *looker) eventTime() (int64, error) {
 	v := k.row.Values[f]
 	switch k.row.States[f] {
 	case decode.Present:
-		if k.millis && v.Kind() == crdt.KindInt && decode.IsEventTime(v.Int()) {
-			return v.Int(), nil
+		if !k.millis {
+			break
+		}
+		n := v
+		if v.Kind() == crdt.KindRaw {
+			n, _ = crdt.Raw(v.Text()).Spelled() // null if it spells none
+		}
+		if n.Kind() == crdt.KindInt && decode.IsEventTime(n.Int()) {
+			return n.Int(), nil
 		}
 	case decode.Absent:
 		return 0, fmt.Errorf("the time field %s is absent", k.input.Fields[f].Name)
@@ -218,8 +225,12 @@ func (k *looker) arguments(l *look) (reason string) {
 			continue // count(), whose argument stays null
 		}
 		if f, ok := p.Bare(); ok && op != crdt.OpDistinct {
-			if v := &k.row.Values[f]; v.Kind() == crdt.KindInt || v.Kind() == crdt.KindFloat { // the others take a number as it is
-				l.args[i], l.taken = *v, i+1
+			v := k.row.Values[f]
+			if v.Kind() == crdt.KindRaw && op == crdt.OpSum {
+				v, _ = v.Spelled()
+			}
+			if v.Kind() == crdt.KindInt || v.Kind() == crdt.KindFloat { // the others take a number as it is
+				l.args[i], l.taken = v, i+1
 				continue
 			}
 		}

@@ -44,12 +44,11 @@ type Decision struct {
 // rest exactly like one that started at the beginning. It is not safe for concurrent use.
 type Operator struct {
 	looker
-	window   keyspace.Window
-	lateness int64
-	folds    bool // the job has a fold
-	source   *crdt.Source
-	point    crdt.Point
-	sight    *Sight // nil if nobody asks for it
+	window keyspace.Placer
+	folds  bool // the job has a fold
+	source *crdt.Source
+	point  crdt.Point
+	sight  *Sight // nil if nobody asks for it
 
 	// What the last counted record folds into. Key and arguments are valid until the next one.
 	slot crdt.Slot
@@ -69,7 +68,7 @@ func NewOperator(j *job.Job, source crdt.Source, layout decode.Layout, at crdt.P
 	if err != nil {
 		return nil, err
 	}
-	o := &Operator{looker: k, window: j.Window, lateness: j.Lateness, folds: j.Fold != nil, source: &source, point: at}
+	o := &Operator{looker: k, window: j.Window.Placer(j.Lateness), folds: j.Fold != nil, source: &source, point: at}
 	o.own.args = make([]crdt.Value, len(k.ops))
 	return o, nil
 }
@@ -113,7 +112,7 @@ func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 		if o.place = v.Time; o.folds {
 			o.place = max(v.Time, before) // so no event of a fold is too late, and the log alone decides where it stands
 		}
-		if slot, class, ok := o.window.Place(o.place, before, o.lateness); ok {
+		if slot, class, ok := o.window.Place(o.place, before); ok {
 			o.slot.Time, o.slot.Class, o.slot.Key, o.at, o.args = slot, class, l.key, v.Time, l.args
 		} else {
 			v.Outcome, v.Reason = crdt.Late, "all its windows are closed"

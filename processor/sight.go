@@ -1,6 +1,8 @@
 package processor
 
 import (
+	"slices"
+
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/decode"
 )
@@ -8,10 +10,11 @@ import (
 // Sight collects what an operator notices about its records beyond its decisions, such as fields that the job reads and no
 // record has.
 type Sight struct {
-	Fields []bool // by Input.Fields: a record had it
-	Mixed  []Mixed
-	News   bool // something of Mixed is new; who has looked at it sets it back
-	absent int
+	Fields   []bool // by Input.Fields: a record had it
+	Mixed    []Mixed
+	News     bool // something of Mixed is new; who has looked at it sets it back
+	absent   int
+	extremes bool // there is a min or a max
 }
 
 // Mixed is what a min or max has taken.
@@ -25,6 +28,7 @@ type Mixed struct {
 func (r Reader) Observe() *Sight {
 	o := r.fed.op
 	o.sight = &Sight{Fields: make([]bool, len(o.row.States)), Mixed: make([]Mixed, len(o.ops)), absent: len(o.row.States)}
+	o.sight.extremes = slices.Contains(o.ops, crdt.OpMin) || slices.Contains(o.ops, crdt.OpMax)
 	return o.sight
 }
 
@@ -32,6 +36,9 @@ func (r Reader) Observe() *Sight {
 func (s *Sight) take(l *look, ops []crdt.Op) {
 	if s.absent > 0 {
 		s.fields(l.states)
+	}
+	if !s.extremes {
+		return
 	}
 	for i, v := range l.args[:l.taken] {
 		s.extreme(i, ops[i], v)

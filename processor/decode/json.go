@@ -114,7 +114,7 @@ func (d *JSON) Decode(record []byte, row *Row) error {
 		t.fitted()
 		return nil
 	}
-	t.missed()
+	t.missed(len(record))
 	return d.scan(record, row)
 }
 

@@ -13,6 +13,7 @@ type template struct {
 	pieces []piece
 	values []pieceValue // by piece
 	wanted []wantedPiece
+	opaque int    // bytes of the last record that the scanner took in follow's place
 	credit int    // rises with each record that fits, and falls with each that does not
 	pause  int    // records to go until the next template is learned
 	paused int    // how long the last pause was
@@ -61,8 +62,8 @@ const (
 	// smallRecord bounds the records that are learned from, copied, or scanned twice.
 	smallRecord = 16 << 10
 
-	// A template is dropped when more than about two records in three differ. Pauses double while no template pays.
-	maxCredit, firstCredit, fitCredit = 64, 4, 2
+	// A template is dropped when more records differ than fit, and sooner if they waste the scanner's time. Pauses double while no template pays.
+	maxCredit, firstCredit, wasteCost = 64, 4, 16
 	firstPause, maxPause              = 8, 2048
 )
 
@@ -72,7 +73,7 @@ var _ [1 << pieceShift]byte = [unsafe.Sizeof(piece{})]byte{}
 func (d *JSON) byTemplate(b []byte) bool {
 	t := &d.template
 	from := unsafe.SliceData(b)
-	if len(b) == 0 {
+	if t.opaque = 0; len(b) == 0 {
 		return false
 	}
 	// Memory is mapped by the page, so what lies behind the record in its last page can be loaded. It never makes a record fit.
@@ -97,9 +98,11 @@ func (d *JSON) byTemplate(b []byte) bool {
 			return false
 		}
 		t.pieces[k].found = foundOther
-		if at = d.value(b, at, t.values[k].node, t.values[k].depth); at < 0 {
+		end := d.value(b, at, t.values[k].node, t.values[k].depth)
+		if end < 0 {
 			return false
 		}
+		t.opaque, at = t.opaque+end-at, end
 	}
 	for _, w := range t.wanted {
 		switch s := &t.pieces[w.piece]; s.found {
@@ -117,14 +120,14 @@ func (d *JSON) byTemplate(b []byte) bool {
 
 // fitted hears of a record that fitted.
 func (t *template) fitted() {
-	if t.credit += fitCredit; t.credit >= maxCredit {
+	if t.credit++; t.credit >= maxCredit {
 		t.credit, t.paused = maxCredit, 0
 	}
 }
 
-// missed hears of a record that did not fit.
-func (t *template) missed() {
-	if t.credit--; t.credit < 0 {
+// missed hears of a record of that size that did not fit.
+func (t *template) missed(size int) {
+	if t.credit -= 1 + wasteCost*t.opaque/(size+1); t.credit < 0 {
 		t.drop()
 	}
 }

@@ -58,12 +58,12 @@ func taught(t testing.TB, first []byte, wanted ...string) *JSON {
 // agree fails unless d makes of a record what the scanner alone does, and reports whether the record fitted the template.
 func agree(t testing.TB, d, scanner *JSON, in []byte) (fitted bool) {
 	got, want := NewRow(d.width), NewRow(d.width)
-	d.template.credit = firstCredit
+	d.template.credit = maxCredit - 1
 	err, wantErr := d.Decode(in, got), scanner.scan(in, want)
 	if fmt.Sprint(err) != fmt.Sprint(wantErr) || err == nil && (!slices.Equal(got.Values, want.Values) || !slices.Equal(got.States, want.States)) {
 		t.Fatalf("%q: %v, %v; the scanner: %v, %v", in, got, err, want, wantErr)
 	}
-	return d.template.credit > firstCredit
+	return d.template.credit == maxCredit
 }
 
 func needsVectors(t testing.TB) {
@@ -142,5 +142,43 @@ func TestTemplatesPause(t *testing.T) {
 	}
 	if d.template.credit != maxCredit {
 		t.Error("the shape that stays was not learned")
+	}
+}
+
+// BenchmarkShapes decodes records with templates and by the scanner alone, on good days and bad ones.
+func BenchmarkShapes(b *testing.B) {
+	r := rand.New(rand.NewPCG(1, 2))
+	ride := func(text, last string) []byte {
+		return fmt.Appendf(nil, `{"ts":%d,"rider":"%s%d","cell":"%s%d","city":"%s","lat":%.6f,"fare":%.2f,%s}`,
+			1767225598462+r.IntN(1000), text, r.IntN(1e6), text, r.IntN(1e4), text, r.Float64()*90, r.Float64()*120, last)
+	}
+	large := `"note":"` + strings.Repeat("a line of a long text, ", 45_000)
+	for _, c := range []struct {
+		name   string
+		record func(i int) []byte
+	}{
+		{"one shape", func(int) []byte { return ride("c-", `"note":"a"`) }},
+		{"beyond ASCII", func(int) []byte { return ride("Köln", `"note":"ä"`) }},
+		{"each another", func(i int) []byte { return ride("c-", fmt.Sprintf(`"n%d":1`, i)) }},
+		{"one of two", func(int) []byte { return ride("c-", fmt.Sprintf(`"n%d":1`, r.IntN(2))) }},
+		{"one of two beyond ASCII", func(int) []byte { return ride("Köln", fmt.Sprintf(`"n%d":[1,2,3,4]`, r.IntN(2))) }},
+		{"1 MB among them", func(i int) []byte {
+			return ride("c-", map[int]string{0: large + `",`, 2000: large + `\n",`}[i]+`"last":1`)
+		}},
+	} {
+		records := make([][]byte, 4096)
+		for i := range records {
+			records[i] = c.record(i)
+		}
+		for name, decode := range map[string]func(*JSON, []byte, *Row) error{"templates": (*JSON).Decode, "scanner": (*JSON).scan} {
+			b.Run(c.name+"/"+name, func(b *testing.B) {
+				d, row := newJSON(b, "ts", "cell", "fare"), NewRow(3)
+				for i := 0; b.Loop(); i++ {
+					if err := decode(d, records[i%len(records)], row); err != nil {
+						b.Fatal(err)
+					}
+				}
+			})
+		}
 	}
 }

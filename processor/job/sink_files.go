@@ -3,6 +3,7 @@ package job
 import (
 	"regexp"
 	"slices"
+	"sync"
 
 	"go.yaml.in/yaml/v3"
 
@@ -29,7 +30,9 @@ func (s FilesSink) Target() string { return s.Store + "/" + s.Path }
 var FileTypes = []string{"bool", "int", "float", "text", "json"}
 
 // filesPath keeps a job below its target. Readers skip names that begin with a dot or an underscore.
-var filesPath = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}(/[A-Za-z0-9][A-Za-z0-9._-]{0,62}){0,3}$`)
+var filesPath = sync.OnceValue(func() *regexp.Regexp { // every start would take milliseconds longer
+	return regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}(/[A-Za-z0-9][A-Za-z0-9._-]{0,62}){0,3}$`)
+})
 
 // maxEvery bounds FilesSink.Every: the rows that wait keep their windows in the state.
 const maxEvery = 3_600_000
@@ -41,7 +44,7 @@ func (p *parser) filesSink(n *yaml.Node, what string) Sink {
 	if f := m["path"]; f.Given() {
 		const expected = "up to four names of letters, digits, dots, dashes and underscores that begin with a letter or digit, such as rides/surge"
 		var ok bool
-		if s.Path, ok = p.Text(f.Value, what+".path", expected); ok && !filesPath.MatchString(s.Path) {
+		if s.Path, ok = p.Text(f.Value, what+".path", expected); ok && !filesPath().MatchString(s.Path) {
 			p.Fail(f.Value, expected, "%s.path is %q", what, strict.Shorten(s.Path))
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"go.yaml.in/yaml/v3"
 
@@ -30,7 +31,9 @@ func (s PostgresSink) Target() string {
 // maxIdentifier is how many bytes of a name PostgreSQL keeps.
 const maxIdentifier = 63
 
-var secretName = regexp.MustCompile(`^(env:[A-Za-z_][A-Za-z0-9_]{0,127}|file:[^\x00-\x1f]{1,512})$`)
+var secretName = sync.OnceValue(func() *regexp.Regexp { // every start would take milliseconds longer
+	return regexp.MustCompile(`^(env:[A-Za-z_][A-Za-z0-9_]{0,127}|file:[^\x00-\x1f]{1,512})$`)
+})
 
 func (p *parser) postgresSink(n *yaml.Node, what string) Sink {
 	m := p.Fields(n, what, "target", "dsn", "table", "mode")
@@ -41,7 +44,7 @@ func (p *parser) postgresSink(n *yaml.Node, what string) Sink {
 		p.Fail(dsn.Key, "one of them", "%s has both target and dsn", what)
 	case dsn.Given():
 		const expected = "env:NAME or file:PATH"
-		if s.DSN, ok = p.Text(dsn.Value, what+".dsn", expected); ok && !secretName.MatchString(s.DSN) {
+		if s.DSN, ok = p.Text(dsn.Value, what+".dsn", expected); ok && !secretName().MatchString(s.DSN) {
 			p.Fail(dsn.Value, expected, "%s.dsn is not the name of a secret", what) // and is not repeated: it may be the secret
 			ok = false
 		}
