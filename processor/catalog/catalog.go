@@ -1,7 +1,7 @@
 // Package catalog is the client of a schema registry with Confluent's API: it looks up the schemas that records name, and registers those of rows.
 //
-// Only a schema is an answer. That a registry has no such id is not: its replica may lag, it may have been restored from an old backup, or it
-// may be the wrong one. So no error of this package says anything about a record.
+// Only a schema counts as an answer; "no such id" does not. The registry's replica may lag, it may have been restored from
+// an old backup, or it may be the wrong registry. So no error of this package says anything about a record.
 package catalog
 
 import (
@@ -19,7 +19,7 @@ import (
 	"github.com/watershed-db/watershed/processor/schema"
 )
 
-// maxKept bounds the bytes of the texts of all schemas that a Catalog keeps.
+// maxKept bounds the total size of the schema texts that a Catalog keeps.
 const maxKept = 256 << 20
 
 // ErrUnknown is wrapped by the error for an id that the registry says it does not have.
@@ -64,7 +64,7 @@ func (c *Catalog) Known(id int32) (schema.Registered, bool) {
 	return r, ok
 }
 
-// LookUp makes an id known, unless it is. An id is asked for once: what it stands for never changes.
+// LookUp fetches an id's schema, unless it is known. Each id is fetched once: its schema never changes.
 func (c *Catalog) LookUp(ctx context.Context, id int32) error {
 	if _, ok := c.Known(id); ok {
 		return nil
@@ -117,7 +117,7 @@ func (c *Catalog) fetch(ctx context.Context, id int32) (r schema.Registered, siz
 	return r, size, nil
 }
 
-// withReferences adds a schema to files, behind those that it refers to.
+// withReferences adds a schema to files, after those that it refers to.
 func (c *Catalog) withReferences(ctx context.Context, files []schema.File, name string, s sr.Schema, seen map[sr.SchemaReference]bool) ([]schema.File, error) {
 	for _, ref := range s.References {
 		if seen[ref] {
@@ -126,7 +126,7 @@ func (c *Catalog) withReferences(ctx context.Context, files []schema.File, name 
 		if seen[ref] = true; len(seen) >= schema.MaxFiles {
 			return nil, fmt.Errorf("in %s it refers to %d schemas or more", c.name, schema.MaxFiles)
 		}
-		// A version that was deleted softly is still part of the schemas that refer to it.
+		// A soft-deleted version is still part of the schemas that refer to it.
 		other, err := c.client.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), ref.Subject, ref.Version)
 		if err != nil {
 			return nil, fmt.Errorf("it refers to version %d of %.100q, and %w", ref.Version, ref.Subject, c.failed(err))
@@ -173,7 +173,7 @@ func (c *Catalog) Register(ctx context.Context, subject string, s *schema.Schema
 	return int32(id), nil
 }
 
-// ErrIncompatible is wrapped by the error for a schema that a subject does not take after those it has.
+// ErrIncompatible is wrapped by the error for a schema that is incompatible with the subject's earlier ones.
 var ErrIncompatible = errors.New("the schema does not fit its earlier versions")
 
 func (c *Catalog) failed(err error) error {

@@ -15,14 +15,15 @@ import (
 // answerWithin bounds one request.
 const answerWithin = 10 * time.Second
 
-// Config says how a schema registry is reached. Secrets are read for each request, and the files of TLS for each connection.
+// Config says how a schema registry is reached. Secrets are read for each request, and the TLS files for each connection.
 type Config struct {
 	URL      string
 	User     string
 	Password kafka.Secret
 	Token    kafka.Secret
 	TLS      *kafka.TLS // nil: the system's authorities, where the URL is https
-	// InvalidIDs are the operator's word that no schema has these ids, or ever will. Records that name one are invalid.
+	// InvalidIDs lists ids that, according to the operator, no schema has or ever will have. Records that name one are
+	// invalid.
 	InvalidIDs []int32
 }
 

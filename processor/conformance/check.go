@@ -13,7 +13,7 @@ import (
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
-// checks are made of every function, whatever it does.
+// checks run on every function, whatever it does.
 var checks = []struct {
 	name string
 	run  func(context.Context, *trial, *processorv1.Function) (string, error)
@@ -27,7 +27,7 @@ var checks = []struct {
 	{"a stream that breaks off, and the next", brokenStream},
 }
 
-// ask sends batches on one stream and returns what each record got.
+// ask sends batches on one stream and returns each record's result.
 func (t *trial) ask(ctx context.Context, f *processorv1.Function, batches ...[]record) ([]answer, error) {
 	p, err := t.running(ctx)
 	if err != nil {
@@ -55,7 +55,7 @@ func (t *trial) ask(ctx context.Context, f *processorv1.Function, batches ...[]r
 	return out, nil
 }
 
-// batches cuts records as the function wants it.
+// batches splits records into batches of the size that the function asks for.
 func batches(f *processorv1.Function, all []record, size int) [][]record {
 	if f.MaxBatch > 0 {
 		size = min(size, int(f.MaxBatch))
@@ -78,7 +78,7 @@ func hardValues(ctx context.Context, t *trial, f *processorv1.Function) (string,
 	return summary(got), nil
 }
 
-// summary says what became of records, with one refusal: the author sees whether that was meant.
+// summary summarises the records' results, and quotes one refusal so that the author can see whether it was intended.
 func summary(got []answer) string {
 	rows, refused, reason := 0, 0, ""
 	for _, a := range got {

@@ -1,5 +1,6 @@
-// Package conformance tries a processor as nodes do, and with what is seldom seen: nulls, the largest numbers, empty batches,
-// other versions, streams that break. It tells authors what their functions make of it, and shows that each SDK keeps the contract.
+// Package conformance tests a processor by calling it as nodes do, including rare cases: nulls, the largest numbers, empty
+// batches, other versions, broken streams. It shows authors how their functions handle these, and shows that each SDK keeps
+// the contract.
 package conformance
 
 import (
@@ -14,22 +15,22 @@ import (
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
-// Name is the name of a processor that has the functions which exact describes: of these the answers are known.
+// Name is the name of a processor with the functions that exact describes, whose answers are known.
 const Name = "conformance"
 
 // patience bounds how long a processor may take to start, to answer one batch, and to end.
 const patience = time.Minute
 
-// Result is what became of one check.
+// Result is the outcome of one check.
 type Result struct {
-	Function string // none: the check is of the processor as a whole
+	Function string // empty if the check is of the whole processor
 	Check    string
 	Note     string // what the author may want to know
 	Err      error
 }
 
-// Run starts a processor by its command and checks it. It tells each result as it comes, and fails if one has an error, or
-// the processor does not start.
+// Run starts a processor by its command and checks it. It reports each result as it comes, and fails if one has an error,
+// or the processor does not start.
 func Run(ctx context.Context, command []string, tell func(Result)) error {
 	t := &trial{command: command}
 	defer t.stop()
@@ -71,7 +72,7 @@ func Run(ctx context.Context, command []string, tell func(Result)) error {
 	return nil
 }
 
-// trial is a processor under test: a process, started again where a check has ended it.
+// trial is a processor under test: a process, restarted whenever a check kills it.
 type trial struct {
 	command   []string
 	process   *process
@@ -100,7 +101,7 @@ func (t *trial) stop() {
 	}
 }
 
-// explain adds to an error why the context ended, and the end of the process with what it printed last.
+// explain adds to an error why the context ended, how the process exited, and what it printed last.
 func (t *trial) explain(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); cause != nil {
 		err = fmt.Errorf("%w: %w", cause, err)

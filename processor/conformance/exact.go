@@ -12,7 +12,7 @@ import (
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
-// exact checks functions of which the answers are known. Each SDK has them in a processor called Name:
+// exact checks functions whose answers are known. Each SDK has them in a processor called Name:
 //   - echo(text, whole, real, truth, raw) gives what it takes, each of which may be null;
 //   - count(upto int) gives {n int}: 0, 1 and so on below upto; it raises the error "upto is out of range" below 0 and above 10,000;
 //   - say(line text) prints the line to standard output, and gives it: {line text};
@@ -38,7 +38,7 @@ func (t *trial) function(name string) (*processorv1.Function, error) {
 	return nil, errors.New("there is no such function")
 }
 
-// expect asks a function, and compares what each record got.
+// expect calls a function and compares each record's result.
 func (t *trial) expect(ctx context.Context, name string, batch []record, want func(i int, r record, got answer) bool) error {
 	f, err := t.function(name)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
-// foldChecks are made of every fold, whatever it does.
+// foldChecks run on every fold, whatever it does.
 var foldChecks = []struct {
 	name string
 	run  func(context.Context, *trial, *processorv1.Function) (string, error)
@@ -110,15 +110,16 @@ type order struct {
 	n           int64
 }
 
-// scripts checks the fold of which the answers are known. Each SDK has it in the processor called Name: script takes {do text, n int} and gives
-// {what text, n float}. Its state has a sum, 0 at first. For a timer it gives ("timer NAME", its time); then for the name "loop" it sets that
-// timer for the same time, and for "twice" the timer "last" 10 ms later. For an event it does what do says:
+// scripts checks the fold whose answers are known. Each SDK has it in the processor called Name: script takes {do text, n
+// int} and gives {what text, n float}. Its state has a sum, 0 at first. For a timer it gives ("timer NAME", its time); then
+// for the name "loop" it sets that timer for the same time, and for "twice" the timer "last" 10 ms later. For an event it
+// does what do says:
 //   - "add": adds n to the sum, and gives ("sum", the sum); "raise" does that too, sets the timer "never" at n, and raises the error "as told";
 //   - "set NAME" sets a timer at n, "cancel NAME" removes it, "forget" forgets; "timers" sets n timers of other names, far ahead;
 //   - "say" gives (the key's member k, and " late" behind it if it is; the event's time);
 //   - "grow" puts a text of n bytes into the state; "rows" gives n rows ("", 0); "nan" gives ("", NaN); "sleep" waits for n ms.
 //
-// Each key's events are asked about in one request, and then each in a request of its own. Times end at 1,000.
+// Each key's events are sent in one request, and then each in a request of its own. Times end at 1,000.
 var scripts = []struct {
 	name   string
 	orders []order
@@ -158,7 +159,7 @@ func scriptRequest(f *processorv1.Function, keys ...[]order) *processorv1.FoldRe
 	return r
 }
 
-// play has the script fold a key's events, at most so many in a request, and tells what came of them.
+// play has the script fold a key's events, with a limit on the events per request, and returns the results.
 func (t *trial) play(ctx context.Context, f *processorv1.Function, orders []order, most int) (string, error) {
 	var told, refused []string
 	k := &processorv1.FoldedKey{}
@@ -199,7 +200,7 @@ func (t *trial) play(ctx context.Context, f *processorv1.Function, orders []orde
 	return strings.Join(told, "; "), nil
 }
 
-// exactFolds calls check for each thing that is known of the script.
+// exactFolds calls check for each known behaviour of the script.
 func (t *trial) exactFolds(check func(function, name string, run func(context.Context) (string, error))) {
 	i := slices.IndexFunc(t.described.Folds, func(f *processorv1.Function) bool { return f.Name == "script" })
 	if i < 0 {

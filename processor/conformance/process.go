@@ -25,7 +25,7 @@ const (
 	maxOutput = 4 << 10 // bytes of the last output that are kept
 )
 
-// process is a processor that runs.
+// process is a running processor.
 type process struct {
 	cmd    *exec.Cmd
 	input  io.Closer
@@ -105,7 +105,7 @@ func (p *process) over() bool {
 	}
 }
 
-// kill ends the process and all that it has started.
+// kill kills the process and its descendants.
 func (p *process) kill() {
 	if !p.over() {
 		syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL)

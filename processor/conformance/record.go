@@ -52,7 +52,8 @@ func typed[T any](of func(*processorv1.Column) *[]T, values ...T) list {
 	return l
 }
 
-// records makes that many records of hard values: the first is ordinary, the second all null. They are the same every time.
+// records makes the given number of records with edge-case values: the first is ordinary, the second all null. They are the
+// same every time.
 func records(f *processorv1.Function, count int) []record {
 	random := rand.New(rand.NewPCG(1, 2))
 	out := make([]record, count)
@@ -87,11 +88,11 @@ func request(f *processorv1.Function, batch []record) *processorv1.MapRequest {
 	return r
 }
 
-// answer is what one record got, in words that are equal where the answers are.
+// answer is one record's result, as text that is equal for equal answers.
 type answer struct {
 	rows   string
 	count  int
-	reason string // of a refusal; it may differ between two that are equal
+	reason string // of a refusal; it may differ between equal answers
 }
 
 func (a answer) same(b answer) bool { return a.rows == b.rows && (a.reason == "") == (b.reason == "") }
@@ -108,7 +109,7 @@ func (a answer) String() string {
 	return a.rows
 }
 
-// answers takes a response apart, record by record; it fails if the response does not fit the function or its request.
+// answers splits a response by record; it fails if the response does not fit the function or its request.
 func answers(f *processorv1.Function, request *processorv1.MapRequest, response *processorv1.MapResponse) ([]answer, error) {
 	if response.Count != request.Count || len(response.Gives) != len(f.Gives) {
 		return nil, fmt.Errorf("answered %d records with %d columns; want %d and %d", response.Count, len(response.Gives), request.Count, len(f.Gives))

@@ -20,8 +20,8 @@ import (
 	"github.com/watershed-db/watershed/processor/schema"
 )
 
-// FromJSON returns a function that appends the record of type t which a JSON object spells. Avro's unions may be written plainly or as Avro's
-// JSON does, and its timestamps as numbers or in RFC 3339; Protobuf is written as its JSON mapping says.
+// FromJSON returns a function that encodes a JSON object as a record of type t and appends it. Avro unions may be written
+// plainly or in Avro's JSON encoding, and Avro timestamps as numbers or in RFC 3339. Protobuf follows its JSON mapping.
 func FromJSON(s *schema.Schema, t *schema.Type) (func(b, object []byte) ([]byte, error), error) {
 	if s.Format == schema.Protobuf {
 		d, err := Descriptor(s, t)
@@ -45,7 +45,7 @@ func FromJSON(s *schema.Schema, t *schema.Type) (func(b, object []byte) ([]byte,
 			return b, errors.New("not JSON")
 		}
 		var v any
-		if compiled.DecodeJSON(object, &v, avro.TaggedUnions()) != nil { // it reads Avro's own JSON, which has no texts for timestamps
+		if compiled.DecodeJSON(object, &v, avro.TaggedUnions()) != nil { // it reads Avro's own JSON, which has no string form for timestamps
 			d := json.NewDecoder(bytes.NewReader(object))
 			d.UseNumber()
 			v = nil

@@ -15,7 +15,8 @@ import (
 	"github.com/watershed-db/watershed/processor/schema"
 )
 
-// Rows writes the rows of a job by a schema that it makes of the job's columns. It is immutable and safe for concurrent use.
+// Rows writes the rows of a job with a schema that it derives from the job's columns. It is immutable and safe for
+// concurrent use.
 //
 // Consumers and registries keep these schemas, and outlets read their own rows back: a change must stay compatible with what was written.
 type Rows struct {
@@ -23,7 +24,7 @@ type Rows struct {
 	keys, values []job.RowColumn
 }
 
-// branches has the kinds that the values of a column can have beside null.
+// branches holds the kinds, besides null, that a column's values can have.
 var branches = map[job.RowType][]schema.Kind{
 	job.RowBool: {schema.Bool}, job.RowInt: {schema.Long}, job.RowFloat: {schema.Double}, job.RowText: {schema.String},
 	job.RowNumber: {schema.Long, schema.Double}, job.RowAny: anyKinds,
@@ -52,7 +53,7 @@ func (r *Rows) Append(b []byte, row *job.Row) ([]byte, error) {
 	return r.appendAvro(b, row)
 }
 
-// bounds returns those of a row's window as its JSON has them: within the years 1 to 9999.
+// bounds returns the bounds of a row's window as in its JSON: within the years 1 to 9999.
 func bounds(row *job.Row) [2]int64 {
 	const first, last = -62135596800000, 253402300799999
 	return [2]int64{min(max(row.Start, first), last), min(max(row.End, first), last)}
@@ -65,7 +66,7 @@ func valueOf(row *job.Row, i int) crdt.Value {
 	return row.Values[i]
 }
 
-// fit returns a value that is not null as its column holds it, and the number of its kind among the column's.
+// fit converts a non-null value to its column's form, and returns the index of its kind among the column's kinds.
 func fit(c job.RowColumn, v crdt.Value) (crdt.Value, int, error) {
 	kind := schema.String
 	switch v.Kind() {
@@ -141,7 +142,7 @@ func appendUnion(b []byte, c job.RowColumn, v crdt.Value) ([]byte, error) {
 	return append(binary.AppendVarint(b, int64(len(v.Text()))), v.Text()...), err
 }
 
-// firstValue is the field number of a row's first aggregate. Those below it are for what every row has.
+// firstValue is the field number of a row's first aggregate. Lower numbers are for the fields that every row has.
 const firstValue = 10
 
 func (r *Rows) protobufSchema() string {

@@ -14,16 +14,16 @@ import (
 
 // Functions calls users' folds.
 type Functions interface {
-	// Fold returns what a job's fold makes of the first parts, one at least. It fails with ErrNoAnswer where the same call, or a
-	// smaller one, may yet get an answer. Several goroutines may call it at once.
+	// Fold returns a fold's replies for the first parts, at least one. It fails with ErrNoAnswer if the same call, or a
+	// smaller one, may still succeed. It is safe for concurrent use.
 	Fold(ctx context.Context, j *job.Job, parts []Part) ([]Reply, error)
 }
 
-// ErrNoAnswer says that the processor ended, hung or answered rubbish. That says nothing of the events.
+// ErrNoAnswer says that the processor exited, hung or returned garbage. It implies nothing about the events.
 var ErrNoAnswer = errors.New("no answer")
 
-// Part is what one call has of one key. The function gets the events in order, each after the timers up to its place, and then the
-// timers before End.
+// Part is one key's share of a call. The function gets the events in order, each after the timers up to its place, and then
+// the timers before End.
 type Part struct {
 	Key    []byte // encoded
 	State  []byte
@@ -41,7 +41,8 @@ func (p *Part) begin() int64 {
 	return begin
 }
 
-// First returns the least that can be asked of a part: its first event, or the timers of the one time that comes before.
+// First returns the smallest piece of a part that can be sent: its first event, or the earliest timers, all of one time, if
+// they come before it.
 func (p *Part) First() Part {
 	at := p.begin()
 	if len(p.Timers) > 0 && p.Timers[0].At == at {
@@ -50,7 +51,7 @@ func (p *Part) First() Part {
 	return Part{p.Key, p.State, p.Timers, p.Events[:min(1, len(p.Events))], at}
 }
 
-// Reply is what the function made of a Part. It may have stopped early: the rest comes in the next call.
+// Reply is the function's result for a Part. It may have stopped early: the rest comes in the next call.
 type Reply struct {
 	Taken    int // of the events, refused ones too
 	State    []byte
@@ -59,13 +60,13 @@ type Reply struct {
 	Refusals []Refusal
 }
 
-// check returns what is wrong with a reply, and puts its timers in order.
+// check validates a reply and sorts its timers.
 func (r *Reply) check(p *Part) error {
 	if r.Taken < 0 || r.Taken > len(p.Events) || len(r.State) > MaxState || len(r.Timers) > MaxTimers {
 		return fmt.Errorf("%d of %d events taken, a state of %d bytes, %d timers", r.Taken, len(p.Events), len(r.State), len(r.Timers))
 	}
 	begin := p.begin()
-	now, last := begin, p.End-1 // time has come to now, and can't have passed last
+	now, last := begin, p.End-1 // time has reached now, and can't have passed last
 	if r.Taken > 0 {
 		now = p.Events[r.Taken-1].Place
 		last = max(last, now)
@@ -91,7 +92,7 @@ func (r *Reply) check(p *Part) error {
 	return nil
 }
 
-// checkReplies returns what is wrong with the answer to a call.
+// checkReplies validates the answer to a call.
 func checkReplies(parts []Part, replies []Reply) error {
 	if len(replies) == 0 || len(replies) > len(parts) {
 		return fmt.Errorf("%w: %d keys are answered of %d", ErrNoAnswer, len(replies), len(parts))

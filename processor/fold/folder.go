@@ -14,16 +14,16 @@ const (
 	// callEvents and callBytes bound a call. A key without events counts as one event.
 	callEvents = 4000
 	callBytes  = 2 << 20
-	// shrink is by how much a call is smaller than the one before, which had no answer.
+	// shrink is the factor by which a call shrinks after an unanswered one.
 	shrink = 8
-	// tries is how often one event alone is asked about.
+	// tries is how often a single event is tried.
 	tries = 3
 )
 
-// ErrTooMany says that a step's rows pass Folder.MaxBytes.
+// ErrTooMany says that a step's rows exceed Folder.MaxBytes.
 var ErrTooMany = errors.New("gives too many rows in one step")
 
-// Work is one key's share of a step. Folding uses up Events, and changes the rest.
+// Work is one key's share of a step. Folding consumes Events and updates the other fields.
 type Work struct {
 	Key []byte // encoded
 	Held
@@ -36,16 +36,18 @@ type Work struct {
 type Folder struct {
 	Job       *job.Job
 	Functions Functions
-	// Court, if set, tries what has no answer, and that is refused where it is proved to end the processor. Without one Fold fails there.
+	// Court, if set, puts an unanswered event on trial; the event is refused if it is proved to crash the processor.
+	// Without a Court, Fold fails at that event.
 	Court Court
 	// MaxBytes bounds the rows that one Fold gathers; 0 for no bound.
 	MaxBytes int
-	// Unanswered, if set, is told of each call without an answer. Finding its cause can take many deadlines.
+	// Unanswered, if set, is called for each unanswered call. Finding its cause can take many deadlines.
 	Unanswered func(error)
 }
 
-// Fold brings keys up to a time: it folds their events, whose places lie before end, fires their timers before end, and forgets those
-// that have had no event for too long. After an error the work stands at the last answer, and Fold may be called with it again.
+// Fold advances keys to end: it folds their events, whose places are before end, fires their timers before end, and forgets
+// keys that have had no event for too long. After an error the work reflects the last answer, and may be passed to Fold
+// again.
 func (f *Folder) Fold(ctx context.Context, work []*Work, end int64) error {
 	size := 0
 	for _, w := range work {
@@ -94,17 +96,17 @@ func (f *Folder) Fold(ctx context.Context, work []*Work, end int64) error {
 	}
 }
 
-// search looks for what has no answer.
+// search narrows down which event or timer gets no answer.
 type search struct {
 	most     int // events in the next call
-	suspects int // so many events hold one that may have had no answer
+	suspects int // one of this many events may be the unanswered one
 	failed   int // calls in a row of one event at most
-	// Events and timers of this key are asked about one by one, up to a time.
+	// Events and timers of this key are sent one by one, up to a time.
 	key   *Work
 	until int64
 }
 
-// narrow notes that a call had no answer, which began with a part of a key and had so many events.
+// narrow records an unanswered call: the key and part that it began with, and how many events it had.
 func (s *search) narrow(key *Work, first *Part, events int) {
 	if events > 1 {
 		s.most, s.suspects = max(events/shrink, 1), events
@@ -127,7 +129,7 @@ func (f *Folder) ask(ctx context.Context, parts []Part) ([]Reply, error) {
 	return replies, err
 }
 
-// call returns the next call's parts, whose work each is, and how many events they count as.
+// call returns the next call's parts, the work that each belongs to, and how many events they count as.
 func (f *Folder) call(work []*Work, most int, end int64) (parts []Part, of []*Work, events int) {
 	size := 0
 	for _, w := range work {
@@ -151,11 +153,11 @@ func (f *Folder) call(work []*Work, most int, end int64) (parts []Part, of []*Wo
 	return parts, of, events
 }
 
-// part returns what is to be done next for a key, with at most so many events; nil for nothing. It forgets the key when its time has
-// come, so a part never reaches beyond that time.
+// part returns a key's next part, with at most the given number of events, or nil if there is nothing to do. It forgets the
+// key when the key expires, so a part never extends beyond that time.
 func (f *Folder) part(w *Work, most int, end int64) *Part {
 	keep := f.Job.Fold.ForgetAfter
-	next := end - 1 // the last time that comes before an event is folded
+	next := end - 1 // the last time before the next event is folded
 	if len(w.Events) > 0 {
 		next = w.Events[0].Place
 	}
@@ -181,7 +183,7 @@ func (f *Folder) part(w *Work, most int, end int64) *Part {
 	return &Part{w.Key, w.State, w.Timers, w.Events[:n], min(end, later(w.Events[n-1].Place, keep))}
 }
 
-// take notes a checked reply, and returns the size of its rows.
+// take records a checked reply, and returns the size of its rows.
 func (w *Work) take(r *Reply) (size int) {
 	if r.Taken > 0 {
 		w.Touched, w.Events = w.Events[r.Taken-1].Place, w.Events[r.Taken:]
@@ -197,7 +199,7 @@ func (w *Work) take(r *Reply) (size int) {
 	return size
 }
 
-// show names a part of one event at most, for people.
+// show describes a part of at most one event, for messages.
 func (f *Folder) show(p *Part) string {
 	values, _ := f.Job.DecodeKey(p.Key) // the call has decoded it before
 	key := f.Job.AppendKey(nil, values)

@@ -10,12 +10,12 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 )
 
-// Bounds of what a key holds and gives. SDKs refuse the event that passes one.
+// Bounds of a key's state and output. SDKs refuse an event that exceeds one.
 const (
 	MaxState  = 64 << 10  // bytes
 	MaxTimers = 256       // set at once
 	MaxName   = 128       // bytes of a timer's name
-	MaxGiven  = 128 << 10 // bytes of the rows of one event or timer: 8 for each value, and the texts
+	MaxGiven  = 128 << 10 // bytes of the rows of one event or timer: 8 for each value, plus the strings
 	// LastTime is the latest time of a timer, the end of the year 9999.
 	LastTime = 253402300799999
 )
@@ -36,7 +36,7 @@ type Held struct {
 // Empty reports whether nothing needs to be kept.
 func (h *Held) Empty() bool { return len(h.State) == 0 && len(h.Timers) == 0 }
 
-// Due returns when the key needs a step without an event: at its first timer, or to be forgotten.
+// Due returns when the key needs a step even without an event: at its first timer, or to be forgotten.
 func (h *Held) Due(forgetAfter int64) int64 {
 	return min(h.firstTimer(), later(h.Touched, forgetAfter))
 }
@@ -48,7 +48,7 @@ func (h *Held) firstTimer() int64 {
 	return h.Timers[0].At
 }
 
-// later returns the time d after t, and no later than the one behind LastTime.
+// later returns t plus d, capped at the first time after LastTime.
 func later(t, d int64) int64 { return t + min(d, LastTime+1-t) }
 
 // Append appends the encoding.
@@ -59,14 +59,14 @@ func (h *Held) Append(b []byte) []byte {
 	return wire.AppendBytes(b, h.State)
 }
 
-// Read takes what Append has appended. The state shares the reader's bytes.
+// Read decodes what Append wrote. The state shares the reader's bytes.
 func (h *Held) Read(r *wire.Reader) {
 	h.Touched = r.Varint()
 	h.Timers = wire.List(r, MaxTimers, func() Timer { return Timer{r.Text(MaxName), r.Varint()} }, nil)
 	h.State = r.Bytes(MaxState)
 }
 
-// Refusal says that the fold raised an error for an event or a timer, which so changed nothing.
+// Refusal says that the fold raised an error for an event or a timer, which therefore changed nothing.
 type Refusal struct {
 	Event  *crdt.Event // nil for a timer
 	Timer  string

@@ -12,20 +12,20 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// Row is what a fold gave. Key, Time and Number name it.
+// Row is a row that a fold produced. Key, Time and Number identify it.
 type Row struct {
 	Key    []byte // encoded
-	Time   int64  // the place of the event that gave it, or the time of the timer
+	Time   int64  // the place of the event that produced it, or the time of the timer
 	Number uint32 // among the key's rows of that time, from 0
 	Values []byte // by crdt.AppendValues
-	// Refusal says that the fold did not give the row: it tells of an error, and is a row of job.Job.Refusals.
+	// Refusal says that the fold did not produce the row: it reports an error, and is a row of job.Job.Refusals.
 	Refusal bool
 }
 
 // maxValues bounds a row's Values: an encoded value takes up to 11 bytes where MaxGiven counts 8.
 const maxValues = MaxGiven + 3*job.MaxProcessFields
 
-// Size returns about how many bytes the row takes, and no less than its encoding does.
+// Size returns the row's approximate size in bytes, never less than its encoded size.
 func (r *Row) Size() int { return len(r.Key) + len(r.Values) + 25 }
 
 // CompareRows orders rows by time, key and number.
@@ -39,7 +39,7 @@ func (r Row) Append(b []byte) []byte {
 	return wire.AppendBool(wire.AppendBytes(binary.AppendUvarint(b, uint64(r.Number)), r.Values), r.Refusal)
 }
 
-// ReadRow takes what Append has appended. The row shares the reader's bytes.
+// ReadRow decodes what Append wrote. The row shares the reader's bytes.
 func ReadRow(r *wire.Reader) Row {
 	return Row{r.Bytes(keyspace.MaxUserKey), r.Varint(), r.Uint32(), r.Bytes(maxValues), r.Bool()}
 }

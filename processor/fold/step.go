@@ -9,7 +9,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// Progress names the events that are folded: those before their source's offset whose place is before End. Offsets and End only rise.
+// Progress identifies the events that have been folded: those before their source's offset whose place is before End.
+// Offsets and End only rise.
 type Progress struct {
 	End     int64
 	Sources map[crdt.Source]Reached
@@ -26,7 +27,8 @@ func (p Progress) Has(e *crdt.Event) bool {
 	return e.Place < p.End && (e.Offset < p.Sources[*e.Source].Offset || mutant.On("fold-by-time-alone"))
 }
 
-// To returns the progress of a step that goes to points and to an end. It stays where it is beyond the points.
+// To returns the progress after a step to the given points and end. Where p is already beyond the points, it stays
+// unchanged.
 func (p Progress) To(points crdt.Frontier, end int64) Progress {
 	next := Progress{End: max(p.End, end), Sources: make(map[crdt.Source]Reached, len(points))}
 	maps.Copy(next.Sources, p.Sources)
@@ -38,8 +40,8 @@ func (p Progress) To(points crdt.Frontier, end int64) Progress {
 	return next
 }
 
-// Needs returns the least place of an event that next has and p has not. That is p's end, unless a source has brought events that
-// time did not wait for: no event has a place before the watermark that its source had.
+// Needs returns the earliest place of an event that next includes and p does not. That is p's end, unless a source that
+// time did not wait for has delivered events: no event's place is before the watermark that its source had.
 func (p Progress) Needs(next Progress) int64 {
 	least := p.End
 	for s, at := range next.Sources {
@@ -60,8 +62,8 @@ func (p Progress) Lags(points crdt.Frontier) bool { return p.Needs(p.To(points, 
 // Step gathers the events that lie between two progresses, by key.
 type Step struct {
 	From, To Progress
-	// The step has the keys from First on and below Limit; nil is no bound. Add lowers Limit where they would take more than MaxBytes,
-	// unless that is 0.
+	// The step covers the keys from First up to, but excluding, Limit; nil is no bound. Add lowers Limit if the keys would
+	// exceed MaxBytes, unless that is 0.
 	First, Limit []byte
 	MaxBytes     int
 	Events       int // gathered
@@ -70,8 +72,8 @@ type Step struct {
 	keys map[string]*Work
 }
 
-// Add takes the step's events out of a slot's cell. One whose place has passed stands at the step's beginning, late. It fails with
-// crdt.ErrEncoding.
+// Add takes the step's events out of a slot's cell. An event whose place has passed is put at the step's beginning and
+// marked late. It fails with crdt.ErrEncoding.
 func (s *Step) Add(key, cell []byte) error {
 	if !s.within(key) {
 		return nil
@@ -91,7 +93,7 @@ func (s *Step) Add(key, cell []byte) error {
 	})
 }
 
-// Due makes a key a part of the step, also without events.
+// Due adds a key to the step even if it has no events.
 func (s *Step) Due(key []byte) {
 	if s.within(key) {
 		s.work(key)
@@ -103,13 +105,13 @@ func (s *Step) within(key []byte) bool {
 	return bytes.Compare(key, s.First) >= 0 && (s.Limit == nil || bytes.Compare(key, s.Limit) < 0)
 }
 
-// About what an event and a key take in memory, beside their bytes.
+// The approximate memory overhead of an event and of a key.
 const (
 	eventSize = 64
 	keySize   = 192
 )
 
-// shed leaves the upper half of the keys for later, if the step has too much.
+// shed leaves the upper half of the keys for later, if the step is too large.
 func (s *Step) shed() {
 	for s.MaxBytes > 0 && s.Bytes > s.MaxBytes && len(s.keys) > 1 {
 		keys := slices.Sorted(maps.Keys(s.keys))
@@ -136,7 +138,7 @@ func (s *Step) work(key []byte) *Work {
 	return w
 }
 
-// Work returns the step's keys in order, each with its events in order. The caller fills in what is held of them.
+// Work returns the step's keys in order, each with its events in order. The caller fills in their stored state.
 func (s *Step) Work() []*Work {
 	all := slices.SortedFunc(maps.Values(s.keys), func(a, b *Work) int { return bytes.Compare(a.Key, b.Key) })
 	for _, w := range all {

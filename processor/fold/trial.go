@@ -7,14 +7,14 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// Court finds out whether it is an event that ends a processor.
+// Court finds out whether an event is what crashes a processor.
 type Court interface {
-	// Try asks fresh processes about a witness and then about the suspect, and returns the reply to the suspect if one comes. It fails with
-	// ErrProved where the suspect ends all of them.
+	// Try asks fresh processes about a witness and then about the suspect, and returns the reply to the suspect if one
+	// comes. It fails with ErrProved if the suspect crashes all of them.
 	Try(ctx context.Context, j *job.Job, c Case) ([]Reply, error)
 }
 
-// Case is an event, or the timers of one key and time, that had no answer when it was asked about alone.
+// Case is an event, or the timers of one key and time, that got no answer when sent alone.
 type Case struct {
 	Suspect Part
 	Failed  error
@@ -22,17 +22,17 @@ type Case struct {
 }
 
 var (
-	// ErrProved says that a suspect ends processes that answer other events.
+	// ErrProved says that a suspect crashes processes that answer other events.
 	ErrProved = errors.New("it ends its processor, and is passed over")
-	// ErrNoWitness says that there is nothing to show the processor to be sound. A longer step may have something.
+	// ErrNoWitness says that no witness is available to show that the processor is healthy. A longer step may have one.
 	ErrNoWitness = errors.New("there is no other event to compare it with")
 )
 
 // maxOthers bounds Case.Others.
 const maxOthers = 3
 
-// try has the Court try the first of the work, and returns a reply: the function's, or one that refuses the suspect. Nobody else has to agree to
-// that, as for a job's function: what comes out of a fold counts only when it is written down.
+// try has the Court try the first piece of the work, and returns a reply: the function's, or one that refuses the suspect.
+// Unlike with a job's function, nobody else has to agree: a fold's output counts only once it is logged.
 func (f *Folder) try(ctx context.Context, work []*Work, c Case, end int64) ([]Reply, error) {
 	for _, w := range work[1:] {
 		if p := f.part(w, 1, end); p != nil {

@@ -15,8 +15,8 @@ var errWhere = errors.New("where is neither true nor false")
 
 func appendName(b []byte, name string) []byte { return append(crdt.Text(name).AppendJSON(b), ':') }
 
-// appendCopied appends the kept members of a JSON object, each followed by a comma. It copies them as they are written, so that objects, lists and
-// all digits of a number stay. What the object lacks is left out.
+// appendCopied appends the kept members of a JSON object, each followed by a comma. It copies them verbatim, which
+// preserves objects, lists and all digits of a number. Members that the object lacks are left out.
 func appendCopied(b []byte, keep []job.Kept, object []byte) ([]byte, error) {
 	if len(keep) == 0 {
 		return b, nil

@@ -19,13 +19,15 @@ import (
 const (
 	// maxReason bounds the bytes of the reason why a record is invalid.
 	maxReason = 400
-	// partBytes is about how much memory the rows take that Make hands on at once; headerBytes is what a row takes for a header of its record.
+	// partBytes is the approximate size of the rows that Make passes on at once; headerBytes is a row's overhead for each
+	// header of its record.
 	partBytes, headerBytes = 4 << 20, 40
 )
 
 // Maker makes the messages of one source of a pipe. It is not safe for concurrent use.
 type Maker struct {
-	// Passed has the offsets of records that end the processor, with why each is invalid. The function is not asked about them.
+	// Passed holds the offsets of records that crash the processor, with the reason why each is invalid. They are not sent
+	// to the function.
 	Passed map[int64]string
 
 	job     *job.Job
@@ -37,7 +39,7 @@ type Maker struct {
 	gives   [][]byte // the name of each field that the function gives, as JSON and with its colon
 }
 
-// Poll is what a Maker has seen of some records. It shares their bytes.
+// Poll is a Maker's view of some decoded records. It shares their bytes.
 type Poll struct {
 	records []log.Record
 	fates   []fate       // by record
@@ -45,7 +47,7 @@ type Poll struct {
 	numbers []int        // by row of asked: the record
 }
 
-// fate is what a record says by itself. Its outcome is Counted where the function decides.
+// fate is a record's outcome before the function is called. It is Counted if the function decides.
 type fate struct {
 	outcome crdt.Outcome
 	reason  string
@@ -72,7 +74,7 @@ func ID(s crdt.Source, offset int64) string {
 	return fmt.Sprintf("%s/%s/%d/%d/%d", s.Region, s.Topic, s.Incarnation, s.Partition, offset)
 }
 
-// Look decodes the source's next records, and gathers what the function takes of them.
+// Look decodes the source's next records, and gathers the function's arguments.
 func (m *Maker) Look(records []log.Record) *Poll {
 	p := &Poll{records: records, fates: make([]fate, len(records)), asked: sheet.NewFor(m.takes, len(records))}
 	takes := make([]crdt.Value, len(m.takes))
@@ -93,7 +95,8 @@ func (m *Maker) Look(records []log.Record) *Poll {
 	return p
 }
 
-// look fills takes with the arguments of a record that is to be asked about. An error says why the record is invalid.
+// look fills takes with the arguments of a record that will be sent to the function. An error says why the record is
+// invalid.
 func (m *Maker) look(r *log.Record, takes []crdt.Value) (_ crdt.Outcome, kept []byte, err error) {
 	row, err := m.decoder.Decode(r)
 	if err != nil {
@@ -129,7 +132,7 @@ func (m *Maker) look(r *log.Record, takes []crdt.Value) (_ crdt.Outcome, kept []
 	return crdt.Counted, kept, err
 }
 
-// Asked returns what the function is to be asked, or nil if there is nothing.
+// Asked returns the function's input, or nil if there is none.
 func (p *Poll) Asked() *sheet.Sheet {
 	if p.asked.Rows == 0 {
 		return nil
@@ -137,12 +140,12 @@ func (p *Poll) Asked() *sheet.Sheet {
 	return p.asked
 }
 
-// Offset returns the offset of the record that is a row of Asked.
+// Offset returns the offset of the record behind a row of Asked.
 func (p *Poll) Offset(row int) int64 { return p.records[p.numbers[row]].Offset }
 
-// Make makes the messages for a poll that follows the point at, and returns the point after it. answer is the function's answer to Asked, nil if
-// nothing was asked. It hands the messages to send in parts, since each of a record's rows repeats what is kept of it, and returns send's first
-// error. They share bytes with the records.
+// Make makes the messages for a poll that follows the point at, and returns the point after it. answer is the function's
+// answer to Asked, nil if nothing was asked. It hands the messages to send in parts, since each row repeats its record's
+// kept fields, and returns send's first error. They share bytes with the records.
 func (m *Maker) Make(at crdt.Point, p *Poll, answer *sheet.Answer, send func([]kafka.Message) error) (crdt.Point, error) {
 	var out []kafka.Message
 	asked, size := 0, 0
@@ -177,7 +180,7 @@ func (m *Maker) Make(at crdt.Point, p *Poll, answer *sheet.Answer, send func([]k
 	return at, send(out)
 }
 
-// value returns a row as JSON: what is kept of its record, then what the function gave.
+// value returns a row as JSON: its record's kept fields, then the function's output.
 func (m *Maker) value(kept []byte, answer *sheet.Answer, row int) []byte {
 	b := append(append(make([]byte, 0, len(kept)+32*len(m.gives)), '{'), kept...)
 	for i, name := range m.gives {

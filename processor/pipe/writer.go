@@ -14,18 +14,19 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// ErrCursorLost says that Kafka does not know how far a source was written: it has no cursor, or an older one than it had.
+// ErrCursorLost says that Kafka does not know how far a source was written: it has no cursor, or its cursor has gone back.
 var ErrCursorLost = errors.New("the pipe's cursor is lost")
 
-// Writer writes the messages of one source in transactions. Each holds a cursor: the point below which all is written. After an error it must be
-// closed, and the next Writer finds out whether the transaction stands. It is not safe for concurrent use.
+// Writer writes the messages of one source in transactions. Each holds a cursor: the point below which everything is
+// written. After an error it must be closed, and the next Writer finds out whether the transaction committed. It is not
+// safe for concurrent use.
 type Writer struct {
 	t     *kafka.Transactor
 	topic string
 	at    crdt.Point
 }
 
-// Start says where a source may stand when its Writer opens.
+// Start says what is known about a source's progress when its Writer opens.
 type Start struct {
 	Source crdt.Source
 	First  crdt.Point
@@ -33,8 +34,8 @@ type Start struct {
 	Known crdt.Point
 }
 
-// Open returns the only Writer of a transactional id that can write. It fails if the pipe's topics can't take the source's messages, so that the
-// function is not asked in vain.
+// Open fences earlier Writers of a transactional id and returns a new one. It fails if the pipe's topics can't accept the
+// source's messages, so that the function is not called in vain.
 func Open(ctx context.Context, client *kafka.Client, id string, j *job.Job, s Start, logger hclog.Logger) (*Writer, error) {
 	if err := checkTopics(ctx, client, j, s.Source.Partition); err != nil {
 		return nil, err

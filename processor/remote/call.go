@@ -18,7 +18,8 @@ import (
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
-// Bounds of a batch. It has as many records as lately took aPace, so that a slow function does not run into its deadline.
+// Bounds of a batch. A batch holds as many records as recently took aPace to answer, so that a slow function does not miss
+// its deadline.
 const (
 	maxBatchBytes = 1 << 20
 	firstBatch    = 100
@@ -26,11 +27,11 @@ const (
 	maxTries      = 3 // of one record, each in a fresh process
 )
 
-// ErrFunction is returned where the processor lacks the function that a job calls, or has another one of that name.
+// ErrFunction is returned if the processor lacks the function that a job calls, or has a different one of that name.
 var ErrFunction = errors.New("not the function that the job calls")
 
-// Call returns what a function makes of records. A batch that gets no answer is asked again, and then in halves, until it is known which
-// record the processor has no answer for: that is a sheet.Fault. Several goroutines may call it at once.
+// Call returns a function's answers for records. A batch that gets no answer is retried, then bisected until the record
+// that the processor cannot answer is found; the error is then a sheet.Fault. Call is safe for concurrent use.
 func (p *Processor) Call(ctx context.Context, process *job.Process, records *sheet.Sheet) (*sheet.Answer, error) {
 	d, err := p.Describe(ctx)
 	if err != nil {
@@ -73,7 +74,7 @@ func upTo(from, to int) []int {
 	return rows
 }
 
-// find returns the function that a job calls: all that both say of it must agree.
+// find returns the function that a job calls. The job and the processor must describe it identically.
 func find(d *processorv1.DescribeResponse, process *job.Process) (*processorv1.Function, error) {
 	takes, gives := processor.SheetFields(process)
 	i := slices.IndexFunc(d.Functions, func(f *processorv1.Function) bool { return f.Name == process.Function })
@@ -97,7 +98,7 @@ func find(d *processorv1.DescribeResponse, process *job.Process) (*processorv1.F
 	return f, nil
 }
 
-// Check returns what a job says of a function and the processor does not.
+// Check returns an error if the job and the processor describe a function differently.
 func (p *Processor) Check(ctx context.Context, process *job.Process) error {
 	d, err := p.Describe(ctx)
 	if err == nil {
@@ -106,7 +107,7 @@ func (p *Processor) Check(ctx context.Context, process *job.Process) error {
 	return err
 }
 
-// Fields returns fields that a processor has told.
+// Fields converts the fields that a processor has declared.
 func Fields(list []*processorv1.Field) (out []sheet.Field) {
 	for _, f := range list {
 		out = append(out, sheet.Field{Name: f.Name, Type: sheet.Type(f.Type)})
@@ -123,7 +124,7 @@ type query struct {
 	most    int // records in a batch
 }
 
-// cut returns where a batch ends that begins at a record.
+// cut returns the end of the batch that begins at a record.
 func (q *query) cut(records *sheet.Sheet, from int) int {
 	q.p.mu.Lock()
 	pace := q.p.mu.paces[q.process.Function]
@@ -138,7 +139,7 @@ func (q *query) cut(records *sheet.Sheet, from int) int {
 	return min(from+n, records.Rows)
 }
 
-// ask returns the answer to a batch whose first record has the number first in its sheet.
+// ask returns the answer to a batch that begins at record number first of its sheet.
 func (q *query) ask(ctx context.Context, batch *sheet.Sheet, first int) (*sheet.Answer, error) {
 	deadline := q.p.cfg.Deadline
 	a, err := q.once(ctx, batch, deadline)
@@ -151,7 +152,7 @@ func (q *query) ask(ctx context.Context, batch *sheet.Sheet, first int) (*sheet.
 	return a, err
 }
 
-// unanswered reports whether an error says nothing of the records, so that they may be asked about again.
+// unanswered reports whether an error says nothing about the records, so that they may be retried.
 func unanswered(err error) bool {
 	var none *noAnswer
 	return errors.As(err, &none) || errors.Is(err, sheet.ErrShape) || tooLarge(err)
@@ -159,7 +160,8 @@ func unanswered(err error) bool {
 
 func tooLarge(err error) bool { return status.Code(err) == codes.ResourceExhausted }
 
-// search asks about a batch without an answer in halves, with little time for each, until one record is alone. That has all the time.
+// search bisects an unanswered batch, with a short deadline for each half, until one record is left. That record gets the
+// full deadline.
 func (q *query) search(ctx context.Context, batch *sheet.Sheet, first int) (*sheet.Answer, error) {
 	if batch.Rows == 1 {
 		a, err := q.once(ctx, batch, q.p.cfg.Deadline)
@@ -214,7 +216,7 @@ func (q *query) once(ctx context.Context, batch *sheet.Sheet, deadline time.Dura
 	}
 }
 
-// answered notes how long a function took.
+// answered records how long a function took.
 func (p *Processor) answered(function string, records int, took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -222,7 +224,7 @@ func (p *Processor) answered(function string, records int, took time.Duration) {
 	p.mu.paces[function] = max(1, min(fits, sheet.MaxBatch, 4*max(records, p.mu.paces[function])))
 }
 
-// read checks a response to that many records.
+// read checks a response for the given number of records.
 func read(r *processorv1.MapResponse, gives []sheet.Field, records int) (*sheet.Answer, error) {
 	if int64(r.Count) != int64(records) {
 		return nil, fmt.Errorf("%w: it is to %d records, not %d", sheet.ErrShape, r.Count, records)

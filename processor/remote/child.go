@@ -12,21 +12,21 @@ import (
 	"time"
 )
 
-// maxSocket is the longest path of a unix socket on every system.
+// maxSocket is the longest unix socket path that every system accepts.
 const maxSocket = 103
 
-// statusTryLater is the exit status of a process whose error speaks of the machine or of a service, not of the record.
+// statusTryLater is the exit status of a process whose error is caused by the machine or a service, not by the record.
 const statusTryLater = 75
 
-// tryLater says how such a process has ended.
+// tryLater describes that exit.
 type tryLater string
 
 func (e tryLater) Error() string { return string(e) }
 
-// child is one life of a process that a Processor has started.
+// child is one run of a process that a Processor has started.
 type child struct {
 	cmd    *exec.Cmd
-	input  io.Closer // the child's standard input: nobody writes there, and at its end the child ends
+	input  io.Closer // the child's standard input: nothing is written to it, and the child exits when it closes
 	output *lines
 	folder string // holds its socket
 	socket string
@@ -34,7 +34,7 @@ type child struct {
 	err    error // how it ended; valid when ended is closed
 }
 
-// launch starts a child in a process group of its own, so that kill reaches what it starts itself.
+// launch starts a child in a process group of its own, so that kill also reaches its descendants.
 func launch(cfg *Config) (*child, error) {
 	c := &child{output: &lines{tell: cfg.Output}, ended: make(chan struct{})}
 	var err error
@@ -50,7 +50,7 @@ func launch(cfg *Config) (*child, error) {
 	c.cmd.Dir, c.cmd.Env = cfg.Folder, append(cfg.Env[:len(cfg.Env):len(cfg.Env)], "WATERSHED_SOCKET="+c.socket)
 	c.cmd.Stdout, c.cmd.Stderr = c.output, c.output
 	c.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	c.cmd.WaitDelay = time.Second // for what it has started and holds its output open
+	c.cmd.WaitDelay = time.Second // for descendants that keep its output open
 	if c.input, err = c.cmd.StdinPipe(); err == nil {
 		err = c.cmd.Start()
 	}
@@ -71,9 +71,9 @@ func launch(cfg *Config) (*child, error) {
 	return c, nil
 }
 
-// kill ends the child and all that it has started. It can be called twice.
+// kill kills the child and its descendants. It may be called twice.
 func (c *child) kill() {
-	// The group outlives its first process while others are in it; its number is free for others only when all have ended.
+	// The group outlives its first process while it has other members; its id can be reused only after all have exited.
 	_ = syscall.Kill(-c.cmd.Process.Pid, syscall.SIGKILL)
 	<-c.ended
 	c.input.Close()
@@ -92,8 +92,8 @@ func (c *child) fate() string {
 	return how
 }
 
-// explain returns why the child has stopped answering with err: how it ended, if it did. It gives that a moment to show, but not when
-// closing is done: then nobody asks why.
+// explain returns why the child stopped answering with err: how it exited, if it did. It waits a moment for the exit,
+// unless closing is done, when nobody needs the reason.
 func (c *child) explain(closing context.Context, err error) error {
 	if errors.Is(err, errLate) {
 		return err

@@ -18,17 +18,18 @@ import (
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
-// maxReason bounds the bytes that are kept of why a fold refused something.
+// maxReason bounds the bytes kept of the reason for a fold's refusal.
 const maxReason = 200
 
-// foldCall is a call of a fold on its way.
+// foldCall is a fold call in flight.
 type foldCall struct {
 	request  *processorv1.FoldRequest
 	response *processorv1.FoldResponse
 	done     chan error // has room for it
 }
 
-// serveFolds hands calls of folds to one process, one at a time, until ctx ends. It ends the process that misses its deadline.
+// serveFolds hands calls of folds to one process, one at a time, until ctx ends. It kills a process that misses its
+// deadline.
 func (p *Processor) serveFolds(ctx context.Context, client processorv1.ProcessorServiceClient, fate func(error) error, end func()) {
 	for ctx.Err() == nil {
 		select {
@@ -61,8 +62,8 @@ func (c *foldCall) ask(ctx context.Context, client processorv1.ProcessorServiceC
 	return err
 }
 
-// sendFold hands a call to a process and waits for its end. It fails with ErrDown where none serves and the last one that was started
-// did not come to it.
+// sendFold hands a call to a process and waits for it to finish. It fails with ErrDown if no process is serving and the
+// last one failed to start.
 func (p *Processor) sendFold(ctx context.Context, c *foldCall) error {
 	for sent := false; !sent; {
 		p.mu.Lock()
@@ -131,7 +132,8 @@ func (p *Processor) fold(ctx context.Context, j *job.Job, f *processorv1.Functio
 	return replies, nil
 }
 
-// findFold returns the fold that a job calls. The order of what it takes is the processor's: a job's sources each name a part of that.
+// findFold returns the fold that a job calls. The processor decides the order of its input fields; each of a job's sources
+// names a subset of them.
 func findFold(d *processorv1.DescribeResponse, want *job.Fold) (*processorv1.Function, error) {
 	i := slices.IndexFunc(d.Folds, func(f *processorv1.Function) bool { return f.Name == want.Function })
 	if d.Name != want.Processor || i < 0 {
@@ -163,7 +165,7 @@ func findFold(d *processorv1.DescribeResponse, want *job.Fold) (*processorv1.Fun
 	return f, nil
 }
 
-// foldRequest lays the events of all parts one after the other, with their values in the order of takes.
+// foldRequest concatenates the events of all parts, with their values in the order of takes.
 func foldRequest(j *job.Job, takes []sheet.Field, parts []fold.Part) (*processorv1.FoldRequest, error) {
 	r := &processorv1.FoldRequest{Function: j.Fold.Function, Version: uint32(j.Fold.Version), Times: &processorv1.Column{}, Places: &processorv1.Column{}}
 	_, fields := processor.SheetFields(&job.Process{Gives: j.Fold.Takes})
@@ -194,7 +196,7 @@ func foldRequest(j *job.Job, takes []sheet.Field, parts []fold.Part) (*processor
 	return r, nil
 }
 
-// readFolded takes a response apart, and checks its columns. What it says of each key is checked by processor/fold.
+// readFolded decodes a response and checks its columns. processor/fold checks the result for each key.
 func readFolded(r *processorv1.FoldResponse, gives []sheet.Field, parts []fold.Part) ([]fold.Reply, error) {
 	times := r.GetTimes().GetInts()
 	rows, err := read(&processorv1.MapResponse{Count: uint32(len(times)), Gives: r.Gives}, gives, len(times))
@@ -250,7 +252,7 @@ func refusalsOf(k *processorv1.FoldedKey, p *fold.Part) (list []fold.Refusal, er
 	return list, nil
 }
 
-// Fold is Processor.Fold at the first processor that has the job's fold.
+// Fold is Processor.Fold on the first processor that has the job's fold.
 func (s Set) Fold(ctx context.Context, j *job.Job, parts []fold.Part) ([]fold.Reply, error) {
 	p, err := s.findFold(j.Fold)
 	if err != nil {
@@ -259,7 +261,7 @@ func (s Set) Fold(ctx context.Context, j *job.Job, parts []fold.Part) ([]fold.Re
 	return p.Fold(ctx, j, parts)
 }
 
-// Try is Processor.Try at the first processor that has the job's fold.
+// Try is Processor.Try on the first processor that has the job's fold.
 func (s Set) Try(ctx context.Context, j *job.Job, c fold.Case) ([]fold.Reply, error) {
 	p, err := s.findFold(j.Fold)
 	if err != nil {

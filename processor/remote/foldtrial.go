@@ -41,7 +41,7 @@ func (p *Processor) Try(ctx context.Context, j *job.Job, c fold.Case) (replies [
 	return replies, err
 }
 
-// foldWitnesses returns requests to make before the suspect's: one that the fold has answered, and those of other keys.
+// foldWitnesses returns the requests to send before the suspect's: one that the fold has answered, and those of other keys.
 func (p *Processor) foldWitnesses(j *job.Job, f *processorv1.Function, others []fold.Part) (list []*processorv1.FoldRequest, _ error) {
 	p.mu.Lock()
 	known := p.mu.foldWitnesses[f.Name]

@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// Bounds of what a process prints: a longer line is cut, and of more lines a second only the number is told.
+// Bounds of a process's output: longer lines are cut, and lines beyond the limit per second are only counted.
 const (
 	maxLine   = 1000
 	burst     = 100
 	perSecond = 10
 )
 
-// lines tells what is written to it line by line.
+// lines passes on what is written to it, line by line.
 type lines struct {
 	tell func(line string) // nil: nobody
 	mu   struct {
@@ -28,7 +28,7 @@ type lines struct {
 	}
 }
 
-// Write implements io.Writer. It never fails: what a process prints must not end it.
+// Write implements io.Writer. It never fails: printing must not kill a process.
 func (l *lines) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -76,7 +76,7 @@ func (l *lines) lineLocked(now time.Time) {
 	l.tell(line)
 }
 
-// lastLine returns the last line that was written, also where it has no end.
+// lastLine returns the last line that was written, even without a final newline.
 func (l *lines) lastLine() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -1,5 +1,5 @@
-// Package remote calls user functions in processes that it starts, over gRPC on a unix socket. What a process does can't harm its caller: one that
-// ends, hangs or answers rubbish is replaced, and its batches are asked again.
+// Package remote calls user functions in processes that it starts, over gRPC on a unix socket. A process can't harm its
+// caller: one that exits, hangs or returns garbage is replaced, and its batches are retried.
 package remote
 
 import (
@@ -27,41 +27,44 @@ type Config struct {
 	Command []string
 	Folder  string   // where the command runs; "": here
 	Env     []string // all of its environment
-	// Socket is the path of a process that somebody else runs, such as a debugger: it is never ended, and has no deadline.
+	// Socket is the socket path of a process that somebody else runs, such as a debugger. That process is never killed and
+	// has no deadline.
 	Socket string
 	// Processes is the number of processes. Default: 1.
 	Processes int
 	// Deadline is the time for a batch. Default: 30 s.
 	Deadline time.Duration
-	// Background makes the processes give way to the node, and bounds the data of each by Memory bytes, where that is not 0.
+	// Background runs the processes at a lower priority than the node, and limits the data of each to Memory bytes unless
+	// Memory is 0.
 	Background bool
 	Memory     uint64
 	// Output gets the lines that the processes print. It must not block.
 	Output func(line string)
-	// Ended is told why a process has ended that will be started again: "start" if it never served, else "deadline" or "exit". It may be nil.
+	// Ended is called with the reason why a process ended, if it will be restarted: "start" if it never served, else
+	// "deadline" or "exit". It may be nil.
 	Ended func(cause string)
 }
 
-// Usual is what the environment of processors says on every node, so that functions answer alike.
+// Usual is the environment that processors get on every node, so that functions answer alike.
 var Usual = []string{"TZ=UTC", "LC_ALL=C.UTF-8", "PYTHONHASHSEED=0"}
 
 const (
 	defaultDeadline = 30 * time.Second
-	// startDeadline is how long a process may take until it answers Describe.
+	// startDeadline is how long a process may take to answer Describe.
 	startDeadline = time.Minute
-	firstPause    = 100 * time.Millisecond // before a process is started again, twice as much each time,
+	firstPause    = 100 * time.Millisecond // before a process is restarted, doubling each time,
 	longestPause  = 30 * time.Second       // up to this
-	briefLife     = 10 * time.Second       // a process that ends by itself within it waits for such a pause
+	briefLife     = 10 * time.Second       // a process that exits by itself within this time is restarted after such a pause
 	maxAnswer     = 16 << 20               // bytes
 )
 
-// ErrDown is returned where no process answers.
+// ErrDown is returned when no process answers.
 var ErrDown = errors.New("the processor does not run")
 
-// errUnasked says that a process has ended while it had no batch.
+// errUnasked says that a process exited while it had no batch.
 var errUnasked = errors.New("it ended without being asked anything")
 
-// Processor has functions in processes that it keeps running.
+// Processor runs functions in processes that it keeps alive.
 type Processor struct {
 	cfg    Config
 	calls  chan *call
@@ -69,7 +72,7 @@ type Processor struct {
 	folded atomic.Uint64 // how many of those a process has taken
 	// trials holds a value while a record is tried in a process of its own.
 	trials chan struct{}
-	passed map[string][]time.Time // by function of a pipe or fold: when records were proved to end it; trials guards it
+	passed map[string][]time.Time // by function of a pipe or fold: when records were proved to crash it; guarded by trials
 	stop   context.CancelFunc
 	all    sync.WaitGroup
 
@@ -78,10 +81,10 @@ type Processor struct {
 		changed   chan struct{} // closed and replaced when something below changes
 		described *processorv1.DescribeResponse
 		serving   int   // processes
-		down      error // why the process that was started last did not come to serve
+		down      error // why the most recent process failed to start
 		paces     map[string]int
 		witnesses map[string]*sheet.Sheet // by function: a record that it has answered
-		// foldWitnesses has, by fold, a request of one event that it has answered.
+		// foldWitnesses holds, for each fold, a request of one event that it has answered.
 		foldWitnesses map[string]*processorv1.FoldRequest
 	}
 }
@@ -107,7 +110,7 @@ func (p *Processor) Close() {
 	p.all.Wait()
 }
 
-// Name returns what messages call the processor.
+// Name returns the processor's name in messages.
 func (p *Processor) Name() string {
 	if p.cfg.Socket != "" {
 		return "unix:" + p.cfg.Socket
@@ -115,7 +118,7 @@ func (p *Processor) Name() string {
 	return strings.Join(p.cfg.Command, " ")
 }
 
-// Describe returns what the processor has told of itself, as soon as it has. It fails with ErrDown when a process ends before that.
+// Describe waits for the processor's description and returns it. It fails with ErrDown if a process exits first.
 func (p *Processor) Describe(ctx context.Context) (*processorv1.DescribeResponse, error) {
 	for {
 		p.mu.Lock()
@@ -143,7 +146,7 @@ func (p *Processor) isDown(why error) error {
 	return err
 }
 
-// send hands a batch to a process. It fails with ErrDown where none serves and the last one that was started did not come to it.
+// send hands a batch to a process. It fails with ErrDown if no process is serving and the last one failed to start.
 func (p *Processor) send(ctx context.Context, c *call) error {
 	for {
 		p.mu.Lock()
@@ -162,7 +165,8 @@ func (p *Processor) send(ctx context.Context, c *call) error {
 	}
 }
 
-// tell notes what a process has told of itself as it begins to serve, or where d is nil that one ended; down says why, where it had not served.
+// tell records the description of a process that begins to serve. A nil d means that a process ended; down says why, if it
+// never served.
 func (p *Processor) tell(d *processorv1.DescribeResponse, down error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -193,7 +197,8 @@ func (p *Processor) keep(ctx context.Context) {
 		if described {
 			p.tell(nil, nil)
 		}
-		// What ended it may be a record: that is found the sooner without pauses. One that ends by itself at once is as if it did not start.
+		// A record may have crashed it, and restarting without a pause finds that record sooner. A process that exits by
+		// itself at once counts as a failed start.
 		if described && (!errors.Is(err, errUnasked) || time.Since(began) > briefLife || mutant.On("restarts-without-a-pause")) {
 			pause = firstPause
 			continue
@@ -217,7 +222,7 @@ func cause(served bool, err error) string {
 	return "exit"
 }
 
-// live is one life of a process, and of the connection to it. It reports whether the process has served, and why it does no more.
+// live runs one process and the connection to it. It reports whether the process served, and why it stopped.
 func (p *Processor) live(closing context.Context) (served bool, err error) {
 	ctx, cancel := context.WithCancel(closing)
 	defer cancel()
@@ -236,7 +241,7 @@ func (p *Processor) live(closing context.Context) (served bool, err error) {
 			}
 		}()
 		socket, fate = c.socket, func(err error) error { return c.explain(closing, err) }
-	} else { // whoever started it has seen to it that it listens
+	} else { // whoever started it has made sure that it listens
 		try, err := net.Dial("unix", socket)
 		if err != nil {
 			return false, err
@@ -277,7 +282,7 @@ func dial(socket string) (*grpc.ClientConn, error) {
 	return grpc.NewClient("unix:"+socket, grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: time.Second,
 			Backoff: backoff.Config{BaseDelay: 10 * time.Millisecond, Multiplier: 1.5, MaxDelay: 200 * time.Millisecond}}),
-		// Fixed windows spare the pings by which gRPC would size them, one for each answer.
+		// Fixed windows avoid the pings with which gRPC would size them, one for each answer.
 		grpc.WithStaticStreamWindowSize(maxAnswer), grpc.WithStaticConnWindowSize(maxAnswer),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxAnswer)))
 }

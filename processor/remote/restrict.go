@@ -6,7 +6,7 @@ import (
 	"syscall"
 )
 
-// gone skips the error of a process that has ended already: how it ended says more.
+// gone ignores the error for a process that has already exited: its exit status says more.
 func gone(err error) error {
 	if errors.Is(err, syscall.ESRCH) || errors.Is(err, fs.ErrNotExist) {
 		return nil

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// restrict makes a process give way to the node, be the first that the kernel ends where memory lacks, and hold no more than memory bytes of
-// data, 0 for any.
+// restrict lowers a process's priority, makes it the OOM killer's first choice, and limits its data to memory bytes (0: no
+// limit).
 func restrict(pid int, memory uint64) error {
 	if err := syscall.Setpriority(syscall.PRIO_PGRP, pid, 10); err != nil {
 		return gone(err)

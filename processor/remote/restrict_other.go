@@ -4,7 +4,7 @@ package remote
 
 import "syscall"
 
-// restrict makes a process give way to the node. Its memory is not bounded: this system has no such limit for another process.
+// restrict lowers a process's priority. Its memory is not bounded: this system has no such limit for another process.
 func restrict(pid int, _ uint64) error {
 	return gone(syscall.Setpriority(syscall.PRIO_PGRP, pid, 10))
 }

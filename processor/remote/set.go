@@ -25,7 +25,7 @@ func (s Set) Close() {
 	}
 }
 
-// Call is Processor.Call at the first processor that has the function.
+// Call is Processor.Call on the first processor that has the function.
 func (s Set) Call(ctx context.Context, process *job.Process, records *sheet.Sheet) (*sheet.Answer, error) {
 	p, err := s.find(process)
 	if err != nil {
@@ -54,7 +54,7 @@ func (s Set) Functions() map[string]string {
 	return out
 }
 
-// columns returns fields that a processor has told as a job file declares them.
+// columns converts a processor's fields to the form in which a job file declares them.
 func columns(list []*processorv1.Field) (out []job.Column) {
 	types := map[sheet.Type]job.Type{sheet.Text: job.Text, sheet.Int: job.Integer, sheet.Float: job.Float, sheet.Bool: job.Boolean}
 	for _, f := range Fields(list) {
@@ -63,7 +63,7 @@ func columns(list []*processorv1.Field) (out []job.Column) {
 	return out
 }
 
-// startsWithin is how long Check waits for processors that start.
+// startsWithin is how long Check waits for processors that are starting.
 const startsWithin = 20 * time.Second
 
 // Check returns why none of the processors has a job's function, or nil. It waits for those that have just been started.

@@ -14,7 +14,7 @@ import (
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
-// underWay is the number of batches that a process has at once: one that it works on, and the next.
+// underWay is the number of batches in flight to a process: the one it works on, and the next.
 const underWay = 2
 
 // call is a batch on its way.
@@ -30,7 +30,7 @@ type answer struct {
 	err      error
 }
 
-// noAnswer says why a batch has none: nothing is known of its records.
+// noAnswer says why a batch has no answer. It implies nothing about the records.
 type noAnswer struct{ cause error }
 
 func (e *noAnswer) Error() string { return "no answer: " + e.cause.Error() }
@@ -44,7 +44,8 @@ func reply(calls []*call, err error) {
 	}
 }
 
-// resumable reports whether the process is sound though it ended a stream: it refuses the request, or its answer is too large.
+// resumable reports whether the process is healthy although it ended a stream: it refused the request, or its answer was
+// too large.
 func resumable(err error) bool {
 	switch status.Code(err) {
 	case codes.FailedPrecondition, codes.InvalidArgument, codes.ResourceExhausted:
@@ -53,7 +54,7 @@ func resumable(err error) bool {
 	return false
 }
 
-// stream sends batches to a process until that fails. It returns those without an answer, the first of which it failed on.
+// stream sends batches to a process until that fails. It returns the unanswered batches, starting with the one that failed.
 func (p *Processor) stream(ctx context.Context, client processorv1.ProcessorServiceClient) (failed []*call, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -14,12 +14,12 @@ import (
 const (
 	// maxWitnesses is how many other records a trial tries as its witness.
 	maxWitnesses = 3
-	// maxPassed is how many records of a pipe's function, or events of a fold, are proved to end it within an hour. Beyond that it is the processor
-	// that is broken. The registry keeps such a bound for jobs.
+	// maxPassed is how many records of a pipe's function, or events of a fold, may be proved to crash it within an hour.
+	// Beyond that the processor itself counts as broken. For jobs, the registry keeps a similar bound.
 	maxPassed = 10
 )
 
-// try finds out who is at fault for a record that got no answer when it was asked about alone.
+// try finds out whether the record or the processor is at fault when a record sent alone gets no answer.
 func (q *query) try(ctx context.Context, record *sheet.Sheet, number int, failed error) (a *sheet.Answer, _ error) {
 	named := func(why error) error {
 		return &sheet.Fault{Record: number, What: fmt.Sprintf("the processor does not answer this record, also when asked about it alone: %v", why)}
@@ -44,16 +44,16 @@ func (q *query) try(ctx context.Context, record *sheet.Sheet, number int, failed
 	return a, err
 }
 
-// passes reports whether a process has said, as it ended, that its trouble may pass.
+// passes reports whether a process said, as it exited, that its error may be temporary.
 func passes(err error) bool {
 	_, ok := errors.AsType[tryLater](err)
 	return ok && !mutant.On("verdict-for-a-service")
 }
 
-// prove reports whether a record is at fault. A shared process proves nothing: another job's batch may have ended it, or it may end whatever it is
-// asked. So the record must end maxTries fresh processes, each of which has just answered a witness, another record; trial reports whether it has
-// ended one. A function whose answers are recorded may ask a service, so it proves nothing by saying that the service is at fault. The error is the
-// last trial's.
+// prove reports whether a record is at fault. A shared process proves nothing: another job's batch may have crashed it, or
+// it may crash on any input. So the record must crash maxTries fresh processes, each of which has just answered another
+// record, the witness; trial reports whether it crashed one. A function whose answers are recorded may call a service, so
+// an exit that blames the service proves nothing. The error is the last trial's.
 func (p *Processor) prove(ctx context.Context, function string, recorded bool, trial func(fresh *Processor) (ended bool, err error)) (_ bool, err error) {
 	select {
 	case p.trials <- struct{}{}: // each takes the memory of one more process
@@ -80,7 +80,8 @@ func (p *Processor) prove(ctx context.Context, function string, recorded bool, t
 	return true, err
 }
 
-// witnesses returns records to ask about before the one of a number: one that the function has answered, and others of the same call.
+// witnesses returns the records to send before the one with the given number: one that the function has answered, and
+// others of the same call.
 func (q *query) witnesses(number int) (list []*sheet.Sheet) {
 	q.p.mu.Lock()
 	known := q.p.mu.witnesses[q.process.Function]
@@ -96,7 +97,8 @@ func (q *query) witnesses(number int) (list []*sheet.Sheet) {
 	return list
 }
 
-// trial asks a fresh process about a witness, and then about the record. witnessed is false if it came no further than the witnesses.
+// trial asks a fresh process about a witness, and then about the record. witnessed is false if it did not get past the
+// witnesses.
 func (q *query) trial(ctx context.Context, record *sheet.Sheet, witnesses []*sheet.Sheet) (a *sheet.Answer, witnessed bool, err error) {
 	for _, witness := range witnesses {
 		if a, err = q.once(ctx, witness, q.p.cfg.Deadline); err == nil && a.Refused(0) == "" { // an SDK may refuse without calling the function

@@ -13,8 +13,8 @@ import (
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
-// Twice asks two processors about every record: the second one in smaller batches, each from its end to its beginning. Where they run under
-// different conditions besides, code that depends on more than its record gives itself away.
+// Twice sends every record to two processors; the second gets smaller batches, each in reverse order. If they also run
+// under different conditions, this exposes code that depends on more than its record.
 type Twice struct{ First, Second *Processor }
 
 // Call is Processor.Call. A record that the two answer differently is a sheet.Fault.

@@ -9,14 +9,14 @@ import (
 	"github.com/twmb/avro"
 )
 
-// maxScale bounds the places of a decimal. Beyond it a decimal is read as its bytes.
+// maxScale bounds the digits after the point in a decimal. Beyond it a decimal is read as its bytes.
 const maxScale = 1000
 
 // CompileAvro returns the library's form of the last of files, which can encode.
 func CompileAvro(files []File) (s *avro.Schema, err error) {
 	var cache avro.SchemaCache
 	for _, f := range files {
-		// Registries hold schemas with names that Avro forbids, such as Debezium's of a server with a dash.
+		// Registries hold schemas with names that Avro forbids, such as Debezium's for a server whose name has a dash.
 		if s, err = cache.Parse(f.Text, avro.WithLaxNames(nil)); err != nil {
 			return nil, fmt.Errorf("%s: %w", f.Name, err)
 		}
@@ -81,7 +81,7 @@ func (named avroTypes) convert(n *avro.SchemaNode, namespace string) (*Type, err
 	return t, err
 }
 
-// annotate takes the logical type of n, where Avro allows it on the type.
+// annotate applies the logical type of n, if Avro allows it on the type.
 func (t *Type) annotate(n *avro.SchemaNode) {
 	switch l := Logical(n.LogicalType); {
 	case l == Decimal && (t.Kind == Bytes || t.Kind == Fixed) && n.Scale >= 0 && n.Scale <= maxScale:

@@ -16,7 +16,8 @@ import (
 const maxNesting = 200
 
 func parseProtobufFile(f File) (*descriptorpb.FileDescriptorProto, error) {
-	// Confluent's clients register a descriptor in base64, and Apicurio tells it as it came. No source text is base64: it has a semicolon or a brace.
+	// Confluent's clients register a descriptor in base64, and Apicurio returns it unchanged. No source text is base64: it
+	// has a semicolon or a brace.
 	if b, err := base64.StdEncoding.DecodeString(f.Text); err == nil && len(b) > 0 {
 		if d := new(descriptorpb.FileDescriptorProto); (proto.UnmarshalOptions{RecursionLimit: maxNesting}).Unmarshal(b, d) == nil {
 			return d, nil
@@ -52,8 +53,8 @@ func Imports(f File) []string {
 	return d.GetDependency()
 }
 
-// parseProtobuf resolves names itself, and leaves Unknown what no file defines. The library's linker would need every import, also
-// those of options, which registries and jobs seldom have.
+// parseProtobuf resolves names itself, and leaves types that no file defines Unknown. The library's linker would need every
+// import, including those for options, which registries and jobs seldom have.
 func parseProtobuf(files []File) (top []*Type, err error) {
 	l := linker{named: maps.Clone(wellKnown)}
 	for _, f := range files {
@@ -83,7 +84,7 @@ type options interface {
 	GetUninterpretedOption() []*descriptorpb.UninterpretedOption
 }
 
-// presence returns what the options of a file or field say of the feature field_presence, or nothing.
+// presence returns the field_presence feature from the options of a file or field, if it is set.
 func presence(of options) string {
 	if p := of.GetFeatures().GetFieldPresence(); p != 0 {
 		return p.String()
@@ -104,7 +105,7 @@ type linker struct {
 type declared struct {
 	*descriptorpb.DescriptorProto
 	t        *Type
-	explicit bool // its file tells fields that are not set from zeros
+	explicit bool // its file distinguishes unset fields from zero values
 }
 
 func (l *linker) declare(scope string, messages []*descriptorpb.DescriptorProto, enums []*descriptorpb.EnumDescriptorProto, explicit bool) (out []*Type) {

@@ -1,5 +1,5 @@
-// Package schema says what Avro and Protobuf schemas mean: it reads them into one tree of types, finds the fields that a job reads, and
-// hashes what results depend on. It is pure.
+// Package schema interprets Avro and Protobuf schemas: it reads them into one tree of types, finds the fields that a job
+// reads, and hashes what results depend on. It is pure.
 package schema
 
 import (
@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Bounds of a schema with everything that it refers to.
+// Bounds of a schema together with everything that it refers to.
 const (
 	MaxBytes = 4 << 20
 	MaxFiles = 100
@@ -51,7 +51,7 @@ func Parse(format Format, files []File) (s *Schema, err error) {
 	if len(files) == 0 || len(files) > MaxFiles || size > MaxBytes {
 		return nil, fmt.Errorf("%d files with %d bytes: want 1 to %d with at most %d", len(files), size, MaxFiles, MaxBytes)
 	}
-	// The parsers are libraries and the text comes from outside: a bug of theirs must not end the process.
+	// The parsers are libraries and the text comes from outside: a bug in them must not crash the process.
 	defer func() {
 		if r := recover(); r != nil {
 			s, err = nil, fmt.Errorf("%s cannot be read: %v", files[len(files)-1].Name, r)
@@ -136,7 +136,7 @@ type Type struct {
 	Branches []*Type // of a Union
 	Symbols  []string
 	Numbers  []int32 // of the Symbols of a Protobuf Enum
-	Fallback string  // Avro: the symbol that stands for those which an Enum lacks; "" if none does
+	Fallback string  // Avro: the symbol that replaces those an Enum lacks; "" if there is none
 }
 
 // Field is a field of a Record.
@@ -170,7 +170,7 @@ func (t *Type) String() string {
 	return kindNames[t.Kind]
 }
 
-// Field returns the field of a name, or nil.
+// Field returns the field with the given name, or nil.
 func (t *Type) Field(name string) *Field {
 	if i := slices.IndexFunc(t.Fields, func(f Field) bool { return f.Name == name }); i >= 0 {
 		return &t.Fields[i]
@@ -178,7 +178,7 @@ func (t *Type) Field(name string) *Field {
 	return nil
 }
 
-// Answers reports whether a writer's named type is this one: by its name or an alias, whatever the namespace.
+// Answers reports whether a writer's named type matches this one, by name or alias, ignoring the namespace.
 func (t *Type) Answers(writer *Type) bool {
 	same := func(name string) bool { return short(name) == short(writer.Name) }
 	return same(t.Name) || slices.ContainsFunc(t.Aliases, same)
@@ -186,8 +186,8 @@ func (t *Type) Answers(writer *Type) bool {
 
 func short(name string) string { return name[strings.LastIndexByte(name, '.')+1:] }
 
-// Root returns the type of records: that of an Avro schema, or the message of a name, which a file with one message can do without. indexes
-// is the message's place in its file, as Confluent's wire format tells it.
+// Root returns the type of records: an Avro schema's type, or the named Protobuf message. A file with one message needs no
+// name. indexes is the message's position in its file, as Confluent's wire format encodes it.
 func (s *Schema) Root(message string) (t *Type, indexes []int, err error) {
 	if message == "" && len(s.Types) == 1 {
 		return s.Types[0], []int{0}, nil

@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// Each stands in a path for every element of an array. No field has this name.
+// Each is the path element that means every element of an array. No field has this name.
 const Each = ""
 
-// Want is a field that a job reads, or the way to such fields.
+// Want is a field that a job reads, or a step on the path to such fields.
 type Want struct {
 	Name    string
 	Path    string  // for messages
@@ -20,7 +20,7 @@ type Want struct {
 	Item    *Want   // of each element
 }
 
-// NewWant returns the tree of paths, which differ from each other.
+// NewWant returns the tree of the given paths, which must be distinct.
 func NewWant(paths [][]string) *Want {
 	root := &Want{Slot: -1}
 	for slot, path := range paths {
@@ -61,8 +61,8 @@ func (w *Want) Slots() (slots []int) {
 	return slots
 }
 
-// Find returns the types that a path can lead to, with unions taken apart. Where there are none, it returns how many names of the path were
-// found, the types that these lead to, and the names of their fields.
+// Find returns the types that a path can lead to, with unions expanded. If there are none, it returns how many names of the
+// path were found, the types that these lead to, and the names of their fields.
 func (t *Type) Find(path []string) (types []*Type, found int, names []string) {
 	types = alternatives(nil, t)
 	for i, name := range path {
@@ -88,7 +88,7 @@ func (t *Type) Find(path []string) (types []*Type, found int, names []string) {
 	return types, len(path), nil
 }
 
-// ByName reports whether t is a map whose keys are texts.
+// ByName reports whether t is a map with string keys.
 func (t *Type) ByName() bool {
 	return t.Kind == Map && (len(t.Fields) == 0 || t.Fields[0].Type.Kind == String)
 }
@@ -114,7 +114,7 @@ type pinned struct {
 	w *Want
 }
 
-// pinner keeps what it has hashed: unions can lead to one type on very many ways.
+// pinner caches what it has hashed: unions can reach one type by very many paths.
 type pinner map[pinned]Hash
 
 func (p pinner) hash(t *Type, w *Want) Hash {

@@ -51,7 +51,7 @@ func (s *Schema) TypeOf(record []byte) (t *Type, body []byte) {
 	return t, body
 }
 
-// Registered is what an id stands for, once and for all.
+// Registered is the schema that an id permanently stands for.
 type Registered struct {
 	Schema  *Schema // nil if no record with this id can be read
 	Refusal string  // and why, as it follows "schema 7"

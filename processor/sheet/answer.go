@@ -14,23 +14,23 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// Bounds of what one record may give.
+// Bounds of one record's output.
 const (
 	MaxRows      = 10_000
 	MaxRowsBytes = 1 << 20
 	maxReason    = 200
 )
 
-// ErrShape is returned for what is no answer at all: it does not say what each record gave.
+// ErrShape is returned for a malformed answer: one that does not say which rows each record produced.
 var ErrShape = errors.New("the answer does not fit its batch")
 
-// Refusal says that a function answered that a record is wrong.
+// Refusal says that a function rejected a record as invalid.
 type Refusal struct {
 	Record uint32
 	Reason string
 }
 
-// Answer is what a function made of a batch of records.
+// Answer is a function's result for a batch of records.
 type Answer struct {
 	rows     *Sheet
 	ends     []int          // by record: where its rows end
@@ -38,8 +38,9 @@ type Answer struct {
 	bytes    int            // of the rows' values
 }
 
-// NewAnswer checks an answer to that many records: columns hold the rows of all of them, one after the other, and rows how many each record
-// gave, or nothing where each gave one. It fails with ErrShape. A record of which a value is wrong counts as refused.
+// NewAnswer checks an answer for the given number of records. columns hold all their rows, concatenated. rows holds how
+// many each record produced, and is empty if each produced one. It fails with ErrShape. A record with an invalid value
+// counts as refused.
 func NewAnswer(gives []Field, records int, columns []Column, rows []uint32, refusals []Refusal) (*Answer, error) {
 	a := &Answer{rows: &Sheet{Fields: gives, Columns: columns}, refusals: make(map[int]string)}
 	if a.ends = make([]int, 0, records); rows == nil {
@@ -79,7 +80,7 @@ func (a *Answer) count(record int) int {
 	return to - from
 }
 
-// checkRows refuses records that gave too much, or what is no value.
+// checkRows refuses records whose output is too large or has an invalid value.
 func (a *Answer) checkRows() {
 	record := 0
 	refuse := func(row int, format string, args ...any) {
@@ -130,7 +131,7 @@ func (a *Answer) Records() int { return len(a.ends) }
 // Size returns about how many bytes the values take, and how many rows there are.
 func (a *Answer) Size() (bytes, rows int) { return a.bytes, a.rows.Rows }
 
-// Rows returns which rows a record gave.
+// Rows returns which rows a record produced.
 func (a *Answer) Rows(record int) (from, to int) {
 	if record > 0 {
 		from = a.ends[record-1]
@@ -141,10 +142,10 @@ func (a *Answer) Rows(record int) (from, to int) {
 // Refused returns why a record was refused, or nothing.
 func (a *Answer) Refused(record int) string { return a.refusals[record] }
 
-// Value returns a value of a row. Its text is the answer's.
+// Value returns a value of a row. Its text aliases the answer.
 func (a *Answer) Value(row, column int) crdt.Value { return a.rows.Value(row, column) }
 
-// Hash returns the hash of what a record got: its rows, or that it was refused, whatever the reason says.
+// Hash returns the hash of a record's result: its rows, or the fact that it was refused, ignoring the reason.
 func (a *Answer) Hash(record int, scratch []byte) (crdt.Hash, []byte) {
 	b := scratch[:0]
 	if a.refusals[record] != "" {
@@ -161,7 +162,7 @@ func (a *Answer) Hash(record int, scratch []byte) (crdt.Hash, []byte) {
 	return xxh3.Hash128(b).Bytes(), b
 }
 
-// Show describes what a record got, for people.
+// Show describes a record's result, for messages.
 func (a *Answer) Show(record int) string {
 	if r := a.refusals[record]; r != "" {
 		return r
@@ -188,7 +189,7 @@ func (a *Answer) Show(record int) string {
 	return strings.ToValidUTF8(b.String()[:min(b.Len(), 2*maxReason)], "")
 }
 
-// Join returns the answer to the records of several batches, one after the other; each batch's answer is of the same fields.
+// Join concatenates the answers to several batches, which must all have the same fields.
 func Join(parts []*Answer) *Answer {
 	out := &Answer{rows: New(parts[0].rows.Fields), refusals: make(map[int]string)}
 	row := make([]crdt.Value, len(out.rows.Fields))
@@ -215,7 +216,7 @@ func Join(parts []*Answer) *Answer {
 type Fault struct {
 	Record int
 	What   string
-	// Proved says that the record has ended several fresh processes, each of which had just answered another record.
+	// Proved says that the record has crashed several fresh processes, each of which had just answered another record.
 	Proved bool
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// MaxBatch is the most records that a function is asked about in one message. A caller that brings no more spares them a copy.
+// MaxBatch is the most records sent to a function in one message. Staying within it avoids a copy.
 const MaxBatch = 4000
 
 // Type is the type of a column.
@@ -22,7 +22,7 @@ const (
 	Int
 	Float
 	Bool
-	Bytes // which only processors know yet: no record has such a field
+	Bytes // only processors support it so far: no record has such a field
 )
 
 // String returns the type's name in a job file.
@@ -39,10 +39,10 @@ type Field struct {
 	Type Type
 }
 
-// String returns the field as it stands in a job file.
+// String returns the field as it is written in a job file.
 func (f Field) String() string { return f.Name + ": " + f.Type.String() }
 
-// Show returns fields as they stand in a job file.
+// Show returns fields as they are written in a job file.
 func Show(fields []Field) string {
 	list := make([]string, len(fields))
 	for i, f := range fields {
@@ -51,7 +51,7 @@ func Show(fields []Field) string {
 	return "{" + strings.Join(list, ", ") + "}"
 }
 
-// Column holds one value for each row, in the list of its type. The place of a null holds 0, false or "".
+// Column holds one value for each row, in the list of its type. A null is stored as 0, false or "".
 type Column struct {
 	Texts  []string
 	Ints   []int64
@@ -71,7 +71,8 @@ type Sheet struct {
 // New returns an empty sheet.
 func New(fields []Field) *Sheet { return &Sheet{Fields: fields, Columns: make([]Column, len(fields))} }
 
-// NewFor returns an empty sheet with room for so many rows. Growing to them would leave twice their size as garbage.
+// NewFor returns an empty sheet with room for the given number of rows. Growing it instead would leave twice their size as
+// garbage.
 func NewFor(fields []Field, rows int) *Sheet {
 	s := New(fields)
 	for i, f := range fields {
@@ -87,10 +88,10 @@ func NewFor(fields []Field, rows int) *Sheet {
 	return s
 }
 
-// Size returns about how many bytes the sheet takes on its way.
+// Size returns the sheet's approximate size on the wire, in bytes.
 func (s *Sheet) Size() int { return s.bytes }
 
-// Append adds a row. Each value must be null or of its field's type; its text must be nobody's scratch space.
+// Append adds a row. Each value must be null or of its field's type; its text must not be a buffer that is reused.
 func (s *Sheet) Append(row []crdt.Value) {
 	for i := range s.Columns {
 		c, v := &s.Columns[i], row[i]
@@ -115,7 +116,7 @@ func (s *Sheet) Append(row []crdt.Value) {
 	s.Rows++
 }
 
-// Value returns the value of a row in a column. Its text is the sheet's.
+// Value returns the value of a row in a column. Its text aliases the sheet.
 func (s *Sheet) Value(row, column int) crdt.Value {
 	c := &s.Columns[column]
 	if len(c.Nulls) > 0 {
@@ -156,7 +157,7 @@ func (s *Sheet) Copy(row int) *Sheet {
 	return out
 }
 
-// check returns what is wrong with a column's shape, or nothing.
+// check validates a column's shape.
 func (c *Column) check(t Type, rows int) string {
 	lengths := [...]int{Text: len(c.Texts), Int: len(c.Ints), Float: len(c.Floats), Bool: len(c.Bools)}
 	for other, n := range lengths {

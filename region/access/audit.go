@@ -17,11 +17,11 @@ import (
 	"github.com/watershed-db/watershed/region/secure"
 )
 
-// byHeader says for whom a node forwards a call.
+// byHeader says on whose behalf a node forwards a call.
 const byHeader = nodeHeaders + "by"
 
-// Audit begins the record of a call of an editor or operator; for other methods done is nil. Calls that are made with the returned
-// context say for whom they are. done writes the line, and takes the call's status.
+// Audit begins the record of a call of an editor or operator; for other methods done is nil. Calls that are made with the
+// returned context name the original caller. done writes the line, given the call's status.
 func (g *Guard) Audit(ctx context.Context, method string, in any) (_ context.Context, done func(out any, err error)) {
 	if !Methods[method].audited() {
 		return ctx, nil
@@ -90,7 +90,7 @@ func describe(in any) string {
 	return strings.Join(out, " ")
 }
 
-// nameIn returns the name of the job, table or savepoint that an answer tells of. A request has it only inside a file.
+// nameIn returns the name of the job, table or savepoint in a response. A request has it only inside a file.
 func nameIn(out any) (name string) {
 	m, ok := out.(proto.Message)
 	if !ok {

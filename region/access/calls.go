@@ -16,7 +16,7 @@ import (
 	"github.com/watershed-db/watershed/region/secure"
 )
 
-// caller is who makes a call. It is zero for one that is not checked.
+// caller is the identity behind a call. It is zero for a call that is not checked.
 type caller struct {
 	name   string // a certificate's URI, or the name in the file of tokens
 	role   secure.Role
@@ -26,20 +26,20 @@ type caller struct {
 
 type callerKey struct{}
 
-// Relations tells what another region is to this one.
+// Relations returns another region's relation to this one.
 type Relations func(region string) Relation
 
-// nodeHeaders begins the names of the headers that count from nodes alone.
+// nodeHeaders is the prefix of the headers that are accepted only from nodes.
 const nodeHeaders = "watershed-"
 
-// Admit judges a gRPC call by its headers. It returns the call's context, or a status. A stream's context ends when the
-// caller's token does. Admit does not wait.
+// Admit authorises a gRPC call by its headers. It returns the call's context, or a status. A stream's context ends when the
+// caller's token expires. Admit does not wait.
 func (g *Guard) Admit(ctx context.Context, method string, header metadata.MD, isStream bool, relations Relations) (context.Context, error) {
 	if g.id == nil {
 		return ctx, nil
 	}
 	row, known := Methods[method]
-	if !known { // by this code newer builds tell what an older one lacks
+	if !known { // this code tells newer builds that an older one lacks the method
 		return ctx, status.Errorf(codes.Unimplemented, "unknown method %.100q", method)
 	}
 	c, err := g.judge(ctx, grpcPort, method[strings.LastIndexByte(method, '.')+1:], row, header["authorization"], relations)
@@ -72,7 +72,7 @@ func withoutNodeHeaders(ctx context.Context, header metadata.MD) context.Context
 	return ctx
 }
 
-// judge returns who calls, or why the call is refused.
+// judge returns the caller, or why the call is refused.
 func (g *Guard) judge(ctx context.Context, port, what string, row Row, authorization []string, relations Relations) (caller, error) {
 	p, _ := secure.PeerOf(ctx)
 	switch {
@@ -116,7 +116,7 @@ func (g *Guard) identify(port string, p secure.Peer, authorization []string) (ca
 	return caller{name: p.URI, role: p.Name.Role, region: p.Name.Region}, nil
 }
 
-// permit returns why a caller may not do what has a row.
+// permit returns why a row does not permit a caller.
 func (g *Guard) permit(c caller, what string, row Row, relations Relations) error {
 	if c.role != secure.Node {
 		switch {
@@ -141,9 +141,9 @@ func (g *Guard) permit(c caller, what string, row Row, relations Relations) erro
 	return fmt.Errorf("%s is a node of %s, and may not call %s", c.name, is[relation], what)
 }
 
-// Claims returns a status unless the certificate of a call is that of a node of a region, and of a node's name; "" is not
-// compared. It is for what messages say of their sender. A node of this region may speak for another region: it forwards what it
-// has checked.
+// Claims returns an error status unless the call's certificate belongs to a node of the given region and name; "" is not
+// compared. Use it to check what a message claims about its sender. A node of this region may speak for another region: it
+// forwards what it has checked.
 func (g *Guard) Claims(ctx context.Context, region, node string) error {
 	p, _ := secure.PeerOf(ctx)
 	if p.Certificate == nil || mutant.On("claims-not-checked") {
@@ -158,7 +158,7 @@ func (g *Guard) Claims(ctx context.Context, region, node string) error {
 	return nil
 }
 
-// refuse counts a refusal, logs it unless it was logged lately, and returns it as a status.
+// refuse counts a refusal, logs it unless it was logged recently, and returns it as a status.
 func (g *Guard) refuse(port string, p secure.Peer, code codes.Code, why error) error {
 	reason := unknownCaller
 	if code == codes.PermissionDenied {
@@ -171,7 +171,7 @@ func (g *Guard) refuse(port string, p secure.Peer, code codes.Code, why error) e
 	return status.Error(code, why.Error())
 }
 
-// stream is a call with a token that may last for long.
+// stream is a long-running call made with a token.
 type stream struct {
 	caller
 	cancel context.CancelFunc
@@ -191,8 +191,8 @@ func (g *Guard) track(ctx context.Context, c caller) context.Context {
 	return ctx
 }
 
-// judgeStreams ends the streams whose tokens have expired, are revoked or have another role. A client begins such a stream
-// again, and is told why then.
+// judgeStreams ends the streams whose tokens have expired, are revoked or have another role. The client learns the reason
+// when it reopens the stream.
 func (g *Guard) judgeStreams() {
 	g.mu.Lock()
 	streams := slices.Collect(maps.Keys(g.streams))

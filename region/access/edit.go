@@ -14,7 +14,7 @@ import (
 	"github.com/watershed-db/watershed/region/secure"
 )
 
-// AddToken adds an entry to a file of tokens, which it makes if it is missing.
+// AddToken adds an entry to a file of tokens, creating the file if needed.
 func AddToken(file string, t config.Token) error {
 	entry := &yaml.Node{Kind: yaml.MappingNode, Style: yaml.FlowStyle}
 	for _, f := range [...][2]string{{"name", t.Name}, {"role", string(t.Role)}, {"until", t.Until.UTC().Format(time.RFC3339)}, {"sha256", t.SHA256}} {

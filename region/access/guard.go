@@ -19,7 +19,7 @@ import (
 // lookEvery is how often the files are read, and how often open connections and streams are checked again.
 const lookEvery = 500 * time.Millisecond
 
-// Options says whose a Guard is.
+// Options says which process a Guard belongs to.
 type Options struct {
 	Self   secure.Name      // what the local certificate must say; the deployment is needed
 	TLS    *config.Security // may be nil
@@ -49,7 +49,7 @@ func OfNode(c config.Config, logger hclog.Logger) (*Guard, error) {
 	return Open(Options{Self: self, TLS: c.TLS, Access: c.Access, Logger: logger})
 }
 
-// Open reads the files, and follows them until Close.
+// Open reads the files, and watches them until Close.
 func Open(o Options) (g *Guard, err error) {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	if o.Now == nil {
@@ -89,7 +89,7 @@ func Open(o Options) (g *Guard, err error) {
 	return g, nil
 }
 
-// Close stops following the files. It may be called twice.
+// Close stops watching the files. It may be called twice.
 func (g *Guard) Close() { g.close() }
 
 func (g *Guard) follow(ctx context.Context) {
@@ -124,13 +124,14 @@ func (g *Guard) Mode() secure.Mode {
 	return g.o.TLS.Mode
 }
 
-// DialOptions returns what a gRPC connection to a node of a region needs behind its other options.
+// DialOptions returns the options that a gRPC connection to a node of a region needs. They must come after all others.
 func (g *Guard) DialOptions(region string) []grpc.DialOption { return g.id.DialOptions(region, nil) }
 
 // Identity returns the process's end of TLS connections, nil without TLS.
 func (g *Guard) Identity() *secure.Identity { return g.id }
 
-// WarnOfPlainText logs a warning if the configuration says nothing of TLS, and other machines can reach one of the addresses.
+// WarnOfPlainText logs a warning if the configuration does not mention TLS, and other machines can reach one of the
+// addresses.
 func (g *Guard) WarnOfPlainText(listening ...net.Addr) {
 	for _, a := range listening {
 		if tcp, ok := a.(*net.TCPAddr); ok && g.Mode() == secure.Unset && !tcp.IP.IsLoopback() {

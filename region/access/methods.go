@@ -4,16 +4,16 @@ import "github.com/watershed-db/watershed/region/secure"
 
 // Row says who may call a method. Nodes of this region may call every method that has a row.
 type Row struct {
-	// Least is the lowest role of people and programs that may: Anybody, or secure.Node for none of them.
+	// Least is the lowest role of people and programs that may call it: Anybody, or secure.Node if none may.
 	Least secure.Role
-	// From lists the other regions whose nodes may, for themselves or for their callers.
+	// From lists the other regions whose nodes may call it, for themselves or for their callers.
 	From Relation
 }
 
-// Anybody is the role of a caller who shows nothing.
+// Anybody is the role of a caller who presents no credentials.
 const Anybody secure.Role = "anybody"
 
-// Relation is what another region is to this one. As a set of bits it lists kinds of regions.
+// Relation is another region's relation to this one. As a set of bits it lists kinds of regions.
 type Relation uint8
 
 // A region that the configuration does not name is a Stranger.
@@ -40,7 +40,7 @@ const (
 	health      = "/grpc.health.v1.Health/"
 )
 
-// Methods has a row for each method, by its full name. Nobody changes it.
+// Methods has a row for each method, by its full name. It must not be modified.
 var Methods = map[string]Row{
 	health + "Check": {Least: Anybody},
 	health + "List":  {Least: Anybody},

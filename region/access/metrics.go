@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Why something is refused, as the metric says it.
+// Reasons for a refusal, as the metric labels them.
 const (
 	badConnection = "connection"
 	unknownCaller = "unauthenticated"

@@ -20,7 +20,7 @@ const (
 	httpPort = "http"
 )
 
-// Raft returns a listener that takes nodes of this region alone. Without TLS it returns raw.
+// Raft returns a listener that accepts only nodes of this region. Without TLS it returns raw.
 func (g *Guard) Raft(raw net.Listener) net.Listener {
 	if g.id == nil {
 		return raw
@@ -43,8 +43,9 @@ func (g *Guard) Raft(raw net.Listener) net.Listener {
 	}})
 }
 
-// GRPC returns the listener of the gRPC port of a node with TLS. Nodes, and plain connections while those may do everything, come out of
-// the listener itself; all others out of its Apart. take bounds all but nodes, so that clients can't keep nodes out.
+// GRPC returns the listener of the gRPC port of a node with TLS. Nodes, and plain connections while those may do
+// everything, come out of the listener itself; all others out of its Apart. take limits all but nodes, so that clients
+// can't keep nodes out.
 func (g *Guard) GRPC(raw net.Listener, take func() (release func(), ok bool)) *secure.Listener {
 	return g.id.Listen(raw, secure.Port{
 		Name: grpcPort, Protocol: "h2",
@@ -66,7 +67,7 @@ func (g *Guard) HTTP(raw net.Listener) net.Listener {
 	return g.id.Listen(raw, secure.Port{Name: httpPort, Protocol: "http/1.1"})
 }
 
-// notePlain counts a plain connection that tls.mode require would refuse, and says once an hour whose it is.
+// notePlain counts a plain connection that tls.mode require would refuse, and logs its origin once an hour.
 func (g *Guard) notePlain(port string, p secure.Peer) {
 	if !p.FirstUse() {
 		return
@@ -77,7 +78,7 @@ func (g *Guard) notePlain(port string, p secure.Peer) {
 	}
 }
 
-// pageRow says who may see a page. What is not named here is for operators.
+// pageRow says who may see a page. Pages not listed here are for operators.
 func pageRow(path string) Row {
 	switch {
 	case path == "/" || path == "/healthz" || path == "/readyz":

@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/region/secure"
 )
 
-// tokenPrefix lets scanners for leaked secrets know a token.
+// tokenPrefix lets secret scanners recognise a token.
 const tokenPrefix = "wst_"
 
 // NewToken returns a token, and its SHA-256 for the file of tokens.

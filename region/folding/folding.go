@@ -34,11 +34,12 @@ type Replica interface {
 
 // Owner is the owned log of the shard; *owner.Shard is one.
 type Owner interface {
-	// Confirmed returns up to where no later owner can cut the log off. It fails unless the region owns the shard and has a lease.
+	// Confirmed returns the position up to which no later owner can truncate the log. It fails unless the region owns the
+	// shard and has a lease.
 	Confirmed() (ownership.Position, error)
 	// Write appends an entry and returns its owned.Result; with quorum, when it is confirmed.
 	Write(ctx context.Context, entry []byte, quorum bool) ([]byte, error)
-	// Raise makes the only region that is left own the shard with an epoch above one that a sink holds.
+	// Raise gives the only remaining region an epoch for the shard above one that a sink holds.
 	Raise(ctx context.Context, above ownership.Epoch) error
 }
 
@@ -48,25 +49,25 @@ type Config struct {
 	Functions fold.Functions
 	Court     fold.Court
 	Sinks     emit.Opener // completes the specs with Deployment and Tag
-	// Told returns the points that other regions have told of a generation.
+	// Told returns the points that other regions have reported for a generation.
 	Told func(id crdt.GenerationID) map[crdt.RegionID]crdt.Frontier
 	// Gone reports whether the registry has ended a generation of a job.
 	Gone func(id crdt.GenerationID, job string) bool
-	// Tell is told why a generation's fold or its rows wait, "" where they don't.
+	// Tell is called with the reason why a generation's fold or its rows wait, or "" if they don't.
 	Tell    func(id crdt.GenerationID, why string)
 	Metrics *Metrics
 	Logger  hclog.Logger
 }
 
 const (
-	// lookEvery bounds how often the shard's state is looked at for jobs and owners.
+	// lookEvery bounds how often the shard's state is checked for jobs and owners.
 	lookEvery = 50 * time.Millisecond
 	// sweepEvery is how often the owner looks for the tables of folds whose jobs are gone, among at most maxTables.
 	sweepEvery = 10 * time.Second
 	maxTables  = 1 << 13
 	// writeWithin bounds the wait for an entry, so that whoever waits can say why.
 	writeWithin = 10 * time.Second
-	// Pauses between tries of what fails.
+	// Pauses between retries.
 	firstPause = 50 * time.Millisecond
 	maxPause   = 5 * time.Second
 )
@@ -127,7 +128,7 @@ func (f *Folding) await(ctx context.Context, changed <-chan struct{}) *hold {
 	}
 }
 
-// follow keeps one runner for each fold. Another epoch or another file of the job gets a new one.
+// follow keeps one runner for each fold. A new epoch or job file gets a new one.
 func (f *Folding) follow(ctx context.Context, running map[crdt.GenerationID]*runner) {
 	st := f.c.Replica.State()
 	epoch := st.Epoch()
@@ -170,7 +171,7 @@ func (f *Folding) Hold(ctx context.Context) (release func(), err error) {
 	}
 }
 
-// keep carries a hold out, until it is over.
+// keep carries out a hold until it is released.
 func (h *hold) keep(ctx context.Context, running map[crdt.GenerationID]*runner) {
 	errs := make(chan error, len(running))
 	for _, r := range running {
@@ -201,10 +202,11 @@ func (f *Folding) reading(do func(*shard.Snapshot) error) (err error) {
 	return do(snap)
 }
 
-// errOvertaken says that an entry was made from a state that is no more: an earlier one, whose end nobody saw, has come in between.
+// errOvertaken says that an entry was made from a stale state: an earlier entry, whose outcome nobody saw, was applied in
+// between.
 var errOvertaken = errors.New("the owned log has changed meanwhile")
 
-// write appends an entry and returns where it stands.
+// write appends an entry and returns its position.
 func (f *Folding) write(ctx context.Context, op *owned.Op, quorum bool) (ownership.Mark, error) {
 	ctx, cancel := context.WithTimeout(ctx, writeWithin)
 	defer cancel()

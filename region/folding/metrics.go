@@ -34,7 +34,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	return m
 }
 
-// begin has a job's series be there before anything happens: a rate needs a first value.
+// begin creates a job's series before anything happens: a rate needs a first value.
 func (m *Metrics) begin(job string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

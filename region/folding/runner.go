@@ -24,15 +24,15 @@ import (
 )
 
 const (
-	// held is the position that stands for all that the region holds of the owned log.
+	// held is the position that stands for the end of the region's copy of the owned log.
 	held = ownership.Position(math.MaxInt64)
-	// recordEvery is how often the owned log is told how far the outlets have come. After a takeover the rest is sent again.
+	// recordEvery is how often the outlets' progress is recorded in the owned log. After a takeover the rest is sent again.
 	recordEvery = 500 * time.Millisecond
-	// complainEvery bounds how often one task logs what fails.
+	// complainEvery bounds how often one task logs its failures.
 	complainEvery = time.Minute
 )
 
-// runner has the tasks of one generation under one epoch; with 0, in a region that does not own the shard.
+// runner holds the tasks of one generation under one epoch. The epoch is 0 in a region that does not own the shard.
 type runner struct {
 	*Folding
 	id     crdt.GenerationID
@@ -44,7 +44,7 @@ type runner struct {
 	quiet     context.CancelFunc // ends all but the senders
 	tasks     sync.WaitGroup
 	senders   []*sender
-	finishing chan struct{} // closed when senders are to end as soon as they know what their sinks have
+	finishing chan struct{} // closed when senders must stop as soon as they know what their sinks have
 
 	mu struct {
 		sync.Mutex
@@ -101,7 +101,7 @@ func (r *runner) stop() {
 	r.c.Metrics.end(r.job.Name, r.c.Replica.State().Generation(r.id) == nil)
 }
 
-// finish lets the senders end, and writes down how far they have come. The caller stops the runner afterwards.
+// finish lets the senders end, and records their progress. The caller stops the runner afterwards.
 func (r *runner) finish(ctx context.Context) error {
 	r.quiet()
 	close(r.finishing)
@@ -124,7 +124,7 @@ func (r *runner) finish(ctx context.Context) error {
 	return errors.Join(failed, err)
 }
 
-// note keeps why a task waits, for `job show` and the metric; nil: it does not.
+// note records why a task waits, for `job show` and the metric; nil means it does not.
 func (r *runner) note(task string, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -151,7 +151,8 @@ func (r *runner) seldom(what string) bool {
 	return true
 }
 
-// failed notes why a task waits, and returns its next pause. It logs what has failed for some time: much passes by itself.
+// failed records why a task waits, and returns its next pause. It logs only failures that persist, since many are
+// transient.
 func (r *runner) failed(task string, err error, pause time.Duration) time.Duration {
 	r.note(task, err)
 	if pause == maxPause && r.seldom(task) {
@@ -163,12 +164,12 @@ func (r *runner) failed(task string, err error, pause time.Duration) time.Durati
 	return min(max(2*pause, firstPause), maxPause)
 }
 
-// errSoon marks what costs nothing to try again, so that soonPause is the longest pause.
+// errSoon marks errors that are cheap to retry, for which soonPause is the longest pause.
 var errSoon = errors.New("for now")
 
 const soonPause = 250 * time.Millisecond
 
-// confirmed returns up to where the owned log is confirmed, if this region may act as the owner.
+// confirmed returns the position up to which the owned log is confirmed, if this region may act as the owner.
 func (r *runner) confirmed() (ownership.Position, error) {
 	at, err := r.owner.Confirmed()
 	if err != nil {
@@ -177,7 +178,7 @@ func (r *runner) confirmed() (ownership.Position, error) {
 	return at, nil
 }
 
-// viewing calls do with the fold as it stands at a position of the owned log.
+// viewing calls do with the fold as of a position of the owned log.
 func (r *runner) viewing(at ownership.Position, do func(*foldlog.View) error) error {
 	return r.reading(func(snap *shard.Snapshot) error {
 		v, err := snap.Fold(r.id, at)
@@ -194,7 +195,7 @@ func (r *runner) sent() map[string]foldlog.Position {
 	return maps.Clone(r.mu.sent)
 }
 
-// records tells the owned log how far the outlets have come, whenever that has changed.
+// records writes the outlets' progress to the owned log whenever it changes.
 func (r *runner) records(ctx context.Context) {
 	var recorded map[string]foldlog.Position
 	for clock.Sleep(ctx, clock.Next(recordEvery)) {
@@ -210,7 +211,7 @@ func (r *runner) records(ctx context.Context) {
 	}
 }
 
-// record writes one entry of that, and reports whether more chunks are to be removed.
+// record writes one such entry, and reports whether more chunks are to be removed.
 func (r *runner) record(ctx context.Context) (more bool, err error) {
 	var op *owned.Op
 	sent := r.sent()

@@ -18,11 +18,11 @@ const (
 	// writeRows bounds the rows of one Write, and commitBytes about those of one transaction.
 	writeRows   = 1000
 	commitBytes = 4 << 20
-	// pollEvery is how often a sender looks whether entries were confirmed that this leader did not wait for.
+	// pollEvery is how often a sender checks whether entries were confirmed that this leader did not wait for.
 	pollEvery = 500 * time.Millisecond
 
-	// cursorForm is a sink's cursor: the last chunk that it has, and the entry which wrote that. The entry tells it from a chunk of that
-	// number in a history that was lost.
+	// cursorForm is a sink's cursor: the last chunk that it has, and the entry which wrote that. The entry distinguishes it
+	// from a chunk with the same number in a lost history.
 	cursorForm = "fold 1 %d %d %d"
 )
 
@@ -36,8 +36,8 @@ type sender struct {
 
 	outlet emit.Outlet
 	at     foldlog.Position   // of the sink
-	unsure error              // why the sink may be further than at; nil if it is not
-	looked ownership.Position // the owned log has no rows up to here that are not sent
+	unsure error              // why the sink may be ahead of at; nil if it is not
+	looked ownership.Position // the owned log has no unsent rows up to here
 }
 
 func (r *runner) sender(name string) *sender {
@@ -153,7 +153,7 @@ func (s *sender) turn(ctx context.Context) (pause time.Duration, err error) {
 	return 0, nil
 }
 
-// next returns the rows of the next transaction, with the position and the cursor behind them.
+// next returns the rows of the next transaction, with the position and the cursor after them.
 func (s *sender) next(confirmed ownership.Position) (rows []job.Row, end foldlog.Position, cursor string, err error) {
 	err = s.viewing(confirmed, func(v *foldlog.View) error {
 		for end = s.at; end.Chunks < v.Written.Chunks && end.Bytes-s.at.Bytes < commitBytes; {
@@ -188,7 +188,7 @@ func (s *sender) commit(ctx context.Context, rows []job.Row, cursor string) erro
 	return s.outlet.Commit(ctx, cursor)
 }
 
-// open takes the right to write from everyone else, and then finds out which rows the sink has.
+// open fences all other writers, and then finds out which rows the sink has.
 func (s *sender) open(ctx context.Context) error {
 	s.close()
 	outlet, err := s.c.Sinks.Open(ctx, s.spec)
@@ -212,7 +212,7 @@ func (s *sender) open(ctx context.Context) error {
 	return err
 }
 
-// resume continues from the owned log's word or from the sink's cursors, whichever is further.
+// resume continues from the position recorded in the owned log or from the sink's cursors, whichever is further.
 func (s *sender) resume(v *foldlog.View, cursors []string) error {
 	sent, err := v.Sent()
 	if err != nil {
@@ -237,7 +237,7 @@ func (s *sender) resume(v *foldlog.View, cursors []string) error {
 	return nil
 }
 
-// reach notes that the sink has the rows before a position.
+// reach records that the sink has the rows before a position.
 func (s *sender) reach(at foldlog.Position) {
 	if at.Chunks > s.at.Chunks {
 		s.at = at

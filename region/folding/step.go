@@ -18,16 +18,16 @@ import (
 )
 
 const (
-	// A step ends early where it has stepBytes of events or stepKeys with timers. What can't be parted by time is parted by keys, at twice
-	// as many bytes.
+	// A step ends early once it has stepBytes of events or stepKeys keys with timers. A step that can't be split by time is
+	// split by keys, at twice as many bytes.
 	stepBytes = 16 << 20
 	stepKeys  = 50_000
-	// firstSpan is the most event time that a step covers: timers that set themselves give rows all along. While the fold is behind and
-	// steps give fewer than fewRows, the span grows, up to lastSpan.
+	// firstSpan is the most event time that a step covers: timers that set themselves produce rows throughout. While the
+	// fold is behind and steps produce fewer than fewRows, the span grows, up to lastSpan.
 	firstSpan = 60_000
 	lastSpan  = 1 << 48
 	fewRows   = 10_000
-	// maxWaiting is how many bytes of rows may wait for the sinks before no step is made.
+	// maxWaiting is how many bytes of rows may wait for the sinks before folding pauses.
 	maxWaiting = 256 << 20
 	// othersWithin is how long a step waits for other regions to hold its events.
 	othersWithin = 5 * time.Second
@@ -44,7 +44,8 @@ type stepper struct {
 	level bool          // the last step has reached the watermark,
 	end   int64         // which was this
 	done  fold.Progress // of the last step that it knows of
-	// rested is when the next step may leave time standing. Such a step looks through all slots since its sources' last records.
+	// rested is the earliest time for the next step that does not advance time. Such a step scans all slots since its
+	// sources' last records.
 	rested time.Time
 }
 
@@ -67,7 +68,7 @@ func (s *stepper) run(ctx context.Context) {
 	}
 }
 
-// step makes the next step, or the rest of one that is written in part.
+// step makes the next step, or the rest of a partly written one.
 func (s *stepper) step(ctx context.Context) error {
 	if g := s.c.Replica.State().Generation(s.id); g == nil || s.level && g.Partial <= s.end && !s.lags(g) {
 		s.level = true
@@ -115,7 +116,8 @@ func (s *stepper) step(ctx context.Context) error {
 	return nil
 }
 
-// lags reports whether a step is due though time stands: a source that time did not wait for has brought records.
+// lags reports whether a step is due although time has not advanced: a source that time did not wait for has delivered
+// records.
 func (s *stepper) lags(g *shard.Generation) bool {
 	return time.Now().After(s.rested) && s.done.Lags(g.Points()) && !mutant.On("fold-waits-for-time")
 }
@@ -164,8 +166,8 @@ func (s *stepper) plan(snap *shard.Snapshot, v *foldlog.View) (*fold.Step, error
 	return step, nil
 }
 
-// awaited lists the sources of a progress of which more may come. A seal or the removal of a region may have ended the others before
-// what was folded of them.
+// awaited lists the sources of a progress that may deliver more. A seal or the removal of a region may have ended the
+// others before the point up to which they were folded.
 func (s *stepper) awaited(st *shard.State, g *shard.Generation, p fold.Progress) (list []crdt.Source) {
 	members := st.Members(s.c.Replica.Config())
 	for source := range p.Sources {
@@ -200,7 +202,8 @@ func (s *stepper) shorten(snap *shard.Snapshot, g *shard.Generation, v *foldlog.
 	})
 }
 
-// gather fills a step with its events, and with the keys that are due. A new step ends earlier where it would have too many events.
+// gather fills a step with its events, and with the keys that are due. A new step ends earlier if it would have too many
+// events.
 func gather(snap *shard.Snapshot, g *shard.Generation, v *foldlog.View, step *fold.Step) error {
 	last := crdt.MinTime
 	err := snap.Cells(g, max(step.From.Needs(step.To), g.Horizon)+1, step.To.End+job.FoldSlot-1, func(slot crdt.Slot, cell []byte) (bool, error) {
@@ -244,10 +247,10 @@ func (s *stepper) awaitOthers(ctx context.Context, to fold.Progress) {
 	}
 }
 
-// fold folds the first keys of what is left of a step. It asks until it has all answers, and asks for none of them twice, unless only a step of
-// another length can succeed.
+// fold folds the first keys of what is left of a step. It retries until it has all answers, and requests none twice, unless
+// only a step of a different length can succeed.
 func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, expect owned.Expect) (batch *foldlog.Batch, err error) {
-	begun := false // a part of the step is written down, so its end is fixed
+	begun := false // a part of the step is logged, so its end is fixed
 	err = s.viewing(held, func(v *foldlog.View) (err error) {
 		if begun = v.Open != nil; v.Expect.Version != expect.Version {
 			return errOvertaken
@@ -283,7 +286,7 @@ func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, 
 	}
 }
 
-// enter writes a batch down, and returns what the next one must expect. It returns when all of it is confirmed.
+// enter logs a batch, and returns what the next one must expect. It returns when all of it is confirmed.
 func (s *stepper) enter(ctx context.Context, batch *foldlog.Batch, expect owned.Expect) (owned.Expect, error) {
 	entries := batch.Entries(s.job)
 	for i, op := range entries {
@@ -300,7 +303,7 @@ func (s *stepper) enter(ctx context.Context, batch *foldlog.Batch, expect owned.
 	return expect, nil
 }
 
-// count counts what was refused in keys that are written down, and returns how many rows they gave.
+// count counts the refusals of keys that have been logged, and returns how many rows those keys produced.
 func (s *stepper) count(work []*fold.Work) (rows int) {
 	for _, w := range work {
 		if rows += len(w.Rows); len(w.Refusals) == 0 {

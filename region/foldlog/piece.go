@@ -10,16 +10,16 @@ import (
 )
 
 const (
-	// A Batch has at most so many keys, and about so many events and bytes of what is held of them.
+	// Bounds of a Batch: its keys, and roughly its events and the bytes of its keys' stored state.
 	batchKeys   = 4000
 	batchEvents = 20_000
 	batchBytes  = 4 << 20
-	// entryBytes is about how much a chunk holds of rows, and an entry of keys. With the last row or key that goes over it, and the head,
-	// an entry stays below owned.MaxEntry.
+	// entryBytes is the approximate size of the rows in a chunk, and of the keys in an entry. Even with the last row or
+	// key, which may exceed it, and the head, an entry stays below owned.MaxEntry.
 	entryBytes = 256 << 10
 )
 
-// Batch is the first keys of what is left of a step, with what the log held of them.
+// Batch is the first keys of what is left of a step, with their state from the log.
 type Batch struct {
 	Work []*fold.Work
 
@@ -30,15 +30,15 @@ type Batch struct {
 	next   []byte // the first key that is left for later; nil if the step ends with this batch
 }
 
-// before is how a key stood before it was folded.
+// before is a key's state before it was folded.
 type before struct {
 	stored bool
 	due    int64
 	events int
 }
 
-// Load fills in what is held of the first keys of a step that goes to a progress. The step has no keys but these below limit; with a nil
-// limit it has no others at all.
+// Load loads the stored state of the first keys of a step to the given progress. These are the step's only keys below
+// limit; with a nil limit they are its only keys.
 func (v *View) Load(work []*fold.Work, to fold.Progress, limit []byte) (*Batch, error) {
 	b := &Batch{head: v.Head, table: v.table, to: to, next: limit}
 	size, events := 0, 0
@@ -58,8 +58,9 @@ func (v *View) Load(work []*fold.Work, to fold.Progress, limit []byte) (*Batch, 
 	return b, nil
 }
 
-// Entries returns the entries that write down a batch that was folded. The first one must expect the head that the batch was loaded at,
-// each other one the head of the entry before it. The log may end after any of them: a key's state and its rows count with the same head.
+// Entries returns the entries that log a folded batch. The first one must expect the head that the batch was loaded at,
+// each other one the head of the entry before it. The log may end after any of them: a key's state and its rows count with
+// the same head.
 func (b *Batch) Entries(j *job.Job) []*owned.Op {
 	p := &piece{table: b.table, head: b.head, from: b.head.Numbered, stands: b.to.End == b.head.Done.End}
 	p.head.Job = j.Name
@@ -87,7 +88,7 @@ type piece struct {
 	size    int
 	chunk   Chunk
 	rows    int    // bytes in chunk
-	from    uint32 // the first number of rows whose time is the step's beginning
+	from    uint32 // the first number for rows whose time is the step's beginning
 	stands  bool   // the step leaves time where it is
 }
 
@@ -113,7 +114,7 @@ func (p *piece) add(rows []fold.Row) {
 	}
 }
 
-// key adds what became of a key in a step.
+// key adds a key's result in a step.
 func (p *piece) key(w *fold.Work, was before, end, forgetAfter int64) {
 	p.head.Events, p.head.Refused = p.head.Events+uint64(was.events), p.head.Refused+uint64(len(w.Refusals))
 	if n := len(w.Refusals); n > 0 {
@@ -121,7 +122,7 @@ func (p *piece) key(w *fold.Work, was before, end, forgetAfter int64) {
 		p.head.LastRefusal = strings.ToValidUTF8(text[:min(len(text), maxText)], "")
 	}
 	now := kept{w.Held, w.Due(forgetAfter)}
-	// A key that is looked at too early costs little, and is rare. So a timer that every event moves on does not move the key each time.
+	// Visiting a key too early is cheap and rare. So a timer that every event postpones does not move the key each time.
 	stays := was.stored && !w.Empty() && was.due >= end && (was.due <= now.due || mutant.On("fold-due-never-earlier"))
 	if was.stored {
 		if p.head.Keys--; !stays {

@@ -1,5 +1,5 @@
-// Package foldlog says how a fold lies in a shard's owned log: as the rows of a table of its own, which entries of the kind owned.Step
-// change. It is pure: region/folding reads through it, and writes the entries that it makes.
+// Package foldlog defines how a fold is stored in a shard's owned log: as the rows of a table of its own, which entries of
+// the kind owned.Step change. It is pure: region/folding reads through it, and writes the entries that it makes.
 package foldlog
 
 import (
@@ -29,7 +29,7 @@ const (
 	keySent  = 's'
 
 	version = 1
-	// timeBias makes all event times positive, and leaves them within 7 bytes.
+	// timeBias makes all event times positive, and keeps them within 7 bytes.
 	timeBias = 1 << 55
 	dueSize  = 8 // of what stands before the user's key
 	maxText  = 2 << 10
@@ -63,7 +63,8 @@ func dueKey(at int64, key []byte) []byte {
 
 func dueTime(key []byte) int64 { return int64(binary.BigEndian.Uint64(key)&(1<<56-1)) - timeBias }
 
-// Position is a place in the sequence of a fold's rows on one shard: what lies before it. Rows does not count those that tell of refusals.
+// Position is a position in the sequence of a fold's rows on one shard, given by what precedes it. Rows does not count the
+// rows that report refusals.
 type Position struct{ Chunks, Rows, Bytes uint64 }
 
 func (p Position) append(b []byte) []byte { return appendNumbers(b, p.Chunks, p.Rows, p.Bytes) }
@@ -77,17 +78,17 @@ func appendNumbers(b []byte, list ...uint64) []byte {
 	return b
 }
 
-// Head says how far a fold has come. Every entry of a step expects the head that it was made from, and writes the next one.
+// Head is a fold's progress. Every entry of a step expects the head that it was made from, and writes the next one.
 type Head struct {
 	Job  string
 	Done fold.Progress
-	// Open is where the step goes that is written in part; nil for none. It has done the keys below Next.
+	// Open is the target of a partly written step, or nil if there is none. That step has finished the keys below Next.
 	Open *fold.Progress
 	Next []byte
-	// Written is behind the last chunk that counts. Chunks beyond it are of a piece that was not finished.
+	// Written is the position after the last chunk that counts. Chunks beyond it belong to an unfinished piece.
 	Written Position
-	// Numbered is the first number that is free for rows of the time Done.End. Only steps that leave time standing give such rows ahead of the
-	// next step.
+	// Numbered is the first free number for rows of the time Done.End. Only steps that do not advance time produce such
+	// rows ahead of the next step.
 	Numbered uint32
 
 	Keys        uint64 // with a state or a timer
@@ -136,7 +137,7 @@ func readProgress(r *wire.Reader) fold.Progress {
 // kept is a key's row.
 type kept struct {
 	fold.Held
-	due int64 // under which it stands among the due keys: no later than it needs a step
+	due int64 // its time in the index of due keys: no later than it needs a step
 }
 
 func (k *kept) encode() []byte { return k.Append(binary.AppendVarint([]byte{version}, k.due)) }
@@ -146,7 +147,7 @@ func (k *kept) read(r *wire.Reader) {
 	k.Read(r)
 }
 
-// Chunk holds rows that follow each other.
+// Chunk holds consecutive rows.
 type Chunk struct {
 	End  Position
 	Rows []fold.Row
@@ -161,7 +162,7 @@ func (c *Chunk) read(r *wire.Reader) {
 	c.Rows = wire.List(r, owned.MaxValue, func() fold.Row { return fold.ReadRow(r) }, nil)
 }
 
-// Sent says which rows the sinks are known to have. Their own cursors may be further.
+// Sent says which rows the sinks are known to have. Their own cursors may be ahead.
 type Sent struct {
 	Removed Position // the chunks before it are gone
 	Outlets map[string]Position

@@ -25,7 +25,7 @@ type View struct {
 	table owned.TableID
 }
 
-// At returns a fold as it stands at a position. Steps continue from Reader.Held; only rows up to the confirmed position may be sent.
+// At returns a fold as of a position. Steps continue from Reader.Held; only rows up to the confirmed position may be sent.
 func At(r *owned.Reader, at ownership.Position, id crdt.GenerationID) (*View, error) {
 	view, err := r.At(at)
 	if err != nil {
@@ -78,15 +78,16 @@ func (v *View) Chunk(number uint64) (c Chunk, by ownership.Mark, ok bool, err er
 	return c, e.Version, e.Kind == owned.AtVersion && err == nil, err
 }
 
-// Bounds of what one entry removes: the log keeps what it was until all regions have the entry.
+// Bounds of what one entry removes: the log keeps the old values until all regions have the entry.
 const (
 	removeRows  = 1024
 	removeBytes = 4 << 20
 	removeKeys  = 256 << 10
 )
 
-// Record returns the entry which notes how far the job's outlets have come, and removes chunks that all of them have; nil if there is
-// nothing to note. more says that chunks are left for the next one. known has positions that may be newer than the log's.
+// Record returns the entry that records the progress of the job's outlets, and removes chunks that all of them have; nil if
+// there is nothing to record. more says that chunks are left for the next one. known holds positions that may be newer than
+// the log's.
 func (v *View) Record(outlets []string, known map[string]Position) (op *owned.Op, more bool, err error) {
 	var old Sent
 	expect, err := v.get([]byte{keySent}, old.read)

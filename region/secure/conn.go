@@ -19,7 +19,7 @@ import (
 const handshakeWithin = 5 * time.Second
 
 // admission is the protocol (ALPN) of connections that an Identity dials. After the handshake each end sends its answer to
-// the other's certificate: two bytes of length, big-endian, and a text that is empty for yes. Then the port's own protocol
+// the other's certificate: a two-byte big-endian length, and a string that is empty for yes. Then the port's own protocol
 // begins. TLS itself would say only "bad certificate", and the operator would not know why.
 const admission = "watershed/1"
 
@@ -41,7 +41,7 @@ type conn struct {
 	mu      sync.Mutex
 	release func() // of a bound; may be nil
 
-	// Of a connection on which a certificate was shown.
+	// Set if the other end presented a certificate.
 	chain        []*x509.Certificate
 	use          x509.ExtKeyUsage
 	began, valid time.Time
@@ -59,7 +59,8 @@ func (c *conn) Close() error {
 	return c.raw.Close()
 }
 
-// releaseWith gives back the place that the connection holds in a bound, if any, and notes how to give back the next.
+// releaseWith releases the connection's place under a connection limit, if it holds one, and records how to release the
+// next.
 func (c *conn) releaseWith(release func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -69,7 +70,7 @@ func (c *conn) releaseWith(release func()) {
 	c.release = release
 }
 
-// Refusal says that the other end is there, and that one end does not accept the other.
+// Refusal says that the other end is reachable, and that one end does not accept the other.
 type Refusal struct{ error }
 
 // Unwrap returns the reason.
@@ -84,7 +85,7 @@ func (c *conn) exchange(own error) error {
 	}
 	_, err := c.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(text))), text...))
 	var other string
-	if err == nil { // also after a no: closing with unread bytes resets the connection, and the answer may get lost
+	if err == nil { // even after a refusal: closing with unread bytes resets the connection, and the answer may get lost
 		other, err = readAnswer(c)
 	}
 	switch {
@@ -98,7 +99,7 @@ func (c *conn) exchange(own error) error {
 	return nil
 }
 
-// readAnswer reads an answer, and makes its text fit for a log.
+// readAnswer reads an answer, and sanitises its text for logging.
 func readAnswer(r io.Reader) (string, error) {
 	var size [2]byte
 	if _, err := io.ReadFull(r, size[:]); err != nil {

@@ -18,9 +18,9 @@ import (
 // errNoTLS says that the other end answered a handshake in plain text.
 var errNoTLS = errors.New("the node does not take TLS: its tls.mode is off or not set")
 
-// Dial makes the handshake on a connection to a node of a region, or of any region for "". It does not look at host names, so
-// addresses and load balancers may change. In a mode that dials in plain text it returns raw. If it fails it closes raw, and
-// the error is a Refusal if the other end is there.
+// Dial performs the handshake on a connection to a node of a region, or of any region for "". It does not check host names,
+// so addresses and load balancers may change. In a mode that dials in plain text it returns raw. If it fails it closes raw,
+// and the error is a Refusal if the other end is reachable.
 func (id *Identity) Dial(ctx context.Context, raw net.Conn, region string) (net.Conn, error) {
 	if !id.Mode().DialsTLS() {
 		return raw, nil
@@ -46,7 +46,8 @@ func (id *Identity) Dial(ctx context.Context, raw net.Conn, region string) (net.
 func (id *Identity) introduce(c *conn, region string) error {
 	k := id.keys.Get()
 	config := baseConfig(admission)
-	// TLS proves that the other end has the key of the certificate that it shows. know checks the certificate before anything is sent.
+	// TLS proves that the other end has the key of the certificate that it presents. know checks the certificate before
+	// anything is sent.
 	config.InsecureSkipVerify = true
 	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return k.own, nil }
 	secured := tls.Client(c.raw, config)
@@ -99,7 +100,7 @@ func (id *Identity) DialOptions(region string, refused func(error)) []grpc.DialO
 	}
 }
 
-// dialling makes gRPC credentials of a handshake.
+// dialling wraps a handshake as gRPC credentials.
 type dialling func(ctx context.Context, raw net.Conn) (net.Conn, Peer, error)
 
 func (d dialling) ClientHandshake(ctx context.Context, _ string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {

@@ -4,8 +4,8 @@
 // and role of its holder. Certificates that another issuer names in its own way get theirs from a Rule. Names.Of reads
 // both.
 //
-// A node or a mirror has an Identity, which listens and dials, and follows its three files as they change. A client has a Folder.
-// An Authority makes the files of both.
+// A node or a mirror has an Identity, which listens and dials, and reloads its three files when they change. A client has a
+// Folder. An Authority makes the files of both.
 //
 // A server calls PeerOf(ctx) in a gRPC handler or interceptor, in the tap handle, and in the handler of a page. There are
 // four kinds of Peer:

@@ -27,8 +27,9 @@ const (
 	NodesFile = "nodes"
 )
 
-// Folder is a client's access: ca.crt, and either token or tls.crt and tls.key. An optional file, nodes, lists the names of
-// the certificates that count as nodes. The files are read again for each connection, the token also once a second.
+// Folder holds a client's credentials: ca.crt, and either token or tls.crt and tls.key. An optional file, nodes, lists the
+// names of the certificates that count as nodes. The files are read again for each connection, the token also once a
+// second.
 type Folder string
 
 // holdings is what a Folder held at one time.
@@ -140,7 +141,7 @@ func (f Folder) handshake(ctx context.Context, raw net.Conn) (net.Conn, Peer, er
 	return secured, Peer{Remote: raw.RemoteAddr().String()}, nil
 }
 
-// DialOptions returns the options of a gRPC client that uses the folder. It fails if the folder is of no use now.
+// DialOptions returns the options of a gRPC client that uses the folder. It fails if the folder is currently unusable.
 func (f Folder) DialOptions() ([]grpc.DialOption, error) {
 	h, err := f.read()
 	if err != nil {

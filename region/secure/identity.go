@@ -52,7 +52,7 @@ type keys struct {
 	names Names
 }
 
-// Load reads the files. It fails if others would refuse the certificate.
+// Load reads the files. It fails if other processes would refuse the certificate.
 func Load(o Options) (id *Identity, err error) {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	if o.Now == nil {
@@ -69,7 +69,7 @@ func Load(o Options) (id *Identity, err error) {
 func (id *Identity) parse(contents [][]byte) (k *keys, err error) {
 	o := id.o
 	k = &keys{names: Names{Deployment: o.Self.Deployment, Rules: o.Rules}}
-	if id.keys != nil { // with another trust domain this process would part from all others
+	if id.keys != nil { // with another trust domain this process would be cut off from all others
 		k.names.Trust = id.keys.Get().names.Trust
 	}
 	if k.authorities, err = parseAuthorities(o.CA, contents[0]); err != nil {
@@ -91,7 +91,7 @@ func (id *Identity) parse(contents [][]byte) (k *keys, err error) {
 	return k, nil
 }
 
-// judge returns whose a chain is, and a time at which it was valid.
+// judge returns who a chain belongs to, and a time at which it was valid.
 func (k *keys) judge(chain []*x509.Certificate, use x509.ExtKeyUsage, now time.Time) (Name, time.Time, error) {
 	name, misnamed := k.names.Of(chain[0].URIs)
 	if name.Deployment != "" && mutant.On("other-deployment-accepted") {
@@ -111,7 +111,7 @@ func (k *keys) judge(chain []*x509.Certificate, use x509.ExtKeyUsage, now time.T
 	return name, valid, nil
 }
 
-// Mode returns how far the process is on its way to TLS.
+// Mode returns the process's stage in the move to TLS.
 func (id *Identity) Mode() Mode {
 	if id == nil {
 		return Off
@@ -134,7 +134,7 @@ func (id *Identity) Ends() (cert, ca time.Time) {
 	return k.own.Leaf.NotAfter, ca
 }
 
-// Broken reports whether the files hold something that could not be put in force.
+// Broken reports whether the files hold contents that could not be loaded.
 func (id *Identity) Broken() bool { return id.keys.Broken() }
 
 // Look reads the files again, and closes the connections that are no longer allowed. revoked says that Options.Revoked has
@@ -168,8 +168,8 @@ func (id *Identity) Look(revoked bool) {
 	}
 }
 
-// refusedFor is how long a client with a refused certificate keeps its connection, over which it is told why. It then dials again,
-// perhaps with a better certificate.
+// refusedFor is how long a client with a refused certificate keeps its connection, so that it can be told why. It then
+// dials again, perhaps with a better certificate.
 const refusedFor = 5 * time.Second
 
 // stands returns why a connection is no longer allowed. The expiry of a node's certificate is not a reason.

@@ -19,7 +19,7 @@ import (
 	"time"
 )
 
-// AuthorityKeyFile is the key of an authority. It lies beside the authority's CAFile.
+// AuthorityKeyFile is the key of an authority. It is stored next to the authority's CAFile.
 const AuthorityKeyFile = "ca.key"
 
 // Authority signs certificates, for those who have no issuer of their own.
@@ -29,7 +29,7 @@ type Authority struct {
 	key   crypto.Signer
 }
 
-// Validity says from when to when a certificate counts.
+// Validity is the period in which a certificate is valid.
 type Validity struct{ From, Until time.Time }
 
 // ValidFor returns a Validity that begins now, or rather a little earlier for machines whose clocks are behind.
@@ -78,7 +78,7 @@ func LoadAuthority(dir string) (*Authority, error) {
 	return &Authority{Trust: chain[0].URIs[0].Host, cert: chain[0], key: key}, nil
 }
 
-// Save writes the authority to a folder. It replaces no key: all that the old one has signed would be orphaned.
+// Save writes the authority to a folder. It never replaces a key: everything the old one signed would be orphaned.
 func (a *Authority) Save(dir string) error {
 	keyFile := filepath.Join(dir, AuthorityKeyFile)
 	if _, err := os.Lstat(keyFile); err == nil {
@@ -98,8 +98,8 @@ func (a *Authority) Save(dir string) error {
 func (a *Authority) PEM() []byte { return encodeCertificate(a.cert.Raw) }
 
 // Issue makes a key and a certificate, and writes them to a folder. It adds the authority to the folder's CAFile, and keeps
-// those that are there. The name gets the authority's trust domain. hosts are names and addresses for programs that check
-// those. The certificate expires no later than the authority.
+// the authorities already there. The name gets the authority's trust domain. hosts are names and addresses for programs
+// that check those. The certificate expires no later than the authority.
 func (a *Authority) Issue(dir string, name Name, hosts []string, v Validity) (*x509.Certificate, error) {
 	name.Trust = a.Trust
 	if err := name.Validate(); err != nil {
@@ -156,7 +156,7 @@ func (a *Authority) sign(dir string, template *x509.Certificate) (*x509.Certific
 	return x509.ParseCertificate(der)
 }
 
-// AddAuthorities adds to a folder's CAFile the certificates of a PEM text that it lacks.
+// AddAuthorities adds the certificates of a PEM text to a folder's CAFile, skipping those already there.
 func AddAuthorities(dir string, text []byte) error {
 	list, err := parseCertificates("the authority's file", text)
 	if err != nil {
@@ -185,7 +185,7 @@ func encodeKey(key crypto.Signer) ([]byte, error) {
 }
 
 // WriteFile replaces a file atomically. A new file is private to its owner, as are folders that it creates; a file that is
-// replaced keeps its mode, and its owner if the caller may give it.
+// replaced keeps its mode, and its owner if the caller is allowed to set it.
 func WriteFile(path string, content []byte) (err error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err

@@ -26,16 +26,17 @@ const (
 type Port struct {
 	Name     string // for logs and metrics
 	Protocol string // what clients ask for (ALPN): h2 or http/1.1; "" for a port of nodes
-	// Admit, if set, returns why a connection is closed. Without it every connection reaches the server, which has to look at its
-	// Peer: it may be Plain or Refused.
+	// Admit, if set, returns why a connection is closed. Without it every connection reaches the server, which must check
+	// the Peer, since it may be Plain or Refused.
 	Admit func(Peer) error
-	// Bound, if set, takes a place for a connection, or says that there is none. release may be nil.
+	// Bound, if set, reserves a place for a connection, or reports that there is none. release may be nil.
 	Bound func(Peer) (release func(), ok bool)
 	// Apart, if set, chooses the connections that go to Listener.Apart.
 	Apart func(Peer) bool
 }
 
-// Listener takes TLS and plain text on one port. It makes the handshakes, and every connection that it returns is a Conn.
+// Listener accepts TLS and plain text on one port. It performs the handshakes, and every connection that it returns is a
+// Conn.
 type Listener struct {
 	queue
 	apart   queue
@@ -72,7 +73,7 @@ func (q queue) Addr() net.Addr { return q.of.raw.Addr() }
 // Close closes the port and waits for its handshakes. It may be called twice.
 func (q queue) Close() error { return q.of.close() }
 
-// Listen begins to accept the connections of raw, and owns it.
+// Listen starts accepting connections from raw, and takes ownership of it.
 func (id *Identity) Listen(raw net.Listener, port Port) *Listener {
 	l := &Listener{raw: raw, id: id, port: port, closed: make(chan struct{})}
 	l.queue, l.apart = queue{l, make(chan net.Conn)}, queue{l, make(chan net.Conn)}
@@ -161,7 +162,7 @@ func (l *Listener) hand(c *conn) bool {
 	return false
 }
 
-// errSilent is the error of a connection that said nothing, as those of load balancers and port scanners.
+// errSilent is the error of a connection that sent nothing, like those of load balancers and port scanners.
 var errSilent = errors.New("nothing was sent")
 
 func (l *Listener) handshake(c *conn) error {
@@ -179,7 +180,7 @@ func (l *Listener) handshake(c *conn) error {
 	if l.port.Protocol != "" {
 		config.NextProtos = append(config.NextProtos, l.port.Protocol)
 	}
-	// TLS proves that the other end has the key of the certificate that it shows. know checks the certificate.
+	// TLS proves that the other end has the key of the certificate that it presents. know checks the certificate.
 	config.Certificates, config.ClientAuth = []tls.Certificate{*k.own}, tls.RequestClientCert
 	secured := tls.Server(c.Conn, config)
 	if err := secured.Handshake(); err != nil {

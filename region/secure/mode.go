@@ -6,10 +6,11 @@ import (
 	"strings"
 )
 
-// Mode says how far a deployment is on its way from plain text to TLS. Each step is a rolling restart of all regions.
+// Mode is a deployment's stage in the move from plain text to TLS. Each step is a rolling restart of all regions.
 type Mode string
 
-// Unset is what a configuration without a tls section has: as Off, with a warning where more than loopback is listened on.
+// Unset is the mode of a configuration without a tls section. It acts like Off, with a warning if the node listens on more
+// than loopback.
 const (
 	Unset   Mode = ""
 	Off     Mode = "off"     // plain text, said on purpose
@@ -26,7 +27,7 @@ func ParseMode(s string) (Mode, error) {
 	return Unset, fmt.Errorf("mode is %q; expected %s", s, strings.Join([]string{"off", "accept", "prefer", "require"}, " | "))
 }
 
-// TakesTLS reports whether listeners take connections with TLS.
+// TakesTLS reports whether listeners accept TLS connections.
 func (m Mode) TakesTLS() bool { return m == Accept || m == Prefer || m == Require }
 
 // TakesPlain reports whether plain connections may do what they could before there was TLS.

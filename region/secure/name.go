@@ -21,7 +21,7 @@ const (
 	Operator Role = "operator"
 )
 
-// Roles lists all roles, nodes first, then from the least to the most that people may do.
+// Roles lists all roles, nodes first, then people's roles from least to most privileged.
 func Roles() []Role { return []Role{Node, Monitor, Reader, Writer, Editor, Operator} }
 
 // OfPeople reports whether people and programs can have the role.
@@ -35,13 +35,13 @@ func (r Role) Includes(other Role) bool {
 // NoRegion stands for the region in the names of people and programs.
 const NoRegion = "_"
 
-// kind is the first part of a name's path: other systems of the same authority have other ones.
+// kind is the first part of a name's path: other systems under the same authority use different ones.
 const kind = "watershed"
 
 // maxURI bounds a name, as SPIFFE does.
 const maxURI = 2048
 
-// Name says whose a certificate is. It is written spiffe://TRUST/watershed/DEPLOYMENT/REGION/ROLE[/NAME].
+// Name identifies a certificate's holder. It is written spiffe://TRUST/watershed/DEPLOYMENT/REGION/ROLE[/NAME].
 type Name struct {
 	Trust      string // the domain of the authority, such as example.org
 	Deployment string
@@ -59,7 +59,7 @@ func (n Name) String() string {
 	return s
 }
 
-// Prefix returns how the URIs of all names of the deployment begin.
+// Prefix returns the URI prefix of all names in the deployment.
 func (n Name) Prefix() string { return "spiffe://" + n.Trust + "/" + kind + "/" + n.Deployment + "/" }
 
 // ParseName reads a URI. What it returns is valid.
@@ -128,8 +128,8 @@ func isPart(s string) bool {
 	return true
 }
 
-// Is returns an error that names the first part in which n differs from want. An empty part of want is not compared, nor
-// the name of a certificate without one: that stands for every node of its region.
+// Is returns an error that names the first part in which n differs from want. An empty part of want is not compared, nor is
+// the name if the certificate has none: such a certificate stands for every node of its region.
 func (n Name) Is(want Name) error {
 	for _, x := range [...]struct{ what, is, want string }{
 		{"trust domain", n.Trust, want.Trust}, {"deployment", n.Deployment, want.Deployment},
@@ -142,9 +142,9 @@ func (n Name) Is(want Name) error {
 	return nil
 }
 
-// Rule says whose a certificate is that is named in another way.
+// Rule identifies the holder of a certificate that is named in another way.
 type Rule struct {
-	URI    string // the whole of it, as it stands in the certificate
+	URI    string // the complete URI, as written in the certificate
 	Role   Role
 	Region string // of a node
 	Name   string // "": any
@@ -157,8 +157,8 @@ type Names struct {
 	Rules      []Rule
 }
 
-// Of returns the name that the URIs of a certificate give it. There must be exactly one URI: with two, whose it is would depend on
-// which one a program reads.
+// Of returns the name that the URIs of a certificate give it. There must be exactly one URI: with two, the holder would
+// depend on which one a program reads.
 func (s Names) Of(uris []*url.URL) (Name, error) {
 	if len(uris) != 1 {
 		return Name{}, fmt.Errorf("the certificate has %d URIs; expected exactly one", len(uris))

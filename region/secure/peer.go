@@ -18,7 +18,7 @@ type Peer struct {
 	Plain       bool              // nothing is encrypted
 	Remote      string            // IP:PORT, of a proxy perhaps
 	Certificate *x509.Certificate // checked; nil if none was shown
-	Refused     error             // why the certificate that was shown does not count
+	Refused     error             // why the certificate that was presented is refused
 
 	used *atomic.Bool // of a plain connection
 }
@@ -46,7 +46,7 @@ func (p Peer) GetCommonAuthInfo() credentials.CommonAuthInfo {
 
 type peerKey struct{}
 
-// PeerOf returns who makes the call of ctx. It is false if the connection came through no listener of this package.
+// PeerOf returns the caller of ctx. It returns false if the connection did not come through a listener of this package.
 func PeerOf(ctx context.Context) (Peer, bool) {
 	if p, ok := ctx.Value(peerKey{}).(Peer); ok {
 		return p, true
@@ -58,7 +58,7 @@ func PeerOf(ctx context.Context) (Peer, bool) {
 	return Peer{}, false
 }
 
-// ConnContext is the ConnContext of an http.Server: it has PeerOf work in its handlers.
+// ConnContext is the ConnContext of an http.Server: it makes PeerOf work in the server's handlers.
 func ConnContext(ctx context.Context, conn net.Conn) context.Context {
 	if c, ok := conn.(Conn); ok {
 		return context.WithValue(ctx, peerKey{}, c.Peer())
@@ -72,8 +72,8 @@ type Conn interface {
 	Peer() Peer
 }
 
-// ServerCredentials returns the credentials of a gRPC server that serves connections of this package's listeners. They find the
-// handshake made, and take no other connection.
+// ServerCredentials returns the credentials of a gRPC server that serves connections of this package's listeners. They rely
+// on the listener's handshake, and reject any other connection.
 func ServerCredentials() credentials.TransportCredentials { return made{} }
 
 type made struct{}

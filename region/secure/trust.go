@@ -19,7 +19,7 @@ const (
 	// Grace is how long nodes accept each other's certificates after they expire. Without it an issuer that fails would
 	// stop all regions at the same moment.
 	Grace = 7 * 24 * time.Hour
-	// Leeway is how far the beginning of a certificate may be ahead of the clock.
+	// Leeway is how far a certificate's start time may be ahead of the clock.
 	Leeway = 5 * time.Minute
 )
 
@@ -39,7 +39,8 @@ func parseAuthorities(file string, text []byte) (authorities, error) {
 	return a, err
 }
 
-// parseCertificates reads all certificates of a PEM file. Unlike the standard library it skips none: one that is cut off is an error.
+// parseCertificates reads all certificates of a PEM file. Unlike the standard library it skips none: a truncated one is an
+// error.
 func parseCertificates(file string, text []byte) (list []*x509.Certificate, err error) {
 	blocks := 0
 	rest := text
@@ -66,7 +67,7 @@ func parseCertificates(file string, text []byte) (list []*x509.Certificate, err 
 	return list, nil
 }
 
-// parsePair reads a certificate, those of its issuers behind it, and its key.
+// parsePair reads a certificate, the issuers' certificates that follow it, and its key.
 func parsePair(certFile, keyFile string, cert, key []byte) (*tls.Certificate, []*x509.Certificate, error) {
 	chain, err := parseCertificates(certFile, cert)
 	if err != nil {
@@ -79,8 +80,8 @@ func parsePair(certFile, keyFile string, cert, key []byte) (*tls.Certificate, []
 	return &pair, chain, nil
 }
 
-// verify checks that one of the authorities has signed a chain for a use, and that it is valid now or ended less than grace ago. It
-// returns a time at which it was valid.
+// verify checks that one of the authorities has signed a chain for a use, and that it is valid now or expired less than
+// grace ago. It returns a time at which it was valid.
 func (a authorities) verify(chain []*x509.Certificate, use x509.ExtKeyUsage, now time.Time, grace time.Duration) (time.Time, error) {
 	leaf := chain[0]
 	if mutant.On("ended-certificate-accepted") {
@@ -114,7 +115,7 @@ func (a authorities) verify(chain []*x509.Certificate, use x509.ExtKeyUsage, now
 	return now, first
 }
 
-// maxChain bounds the certificates of a chain that are looked at.
+// maxChain bounds the certificates of a chain that are examined.
 const maxChain = 5
 
 func (a authorities) verifyAt(chain []*x509.Certificate, use x509.ExtKeyUsage, at time.Time) error {
@@ -139,7 +140,7 @@ func (a authorities) verifyAt(chain []*x509.Certificate, use x509.ExtKeyUsage, a
 	return fmt.Errorf("the certificate %s: %w", describe(leaf), err)
 }
 
-// describe names a certificate that may be a stranger's.
+// describe names a certificate that may be untrusted.
 func describe(c *x509.Certificate) string {
 	if len(c.URIs) > 0 {
 		return fmt.Sprintf("%.200q", c.URIs[0].String())

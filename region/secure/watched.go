@@ -19,7 +19,7 @@ type Watched[T any] struct {
 	parse       func(contents [][]byte) (*T, error)
 	value       atomic.Pointer[T]
 	broken      atomic.Bool
-	taken, seen [][]byte // the contents behind value, and those of the last look
+	taken, seen [][]byte // the contents that value was parsed from, and those last read
 }
 
 // Watch reads files. parse gets their contents in the order of paths.
@@ -40,11 +40,11 @@ func Watch[T any](parse func(contents [][]byte) (*T, error), paths ...string) (*
 // Get returns what is in force.
 func (w *Watched[T]) Get() *T { return w.value.Load() }
 
-// Broken reports whether the files hold something that could not be put in force.
+// Broken reports whether the files hold contents that could not be loaded.
 func (w *Watched[T]) Broken() bool { return w.broken.Load() }
 
-// Look reads the files again. New contents count once two looks in a row have found them: a file that is being written may
-// be valid but incomplete. After an error the old contents stay in force.
+// Look reads the files again. New contents take effect once two reads in a row have found them: a file that is being
+// written may be valid but incomplete. After an error the old contents stay in force.
 func (w *Watched[T]) Look() (changed bool, err error) {
 	contents, err := readFiles(w.paths...)
 	steady := slices.EqualFunc(contents, w.seen, bytes.Equal)

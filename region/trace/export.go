@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// maxQueue bounds the spans that wait for the collector, and maxExport those of one request.
+	// maxQueue bounds the spans that wait for the collector, and maxExport the spans in one request.
 	maxQueue, maxExport = 8192, 512
-	// exportEvery is how long spans gather.
+	// exportEvery is how long spans are batched.
 	exportEvery = time.Second
 	// exportWithin bounds a request with its retries, and lastWithin the requests of a node that stops.
 	exportWithin, lastWithin = 10 * time.Second, time.Second
@@ -28,7 +28,7 @@ const (
 type Options struct {
 	Endpoint string // URL of an OTLP/HTTP collector; without a path, /v1/traces
 	Headers  string // the value of HeadersVariable
-	OneIn    int64  // of so many offsets of a source one is traced; at least 1
+	OneIn    int64  // one in this many offsets of a source is traced; at least 1
 
 	Deployment, Node, Version string
 	Region                    crdt.RegionID

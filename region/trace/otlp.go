@@ -30,14 +30,14 @@ const (
 	firstPause = 500 * time.Millisecond
 )
 
-// collector is the client's side of OTLP over HTTP.
+// collector is a client for OTLP over HTTP.
 type collector struct {
 	url     string
 	headers http.Header
 	client  *http.Client
 }
 
-// newCollector takes headers as NAME=VALUE,... with values that are escaped as in a URL. Errors repeat none of them.
+// newCollector takes headers as NAME=VALUE,... with values that are escaped as in a URL. Errors quote none of them.
 func newCollector(endpoint, headers string) (*collector, error) {
 	u, err := url.Parse(endpoint)
 	if err != nil {
@@ -66,7 +66,8 @@ func newCollector(endpoint, headers string) (*collector, error) {
 // errLater marks failures after which the protocol lets a client try again.
 var errLater = errors.New("the collector is not available")
 
-// send exports spans, and tries again until ctx ends while that may help. It returns how many of them the collector has rejected.
+// send exports spans, and retries retryable failures until ctx ends. It returns how many of them the collector has
+// rejected.
 func (c *collector) send(ctx context.Context, spans *tracepb.ResourceSpans) (rejected int64, err error) {
 	body, err := proto.Marshal(&collectorpb.ExportTraceServiceRequest{ResourceSpans: []*tracepb.ResourceSpans{spans}})
 	if err != nil {

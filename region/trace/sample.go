@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// mostOfRange bounds the records that are traced of one range of offsets.
+// mostOfRange bounds the traced records in one range of offsets.
 const mostOfRange = 1024
 
 // sample says which records of one source are traced in a generation: one of each block of offsets. It is the same on every node.
@@ -22,7 +22,7 @@ func newSample(g crdt.GenerationID, s crdt.Source, oneIn int64) sample {
 	return sample{sha256.Sum256(crdt.AppendSource(g[:], s)), oneIn}
 }
 
-// of returns the traced offset of the block with a number.
+// of returns the traced offset of the block with the given number.
 func (s sample) of(block int64) int64 {
 	x := binary.BigEndian.Uint64(s.seed[:]) + uint64(block)*0x9e3779b97f4a7c15 // SplitMix64
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
@@ -30,7 +30,7 @@ func (s sample) of(block int64) int64 {
 	return block*s.block + int64((x^x>>31)%uint64(s.block))
 }
 
-// within yields the traced offsets from from up to, but without, to.
+// within yields the traced offsets in [from, to).
 func (s sample) within(from, to int64) iter.Seq[int64] {
 	return func(yield func(int64) bool) {
 		first, end := max(from, 0)/s.block, min(to, math.MaxInt64-s.block)

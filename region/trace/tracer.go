@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// maxWaiting bounds the records whose rows are yet to be sent, over all shards.
+	// maxWaiting bounds the records whose rows have not been sent yet, over all shards.
 	maxWaiting = 16384
-	// maxSources bounds the sources of which the last traced record is remembered.
+	// maxSources bounds the sources whose last traced record is remembered.
 	maxSources = 1 << 16
 )
 
@@ -49,8 +49,8 @@ type waiting struct {
 	sinks      []string // that have the rows
 }
 
-// Reading returns the function that a worker calls with each of some records and what became of it: done itself, unless one of them is
-// traced. So other records cost nothing one by one.
+// Reading returns the function that a worker calls with each of some records and its outcome. Unless one of them is traced,
+// that is done itself, so untraced records have no per-record cost.
 func (t *Tracer) Reading(g crdt.GenerationID, job string, s crdt.Source, records []log.Record, done func(*log.Record, processor.Decision),
 ) func(*log.Record, processor.Decision) {
 	if len(records) == 0 {
@@ -92,7 +92,7 @@ func commitPlace(region crdt.RegionID, shard uint32) string {
 	return fmt.Sprintf("commit %s %d", region, shard)
 }
 
-// readSpan has nothing of the record's key or value: traces go to people who may not read those.
+// readSpan includes nothing of the record's key or value: traces go to people who may not read those.
 func readSpan(id traceID, job string, s crdt.Source, r *log.Record, d processor.Decision, began time.Time) *tracepb.Span {
 	span := newSpan(id, "read", readPlace, "", began,
 		text("messaging.system", "kafka"), text("messaging.destination.name", s.Topic),
@@ -116,7 +116,7 @@ func readSpan(id traceID, job string, s crdt.Source, r *log.Record, d processor.
 // traceparent is the header of W3C's Trace Context: version, trace, span and flags.
 var traceparent = regexp.MustCompile(`^[0-9a-f]{2}-([0-9a-f]{32})-([0-9a-f]{16})-[0-9a-f]{2}`)
 
-// linkTo returns a link to the span that a traceparent names, none if it names none.
+// linkTo returns a link to the span that a traceparent names, if it names one.
 func linkTo(header []byte) []*tracepb.Span_Link {
 	found := traceparent.FindSubmatch(header)
 	if found == nil {
@@ -136,7 +136,7 @@ type Commit struct {
 	Sends bool          // this region sends the shard's rows to sinks
 }
 
-// Committed makes the spans of the traced records that an Advance has moved over.
+// Committed makes the spans of the traced records that an Advance covers.
 func (t *Tracer) Committed(c Commit) {
 	if len(c.Deltas) == 0 { // then the records are in other shards
 		return
@@ -158,7 +158,8 @@ func (t *Tracer) Committed(c Commit) {
 	}
 }
 
-// await remembers a record until its rows are sent. If there are too many, a random one makes room: the oldest is often the next to be sent.
+// await remembers a record until its rows are sent. If there are too many, a random one is evicted: the oldest is often the
+// next to be sent.
 func (t *Tracer) await(w waiting) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -16,8 +16,8 @@ import (
 
 const maxReason = 200 // bytes of a refusal's reason that are kept
 
-// machineError speaks of this machine, not of the record: the process ends without an answer, so that the batch is asked again
-// elsewhere.
+// machineError is an error caused by this machine, not by the record: the process exits without answering, so that the
+// batch is retried elsewhere.
 type machineError struct{ error }
 
 // answer calls a function for each record of a batch.
@@ -64,7 +64,7 @@ func answer[In, Out any](takes, gives []field, call func(In, []Out) ([]Out, erro
 	return response, nil
 }
 
-// columnFor returns an empty column with room for so many rows.
+// columnFor returns an empty column with room for the given number of rows.
 func columnFor(kind processorv1.Type, rows uint32) *processorv1.Column {
 	switch kind {
 	case processorv1.Type_TYPE_TEXT:
@@ -106,7 +106,7 @@ func fits(takes []field, request *processorv1.MapRequest) error {
 	return nil
 }
 
-// nullsOf says of each column which records are null in it.
+// nullsOf returns, for each column, which records are null in it.
 func nullsOf(columns []*processorv1.Column) []map[uint32]bool {
 	out := make([]map[uint32]bool, len(columns))
 	for i, column := range columns {
@@ -151,7 +151,7 @@ func read(into reflect.Value, takes []field, columns []*processorv1.Column, null
 	return nil
 }
 
-// guarded makes an error of a panic.
+// guarded turns a panic into an error.
 func guarded[In, Out any](call func(In, []Out) ([]Out, error), in In, rows []Out) (out []Out, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -165,7 +165,7 @@ func guarded[In, Out any](call func(In, []Out) ([]Out, error), in In, rows []Out
 	return call(in, rows)
 }
 
-// ofMachine tells whether another machine might answer.
+// ofMachine reports whether another machine might answer.
 func ofMachine(err error) bool {
 	var errno syscall.Errno
 	if errors.As(err, &errno) && !mutant.On("full-disk-refuses") {
@@ -174,7 +174,7 @@ func ofMachine(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// sound checks what protobuf can't carry.
+// sound rejects values that protobuf can't carry.
 func sound[Out any](gives []field, rows []Out) error {
 	for _, f := range gives {
 		if f.kind != processorv1.Type_TYPE_TEXT {
@@ -217,7 +217,7 @@ func write(row reflect.Value, gives []field, columns []*processorv1.Column, at u
 	}
 }
 
-// short cuts a reason to what is kept of it.
+// short truncates a reason to the length that is kept.
 func short(reason string) string {
 	return strings.ToValidUTF8(reason[:min(len(reason), maxReason)], "")
 }

@@ -10,9 +10,9 @@ import (
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
-// Event is what a fold is called for: a record, or a timer that has come.
+// Event is what a fold is called for: a record, or a timer that has fired.
 type Event[Record any] struct {
-	// Key has the members of the job's key by name: nil, bool, json.Number or string. It must not be changed.
+	// Key holds the members of the job's key by name: nil, bool, json.Number or string. It must not be changed.
 	Key map[string]any
 	// Time is in milliseconds of event time: the record's own, or what the timer was set for.
 	Time   int64
@@ -21,20 +21,22 @@ type Event[Record any] struct {
 	Late   bool    // the record is folded after its time: later events may have come before it
 }
 
-// Out takes what one call of a fold does besides changing the state. A test makes an empty one, and looks at its fields.
+// Out collects the effects of one call of a fold, other than changes to the state. A test can pass an empty one and inspect
+// its fields.
 type Out[Row any] struct {
 	Rows      []Row
 	Timers    map[string]int64 // by name: a time, or Cancelled
 	Forgotten bool
 }
 
-// Cancelled stands in Out.Timers for a timer that is removed.
+// Cancelled marks a removed timer in Out.Timers.
 const Cancelled = math.MinInt64
 
 // Give sends a row to the job's sinks.
 func (o *Out[Row]) Give(row Row) { o.Rows = append(o.Rows, row) }
 
-// Timer has the fold called when event time reaches at, which lies after Event.Time. Set again, a timer moves.
+// Timer schedules a call of the fold for when event time reaches at, which must be after Event.Time. Setting a timer again
+// moves it.
 func (o *Out[Row]) Timer(name string, at int64) {
 	if o.Timers == nil {
 		o.Timers = map[string]int64{}
@@ -45,12 +47,12 @@ func (o *Out[Row]) Timer(name string, at int64) {
 // Cancel removes a timer, if it is set.
 func (o *Out[Row]) Cancel(name string) { o.Timer(name, Cancelled) }
 
-// Forget drops the key's state and all its timers when the call ends. Rows are given anyway.
+// Forget drops the key's state and all its timers when the call ends. The call's rows are still sent.
 func (o *Out[Row]) Forget() { o.Forgotten = true }
 
-// Fold makes a Function of one that gets each key's events in order, with a state and timers. Record and Row are structs as for Map,
-// without []byte. The state is zero at first, and is kept by encoding/json after every call. A call that returns an error or panics
-// changes nothing.
+// Fold makes a Function from a Go function that gets each key's events in order, with a state and timers. Record and Row
+// are structs as for Map, without []byte. The state is zero at first, and is stored with encoding/json after every call. A
+// call that returns an error or panics changes nothing.
 //
 // Raise the version when the fold can't continue from older states.
 func Fold[State, Record, Row any](name string, version uint16, f func(state *State, event Event[Record], out *Out[Row]) error) Function {

@@ -20,7 +20,8 @@ import (
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
-// Skip is what a function returns for a record that it filters: the record then gives no row, and is no error.
+// Skip is what a function returns for a record that it filters: the record then produces no row and does not count as an
+// error.
 //
 //lint:ignore ST1012 it is no failure, as fs.SkipDir is none
 var Skip = errors.New("filtered")
@@ -37,12 +38,12 @@ type Function struct {
 	mistake  error
 }
 
-// Map makes a Function of one that gives one row for each record, or none where it returns Skip. In and Out are structs: each
-// exported field is one of the record, by its name in lower case or by its tag `field:"name"`. Its type is string, int64,
-// float64, bool or []byte, or a pointer to one of the first four where it may be null; a []byte may always be. Any other error
-// than Skip makes the record invalid, as a panic does.
+// Map makes a Function from a Go function that returns one row for each record, or Skip for none. In and Out are structs.
+// Each exported field maps to a field of the record, by its name in lower case or by its tag `field:"name"`. Its type is
+// string, int64, float64, bool or []byte. Use a pointer to one of the first four for a nullable field; a []byte is always
+// nullable. A panic, or any error other than Skip, makes the record invalid.
 //
-// Another version is another meaning: raise it when the function would answer differently than before.
+// Raise the version whenever the function would answer differently than before.
 func Map[In, Out any](name string, version uint16, f func(In) (Out, error)) Function {
 	return define(name, version, func(in In, rows []Out) ([]Out, error) {
 		row, err := f(in)
@@ -53,7 +54,7 @@ func Map[In, Out any](name string, version uint16, f func(In) (Out, error)) Func
 	})
 }
 
-// FlatMap makes a Function of one that gives any number of rows for each record. The rest is as with Map.
+// FlatMap is like Map, for a function that returns any number of rows for each record.
 func FlatMap[In, Out any](name string, version uint16, f func(In) ([]Out, error)) Function {
 	return define(name, version, func(in In, rows []Out) ([]Out, error) {
 		own, err := f(in)
@@ -70,7 +71,7 @@ func (f Function) MaxBatch(records uint32) Function {
 	return f
 }
 
-// define makes a function of one that appends the rows of a record.
+// define makes a Function from one that appends the rows of a record.
 func define[In, Out any](name string, version uint16, call func(In, []Out) ([]Out, error)) Function {
 	f := Function{name: name, version: version}
 	var wrong [3]error

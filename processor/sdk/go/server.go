@@ -21,15 +21,16 @@ import (
 
 const (
 	maxRequest = 64 << 20
-	// window is how much a caller may send unasked. A fixed one spares the pings by which gRPC would size it, one for each batch.
+	// window is the size of gRPC's flow-control window. A fixed one avoids the pings with which gRPC would size it, one for
+	// each batch.
 	window = 4 << 20
 	// ballast counts as heap and is never touched. A program that holds little would otherwise collect garbage every few batches, and each time
 	// a batch waits.
 	ballast = 16 << 20
 )
 
-// Serve serves functions under the processor's name, on the socket that WATERSHED_SOCKET names, and never returns: the process
-// ends with its standard input, where that is a pipe.
+// Serve serves functions under the processor's name, on the socket that WATERSHED_SOCKET names, and never returns: the
+// process exits when its standard input closes, if that is a pipe.
 func Serve(name string, functions ...Function) {
 	s := &server{name: name, functions: map[string]Function{}, build: build()}
 	for _, f := range functions {
@@ -64,14 +65,14 @@ func fail(format string, args ...any) {
 	os.Exit(1)
 }
 
-// tryLater ends the process with the exit status after which no pipe or fold passes the record over.
+// tryLater exits with the status that keeps pipes and folds from skipping the record.
 func tryLater(name string, err error) {
 	fmt.Fprintf(os.Stderr, "%s ends: this error speaks of the machine, not of the record: %v\n", name, err)
 	os.Exit(75)
 }
 
-// endWithInput ends the process when its standard input, a pipe that nobody writes, ends: then the node is gone. Functions read
-// nothing there.
+// endWithInput exits when standard input, a pipe that nobody writes to, closes: the node is then gone. Functions read
+// nothing from it.
 func endWithInput() {
 	input := os.Stdin
 	info, err := input.Stat()
@@ -86,7 +87,7 @@ func endWithInput() {
 	os.Exit(0)
 }
 
-// build names the code: a hash of the program.
+// build identifies the code: a hash of the program.
 func build() string {
 	path, err := os.Executable()
 	if err != nil {

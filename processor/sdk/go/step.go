@@ -65,7 +65,8 @@ type step[State, Record, Row any] struct {
 	until        time.Time
 	enough       bool
 
-	// Of the key at hand, as the last call left them. The state is JSON, so that each call sees what a later request would bring.
+	// The current key's, as the last call left them. The state is JSON, so that each call sees what a later request would
+	// bring.
 	state  []byte
 	timers map[string]int64
 }
@@ -98,7 +99,7 @@ func answerFold[State, Record, Row any](takes, gives []field, fold func(*State, 
 	return s.response, nil
 }
 
-// key folds a key whose first event is the request's number first.
+// key folds a key whose first event is at index first in the request.
 func (s *step[State, Record, Row]) key(asked *processorv1.FoldKey, first int) (*processorv1.FoldedKey, error) {
 	var key map[string]any
 	d := json.NewDecoder(strings.NewReader(asked.Key))
@@ -159,7 +160,7 @@ func (s *step[State, Record, Row]) firstTimer() (first string, due int64) {
 	return first, due
 }
 
-// call calls the fold at the time now and keeps what it did, or returns why nothing of it counts.
+// call calls the fold at the time now and keeps its effects, or returns why they are discarded.
 func (s *step[State, Record, Row]) call(e Event[Record], now int64) error {
 	var out Out[Row]
 	var text []byte
@@ -222,7 +223,7 @@ func given[Row any](gives []field, rows []Row) (size int, err error) {
 	return size, sound(gives, rows)
 }
 
-// timed returns the timers after a call for something of the time own, made at now.
+// timed returns the timers after a call, made at now, for an event or timer whose time is own.
 func timed(before, changes map[string]int64, own, now int64) (map[string]int64, error) {
 	if len(changes) == 0 {
 		return before, nil
