@@ -37,7 +37,7 @@ origins:
       - {topic: ride-requests, id: "6f1ed002ab5595859014ebf0951522d9"}
 
 # Other regions that have copies of the origins' topics, unless they are listed as origins. While an origin does not answer, the
-# mirror reads the copy that goes furthest, in these regions or the other origins. It returns to the origin when that answers
+# mirror reads the most advanced copy, in these regions or the other origins. It returns to the origin when that answers
 # again. Default: none
 relays:
   - region: ap-south
@@ -69,7 +69,7 @@ heartbeat: 3s
 http: "0.0.0.0:7404"
 
 # TLS for the pages and towards `endpoints`, and who may read /metrics: both as in node.yaml. The certificate needs the role reader, and
-# must be good for a server too: `watershed cert client --role reader --host NAME`. Default: plain text
+# must also be valid for a server: `watershed cert client --role reader --host NAME`. Default: plain text
 tls:
   mode: require
   ca: /etc/watershed/tls/ca.crt

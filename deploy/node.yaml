@@ -35,7 +35,7 @@ regions:
 #    grpc: ["eu1.example.org:7401", "eu2.example.org:7401", "eu3.example.org:7401"]  # its nodes' addresses, as seen from here
   # A witness votes on who owns the shards, so that one of two regions can take over from the other by itself. It holds no data:
   # it has one or three small nodes, whose files have no `kafka`, `worker` and `checkpoints`. There can be one witness, besides at
-  # least two regions with data. Place it where it fails with none of them. Default: false.
+  # least two regions with data. Place it where it does not fail together with either. Default: false.
 #  - name: eu-north
 #    member: 3
 #    grpc: ["tie1.example.org:7401"]
@@ -61,11 +61,11 @@ nodes:
 # than three nodes.
 #replication: 3
 
-# How a node without data comes into its region. Default: false.
+# How a node without data enters its region. Default: false.
 # - false: it founds the region with the others in `nodes`, as described above.
 # - true: it joins a running region. `nodes` lists the node itself and some of the region's nodes, and the node waits until
 # `watershed node add` has admitted it.
-# - auto: for nodes that share this file and are restarted by a machine, as in docs/kubernetes.md. Those in `nodes` found the region
+# - auto: for nodes that share this file and are restarted automatically, as in docs/kubernetes.md. Those in `nodes` found the region
 # only after `watershed region found`. Any other node adds itself. A removed node keeps running, and is not ready.
 #join: auto
 
@@ -81,8 +81,8 @@ nodes:
 # TLS on all ports, and towards other nodes (docs/security.md). Without this section the ports take plain text, whoever reaches them
 # may do everything, and the node warns of it unless it listens only on loopback. The files may be replaced while the node runs.
 #tls:
-#  mode: require               # off | accept | prefer | require. A running deployment takes the last three in turn. No default
-#  ca: /etc/watershed/tls/ca.crt     # the authorities whose certificates count, one or more
+#  mode: require               # off | accept | prefer | require. A running deployment goes through the last three in order. No default
+#  ca: /etc/watershed/tls/ca.crt     # one or more trusted authorities
 #  cert: /etc/watershed/tls/tls.crt  # named spiffe://TRUST/watershed/DEPLOYMENT/REGION/node[/NODE]: `watershed cert node`
 #  key: /etc/watershed/tls/tls.key
 
@@ -112,8 +112,8 @@ kafka:
   # With aws-msk-iam, leave out user and password: credentials come from the environment, shared files, or the role of the container
   # or machine. The AWS region comes from the brokers' names, or else from AWS_REGION. `tls` is required, even if it is only tls: {}.
 
-# What the node's process is to stay within, however many keys it holds: 256MiB or more. The defaults of worker.memory, store.cache and
-# store.table shrink to fit, and the garbage collector keeps to the rest. Set it a tenth below a container's limit. Processors are not
+# The memory limit of the node's process, however many keys it holds: 256MiB or more. The defaults of worker.memory, store.cache and
+# store.table shrink to fit, and the garbage collector stays within the rest. Set it a tenth below a container's limit. Processors are not
 # part of it. Default: no limit; a busy node then takes about 100MiB for each shard.
 #memory: 2GiB
 
@@ -126,7 +126,7 @@ kafka:
 #    password: "env:REGISTRY_PASSWORD"   # the secret's name, env:NAME or file:PATH. A file is read for each request
   # Instead of user and password:
   #   token: "file:/run/registry/token"
-#    tls:                      # for https. Default: the system's authorities, and no certificate of the client
+#    tls:                      # for https. Default: the system's authorities, and no client certificate
 #      ca: /etc/watershed/ca.pem
 #      cert: /etc/watershed/client.pem
 #      key: /etc/watershed/client.key
@@ -137,8 +137,8 @@ kafka:
 #worker:
 #  memory: 256MiB              # limit for its memory; near it, the worker fetches less. 16MiB or more. Default: 256MiB
 #  flush_interval: 40ms        # how long records gather before they go to the shards; longer if flushes take long, shorter if they close a window. Default: 40ms
-                              # While logs have more records, they gather for up to a second, whatever this setting says. What a read
-                              # waits for goes at once: one that names the records of its events in `seen`.
+                              # While logs have more records, they gather for up to a second, whatever this setting says. Records that
+                              # a read is waiting for, because it names them in `seen`, are flushed at once.
 #  empty_interval: 1s          # how often a shard hears of progress in a source that did not touch its keys. Default: 1s
 
 # Programs with functions that jobs call (`process` in a job's source). Put them on every node of every region, in one build: use
@@ -224,7 +224,7 @@ kafka:
 # permission to read, write, list and delete below the prefix. Without this section there are no checkpoints.
 #checkpoints:
 #  url: "s3://rides-checkpoints/prod"  # s3://BUCKET/PREFIX; another server: ?endpoint=http://HOST:PORT; ?region=NAME
-#  interval: 15s               # time from the beginning of one checkpoint to that of the next. Default: 15s
+#  interval: 15s               # time between the starts of two checkpoints. Default: 15s
 #  keep: 40                    # how many checkpoints to keep, besides savepoints. Default: 40
 #  max_age: 24h                # how old a checkpoint may get; the newest is always kept. Default: 24h
 #  rate: 64MiB                 # limit for this node's uploads per second. Default: no limit
@@ -235,7 +235,7 @@ kafka:
 # Traces of single records, from Kafka to the sinks: docs/traces.md. Without this section there are none.
 #traces:
 #  endpoint: "http://collector.example.org:4318"  # an OTLP/HTTP collector. Without a path: /v1/traces
-#  one_in: 10000               # of how many offsets of a partition one is traced; the same on all nodes of all regions. Default: 10000
+#  one_in: 10000               # one in this many offsets of a partition is traced; the same on all nodes of all regions. Default: 10000
 
 # The log, on standard error.
 #log:

@@ -1,5 +1,5 @@
-// Package folding runs the folds of jobs: tasks of a shard's leader in the region that owns the shard. One folds step by step and writes
-// what came out into the owned log. One for each outlet sends the rows that are confirmed.
+// Package folding runs the folds of jobs, as tasks of a shard's leader in the region that owns the shard. One task folds
+// step by step and writes the output to the owned log. One task for each outlet sends the confirmed rows.
 package folding
 
 import (

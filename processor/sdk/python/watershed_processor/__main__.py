@@ -32,7 +32,7 @@ def main() -> None:
 
 
 def load(file: Path) -> Service:
-    """Runs a file, whose name without .py is the processor's, and finds the functions in it."""
+    """Runs a file and finds the functions in it. Its name without .py is the processor's name."""
     name = file.stem
     if not name.isidentifier() or file.suffix != ".py":
         raise Mistake("the file must be called NAME.py, with a NAME of letters, digits and _: jobs call it so")
@@ -45,7 +45,7 @@ def load(file: Path) -> Service:
         raise Mistake("no file that Python can load")
     module = importlib.util.module_from_spec(spec)
     sys.modules[name] = module
-    gc.set_threshold(100_000)  # a batch's rows hold no cycles: looking for some takes a fifth of the time
+    gc.set_threshold(100_000)  # a batch's rows hold no cycles: looking for cycles takes a fifth of the time
     try:
         spec.loader.exec_module(module)
     except TypeError as error:
@@ -60,7 +60,7 @@ def load(file: Path) -> Service:
 
 
 def build(folder: Path) -> str:
-    """Names the code: a hash of all loaded modules that lie beside the processor's file."""
+    """Identifies the code: a hash of all loaded modules next to the processor's file."""
     files = {Path(module.__file__) for module in list(sys.modules.values()) if is_beside(module, folder)}  # type: ignore[arg-type]
     digest = hashlib.sha256()
     for file in sorted(files):

@@ -15,11 +15,11 @@ Refusals = dict[int, str]  # by the record's place in its batch
 
 
 class Misfit(Exception):
-    """The request doesn't fit the function, or itself."""
+    """The request doesn't match the function, or is inconsistent."""
 
 
 class Broken(BaseException):
-    """An error that speaks of this machine, not of the record: the process ends without an answer."""
+    """An error caused by this machine, not by the record: the process exits without answering."""
 
 
 def answer(function: Function, request: MapRequest) -> MapResponse:
@@ -58,7 +58,7 @@ def arguments(field: Field, column: Column, count: int, refusals: Refusals) -> l
 
 
 def call(function: Function, columns: list[list[Any]], count: int, refusals: Refusals) -> list[Any]:
-    """Calls the function once for each record that isn't refused; None stands where it was, or raised."""
+    """Calls the function once for each record that isn't refused; a record that is refused or raises gets None."""
     if refusals:
         records = [record for record in range(count) if record not in refusals]
         columns = [[column[record] for record in records] for column in columns]
@@ -88,7 +88,7 @@ def call(function: Function, columns: list[list[Any]], count: int, refusals: Ref
 
 
 def of_machine(error: BaseException | None) -> bool:
-    """Tells whether an error, or one that it came from, says something of the machine: another one might answer."""
+    """Reports whether an error, or one of its causes, is specific to this machine, so another might answer."""
     for _ in range(100):
         if error is None:
             return False
@@ -101,7 +101,7 @@ def of_machine(error: BaseException | None) -> bool:
 
 
 def describe(function: Callable[..., Any], error: Exception) -> str:
-    """Puts the line of the function's file first: what is long is cut."""
+    """Puts the line in the function's file first, because long reasons are truncated."""
     file, line = function.__code__.co_filename, 0
     trace = error.__traceback__
     while trace is not None:
@@ -117,7 +117,7 @@ def describe(function: Callable[..., Any], error: Exception) -> str:
 
 
 def flatten(function: Function, answers: list[Any], refusals: Refusals) -> tuple[list[Any], list[int]]:
-    """Lays the rows of all records one after the other, and counts each record's; no counts: each gave one."""
+    """Concatenates the rows of all records and counts each record's; no counts means one row each."""
     kinds = set(map(type, answers))
     if kinds <= {function.row}:
         return answers, []
@@ -138,7 +138,7 @@ def flatten(function: Function, answers: list[Any], refusals: Refusals) -> tuple
 
 
 def pack(function: Function, rows: list[Any]) -> tuple[list[Column], Refusals]:
-    """Makes the columns of rows; or says of each bad row what is wrong."""
+    """Turns rows into columns, or says what is wrong with each bad row."""
     bad: Refusals = {}
     columns = list(zip(*rows)) or [()] * len(function.gives)
     return [column_of(field, values, bad) for field, values in zip(function.gives, columns)], bad

@@ -19,7 +19,7 @@ MARK = "__watershed_fold__"
 
 @dataclass
 class Event(Generic[Record]):
-    """What a fold is called for: a record, or a timer that has come."""
+    """What a fold is called for: a record, or a timer that has fired."""
 
     key: Mapping[str, Any]  # by the names of the job's key
     time: int  # milliseconds of event time: the record's own, or what the timer was set for
@@ -30,7 +30,7 @@ class Event(Generic[Record]):
 
 @dataclass
 class Out(Generic[Row]):
-    """Takes what one call of a fold does besides changing the state. A unit test makes one, and looks at its fields."""
+    """Collects the effects of a fold's call, other than state changes. A unit test can pass one and inspect it."""
 
     rows: list[Row] = field(default_factory=list)
     timers: dict[str, int | None] = field(default_factory=dict)  # None: cancelled
@@ -41,7 +41,7 @@ class Out(Generic[Row]):
         self.rows.append(row)
 
     def timer(self, name: str, at: int) -> None:
-        """Has the fold called when event time reaches `at`, which lies after `event.time`. Set again, a timer moves."""
+        """Sets or moves a timer. It calls the fold when event time reaches `at`, which must be after `event.time`."""
         self.timers[name] = at
 
     def cancel(self, name: str) -> None:
@@ -49,7 +49,7 @@ class Out(Generic[Row]):
         self.timers[name] = None
 
     def forget(self) -> None:
-        """Drops the key's state and all its timers when the call ends. Rows are given all the same."""
+        """Drops the key's state and all its timers when the call ends. The call's rows are still sent."""
         self.forgotten = True
 
 
@@ -67,7 +67,7 @@ class Fold:
 def fold(version: int) -> Callable[[Call], Call]:
     """Marks a fold that a job may name: `def watch(state: dict[str, Any], event: Event[Payment], out: Out[Alert])`.
 
-    The state is empty at first and is kept as JSON. Raise the version when the fold can't go on from older states.
+    The state is empty at first and is kept as JSON. Raise the version when the fold can't continue from older states.
     """
     if callable(version):
         raise Mistake("write @fold(version=1)")

@@ -40,9 +40,9 @@ class Function(NamedTuple):
 
 
 def processor(version: int, max_batch: int = 0) -> Callable[[Call], Call]:
-    """Marks a function that Watershed may call; the function stays as it is.
+    """Marks a function that Watershed may call; the function itself is unchanged.
 
-    Another version is another meaning: raise it when the function would answer otherwise than before. A batch has at
+    Raise the version whenever the function would answer differently than before. A batch has at
     most `max_batch` records; 0 leaves it to the node.
     """
     if callable(version):
@@ -98,7 +98,7 @@ def hints_of(name: str, value: Any) -> dict[str, Any]:
 
 
 def advice(error: BaseException) -> str:
-    """Says what to write where an annotation needs a newer Python."""
+    """Says what to write instead if an annotation needs a newer Python."""
     if sys.version_info < (3, 10) and isinstance(error, TypeError) and "|" in str(error):
         return "; `X | None` in an annotation needs Python 3.10: write Optional[X]"
     return ""

@@ -37,10 +37,10 @@ from watershed_processor.processor_pb2 import Function as FunctionMessage
 SERVICE = "watershed.processor.v1.ProcessorService"
 TYPES = {str: TYPE_TEXT, int: TYPE_INT, float: TYPE_FLOAT, bool: TYPE_BOOL, bytes: TYPE_BYTES}
 LARGEST = 64 << 20  # bytes of a request
-TRY_LATER = 75  # the exit status after which no pipe or fold passes the record over
+TRY_LATER = 75  # the exit status that keeps pipes and folds from skipping the record
 OPTIONS = [
     ("grpc.max_receive_message_length", LARGEST),
-    ("grpc.http2.bdp_probe", 0),  # a fixed window spares the pings by which gRPC would size it
+    ("grpc.http2.bdp_probe", 0),  # a fixed window avoids the pings with which gRPC would size it
     ("grpc.http2.lookahead_bytes", 4 << 20),
 ]
 
@@ -48,7 +48,7 @@ Served = TypeVar("Served", Function, Fold)
 
 
 class Other(Exception):
-    """The request means another function, or another version, than there is."""
+    """The request names a function or version that this processor does not have."""
 
 
 class Service:
@@ -121,12 +121,12 @@ def fields(declared: list[Field]) -> list[FieldMessage]:
 
 
 def end(error: BaseException) -> NoReturn:
-    """Ends the process without an answer, so that the batch is asked again elsewhere."""
+    """Exits without answering, so that the batch is retried elsewhere."""
     traceback.print_exception(type(error), error, error.__traceback__)
     if isinstance(error, Broken):
         print("watershed_processor ends: this error speaks of the machine, not of the record", file=sys.stderr)
     sys.stderr.flush()
-    # A record may need too much memory wherever it is asked about.
+    # A record may need too much memory on every machine.
     os._exit(TRY_LATER if isinstance(error, Broken) and not isinstance(error.__cause__, MemoryError) else 1)
 
 
@@ -153,14 +153,14 @@ def serve(service: Service, socket: str) -> None:
 
 
 def keep_output() -> None:
-    """Sends what functions print line by line, and lets no character make print() fail."""
+    """Makes output line-buffered, and keeps print() from failing on any character."""
     for stream in (sys.stdout, sys.stderr):
         if hasattr(stream, "reconfigure"):
             stream.reconfigure(encoding="utf-8", errors="backslashreplace", line_buffering=True)
 
 
 def take_input() -> int | None:
-    """Keeps standard input from functions where it is a pipe: its end says that the node is gone."""
+    """Hides standard input from functions if it is a pipe. When it closes, the node is gone."""
     mode = os.fstat(0).st_mode
     if not stat.S_ISFIFO(mode) and not stat.S_ISSOCK(mode):
         return None

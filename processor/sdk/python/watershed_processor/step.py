@@ -1,4 +1,4 @@
-"""Answers a request to a fold: each key's events and timers in the order of time, one call for each."""
+"""Answers a request to a fold: each key's events and timers in time order, one call for each."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ decode = json.JSONDecoder().decode
 
 
 class Refused(Exception):
-    """The fold returned, and left what can't be kept."""
+    """The fold returned, but left something that can't be stored."""
 
 
 class Key:
-    """What is held of a key, as the last call left it."""
+    """A key's state and timers, as the last call left it."""
 
     def __init__(self, asked: FoldKey) -> None:
         self.key = decode(asked.key)
@@ -53,7 +53,7 @@ class Step:
         self.enough = False
 
     def key(self, asked: FoldKey, first: int) -> FoldedKey:
-        """Folds a key, whose first event is the request's number `first`."""
+        """Folds a key whose first event is at index `first` in the request."""
         held, taken, rows, refusals = Key(asked), 0, len(self.rows), []
         while not self.enough:
             at = first + taken
@@ -79,7 +79,7 @@ class Step:
         return FoldedKey(state=state, timers=timers, events=taken, rows=len(self.rows) - rows, refusals=refusals)
 
     def call(self, held: Key, event: Event[Any], now: int) -> str:
-        """Calls the fold and keeps what it did; or returns why nothing of it counts."""
+        """Calls the fold and keeps its effects, or returns why they are discarded."""
         out: Out[Any] = Out([], {}, False)
         try:
             state = decode(held.state) if held.state else {}
@@ -134,7 +134,7 @@ def stored(state: dict[str, Any]) -> str:
 
 
 def timed(before: dict[str, int], changes: dict[str, int | None], own: int, now: int) -> dict[str, int]:
-    """Returns the timers after a call for something of the time `own`, made at `now`."""
+    """Returns the timers after a call made at `now` for an event or timer whose time is `own`."""
     if not changes:
         return before
     timers = dict(before)

@@ -1,4 +1,4 @@
-"""Values of the declared type. What a value becomes depends on the value alone, never on what stands beside it."""
+"""Values of the declared type. A conversion depends only on the value, never on its neighbours."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ CONVERT: dict[type, Callable[[Any], Any]] = {str: text, int: whole, float: real,
 
 
 def convert(value: Any, to: type) -> Any:
-    """Makes a value of the declared type, where nothing is lost by that; else it raises ValueError."""
+    """Converts a value to the declared type. Raises ValueError if that would lose information."""
     try:
         return CONVERT[to](value)
     except (TypeError, ValueError, OverflowError):
@@ -55,5 +55,5 @@ def convert(value: Any, to: type) -> Any:
 
 
 def short(reason: str) -> str:
-    """Cuts a reason to what is kept of it."""
+    """Truncates a reason to the length that is kept."""
     return reason.encode(errors="backslashreplace")[:REASON].decode(errors="ignore")

@@ -6,10 +6,10 @@ import type { Column, Kind } from "./kind.js";
 type Request = watershed.processor.v1.IMapRequest;
 type Response = watershed.processor.v1.IMapResponse;
 
-/** The request doesn't fit the function, or itself. */
+/** The request doesn't match the function, or is inconsistent. */
 export class Misfit extends Error {}
 
-/** An error that speaks of this machine, not of the record: the process ends without an answer. */
+/** An error caused by this machine, not by the record: the process exits without answering. */
 export class Broken extends Error {}
 
 /** Calls a function once for each record of a batch. */
@@ -99,7 +99,7 @@ function show(value: unknown): string {
 
 const ofData = new Set([-constants.errno.EOVERFLOW, -constants.errno.EINVAL]);
 
-/** Tells whether an error, or one that it came from, says something of the machine: another one might answer. */
+/** Reports whether an error, or one of its causes, is specific to this machine, so another might answer. */
 export function ofMachine(error: unknown): boolean {
   for (let cause = error, i = 0; cause instanceof Error && i < 100; cause = cause.cause, i++) {
     const { errno, name, message } = cause as NodeJS.ErrnoException;
@@ -109,7 +109,7 @@ export function ofMachine(error: unknown): boolean {
   return false;
 }
 
-/** Cuts a reason to the 200 bytes that are kept of it. */
+/** Truncates a reason to the 200 bytes that are kept. */
 export function short(reason: string): string {
   const bytes = Buffer.from(reason);
   return bytes.length <= 200 ? reason : bytes.toString("utf8", 0, 200).replace(/\uFFFD$/, "");

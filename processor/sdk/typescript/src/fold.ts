@@ -10,7 +10,7 @@ export type Fold<State, Takes extends Fields, Gives extends Fields> = (
   out: Out<Row<Gives>>,
 ) => void;
 
-/** Lets jobs name a fold, and returns it as it is. Raise the version when it can't go on from older states. */
+/** Lets jobs name a fold, and returns it unchanged. Raise the version when it can't continue from older states. */
 export function fold<State extends object, Takes extends Fields, Gives extends Fields>(
   options: Omit<Options<Takes, Gives>, "maxBatch">,
   call: Fold<State, Takes, Gives>,

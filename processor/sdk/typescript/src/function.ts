@@ -8,9 +8,9 @@ export type Fields = Record<string, Kind<unknown>>;
 export type Row<F extends Fields> = { [Name in keyof F]: F[Name] extends Kind<infer T> ? T : never };
 
 export interface Options<Takes extends Fields, Gives extends Fields> {
-  /** The function's name in jobs, behind that of the file. */
+  /** The function's name in jobs, after the file's name. */
   name: string;
-  /** 1 to 65535. Another version is another meaning: raise it when the function would answer otherwise than before. */
+  /** 1 to 65535. Raise the version whenever the function would answer differently than before. */
   version: number;
   takes: Takes;
   gives: Gives;
@@ -32,8 +32,8 @@ export interface Served {
 }
 
 /**
- * Lets jobs name a function, and returns it as it is. Where a node has started the program, it serves all functions that
- * are named so: there is nothing else to call.
+ * Lets jobs name a function, and returns it unchanged. When a node starts the program, it serves all functions
+ * declared this way: there is nothing else to call.
  */
 export function processor<Takes extends Fields, Gives extends Fields>(
   options: Options<Takes, Gives>,
@@ -43,7 +43,7 @@ export function processor<Takes extends Fields, Gives extends Fields>(
   return call;
 }
 
-/** Checks what an author says of a function or a fold. */
+/** Checks the declaration of a function or a fold. */
 export function declared(options: Options<Fields, Fields>, call: Served["call"]): Served {
   const { name, version, maxBatch = 0 } = options;
   const takes = Object.entries(options.takes);

@@ -2,27 +2,27 @@ import { watershed } from "./contract.js";
 
 const { Type } = watershed.processor.v1;
 
-/** The contract's column. Lists of numbers and of booleans are read as bytes: so they stand in a message. */
+/** The contract's column. Lists of numbers and of booleans are read as bytes: that is their form on the wire. */
 export type Column = watershed.processor.v1.IColumn;
 
-/** What a value of a field is: in the record, and here. */
+/** A field's type, in the record and in TypeScript. */
 export interface Kind<T> {
   readonly name: string;
   readonly type: number;
   readonly nullable: boolean;
   /** Returns a column's values. A value that this kind can't hold is undefined. */
   read(column: Column): ArrayLike<T | undefined>;
-  /** Tells whether a value that a function gave is of this kind. */
+  /** Reports whether a value that a function returned is of this kind. */
   is(value: unknown): boolean;
-  /** Puts values, of which each is of this kind, into a column. */
+  /** Puts values of this kind into a column. */
   write(values: T[]): Column;
-  /** Stands in the place of a null. */
+  /** The placeholder for a null. */
   readonly zero: T;
 }
 
 const bytesOf = (list: ArrayBufferView): Uint8Array => new Uint8Array(list.buffer, list.byteOffset, list.byteLength);
 
-/** Copies bytes to where 8-byte numbers may stand. */
+/** Copies bytes to memory that is aligned for 8-byte numbers. */
 function aligned(bytes: Uint8Array | null | undefined): ArrayBuffer {
   const copy = new Uint8Array((bytes?.length ?? 0) & ~7);
   if (bytes) copy.set(bytes.subarray(0, copy.length));

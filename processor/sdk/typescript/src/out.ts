@@ -1,4 +1,4 @@
-/** What a fold is called for: a record, or a timer that has come. */
+/** What a fold is called for: a record, or a timer that has fired. */
 export interface Event<R> {
   /** The members of the job's key by name. */
   readonly key: Readonly<Record<string, string | number | boolean | null>>;
@@ -12,7 +12,7 @@ export interface Event<R> {
   readonly late: boolean;
 }
 
-/** Takes what one call of a fold does besides changing the state. A unit test makes one, and looks at its fields. */
+/** Collects the effects of a fold's call, other than state changes. A unit test can pass one and inspect it. */
 export class Out<G> {
   readonly rows: G[] = [];
   /** null: cancelled. */
@@ -24,7 +24,7 @@ export class Out<G> {
     this.rows.push({ ...row });
   }
 
-  /** Has the fold called when event time reaches `at`, which lies after `event.time`. Set again, a timer moves. */
+  /** Sets or moves a timer. It calls the fold when event time reaches `at`, which must be after `event.time`. */
   timer(name: string, at: number): void {
     this.timers.set(name, at);
   }
@@ -34,7 +34,7 @@ export class Out<G> {
     this.timers.set(name, null);
   }
 
-  /** Drops the key's state and all its timers when the call ends. Rows are given all the same. */
+  /** Drops the key's state and all its timers when the call ends. The call's rows are still sent. */
   forget(): void {
     this.forgotten = true;
   }

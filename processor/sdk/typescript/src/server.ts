@@ -19,26 +19,26 @@ type Folded = watershed.processor.v1.IFoldResponse;
 
 const service = "/watershed.processor.v1.ProcessorService/";
 const largest = 64 << 20; // bytes of a request
-const tryLater = 75; // the exit status after which no pipe or fold passes the record over
+const tryLater = 75; // the exit status that keeps pipes and folds from skipping the record
 
 const functions = new Map<string, Served>();
 const folds = new Map<string, Served>();
 
-/** Serves a function where WATERSHED_SOCKET names a socket: there a node has started the program. */
+/** Serves a function if WATERSHED_SOCKET names a socket, which means that a node has started the program. */
 export function begin(served: Served, among = functions): void {
   const socket = process.env.WATERSHED_SOCKET;
   if (functions.size + folds.size === 0 && socket) setImmediate(serve, socket); // when the other functions are there too
   among.set(served.name, served);
 }
 
-/** Is `begin` for a fold. */
+/** Like `begin`, for a fold. */
 export function beginFold(served: Served): void {
   begin(served, folds);
 }
 
 function serve(socket: string): void {
   endWithInput();
-  process.stdout.on("error", () => {}); // what functions print is lost when nobody reads it, and nothing else
+  process.stdout.on("error", () => {}); // if nobody reads what functions print, only that output is lost
   const server = new Server({ "grpc.max_receive_message_length": largest });
   server.addService(
     {
@@ -123,7 +123,7 @@ function failure(request: Request | ToFold, error: unknown): { code: status; det
   return { code, details: `${name}.${request.function}: ${error.message}` };
 }
 
-/** The request means another function, or another version, than there is. */
+/** The request names a function or version that this processor does not have. */
 class Other extends Error {}
 
 function called(request: Request | ToFold, among: Map<string, Served>): Served {
@@ -138,15 +138,15 @@ function called(request: Request | ToFold, among: Map<string, Served>): Served {
   return served;
 }
 
-/** Ends the process without an answer, so that the batch is asked again elsewhere. */
+/** Exits without answering, so that the batch is retried elsewhere. */
 function end(error: unknown, why = "it can't go on", exitStatus = 1): never {
   console.error(`${name} ends: ${why}:`, error);
   process.exit(exitStatus);
 }
 
 /**
- * Ends the process with its standard input, where that is a pipe: then the node is gone. A thread of its own sees to that,
- * for a function may never return.
+ * Exits when standard input closes, if it is a pipe: the node is then gone. A separate thread watches it,
+ * because a function may never return.
  */
 function endWithInput(): void {
   const input = fstatSync(0);

@@ -1,4 +1,4 @@
-/** Answers a request to a fold: each key's events and timers in the order of time, one call for each. */
+/** Answers a request to a fold: each key's events and timers in time order, one call for each. */
 import { append, argument, Broken, Misfit, ofMachine, read, short, write } from "./batch.js";
 import type { watershed } from "./contract.js";
 import type { Served } from "./function.js";
@@ -20,7 +20,7 @@ const lastTime = 253402300799999; // the end of the year 9999
 const enoughBytes = 4 << 20; // of a response
 const enoughMilliseconds = 1000;
 
-/** What is held of a key, as the last call left it. The state is JSON, so that each call sees what a later request would bring. */
+/** A key's state and timers, as the last call left it. The state is JSON, so that each call sees what a later request would bring. */
 interface Held {
   state: string;
   timers: Map<string, number>;
@@ -61,7 +61,7 @@ class Step {
     this.given = served.gives.map(() => []);
   }
 
-  /** Folds a key whose first event is the request's number `first`. */
+  /** Folds a key whose first event is at index `first` in the request. */
   key(asked: Asked, first: number): Folded {
     const key = parseKey(asked.key ?? "");
     const timers = new Map((asked.timers ?? []).map((timer) => [timer.name ?? "", Number(timer.at)]));
@@ -100,7 +100,7 @@ class Step {
     return { state, timers: set, events: taken, rows: this.rowTimes.length - rows, refusals };
   }
 
-  /** Calls the fold at the time `now`, and keeps what it did. Where it throws, the caller takes the rows back. */
+  /** Calls the fold at the time `now`, and keeps its effects. If it throws, the caller discards the rows. */
   private call(held: Held, event: Event<object>, now: number): void {
     const state: object = held.state ? JSON.parse(held.state) : {};
     const out = new Out<Given>();
@@ -130,7 +130,7 @@ function parseKey(text: string): Event<object>["key"] {
   }
 }
 
-/** Refuses what JSON would turn into something else without a word. */
+/** Refuses what JSON would silently turn into something else. */
 function plain(name: string, value: unknown): unknown {
   if (value instanceof Map || value instanceof Set || (typeof value === "number" && !Number.isFinite(value))) {
     throw new TypeError(`the state must be JSON: ${name} is ${String(value)}`);
@@ -157,7 +157,7 @@ function firstTimer(timers: Map<string, number>, upto: number): [string | null, 
   return [first, due];
 }
 
-/** Returns the timers after a call for something of the time `own`, made at `now`. */
+/** Returns the timers after a call made at `now` for an event or timer whose time is `own`. */
 function timed(before: Map<string, number>, changes: Map<string, number | null>, own: number, now: number) {
   if (changes.size === 0) return before;
   const timers = new Map(before);
