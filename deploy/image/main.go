@@ -1,5 +1,6 @@
-// Command image makes the container image of a release: an archive in the OCI layout, with an image for each architecture. It needs no
-// container engine. An image has the binary, the authorities that the web trusts, and folders for data and temporary files: no shell, and nothing else.
+// Command image makes the container image of a release: an archive in the OCI layout, with an image for each architecture.
+// It needs no container engine. An image has the binary, the public root certificates, and folders for data and temporary
+// files: no shell, and nothing else.
 package main
 
 import (
@@ -25,7 +26,7 @@ import (
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 )
 
-// nobody owns the data folder and runs the binary. It is no user of a usual machine.
+// nobody owns the data folder and runs the binary. Its id is not in use on a typical machine.
 const nobody = 65532
 
 func main() {
@@ -42,7 +43,7 @@ func main() {
 	}
 }
 
-// created returns the time that the image bears, so that the same release is always the same image.
+// created returns the image's timestamp, so that the same release is always the same image.
 func created() time.Time {
 	seconds, _ := strconv.ParseInt(os.Getenv("SOURCE_DATE_EPOCH"), 10, 64)
 	return time.Unix(seconds, 0).UTC()

@@ -1,4 +1,4 @@
-# Alerts for Prometheus. Targets have the label `region`, as in prometheus.yaml. What each alert asks for is in docs/runbook.md; the
+# Alerts for Prometheus. Targets have the label `region`, as in prometheus.yaml. docs/runbook.md says what to do about each alert. The
 # tests are in alerts_test.yaml: promtool test rules alerts_test.yaml
 groups:
   - name: watershed
@@ -104,7 +104,7 @@ groups:
           summary: "{{ $labels.instance }} can't use its new {{ $labels.file }} files, and would not start again."
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#new-tls-files-or-tokens-are-not-used
 
-  # These compare regions. Leave the group out where a Prometheus scrapes only some of them.
+  # These compare regions. Leave the group out if a Prometheus scrapes only some of them.
   - name: watershed-across-regions
     rules:
       - alert: WatershedShardOwnedByNobody

@@ -1,4 +1,4 @@
-# Each alert fires where it is to, and not beside it: promtool test rules alerts_test.yaml
+# Each alert fires when it should, and not otherwise: promtool test rules alerts_test.yaml
 rule_files: [alerts.yaml]
 evaluation_interval: 15s
 tests:

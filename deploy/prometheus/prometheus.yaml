@@ -1,9 +1,9 @@
 # Scrapes the nodes of a deployment, and loads its alerts. Put your own addresses in (the http ports of node.yaml).
 #
-# The label `region` is the scraper's to give: rules and dashboard tell regions apart by it, and deployments by `job`.
+# The scraper must set the label `region`: rules and dashboard tell regions apart by it, and deployments by `job`.
 scrape_configs:
   - job_name: watershed
-    params: {old: ["no"]}  # without the series that others have taken the place of
+    params: {old: ["no"]}  # leave out the series that newer ones have replaced
     # With TLS (docs/security.md). The targets' names must be among the --host names of their certificates.
     # scheme: https
     # tls_config: {ca_file: /etc/prometheus/watershed/ca.crt}

@@ -1,4 +1,4 @@
-// Package cases is the suite of jobs that every way of running Watershed must agree on: for each a job file, its
+// Package cases is the suite of jobs that every way of running Watershed must agree on: each case has a job file, its
 // input, and the rows and counts that the oracle expects, so that a test only has to run it and compare bytes.
 //
 // Some cases read the real files beside the project and are left out where those are missing (ErrNoData); the others
@@ -32,18 +32,18 @@ type Input struct {
 	Lines [][]byte
 }
 
-// Case is one job over one input. It is a value: copies share nothing that changes.
+// Case is one job over one input. It is a value: copies share nothing mutable.
 type Case struct {
 	// Name is the name of the job too.
 	Name string
 	// Shows says what the case is for.
 	Shows string
-	// RecordTime is the log timestamp of every record. Where it is zero the job has `max_future: none`, and any
-	// timestamp does.
+	// RecordTime is the log timestamp of every record. Where it is zero the job has `max_future: none`, and any timestamp
+	// will do.
 	RecordTime time.Time
-	// FilesOnly is set where the job can't read a Kafka topic, for its CSV names no columns.
+	// FilesOnly is set if the job can't read a Kafka topic, because its CSV names no columns.
 	FilesOnly bool
-	// Large is set where the input has more than 100,000 records.
+	// Large is set if the input has more than 100,000 records.
 	Large bool
 
 	dressed bool // its files have a byte order mark, CRLF and blank lines
@@ -79,8 +79,8 @@ func (c Case) Job() []byte {
 	return text
 }
 
-// Inputs returns the case's partitions, those of a region and topic numbered from 0 in the order in which they stand.
-// The error is ErrNoData where the real data isn't there. It reads or generates again at every call.
+// Inputs returns the case's partitions, numbered from 0 in order within each region and topic. The error is ErrNoData if
+// the real data isn't there. It reads or generates again at every call.
 func (c Case) Inputs() ([]Input, error) {
 	ins, err := c.inputs()
 	if err != nil {
@@ -170,7 +170,7 @@ func (c Case) WriteFiles(dir string) ([]string, error) {
 	return args, nil
 }
 
-// file is an input as a file's content. A dressed one has what a file may have and a record never sees.
+// file is an input as a file's content. A dressed one adds what a file may contain but a record never does.
 func (c Case) file(in Input) []byte {
 	var out bytes.Buffer
 	end := "\n"
@@ -195,8 +195,8 @@ func (c Case) file(in Input) []byte {
 	return out.Bytes()
 }
 
-// Split returns the case with the records of every partition dealt out to regions, in their order: each region has
-// the same topics and partitions, and the job's meaning over them is another, since what is late is judged by source.
+// Split returns the case with the records of every partition dealt out to regions, in their order: each region has the same
+// topics and partitions, and the job's results differ, since lateness is judged per source.
 func Split(c Case, regions ...string) Case {
 	whole := c.inputs
 	c.inputs = func() ([]Input, error) {
@@ -222,7 +222,7 @@ func Split(c Case, regions ...string) Case {
 	return c
 }
 
-// deal gives record i of partition p to one of n regions: at random, and forever the same.
+// deal gives record i of partition p to one of n regions: at random, but reproducibly.
 func deal(p, i, n int) int {
 	x := uint64(p)<<32 + uint64(i) + 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9

@@ -14,7 +14,7 @@ import (
 // beside the project. A test skips on it, and says so.
 var ErrNoData = errors.New("no real data: set WATERSHED_DATA or put it into ../shared/data")
 
-// DataDir finds the folder of the real files, or gives ErrNoData.
+// DataDir finds the folder of the real files, or returns ErrNoData.
 func DataDir() (string, error) {
 	if dir := os.Getenv("WATERSHED_DATA"); dir != "" {
 		if _, err := os.Stat(dir); err != nil {

@@ -9,7 +9,7 @@ import (
 // env finds what an expression names.
 type env = func(name string) oracle.Value
 
-// compute is an expression in float arithmetic over numbers; a null or a text among them fails it.
+// compute is an expression in float arithmetic over numbers; a null or a string among them fails it.
 func compute(f func(x []float64) float64, names ...string) oracle.Expr {
 	return func(e env) (oracle.Value, error) {
 		x, err := floats(e, names)

@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/oracle"
 )
 
-// pickups lists the cases over ride-hailing pickups: CSV, every month of a base one partition.
+// pickups lists the cases over ride-hailing pickups: CSV, with one partition for each month of a base.
 func pickups() []Case {
 	all := []Case{
 		{

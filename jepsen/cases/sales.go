@@ -17,8 +17,8 @@ func sales() []Case {
 	}
 }
 
-// salesAroundClockChanges has five days around each of the two clock changes of Zurich in 2025. Some records lie right beside a full or
-// half hour, and some come much later than they happened.
+// salesAroundClockChanges has five days around each of the two clock changes of Zurich in 2025. Some records fall right
+// next to a full or half hour, and some come much later than they happened.
 func salesAroundClockChanges(seed uint64, partitions, n int) generator {
 	const hour = 3_600_000
 	spring, autumn := time.Date(2025, 3, 28, 0, 0, 0, 0, time.UTC), time.Date(2025, 10, 24, 0, 0, 0, 0, time.UTC)

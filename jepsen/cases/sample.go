@@ -24,7 +24,7 @@ func generated(topics ...generator) func() ([]Input, error) {
 	}
 }
 
-// lines makes a topic of n records over its partitions; every partition has a random stream of its own.
+// lines makes a topic of n records over its partitions; every partition has its own random stream.
 func lines(topic, format, header string, seed uint64, partitions, n int,
 	line func(r *rand.Rand, i int) string) generator {
 	return func() []Input {
@@ -71,7 +71,7 @@ func place(r *rand.Rand) string {
 	return fmt.Sprintf(`"lat":%.5f,"lon":%.5f`, 40.75+spread*(r.Float64()-0.5), -73.98+spread*(r.Float64()-0.5))
 }
 
-// fare is an integer, a float, or now and then nothing that is worth riding for.
+// fare is an integer, a float, or now and then a worthless value.
 func fare(r *rand.Rand) string {
 	switch r.IntN(12) {
 	case 0:
@@ -101,7 +101,7 @@ func driverPings(seed uint64, partitions, n int, _ dirt) generator {
 	})
 }
 
-// poison is a ride request that something is wrong with. t is a time that would do.
+// poison is a ride request with a defect. t is a valid time for it.
 func poison(r *rand.Rand, t int64) string {
 	where := place(r)
 	bad := []string{

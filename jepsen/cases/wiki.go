@@ -61,7 +61,7 @@ func wiki() []Case {
 	return append(all, poisoned)
 }
 
-// poisonEdits holds one edit in fifty back, a few lines or very many, and spoils some others.
+// poisonEdits delays one edit in fifty, by a few lines or very many, and corrupts some others.
 func poisonEdits(lines [][]byte) [][]byte {
 	held := map[int][][]byte{}
 	var out [][]byte

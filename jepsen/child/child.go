@@ -55,7 +55,7 @@ func (p *Process) Err() error {
 	return p.err
 }
 
-// Signal sends a signal. One that has ended gets none.
+// Signal sends a signal. It does nothing if the process has ended.
 func (p *Process) Signal(s syscall.Signal) { _ = p.cmd.Process.Signal(s) }
 
 // Stop asks the process to end, and kills it after within. It can be called twice.

@@ -4,5 +4,5 @@ package child
 
 import "os/exec"
 
-// dieWithParent does nothing where the system can't do it.
+// dieWithParent does nothing on systems that don't support it.
 func dieWithParent(*exec.Cmd) {}

@@ -1,3 +1,4 @@
-// Package history records what clients asked of an owned table and what they were told, and when: by the clock of the process that
-// records, so that one operation is known to have ended before another one began. It writes and reads histories as lines of JSON.
+// Package history records what clients asked of an owned table and what they were told, and when: all times come from the
+// recording process's clock, so that one operation is known to have ended before another one began. It writes and reads
+// histories as lines of JSON.
 package history

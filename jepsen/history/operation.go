@@ -26,12 +26,12 @@ type Outcome string
 // The outcomes.
 const (
 	Done    Outcome = "done"
-	Differs Outcome = "differs" // of Swap: the key was at another version, which is Version
+	Differs Outcome = "differs" // for Swap: the key was at another version, which is Version
 	Refused Outcome = "refused" // it did not happen
 	Unknown Outcome = "unknown" // it may have happened, or happen yet
 )
 
-// Operation is one call of a client. Every write has a value of its own.
+// Operation is one call of a client. Every write has a unique value.
 type Operation struct {
 	Client  int     `json:"client"`
 	Key     string  `json:"key"`
@@ -39,7 +39,7 @@ type Operation struct {
 	Value   string  `json:"value,omitempty"`  // written, or read; "" for none
 	Expect  string  `json:"expect,omitempty"` // of Swap
 	Outcome Outcome `json:"outcome"`
-	Version string  `json:"version,omitempty"` // of the value that was written or read, or stands in the way; "" for none
+	Version string  `json:"version,omitempty"` // of the value that was written or read, or that made a Swap fail; "" for none
 	Call    int64   `json:"call"`              // in ns since the recording began
 	Return  int64   `json:"return"`
 	Error   string  `json:"error,omitempty"`

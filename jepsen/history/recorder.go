@@ -24,14 +24,14 @@ type Recorder struct {
 // NewRecorder begins a recording.
 func NewRecorder() *Recorder { return &Recorder{began: time.Now()} }
 
-// Operations returns those that have ended so far, in the order in which they did.
+// Operations returns the finished operations, in the order in which they finished.
 func (r *Recorder) Operations() []Operation {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.ops)
 }
 
-// Client makes calls of one table, one at a time, and records them under its number.
+// Client calls one table, one at a time, and records them under its number.
 type Client struct {
 	r      *Recorder
 	number int
@@ -47,8 +47,8 @@ func (r *Recorder) Client(number int, table *client.Table) *Client {
 // outcomes has the names that histories give to outcomes.
 var outcomes = [...]Outcome{drill.Acknowledged: Done, drill.Differs: Differs, drill.Unknown: Unknown, drill.Refused: Refused}
 
-// Do carries out an operation, of which Key, Kind and, for writes, Value are set. What a Swap expects is the version at which the
-// client last saw the key. It returns the operation as recorded.
+// Do performs an operation whose Key, Kind and, for writes, Value are set. A Swap expects the version at which the client
+// last saw the key. Do returns the operation as recorded.
 func (c *Client) Do(ctx context.Context, o Operation) Operation {
 	o.Client = c.number
 	var version *watershedv1.Version

@@ -12,8 +12,8 @@ import (
 	"github.com/watershed-db/watershed/proto/client"
 )
 
-// Workload has clients read and write a few keys at a time, and go on to others before the history of one grows too long to be
-// checked.
+// Workload has clients read and write a few keys at a time, and move on to others before the history of one grows too long
+// to be checked.
 type Workload struct {
 	Table     string
 	Endpoints []string // each client begins with another one
@@ -25,7 +25,7 @@ type Workload struct {
 	Pause     time.Duration // between a client's operations, about
 }
 
-// Run records operations until ctx ends. None is broken off: each takes no longer than the patience.
+// Run records operations until ctx ends. No operation is cancelled: the patience bounds each one.
 func (w Workload) Run(ctx context.Context, r *Recorder) error {
 	var count atomic.Int64
 	return workload.Each(w.Clients, func(i int) error {

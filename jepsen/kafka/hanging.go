@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
-// finishWithin is how long a broker that runs again is looked at for transactions that nobody ends.
+// finishWithin is how long a restarted broker is watched for hanging transactions.
 const finishWithin = 10 * time.Second
 
 // started names a transaction that is open in a partition.
@@ -22,11 +22,11 @@ type started struct {
 	offset    int64
 }
 
-// finish ends the transactions that the broker has forgotten to end. A broker that is killed between its decision to commit and
-// the markers in the partitions takes the transaction for complete when it runs again, though some of the markers are missing
-// (seen with Kafka 4.3.1, alone in its cluster): readers of what is committed wait forever then. An operator ends those with
-// kafka-transactions.sh, and so does this. It returns when nothing is open any more that began before since, or after
-// finishWithin: what is open then is known to the broker, and ends with its writer.
+// finish ends the transactions that the broker has left hanging. A broker that is killed after deciding to commit, but
+// before writing all markers to the partitions, considers the transaction complete after a restart (seen with Kafka 4.3.1
+// in a one-node cluster). Read-committed consumers then wait forever. An operator ends such transactions with
+// kafka-transactions.sh, and so does finish. It returns when no transaction that began before since is open, or after
+// finishWithin: the broker knows of any that are still open then, and they end with their writers.
 func (b *Broker) finish(ctx context.Context, since time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, finishWithin)
 	defer cancel()
@@ -41,7 +41,7 @@ func (b *Broker) finish(ctx context.Context, since time.Time) error {
 		if err != nil {
 			continue
 		}
-		// One that was open before the broker was asked what it takes for complete, and still is, is hanging.
+		// A transaction is hanging if it was open before the broker was asked which ones are complete, and still is.
 		now, hanging := map[started]bool{}, []kadm.TxnMarkers{}
 		for _, p := range open.SortedProducers() {
 			s := started{p.Topic, p.Partition, p.ProducerID, p.CurrentTxnStartOffset}
@@ -69,8 +69,8 @@ func (b *Broker) finish(ctx context.Context, since time.Time) error {
 	return nil
 }
 
-// complete returns those whose producer has nothing in progress, as the broker believes, and whether they are to count: all but those
-// that it says were aborted, for it is a commit that writers wait for when they are cut off.
+// complete returns the transactions whose producer the broker believes to be idle, and whether to commit each. All are
+// committed except those that it reports as aborted, because writers that are cut off are waiting for a commit.
 func (b *Broker) complete(ctx context.Context, adm *kadm.Client, open map[started]bool) map[started]bool {
 	out := map[started]bool{}
 	known, err := adm.DescribeTransactions(ctx)

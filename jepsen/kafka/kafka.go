@@ -1,5 +1,5 @@
-// Package kafka runs real Apache Kafka brokers for tests, fetched by Maven: single-node KRaft clusters in processes of
-// their own, which can be killed and started again on their data. kafka.sh beside it does the same by hand.
+// Package kafka runs real Apache Kafka brokers for tests, fetched by Maven: single-node KRaft clusters in their own
+// processes, which can be killed and started again on their data. kafka.sh beside it does the same by hand.
 package kafka
 
 import (
@@ -47,13 +47,13 @@ func Asked() bool { return os.Getenv(FlagEnv) == "1" }
 
 // Options say how a broker runs.
 type Options struct {
-	// DataDir holds its data and settings; it is made if it is missing. A folder that a broker has used before continues
+	// DataDir holds its data and settings; it is created if it is missing. A folder that a broker has used before continues
 	// with that broker's ports.
 	DataDir string
-	// Properties are further server properties; they are taken when the folder is formatted.
+	// Properties are further server properties; they are applied when the folder is formatted.
 	Properties map[string]string
-	// Users, if there are any, log in at LoginAddr with their passwords, by the mechanism PLAIN, or by OAUTHBEARER with an unsigned token.
-	// They may do what ACLs allow; who comes to Addr may do everything.
+	// Users, if there are any, log in at LoginAddr with their passwords, by the mechanism PLAIN, or by OAUTHBEARER with an
+	// unsigned token. They may do what ACLs allow; clients of Addr may do anything.
 	Users map[string]string
 	// JVM are further options of the JVM. The default is a small heap.
 	JVM []string
@@ -70,7 +70,7 @@ type Broker struct {
 	output  *child.Tail
 }
 
-// Start runs a broker and waits until it takes requests. The first call on a machine fetches Kafka, which takes a minute.
+// Start runs a broker and waits until it accepts requests. The first call on a machine fetches Kafka, which takes a minute.
 func Start(ctx context.Context, options Options) (*Broker, error) {
 	if ok, reason := Available(); !ok {
 		return nil, fmt.Errorf("start kafka: %s", reason)
@@ -176,7 +176,7 @@ func (b *Broker) logins() map[string]string {
 	}
 }
 
-// awaitReady asks until the broker knows itself to be part of its cluster.
+// awaitReady polls until the broker lists itself as part of its cluster.
 func (b *Broker) awaitReady(ctx context.Context) error {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.MetadataMinAge(100*time.Millisecond),
 		kgo.RetryTimeout(time.Second))
@@ -205,7 +205,7 @@ func (b *Broker) awaitReady(ctx context.Context) error {
 // Addr returns HOST:PORT of the broker; it stays the same over restarts.
 func (b *Broker) Addr() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(b.port)) }
 
-// LoginAddr returns HOST:PORT at which the broker takes users.
+// LoginAddr returns HOST:PORT at which the broker accepts logins.
 func (b *Broker) LoginAddr() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(b.login)) }
 
 // Output returns the last lines that the broker logged.
@@ -217,8 +217,8 @@ func (b *Broker) Kill() { b.process.Kill() }
 // Stop ends the broker cleanly, or after half a minute by Kill.
 func (b *Broker) Stop() { b.process.Stop(stopTimeout) }
 
-// Restart starts the broker again on its data and ports, and waits until it takes requests and has ended, or continues with, the
-// transactions from before. One that runs is killed first.
+// Restart starts the broker again on its data and ports, and waits until it accepts requests and has ended or resumed the
+// earlier transactions. A running broker is killed first.
 func (b *Broker) Restart(ctx context.Context) error {
 	b.Kill()
 	since := time.Now()

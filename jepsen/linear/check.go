@@ -14,10 +14,10 @@ import (
 	"github.com/watershed-db/watershed/jepsen/history"
 )
 
-// ErrTooLong says that a key's history could not be decided in time: record less of each key.
+// ErrTooLong says that a key's history could not be decided in time: record fewer operations per key.
 var ErrTooLong = errors.New("not decided in time")
 
-// Violation is a key whose history no single copy could have given.
+// Violation is a key whose history no single copy could have produced.
 type Violation struct {
 	Key  string
 	What string
@@ -26,7 +26,7 @@ type Violation struct {
 	picture func(path string) error // nil if what is wrong needs none
 }
 
-// Check looks at the history of each key, and takes no longer than within for one. It fails with ErrTooLong.
+// Check checks the history of each key, and takes no longer than within for one. It fails with ErrTooLong.
 func Check(ops []history.Operation, within time.Duration) (found []Violation, err error) {
 	keys := map[string][]history.Operation{}
 	for _, o := range ops {
@@ -59,9 +59,9 @@ func checkKey(key string, ops []history.Operation, within time.Duration) (found 
 	return found, nil
 }
 
-// operations leaves out what changes nothing: reads without an answer, what was refused, and writes of unknown outcome whose value
-// nobody saw, since one that is overwritten at once can't be told from one that never was. Each of those would double the orders
-// that are to be tried.
+// operations leaves out what changes nothing: reads without an answer, what was refused, and writes of unknown outcome
+// whose value nobody saw, since one that is overwritten at once can't be told from one that never was. Each of those would
+// double the orders to try.
 func operations(ops []history.Operation, versions names) (list []porcupine.Operation) {
 	clients, read, unnamed := 0, map[string]bool{}, false
 	for _, o := range ops {
@@ -86,8 +86,8 @@ func operations(ops []history.Operation, versions names) (list []porcupine.Opera
 	return list
 }
 
-// nameVersions finds which value has which version, and what can't be so: a value with two versions was written twice, and one that
-// was refused or that nobody wrote is not to be read.
+// nameVersions matches values to versions, and finds what is impossible: a value with two versions was written twice, and a
+// value that was refused or never written must not be read.
 func nameVersions(ops []history.Operation) (versions names, wrong []string) {
 	versions = names{}
 	writes, of := map[string]history.Outcome{}, map[string]string{}
@@ -115,8 +115,8 @@ func nameVersions(ops []history.Operation) (versions names, wrong []string) {
 	return versions, slices.Compact(wrong)
 }
 
-// Save writes the history of the key, and porcupine's picture of it where there is one, into a folder that it makes, and returns
-// their names. run tells histories apart whose keys have one name.
+// Save writes the history of the key, and porcupine's picture of it if there is one, to a folder that it creates, and
+// returns their names. run distinguishes histories whose keys have the same name.
 func (v Violation) Save(dir, run string) (files []string, err error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, err

@@ -8,12 +8,12 @@ import (
 	"github.com/watershed-db/watershed/jepsen/history"
 )
 
-// names tells versions by the values that have them: each write has a value of its own, and an unknown one's version may never
-// have been told.
+// names identifies versions by their values: each write has a unique value, and the version of a write with unknown outcome
+// may never have been reported.
 type names map[string]string
 
-// model is one key of a table: its state is its value, "" for none. A write of unknown outcome may also come last, behind all that
-// anyone saw: so it need not have happened.
+// model is one key of a table: its state is its value, "" for none. A write of unknown outcome may also come last, after
+// everything that was observed, so it need not have happened.
 func model(versions names) porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return "" },
@@ -41,8 +41,8 @@ func model(versions names) porcupine.Model {
 	}
 }
 
-// has reports whether a version may be that of a value. One that nobody saw the value of is any value's but those whose own
-// is known.
+// has reports whether a version may belong to a value. A version whose value nobody saw may belong to any value whose own
+// version is unknown.
 func (n names) has(version, value string) bool {
 	if version == "" || value == "" {
 		return version == value

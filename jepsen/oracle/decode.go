@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 )
 
-// decode reads a record and returns what finds its fields by name.
+// decode reads a record and returns a function that finds its fields by name.
 func decode(in *source, header []string, value []byte) (func(string) Value, error) {
 	if !utf8.Valid(value) {
 		return nil, errors.New("invalid UTF-8")
@@ -97,8 +97,8 @@ func decodeMember(dec *json.Decoder, fields map[string]Value) error {
 	return err
 }
 
-// pairedSurrogates refuses a \u escape of half a surrogate pair, which stands for no character. The text is valid JSON,
-// so a backslash stands only inside a string.
+// pairedSurrogates refuses a \u escape of half a surrogate pair, which stands for no character. The text is valid JSON, so
+// a backslash occurs only inside a string.
 func pairedSurrogates(text []byte) error {
 	unit := func(i int) (uint64, bool) {
 		if i+6 > len(text) || text[i] != '\\' || text[i+1] != 'u' {
@@ -180,7 +180,7 @@ func typed(columnType, cell string) Value {
 	return Value{Kind: Text, Text: cell, loose: columnType == ""}
 }
 
-// when is the event time that a record's time field gives, in whole milliseconds since the epoch, cut downwards.
+// when is the event time that a record's time field gives, in whole milliseconds since the epoch, rounded down.
 func (in *source) when(v Value) (int64, bool) {
 	var at time.Time
 	switch {

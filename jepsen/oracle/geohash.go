@@ -2,7 +2,7 @@ package oracle
 
 import "fmt"
 
-// Geohash is the expression function geohash(lat, lon, length) by its definition: halve the ranges by turns, longitude
+// Geohash is the expression function geohash(lat, lon, length) by its definition: halve the ranges alternately, longitude
 // first, and write five bits a letter. Anything but numbers within [-90, 90] and [-180, 180] is an error.
 func Geohash(lat, lon Value, length int) (Value, error) {
 	y, err := lat.AsFloat()

@@ -16,7 +16,7 @@ import (
 
 // Record is one record of a log. A caller must not change Value afterwards.
 type Record struct {
-	// Offset is its place in its partition; records of a partition stand in ascending order, gaps are allowed.
+	// Offset is its place in its partition; records of a partition are in ascending order, gaps are allowed.
 	Offset int64
 	// Value is the record as it was written: a JSON text or a CSV line, without a line end.
 	Value []byte
@@ -31,12 +31,12 @@ const NoLogTime = math.MinInt64
 type Partition struct {
 	Region, Topic string
 	Number        int
-	// Columns are the names of a CSV file's header; without them the job's declared columns hold.
+	// Columns are the names of a CSV file's header; without them the job's declared columns apply.
 	Columns []string
 	Records []Record
 }
 
-// Source names what has a watermark of its own: one partition as one input of a job.
+// Source identifies what has its own watermark: one partition as one input of a job.
 type Source struct {
 	// Input is the position in the job's list of sources, from 0.
 	Input         int
@@ -48,7 +48,7 @@ type Source struct {
 // member; one that is not there comes as an Absent value. An error means that the expression failed to evaluate.
 type Expr func(env func(name string) Value) (Value, error)
 
-// Stats counts what became of the events, as `watershed run --stats` writes it, but for the seconds.
+// Stats counts the events by outcome, as `watershed run --stats` writes it, except for the seconds.
 type Stats struct {
 	Events      int64 `json:"events"`
 	Filtered    int64 `json:"filtered"`
@@ -60,7 +60,7 @@ type Stats struct {
 
 // Row is one printed row.
 type Row struct {
-	// Start and End bound the window in milliseconds since the epoch; they mean nothing where Global is set.
+	// Start and End bound the window in milliseconds since the epoch; they mean nothing if Global is set.
 	Start, End int64
 	Global     bool
 	// Line is the row's JSON object without a line end.
@@ -101,12 +101,12 @@ func (r Result) Bytes() []byte {
 // ErrNoExpr says that a job file holds an expression for which no Go function was given.
 var ErrNoExpr = errors.New("no function for expression")
 
-// Oracle answers for one job. It is safe for concurrent use: it holds nothing that changes.
+// Oracle answers for one job. It is safe for concurrent use: it is immutable.
 type Oracle struct {
 	job *job
 }
 
-// New reads a job file, loosely: it takes what it needs and does not judge the rest. Every expression that is not a
+// New reads a job file, loosely: it takes what it needs and does not validate the rest. Every expression that is not a
 // plain field must be a key of exprs, spelled exactly as in the file; else the error is ErrNoExpr.
 func New(file []byte, exprs map[string]Expr) (*Oracle, error) {
 	j, err := parseJob(file, exprs)
@@ -121,8 +121,8 @@ func (o *Oracle) Run(logs []Partition) (Result, error) {
 	return o.RunTo(logs, nil)
 }
 
-// RunTo computes what the prefixes of logs give: of each source the records whose offset is below the one that points
-// gives for it; a source that is not in points has given none. With nil points it is Run.
+// RunTo computes the result for prefixes of logs: each source's records below its offset in points. A source that is not in
+// points contributes none. With nil points it is Run.
 func (o *Oracle) RunTo(logs []Partition, points map[Source]int64) (Result, error) {
 	var res Result
 	var events []*event
@@ -163,7 +163,7 @@ type event struct {
 	spans  []span // the windows it counts for; for a session, its own [t, t+gap)
 }
 
-// before is the one order of records, that first and last go by.
+// before is the total order of records that first and last use.
 func (e *event) before(f *event) bool {
 	a, b := e.source, f.source
 	switch {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// row prints a bucket, and tells whether `having` shows it.
+// row prints a bucket, and reports whether `having` shows it.
 func (j *job) row(b *bucket) (Row, bool, error) {
 	out := Row{Start: b.span.start, End: b.span.end, Global: j.window.kind == global, Records: int64(len(b.events))}
 	members := map[string]Value{}
@@ -95,7 +95,7 @@ func (v Value) print() string {
 	return "null"
 }
 
-// quote writes a text as a JSON string in UTF-8, with only those characters escaped that JSON does not allow plain.
+// quote writes a text as a JSON string in UTF-8, escaping only the characters that JSON requires.
 func quote(s string) string {
 	out := []byte{'"'}
 	for i := 0; i < len(s); i++ {

@@ -30,7 +30,7 @@ const (
 type Value struct {
 	Kind Kind
 	Bool bool
-	// Int is the number where it is an integer of any size; else it is nil and Float is the number.
+	// Int is the number if it is an integer of any size; else it is nil and Float is the number.
 	Int   *big.Int
 	Float float64
 	Text  string
@@ -77,7 +77,7 @@ func (v Value) AsInt() (int64, error) {
 	return v.Int.Int64(), nil
 }
 
-// usable tells whether a value taken from a record may be used: not Bad, and an integer only within 64 bits.
+// usable reports whether a value taken from a record may be used: not Bad, and an integer only within 64 bits.
 func (v Value) usable() bool {
 	return v.Kind != Bad && (v.Kind != Number || v.Int == nil || v.Int.IsInt64())
 }
@@ -101,7 +101,7 @@ func (v Value) rat() *big.Rat {
 	return new(big.Rat).SetFloat64(v.Float)
 }
 
-// written is the value of a number as it is written: of a float the shortest decimal that means it.
+// written is the value of a number as it is written: for a float, the shortest decimal that parses to it.
 func (v Value) written() *big.Rat {
 	if v.Int != nil {
 		return v.rat()
@@ -163,8 +163,8 @@ var (
 	floatForm   = regexp.MustCompile(`^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?$`)
 )
 
-// parseNumber reads a number: an integer without fraction and exponent, else a float. Bad is what is none, or a float
-// that is out of range.
+// parseNumber reads a number: an integer without fraction and exponent, else a float. Anything else, or a float that is out
+// of range, is Bad.
 func parseNumber(s string) Value {
 	if integerForm.MatchString(s) {
 		n, ok := new(big.Int).SetString(s, 10)

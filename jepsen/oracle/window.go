@@ -64,7 +64,7 @@ type clocks struct {
 	reached sync.Map // what reach has found
 }
 
-// reach returns when the clocks first show a time or a later one. It looks at them each minute, from a day before.
+// reach returns when the clocks first show a time or a later one. It checks each minute, starting a day before.
 func (c *clocks) reach(shown int64) int64 {
 	if c == nil {
 		return shown

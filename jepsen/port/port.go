@@ -15,7 +15,7 @@ import (
 	"testing"
 )
 
-// The ports from first on are given out, and as many above them are their twins.
+// The ports from first on are handed out, and as many above them are their twins.
 const first, count = 10000, 2500
 
 // twins keeps the listeners from the garbage collector, which would close them.
@@ -51,8 +51,8 @@ func For(t testing.TB) int {
 // Address returns the address of a port.
 func Address(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 
-// free binds the port but does not listen: a child that is being started holds a copy of every socket for a moment, and a copy that
-// listens would keep the caller from the port.
+// free binds the port but does not listen: a child that is being started holds a copy of every socket for a moment, and a
+// copy that listens would keep the caller from using the port.
 func free(port int) bool {
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
 	if err != nil {

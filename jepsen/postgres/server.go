@@ -22,13 +22,13 @@ import (
 	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
-// BinEnv names the folder with the programs initdb and postgres, where they are not in Debian's place or on the PATH.
+// BinEnv names the folder with the programs initdb and postgres, if they are not in Debian's place or on the PATH.
 const BinEnv = "WATERSHED_POSTGRES"
 
-// Password is that of the superuser postgres.
+// Password is the password of the superuser postgres.
 const Password = "not-a-secret-at-all"
 
-// readyWithin is for the server to recover and answer.
+// readyWithin is how long the server may take to recover and answer.
 const readyWithin = 2 * time.Minute
 
 // ErrMissing says that PostgreSQL is not installed.
@@ -98,7 +98,7 @@ func programs() string {
 	return ""
 }
 
-// unprivileged returns who runs the server in place of root, whom it refuses.
+// unprivileged returns the user to run the server as, since it refuses to run as root.
 func unprivileged() (*syscall.Credential, error) {
 	if os.Geteuid() != 0 {
 		return nil, nil
@@ -153,10 +153,10 @@ func (s *Server) command(program string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// DSN returns how the superuser connects. It stays the same over Kill and Run.
+// DSN returns the superuser's connection string. It stays the same over Kill and Run.
 func (s *Server) DSN() string { return s.As("postgres", Password) }
 
-// As returns how a role connects.
+// As returns a role's connection string.
 func (s *Server) As(role, password string) string {
 	return fmt.Sprintf("postgres://%s:%s@127.0.0.1:%d/postgres", role, password, s.port)
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Proxy stands before a server and misbehaves as told. Any goroutine may call it.
+// Proxy sits in front of a server and injects faults. It is safe for concurrent use.
 type Proxy struct {
 	target   string
 	listener net.Listener
@@ -25,7 +25,7 @@ type Proxy struct {
 type Faults struct {
 	Busy  func(r *http.Request) bool          // answers 503 SlowDown to what it is true for
 	Delay func(r *http.Request) time.Duration // waits before it passes a request on
-	Cut   func(r *http.Request) bool          // closes the connection when half the request has been taken
+	Cut   func(r *http.Request) bool          // closes the connection when half the request has been read
 }
 
 // NewProxy serves on a port of its own, without a fault, until Close.
@@ -52,7 +52,7 @@ func (p *Proxy) Counts() (passed, busy, cut int64) {
 	return p.counts[0].Load(), p.counts[1].Load(), p.counts[2].Load()
 }
 
-// Close ends the proxy and what goes through it.
+// Close stops the proxy and the requests in flight.
 func (p *Proxy) Close() {
 	_ = p.server.Close() // nothing to lose
 	p.client.CloseIdleConnections()

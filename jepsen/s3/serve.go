@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// Serve starts a server over an empty bucket with a proxy before it, both until the test ends. Unless the environment has the
-// server's credentials, it puts them there for the test, which must not be parallel then: SetCredentials does so for all tests of a
-// package. It skips the test in short mode and where no server can be run.
+// Serve starts a server over an empty bucket with a proxy in front, both until the test ends. Unless the environment has
+// the server's credentials, it puts them there for the test, which then must not be parallel; SetCredentials does so for
+// all tests of a package. It skips the test in short mode and where no server can be run.
 func Serve(t testing.TB) (*Server, *Proxy) {
 	t.Helper()
 	if testing.Short() {
@@ -47,7 +47,7 @@ func SetCredentials() error {
 	return nil
 }
 
-// Place returns what a configuration names the bucket's part below prefix by, as reached through the proxy.
+// Place returns the URL by which a configuration reaches the bucket's prefix through the proxy.
 func (p *Proxy) Place(prefix string) string {
 	return fmt.Sprintf("s3://%s/%s?endpoint=%s", Bucket, prefix, p.URL())
 }

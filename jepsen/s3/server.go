@@ -1,6 +1,6 @@
-// Package s3 runs a real server of the S3 protocol for tests, versitygw over a folder, in a process of its own that can be
-// killed and started again on its data, and a proxy before it that makes it slow, busy or gone. With MinioEnv set it runs MinIO,
-// so that what was only ever true of one make is found out.
+// Package s3 runs a real S3 server for tests: versitygw over a folder, in its own process, which can be killed and
+// restarted on its data. A proxy in front can make it slow, busy or unreachable. With MinioEnv set it runs MinIO instead,
+// to expose reliance on one implementation.
 package s3
 
 import (
@@ -21,7 +21,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/port"
 )
 
-// Module is what `go install` is given where the server is not there yet.
+// Module is the argument for `go install` if the server is not installed yet.
 const Module = "github.com/versity/versitygw/cmd/versitygw@v1.8.0"
 
 // What every Server takes.
@@ -32,16 +32,16 @@ const (
 )
 
 const (
-	// BinaryEnv names the server's binary, where it is not to be looked for.
+	// BinaryEnv names the server's binary, which overrides the search for it.
 	BinaryEnv = "WATERSHED_VERSITYGW"
 	// MinioEnv names MinIO's binary, to be run in place of versitygw.
 	MinioEnv = "WATERSHED_MINIO"
 )
 
-// readyWithin is for the server to answer, on a machine that does other things too.
+// readyWithin is how long the server may take to answer on a busy machine.
 const readyWithin = 2 * time.Minute
 
-// binary returns the server's path. It builds it where it is not there yet, which takes minutes the first time.
+// binary returns the server's path. It builds the server if it is missing, which takes minutes the first time.
 var binary = sync.OnceValues(func() (string, error) {
 	if path := cmp.Or(os.Getenv(MinioEnv), os.Getenv(BinaryEnv)); path != "" {
 		return path, nil
@@ -102,10 +102,11 @@ func Start(ctx context.Context, dir string) (*Server, error) {
 	return s, s.Run(ctx)
 }
 
-// minio reports whether it is MinIO that runs.
+// minio reports whether the server is MinIO.
 func minio() bool { return os.Getenv(MinioEnv) != "" }
 
-// Data returns the folder that is the bucket, with a file for each object. It skips the test where the server keeps them otherwise.
+// Data returns the folder that is the bucket, with a file for each object. It skips the test if the server stores objects
+// differently.
 func (s *Server) Data(t testing.TB) string {
 	t.Helper()
 	if minio() {
@@ -121,7 +122,7 @@ func (s *Server) sidecar() string { return filepath.Join(s.dir, "sidecar") }
 // Addr returns HOST:PORT; it stays the same over Kill and Run.
 func (s *Server) Addr() string { return s.addr }
 
-// Run starts the process where it does not run, and waits until it answers.
+// Run starts the process unless it is running, and waits until it answers.
 func (s *Server) Run(ctx context.Context) error {
 	path, err := binary()
 	if err != nil {

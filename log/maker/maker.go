@@ -1,4 +1,4 @@
-// Package maker reads what MirrorMaker 2 keeps in a cluster that it copies to, to tell which topics it copies there.
+// Package maker finds out which topics MirrorMaker 2 copies to a cluster, from the records it keeps there.
 package maker
 
 import (
@@ -11,15 +11,15 @@ import (
 	"github.com/watershed-db/watershed/log/kafka"
 )
 
-// Copy is a topic that MirrorMaker 2 copies to a cluster. Under which name it does so is not kept anywhere.
+// Copy is a topic that MirrorMaker 2 copies to a cluster. The name of the copy is not recorded anywhere.
 type Copy struct {
 	From  string // MirrorMaker's name of the cluster that it copies from
 	Topic string // in that cluster
 }
 
 const (
-	// offsetsPrefix and offsetsSuffix stand around the name of the cluster that is copied from, in the name of the topic where
-	// MirrorMaker notes how far it has come. Run by Kafka Connect it does so in connectOffsets, unless that was named otherwise.
+	// offsetsPrefix and offsetsSuffix surround the source cluster's name in the name of the topic where MirrorMaker records
+	// its progress. Under Kafka Connect it uses connectOffsets instead, unless that topic was renamed.
 	offsetsPrefix, offsetsSuffix = "mm2-offsets.", ".internal"
 	connectOffsets               = "connect-offsets"
 	// recent bounds how many of the last notes of a partition are read: each copied partition gets one a minute while it grows.
@@ -28,7 +28,7 @@ const (
 	maxKey = 4 << 10
 )
 
-// From lists the clusters from which MirrorMaker copies to the one that has these topics, in the order of names.
+// From lists the clusters from which MirrorMaker copies to the one that has these topics, sorted by name.
 func From(names []string) (clusters []string) {
 	for _, name := range names {
 		if rest, ok := strings.CutPrefix(name, offsetsPrefix); ok {
@@ -40,8 +40,8 @@ func From(names []string) (clusters []string) {
 	return clusters
 }
 
-// Copies lists what MirrorMaker has noted that it copies to client's cluster, which has these topics. Whole is false if there are
-// more notes than were read. What it began within the last minute may not be noted yet.
+// Copies lists the topics that MirrorMaker's notes say it copies to client's cluster, which has these topics. Whole is
+// false if there are more notes than were read. A copy that began within the last minute may not be noted yet.
 func Copies(ctx context.Context, client *kafka.Client, names []string) (copies map[Copy]bool, whole bool, err error) {
 	copies, whole = make(map[Copy]bool), true
 	for _, name := range names {
@@ -64,7 +64,7 @@ func Copies(ctx context.Context, client *kafka.Client, names []string) (copies m
 	return copies, whole, nil
 }
 
-// read adds what one partition notes. That a topic is copied no more is noted by a record without a value.
+// read adds the notes of one partition. A record without a value means that a topic is no longer copied.
 func read(ctx context.Context, client *kafka.Client, p log.Partition, span log.Span, to map[Copy]bool) error {
 	notes := make(map[string]bool) // by key: there is one for each partition of a topic
 	for at := span.Start; at < span.End; {
@@ -85,8 +85,8 @@ func read(ctx context.Context, client *kafka.Client, p log.Partition, span log.S
 	return nil
 }
 
-// parseKey takes the key of a note apart: a JSON array of the connector's name and what it reads. Not ok are those of connectors that
-// copy no topic.
+// parseKey parses the key of a note: a JSON array of the connector's name and what it reads. ok is false for connectors
+// that copy no topic.
 func parseKey(b []byte) (Copy, bool) {
 	if len(b) > maxKey {
 		return Copy{}, false

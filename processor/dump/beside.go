@@ -8,7 +8,8 @@ import (
 	"github.com/watershed-db/watershed/processor/schema"
 )
 
-// Beside returns a function that reads the schema files that a job file names. It reads a too long one only as far as needed to find that out.
+// Beside returns a function that reads the schema files that a job file names. It stops reading a file as soon as it is
+// known to be too long.
 func Beside(jobFile string) func(name string) ([]byte, error) {
 	return func(name string) ([]byte, error) {
 		if name = filepath.FromSlash(name); !filepath.IsAbs(name) {

@@ -1,4 +1,4 @@
-// Package dump reads files of Avro and Protobuf records as a log that has an end: Avro's container files, records that follow their lengths,
+// Package dump reads files of Avro and Protobuf records as a bounded log: Avro's container files, length-prefixed records,
 // and JSON objects that a schema turns into records.
 package dump
 
@@ -24,7 +24,8 @@ const readBytes = 1 << 20
 
 // Reader reads one file. It implements log.Reader.
 type Reader struct {
-	// Schema and Writer are the schema and type of all records, which have no header. Both are nil if the file does not tell.
+	// Schema and Writer are the schema and type of all records, which have no header. Both are nil if the file does not
+	// specify them.
 	Schema *schema.Schema
 	Writer *schema.Type
 
@@ -40,10 +41,12 @@ type Reader struct {
 
 var jsonName = regexp.MustCompile(`\.(json|jsonl|ndjson)(\.gz|\.zst)?$`)
 
-// IsJSON reports whether the name of a file says that it holds JSON. Its bytes could not: a brace is also a length.
+// IsJSON reports whether the name of a file says that it holds JSON. The contents can't tell: a brace is also a valid
+// length prefix.
 func IsJSON(path string) bool { return jsonName.MatchString(path) }
 
-// Open opens a file, or standard input, that may be packed. s and t, which may be nil, say how JSON objects become records.
+// Open opens a file, or standard input, which may be compressed. s and t, which may be nil, say how JSON objects become
+// records.
 func Open(path string, format schema.Format, s *schema.Schema, t *schema.Type) (*Reader, error) {
 	if IsJSON(path) {
 		return OpenJSON(path, s, t)
@@ -141,7 +144,7 @@ func whole(err error) error {
 	return err
 }
 
-// counted reads a record prefixed with its length in four bytes, the highest first, as kcat's %R writes it: -1 is null.
+// counted reads a record prefixed with its length in four big-endian bytes, as kcat's %R writes it: -1 is null.
 func counted(in *bufio.Reader, b []byte) (_ []byte, null bool, err error) {
 	if _, err := in.Peek(1); err != nil {
 		return b, false, err
@@ -166,7 +169,7 @@ func delimited(in *bufio.Reader, b []byte) (_ []byte, null bool, err error) {
 	return b, false, whole(err)
 }
 
-// take appends the next bytes. Memory grows with what the file has, not with what it claims.
+// take appends the next bytes. Memory grows with the bytes actually read, not with the length that the file claims.
 func take(in io.Reader, b []byte, size, most uint64) ([]byte, error) {
 	if size > most {
 		return b, fmt.Errorf("a length of %d bytes, more than %d", size, most)

@@ -1,4 +1,5 @@
-// Package zone holds the time zone database, so that a zone means the same on every machine. It reads no file of the machine.
+// Package zone embeds the time zone database, so that a zone means the same on every machine. It never reads the system's
+// zone files.
 package zone
 
 import (
@@ -13,8 +14,8 @@ import (
 	"time"
 )
 
-// Version numbers the database: jobs that name a zone pin it. 1 is 2025c. Another release of the database is another version
-// beside this one.
+// Version numbers the database: jobs that name a zone pin it. 1 is 2025c. A later release of the database is added as a new
+// version beside this one.
 const Version = 1
 
 // database is what Go distributes as lib/time/zoneinfo.zip, public domain: a compiled file for each zone.

@@ -24,15 +24,15 @@ const Note = "placement"
 const (
 	// atOnce is how many groups are changed at a time: each may have a node to bring up to date.
 	atOnce = 2
-	// busy and calm are between looks, with a plan in progress and without.
+	// busy and calm are the intervals between checks, with and without a plan in progress.
 	busy = 50 * time.Millisecond
 	calm = time.Second
-	// stepWithin bounds one step, writeWithin the writing down of a table.
+	// stepWithin bounds one step, and writeWithin the write of a table.
 	stepWithin  = 3 * time.Second
 	writeWithin = 3 * time.Second
 )
 
-// ErrBusy says that others changed the table at the same time, again and again.
+// ErrBusy says that concurrent changes to the table kept getting in the way.
 var ErrBusy = errors.New("the placement table changed concurrently")
 
 // Options says what a Carrier works with.
@@ -45,10 +45,10 @@ type Options struct {
 	Founding *placement.Table
 	// Found, if set, is called before the first table of a new region is written, and an error from it delays the write.
 	Found func(ctx context.Context) error
-	// Restored is the index of shard 0 that a restored region began at, else 0: a table that was written up to there is of
-	// the nodes that the region had before.
+	// Restored is the index of shard 0 that a restored region began at, else 0: a table written at or before that index
+	// describes the region's former nodes.
 	Restored uint64
-	// Short, if set, says whether a node lacks room on its disk: it is not to lead then.
+	// Short, if set, reports whether a node is low on disk space, and so must not lead.
 	Short  func(node string) bool
 	Logger hclog.Logger // default: none
 }
@@ -141,8 +141,8 @@ func (c *Carrier) Change(ctx context.Context, change func(*placement.Table, plac
 	return nil, fmt.Errorf("%w: %w", group.ErrUnavailable, ErrBusy)
 }
 
-// Run carries out plans until ctx ends: it is a task of shard 0's leader. Another one that takes over continues from the
-// table and the groups.
+// Run carries out plans until ctx ends: it is a task of shard 0's leader. A new leader continues from the table and the
+// groups.
 func (c *Carrier) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		pause, err := c.look(ctx)
@@ -160,7 +160,7 @@ func (c *Carrier) Run(ctx context.Context) {
 	}
 }
 
-// idle waits for another table, but no longer than calm.
+// idle waits for a new table, but no longer than calm.
 func (c *Carrier) idle(ctx context.Context, changed <-chan struct{}, revision uint64) {
 	enough := time.NewTimer(calm)
 	defer enough.Stop()
@@ -179,7 +179,7 @@ func (c *Carrier) idle(ctx context.Context, changed <-chan struct{}, revision ui
 	}
 }
 
-// look makes the steps that are due now. It returns how long to wait before the next look.
+// look takes the steps that are due. It returns how long to wait before the next check.
 func (c *Carrier) look(ctx context.Context) (time.Duration, error) {
 	table, revision, err := c.Table()
 	if err != nil {
@@ -220,7 +220,7 @@ func (c *Carrier) look(ctx context.Context) (time.Duration, error) {
 	return pause, nil
 }
 
-// step has a group's leader make a change.
+// step asks a group's leader to make a change.
 func (c *Carrier) step(ctx context.Context, t *placement.Table, o placement.Observed, s placement.Step) error {
 	ctx, cancel := context.WithTimeout(ctx, stepWithin)
 	defer cancel()
@@ -248,7 +248,7 @@ func Removed(t *placement.Table) []string {
 	return out
 }
 
-// LayoutOf returns what the router wants to know of a table.
+// LayoutOf returns the router's view of a table.
 func LayoutOf(t *placement.Table) router.Layout {
 	l := router.Layout{Holders: make([][]string, len(t.Shards))}
 	for _, n := range t.Present() {

@@ -15,13 +15,14 @@ import (
 )
 
 const (
-	// askWithin bounds the question how a node stands.
+	// askWithin bounds a request for a node's state.
 	askWithin = 500 * time.Millisecond
-	// slack is how many entries a member may be behind its leader and count as caught up: what a busy group has in progress.
+	// slack is how many entries a member may be behind its leader and still count as caught up: a busy group has that many
+	// in flight.
 	slack = 256
 )
 
-// View tells how this node sees the groups that it is a member of.
+// View returns this node's view of the groups that it is a member of.
 func View(local *router.Local) []*regionv1.GroupView {
 	var out []*regionv1.GroupView
 	for _, r := range local.All() {
@@ -38,7 +39,7 @@ func View(local *router.Local) []*regionv1.GroupView {
 	return out
 }
 
-// Observe asks all nodes how the region stands.
+// Observe asks all nodes for their view of the region.
 func (c *Carrier) Observe(ctx context.Context, t *placement.Table) placement.Observed {
 	nodes := t.Present()
 	views := make([][]*regionv1.GroupView, len(nodes))
@@ -110,7 +111,7 @@ func (c *Carrier) alterAt(ctx context.Context, address string, s placement.Step,
 	return err
 }
 
-// Alter makes a step on this node, which must lead the group. address is the Raft address of a node that is added.
+// Alter takes a step on this node, which must lead the group. address is the Raft address of a node that is added.
 func Alter(ctx context.Context, local *router.Local, s placement.Step, address string) error {
 	r := local.Get(keyspace.ShardID(s.Shard))
 	if r == nil {
@@ -133,7 +134,7 @@ func Alter(ctx context.Context, local *router.Local, s placement.Step, address s
 
 var errStep = errors.New("unknown placement step")
 
-// Enters tells the node at an address that self holds nothing of the region, and asks how it is there.
+// Enters tells the node at an address that self holds no data of the region, and asks about that node's state.
 func Enters(ctx context.Context, conns *router.Conns, deployment, self, address string) (placement.Heard, error) {
 	answer, err := askPlacement(ctx, conns, address, &regionv1.PlacementRequest{Deployment: deployment, Blank: self})
 	if err != nil {
@@ -143,7 +144,7 @@ func Enters(ctx context.Context, conns *router.Conns, deployment, self, address 
 	return placement.Heard{Table: table, Blank: !table && !answer.GetHolds()}, nil
 }
 
-// Ask returns the table of the node at an address, nil if that has none.
+// Ask returns the table of the node at an address, or nil if it has none.
 func Ask(ctx context.Context, conns *router.Conns, deployment, address string) (*placement.Table, error) {
 	answer, err := askPlacement(ctx, conns, address, &regionv1.PlacementRequest{Deployment: deployment})
 	if err != nil || len(answer.GetTable()) == 0 {
@@ -152,7 +153,7 @@ func Ask(ctx context.Context, conns *router.Conns, deployment, address string) (
 	return placement.Decode(answer.GetTable())
 }
 
-// Founded asks the node at an address what the region's shards began with; nil if it holds nothing, or is of an older build.
+// Founded asks the node at an address what the region's shards began with; nil if it holds nothing, or runs an older build.
 func Founded(ctx context.Context, conns *router.Conns, deployment, address string) ([]byte, error) {
 	answer, err := askPlacement(ctx, conns, address, &regionv1.PlacementRequest{Deployment: deployment})
 	return answer.GetFounded(), err

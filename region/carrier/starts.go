@@ -12,8 +12,8 @@ import (
 // StartsNote is the name of shard 0's note that holds the number of a node's data folder.
 func StartsNote(node string) string { return "starts/" + node }
 
-// StartsOf returns the number in a note; 0 in one that was written up to the index that the region was restored at: that is of the
-// folders that the region had before.
+// StartsOf returns the number in a note. It returns 0 for a note written at or before the index that the region was
+// restored at: that number belongs to the region's former folders.
 func StartsOf(kept shard.KeptNote, restored uint64) uint64 {
 	if kept.Index <= restored {
 		return 0
@@ -22,13 +22,14 @@ func StartsOf(kept shard.KeptNote, restored uint64) uint64 {
 	return number
 }
 
-// Starts returns the number that the region has of self's data folder, by the node at an address: 0 where that doesn't lead shard 0.
+// Starts asks the node at an address for the region's number for self's data folder. It returns 0 if that node doesn't lead
+// shard 0.
 func Starts(ctx context.Context, conns *router.Conns, deployment, self, address string) (uint64, error) {
 	answer, err := askPlacement(ctx, conns, address, &regionv1.PlacementRequest{Deployment: deployment, Starts: self})
 	return answer.GetStarts(), err
 }
 
-// StartsHere is what this node answers: it says a number only while it is proved to lead.
+// StartsHere is this node's answer to Starts: it returns a number only while its leadership is confirmed.
 func (c *Carrier) StartsHere(ctx context.Context, node string) uint64 {
 	here := c.o.Router.Replica(0)
 	if node == "" || !here.IsLeader() || here.Linearizable(ctx) != nil {

@@ -14,19 +14,19 @@ import (
 )
 
 const (
-	// lookEvery is how often a Disk is looked at.
+	// lookEvery is how often a Disk is checked.
 	lookEvery = 250 * time.Millisecond
-	// diskWait is what those who are refused for lack of room are told.
+	// diskWait is the retry delay given to callers that are refused for lack of space.
 	diskWait = 2 * time.Second
-	// defaultFloor and defaultPart bound the room that is kept free by default: whichever is less.
+	// defaultFloor and defaultPart bound the space that is kept free by default: whichever is less.
 	defaultFloor = 1 << 30
 	defaultPart  = 10
 )
 
-// Space is the room of a file system in bytes: what there is, and what may still be used.
+// Space is a file system's total and available space, in bytes.
 type Space struct{ Total, Free uint64 }
 
-// Disk keeps some of a file system free: there must be room left for the work that frees space, and for logging what was
+// Disk keeps some of a file system free: there must be space left for the work that frees space, and for logging what was
 // promised. It is safe for concurrent use.
 type Disk struct {
 	path   string
@@ -40,8 +40,8 @@ type Disk struct {
 	refused uint64
 }
 
-// NewDisk returns a Disk that keeps floor bytes free where path lies; 0 keeps 1 GiB, or a tenth of the file system where
-// that is less. stat is StatFS, or of a test.
+// NewDisk returns a Disk that keeps floor bytes free on the file system of path; 0 means 1 GiB, or a tenth of the file
+// system if that is less. stat is StatFS, except in tests.
 func NewDisk(path string, floor uint64, stat func(string) (Space, error), logger hclog.Logger) (*Disk, error) {
 	d := &Disk{path: path, floor: floor, stat: stat, logger: logger}
 	s, err := stat(path)
@@ -52,7 +52,7 @@ func NewDisk(path string, floor uint64, stat func(string) (Space, error), logger
 	return d, nil
 }
 
-// Run looks at the disk until ctx ends. While a look hangs, the last one counts.
+// Run checks the disk until ctx ends. While a check hangs, the previous result applies.
 func (d *Disk) Run(ctx context.Context) {
 	for range clock.Ticks(ctx, lookEvery) {
 		if s, err := d.stat(d.path); err == nil {
@@ -84,7 +84,7 @@ func (d *Disk) floorLocked() uint64 {
 	return min(defaultFloor, d.space.Total/defaultPart)
 }
 
-// Room fails with *Exhausted while less is free than is to be kept.
+// Room fails with *Exhausted while free space is below the floor.
 func (d *Disk) Room() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -99,15 +99,15 @@ func lacking(free, floor uint64) string {
 	return fmt.Sprintf("%d bytes are free, %d are kept (store.min_free)", free, floor)
 }
 
-// Shortage is a node whose disk has less room than is to be kept.
+// Shortage is a node whose free space is below its floor.
 type Shortage struct {
 	Node        string
 	Free, Floor uint64 // bytes
 }
 
-// Majority fails with *Exhausted if fewer than a majority of a group's voters have room. A minority that is short stops
-// nobody: what is acknowledged is on disks that have room, and the others can be cleared, filled up and caught up later. It
-// does not look at this node's own disk.
+// Majority fails with *Exhausted if fewer than a majority of a group's voters have room. A minority that is short of space
+// blocks nothing: acknowledged writes are on disks that have room, and the others can be cleared, filled up and caught up
+// later. It does not look at this node's own disk.
 func (d *Disk) Majority(voters []string, short []Shortage) error {
 	var who []string
 	for _, s := range short {
@@ -126,7 +126,7 @@ func (d *Disk) Majority(voters []string, short []Shortage) error {
 	return &Exhausted{what, diskWait}
 }
 
-// State returns the bytes that were free when last looked at, those that are kept free, and whether Room fails.
+// State returns the bytes that were free at the last check, those that are kept free, and whether Room fails.
 func (d *Disk) State() (free, floor uint64, short bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -140,7 +140,7 @@ func (d *Disk) Floor() int64 {
 	return int64(d.floorLocked())
 }
 
-// Free returns how many bytes were free when last looked at.
+// Free returns how many bytes were free at the last check.
 func (d *Disk) Free() int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()

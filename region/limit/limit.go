@@ -12,12 +12,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// ErrExhausted is what every *Exhausted is.
+// Every *Exhausted matches ErrExhausted.
 var ErrExhausted = errors.New("out of resources")
 
-// Exhausted says that something is used up, and when to try again. Nothing was begun. It is ErrExhausted.
+// Exhausted says that something is used up, and when to try again. The work was not started. It matches ErrExhausted.
 type Exhausted struct {
-	What string        // what is used up, with the numbers, for people
+	What string        // what is used up, with the numbers, for messages
 	Wait time.Duration // after which another try is worth it
 }
 
@@ -39,14 +39,14 @@ type Limit struct {
 	refused    atomic.Uint64
 }
 
-// New returns a bound of most units (such as "bytes" or "scans") on what name, in snake case, says. wait is what those who
-// are refused are told.
+// New returns a limit of most units (such as "bytes" or "scans"). name, in snake case, says what is limited. wait is the
+// retry delay given to refused callers.
 func New(name, unit string, most int64, wait time.Duration) *Limit {
 	return &Limit{name: name, unit: unit, most: most, wait: wait}
 }
 
-// Take takes n units, which Give gives back, or fails with *Exhausted. A request larger than the whole bound is admitted
-// only by itself.
+// Take reserves n units until Give releases them, or fails with *Exhausted. A request larger than the whole limit is
+// admitted only when nothing else is reserved.
 func (l *Limit) Take(n int64) error {
 	if l == nil {
 		return nil
@@ -63,7 +63,7 @@ func (l *Limit) Take(n int64) error {
 	}
 }
 
-// Give gives back n units that were taken.
+// Give releases n reserved units.
 func (l *Limit) Give(n int64) {
 	if l != nil {
 		l.used.Add(-n)
@@ -79,8 +79,8 @@ func (l *Limit) Most() int64 { return l.most }
 // Refused returns how often Take has failed.
 func (l *Limit) Refused() uint64 { return l.refused.Load() }
 
-// Set shows bounds: watershed_limit_used_ratio by name, and watershed_limited_total where callers were refused. It
-// is a prometheus.Collector, and safe for concurrent use.
+// Set exports limits: watershed_limit_used_ratio by name, and watershed_limited_total where callers were refused. It is a
+// prometheus.Collector, and safe for concurrent use.
 type Set struct {
 	mu    sync.Mutex
 	shown []shown
@@ -114,12 +114,12 @@ func (s *Set) Add(l *Limit) *Limit {
 	return l
 }
 
-// Show shows a bound that is kept elsewhere. refused may be nil.
+// Show exports a limit that is enforced elsewhere. refused may be nil.
 func (s *Set) Show(name string, most, used func() int64, refused func() uint64) {
 	s.show(shown{name, most, used, refused, true})
 }
 
-// Mention shows two figures of which the second may well reach the first, such as those of a cache. refused may be nil.
+// Mention exports a limit and its use where reaching the limit is normal, as for a cache. refused may be nil.
 func (s *Set) Mention(name string, most, used func() int64, refused func() uint64) {
 	s.show(shown{name, most, used, refused, false})
 }
@@ -154,7 +154,7 @@ func (s *Set) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-// Old returns a collector of what the first release showed: bounds and what is in use, in units of many kinds.
+// Old returns a collector of the first release's metrics: limits and their use, in mixed units.
 func (s *Set) Old() prometheus.Collector { return oldSet{s} }
 
 type oldSet struct{ *Set }

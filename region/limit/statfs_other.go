@@ -4,5 +4,5 @@ package limit
 
 import "math"
 
-// StatFS returns room without end: this system is not asked.
+// StatFS reports unlimited space: it is not implemented on this system.
 func StatFS(string) (Space, error) { return Space{math.MaxInt64, math.MaxInt64}, nil }

@@ -4,7 +4,7 @@ package limit
 
 import "golang.org/x/sys/unix"
 
-// StatFS returns the room of the file system that path lies on.
+// StatFS returns the space of the file system that holds path.
 func StatFS(path string) (Space, error) {
 	var s unix.Statfs_t
 	if err := unix.Statfs(path, &s); err != nil {

@@ -1,8 +1,8 @@
-// Package members is what a shard was told of the deployment's regions. It is pure.
+// Package members holds what a shard knows about the deployment's regions. It is pure.
 //
-// The configured regions are those that founded the deployment. The registry says which have come since, are about to leave or were
-// removed, and a command tells each shard. So all replicas of a shard count the same regions from the same index on, whatever their
-// nodes' files say.
+// The configured regions are those that founded the deployment. The registry says which have joined since, are about to
+// leave or were removed, and a command tells each shard. So all replicas of a shard count the same regions from the same
+// index on, whatever their nodes' files say.
 package members
 
 import (
@@ -58,13 +58,13 @@ func (s *State) List(founders, witnesses []crdt.RegionID) []crdt.RegionID {
 	})
 }
 
-// Tell tells the shard what the registry says of regions, as it stood at its last entry about one.
+// Tell tells the shard what the registry says about regions, as of its last entry about a region.
 type Tell struct {
 	At      crdt.GenerationID      // that entry's id
 	Regions []registry.RegionStage // by name
 }
 
-// NewTell returns what shards are to be told of regions.
+// NewTell returns the command that tells shards about regions.
 func NewTell(r *registry.Registry) *Tell { return &Tell{r.RegionAt(), r.Regions()} }
 
 func (c *Tell) AppendBody(b []byte) []byte {

@@ -12,8 +12,8 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// Commands counts what the commands that were proposed on this node have brought. Each is proposed by one node, so that sums over
-// nodes are right whoever leads. It is safe for concurrent use.
+// Commands counts the results of the commands proposed on this node. Each is proposed by one node, so sums over nodes are
+// right whoever leads. It is safe for concurrent use.
 type Commands struct {
 	self    crdt.RegionID
 	commits prometheus.Histogram
@@ -22,13 +22,13 @@ type Commands struct {
 	jobs map[crdt.GenerationID]taken
 }
 
-// taken is what became of a job's records.
+// taken counts a job's records by outcome.
 type taken struct {
 	counts  crdt.Counts
 	expired uint64
 }
 
-// NewCommands returns Commands of a region that have counted nothing.
+// NewCommands returns empty Commands for a region.
 func NewCommands(self crdt.RegionID) *Commands {
 	return &Commands{self: self, jobs: map[crdt.GenerationID]taken{},
 		commits: prometheus.NewHistogram(prometheus.HistogramOpts{
@@ -43,8 +43,8 @@ func (c *Commands) Describe(out chan<- *prometheus.Desc) { c.commits.Describe(ou
 // Collect implements prometheus.Collector.
 func (c *Commands) Collect(out chan<- prometheus.Metric) { c.commits.Collect(out) }
 
-// Observe records a command's result on a shard; see replica.Options. Every shard takes all records of a source, so that
-// those of shard 0 count; another region's are counted there.
+// Observe records a command's result on a shard; see replica.Options. Every shard sees all records of a source, so only
+// shard 0 counts them; another region's records are counted in that region.
 func (c *Commands) Observe(id keyspace.ShardID, command shard.Command, r shard.Result, took time.Duration) {
 	if took > 0 {
 		c.commits.Observe(took.Seconds())
@@ -65,8 +65,8 @@ func (c *Commands) Observe(id keyspace.ShardID, command shard.Command, r shard.R
 	c.jobs[a.Generation] = t
 }
 
-// of returns what was counted of jobs, by name, and forgets those that live does not list. It is called while nothing is counted, so that
-// a job that has just begun is there.
+// of returns the counts of jobs, by name, and forgets those that live does not list. It is called while nothing is counted,
+// so that a job that has just begun is included.
 func (c *Commands) of(live func() map[crdt.GenerationID]string) map[string]taken {
 	c.mu.Lock()
 	defer c.mu.Unlock()

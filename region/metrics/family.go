@@ -2,7 +2,7 @@ package metrics
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// family is a metric whose series are made when they are asked for.
+// family is a metric whose series are built at each scrape.
 type family struct {
 	desc *prometheus.Desc
 	kind prometheus.ValueType
@@ -20,7 +20,7 @@ func (f family) tell(out chan<- prometheus.Metric, v float64, labels ...string) 
 	out <- prometheus.MustNewConstMetric(f.desc, f.kind, v, labels...)
 }
 
-// collector collects what is there when it is asked. It describes nothing, as its series come and go.
+// collector collects the series that exist at each scrape. It describes nothing, as its series come and go.
 type collector func(out chan<- prometheus.Metric)
 
 func (collector) Describe(chan<- *prometheus.Desc) {}
@@ -34,5 +34,5 @@ func truth(b bool) float64 {
 	return 0
 }
 
-// seconds returns a time in milliseconds as Prometheus has them.
+// seconds converts milliseconds to seconds, Prometheus's unit.
 func seconds(ms int64) float64 { return float64(ms) / 1000 }

@@ -35,7 +35,7 @@ type jobTimes struct {
 	waiting            int
 }
 
-// timesByJob are those of jobs, by name.
+// timesByJob holds the times of jobs, by name.
 type timesByJob map[string]jobTimes
 
 // add takes up another shard.
@@ -52,7 +52,7 @@ func (all timesByJob) add(st *shard.State) {
 	}
 }
 
-// tell tells them by three families. Those have the labels given, and the job's name as the last one.
+// tell exports them as three families, which have the given labels and then the job's name.
 func (all timesByJob) tell(out chan<- prometheus.Metric, watermark, horizon, waiting family, labels ...string) {
 	for name, s := range all {
 		of := append(slices.Clone(labels), name)
@@ -100,7 +100,7 @@ func live(r *router.Router) map[crdt.GenerationID]string {
 	return out
 }
 
-// slowest tells what the windows of each job wait for, by the copy of its sources that shard 0 has.
+// slowest exports what each job's windows are waiting for, according to shard 0's copy of its sources.
 func slowest(out chan<- prometheus.Metric, c *shard.Config, st *shard.State) {
 	told := map[string]bool{}
 	for _, g := range st.Generations() {
@@ -117,7 +117,7 @@ func slowest(out chan<- prometheus.Metric, c *shard.Config, st *shard.State) {
 	}
 }
 
-// verdicts tells how many verdicts each job has.
+// verdicts exports how many verdicts each job has.
 func verdicts(out chan<- prometheus.Metric, st *shard.State) {
 	for _, e := range st.Registry().Jobs() {
 		counts := map[string]float64{}
@@ -130,7 +130,7 @@ func verdicts(out chan<- prometheus.Metric, st *shard.State) {
 	}
 }
 
-// since1970 returns an event time as Prometheus has times, 0 for none.
+// since1970 returns an event time in Unix seconds, or 0 if there is none.
 func since1970(ms int64) float64 {
 	if ms == crdt.MinTime {
 		return 0

@@ -19,7 +19,7 @@ var (
 	oldApart     = gauge("watershed_region_unreachable", "1 for a region that cannot be reached.", "shard", "region")
 )
 
-// OldShards collects what the first release showed of shards and jobs, each replica for itself.
+// OldShards collects the first release's metrics of shards and jobs, for each replica.
 func OldShards(r *router.Router) prometheus.Collector {
 	return collector(func(out chan<- prometheus.Metric) {
 		for _, here := range r.Local().All() {

@@ -47,7 +47,7 @@ var (
 	peerRefused   = counter("watershed_peer_refused_total", "Calls of other regions that were refused.", "reason")
 )
 
-// Peers collects how a node stands with other regions.
+// Peers collects metrics about a node's links to other regions.
 type Peers struct {
 	Router    *router.Router
 	Shard     func(id keyspace.ShardID) *peer.Shard // nil if there is no replica
@@ -60,10 +60,10 @@ type Peers struct {
 
 var _ prometheus.Collector = (*Peers)(nil)
 
-// Describe implements prometheus.Collector. What there is depends on the regions.
+// Describe implements prometheus.Collector. The series depend on the regions.
 func (p *Peers) Describe(chan<- *prometheus.Desc) {}
 
-// between is how this node stands with one region.
+// between is the state of this node's link to one region.
 type between struct {
 	heard        time.Time // zero if this node leads no shard
 	behind       int64
@@ -98,7 +98,7 @@ func (p *Peers) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-// sum adds up over the shards that are here.
+// sum adds up over the shards on this node.
 func (p *Peers) sum() map[crdt.RegionID]between {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -126,7 +126,7 @@ func (p *Peers) sum() map[crdt.RegionID]between {
 	return all
 }
 
-// lead takes up what the leader of a shard knows.
+// lead adds what the leader of a shard knows.
 func (b *between) lead(v *peer.View) {
 	if b.leads == 0 || v.Heard.Before(b.heard) {
 		b.heard = v.Heard
@@ -202,7 +202,7 @@ func (p *Peers) Shards() prometheus.Collector {
 	})
 }
 
-// Old collects what the first release showed.
+// Old collects the first release's metrics.
 func (p *Peers) Old() prometheus.Collector {
 	return collector(func(out chan<- prometheus.Metric) {
 		p.each(func(id keyspace.ShardID, leads bool, _ []crdt.RegionID, list []peer.View) {

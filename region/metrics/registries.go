@@ -19,7 +19,7 @@ type Registries struct {
 	Shards *prometheus.Registry
 }
 
-// NewRegistries returns registries with what is known of the process.
+// NewRegistries returns registries with the process's own metrics.
 func NewRegistries(version string) *Registries {
 	r := &Registries{prometheus.NewRegistry(), prometheus.NewRegistry(), prometheus.NewRegistry()}
 	built := prometheus.NewGauge(prometheus.GaugeOpts{Name: "watershed_build_info", Help: "Always 1; the labels say which build the node runs.",
@@ -29,7 +29,7 @@ func NewRegistries(version string) *Registries {
 	return r
 }
 
-// Page serves Now and Old, or Now alone where the query says old=no.
+// Page serves Now and Old, or Now alone if the query says old=no.
 func (r *Registries) Page() http.Handler {
 	all, now := page(prometheus.Gatherers{r.Now, r.Old}), page(r.Now)
 	return http.HandlerFunc(func(w http.ResponseWriter, in *http.Request) {

@@ -31,7 +31,7 @@ var (
 	tableCopy     = gauge("watershed_table_copy", "1 while another region's copy of tables is taken, 2 while it is merged.", "shard")
 )
 
-// Shards collects how the replicas on this node stand.
+// Shards collects the state of this node's replicas.
 func Shards(r *router.Router) prometheus.Collector {
 	return collector(func(out chan<- prometheus.Metric) {
 		for _, here := range r.Local().All() {
@@ -77,7 +77,7 @@ var (
 	shardJobWaiting = gauge("watershed_shard_job_waiting_rows", "Rows of the job that changed after they were planned or sent.", "shard", "job_name")
 )
 
-// ShardJobs collects how each replica on this node stands in each job.
+// ShardJobs collects the progress of this node's replicas in each job.
 func ShardJobs(r *router.Router) prometheus.Collector {
 	return collector(func(out chan<- prometheus.Metric) {
 		for _, here := range r.Local().All() {

@@ -30,17 +30,17 @@ func (t *Tell) AppendBody(b []byte) []byte {
 	return wire.AppendList(append(b, t.At[:]...), t.Verdicts, registry.Verdict.AppendTo)
 }
 
-// ReadBody takes what AppendBody has appended.
+// ReadBody decodes what AppendBody wrote.
 func (t *Tell) ReadBody(r *registry.Reader) {
 	t.At = r.Take16()
 	t.Verdicts = wire.List(&r.Reader, registry.MaxSources, r.Verdict, registry.CompareVerdicts)
 }
 
-// Before reports whether t is of a registry that had not come to an entry.
+// Before reports whether t was made before the registry reached an entry.
 func (t *Tell) Before(at crdt.GenerationID) bool { return bytes.Compare(t.At[:], at[:]) < 0 }
 
-// Lacks reports whether a shard that was told t must be told of a registry. Where there never was a verdict nothing is told: the shard's format may
-// not have the command.
+// Lacks reports whether a shard that was told t must be told of a registry. If there has never been a verdict, the shard is
+// told nothing: the shard's format may not have the command.
 func (t *Tell) Lacks(r *registry.Registry) bool {
 	return t.Before(r.VerdictAt()) && (len(t.Verdicts) > 0 || len(r.Verdicts()) > 0)
 }

@@ -1,5 +1,5 @@
-// Package verdict decides about records that end their processor: when a case may be opened, how it is decided, and which Advances a shard refuses
-// for it. It is pure: region/shard keeps the verdicts, and region/workflow asks the regions.
+// Package verdict decides about records that crash their processor: when a case may be opened, how it is decided, and which
+// Advances a shard refuses for it. It is pure: region/shard keeps the verdicts, and region/workflow asks the regions.
 package verdict
 
 import (
@@ -17,17 +17,17 @@ import (
 // Format is the first format of shards that has verdicts.
 const Format = 5
 
-// Bounds. Beyond the first two it is the processor that is broken, and not the records.
+// Bounds. Beyond the first two, the processor counts as broken, not the records.
 const (
 	MaxPerHour       = 10 // of one source
 	MaxPerGeneration = 1000
 	maxLive          = 20_000 // of all jobs: shards are told of them in one command
 )
 
-// ErrEntered says that the registry has the verdict already, or a later word on its record.
+// ErrEntered says that the registry has the verdict already, or a later decision on its record.
 var ErrEntered = errors.New("it is entered already")
 
-// Enter is the command that opens a case, or decides one. Only where this region owns shard 0.
+// Enter is the command that opens a case, or decides one. It is valid only in the region that owns shard 0.
 type Enter struct {
 	Epoch   uint64 // of the owner
 	Verdict registry.Verdict
@@ -38,7 +38,7 @@ func (c *Enter) AppendBody(b []byte) []byte {
 	return c.Verdict.AppendTo(binary.AppendUvarint(b, c.Epoch))
 }
 
-// ReadBody takes what AppendBody has appended.
+// ReadBody decodes what AppendBody wrote.
 func (c *Enter) ReadBody(r *registry.Reader) { c.Epoch, c.Verdict = r.Uvarint(), r.Verdict() }
 
 // Entry returns the entry that the command adds to a registry, or why it adds none.
@@ -54,7 +54,7 @@ func (c *Enter) Entry(r *registry.Registry) (registry.Entry, error) {
 	return e, nil
 }
 
-// Admit returns why a registry does not take a verdict, or nil.
+// Admit returns why a registry does not accept a verdict, or nil.
 func Admit(r *registry.Registry, v registry.Verdict) error {
 	if !slices.ContainsFunc(r.Jobs(), func(e registry.Entry) bool { return e.Generation == v.Generation }) {
 		return errors.New("its job is gone")
@@ -66,7 +66,7 @@ func Admit(r *registry.Registry, v registry.Verdict) error {
 		return ErrEntered
 	case v.Finding == registry.Open:
 		return roomFor(r, v)
-	case !known || list[i].Case != v.Case: // the entry that the shards were told of was taken back, so they may have gone on
+	case !known || list[i].Case != v.Case: // the entry that the shards were told of was rolled back, so they may have continued
 		return errors.New("its case is not open")
 	}
 	return nil
@@ -97,11 +97,12 @@ func roomFor(r *registry.Registry, v registry.Verdict) error {
 	return nil
 }
 
-// Decide returns the finding of an open case. points are those of the source in every shard of every region, each read after the shard was told
-// of the case. From then on no shard goes over the record by itself, so whoever asks, and whenever, comes to the same finding.
+// Decide returns the finding of an open case. points are those of the source in every shard of every region, each read
+// after the shard was told of the case. From then on no shard moves past the record by itself, so any caller at any time
+// reaches the same finding.
 func Decide(r *registry.Registry, v registry.Verdict, points []crdt.Point) registry.Finding {
 	for _, p := range points {
-		// A shard that has passed over more records than the registry names was told of a decision that a later owner lacks.
+		// A shard that has skipped more records than the registry names was told of a decision that a later owner lacks.
 		answered := p.Passed <= passedBelow(r.VerdictsOf(v.Generation), v.Generation, v.Source, p.Offset) || mutant.On("verdict-forgotten-by-the-next-owner")
 		if p.Offset > v.Offset && answered && !mutant.On("verdict-whatever-was-taken") {
 			return registry.Dismissed

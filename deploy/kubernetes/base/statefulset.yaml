@@ -62,7 +62,7 @@ spec:
             - {name: probes, containerPort: 7400, protocol: UDP}
             - {name: grpc, containerPort: 7401}
             - {name: http, containerPort: 7402}
-          startupProbe: # a node that restores a checkpoint or replays its logs opens its ports afterwards
+          startupProbe: # a node opens its ports only after restoring a checkpoint or replaying its logs
             httpGet: {path: /healthz, port: http}
             periodSeconds: 2
             failureThreshold: 1800
@@ -80,7 +80,7 @@ spec:
               sleep: {seconds: 5} # for Services and load balancers to drop the pod
           resources:
             requests: {cpu: "1", memory: 2Gi}
-            limits: {memory: 2Gi} # no limit for the processor: a throttled leader misses its heartbeats
+            limits: {memory: 2Gi} # no CPU limit: a throttled leader misses its heartbeats
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -88,7 +88,7 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/watershed}
             - {name: config, mountPath: /etc/watershed/config, readOnly: true}
-            - {name: tls, mountPath: /etc/watershed/tls, readOnly: true} # no subPath: that would never be renewed
+            - {name: tls, mountPath: /etc/watershed/tls, readOnly: true} # no subPath: such a mount is never updated
             - {name: access, mountPath: /etc/watershed/access, readOnly: true}
       volumes:
         - name: config

@@ -33,7 +33,7 @@ const (
 	// Pauses between two tries to open a session.
 	firstPause = 50 * time.Millisecond
 	maxPause   = time.Second
-	// partWithin is how long a worker that ends waits until others have its sources.
+	// partWithin is how long a stopping worker waits for others to take over its sources.
 	partWithin = 500 * time.Millisecond
 )
 
