@@ -34,8 +34,8 @@ type tally struct {
 	sum   float64
 }
 
-// group is one window and key.
-type group struct {
+// slot is one window and key.
+type slot struct {
 	window int64
 	key    string
 }
@@ -47,7 +47,7 @@ type floor struct {
 	records, bad uint64
 	check        int64 // sums up what was scanned, so that nothing is left out
 	sum          float64
-	groups       map[group]*tally // nil: only count
+	groups       map[slot]*tally // nil: only count
 }
 
 // window is the jobs' window, in ms.
@@ -65,7 +65,7 @@ func scan(_ context.Context, args []string) error {
 	}
 	s := &floor{layout: l}
 	if *grouped {
-		s.groups = make(map[group]*tally)
+		s.groups = make(map[slot]*tally)
 	}
 	for _, path := range f.Args() {
 		if err := s.file(path); err != nil {
@@ -144,10 +144,10 @@ func (s *floor) line(line []byte) {
 		return
 	}
 	w := ms - ms%window
-	t := s.groups[group{w, string(key)}]
+	t := s.groups[slot{w, string(key)}]
 	if t == nil {
 		t = new(tally)
-		s.groups[group{w, string(key)}] = t
+		s.groups[slot{w, string(key)}] = t
 	}
 	t.count++
 	t.sum += v

@@ -17,7 +17,7 @@ func (c *Client) Ownership(ctx context.Context, shard uint32) (*watershedv1.Owne
 // there, the response has no old owner and its certificate has a note.
 func (c *Client) Flip(ctx context.Context, shard uint32, to string) (out *watershedv1.FlipResponse, err error) {
 	tries := 0
-	err = c.call(ctx, true, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
+	err = c.call(ctx, whole, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
 		tries++
 		out, err = watershedv1.NewClusterServiceClient(cc).Flip(ctx, &watershedv1.FlipRequest{Shard: shard, To: to})
 		return err

@@ -12,7 +12,7 @@ import (
 // Get returns the rows of one key. The selection must give every part of the key. With a session the answer reflects at
 // least what was seen of that shard before.
 func (c *Client) Get(ctx context.Context, selection *watershedv1.Selection) (out *watershedv1.GetResponse, err error) {
-	err = c.call(ctx, false, func(ctx context.Context, cc *grpc.ClientConn) error {
+	err = c.call(ctx, quick, func(ctx context.Context, cc *grpc.ClientConn) error {
 		in := &watershedv1.GetRequest{Selection: c.remembering(selection)}
 		answer, err := watershedv1.NewStateServiceClient(cc).Get(ctx, in)
 		if err != nil {

@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -91,12 +88,8 @@ func (t *Table) Get(ctx context.Context, key string) (*watershedv1.TableValue, e
 	return out.GetValue(), err
 }
 
-func (c *Client) getValue(ctx context.Context, in *watershedv1.GetValueRequest) (out *watershedv1.GetValueResponse, err error) {
-	err = c.call(ctx, false, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
-		out, err = watershedv1.NewStateServiceClient(cc).GetValue(ctx, in)
-		return err
-	})
-	return out, err
+func (c *Client) getValue(ctx context.Context, in *watershedv1.GetValueRequest) (*watershedv1.GetValueResponse, error) {
+	return ask(ctx, c, quick, watershedv1.NewStateServiceClient, watershedv1.StateServiceClient.GetValue, in)
 }
 
 // Scan calls each with the table's keys and values in key order, starting at a key: at most limit of them, or all for 0.
@@ -111,7 +104,7 @@ func (t *Table) Scan(ctx context.Context, from string, limit int, each func(*wat
 	defer cancel()
 	var stream watershedv1.StateService_ScanTableClient
 	var first *watershedv1.ScanTableResponse
-	err := t.c.call(ctx, true, func(opening context.Context, cc *grpc.ClientConn) (err error) {
+	err := t.c.call(ctx, whole, func(opening context.Context, cc *grpc.ClientConn) (err error) {
 		reading, stop := context.WithCancel(ctx)
 		inTime := context.AfterFunc(opening, stop)
 		if stream, err = watershedv1.NewStateServiceClient(cc).ScanTable(reading, in); err == nil {
@@ -137,10 +130,7 @@ func (t *Table) Scan(ctx context.Context, from string, limit int, each func(*wat
 			return nil
 		}
 		if m, err = stream.Recv(); err != nil {
-			if errors.Is(err, io.EOF) {
-				err = status.Error(codes.Unavailable, "the node broke off its answer")
-			}
-			err = fmt.Errorf("%w: %w", ErrCutShort, inWords(err))
+			err = fmt.Errorf("%w: %w", ErrCutShort, inWords(brokeOff(err)))
 		}
 	}
 	return err

@@ -77,7 +77,7 @@ type sequence struct {
 func (c *Client) open(ctx context.Context, name string) (tableInfo, *writeSession, error) {
 	var out *watershedv1.OpenSessionResponse
 	began := time.Now()
-	err := c.call(ctx, false, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
+	err := c.call(ctx, quick, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
 		began = time.Now()
 		out, err = watershedv1.NewStateServiceClient(cc).OpenSession(ctx, &watershedv1.OpenSessionRequest{Table: name})
 		return err
@@ -255,7 +255,7 @@ func (t *Table) once(ctx context.Context, in *watershedv1.WriteRequest, element 
 // send sends an operation until it is answered, the same in every try.
 func (t *Table) send(ctx context.Context, in *watershedv1.WriteRequest) (out *watershedv1.WriteResponse, err error) {
 	maybe := false
-	err = t.c.call(ctx, false, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
+	err = t.c.call(ctx, quick, func(ctx context.Context, cc *grpc.ClientConn) (err error) {
 		var at peer.Peer
 		out, err = watershedv1.NewStateServiceClient(cc).Write(ctx, in, grpc.Peer(&at))
 		if at.Addr != nil && !untaken(err) {

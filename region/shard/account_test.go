@@ -16,7 +16,7 @@ import (
 func (sc *scenario) accountCommand(verb string, a *args) Command {
 	switch verb {
 	case "inherit":
-		c := &outbox.Inherit{Generation: a.generation(), Epoch: sc.m.State().Epoch(), Since: uint64(a.number("since")), At: a.standings()}
+		c := &outbox.Inherit{Generation: a.generation(), Epoch: sc.m.State().Epoch(), Since: uint64(a.number("since")), At: a.pointsAt()}
 		c.Step = outbox.InheritStep(slices.Index([]string{"", "cursors", "marks", "end", "nothing", "shown"}, a.next()))
 		c.Full, c.Partial, c.Shown = a.number("full"), a.number("partial"), a.number("shown")
 		c.Partial = max(c.Partial, c.Full)
@@ -31,8 +31,8 @@ func (sc *scenario) accountCommand(verb string, a *args) Command {
 	return nil
 }
 
-// standings reads at=origin/partition:point,...
-func (a *args) standings() (list []crdt.SourcePoint) {
+// pointsAt reads at=origin/partition:point,...
+func (a *args) pointsAt() (list []crdt.SourcePoint) {
 	for _, w := range strings.FieldsFunc(a.named["at"], func(r rune) bool { return r == ',' }) {
 		origin, w, _ := strings.Cut(w, "/")
 		list = append(list, a.points(origin, []string{w})...)
@@ -43,7 +43,7 @@ func (a *args) standings() (list []crdt.SourcePoint) {
 // account prints what a region tells the owner of an epoch: account G epoch [at=origin/partition:point,...]
 func account(s *Snapshot, a *args) string {
 	id, epoch, at := a.generation(), a.epoch(a.next()), crdt.Frontier{}
-	for _, sp := range a.standings() {
+	for _, sp := range a.pointsAt() {
 		at[sp.Source] = sp.Point
 	}
 	x, err := s.Account(id, "kafka", uint64(epoch), at)
