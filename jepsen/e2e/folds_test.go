@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -35,7 +36,7 @@ const quietAfter = 700 // ms
 func mixes() processor.Function {
 	called := 0
 	return processor.Fold("mixes", 1, func(hash *int64, e processor.Event[number], out *processor.Out[folded]) error {
-		if called++; called == 1500 {
+		if called++; called == 1500 || e.Record != nil && e.Record.N == deadly {
 			os.Exit(9)
 		}
 		if e.Record == nil {
@@ -71,7 +72,9 @@ func (m mixed) line() string {
 
 const (
 	mixRounds = 6
-	mixRound  = 300 // records of a region in one round
+	mixRound  = 300     // records of a region in one round
+	mixEnd    = 999_900 // the watermark after the last round
+	deadly    = 666_001 // a number that ends the processor of a fold or a pipe
 )
 
 // mixedLog draws the records of a region, some of them late. The last one only moves time on.
@@ -165,6 +168,34 @@ func (m *mixing) shown(region string, ms int64) (said string) {
 	return said
 }
 
+// folded waits until a region's `job show` has so many events as folded, and no rows that are not sent.
+func (m *mixing) folded(region string, events int) {
+	m.t.Helper()
+	whole := regexp.MustCompile(fmt.Sprintf(`"events":%d,"rows":\d+,"unsent":0,`, events))
+	await(m.t, settleWithin, fmt.Sprint(region, " to fold ", events, " events"), func() (bool, string) {
+		r := watershed(m.t, nil, append([]string{"job", "show", "mixes", "--output", "jsonl"}, m.endpoint(region)...)...)
+		return whole.Match(r.stdout), string(r.stdout) + string(r.stderr)
+	})
+}
+
+// holds waits until a region has taken so many records.
+func (m *mixing) holds(region string, records int) {
+	m.t.Helper()
+	await(m.t, settleWithin, fmt.Sprint(region, " to hold ", records, " records"), func() (bool, string) {
+		got, said := countsAt(m.t, "job", "mixes", m.endpoint(region)...)
+		return got.Counted+got.Filtered == records, said
+	})
+}
+
+// until runs a command that may be repeated until it succeeds: an election may be under way.
+func (d *deployment) until(region string, args ...string) {
+	d.t.Helper()
+	await(d.t, settleWithin, strings.Join(args, " "), func() (bool, string) {
+		r := watershed(d.t, nil, slices.Concat(args, d.endpoint(region))...)
+		return r.status == 0, string(r.stderr)
+	})
+}
+
 // sent returns the rows in the topics of regions, sorted, each with the epochs that it came under.
 func (m *mixing) sent(regions ...string) (rows []string, epochs map[string][]string) {
 	m.t.Helper()
@@ -204,7 +235,7 @@ func (m *mixing) refusedOnce(region string) {
 	}, "refused")
 }
 
-func sameLines(t *testing.T, what string, got, want []string) {
+func sameLines(t testing.TB, what string, got, want []string) {
 	t.Helper()
 	for i := range max(len(got), len(want)) {
 		if i >= min(len(got), len(want)) || got[i] != want[i] {
@@ -218,7 +249,6 @@ func sameLines(t *testing.T, what string, got, want []string) {
 func TestFoldsCountOnce(t *testing.T) {
 	t.Parallel()
 	binary(t)
-	const end = 999_900
 	t.Run("run", func(t *testing.T) {
 		self, _ := os.Executable()
 		args := []string{"run", "--job", writeJob(t, fmt.Sprintf(mixesJob, "]")), "--processor", self, "--once"}
@@ -242,39 +272,7 @@ func TestFoldsCountOnce(t *testing.T) {
 	})
 	t.Run("one region", func(t *testing.T) {
 		t.Parallel()
-		var posted sync.Map
-		hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-			if body, err := io.ReadAll(r.Body); err == nil {
-				row, _, _ := strings.Cut(string(body), `,"epoch":`)
-				posted.Store(row+"}", true)
-			}
-		}))
-		t.Cleanup(hook.Close)
-		m := startMixing(t, ", {webhook: {target: hook}}]", []string{east}, "--nodes", "3", "--target", "webhook:hook="+hook.URL)
-		for i := range mixRounds {
-			if m.round(i, east); i%3 == 1 {
-				m.shown(east, int64(i)*mixRound*20)
-				node := (&deck{deployment: m.deployment, t: t}).leader(east, uint32(i%2))
-				m.kill(east, node)
-				m.restart(east, node)
-			}
-		}
-		want, refused := mixedByHand(m.logs[east])
-		if said := m.shown(east, end); !strings.Contains(said, fmt.Sprintf(`"keys":0,"events":1799,"rows":%d,"unsent":0,"refused":%d,`, len(want), refused)) {
-			t.Errorf("job show says %s", said)
-		}
-		got, _ := m.sent(east)
-		sameLines(t, "the topic", got, want)
-		got = nil
-		for row := range posted.Range {
-			got = append(got, row.(string))
-		}
-		slices.Sort(got)
-		sameLines(t, "the webhook", got, want)
-		m.refusedOnce(east)
-		watershed(t, nil, append([]string{"query", "mixes"}, m.endpoint(east)...)...).refused(t, 1, "has a fold, whose rows go to its sinks alone")
-		other := strings.NewReplacer("name: mixes", "name: other", "version: 1", "version: 2").Replace(fmt.Sprintf(mixesJob, "]"))
-		watershed(t, nil, append([]string{"job", "apply", writeJob(t, other)}, m.endpoint(east)...)...).refused(t, 1, "can't call numbers.mixes", "version: 2")
+		foldsInOneRegion(t)
 	})
 	t.Run("two regions", func(t *testing.T) {
 		t.Parallel()
@@ -282,7 +280,7 @@ func TestFoldsCountOnce(t *testing.T) {
 		m.round(0, east, west)
 		m.shown(east, 5000)
 		m.round(1, east, west)
-		must(t, append([]string{"owner", "flip", "--to", west, "--all"}, m.endpoint(east)...)...)
+		m.until(east, "owner", "flip", "--to", west, "--all")
 		m.round(2, east, west)
 		m.shown(west, 15_000)
 		m.round(3, east, west)
@@ -294,8 +292,8 @@ func TestFoldsCountOnce(t *testing.T) {
 		m.round(4, east, west)
 		m.restartAll(west)
 		m.round(5, east, west)
-		m.shown(east, end)
-		m.shown(west, end)
+		m.shown(east, mixEnd)
+		m.shown(west, mixEnd)
 		got, epochs := m.sent(east, west)
 		for row, under := range epochs {
 			if slices.Sort(under); len(slices.Compact(slices.Clone(under))) < len(under) {
@@ -312,6 +310,8 @@ func TestFoldsCountOnce(t *testing.T) {
 		m.round(0, east, west)
 		m.shown(west, 5000)
 		m.round(1, east, west)
+		// An owner waits only so long for others to hold what it folds, and its successor would wait for what it lacks.
+		m.holds(west, 4*mixRound)
 		m.killAll(east)
 		m.round(2, east, west)
 		m.round(3, east, west)
@@ -319,19 +319,51 @@ func TestFoldsCountOnce(t *testing.T) {
 		m.restartAll(east)
 		m.round(4, east, west)
 		m.shown(east, 29_000)
-		// Late events are folded when time moves next. So the owner must have them before the last round ends time.
-		m.round(5, east)
-		await(t, settleWithin, "the owner to have the lost region's events", func() (bool, string) {
-			got, said := countsAt(t, "job", "mixes", m.endpoint(west)...)
-			return got.Counted+got.Late+got.Filtered+got.Invalid == (2*mixRounds-1)*mixRound, said
-		})
 		m.round(5, west)
+		m.round(5, east)
+		m.folded(west, 3598)
 		_, refused := mixedByHand(m.logs[east], m.logs[west])
-		m.shown(west, end)
+		m.shown(west, mixEnd)
 		got, _ := m.sent(east, west)
 		all := strings.Join(slices.Compact(got), "")
 		if events, late := strings.Count(all, `"late: `), strings.Count(all, `"late: true`); events != 3598-refused || late < 3598/5+mixRound/2 {
 			t.Errorf("%d events have a row, of which %d are late; want %d, and the lost region's to be late", events, late, 3598-refused)
 		}
 	})
+}
+
+func foldsInOneRegion(t *testing.T, flags ...string) {
+	var posted sync.Map
+	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if body, err := io.ReadAll(r.Body); err == nil {
+			row, _, _ := strings.Cut(string(body), `,"epoch":`)
+			posted.Store(row+"}", true)
+		}
+	}))
+	t.Cleanup(hook.Close)
+	m := startMixing(t, ", {webhook: {target: hook}}]", []string{east}, append(flags, "--nodes", "3", "--target", "webhook:hook="+hook.URL)...)
+	for i := range mixRounds {
+		if m.round(i, east); i%3 == 1 {
+			m.shown(east, int64(i)*mixRound*20)
+			node := (&deck{deployment: m.deployment, t: t}).leader(east, uint32(i%2))
+			m.kill(east, node)
+			m.restart(east, node)
+		}
+	}
+	want, refused := mixedByHand(m.logs[east])
+	if said := m.shown(east, mixEnd); !strings.Contains(said, fmt.Sprintf(`"keys":0,"events":1799,"rows":%d,"unsent":0,"refused":%d,`, len(want), refused)) {
+		t.Errorf("job show says %s", said)
+	}
+	got, _ := m.sent(east)
+	sameLines(t, "the topic", got, want)
+	got = nil
+	for row := range posted.Range {
+		got = append(got, row.(string))
+	}
+	slices.Sort(got)
+	sameLines(t, "the webhook", got, want)
+	m.refusedOnce(east)
+	watershed(t, nil, append([]string{"query", "mixes"}, m.endpoint(east)...)...).refused(t, 1, "has a fold, whose rows go to its sinks alone")
+	other := strings.NewReplacer("name: mixes", "name: other", "version: 1", "version: 2").Replace(fmt.Sprintf(mixesJob, "]"))
+	watershed(t, nil, append([]string{"job", "apply", writeJob(t, other)}, m.endpoint(east)...)...).refused(t, 1, "can't call numbers.mixes", "version: 2")
 }

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -34,7 +36,7 @@ type drawn struct {
 func drawing(version int) processor.Function {
 	called := 0
 	return processor.FlatMap(fmt.Sprint("draw", version), 1, func(in lot) ([]drawn, error) {
-		if called++; called == 1500 {
+		if called++; called == 1500 || in.N == deadly {
 			os.Exit(9)
 		}
 		switch {
@@ -101,22 +103,33 @@ func pipeThroughKills(t *testing.T, flags ...string) {
 	defer cl.Close()
 	const perRound = 6000
 	total := 0
-	for round := range kills + 1 {
-		if round == kills {
-			must(t, append([]string{"pipe", "apply", writeJob(t, strings.Replace(drawsPipe, "draw1", "draw2", 1))}, d.endpoint(east)...)...)
-		}
+	produce := func(n int) {
 		var records []*kgo.Record
-		for ; len(records) < perRound; total++ { // the last partition gets nothing
+		for ; len(records) < n; total++ { // the last partition gets nothing
 			records = append(records, &kgo.Record{Topic: "lots", Partition: int32(total % 3), Value: fmt.Appendf(nil, `{"ts":%d,"n":%d}`, total, total)})
 		}
 		if err := cl.ProduceSync(t.Context(), records...).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
-		if round < kills {
-			d.kill(east, round%3)
-			d.restart(east, round%3)
-		}
 	}
+	for round := range kills {
+		produce(perRound)
+		d.kill(east, round%3)
+		d.restart(east, round%3)
+	}
+	d.until(east, "pipe", "apply", writeJob(t, strings.Replace(drawsPipe, "draw1", "draw2", 1)))
+	produce(perRound)
+	rows, err := kgo.NewClient(kgo.SeedBrokers(d.Regions[east].Kafka...), kgo.ConsumeTopics("drawn"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer rows.Close()
+	await(t, settleWithin, "a row of the new function", func() (bool, string) { // workers hear of it after the command has answered
+		produce(3)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		return slices.ContainsFunc(rows.PollFetches(ctx).Records(), func(r *kgo.Record) bool { return bytes.Contains(r.Value, []byte(`"version":2`)) }), "none"
+	})
 	want := drawnCounts(total)
 	await(t, settleWithin, "the pipe to be through", func() (bool, string) {
 		got, said := countsAt(t, "pipe", "draws", d.endpoint(east)...)
@@ -149,7 +162,7 @@ func drawnCounts(records int) (c counts) {
 }
 
 // countsAt adds up what `job show` or `pipe show` says of all sources.
-func countsAt(t *testing.T, kind, name string, endpoint ...string) (sum counts, said string) {
+func countsAt(t testing.TB, kind, name string, endpoint ...string) (sum counts, said string) {
 	r := watershed(t, nil, append([]string{kind, "show", name, "--output", "jsonl"}, endpoint...)...)
 	var shown struct{ Sources []counts }
 	if err := json.Unmarshal(r.stdout, &shown); err != nil {
@@ -217,5 +230,8 @@ func pipesAreNoJobs(t *testing.T, d *deployment) {
 		t.Errorf("jobs: %s\npipes: %s", jobs, pipes)
 	}
 	must(t, append([]string{"pipe", "delete", "draws"}, d.endpoint(east)...)...)
-	run("pipe", "show", "draws").refused(t, 1, `there is no pipe "draws"`)
+	await(t, settleWithin, "the pipe to be gone", func() (bool, string) {
+		said := string(run("pipe", "show", "draws").stderr)
+		return strings.Contains(said, `there is no pipe "draws"`), said
+	})
 }
