@@ -128,6 +128,9 @@ func (a *Answer) checkRows() {
 // Records returns the number of records that were answered.
 func (a *Answer) Records() int { return len(a.ends) }
 
+// Refusals returns the number of records that were refused.
+func (a *Answer) Refusals() int { return len(a.refusals) }
+
 // Size returns about how many bytes the values take, and how many rows there are.
 func (a *Answer) Size() (bytes, rows int) { return a.bytes, a.rows.Rows }
 

@@ -40,9 +40,25 @@ type asker struct {
 	passed    map[log.Partition][]int64 // offsets of records that it is not asked about
 	logger    hclog.Logger
 	metrics   *Metrics
-	until     time.Time              // before which it is not asked
-	limit     int                    // of records in the next poll
-	trouble   atomic.Pointer[string] // why there is no answer, nil while there are answers
+	until     time.Time // before which it is not asked
+	limit     int       // of records in the next poll
+	underWay
+	trouble atomic.Pointer[string] // why there is no answer, nil while there are answers
+}
+
+// underWay knows since when a call is under way. A function that hangs fails only after several deadlines, and people ask sooner.
+type underWay struct{ began atomic.Pointer[time.Time] }
+
+// slowAfter is how long a call may take before its sources say that they wait for it.
+const slowAfter = 2 * time.Second
+
+// slow returns for how long a call has had no answer, or "" if that is not worth saying.
+func (u *underWay) slow() string {
+	began := u.began.Load()
+	if began == nil || time.Since(*began) < slowAfter {
+		return ""
+	}
+	return fmt.Sprintf("its function has not answered a batch for %v", time.Since(*began).Round(time.Second))
 }
 
 func (t *task) newAsker(s *source) (*asker, error) {
@@ -100,7 +116,7 @@ func (a *asker) look(ctx context.Context, batches []log.Batch) (*processor.Looke
 	}
 	for pause := firstPause; ; pause = min(2*pause, maxAskPause) {
 		began := time.Now()
-		answer, err := call(ctx, a.functions, a.process, asked, a.metrics)
+		answer, err := a.call(ctx, a.functions, a.process, asked, a.metrics)
 		if err == nil {
 			a.trouble.Store(nil)
 			a.learn(answer)
@@ -125,8 +141,12 @@ func (a *asker) look(ctx context.Context, batches []log.Batch) (*processor.Looke
 }
 
 // call asks a function once, and counts what came of it. functions may be nil.
-func call(ctx context.Context, functions processor.Functions, process *job.Process, asked *sheet.Sheet, m *Metrics) (answer *sheet.Answer, err error) {
+func (u *underWay) call(ctx context.Context, functions processor.Functions, process *job.Process, asked *sheet.Sheet, m *Metrics) (answer *sheet.Answer, err error) {
 	name, began := process.Call(), time.Now()
+	u.began.Store(&began)
+	defer u.began.Store(nil)
+	m.underWay.WithLabelValues(name).Inc()
+	defer m.underWay.WithLabelValues(name).Dec()
 	if err = errNoFunctions; functions != nil {
 		answer, err = functions.Call(ctx, process, asked)
 	}
@@ -134,6 +154,8 @@ func call(ctx context.Context, functions processor.Functions, process *job.Proce
 	switch {
 	case err == nil:
 		m.answered.WithLabelValues(name).Add(float64(asked.Rows))
+		m.polls.WithLabelValues(name).Inc()
+		m.refusals.WithLabelValues(name).Add(float64(answer.Refusals()))
 		m.waiting.WithLabelValues(name).Set(0)
 	case ctx.Err() == nil:
 		m.unanswered.WithLabelValues(name).Inc()

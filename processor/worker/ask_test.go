@@ -122,6 +122,18 @@ func TestASourceWaitsForItsFunction(t *testing.T) {
 	b.await("it goes on", func() bool { return b.everywhereAt(10) })
 }
 
+// TestASourceSaysThatItsFunctionHangs long before the call fails.
+func TestASourceSaysThatItsFunctionHangs(t *testing.T) {
+	b := newBench(t, 1)
+	b.file, b.functions = askingJob, &twice{calls: 1, gate: make(chan struct{})}
+	b.start()
+	defer b.stop()
+	b.produce(10, event)
+	b.await("the sources say so", func() bool {
+		return b.reported(func(r Report) bool { return !r.Unanswered && strings.Contains(r.Waits, "has not answered a batch for") })
+	})
+}
+
 // oneAhead returns a bench whose worker has stopped when one shard of two had taken all, and the other nothing.
 func oneAhead(t *testing.T, f *twice) *bench {
 	b := newBench(t, 2)

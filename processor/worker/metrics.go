@@ -21,8 +21,8 @@ type Metrics struct {
 	schemaWaits *prometheus.GaugeVec // by topic
 
 	// By function.
-	answered, asking, unanswered *prometheus.CounterVec
-	waiting                      *prometheus.GaugeVec
+	answered, polls, refusals, asking, unanswered *prometheus.CounterVec
+	underWay, waiting                             *prometheus.GaugeVec
 
 	// By pipe.
 	piped     *prometheus.CounterVec
@@ -52,6 +52,12 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 			Help: "Readers of a topic that wait for a schema which the schema registry does not tell."}, []string{"topic"}),
 		answered: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_function_records_total",
 			Help: "Records that a user's function has answered."}, []string{"function"}),
+		polls: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_function_batches_total",
+			Help: "Polls of records that a user's function has answered."}, []string{"function"}),
+		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_function_refused_total",
+			Help: "Records for which a user's function raised an error, or gave what is no value."}, []string{"function"}),
+		underWay: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_function_calls",
+			Help: "Calls of a user's function that are under way."}, []string{"function"}),
 		asking: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_function_seconds_total",
 			Help: "Time for which the worker waited for a user's function."}, []string{"function"}),
 		unanswered: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_function_unanswered_total",
@@ -70,7 +76,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	}
 	if r != nil {
 		r.MustRegister(records, m.flushes, m.refused, m.throttled, m.resumed, m.parked, m.stopped, m.aside, m.memory, m.schemaWaits,
-			m.answered, m.asking, m.unanswered, m.waiting, m.piped, m.pipeWaits)
+			m.answered, m.polls, m.refusals, m.underWay, m.asking, m.unanswered, m.waiting, m.piped, m.pipeWaits)
 	}
 	return m
 }

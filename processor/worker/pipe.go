@@ -37,6 +37,7 @@ var errUnanswered = errors.New("its function has not answered")
 // the cursor in Kafka. The shards learn of its points afterwards.
 type piping struct {
 	Source
+	underWay
 	f       *feeder
 	logger  hclog.Logger
 	stop    context.CancelFunc
@@ -242,7 +243,7 @@ func (p *piping) ask(ctx context.Context, poll *pipe.Poll) (*sheet.Answer, error
 		return nil, nil
 	}
 	began := time.Now()
-	answer, err := call(ctx, p.f.w.config.Functions, p.f.job.Inputs[0].Process, asked, p.f.w.metrics)
+	answer, err := p.call(ctx, p.f.w.config.Functions, p.f.job.Inputs[0].Process, asked, p.f.w.metrics)
 	if fault, ok := errors.AsType[*sheet.Fault](err); ok {
 		// The next try commits the records before it, so that they are not asked about again and again. Then those behind it are its witnesses.
 		p.limit = cmp.Or(fault.Record, firstPipePoll)

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -103,7 +104,7 @@ func (p *piping) note(asked time.Time, end log.End, known bool) bool {
 	case trouble:
 		at.unanswered = p.mu.unanswered
 	case reads:
-		at.idle, at.waits = p.mu.rest(now) == idle, p.mu.waits(now)
+		at.idle, at.waits = p.mu.rest(now) == idle, cmp.Or(p.slow(), p.mu.waits(now))
 	default:
 		at.waits = "its cursor is being read"
 	}

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -425,7 +426,9 @@ func (t *task) note(offsets map[crdt.Source]int64) {
 		case t.askers[int(s.ID.Input)].waits() != "":
 			at.waits, at.unanswered = t.askers[int(s.ID.Input)].waits(), true
 		default:
-			at.waits = s.waits(t.judged)
+			if at.waits = s.waits(t.judged); t.askers[int(s.ID.Input)] != nil && s.taken < s.end.Committed {
+				at.waits = cmp.Or(t.askers[int(s.ID.Input)].slow(), at.waits)
+			}
 		}
 		if was, ok := t.f.mu.at[s.ID]; ok && at.end < 0 {
 			at.end = was.end
