@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -19,15 +20,15 @@ import (
 // otherConditions is the environment of the processor that is asked a second time, instead of remote.Usual.
 var otherConditions = []string{"TZ=Asia/Kathmandu", "LC_ALL=C.UTF-8", "PYTHONHASHSEED=1"}
 
-// processors are those of a run, by the names that jobs call them.
+// processors are those of a run.
 type processors struct {
-	started remote.Set
-	byName  map[string]processor.Functions
+	started     remote.Set
+	bySignature map[string]processor.Functions // versions may stand side by side
 }
 
 // Call implements processor.Functions.
 func (p *processors) Call(ctx context.Context, process *job.Process, records *sheet.Sheet) (*sheet.Answer, error) {
-	return p.byName[process.Processor].Call(ctx, process, records)
+	return p.bySignature[process.Signature()].Call(ctx, process, records)
 }
 
 // devProcessor returns what the nodes of a dev deployment are told of a processor that is named as for run.
@@ -68,7 +69,7 @@ func processorConfig(name string, conditions []string, stderr io.Writer) (remote
 
 // startProcessors starts the processors of a run, and checks that they have what the job calls.
 func startProcessors(ctx context.Context, names []string, j *job.Job, once bool, stderr io.Writer) (_ *processors, err error) {
-	p := &processors{byName: make(map[string]processor.Functions)}
+	p, unfit := &processors{bySignature: make(map[string]processor.Functions)}, make(map[*job.Process]error)
 	defer func() {
 		if err != nil {
 			p.started.Close()
@@ -102,18 +103,17 @@ func startProcessors(ctx context.Context, names []string, j *job.Job, once bool,
 		if !once {
 			functions = remote.Twice{First: first, Second: second}
 		}
-		p.byName[d.Name] = functions
 		for _, in := range j.Inputs {
-			if in.Process != nil && in.Process.Processor == d.Name {
-				if err := first.Check(ctx, in.Process); err != nil {
-					return nil, err
+			if in.Process != nil && in.Process.Processor == d.Name && p.bySignature[in.Process.Signature()] == nil {
+				if unfit[in.Process] = first.Check(ctx, in.Process); unfit[in.Process] == nil {
+					p.bySignature[in.Process.Signature()] = functions
 				}
 			}
 		}
 	}
 	for _, in := range j.Inputs {
-		if in.Process != nil && p.byName[in.Process.Processor] == nil {
-			return nil, fmt.Errorf("the job calls %s, and no --processor is named %s", in.Process.Call(), in.Process.Processor)
+		if in.Process != nil && p.bySignature[in.Process.Signature()] == nil {
+			return nil, cmp.Or(unfit[in.Process], fmt.Errorf("the job calls %s, and no --processor is named %s", in.Process.Call(), in.Process.Processor))
 		}
 	}
 	return p, nil

@@ -192,7 +192,8 @@ func (w *Runner) finishHere(ctx context.Context, log crdt.Source) error {
 	}
 }
 
-// leastIn returns the least offset at which a shard of this region stands in a log; crdt.MaxTime where no job reads the log.
+// leastIn returns the least offset at which a shard of this region stands in a log; crdt.MaxTime where no job reads the log. Pipes
+// don't count: they read no copies.
 func (w *Runner) leastIn(ctx context.Context, log crdt.Source) (least int64, err error) {
 	least = crdt.MaxTime
 	for i := range w.Shards {
@@ -201,7 +202,9 @@ func (w *Runner) leastIn(ctx context.Context, log crdt.Source) (least int64, err
 			return 0, err
 		}
 		for _, s := range stands {
-			least = min(least, s.Point.Offset)
+			if g := w.Router.State(0).Generation(s.Generation); g == nil || g.Job.Pipe == nil {
+				least = min(least, s.Point.Offset)
+			}
 		}
 	}
 	return least, nil
