@@ -60,7 +60,7 @@ var may = map[string][]string{
 	"region/election":           {},
 	"region/group":              {"region/election", "region/limit", "region/secure"},
 	"region/foldlog":            {"crdt", "crdt/wire", "failover/owned", "failover/ownership", "keyspace", "processor/fold", "processor/job"},
-	"region/folding":            {"crdt", "failover/owned", "failover/ownership", "processor/emit", "processor/fold", "processor/job", "region/foldlog", "region/shard"},
+	"region/folding":            {"crdt", "failover/owned", "failover/ownership", "processor/emit", "processor/fold", "processor/job", "region/foldlog", "region/registry", "region/shard"},
 	"region/limit":              {},
 	"region/carrier": {"keyspace", "proto", "region/group", "region/placement", "region/router",
 		"region/shard"},

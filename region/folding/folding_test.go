@@ -16,6 +16,8 @@ import (
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/ownedlog"
+	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/seals"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -146,10 +148,10 @@ func TestAFlipSendsNothingTwiceAndAsksNothingTwice(t *testing.T) {
 	}
 }
 
-func TestAnOwnerWaitsForWhatItsPredecessorHasFolded(t *testing.T) {
-	t.Parallel()
+// successor returns an owner that lacks the events which the one before has folded, and has left that region out.
+func successor(t *testing.T) (next *rig, s *sink, lost []event) {
 	first, next, s := newRig(t), newRig(t), &sink{}
-	lost := append(some(0, 10, 2, 0), event{"k0", 3000, 0}, event{"k1", 3500, 0})
+	lost = append(some(0, 10, 2, 0), event{"k0", 3000, 0}, event{"k1", 3500, 0})
 	first.bring("a", event{"k0", 1000, 0})
 	first.bring("b", lost...)
 	_, stop := first.lead(&sink{})
@@ -163,6 +165,12 @@ func TestAnOwnerWaitsForWhatItsPredecessorHasFolded(t *testing.T) {
 	}
 	next.bring("a", event{"k0", 1000, 0}, event{"k1", 5000, 0})
 	next.must(&shard.Reach{Unreachable: []crdt.RegionID{"b"}, Excluded: []shard.Exclusion{{Generation: next.id, Regions: []crdt.RegionID{"b"}}}})
+	return next, s, lost
+}
+
+func TestAnOwnerWaitsForWhatItsPredecessorHasFolded(t *testing.T) {
+	t.Parallel()
+	next, s, lost := successor(t)
 	next.lead(s)
 	next.await("the owner to wait, or to go on", func() bool {
 		h, _ := next.head()
@@ -170,6 +178,43 @@ func TestAnOwnerWaitsForWhatItsPredecessorHasFolded(t *testing.T) {
 	})
 	next.bring("b", lost...)
 	next.expect(5000, s)
+}
+
+// seal tells the shard that the log of region b counts up to a point.
+func (r *rig) seal(at crdt.Point) {
+	source := r.operators["b"].Source()
+	r.must(&seals.Tell{At: registry.GenerationOf(1, 9), Seals: []registry.Seal{{Log: source, First: registry.Undecided,
+		Ends: []registry.SealedAt{{Generation: r.id, SourcePoint: crdt.SourcePoint{Source: source, Point: at}}}}}})
+}
+
+// The log of the lost owner is sealed before what it had folded: the rest never comes.
+func TestAnOwnerDoesNotWaitBeyondASeal(t *testing.T) {
+	t.Parallel()
+	next, s, _ := successor(t)
+	next.seal(next.operators["b"].Point())
+	next.lead(s)
+	next.await("the owner to wait, or to go on", func() bool { h, _ := next.head(); return next.why.Load() != "" || h.Done.End == 5000 })
+	if why := next.why.Load(); why != "" {
+		t.Errorf("it says %q", why)
+	}
+}
+
+// The log's next incarnation lets time go on before the shard has the end of the sealed one.
+func TestTheRestOfASealedLogIsNotLate(t *testing.T) {
+	t.Parallel()
+	r, other, s := newRig(t), newRig(t), &sink{}
+	rest := some(0, 50, 3, 0)
+	other.bring("b", rest...)
+	r.seal(other.operators["b"].Point())
+	after := crdt.Source{Region: "b", Topic: "events", Incarnation: 1}
+	first := crdt.FirstPoint(after, 0)
+	first.Watermark = 1000
+	r.must(&shard.AddSources{Generation: r.id, Origin: "b", Sources: []crdt.SourcePoint{{Source: after, Point: first}}})
+	r.bring("a", event{"k0", 1000, 0})
+	r.lead(s)
+	r.await("the owner to wait, or to go on", func() bool { h, _ := r.head(); return r.why.Load() != "" || h.Done.End == 1000 })
+	r.bring("b", rest...)
+	r.expect(1000, s)
 }
 
 // Where time goes on without a lost region, its successor must have what it has folded.

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/foldlog"
+	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -31,6 +32,8 @@ const (
 	maxWaiting = 256 << 20
 	// othersWithin is how long a step waits for other regions to hold its events.
 	othersWithin = 5 * time.Second
+	// sealedWithin is how long steps wait for the rest of a sealed log.
+	sealedWithin = time.Minute
 	// restShare is how many times as long as it took to gather a step that leaves time standing the next such step waits.
 	restShare = 4
 
@@ -47,6 +50,7 @@ type stepper struct {
 	// rested is the earliest time for the next step that does not advance time. Such a step scans all slots since its
 	// sources' last records.
 	rested time.Time
+	sealed time.Time // since when it waits for the rest of a sealed log
 }
 
 func (s *stepper) run(ctx context.Context) {
@@ -135,6 +139,9 @@ func (s *stepper) plan(snap *shard.Snapshot, v *foldlog.View) (*fold.Step, error
 		}
 		defer func(began time.Time) { s.rested = time.Now().Add(restShare * time.Since(began)) }(time.Now())
 	}
+	if err := s.awaitSealed(snap.State, g); err != nil {
+		return nil, err
+	}
 	sent, err := v.Sent()
 	if err != nil {
 		return nil, err
@@ -171,12 +178,36 @@ func (s *stepper) plan(snap *shard.Snapshot, v *foldlog.View) (*fold.Step, error
 func (s *stepper) awaited(st *shard.State, g *shard.Generation, p fold.Progress) (list []crdt.Source) {
 	members := st.Members(s.c.Replica.Config())
 	for source := range p.Sources {
-		if !g.Over(source) && slices.Contains(members, source.Region) {
+		at, _ := g.Point(source)
+		ended := st.Seals().Sealed(registry.LogOf(source)) && !st.Seals().Owes(s.id, source, at.Offset) && !mutant.On("fold-waits-beyond-a-seal")
+		if !ended && !g.Over(source) && slices.Contains(members, source.Region) {
 			list = append(list, source)
 		}
 	}
 	slices.SortFunc(list, crdt.CompareSources)
 	return list
+}
+
+// awaitSealed fails for a while where a shard has yet to get the last records of a sealed log. The watermark does not wait for them, and they
+// would be late. They may never come, if the only region that has them is lost.
+func (s *stepper) awaitSealed(st *shard.State, g *shard.Generation) error {
+	if !st.Seals().Any() || mutant.On("fold-overtakes-a-seal") {
+		return nil
+	}
+	for source, at := range g.Points() {
+		if at.Watermark < s.done.End || at.Watermark >= s.end || !g.Over(source) || !st.Seals().Owes(s.id, source, at.Offset) {
+			continue
+		}
+		if s.sealed.IsZero() {
+			s.sealed = time.Now()
+		}
+		if time.Since(s.sealed) > sealedWithin {
+			return nil
+		}
+		return fmt.Errorf("%w, this region has the sealed log %s only up to offset %d", errSoon, source, at.Offset)
+	}
+	s.sealed = time.Time{}
+	return nil
 }
 
 // shorten keeps a new step within the span, and within the bound on keys with timers.

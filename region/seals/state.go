@@ -90,3 +90,13 @@ func (s *State) Bars(id crdt.GenerationID, source crdt.Source, from int64, to cr
 	}
 	return s.held[log] && !mutant.On("promise-forgotten") && to.Offset > from
 }
+
+// Owes reports whether a source that stands at an offset has records left before the seal of its log.
+func (s *State) Owes(id crdt.GenerationID, source crdt.Source, offset int64) bool {
+	seal := s.of[registry.LogOf(source)]
+	if seal == nil {
+		return false
+	}
+	end, ok := seal.End(id, source)
+	return ok && offset < end.Offset
+}
