@@ -28,7 +28,7 @@ var (
 	ErrUnusableCopy = errors.New("the copy of the log can't be used")
 )
 
-// What does not say that a log does not fit.
+// Errors that do not mean that a log does not fit.
 var (
 	// ErrUnknownTopic: the cluster has no such topic or partition, or has not heard of it yet. Whether it is the same topic
 	// is checked when it appears.

@@ -23,7 +23,7 @@ type Batch struct {
 	shift  uint8    // a hash's bits above these are its place in the table
 	words  []uint64
 	slots  int
-	short  *crdt.Tallies // nil where cells can't be kept in short
+	short  *crdt.Tallies // nil if cells can't be kept in short form
 	keyAt  int           // words from a slot's head to its key
 	cells  []wideCell
 	bytes  int

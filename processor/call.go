@@ -19,13 +19,13 @@ type Functions interface {
 	Call(ctx context.Context, p *job.Process, records *sheet.Sheet) (*sheet.Answer, error)
 }
 
-// made is what a user's function made of a record.
+// made is a user function's result for a record.
 type made struct {
-	rows []madeRow // one at least where the record counts
+	rows []madeRow // at least one if the record counts
 	hash crdt.Hash // of the answer
 	// exploded says that the rows are of an array's elements, and no function was asked.
 	exploded bool
-	// passed says that a verdict stands in place of an answer.
+	// passed says that a verdict replaces an answer.
 	passed bool
 }
 
@@ -35,7 +35,7 @@ type madeRow struct {
 	args []crdt.Value
 }
 
-// caller is what a looker has besides where its input has a function.
+// caller is a looker's extra state if its input has a function.
 type caller struct {
 	looker              // over what key and aggregates read: fields of the function and of the record
 	takes  []crdt.Value // of the record that was looked at last
@@ -68,7 +68,7 @@ type asked struct {
 	states []decode.State // of these
 }
 
-// SheetFields returns the fields of a function's arguments, and of what it gives.
+// SheetFields returns the fields of a function's arguments, and of its output.
 func SheetFields(p *job.Process) (takes, gives []sheet.Field) {
 	for _, t := range p.Takes {
 		takes = append(takes, sheet.Field{Name: t.Name, Type: sheetTypes[t.Type]})
@@ -81,7 +81,7 @@ func SheetFields(p *job.Process) (takes, gives []sheet.Field) {
 
 var sheetTypes = [...]sheet.Type{job.Text: sheet.Text, job.Integer: sheet.Int, job.Float: sheet.Float, job.Boolean: sheet.Bool}
 
-// Passed is why a record is invalid that a verdict has passed over.
+// Passed is the reason given for a record that a verdict has made invalid.
 const Passed = "it ends its processor, so the regions have agreed to pass it over"
 
 // PassOver names the records of the next Look that a verdict has skipped, in ascending order. The function is not called
@@ -106,7 +106,7 @@ func (s *Scout) wait(to *Looked, number int) {
 	}
 }
 
-// own returns a value that shares its bytes with nobody but to.
+// own returns a value whose bytes are shared only with to.
 func own(to *Looked, v crdt.Value) crdt.Value {
 	if v.Kind() != crdt.KindText {
 		return v.Clone()

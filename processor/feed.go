@@ -65,7 +65,7 @@ func (l *shardPoints) to(cur crdt.Point) crdt.Point {
 	return cur
 }
 
-// Rewind says that a source is to be read again from a lower point.
+// Rewind says that a source must be read again from a lower point.
 type Rewind struct {
 	Source crdt.Source
 	To     crdt.Point

@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// look is what a record says by itself, whatever came before it in its log.
+// look is what a record yields by itself, regardless of what precedes it in its log.
 type look struct {
 	hash     crdt.Hash
 	decision Decision       // its Outcome is Counted where the rest depends on what came before
@@ -19,7 +19,7 @@ type look struct {
 	states   []decode.State // of its fields; nil where it can't be decoded, or they are no news to a Sight
 	key      []byte
 	args     []crdt.Value // of the aggregates; what count() takes stays null
-	taken    int          // up to which of args were evaluated
+	taken    int          // how many of args were evaluated
 	written  crdt.Hash    // of the schema that it was read with
 	made     *made        // by the input's function or of an array's elements; nil without, then key and args are the record's
 }
@@ -229,7 +229,7 @@ func (k *looker) arguments(l *look) (reason string) {
 			if v.Kind() == crdt.KindRaw && op == crdt.OpSum {
 				v, _ = v.Spelled()
 			}
-			if v.Kind() == crdt.KindInt || v.Kind() == crdt.KindFloat { // the others take a number as it is
+			if v.Kind() == crdt.KindInt || v.Kind() == crdt.KindFloat { // the others accept a number unchanged
 				l.args[i], l.taken = v, i+1
 				continue
 			}

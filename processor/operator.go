@@ -73,7 +73,7 @@ func NewOperator(j *job.Job, source crdt.Source, layout decode.Layout, at crdt.P
 	return o, nil
 }
 
-// Point returns where the operator stands.
+// Point returns the operator's current point.
 func (o *Operator) Point() crdt.Point { return o.point }
 
 // Source returns the operator's source.

@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// place stands for a slot of a batch while slots are put in order.
+// place stands for a slot of a batch while slots are sorted.
 type place struct {
 	word uint64 // what it is sorted by at present
 	head int

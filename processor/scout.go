@@ -49,8 +49,8 @@ func (r Reader) Scout() (*Scout, error) {
 	return s, nil
 }
 
-// SkipHashes leaves the records' hashes zero. Points then do not tell one history of a log from another: it is for those that are never stored or
-// compared.
+// SkipHashes leaves the records' hashes zero. Points then cannot distinguish histories of a log: use it only for points
+// that are never stored or compared.
 func (s *Scout) SkipHashes() { s.unhashed = true }
 
 // keepBytes bounds the memory for keys and texts that a Looked keeps for the next stretch: large texts are rare.
@@ -59,7 +59,7 @@ const keepBytes = 1 << 20
 // lookAhead is how many records before its turn a record is prefetched.
 const lookAhead = 4
 
-// Look looks at records, and writes over what was in to.
+// Look looks at records, and overwrites to.
 func (s *Scout) Look(records []log.Record, to *Looked) {
 	if to.lent {
 		panic("processor: what was taken is written over before it was folded")

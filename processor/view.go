@@ -41,7 +41,7 @@ var (
 	errNoRow = errors.New("no row")
 )
 
-// undecoded returns what becomes of a record that gives no row.
+// undecoded returns the outcome of a record that produces no row.
 func undecoded(err error) Decision {
 	if errors.Is(err, errNoRow) {
 		return Decision{Outcome: crdt.Filtered, Time: crdt.MinTime}
@@ -167,7 +167,7 @@ func (v *view) read(s *side, value []byte) error {
 	return s.decoder.Decode(value, s.row)
 }
 
-// unwrap has the side read the record that its op asks for.
+// unwrap makes the side read the record that its op asks for.
 func (v *view) unwrap(value []byte) error {
 	first, wrapped, before := v.last, 0, 0
 	if first.row.States[first.ops[0]] == decode.Absent {

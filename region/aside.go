@@ -16,7 +16,7 @@ import (
 // mistake a half-moved folder for a node's.
 const (
 	asidePrefix = "old-copy-"
-	asidePart   = ".part" // ends the name while things are being moved
+	asidePart   = ".part" // the name's suffix while files are being moved
 )
 
 // putAside moves everything in a locked folder into a subfolder, and returns the subfolder's name.

@@ -64,13 +64,13 @@ func (n *Node) short(node string) bool {
 	return short
 }
 
-// watchDisk looks at the disk until ctx ends.
+// watchDisk checks the disk until ctx ends.
 func (n *Node) watchDisk(ctx context.Context) error {
 	n.disk.Run(ctx)
 	return nil
 }
 
-// bounded bounds the connections of a listener.
+// bounded limits the connections of a listener.
 func (n *Node) bounded(name string, l net.Listener, most int) net.Listener {
 	return limit.Listener(l, n.bounds.Add(limit.New(name, "connections", int64(most), connectionWait)))
 }
@@ -102,7 +102,7 @@ func (n *Node) showBounds() {
 		func() int64 { return n.cache.Metrics().Size }, nil)
 }
 
-// fullest returns what the shard has that has most.
+// fullest returns the highest value among the shards.
 func (n *Node) fullest(of func(*replica.Replica) int64) (most int64) {
 	for _, r := range n.local.All() {
 		most = max(most, of(r))

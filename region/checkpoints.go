@@ -43,7 +43,7 @@ func openStore(c config.Checkpoints) (objects.Store, objects.Location, error) {
 	return store, l, nil
 }
 
-// scopeOf says whose checkpoints a node's are.
+// scopeOf returns the scope of a node's checkpoints.
 func scopeOf(c config.Config) checkpoint.Scope {
 	self, _ := c.Member(c.Region)
 	s := checkpoint.Scope{Deployment: c.Deployment, Region: c.Region, Member: self.Member, Shards: c.Shards, Node: c.Node}
@@ -124,7 +124,7 @@ func (s source) WaitApplied(ctx context.Context, index uint64) error {
 	return errElsewhere
 }
 
-// holders lists the nodes that are to hold a shard.
+// holders lists the nodes that should hold a shard.
 func (n *Node) holders(shard int) []string {
 	if table, _, err := n.carrier.Table(); err == nil && table != nil {
 		return table.Shards[shard]
@@ -196,7 +196,7 @@ func (u uploaders) Acknowledged(ctx context.Context, shard int) (uint64, error) 
 	return at.Index, err
 }
 
-// vouchWithin bounds the question to one node.
+// vouchWithin bounds the request to one node.
 const vouchWithin = 2 * time.Second
 
 // Vouch implements checkpoint.Nodes.

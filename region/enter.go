@@ -42,7 +42,7 @@ type arrival struct {
 	held  bool                       // no operator has permitted founding the region yet; see found.go
 }
 
-// await has a node come in that holds nothing.
+// await waits until a node without data may enter the region.
 func (e *arrival) await(c config.Config) {
 	e.heard, e.held = map[string]placement.Heard{}, c.Join == config.JoinAuto && !mutant.On("founds-unasked")
 	for _, x := range c.Nodes {
@@ -52,7 +52,7 @@ func (e *arrival) await(c config.Config) {
 	}
 }
 
-// note takes up what was heard of a node.
+// note records what was heard from a node.
 func (e *arrival) note(node string, h placement.Heard) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

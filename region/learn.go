@@ -109,7 +109,7 @@ func (l *learner) ask(ctx context.Context, region crdt.RegionID, round int) {
 	_ = trying.Wait() // none fails
 }
 
-// nodes has a node of a region tell all of them.
+// nodes asks one node of a region for the addresses of all its nodes.
 func (l *learner) nodes(ctx context.Context, region crdt.RegionID, address string) (*peerv1.NodesResponse, error) {
 	answer, err := askNodes(ctx, l.id.Hello(0), address, l.env.Guard.DialOptions(string(region)))
 	if err == nil && answer.GetRegion() != string(region) {

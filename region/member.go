@@ -24,18 +24,18 @@ const (
 	askEvery   = time.Second
 	// goneFor is how long a group must be known to be without this node before its replica is deleted.
 	goneFor = time.Second
-	// retryAfter is between tries of what failed.
+	// retryAfter is the pause between retries.
 	retryAfter = 2 * time.Second
 )
 
 // membership keeps a node's replicas in line with the placement table.
 type membership struct {
 	*Node
-	revision uint64            // of the table that was taken up
+	revision uint64            // of the table that was applied
 	gone     map[int]departure // groups without this node whose replicas are still here
 	retry    time.Time         // nothing is opened before
 	dropping []atomic.Bool     // by shard: it is being deleted
-	asked    time.Time         // when the other nodes were asked last
+	asked    time.Time         // when the other nodes were last asked
 	told     clock.Seldom      // when it was last logged that the node waits
 }
 
@@ -93,7 +93,7 @@ func (n *Node) keep(ctx context.Context) error {
 	}
 }
 
-// learn takes up who is where.
+// learn records which node is where.
 func (n *Node) learn(t *placement.Table) {
 	var members []group.Member
 	for _, x := range t.Present() {

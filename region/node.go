@@ -51,7 +51,7 @@ type Env struct {
 	Conns      *router.Conns // to nodes of any region
 	Guard      *access.Guard
 	Registerer prometheus.Registerer
-	Bounds     *limit.Set    // which shows what the node takes on
+	Bounds     *limit.Set    // exports the node's limits
 	Tracer     *trace.Tracer // nil without traces
 	Logger     hclog.Logger
 }
@@ -119,7 +119,7 @@ type Node struct {
 	carrier  *carrier.Carrier
 	entry    arrival
 	opened   chan struct{}  // has a value after a replica was opened
-	keeping  sync.WaitGroup // replicas that are begun or deleted
+	keeping  sync.WaitGroup // replicas that are being started or deleted
 	expelled chan struct{}  // closed when another node says that this one was removed
 	grpc     net.Listener
 	http     net.Listener
@@ -412,7 +412,7 @@ func (n *Node) close() error {
 	}
 	for _, l := range [...]net.Listener{n.grpc, n.http} {
 		if l != nil {
-			l.Close() // closed already where it was served
+			l.Close() // already closed if it was served
 		}
 	}
 	if n.probing != nil {

@@ -122,7 +122,7 @@ func (o *owners) attach(r *replica.Replica, rows owner.Rows) *owner.Shard {
 	return s
 }
 
-// detach forgets a replica that goes.
+// detach forgets a replica that is being removed.
 func (o *owners) detach(id keyspace.ShardID) { o.shards[id].Store(nil) }
 
 func (o *owners) close() error {

@@ -86,7 +86,7 @@ func (p *peers) attach(r *replica.Replica) *peer.Shard {
 	return s
 }
 
-// detach forgets a replica that goes.
+// detach forgets a replica that is being removed.
 func (p *peers) detach(id keyspace.ShardID) {
 	if s := p.shards[id].Swap(nil); s != nil {
 		p.metrics.Forget(s)

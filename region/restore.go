@@ -36,7 +36,7 @@ var ErrNotEmpty = errors.New("holds data already")
 type restoring struct {
 	Version int      `json:"version"`
 	Which   string   `json:"which"`             // as it was asked for
-	Cut     uint64   `json:"cut,omitempty"`     // what it came to, once all of it is here
+	Cut     uint64   `json:"cut,omitempty"`     // the cut it resolved to, once all of it is downloaded
 	Indexes []uint64 `json:"indexes,omitempty"` // of each shard
 }
 
@@ -307,7 +307,7 @@ func (n *Node) seeded() error {
 	if err != nil {
 		return folderError(dir, err)
 	}
-	if mark == nil { // what a standby that was not needed has left
+	if mark == nil { // leftovers of a standby that was not needed
 		return folderError(dir, os.RemoveAll(filepath.Join(dir, restoreFolder)))
 	}
 	if err = os.RemoveAll(filepath.Join(dir, restoreFolder)); err == nil {

@@ -18,7 +18,7 @@ const (
 	// scrubRate is how much of the shards' tables is read through, in bytes a second: 5 GB in less than half an hour, at a
 	// fiftieth of what a cheap disk reads.
 	scrubRate = 4 << 20
-	// scrubPause is between two passes.
+	// scrubPause is the pause between two passes.
 	scrubPause = time.Hour
 )
 
@@ -82,7 +82,7 @@ func (s *scrubber) readLog(ctx context.Context, log *group.LogStore) error {
 	return err
 }
 
-// pace holds up what has read so many bytes.
+// pace throttles a reader after the given number of bytes.
 func (s *scrubber) pace(ctx context.Context, bytes int) error {
 	s.bytes.Add(float64(bytes))
 	clock.Sleep(ctx, time.Duration(bytes)*time.Second/scrubRate)

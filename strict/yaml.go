@@ -25,7 +25,7 @@ type Pair struct {
 	Key, Value *yaml.Node
 }
 
-// Given reports whether the member is there.
+// Given reports whether the member is present.
 func (p Pair) Given() bool { return p.Value != nil }
 
 // Fail reports a mistake at a node, and what was expected there ("" if the message says it).

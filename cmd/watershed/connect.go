@@ -96,8 +96,9 @@ func (c *connection) with(cmd *cobra.Command, f func(context.Context, *client.Cl
 	return err
 }
 
-// calls makes cmd a command that calls a deployment by run, for no longer than within unless --timeout says otherwise. A command without
-// Args takes none, and its arguments are no files. Its PreRunE checks what needs no deployment.
+// calls makes cmd a command that calls a deployment through run, with within as the default of --timeout. A command without
+// Args takes no arguments, and arguments are not completed as file names. Its PreRunE makes the checks that need no
+// deployment.
 func (c *connection) calls(cmd *cobra.Command, within time.Duration,
 	run func(ctx context.Context, c *client.Client, f output.Format, args []string) error,
 ) *cobra.Command {

@@ -28,7 +28,7 @@ var destroying = map[string]string{
 // destroys is the annotation of those commands.
 const destroys = "destroys"
 
-// markDestroying has the commands of destroying ask first.
+// markDestroying makes the commands in destroying ask for confirmation.
 func markDestroying(root *cobra.Command) {
 	for path, what := range destroying {
 		cmd, rest, err := root.Find(strings.Fields(path))

@@ -23,7 +23,7 @@ func newJob() *cobra.Command {
 	}, newJobValidate(), newJobApply(), newJobList(), newJobShow(), newJobDelete())
 }
 
-// registered is what the commands for jobs and for pipes differ in.
+// registered holds what differs between the commands for jobs and for pipes.
 type registered struct {
 	noun     string
 	parse    func(name string, file []byte) (*job.Job, error)

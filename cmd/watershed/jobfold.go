@@ -10,7 +10,7 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// foldJSON is how far a job's fold has come, over all shards.
+// foldJSON is the progress of a job's fold, over all shards.
 type foldJSON struct {
 	FoldedTo    *string `json:"folded_to"` // the events before it are folded; null before the first step
 	Keys        uint64  `json:"keys"`

@@ -144,7 +144,7 @@ func (j jobJSON) in1970() (warnings []string) {
 	return warnings
 }
 
-// balance says what became of the records of all sources.
+// balance says the outcomes of the records of all sources.
 func (j shownJSON) balance() string {
 	var all sourceJSON
 	for _, s := range j.Sources {

@@ -54,7 +54,7 @@ func newProcessorTest() *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().SetInterspersed(false) // what follows the command is its own
+	cmd.Flags().SetInterspersed(false) // arguments after the command belong to it
 	return cmd
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/processor/remote"
 )
 
-// runResult is what a run has to tell when its inputs are read.
+// runResult is a run's result once its inputs are read.
 type runResult struct {
 	rows     func(emit func(*job.Row) error) error
 	left     []bounded.LeftOut

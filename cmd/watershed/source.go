@@ -26,7 +26,7 @@ func newSource() *cobra.Command {
 	}, newSourceShow(), newSourceSeal())
 }
 
-// standJSON is how far one region has come in a job's source.
+// standJSON is one region's progress in a job's source.
 type standJSON struct {
 	Source string `json:"source"`
 	Job    string `json:"job"`

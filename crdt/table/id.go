@@ -27,7 +27,7 @@ const maxMillis = 1<<48 - 1
 // SessionID names a client's session, which numbers its operations on each shard from 1. It is comparable.
 type SessionID struct {
 	Born  int64  // when a region opened the session, in ms; it sets the end of the session's life
-	Nonce uint64 // random, so that no two sessions are one
+	Nonce uint64 // random, so that no two sessions are equal
 }
 
 // Compare orders sessions by birth, then nonce.

@@ -163,7 +163,7 @@ func (r *reader) sessionSize(prefix uint64) int {
 func readSessions[V any](r *reader, floor int64, value func() V) list[SessionID, V] {
 	last := SessionID{Born: floor}
 	n := r.Size()
-	l := make(list[SessionID, V], 0, min(n, len(r.B)/10)) // none takes less than 10 bytes
+	l := make(list[SessionID, V], 0, min(n, len(r.B)/10)) // each takes at least 10 bytes
 	for i := 0; i < n && !r.Failed(); i++ {
 		id := r.session(last.Born)
 		if i > 0 && last.Compare(id) >= 0 {

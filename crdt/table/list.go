@@ -27,7 +27,7 @@ func (l list[K, V]) find(key K) (int, bool) {
 	return from, false
 }
 
-// get returns what key has, or a zero value.
+// get returns key's value, or a zero value.
 func (l list[K, V]) get(key K) (value V, ok bool) {
 	i, ok := l.find(key)
 	if ok {

@@ -12,7 +12,7 @@ type Register struct {
 	data  []byte // never changed
 }
 
-// write is the last thing done, by stamp.
+// write is the latest write, by stamp.
 type write struct {
 	stamp   Stamp // zero if nothing was
 	removed bool

@@ -161,7 +161,7 @@ func (r *reader) set() *Set {
 // readElements reads a sorted list of elements, each followed by a value.
 func readElements[V any](r *reader, value func() V) list[element, V] {
 	n := r.Size()
-	l := make(list[element, V], 0, min(n, len(r.B)/10)) // none takes less than 10 bytes
+	l := make(list[element, V], 0, min(n, len(r.B)/10)) // each takes at least 10 bytes
 	var last element
 	for i := 0; i < n && !r.Failed(); i++ {
 		e := element(r.Text(MaxElement))

@@ -12,7 +12,7 @@ const (
 	TypeCounter  Type = 1 // grows only
 	TypeUpDown   Type = 2
 	TypeRegister Type = 3 // the last writer wins
-	TypeSet      Type = 4 // a remove takes out what it has observed
+	TypeSet      Type = 4 // a remove removes what it has observed
 	TypeLWWSet   Type = 5 // per element the last writer wins
 )
 

@@ -27,12 +27,12 @@ func appendStamp(b []byte, s Stamp) []byte {
 	return appendID(binary.AppendUvarint(b, uint64(s.Time)), s.ID)
 }
 
-// reader takes the encodings of this package apart.
+// reader decodes this package's encodings.
 type reader struct{ wire.Reader }
 
 func open(b []byte) reader { return reader{wire.Reader{B: b}} }
 
-// sum takes a varint of at most 128 bits.
+// sum reads a varint of at most 128 bits.
 func (r *reader) sum() Sum {
 	var s Sum
 	for shift := uint(0); shift < 133; shift += 7 {
@@ -54,7 +54,7 @@ func (r *reader) sum() Sum {
 	return Sum{}
 }
 
-// millis takes a time as a difference from since.
+// millis reads a time as a difference from since.
 func (r *reader) millis(since int64) int64 {
 	u := r.Uvarint()
 	if u > uint64(maxMillis-since) {
@@ -93,7 +93,7 @@ func (r *reader) above(last uint64) uint64 {
 	return next
 }
 
-// head takes version and kind of an encoding.
+// head reads the version and kind of an encoding.
 func (r *reader) head(version byte, kind byte) {
 	if v := r.Byte(); v != version && !r.Failed() {
 		r.Fail("version %d, this build reads %d", v, version)

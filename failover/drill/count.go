@@ -8,7 +8,7 @@ const (
 	Acknowledged Outcome = iota
 	Unknown              // it may have been taken
 	Refused              // it was not taken
-	Differs              // it expected another value; in a drill it had been taken before, and the retry did not pass for the same write
+	Differs              // it expected another value; in a drill it had already been applied, and the retry was not recognised as the same write
 )
 
 // Place of a write, as it was read back in the end.
@@ -17,7 +17,7 @@ const (
 	InLedger                  // a divergence ledger lists it
 )
 
-// Count says what became of the writes of one kind.
+// Count counts the writes of one kind by outcome.
 type Count struct {
 	Kind         string `json:"kind"`
 	Written      int    `json:"written"` // tried

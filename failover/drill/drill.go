@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Drill is a drill as its file says it.
+// Drill is a drill as its file describes it.
 type Drill struct {
 	Name       string
 	Deployment Deployment
@@ -75,10 +75,10 @@ const (
 
 var conditions = []string{string(Written), string(Led), string(Owned), string(Joined), string(Agreed)}
 
-// Step is one thing that is done.
+// Step is one action of a drill.
 type Step struct {
 	Line, Column int
-	At           time.Duration // it begins no sooner, since the drill began
+	At           time.Duration // its earliest start, measured from the start of the drill
 	Verb         Verb
 	// Target is the region that a flip or force is for, the region or node that is killed, paused, resumed or restarted, or one
 	// end of a link.
@@ -96,7 +96,7 @@ type Step struct {
 // AllShards stands for the number of a shard.
 const AllShards = -1
 
-// Load is what is written while a drill plays.
+// Load is the write load during a drill.
 type Load struct {
 	Values   string // durability of an owned table that is written to; "" for none
 	Counters bool   // a table of counters is written to

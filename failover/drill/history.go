@@ -50,7 +50,7 @@ type Writers struct {
 type Played struct {
 	Step
 	Began, Ended time.Duration
-	Note         string // what came of it, in a few words
+	Note         string // its result, in a few words
 	Err          string // why it failed
 	// Waited is the longest that a writer waited for an acknowledgement from this step on.
 	Waited time.Duration

@@ -29,7 +29,7 @@ func (r *Report) Page(w io.Writer) error {
 	return nil
 }
 
-// The picture's measures, in its own units.
+// The picture's dimensions, in its own units.
 const (
 	pictureWidth = 1000
 	left         = 150 // of the time axis
@@ -140,7 +140,7 @@ func newStrip(l ReportedWriters, base float64, x func(float64) float64) strip {
 	out.Most = fmt.Sprintf("%.0f/s", float64(most)*1000/l.Width)
 	var path strings.Builder
 	empty, begun := 0, false
-	// So few a step leave steps empty by themselves.
+	// At a low rate, some steps are empty anyway.
 	least := max(leastGap, 5*len(l.Acknowledged)/max(sum, 1))
 	end := func(i int) {
 		if from := float64(i-empty) * l.Width; begun && empty >= least {

@@ -23,7 +23,7 @@ const (
 	most = 24 * time.Hour
 )
 
-// What holds where a file says nothing.
+// Defaults for what a file leaves out.
 const (
 	defaultRate     = 50
 	defaultWithin   = time.Minute
@@ -132,7 +132,7 @@ func (p *parser) whole(f strict.Pair, what string, least, most int64, missing in
 	return int(n)
 }
 
-// duration reads one of a drill.
+// duration reads a duration of a drill.
 func (p *parser) duration(n *yaml.Node, what string) time.Duration {
 	ms, ok := p.Duration(n, what, 0)
 	if d := time.Duration(min(ms, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond; !ok || d <= most {
@@ -186,7 +186,7 @@ func (p *parser) steps(items []*yaml.Node, outer bool) (out []Step) {
 	return out
 }
 
-// repeat writes a repetition out.
+// repeat expands a repetition.
 func (p *parser) repeat(n *yaml.Node, m map[string]strict.Pair) (out []Step) {
 	times, ok := p.Need(n, m, "a step with steps", "repeat", "how often")
 	inner, with := p.Need(n, m, "a step with repeat", "steps", "what is to be repeated")

@@ -38,7 +38,7 @@ type Check struct {
 	OK   bool   `json:"ok"`
 }
 
-// ReportedStep is a step and what came of it.
+// ReportedStep is a step and its result.
 type ReportedStep struct {
 	Line   int     `json:"line"` // in the file
 	Step   string  `json:"step"`

@@ -31,7 +31,7 @@ type Writes interface {
 type Log struct {
 	rows    Getter
 	err     error
-	own     map[string][]byte // what this command has set; nil if removed
+	own     map[string][]byte // keys this command has set; nil if removed
 	cleared []string          // prefixes cleared before what own holds
 
 	local, wasLocal local
@@ -41,7 +41,7 @@ type Log struct {
 	doubt  byte     // flagDoubt where entries that are cut off may stand
 }
 
-// change is what a key of the state had before.
+// change is a key's previous value in the state.
 type change struct {
 	key   string
 	value []byte // nil for nothing
@@ -146,12 +146,12 @@ type local struct {
 	copy, next uint32 // the state in force, and the highest copy begun
 	last       ownership.Position
 	dropped    ownership.Position // nothing is kept of entries up to it
-	bytes      uint64             // of the payload of all entries ever taken
+	bytes      uint64             // of the payload of all entries ever appended
 	gone       uint64             // of those up to dropped
 	turns      uint64             // control entries taken
 	ids        uint64             // given to ledger entries, from 1
 	kept       uint64             // ledger entries
-	unsettled  uint64             // of them, those that no operator has settled
+	unsettled  uint64             // the entries among them that no operator has settled
 	staged     staged
 }
 

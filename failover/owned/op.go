@@ -93,7 +93,7 @@ type Op struct {
 	// the replay uses its id, so it counts once whoever retries it. Otherwise it uses ID.
 	Replays ID
 
-	Closed   int64     // Sweep: sessions born before take no more
+	Closed   int64     // Sweep: sessions born before this accept no more operations
 	Sessions []Session // Sweep: closed ones, of which nothing need be kept
 	Expired  []RowID   // Sweep: rows, removed if they have expired
 	Dropped  []RowID   // Sweep: rows of dropped tables, removed unconditionally
@@ -252,7 +252,7 @@ func (r Result) Append(b []byte) []byte {
 	return b
 }
 
-// DecodeResult takes a result's bytes apart.
+// DecodeResult decodes a result.
 func DecodeResult(b []byte) (Result, error) {
 	d := open(b)
 	r := Result{Outcome: Outcome(d.Byte())}

@@ -60,7 +60,7 @@ func (r *Reader) Staged(mark ownership.Mark) bool { return r.local.staged.ready(
 // Sizes is what a copy of the log keeps.
 type Sizes struct {
 	Waiting   uint64 // bytes of payload above a confirmed position
-	Kept      uint64 // bytes of payload that are kept in all
+	Kept      uint64 // total bytes of payload kept
 	Entries   uint64 // entries that are kept
 	Conflicts uint64 // ledger entries that nobody has settled
 	Ledger    uint64 // ledger entries in all
@@ -165,7 +165,7 @@ func (r *Reader) At(at ownership.Position) (*View, error) {
 // Position returns where the view was taken.
 func (v *View) Position() ownership.Position { return v.at }
 
-// Head returns what the state holds in all.
+// Head returns the state's totals.
 func (v *View) Head() Head { return v.head }
 
 // Get returns a row, false if there is none or it has expired.

@@ -95,7 +95,7 @@ func successor(prefix string) []byte {
 
 // Row is a row of a table as it is stored.
 type Row struct {
-	Version ownership.Mark // the entry that wrote it: never given twice
+	Version ownership.Mark // the entry that wrote it: never reused
 	Expires int64          // in ms, 0 for never
 	Value   []byte
 
@@ -104,7 +104,7 @@ type Row struct {
 	deleted bool
 }
 
-// live reports whether the row is there at a time.
+// live reports whether the row exists at a time.
 func (r Row) live(now int64) bool { return !r.deleted && (r.Expires == 0 || r.Expires > now) }
 
 const (
@@ -155,7 +155,7 @@ func deletedRow(b []byte) bool { return len(b) > 1 && b[1]&flagDeleted != 0 }
 // Head summarises a state. It changes with every entry that changes anything.
 type Head struct {
 	Time     int64 // the greatest that entries have brought, in ms
-	Closed   int64 // sessions born before take no more
+	Closed   int64 // sessions born before this accept no more operations
 	Rows     uint64
 	Bytes    uint64 // keys and stored rows of tables
 	Sessions uint64

@@ -186,7 +186,7 @@ func (e Expect) met(r Row, there bool) bool {
 	return true
 }
 
-// unexpire removes what says when a row expires.
+// unexpire removes a row's expiry entry.
 func (l *Log) unexpire(key string, r Row) {
 	if r.Expires > 0 {
 		l.change(expiryKey(r.Expires, key), nil)

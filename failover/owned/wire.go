@@ -18,7 +18,7 @@ func appendNumbers(b []byte, list ...uint64) []byte {
 	return b
 }
 
-// reader takes the encodings of this package apart.
+// reader decodes this package's encodings.
 type reader struct{ wire.Reader }
 
 // open begins to read an encoding.

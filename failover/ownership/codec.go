@@ -6,7 +6,7 @@ func (r Record) AppendTo(b []byte) []byte {
 	return appendControls(appendNumbers(b, r.Base, r.Last, r.Confirmed), r.Control)
 }
 
-// DecodeRecord takes a record's bytes apart.
+// DecodeRecord decodes a record.
 func DecodeRecord(b []byte) (Record, error) {
 	d := open(b)
 	r := Record{Self: d.member(), Promised: d.epoch(), Base: d.position(), Last: d.position(), Confirmed: d.position()}
@@ -37,7 +37,7 @@ func (c Command) Encode() []byte {
 	return b
 }
 
-// DecodeCommand takes a command's bytes apart.
+// DecodeCommand decodes a command.
 func DecodeCommand(b []byte) (Command, error) {
 	d := open(b)
 	c := Command{Kind: CommandKind(d.Byte())}
@@ -89,7 +89,7 @@ func (m Message) AppendTo(b []byte) []byte {
 	return b
 }
 
-// DecodeMessage takes a message's bytes apart.
+// DecodeMessage decodes a message.
 func DecodeMessage(b []byte) (Message, error) {
 	d := open(b)
 	m := Message{Kind: Kind(d.Byte())}

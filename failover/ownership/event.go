@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Event is what a State is told.
+// Event is an input to a State.
 type Event interface{ event() }
 
 // The events.
@@ -29,7 +29,7 @@ type (
 	// cuts that entry off, the number is reused.
 	Add struct {
 		Role Role
-		// Region is the one that the new member is of.
+		// Region is the new member's region.
 		Region string
 		// Instead is the region's number from before it was left out by force, if it was. From now on, this side's history
 		// since then is final.
@@ -61,7 +61,7 @@ func (Raise) event()    {}
 func (Anew) event()     {}
 func (Distrust) event() {}
 
-// Why an event was not taken up.
+// Reasons why an event was rejected.
 var (
 	// ErrFlipping says that a planned flip is in progress.
 	ErrFlipping = errors.New("ownership is being handed over")
@@ -108,7 +108,7 @@ type Effects struct {
 	// Commands are appended to the log of the region's Raft group, and have changed State.Record as they will change the
 	// record there.
 	Commands []Command
-	// Messages leave when the commands are applied.
+	// Messages are sent once the commands are applied.
 	Messages []Message
 	// Proved are messages that may be sent only after the node has also proved that it still leads its region's group. A
 	// deposed leader's grant binds nobody, and its region may hold what it lacks.
@@ -134,7 +134,7 @@ const (
 	NoteConfig                         // the configuration is now State.Record.Config
 	NoteRemoved                        // was removed
 	NoteDistrusted                     // takes no part because of its clock
-	NoteBroken                         // refused to cut off what is confirmed
+	NoteBroken                         // refused to truncate confirmed entries
 	NoteLost                           // Member holds the log only up to Mark, though it had more: its disks are an old image
 )
 

@@ -57,7 +57,7 @@ func (l *Leases) AppendTo(b []byte) []byte {
 	return b
 }
 
-// DecodeLeases takes the bytes apart.
+// DecodeLeases decodes a Leases.
 func DecodeLeases(b []byte) (Leases, error) {
 	d := open(b)
 	l := Leases{Kind: Kind(d.Byte()), Stamp: d.duration(1<<63 - 1), Term: d.duration(MaxLease)}

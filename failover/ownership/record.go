@@ -152,14 +152,14 @@ const (
 	Install                        // restart the log after a state that was sent
 )
 
-// Outcome is what became of a Command.
+// Outcome is the result of a Command.
 type Outcome uint8
 
 // The outcomes.
 const (
 	Applied Outcome = iota
 	Refused         // the member has promised a higher epoch, or this one already
-	Gap             // the entry before is not held
+	Gap             // the preceding entry is missing
 	Broken          // it would cut off what is confirmed: a rule was broken somewhere, and the member says so
 )
 

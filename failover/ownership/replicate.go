@@ -130,7 +130,7 @@ func (x *step) floor() Position {
 	return f
 }
 
-// entries takes what an owner sends.
+// entries handles the entries that an owner sends.
 func (x *step) entries(m Message) {
 	if m.Epoch.Owner() != m.From || m.Write.Epoch != m.Epoch {
 		return
@@ -160,7 +160,7 @@ func (x *step) entries(m Message) {
 		}
 		ack.Mark = r.agree(m.Write.Prev)
 	case Applied:
-		ack.OK, ack.Mark = true, r.markAt(max(m.Write.Last, r.Confirmed)) // what is confirmed, every owner holds
+		ack.OK, ack.Mark = true, r.markAt(max(m.Write.Last, r.Confirmed)) // every owner holds what is confirmed
 	}
 	x.follows(number)
 	ack.Write.Confirmed = r.Confirmed
@@ -192,7 +192,7 @@ func (x *step) follows(number uint64) {
 	}
 }
 
-// installed takes a state that an owner has sent.
+// installed handles a state that an owner has sent.
 func (x *step) installed(m Message) {
 	r := &x.Record
 	if m.Epoch.Owner() != m.From || len(m.Write.Control) != 1 {
@@ -233,7 +233,7 @@ func (r *Record) agree(limit Mark) Mark {
 	return Mark{}
 }
 
-// acked takes what a peer says it holds.
+// acked handles a peer's report of what it holds.
 func (x *step) acked(m Message) {
 	p := x.peer(m.From)
 	if x.phase != Owning || m.Epoch != x.epoch || p == nil || p.lost {
@@ -301,7 +301,7 @@ func (x *step) advance() {
 		if p := min(end, x.copied(c.Config)); p >= c.Mark.Position && x.agreed(i) {
 			x.confirmed = max(x.confirmed, p)
 			if _, leaves := x.leaver(); !leaves && len(x.peers) >= len(x.config().Members) {
-				x.listen(x.now) // whoever was left out is no peer any more
+				x.listen(x.now) // a member that was left out is no longer a peer
 			}
 			return
 		}

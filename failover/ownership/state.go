@@ -33,7 +33,7 @@ type peer struct {
 	asked  time.Duration // when it was sent something last; 0 for not yet
 	known  time.Duration // when match moved last
 	moved  time.Duration // when it did, or the entries behind it were sent
-	sent   Position      // the confirmed position that it was sent last
+	sent   Position      // the confirmed position last sent to it
 	told   Position      // and that it has
 	heard  time.Duration // when it was last heard of; at first when this leader began to listen
 	would  answer        // whether it would vote for this member, since an owner was heard of last
@@ -55,7 +55,7 @@ type answer uint8
 const (
 	unasked answer = iota
 	willing
-	bound // it holds to an owner, or has promised more
+	bound // it is bound to an owner, or has promised more
 	ahead // it holds entries this member lacks, and has no other objection
 )
 

@@ -191,7 +191,7 @@ func (x *step) follow() {
 	}
 }
 
-// waitForOwner puts off this member's claim.
+// waitForOwner postpones this member's claim.
 func (x *step) waitForOwner() {
 	rank := x.config().rank(x.Record.Self, x.Record.Promised.Owner())
 	x.claimAt = x.now + x.set.ClaimAfter + time.Duration(rank)*x.set.Stagger

@@ -63,7 +63,7 @@ func appendWrite(b []byte, w Write) []byte {
 	return appendNumbers(b, w.Last, w.Confirmed, w.Floor)
 }
 
-// reader takes the encodings of this package apart.
+// reader decodes this package's encodings.
 type reader struct{ wire.Reader }
 
 // open begins to read an encoding.

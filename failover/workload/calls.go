@@ -50,7 +50,7 @@ func Every(interval time.Duration) Pace {
 // Pause leaves the same time between two calls.
 func Pause(d time.Duration) Pace { return func(Call) time.Duration { return d } }
 
-// Calls makes one call after another until ctx ends, and yields each. It does not break off a call that is under way.
+// Calls makes one call after another until ctx ends, and yields each. It does not cancel a call in flight.
 func Calls(ctx context.Context, pace Pace, call func(n int) error) iter.Seq[Call] {
 	return func(yield func(Call) bool) {
 		for n := 0; ctx.Err() == nil; n++ {
@@ -83,7 +83,7 @@ func Await(ctx context.Context, what string, done func() (bool, error)) error {
 	return AwaitEvery(ctx, pollEvery, what, done)
 }
 
-// AwaitEvery is Await with another pause.
+// AwaitEvery is Await with a custom pause.
 func AwaitEvery(ctx context.Context, pause time.Duration, what string, done func() (bool, error)) error {
 	for {
 		ok, err := done()

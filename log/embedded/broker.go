@@ -32,18 +32,18 @@ var (
 type Config struct {
 	// Ports are the brokers' ports on 127.0.0.1, one each. Without any, there is one broker on a free port.
 	Ports []int
-	// DataDir is made if it is missing. Empty keeps everything in memory.
+	// DataDir is created if it is missing. Empty keeps everything in memory.
 	DataDir string
 	// NoSync leaves writes to the page cache, which survives a crash of the process but not of the machine.
 	NoSync bool
-	// Logger is where the broker's warnings go. Nil is nowhere.
+	// Logger is where the broker's warnings go. Nil discards them.
 	Logger hclog.Logger
 }
 
 // Broker is a running broker.
 type Broker struct {
 	cluster *kfake.Cluster
-	lock    *os.File // nil without a data folder, as what follows
+	lock    *os.File // nil without a data folder, like the fields below
 
 	decisions *decisions
 }
@@ -145,7 +145,7 @@ func (b *Broker) unlock() {
 	}
 }
 
-// portFree refuses a port that is taken before anything is opened.
+// portFree fails if a port is taken, before anything is opened.
 func portFree(port int) error {
 	if port == 0 {
 		return nil
@@ -161,7 +161,7 @@ func portFree(port int) error {
 	return l.Close()
 }
 
-// lockDir makes the folder and locks it for this process.
+// lockDir creates the folder and locks it for this process.
 func lockDir(dir string) (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("make data folder: %w", err)

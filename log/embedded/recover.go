@@ -73,7 +73,7 @@ func finish(dir string, decided *decision) error {
 	return errors.Join(appendEntries(filepath.Join(dir, "groups.log"), offsets), appendEntries(filepath.Join(dir, "pids.log"), producers))
 }
 
-// producerEpochs returns the epoch in which each producer stands.
+// producerEpochs returns each producer's current epoch.
 func producerEpochs(name string) (map[int64]int16, error) {
 	out := map[int64]int16{}
 	b, err := os.ReadFile(name)
@@ -179,7 +179,7 @@ func finishPartition(dir string, decided *decision, aborted map[int64]int16) err
 	return errors.Join(appendTo(name+".idx", int64(known), index[known:]), appendTo(name+".dat", last.size, markers))
 }
 
-// segment is how far a segment is whole.
+// segment is the intact part of a segment.
 type segment struct {
 	batches []bool // whether each is part of a transaction
 	size    int64

@@ -18,7 +18,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 )
 
-// Format says how a file's bytes fall into records.
+// Format says how a file's bytes are split into records.
 type Format uint8
 
 const (
@@ -168,7 +168,7 @@ func newReader(path string, f io.ReadCloser, options Options) (*Reader, error) {
 	return r, nil
 }
 
-// skipMark steps over a byte order mark.
+// skipMark skips a byte order mark.
 func (r *Reader) skipMark() {
 	for r.w-r.r < 3 && !r.eof && r.err == nil {
 		r.fill()
@@ -272,8 +272,8 @@ func (r *Reader) Read(dst []log.Record) (int, error) {
 	return n, nil
 }
 
-// plainLines does what buffered does for the next records, as long as each is a line that is not blank and in which quotes mean nothing. It returns
-// how many it took.
+// plainLines does what buffered does for the next records, as long as each is a non-blank line in which quotes have no
+// special meaning. It returns how many it read.
 func (r *Reader) plainLines(dst []log.Record) (n int) {
 	if r.values != nil || r.scan != (scan{}) {
 		return 0
@@ -306,8 +306,8 @@ func (r *Reader) plainLines(dst []log.Record) (n int) {
 	return n
 }
 
-// Keep hands over the buffer in which the records of the last Read lie, so that they stay valid, and goes on in spare. It does not if that means
-// copying more than half as much as was read.
+// Keep hands over the buffer that holds the records of the last Read, so that they stay valid, and continues in spare. It
+// declines if that would mean copying more than half as much as was read.
 func (r *Reader) Keep(spare []byte) (kept []byte, ok bool) {
 	if unread := r.w - r.r; unread > r.r/2 || unread > len(spare)/2 {
 		return nil, false

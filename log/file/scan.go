@@ -2,7 +2,7 @@ package file
 
 import "bytes"
 
-// Framing says how a CSV file falls into records.
+// Framing says how a CSV file is split into records.
 type Framing struct {
 	Skip      int  // bytes at its beginning that belong to no record: the header line and what stands before it
 	Separator byte // between fields; 0 is a comma
@@ -13,7 +13,7 @@ type Framing struct {
 // scan looks for the end of one record, and keeps what it knows while more of the record is read. Its positions count
 // from the record's beginning.
 type scan struct {
-	at       int  // everything before it has been looked at
+	at       int  // everything before it has been scanned
 	newlines int  // how many of it are newlines: of quoted fields
 	quoted   bool // at lies in a quoted field, which
 	open     int  // begins with the quote here,

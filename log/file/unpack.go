@@ -136,7 +136,7 @@ func openZstd(r io.Reader) (io.Reader, func(), error) {
 	return z, z.Close, nil
 }
 
-// unpacked names the errors of packed data.
+// unpacked names the errors of compressed data.
 type unpacked struct{ z io.Reader }
 
 // Read implements io.Reader.

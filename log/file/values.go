@@ -106,7 +106,7 @@ func (v *values) end(win []byte) int {
 			v.depth++
 		case '}', ']':
 			if v.depth--; v.depth <= 0 {
-				if v.depth < 0 { // the array's end, behind what is no object
+				if v.depth < 0 { // the array's end, after something that is not an object
 					return max(v.at, 1)
 				}
 				return v.at + 1

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// At the end of a busy log, a client that fetches again at once gets a record or two each time, a thousand times a second. That costs
-// the client and the broker more than the records do. So a fetch that brought little is followed by the next one a moment later.
+// At the end of a busy log, a client that fetches again at once gets a record or two each time, a thousand times a second.
+// That costs the client and the broker more than the records do. So after a small fetch, the next one waits a moment.
 // Kafka's own setting for this, a minimum of bytes, would make a single record wait for the whole of MaxWait.
 const (
 	// fetchEvery is the least time from one fetch to the next on a connection, if the first brought less than smallFetch bytes.

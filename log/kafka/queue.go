@@ -15,7 +15,7 @@ const (
 	// linger is how long queued records wait for more, unless a Transactor asks for them. Records that leave together add their
 	// partitions to the transaction in one step. Two such steps at once collide in the coordinator, and the later one waits 20 ms.
 	linger = 10 * time.Millisecond
-	// A part has at most partRecords records, and a third of a batch's bytes: so one is made while others are on their way.
+	// A part has at most partRecords records, and a third of a batch's bytes: so one is built while others are in flight.
 	partRecords, partsInBatch = 1024, 3
 )
 
@@ -90,7 +90,7 @@ func (t *Transactor) queue(ctx context.Context, messages []Message, bytes int) e
 	return nil
 }
 
-// send has the client send what lingers, and does not wait.
+// send makes the client send lingering records, and does not wait.
 func (t *Transactor) send() {
 	over, cancel := context.WithCancel(context.Background())
 	cancel()
@@ -131,7 +131,7 @@ func (t *Transactor) flush(ctx context.Context) error {
 	return nil
 }
 
-// settle takes the oldest part off the queue, when the client has told what became of it.
+// settle takes the oldest part off the queue, once the client has reported its outcome.
 func (t *Transactor) settle(ctx context.Context) error {
 	p := t.queued[0]
 	<-p.done
@@ -151,7 +151,7 @@ func (t *Transactor) settle(ctx context.Context) error {
 	return nil
 }
 
-// giveUp aborts the transaction because ctx has ended, and returns why it has.
+// giveUp aborts the transaction because ctx has ended, and returns the cause.
 func (t *Transactor) giveUp(ctx context.Context) error {
 	t.abort() // fails the records under way
 	for _, p := range t.queued {

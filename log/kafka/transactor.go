@@ -48,9 +48,9 @@ type Transactor struct {
 	batch    int  // bytes in one batch
 	implicit bool // the cluster adds partitions and groups to a transaction by itself
 	cl       *kgo.Client
-	queued   []part            // what is on its way, oldest first
+	queued   []part            // parts in flight, oldest first
 	bytes    int               // of that
-	lingers  int               // bytes of the newest of that, which the client may still hold back
+	lingers  int               // bytes of the newest part, which the client may still hold back
 	open     bool              // records were written that are not committed yet
 	spoiled  bool              // a record of the open transaction was refused, so the others must not be committed
 	cursors  map[string]string // the committed ones, by the topic that they lie beside; nil: not read yet
@@ -106,8 +106,9 @@ func newTransactor(ctx context.Context, client *Client, id string, together int,
 	return t, nil
 }
 
-// addsImplicitly reports whether the cluster has version 2 of the transaction protocol (KIP-890). That saves a writer two requests
-// in each transaction, and gives each transaction an epoch of its own. Version 1 works everywhere, so an error is a no.
+// addsImplicitly reports whether the cluster has version 2 of the transaction protocol (KIP-890). That saves a writer two
+// requests in each transaction, and gives each transaction its own epoch. Version 1 works everywhere, so an error counts as
+// no.
 func (c *Client) addsImplicitly(ctx context.Context) bool {
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "watershed", "1"

@@ -48,7 +48,7 @@ type Copies struct {
 // NewCopies returns the copies of a region's topics in client's cluster.
 func NewCopies(client *kafka.Client, region crdt.RegionID) Copies { return Copies{client, region} }
 
-// Reach tells how far a copy goes, in offsets of the origin.
+// Reach says how far a copy goes, in offsets of the origin.
 type Reach struct {
 	// Position is the highest position that can be read to: after the last copied record.
 	log.Position

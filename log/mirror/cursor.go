@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 )
 
-// ErrOtherOrigin says that a copy is one of another log than expected.
+// ErrOtherOrigin says that a copy is of a different log than expected.
 var ErrOtherOrigin = errors.New("copy of another log")
 
 // cursor follows an origin's log through the entries of its copy, from a position of the origin. It decides which entries are

@@ -172,7 +172,7 @@ func roundUp(ms int64) int64 {
 
 var coarser = map[string]string{"ms": "seconds", "us": "milliseconds", "ns": "microseconds"}
 
-// warnings returns what looks wrong though the records were taken.
+// warnings returns what looks wrong although the records were accepted.
 func (a *account) warnings(known bool) []string {
 	var out []string
 	if t := a.input.Time; coarser[t.Unit] != "" && a.counts.timed > 0 && a.counts.before1971 == a.counts.timed {
@@ -187,7 +187,7 @@ func (a *account) warnings(known bool) []string {
 		return out
 	}
 	for i, seen := range a.sight.Fields {
-		if name := a.input.Fields[i].Name; !seen && (!a.input.Fields[i].Item || a.counts.timed > 0) { // elements are read behind the time
+		if name := a.input.Fields[i].Name; !seen && (!a.input.Fields[i].Item || a.counts.timed > 0) { // elements are read after the time
 			out = append(out, fmt.Sprintf("no record of %s has the field %s%s", a.input.Topic, name, strict.DidYouMean(name, names(a.sample))))
 		}
 	}

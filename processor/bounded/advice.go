@@ -17,7 +17,7 @@ import (
 // notNumber matches the reasons of expressions that may have a text in a number's place.
 var notNumber = regexp.MustCompile(` (takes a number|what is no number|values that have no order) at character `)
 
-// advice says what would include a record that was left out, if its reason tells.
+// advice says what would include a record that was left out, if its reason shows that.
 func (a *account) advice(v processor.Decision, record []byte) string {
 	if v.Reason == processor.TooEarly {
 		return "a longer max_past, or a --record-time nearer to the events"

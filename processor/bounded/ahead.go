@@ -20,23 +20,24 @@ type lot struct {
 	lines   []file.Lines
 	bytes   []byte             // of the records
 	looked  []processor.Looked // by reader
-	err     error              // why the records can't be looked at, or what the file has behind them
+	err     error              // why the records can't be looked at, or the file's error after them
 }
 
 // lotSize bounds a lot.
 type lotSize struct{ records, bytes int }
 
 var (
-	// usualLot fits into a processor's own cache, with all that is made of it.
+	// usualLot fits into a CPU core's own cache, with everything derived from it.
 	usualLot = lotSize{2048, 128 << 10}
-	// askedLot is for records that a function is asked about: a call costs the less the more it has.
+	// askedLot is for records that are sent to a function: larger calls cost less per record.
 	askedLot = lotSize{4000, 512 << 10}
 )
 
 const (
 	// lotsEach is the number of lots for each goroutine of a crew.
 	lotsEach = 3
-	// maxCrew bounds the goroutines of one file: reading and taking are done by one at a time, so more would only wait.
+	// maxCrew bounds the goroutines of one file: reading and taking are done by one goroutine at a time, so more would only
+	// wait.
 	maxCrew = 16
 )
 
@@ -80,8 +81,8 @@ func (l *lot) read(f File, size lotSize, timestamp int64) {
 	}
 }
 
-// crew is the goroutines that read one file. Each reads a lot, looks at it, and then takes the lots whose turn has come, unless another one is
-// doing that. So a lot mostly stays in one processor's cache, and nobody waits for a turn.
+// crew is the goroutines that read one file. Each reads a lot, looks at it, and then takes the lots whose turn has come,
+// unless another one is doing that. So a lot mostly stays in one core's cache, and nobody waits for a turn.
 type crew struct {
 	*taker
 	file     File
@@ -105,7 +106,8 @@ type crew struct {
 	}
 }
 
-// readAll reads a file to its end. The caller's goroutine gets help from least-1 others, and from one more for each processor that is spare.
+// readAll reads a file to its end. The caller's goroutine gets help from least-1 others, and from one more for each spare
+// core.
 func (t *taker) readAll(ctx context.Context, f File, least int, size lotSize, decimals *decode.Decimals) error {
 	c := &crew{taker: t, file: f, size: size, decimals: decimals, free: make(chan *lot, maxCrew*lotsEach)}
 	ctx, c.stop = context.WithCancel(ctx)
@@ -200,7 +202,7 @@ func (c *crew) next(ctx context.Context, first bool) (l *lot) {
 	return l
 }
 
-// hand hands a lot over to be taken, and takes all whose turn has come, unless another goroutine is at it.
+// hand hands a lot over to be taken, and takes all whose turn has come, unless another goroutine is already doing so.
 func (c *crew) hand(l *lot) {
 	t := &c.taking
 	t.Lock()

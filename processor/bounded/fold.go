@@ -14,7 +14,7 @@ import (
 // stepEvents is about how many events are folded in one step of a run.
 const stepEvents = 50_000
 
-// Folded is what a job's fold made of everything that was read.
+// Folded is the result of a job's fold over everything that was read.
 type Folded struct {
 	// Refused counts the events for which the fold raised an error. They are invalid.
 	Refused LeftOut
@@ -82,7 +82,7 @@ func (r *Run) Fold(ctx context.Context, functions fold.Functions) (*Folded, erro
 	return out, nil
 }
 
-// progress returns what has all events that were read.
+// progress returns the progress that includes all events that were read.
 func (r *Run) progress() fold.Progress {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -95,7 +95,7 @@ func (r *Run) progress() fold.Progress {
 	return fold.Start().To(r.mu.points, end)
 }
 
-// take keeps what a key gave in a step.
+// take keeps a key's output in a step.
 func (f *Folded) take(r *Run, w *fold.Work) {
 	f.rows = append(f.rows, w.Rows...)
 	for _, x := range w.Refusals {

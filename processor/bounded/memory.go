@@ -68,7 +68,7 @@ func (m *Memory) mergeLastLocked() error {
 	return err
 }
 
-// runBlock is the size of the pieces of memory that merged runs lie in.
+// runBlock is the size of the pieces of memory that merged runs are stored in.
 const runBlock = 256 << 10
 
 // mergeRuns returns the deltas of two runs as one, which shares no memory with them: of theirs much may be out of date.

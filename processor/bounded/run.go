@@ -113,7 +113,7 @@ type Run struct {
 	cfg        Config
 	parts      []part
 	processors int
-	spare      chan struct{} // a token for each processor that no file has
+	spare      chan struct{} // a token for each core that no file uses
 	shard      Shard
 	events     atomic.Uint64
 	mu         struct {
@@ -287,7 +287,7 @@ type taker struct {
 	part    *part
 	feed    *processor.Feed
 	readers []processor.Reader
-	writer  *schema.Type // of all records, where their file tells it
+	writer  *schema.Type // of all records, if their file specifies it
 	pending int          // records since the last flush
 }
 

@@ -26,7 +26,7 @@ func openDump(name string, e *job.Encoding) (File, error) {
 	return dumped{r}, nil
 }
 
-// writerOf returns the type of a file's records, if the file tells it.
+// writerOf returns the type of a file's records, if the file specifies it.
 func writerOf(f File) *schema.Type {
 	if d, ok := f.(dumped); ok {
 		return d.Writer

@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/processor/schema"
 )
 
-// AvroSize returns how many bytes the Avro value takes that b begins with.
+// AvroSize returns the size of the Avro value at the start of b.
 func AvroSize(t *schema.Type, b []byte) (int, error) {
 	s := scan{b: b, steps: stepsFor(len(b))}
 	s.skip(t, 0)

@@ -247,7 +247,7 @@ func (s *scan) take(n uint64) []byte {
 	return s.b[s.i-int(n) : s.i]
 }
 
-// little returns the number that the next n bytes make, the lowest first.
+// little returns the next n bytes as a little-endian number.
 func (s *scan) little(n uint64) (v uint64) {
 	for k, c := range s.take(n) {
 		v |= uint64(c) << (8 * k)

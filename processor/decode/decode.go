@@ -32,7 +32,7 @@ const (
 // type: a number without digits, which no key, no argument and no expression takes.
 var unusable = crdt.Big("")
 
-// NoValue returns what stands in a row where the state is Unusable.
+// NoValue returns the row's value if the state is Unusable.
 func NoValue() crdt.Value { return unusable }
 
 // Row holds the wanted fields of one record, by their index among the wanted fields. Texts may share the record's bytes

@@ -76,7 +76,8 @@ func (d *Delimited) Decode(record []byte, row *Row) error {
 	return d.scan(record, row)
 }
 
-// simple decodes a record of ASCII without quotes that has a field for each column, as most do. It reports whether the record is one.
+// simple decodes the common case: an ASCII record without quotes, with a field for each column. It reports whether the
+// record is such a one.
 func (d *Delimited) simple(record []byte, row *Row) bool {
 	if !hasVectors || len(record) < 32 || len(record) > MaxRecord || len(d.columns) == 0 {
 		return false

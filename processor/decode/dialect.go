@@ -21,8 +21,8 @@ type Dialect struct {
 	Notation  crdt.Notation
 	Nulls     []string // fields that stand for null besides the empty one
 	Escape    byte     // in quoted fields, what stands behind it stands for itself; 0 for none
-	Spaced    bool     // a space behind the separator belongs to it
-	Loose     bool     // quotes inside a field stand for themselves
+	Spaced    bool     // a space after the separator belongs to it
+	Loose     bool     // quotes inside a field are literal
 	Encoding  string   // a name that Encoding knows; "" is UTF-8
 	// Decimals is not nil for a file that does not tell which decimal character it has: it hears of every number.
 	Decimals *Decimals
@@ -98,7 +98,7 @@ func (d *Decimals) see(text []byte) {
 	}
 }
 
-// Add has d see, behind what it has seen, what another one saw.
+// Add adds o's observations to d, after d's own.
 func (d *Decimals) Add(o *Decimals) {
 	if o.comma != "" && (d.comma == "" || !d.commaSure) {
 		d.comma, d.commaSure = o.comma, o.commaSure
@@ -133,7 +133,7 @@ func (d *Decimals) Err(end bool) error {
 	return nil
 }
 
-// checkText returns an error for a record that is too long or no UTF-8.
+// checkText returns an error for a record that is too long or not UTF-8.
 func checkText(record []byte) error {
 	if len(record) > MaxRecord {
 		return tooLong(len(record))

@@ -200,7 +200,7 @@ type scanner struct {
 	bad bool
 }
 
-// next returns the next byte without stepping over it, 0 at the end.
+// next returns the next byte without consuming it, 0 at the end.
 func (p *scanner) next() byte {
 	if p.at < len(p.s) {
 		return p.s[p.at]
@@ -225,7 +225,7 @@ func (p *scanner) digits(n int) int {
 	return v
 }
 
-// fraction reads the digits behind a decimal point as milliseconds.
+// fraction reads the digits after a decimal point as milliseconds.
 func (p *scanner) fraction() int {
 	ms, start := 0, p.at
 	for scale := 100; p.next()-'0' <= 9; p.at++ {

@@ -107,7 +107,7 @@ func firstOf(low, high uint64) int {
 
 var tens = [...]uint64{1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15}
 
-// digitsOf returns the number that the first n of sixteen digits make.
+// digitsOf returns the number that the first n of sixteen digits form.
 func digitsOf(low, high uint64, n int) uint64 {
 	if n <= 8 {
 		return eightDigits(low << (64 - 8*uint(n)))

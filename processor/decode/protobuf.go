@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/processor/schema"
 )
 
-// enter gives the fields of a message what they are while they are not set.
+// enter sets the fields of a message to their defaults.
 func (s *scan) enter(m *message) {
 	if m.entered = true; m.misfit != nil {
 		s.fail(m.misfit)
@@ -57,7 +57,7 @@ func (s *scan) tag(end int) (int32, protowire.Type) {
 	return int32(tag >> 3), protowire.Type(tag & 7)
 }
 
-// pass steps over a field's value.
+// pass skips a field's value.
 func (s *scan) pass(number int32, wire protowire.Type) {
 	n := protowire.ConsumeFieldValue(protowire.Number(number), wire, s.b[s.i:])
 	if n < 0 {

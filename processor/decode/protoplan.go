@@ -100,7 +100,7 @@ func (m *message) planField(writer, reader *schema.Type, want *schema.Want) *pro
 	return f
 }
 
-// wireGroup returns one kind for all that Protobuf lets a field change between.
+// wireGroup returns one kind for all types that Protobuf lets a field change between.
 func wireGroup(t *schema.Type) schema.Kind {
 	switch t.Kind {
 	case schema.Int, schema.Uint32, schema.Uint64, schema.Bool, schema.Enum:

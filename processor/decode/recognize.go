@@ -47,7 +47,7 @@ var ErrEmpty = errors.New("the file is empty")
 
 const (
 	headerLines = 20      // among which a header is looked for
-	separators  = ",;\t|" // that a file may have without a declaration
+	separators  = ",;\t|" // detected without a declaration
 )
 
 // Recognize finds the header line and the separator of a file by its beginning: the first line that has all columns that the job
@@ -128,7 +128,7 @@ type candidate struct {
 	separator byte
 	columns   []Column
 	found     int  // wanted columns
-	spaced    bool // a space stands behind every separator
+	spaced    bool // a space follows every separator
 	err       error
 }
 

@@ -11,7 +11,7 @@ const maxShape = manyNames - 1
 type shape struct {
 	members []shapeMember
 	places  [maxShape]uint32 // where in the record the members stand that came so far
-	misses  int              // records that did not keep to it
+	misses  int              // records that did not match it
 }
 
 type shapeMember struct {
@@ -22,7 +22,7 @@ type shapeMember struct {
 	words, masks [2]uint64
 }
 
-// matches reports whether the member's text stands in b at i.
+// matches reports whether the member's text occurs in b at i.
 func (m *shapeMember) matches(b []byte, i int) bool {
 	if len(m.text) > 16 || len(b)-i < 16 {
 		return len(b)-i >= len(m.text) && string(b[i:i+len(m.text)]) == m.text

@@ -34,7 +34,7 @@ type piece struct {
 	length, doubt uint32
 }
 
-// pieceValue is what the scanner needs for the value behind a piece.
+// pieceValue is what the scanner needs for the value after a piece.
 type pieceValue struct {
 	node  *node
 	depth int
@@ -62,7 +62,8 @@ const (
 	// smallRecord bounds the records that are learned from, copied, or scanned twice.
 	smallRecord = 16 << 10
 
-	// A template is dropped when more records differ than fit, and sooner if they waste the scanner's time. Pauses double while no template pays.
+	// A template is dropped when more records differ than fit, and sooner if they waste the scanner's time. Pauses double
+	// while no template pays off.
 	maxCredit, firstCredit, wasteCost = 64, 4, 16
 	firstPause, maxPause              = 8, 2048
 )
@@ -118,14 +119,14 @@ func (d *JSON) byTemplate(b []byte) bool {
 	return true
 }
 
-// fitted hears of a record that fitted.
+// fitted counts a record that fitted.
 func (t *template) fitted() {
 	if t.credit++; t.credit >= maxCredit {
 		t.credit, t.paused = maxCredit, 0
 	}
 }
 
-// missed hears of a record of that size that did not fit.
+// missed counts a record of that size that did not fit.
 func (t *template) missed(size int) {
 	if t.credit -= 1 + wasteCost*t.opaque/(size+1); t.credit < 0 {
 		t.drop()

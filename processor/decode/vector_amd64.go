@@ -4,7 +4,7 @@ package decode
 
 import "golang.org/x/sys/cpu"
 
-// hasVectors says that this processor runs follow and findSeparators.
+// hasVectors says that this CPU supports follow and findSeparators.
 var hasVectors = cpu.X86.HasAVX2 && cpu.X86.HasBMI1 && cpu.X86.HasPOPCNT
 
 // follow compares a record from byte at with the pieces from number from. It stops behind the text of the last piece, or of one whose value is not
@@ -16,8 +16,9 @@ var hasVectors = cpu.X86.HasAVX2 && cpu.X86.HasBMI1 && cpu.X86.HasPOPCNT
 //go:noescape
 func follow(pieces *piece, from int, record *byte, size, at int) (stop, end int)
 
-// findSeparators writes where the separators stand in a record of at least 32 bytes, and returns their number. ends needs room for eight more.
-// It returns -1 if there is not, or if the record has a quote, a line break or a byte beyond ASCII.
+// findSeparators writes the positions of the separators in a record of at least 32 bytes, and returns their number. ends
+// needs room for eight more. It returns -1 if there is not, or if the record has a quote, a line break or a byte beyond
+// ASCII.
 //
 //go:noescape
 func findSeparators(record []byte, separator byte, ends []uint32) (n int)

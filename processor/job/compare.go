@@ -100,7 +100,7 @@ func (c *compiler) equal() func(x, y crdt.Value) bool {
 	return equal
 }
 
-// truth makes a part that is a condition take the words of an untyped column.
+// truth makes a part that is used as a condition accept the words of an untyped column.
 func (c *compiler) truth(n node) node {
 	if c.v.expression < 2 || !c.s.raw() {
 		return n

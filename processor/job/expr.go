@@ -75,7 +75,7 @@ type Program struct {
 // ErrEval.
 func (p *Program) Eval(rec []crdt.Value) (crdt.Value, error) { return p.eval(rec) }
 
-// String returns the expression as it stands in the file.
+// String returns the expression as it is written in the file.
 func (p *Program) String() string { return p.source }
 
 // Bare returns the index of the field that the expression is, if it is one field and nothing else.
@@ -315,7 +315,7 @@ func (c *compiler) node(n ast.Node) node {
 	return c.broken()
 }
 
-// construct names a part of the expression language that jobs do without.
+// construct names a part of the expression language that jobs do not support.
 func construct(n ast.Node) string {
 	switch n.(type) {
 	case *ast.ArrayNode:
@@ -442,7 +442,7 @@ func (c *compiler) conditional(n *ast.ConditionalNode) node {
 	}
 }
 
-// want reports a part that can never have a type that its place takes.
+// want reports a part that can never have a type that its position accepts.
 func (c *compiler) want(at ast.Node, n node, t typeSet, what string) {
 	if !n.typ.fits(t) {
 		c.fail(at, t.String(), "%s is %s", what, n.typ)

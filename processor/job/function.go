@@ -182,7 +182,7 @@ func calls(f function, evals []evalFn, wrong *EvalError, faults map[string]*Eval
 	}
 }
 
-// literal returns the value of a constant, and an error for all else.
+// literal returns the value of a constant, and an error for anything else.
 func (n node) literal() (crdt.Value, error) {
 	if !n.konst {
 		return crdt.Value{}, ErrEval
@@ -208,7 +208,7 @@ func argument(v crdt.Value, takes typeSet) (crdt.Value, bool) {
 	return v, false
 }
 
-// Why a function fails; each call has an error made for each of them.
+// Why a function fails; each call has a prebuilt error for each reason.
 const (
 	overflows   = "is beyond 64 bits"
 	noNumber    = "of a text that is no number"
@@ -230,7 +230,7 @@ func fnAbs(v, _, _ crdt.Value) (crdt.Value, string) {
 	return v, ""
 }
 
-// rounding leaves integers as they are and makes a float of a float.
+// rounding leaves integers unchanged and rounds a float to a float.
 func rounding(f func(float64) float64) func(x, y, z crdt.Value) (crdt.Value, string) {
 	return func(x, _, _ crdt.Value) (crdt.Value, string) {
 		if x.Kind() == crdt.KindInt {

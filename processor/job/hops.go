@@ -7,11 +7,12 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// hops puts hopping windows together from slices. The slots come by time, so the windows that a slice can still feed
-// are those that end no more than a window's length before it. A slot is looked up and decoded once, however many windows it feeds.
+// hops assembles hopping windows from slices. The slots arrive in time order, so the windows that a slice can still feed
+// are those that end no more than a window's length before it. A slot is looked up and decoded once, however many windows
+// it feeds.
 type hops struct {
 	*maker
-	open   []int64 // ends of the windows that more slices may come for, ascending
+	open   []int64 // ends of the windows that may get more slices, ascending
 	byKey  map[string]*hopKey
 	sorted []*hopKey // those of byKey, but for
 	fresh  []*hopKey // those that came since the last window was shut
@@ -71,7 +72,7 @@ func (b *hops) add(slot crdt.Slot, cell []byte) error {
 	return nil
 }
 
-// enter shuts the windows that slots of a time no longer feed, and opens those that they do in a class.
+// enter shuts the windows that slots of a time no longer feed, and opens those that they feed in a class.
 func (b *hops) enter(time int64, class uint16) error {
 	w := b.job.Window
 	for least, _ := w.Windows(time, 0); len(b.open) > 0 && b.open[0] < least; {

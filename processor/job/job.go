@@ -177,7 +177,7 @@ func (j *Job) InAnyOrder() *Job {
 	held := *j
 	held.Inputs = slices.Clone(j.Inputs)
 	for i := range held.Inputs {
-		held.Inputs[i].Bound = 1 << 60 // more than event times lie apart
+		held.Inputs[i].Bound = 1 << 60 // larger than any distance between event times
 	}
 	return &held
 }

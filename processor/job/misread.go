@@ -71,7 +71,7 @@ func (p *parser) cutAtComma(n *yaml.Node, what string) bool {
 // span is a piece of a line, columns from first to last.
 type span struct{ line, first, last int }
 
-// withoutCuts drops what was reported of the rest of values that YAML has cut.
+// withoutCuts drops the errors reported for the remainder of values that YAML has cut short.
 func (p *parser) withoutCuts() {
 	kept := p.Errs[:0]
 	for _, e := range p.Errs {

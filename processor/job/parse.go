@@ -70,7 +70,7 @@ type parser struct {
 	schemas schemaFiles
 }
 
-// taken says what already bears a name.
+// taken says what already has a name.
 type taken struct {
 	what string
 	line int

@@ -118,7 +118,7 @@ func (p *parser) takes(n *yaml.Node, with strict.Pair, what string, s *scope) (o
 	return out
 }
 
-// declared is a name with its type, and where it stands.
+// declared is a name with its type, and its position.
 type declared struct {
 	Column
 	at strict.Pair

@@ -18,7 +18,7 @@ type Stream interface {
 	Err() error
 }
 
-// ErrOrder marks a stream that is not in slot order.
+// ErrOrder reports a stream that is not in slot order.
 var ErrOrder = errors.New("slots out of order")
 
 // Span says which rows are wanted.
@@ -53,7 +53,7 @@ type Row struct {
 // Global reports whether r is a row of the global window.
 func (r *Row) Global() bool { return r.End == crdt.MaxTime }
 
-// Clone returns a row of its own.
+// Clone returns a deep copy of the row.
 func (r *Row) Clone() *Row {
 	c := *r
 	c.Key = bytes.Clone(r.Key)
@@ -90,7 +90,7 @@ func (j *Job) SlotTimes(s Span) (from, to int64) {
 // windows a single row, for hopping and cumulative ones the keys of a window's length, for sessions those of two cells. emit must not
 // keep the row. An error of emit ends the walk and is returned as it is.
 //
-// The walk may be of some keys alone: rows of others are not missed.
+// The walk may cover only some keys: the rows of other keys are not needed.
 func (j *Job) Rows(span Span, s Stream, emit func(*Row) error) error {
 	m := j.newMaker(span, emit)
 	var b builder
@@ -136,7 +136,7 @@ func compareSlots(a, b crdt.Slot) int {
 	return int(a.Class) - int(b.Class)
 }
 
-// builder puts the slots of one kind of window together.
+// builder assembles the slots of one kind of window.
 type builder interface {
 	add(slot crdt.Slot, cell []byte) error
 	close() error

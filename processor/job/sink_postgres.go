@@ -45,7 +45,7 @@ func (p *parser) postgresSink(n *yaml.Node, what string) Sink {
 	case dsn.Given():
 		const expected = "env:NAME or file:PATH"
 		if s.DSN, ok = p.Text(dsn.Value, what+".dsn", expected); ok && !secretName().MatchString(s.DSN) {
-			p.Fail(dsn.Value, expected, "%s.dsn is not the name of a secret", what) // and is not repeated: it may be the secret
+			p.Fail(dsn.Value, expected, "%s.dsn is not the name of a secret", what) // and the value is not quoted: it may be the secret
 			ok = false
 		}
 	default:

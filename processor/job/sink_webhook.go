@@ -24,7 +24,7 @@ func (s WebhookSink) Target() string { return s.Endpoint }
 // Exposes reports whether an outlet's reader may see rows of a batch that fails: a webhook has no transactions.
 func Exposes(outlet string) bool { return strings.HasPrefix(outlet, OutletOf(WebhookSink{})) }
 
-// DeadLetters returns the topics that get what the job's webhooks don't take.
+// DeadLetters returns the topics that get what the job's webhooks reject.
 func (e Emit) DeadLetters() (topics []string) {
 	for _, s := range e.Sinks {
 		if w, ok := s.(WebhookSink); ok && w.DeadLetters != "" {

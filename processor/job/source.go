@@ -130,7 +130,7 @@ func (p *parser) recordScope(n *yaml.Node, m map[string]strict.Pair, what string
 		s.declare(name, typeNamed(member.Value.Value))
 	}
 	if len(s.names) == 0 {
-		s.types = nil // nothing can be said of names
+		s.types = nil // names can't be checked
 	}
 	if len(in.Columns) == 0 && c.Value.Kind == yaml.MappingNode && len(c.Value.Content) == 0 {
 		p.Fail(c.Value, "the file's columns, or no columns at all", "%s.columns is empty", what)

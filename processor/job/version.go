@@ -32,7 +32,7 @@ type versions struct {
 	process uint16
 	// fold is 1 where a job may have a fold.
 	fold uint16
-	// records says which formats, envelopes and fields of their own records may have.
+	// records says which formats, envelopes and record metadata fields a job may use.
 	records recordVersions
 	// window is 1 where a window may be cumulative, have an offset or a zone, or hop by what does not divide its length.
 	window uint16
@@ -45,7 +45,7 @@ var (
 	firstVersions  = versions{expression: 1, time: 1, csv: 1, extremes: 1}
 )
 
-// Versions of what has had one meaning only.
+// Versions of features whose meaning has never changed.
 const (
 	jsonVersion      = 1
 	aggregateVersion = 1

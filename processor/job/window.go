@@ -18,7 +18,7 @@ const firstMaxSlices = 1000
 
 var windowKinds = []keyspace.WindowKind{keyspace.Tumbling, keyspace.Hopping, keyspace.Cumulative, keyspace.Session, keyspace.Global}
 
-// window reads the job's window, and reports whether it is right.
+// window reads the job's window, and reports whether it is valid.
 func (p *parser) window(n *yaml.Node) bool {
 	before := len(p.Errs)
 	m := p.Fields(n, "window", "tumbling", "hopping", "cumulative", "every", "offset", "zone", "session", "global", "count")

@@ -87,7 +87,7 @@ type sessions struct {
 	closed []*run          // not made into rows yet
 }
 
-// run is a session: as much of it as was seen.
+// run is the part of a session seen so far.
 type run struct {
 	key   string
 	head  int64 // start of its first cell

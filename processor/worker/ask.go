@@ -185,7 +185,7 @@ func nextPoll(limit int, answer *sheet.Answer) int {
 	return max(1, min(fits, 4*limit, sheet.MaxBatch))
 }
 
-// waits says why the function has not answered, "" where it has.
+// waits says why the function has not answered, or "" if it has.
 func (a *asker) waits() string {
 	if a == nil {
 		return ""
@@ -233,7 +233,7 @@ func (t *task) retreat() error {
 	return nil
 }
 
-// leftOut says why an input's function is not asked for a while.
+// leftOut says why an input's function is not called for a while.
 type leftOut struct {
 	why   string
 	until time.Time

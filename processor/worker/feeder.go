@@ -40,7 +40,7 @@ type feeder struct {
 		sources map[crdt.Source]Source
 		changed chan struct{} // closed when the main task has to begin again
 		parked  map[int]bool
-		at      map[crdt.Source]stood   // where the main task stands in each source
+		at      map[crdt.Source]stood   // the main task's progress in each source
 		read    map[crdt.Source]Reading // how far others have read the logs
 		reads   map[crdt.Source]bool    // sources whose logs are being read
 		stopped map[crdt.Source]string  // why a source is stopped: its log does not fit, or no shard takes its records
@@ -56,11 +56,11 @@ type feeder struct {
 	}
 }
 
-// stood is how far the main task had come in a source when it last looked.
+// stood is the main task's progress in a source when it last looked.
 type stood struct {
 	offset int64
 	read   Reading
-	end    int64 // of the log; -1 until the log has told
+	end    int64 // of the log; -1 until the log reports it
 	idle   bool
 	waits  string
 	heard  time.Time // when the last record came
@@ -132,7 +132,7 @@ func (f *feeder) assign(a Assigned) bool {
 	return true
 }
 
-// position returns where to read on in a source's log from a point.
+// position returns where to resume reading a source's log from a point.
 func (f *feeder) position(s *Source, at crdt.Point) log.Position {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -274,7 +274,7 @@ func (f *feeder) near(at map[crdt.Source]int64, takes bool) bool {
 	return true
 }
 
-// rejoin has the main task feed a shard again that was left behind.
+// rejoin makes the main task resume feeding a shard that was left behind.
 func (f *feeder) rejoin(shard int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

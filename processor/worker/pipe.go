@@ -63,7 +63,7 @@ func (f *feeder) newPiping(s Source) *piping {
 	return p
 }
 
-// run works until ctx ends or the log proves to be another one.
+// run works until ctx ends or the log proves to be a different one.
 func (p *piping) run(ctx context.Context) {
 	for pause := firstPause; ; pause = min(2*pause, maxAskPause) {
 		before := p.point()
@@ -162,7 +162,7 @@ func (p *piping) openWriter(ctx context.Context) (*pipe.Writer, error) {
 	return w, err
 }
 
-// commit commits so many messages, which are written, and the point that they lead to.
+// commit commits the given number of written messages, and the point that they lead to.
 func (p *piping) commit(ctx context.Context, w *pipe.Writer, messages int, to crdt.Point) error {
 	from := w.Point()
 	if err := w.Commit(ctx, to); err != nil {
@@ -245,7 +245,8 @@ func (p *piping) ask(ctx context.Context, poll *pipe.Poll) (*sheet.Answer, error
 	began := time.Now()
 	answer, err := p.call(ctx, p.f.w.config.Functions, p.f.job.Inputs[0].Process, asked, p.f.w.metrics)
 	if fault, ok := errors.AsType[*sheet.Fault](err); ok {
-		// The next try commits the records before it, so that they are not asked about again and again. Then those behind it are its witnesses.
+		// The next try commits the records before it, so that they are not sent to the function repeatedly. The records
+		// after it then serve as its witnesses.
 		p.limit = cmp.Or(fault.Record, firstPipePoll)
 		offset := poll.Offset(fault.Record)
 		if fault.Proved && !mutant.On("pipe-waits-for-ever") { // the transaction is the verdict: no other region asks about the record

@@ -142,7 +142,7 @@ func (f *feeder) furthest(ctx context.Context, s crdt.Source) (crdt.Point, error
 	return furthest, errors.New("no shard knows it yet")
 }
 
-// tellAll tells every shard once of the committed points of sources.
+// tellAll tells every shard once about the committed points of sources.
 func (f *feeder) tellAll(ctx context.Context, list []*piping) {
 	var telling sync.WaitGroup
 	for shard := range f.w.config.Shards {

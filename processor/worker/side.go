@@ -43,7 +43,7 @@ func (s *side) start(f *feeder) {
 // expired is the reason given for an expired record, for which the operator has no outcome.
 const expired = "expired: its windows are gone, as time went on while its source was silent or its region away"
 
-// why returns the reason that a record goes aside with.
+// why returns the reason that accompanies a record to its side output.
 func why(in *job.Input, v processor.Decision) string {
 	switch {
 	case v.Expired:

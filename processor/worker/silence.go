@@ -11,7 +11,7 @@ import (
 // freshFor is how long a log's answer about its end can prove that a source is idle.
 const freshFor = 5 * time.Second
 
-// rest is the state of a source that brings nothing at the moment.
+// rest is the state of a source that has no records at the moment.
 type rest uint8
 
 const (

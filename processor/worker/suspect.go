@@ -28,7 +28,7 @@ type suspect struct {
 	offset    int64
 	fault     *sheet.Fault
 	took      time.Duration // to find it
-	until     time.Time     // before which its source is not read
+	until     time.Time     // its source is not read before this time
 }
 
 // Error implements error.

@@ -138,7 +138,7 @@ func (t *task) run(ctx context.Context) error {
 	t.f.w.metrics.resumed.Inc()
 	t.side.start(t.f)
 	if slices.ContainsFunc(t.targets, func(to *target) bool { return len(to.flags) > 0 }) {
-		t.ended(t.askEnds(ctx)) // before anything moves time on
+		t.ended(t.askEnds(ctx)) // before anything advances time
 	}
 	if err := t.openAll(ctx, group); err != nil {
 		return err
@@ -343,7 +343,7 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 	return nil
 }
 
-// moved notes that a source has brought records.
+// moved notes that a source has delivered records.
 func (t *task) moved(s *source, now time.Time) {
 	p, _ := t.feed.Point(s.ID)
 	s.heard = now

@@ -32,7 +32,7 @@ func (w *Worker) Want(shard int, generation crdt.GenerationID, below map[crdt.So
 	}
 }
 
-// want notes what somebody waits for.
+// want records what a caller is waiting for.
 func (t *task) want(x wanted) {
 	to := t.targets[x.shard]
 	for s, offset := range x.below {
@@ -55,7 +55,7 @@ func (t *task) waitedFor(to *target) bool {
 	return false
 }
 
-// sent forgets what was waited for and is on its way.
+// sent forgets the awaited records that are now in flight.
 func (t *task) sent(to *target) {
 	maps.DeleteFunc(to.wanted, func(s crdt.Source, offset int64) bool {
 		p, _ := t.feed.Point(s)

@@ -63,7 +63,7 @@ type Region interface {
 	Awake(ctx context.Context, shard int, generation crdt.GenerationID, at map[crdt.Source]crdt.Mark) error
 }
 
-// Progress is how far a shard has come in a generation.
+// Progress is a shard's progress in a generation.
 type Progress struct {
 	Points crdt.Frontier
 	Known  bool          // false if the shard has not heard of the generation yet
@@ -83,7 +83,7 @@ type Assigned struct {
 	Read       map[crdt.Source]Reading // how far logs were read before, if that is known
 	// Passed has the rising offsets of the records that verdicts have skipped.
 	Passed map[crdt.Source][]int64
-	// Upstream has the logs whose records come to a source through pipes.
+	// Upstream holds the logs whose records reach a source through pipes.
 	Upstream map[crdt.Source][]Upstream
 	// Suffix ends the names of the job's consumer groups and transactions, after the job's name or the generation. Old jobs
 	// have none.
@@ -177,7 +177,7 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// work identifies what one feeder works.
+// work identifies one feeder's work.
 type work struct {
 	generation crdt.GenerationID
 	origin     crdt.RegionID

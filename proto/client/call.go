@@ -137,7 +137,7 @@ func again(err error) bool {
 	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled:
 		return true
 	}
-	if _, told := RetryAfter(err); told { // a node that takes no more just now
+	if _, told := RetryAfter(err); told { // a node that is overloaded right now
 		return true
 	}
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, ErrBehind)

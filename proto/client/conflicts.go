@@ -11,7 +11,7 @@ func (c *Client) Conflicts(ctx context.Context, in *watershedv1.ConflictsRequest
 	return ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.Conflicts, in)
 }
 
-// DiscardConflict gives a lost write up.
+// DiscardConflict discards a lost write.
 func (c *Client) DiscardConflict(ctx context.Context, id, reason string) (*watershedv1.DiscardConflictResponse, error) {
 	in := &watershedv1.DiscardConflictRequest{Id: id, Reason: reason}
 	return ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.DiscardConflict, in)

@@ -90,7 +90,7 @@ func brokeOff(err error) error {
 	return err
 }
 
-// receive takes one message behind the columns.
+// receive reads one message after the columns.
 func (s *Scan) receive() error {
 	m, err := s.stream.Recv()
 	if err != nil {

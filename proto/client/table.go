@@ -31,7 +31,7 @@ func (c *Client) Table(name string) *Table { return &Table{c, name} }
 // Expect says what a compare-and-set expects of a key's value. The zero Expect expects that there is none.
 type Expect struct {
 	Version *watershedv1.Version // that the value has, as a read or a write gave it
-	Value   []byte               // else that it equals, if not nil
+	Value   []byte               // otherwise the value it must equal, if not nil
 }
 
 // Put sets the value of a key of an owned table or a register. The version is nil for a register.

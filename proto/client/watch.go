@@ -114,7 +114,7 @@ func (w *Watch) More() bool { return len(w.rows) > 0 }
 // Row returns the row that Next moved to. It may be kept.
 func (w *Watch) Row() *watershedv1.Row { return w.row }
 
-// Cuts returns how often the watch was cut so far.
+// Cuts returns how often the watch was interrupted so far.
 func (w *Watch) Cuts() int { return w.cuts }
 
 // Err returns why Next has returned false, which is the context's error if that has ended.

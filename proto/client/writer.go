@@ -29,7 +29,7 @@ const (
 	writeTries = 3
 )
 
-// writer is what a Client knows to write tables.
+// writer is a Client's state for writing tables.
 type writer struct {
 	mu      sync.Mutex
 	tables  map[string]tableInfo
@@ -132,7 +132,7 @@ func (c *Client) ready(ctx context.Context, name string) (tableInfo, *writeSessi
 	return info, s, nil
 }
 
-// retire has the next write open another session, and ask for the table again.
+// retire makes the next write open another session, and ask for the table again.
 func (w *writer) retire(s *writeSession, name string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

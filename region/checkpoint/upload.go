@@ -65,7 +65,7 @@ type UploaderOptions struct {
 	Now  func() time.Time // default: the system's
 }
 
-// DefaultGrace is how long a table is kept that no manifest names.
+// DefaultGrace is how long a table that no manifest names is kept.
 const DefaultGrace = 3 * time.Hour
 
 // defaultLook bounds how long the Uploader may miss that someone else has removed tables.

@@ -276,7 +276,7 @@ func (k *checker) limits(l Limits, minFree Size) {
 	for _, x := range [...]struct {
 		field string
 		value Size
-	}{{"limits.backlog", l.Backlog}, {"limits.peer_queue", l.PeerQueue}} { // no less than a command may have
+	}{{"limits.backlog", l.Backlog}, {"limits.peer_queue", l.PeerQueue}} { // at least the maximum size of a command
 		k.refuse(x.value < 16<<20 || x.value > 1<<30, x.field, "16MiB to 1GiB", "is %v", x.value)
 	}
 	k.refuse(l.UnderWay < 1<<20 || l.UnderWay > 1<<30, "limits.proposals", "1MiB to 1GiB", "is %v", l.UnderWay)

@@ -178,7 +178,7 @@ type Peers struct {
 // Ownership holds the timing with which regions agree on the owner of each shard.
 type Ownership struct {
 	Lease      Duration `yaml:"lease,omitempty"`       // how long another region's promise binds it
-	Margin     Duration `yaml:"margin,omitempty"`      // by how much less the owner counts on it
+	Margin     Duration `yaml:"margin,omitempty"`      // how much less of the lease the owner relies on
 	ClaimAfter Duration `yaml:"claim_after,omitempty"` // how long an owner may be silent before another region claims
 	Tick       Duration `yaml:"tick,omitempty"`        // how often leases are asked for
 }
@@ -186,7 +186,7 @@ type Ownership struct {
 // Checkpoints are the region's copies of its state in an object store.
 type Checkpoints struct {
 	URL      string   `yaml:"url,omitempty"`      // s3://BUCKET/PREFIX?endpoint=http://HOST:PORT&region=NAME
-	Interval Duration `yaml:"interval,omitempty"` // from the begin of one to that of the next
+	Interval Duration `yaml:"interval,omitempty"` // between the starts of two checkpoints
 	Keep     int      `yaml:"keep,omitempty"`     // how many stay
 	MaxAge   Duration `yaml:"max_age,omitempty"`  // how old one may get
 	Rate     Size     `yaml:"rate,omitempty"`     // a node's uploads, in bytes a second; 0: no bound
@@ -277,7 +277,7 @@ func (c Config) Member(name string) (Region, bool) {
 	return Region{}, false
 }
 
-// Others lists the regions but the local one, in the order of the file.
+// Others lists all regions except the local one, in the order of the file.
 func (c Config) Others() []Region {
 	return slices.DeleteFunc(slices.Clone(c.Regions), func(r Region) bool { return r.Name == c.Region })
 }

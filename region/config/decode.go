@@ -15,7 +15,7 @@ import (
 // MaxFileBytes bounds a configuration file.
 const MaxFileBytes = 1 << 20
 
-// unit is a scalar with a form of its own.
+// unit is a scalar with its own syntax.
 type unit interface {
 	parse(text string) error
 	expects() string
@@ -25,7 +25,7 @@ type unit interface {
 // strict.ErrorList: file, line, column, and what was expected. A returned Config is complete and valid.
 func Parse(filename string, src []byte) (Config, error) { return ParseWith(filename, src, Flags{}) }
 
-// ParseWith is Parse with what the command line says.
+// ParseWith is Parse with the command line's overrides.
 func ParseWith(filename string, src []byte, flags Flags) (Config, error) {
 	var c Config
 	err := parse(filename, src, "a node's configuration", &c, func() []problem {
@@ -58,13 +58,13 @@ func parse(filename string, src []byte, what string, into any, problems func() [
 	return nil
 }
 
-// decoder fills a struct from YAML, and remembers where each field stands.
+// decoder fills a struct from YAML, and remembers each field's position.
 type decoder struct {
 	strict.Reader
 	places map[string]*yaml.Node // by path, such as nodes[0].grpc
 }
 
-// place returns the node at a path, or of what is nearest around it.
+// place returns the node at a path, or its nearest ancestor.
 func (d *decoder) place(path string) *yaml.Node {
 	for {
 		if n, ok := d.places[path]; ok {

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Join says how a node without data comes into its region.
+// Join says how a node without data enters its region.
 type Join string
 
 // The values of the field join.
@@ -75,7 +75,7 @@ func (c Config) Known() []Node {
 	return c.Nodes
 }
 
-// self checks what says which node this is.
+// self checks the fields that identify this node.
 func (k *checker) self(c Config) {
 	k.refuse(len(c.Zone) > MaxName, "zone", fmt.Sprintf("at most %d bytes", MaxName), "is %q", c.Zone)
 	k.refuse(c.Join == JoinYes && len(c.Nodes) < 2, "join", "a node of the region to ask besides this one", "is set, and nodes lists only this node")

@@ -1,12 +1,12 @@
 package config
 
-// MinMemory is the least Config.Memory.
+// MinMemory is the smallest Config.Memory.
 const MinMemory Size = 256 << 20
 
 const (
 	// programMemory is what a node takes beside its heap and its databases: code, stacks and the runtime's own.
 	programMemory Size = 56 << 20
-	// minHeap is the least heap that a node works with.
+	// minHeap is the smallest heap that a node works with.
 	minHeap Size = 64 << 20
 	// A database holds at most this many tables in memory: the one that is written, those that are flushed, and one for
 	// reuse.

@@ -20,7 +20,7 @@ type Mirror struct {
 	// Topics lists the topics to copy, and Endpoints the nodes to ask which topics jobs read. One of the two is required.
 	Topics    []string `yaml:"topics,omitempty"`
 	Endpoints []string `yaml:"endpoints,omitempty"`
-	// Replication of topics that are made; 0 is the cluster's default.
+	// Replication of created topics; 0 is the cluster's default.
 	Replication int `yaml:"replication,omitempty"`
 	// Interval is how long records are gathered for a transaction, Heartbeat how often a copy hears of its origin's end.
 	Interval  Duration `yaml:"interval,omitempty"`
@@ -52,7 +52,7 @@ type Renewed struct {
 	ID    string `yaml:"id"`
 }
 
-// TopicID returns the id; zero if it is none.
+// TopicID returns the id; zero if it is not a valid id.
 func (r Renewed) TopicID() (id [16]byte) {
 	if b, err := hex.DecodeString(r.ID); err == nil && len(b) == len(id) {
 		copy(id[:], b)

@@ -14,7 +14,7 @@ import (
 
 // Security is the TLS of a process's own ports, and of its connections to nodes.
 type Security struct {
-	Mode secure.Mode `yaml:"mode,omitempty"` // required, but with a message of its own
+	Mode secure.Mode `yaml:"mode,omitempty"` // required, but with its own message
 	CA   string      `yaml:"ca,omitempty"`
 	Cert string      `yaml:"cert,omitempty"`
 	Key  string      `yaml:"key,omitempty"`
@@ -73,7 +73,7 @@ type Tokens struct {
 	Refused []string `yaml:"refused,omitempty"`
 }
 
-// Token says whose a token is.
+// Token identifies a token's holder.
 type Token struct {
 	Name   string      `yaml:"name"`
 	Role   secure.Role `yaml:"role"`
@@ -115,7 +115,7 @@ func ParseTokens(filename string, src []byte) (Tokens, error) {
 	return t, nil
 }
 
-// problems repeats no value that may be a token put in the wrong place.
+// problems never quotes a value, since it may be a token put in the wrong place.
 func (t Tokens) problems() []problem {
 	k := &checker{}
 	seen := map[string]bool{}

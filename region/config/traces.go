@@ -15,7 +15,7 @@ type Traces struct {
 // maxOneIn bounds Traces.OneIn.
 const maxOneIn = 1_000_000_000
 
-// Sample returns of how many offsets of a source one is traced.
+// Sample returns n, where one in n offsets of a source is traced.
 func (t Traces) Sample() int64 { return int64(cmp.Or(t.OneIn, 10_000)) }
 
 // Validate returns what is wrong with t.

@@ -38,7 +38,7 @@ var units = []struct {
 	size Size
 }{{"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}, {"B", 1}}
 
-// String returns s in the greatest unit that it is a whole number of.
+// String returns s in the largest unit that divides it.
 func (s Size) String() string {
 	for _, u := range units {
 		if s%u.size == 0 && (s != 0 || u.size == 1) {

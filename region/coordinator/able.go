@@ -34,7 +34,7 @@ type ability struct {
 // wait is from when until when a worker has reported that a source waits for its function.
 type wait struct{ since, last time.Time }
 
-// tell takes the functions of a worker's report, and forgets old waits.
+// tell records the functions in a worker's report, and forgets old waits.
 func (a *ability) tell(now time.Time, r *regionv1.WorkerReport) {
 	maps.DeleteFunc(a.waits, func(_ Task, w wait) bool { return now.Sub(w.last) >= avoidFor })
 	if !r.GetTellsFunctions() {

@@ -25,7 +25,7 @@ type heir struct {
 	aside map[Task]time.Time // sources that could not be worked, and when to retry them
 }
 
-// stood is how far a source has come, and since when.
+// stood is a source's progress, and since when.
 type stood struct {
 	offset int64
 	since  time.Time

@@ -6,7 +6,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// Topic is what the region's log tells about one topic.
+// Topic is what the region's log reports about one topic.
 type Topic struct {
 	ID         string // given by the cluster when the topic was created; "" if unknown
 	Partitions int32

@@ -22,7 +22,7 @@ type notes struct {
 	silent string   // why the log tells nothing about topics; "" if it does
 	logged *clock.Seldom
 
-	undecided map[crdt.GenerationID][]string // about records that end their processors
+	undecided map[crdt.GenerationID][]string // about records that crash their processors
 }
 
 func (n *notes) clear() {
@@ -42,7 +42,7 @@ func (n *notes) judge(id crdt.GenerationID, problems []string) {
 	}
 }
 
-// silence records why the log tells nothing about topics, or nil if it does.
+// silence records why the log gives no answer about topics, or nil if it does.
 func (n *notes) silence(err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -109,7 +109,7 @@ func (c *Coordinator) keepReadings(ctx context.Context, reg *registry.Registry) 
 	c.propose(ctx, 0, &shard.Note{Name: ReadingsNote, Revision: state.Note(ReadingsNote).Revision, Value: encodeReadings(next)})
 }
 
-// Reach tells how far one of the region's own logs goes.
+// Reach says how far one of the region's own logs goes.
 type Reach struct {
 	End   int64   // everything below it is committed
 	blank reading // known offsets without records

@@ -1,5 +1,5 @@
-// Package election says for how long a node leaves an election alone before it asks for votes itself: pure. Whoever asks at a
-// newer term ends the election before, and where elections take longer than nodes wait, none of them ever ends.
+// Package election decides how long a node lets an election run before it asks for votes itself. It is pure. A request at a
+// newer term ends the previous election, so if elections take longer than nodes wait, none ever completes.
 package election
 
 import (
@@ -9,26 +9,27 @@ import (
 )
 
 const (
-	// First is how long the first election since there was a leader is left alone, at least, where nobody is known to hold it.
+	// First is the minimum time given to the first election after a leader is lost, if no candidate is known.
 	First = 400 * time.Millisecond
-	// Most bounds how long a later one is: each gets twice the time of the one before. An election whose candidate is known to wait for
-	// votes is left alone for so long at once, and no longer: a voter may be gone, or its disk may hang.
+	// Most bounds the time given to later elections: each gets twice that of the one before. An election whose candidate is
+	// known to be waiting for votes gets Most at once, and no more: a voter may be gone, or its disk may hang.
 	Most = 8 * First
 )
 
-// Rounds is what a node remembers of the elections of one group that came to nothing. The zero Rounds has seen none.
+// Rounds is what a node remembers of the failed elections of one group. The zero Rounds has seen none.
 type Rounds struct {
 	term  uint64 // the newest one that was seen
 	count int    // elections since there was a leader
 	began time.Time
-	wait  time.Duration // from then on, where nobody is known to hold it
+	wait  time.Duration // counted from then, if no candidate is known
 	asked bool          // somebody was known to wait for votes at term
 	until time.Time
 }
 
-// See takes the newest term that any member is known to be at, whether a leader is known, and whether somebody is known to wait
-// for votes at that term who may still get them. jitter is a random number from 0 to 1: with it a node waits up to twice as long, so
-// that two seldom ask at the same moment. A newer term without a leader is an election that has begun, whoever began it.
+// See records the newest term that any member is known to be at, whether a leader is known, and whether a candidate at that
+// term is known to be waiting for votes that it may still get. jitter is a random number from 0 to 1 that extends the wait
+// up to twice its length, so that two nodes seldom ask at the same moment. A newer term without a leader counts as a new
+// election, whoever began it.
 func (r *Rounds) See(now time.Time, term uint64, led, asks bool, jitter float64) {
 	newer := r.term != 0 && term > r.term
 	r.term = max(r.term, term)

@@ -20,7 +20,7 @@ type acks struct {
 	}
 }
 
-// note takes the answer to a heartbeat that was sent at a time.
+// note records the answer to a heartbeat that was sent at the given time.
 func (a *acks) note(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, sent time.Time) {
 	if !isHeartbeat(args) || !resp.Success || resp.Term != args.Term {
 		return

@@ -139,7 +139,7 @@ func (a *ages) exchanges(id string, within time.Duration, closed <-chan struct{}
 	return nil
 }
 
-// close ends the questions. The terms must be closed.
+// close stops the requests. The terms must be closed.
 func (a *ages) close() {
 	close(a.closed)
 	a.running.Wait()

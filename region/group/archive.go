@@ -271,7 +271,7 @@ func readEntry(r io.Reader, version byte, take func(f *snapshotFile, contents io
 	return f, nil
 }
 
-// takeStaged links a file that came before into a snapshot.
+// takeStaged links a file that was received earlier into a snapshot.
 func takeStaged(fsys vfs.FS, staged, dir string, f snapshotFile) error {
 	from, to := filepath.Join(staged, f.Sum.String()), filepath.Join(dir, filepath.FromSlash(f.Name))
 	info, err := fsys.Stat(from)

@@ -26,7 +26,7 @@ type Backlog struct {
 	}
 }
 
-// span are the commands of what was stored at once.
+// span describes the commands that were stored together.
 type span struct {
 	last  uint64
 	bytes int64
@@ -57,14 +57,14 @@ func (b *Backlog) dropped(index uint64) {
 	}
 }
 
-// commitLocked notes that all up to an index is committed.
+// commitLocked notes that everything up to an index is committed.
 func (b *Backlog) commitLocked(index uint64) {
 	for n := b.mu.committed; n < len(b.mu.spans) && b.mu.spans[n].last <= index; n++ {
 		b.mu.committed, b.mu.bytes = n+1, b.mu.bytes+b.mu.spans[n].bytes
 	}
 }
 
-// applied notes that all up to an index is applied.
+// applied notes that everything up to an index is applied.
 func (b *Backlog) applied(index uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -190,7 +190,7 @@ func (t *transport) pass(b *Backlog, commit func() uint64, refuses func(raft.RPC
 		case rpc := <-calls:
 			if from, address := candidate(rpc); from != "" && !t.ages.met(from) {
 				t.stream.listener.book.mention(from, address)
-				waiting.Go(func() { // its connection brings nothing more meanwhile
+				waiting.Go(func() { // its connection delivers nothing more meanwhile
 					if err := t.ages.exchanges(from, t.patience, t.stream.closed); err != nil {
 						rpc.Respond(nil, err)
 					} else if !refuses(rpc) {

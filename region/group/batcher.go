@@ -40,7 +40,7 @@ func (b *batcher) join(x *waiter, now time.Time) []*waiter {
 	return b.leaveLocked()
 }
 
-// leave returns all that wait, which are to be submitted.
+// leave returns all waiting commands, for the caller to submit.
 func (b *batcher) leave() []*waiter {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -60,7 +60,7 @@ func submitAll(all []*waiter) {
 	}
 }
 
-// submitBatched is Submit, after a moment in which others may come.
+// submitBatched is Submit, after a short wait for other commands to join.
 func (g *Group) submitBatched(ctx context.Context, command []byte) *Proposal {
 	x := &waiter{func() *Proposal { return g.Submit(ctx, command) }, make(chan *Proposal, 1)}
 	submitAll(g.batcher.join(x, time.Now()))

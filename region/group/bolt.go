@@ -132,7 +132,7 @@ func (f *boltFile) readHead(page uint64) (number uint64, err error) {
 	return order.Uint64(head[headNumber:]), nil
 }
 
-// walkBucket hands over the records of a bucket that is stored as value.
+// walkBucket yields the records of a bucket that is stored as value.
 func (f *boltFile) walkBucket(value []byte, take func(key, value []byte) error) error {
 	if len(value) < boltBucketHead {
 		return fmt.Errorf("%w: a bucket of %d bytes", ErrCorrupt, len(value))
@@ -156,7 +156,7 @@ func (f *boltFile) walkBucket(value []byte, take func(key, value []byte) error) 
 	return eachOfLeaf(elements, value[boltBucketHead+boltPageHead:], each)
 }
 
-// walk hands over what the leaves below a page hold.
+// walk yields the contents of the leaves below a page.
 func (f *boltFile) walk(number uint64, depth int, each func(flags uint32, key, value []byte) error) error {
 	page, err := f.page(number, depth)
 	if err != nil {
@@ -180,7 +180,7 @@ func (f *boltFile) walk(number uint64, depth int, each func(flags uint32, key, v
 	return nil
 }
 
-// page returns a page of the tree that was not asked for before.
+// page returns a page of the tree that has not been visited before.
 func (f *boltFile) page(number uint64, depth int) ([]byte, error) {
 	pages := uint64(len(f.bytes)) / f.pageSize
 	switch {
@@ -214,7 +214,7 @@ func splitPage(page []byte) (kind, elements int, err error) {
 	return kind, elements, nil
 }
 
-// eachOfLeaf hands over the elements that b begins with.
+// eachOfLeaf yields the elements that b begins with.
 func eachOfLeaf(elements int, b []byte, each func(flags uint32, key, value []byte) error) error {
 	order := binary.NativeEndian
 	for at := range elements {

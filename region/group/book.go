@@ -72,7 +72,7 @@ func (b *book) present(id string) []string {
 	return out
 }
 
-// member returns a node by its id, at address where it is not known better.
+// member returns a node by its id, at address unless a better one is known.
 func (b *book) member(id, address string) Member {
 	b.mu.RLock()
 	defer b.mu.RUnlock()

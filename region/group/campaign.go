@@ -220,7 +220,7 @@ func (g *Group) Campaign() {
 	}
 }
 
-// nobody is at no address of a member.
+// nobody is an address that no member has.
 const nobody = "nobody"
 
 // stepBack turns a candidate into a follower. Raft leaves a candidate that has lost as it is for up to two election

@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// Candidacy is what a group on this node brings to an election.
+// Candidacy is the election state of a group on this node.
 type Candidacy struct {
 	Term      uint64 // the node is at
 	LastTerm  uint64 // of the last entry of its log, or of its snapshot where that goes further
@@ -58,7 +58,7 @@ type ballot struct {
 	polled  uint64 // the last term at which this node only asked whether it would get votes
 }
 
-// answer notes what a voter has said.
+// answer records a voter's answer.
 func (b *ballot) answer(term uint64, granted bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -77,7 +77,7 @@ func (b *ballot) poll(term uint64) {
 	b.polled = term
 }
 
-// open reports whether a candidate at a term may yet have a majority.
+// open reports whether a candidate at a term may still win a majority.
 func (b *ballot) open(term uint64, voters int) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -18,7 +18,7 @@ func appendChecksum(dst, command []byte) []byte {
 	return binary.BigEndian.AppendUint32(dst, crc32.Checksum(command, castagnoli))
 }
 
-// checkEntry fails with ErrCorrupt where a command is not what was proposed.
+// checkEntry fails with ErrCorrupt if a command is not what was proposed.
 func checkEntry(entry *raft.Log) error {
 	if len(entry.Extensions) == 0 || mutant.On("entry-unchecked") {
 		return nil

@@ -20,7 +20,7 @@ import (
 const (
 	damagedFile    = "DAMAGED"
 	damagedVersion = 1
-	damagedWithin  = time.Second // to write it, when the process is to end
+	damagedWithin  = time.Second // to write it, when the process is about to exit
 	maxDamaged     = 64 << 10    // of the file, in bytes
 )
 
@@ -61,7 +61,7 @@ func markDamage(dir string, err error) {
 		}
 		f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 		if err != nil {
-			return // it is marked, or the disk takes nothing
+			return // it is marked, or the disk accepts no writes
 		}
 		_, err = f.Write(append(b, '\n'))
 		if errors.Join(err, f.Sync(), f.Close()) == nil {

@@ -66,7 +66,7 @@ func (e *NotLeaderError) Error() string {
 // Is makes the error match ErrNotLeader.
 func (e *NotLeaderError) Is(target error) bool { return target == ErrNotLeader }
 
-// proposeError sorts what Raft says of a command that was handed to it.
+// proposeError classifies Raft's error for a command that was handed to it.
 func (g *Group) proposeError(err error) error {
 	switch {
 	case err == nil:

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// storeVersion is that of the log store's keys.
+	// storeVersion is the version of the log store's keys.
 	storeVersion = 1
 	// pebbleFormat is the version of the log store's database itself. It is raised only on purpose, since older builds can't read a
 	// raised one.

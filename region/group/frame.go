@@ -55,7 +55,7 @@ func newFramed(conn net.Conn, damaged *atomic.Uint64, said func()) *framed {
 	return f
 }
 
-// Read yields bytes of frames that are whole.
+// Read yields bytes of intact frames.
 func (f *framed) Read(p []byte) (int, error) {
 	r := &f.reading
 	r.Lock()

@@ -35,7 +35,7 @@ type Group struct {
 	transport *transport
 	fsm       *fsm
 	position  position
-	started   atomic.Bool   // Raft is there: others may ask
+	started   atomic.Bool   // Raft exists: others may use it
 	taught    atomic.Bool   // see blank
 	apart     atomic.Bool   // see Await
 	outdone   atomic.Uint64 // the last term at which a candidate asked here whose log ends before this member's

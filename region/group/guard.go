@@ -19,7 +19,7 @@ type guard struct {
 	soft, hard time.Duration
 	fatal      func(error)
 	late       atomic.Int64  // calls past soft that have not returned
-	stalls     atomic.Uint64 // calls that ever went past it
+	stalls     atomic.Uint64 // calls that ever exceeded it
 	broken     chan struct{} // closed when failed is set and fatal has returned
 
 	mu struct {
@@ -63,7 +63,7 @@ func (g *guard) fail(err error) error {
 // stalled reports whether a call is past its soft deadline now.
 func (g *guard) stalled() bool { return g.late.Load() > 0 }
 
-// stall returns that and a channel that is closed when it changes.
+// stall returns the result of stalled, and a channel that is closed when it changes.
 func (g *guard) stall() (stalled bool, changed <-chan struct{}) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -94,7 +94,7 @@ func (g *guard) begin(what string) (end func()) {
 type watched struct {
 	guard *guard
 	what  string
-	file  string // that it is about, where it is about one
+	file  string // the file concerned, if any
 
 	mu      sync.Mutex // a leaf's only parent: held while the guard counts
 	timer   *time.Timer

@@ -32,7 +32,7 @@ type Host struct {
 	}
 }
 
-// Open takes hold of the node's folder and address. No group runs yet.
+// Open claims the node's folder and address. No group runs yet.
 func Open(cfg Config) (*Host, error) {
 	h, err := open(cfg)
 	if err != nil && cfg.Listener != nil {

@@ -81,7 +81,7 @@ func (l *leaderships) learned() {
 	}
 }
 
-// tell brings all subscribers up to the present.
+// tell brings all subscribers up to date.
 func (l *leaderships) tell() {
 	l.mu.Lock()
 	now, subscribers := l.mu.now, l.mu.subscribers

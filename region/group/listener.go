@@ -141,7 +141,7 @@ func (m *listener) greet(conn net.Conn) {
 	s.deliver(m.framed(conn), p)
 }
 
-// framed puts frames round what goes over a connection from now on.
+// framed wraps all further traffic on a connection in frames.
 func (m *listener) framed(conn net.Conn) net.Conn {
 	return newFramed(conn, &m.damaged, func() {
 		if m.repeats.Due("frame") {
@@ -185,7 +185,7 @@ func isOf(conn net.Conn, node string) bool {
 
 func (m *listener) refuse(conn net.Conn, p preface, v admission, err error) {
 	m.refused[v].Add(1)
-	if v == refusedShard { // usual while a node starts or stops
+	if v == refusedShard { // normal while a node starts or stops
 		return
 	}
 	if m.repeats.Due(v.String()) {

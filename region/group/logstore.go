@@ -40,7 +40,7 @@ type LogStoreConfig struct {
 	Fatal   func(error)   // see Config.Fatal; required
 }
 
-// OpenLogStore opens or makes the log store in dir.
+// OpenLogStore opens or creates the log store in dir.
 func OpenLogStore(dir string, cfg LogStoreConfig) (*LogStore, error) {
 	cfg.Logger = cmp.Or(cfg.Logger, hclog.NewNullLogger())
 	orDuration(&cfg.Timeout, 10*time.Second)
@@ -172,7 +172,7 @@ type ShardLog struct {
 	mu struct {
 		sync.RWMutex
 		first, last uint64 // bounds of what is stored, both 0 when nothing is
-		lastTerm    uint64 // of the entry at last, 0 where unknown
+		lastTerm    uint64 // of the entry at last, 0 if unknown
 		tail        tail
 	}
 }
@@ -262,7 +262,7 @@ func (l *ShardLog) read(index uint64, entry *raft.Log) error {
 	var key [logKeySize]byte
 	value, closer, err := l.store.db.Get(appendLogKey(key[:0], l.shard, index))
 	if errors.Is(err, pebble.ErrNotFound) {
-		return raft.ErrLogNotFound // and no wrapping: Raft compares
+		return raft.ErrLogNotFound // not wrapped: Raft compares it
 	}
 	if err != nil {
 		return err

@@ -58,7 +58,7 @@ type fsm struct {
 
 var _ raft.FSM = (*fsm)(nil)
 
-// Apply hands a command to the machine, unless the machine came with it.
+// Apply hands a command to the machine, unless the machine's state already includes it.
 func (f *fsm) Apply(entry *raft.Log) any {
 	f.seen = entry.Index
 	defer f.backlog.applied(entry.Index)

@@ -19,7 +19,7 @@ type snapshotFile struct {
 	Name string    `json:"name"` // slash-separated, relative to the state's folder
 	Size int64     `json:"size"`
 	Sum  digest    `json:"sha256"`
-	Time time.Time `json:"time"` // when it was last written; does not travel
+	Time time.Time `json:"time"` // when it was last written; not sent to other nodes
 }
 
 // digest is the SHA-256 of a file's content, in hexadecimal digits where it is text.

@@ -42,7 +42,7 @@ type Alter uint8
 
 // The changes of a configuration.
 const (
-	AddNonvoter Alter = iota + 1 // a member more, without a vote
+	AddNonvoter Alter = iota + 1 // adds a member without a vote
 	Promote                      // a member without a vote gets one
 	Demote                       // a voter becomes a member without a vote
 	Remove                       // a member less

@@ -42,7 +42,7 @@ type notice struct {
 	told   uint64                    // the commit index in the last message
 }
 
-// sent takes note of a message to a follower.
+// sent records a message to a follower.
 func (n *notices) sent(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest) {
 	if len(args.Entries) == 0 {
 		return

@@ -78,7 +78,7 @@ func (p *pipeline) Close() error {
 	return p.closeErr
 }
 
-// pass hands answers on until the pipeline is closed or to be.
+// pass hands answers on until the pipeline is closed or about to be.
 func (p *pipeline) pass() {
 	for {
 		select {

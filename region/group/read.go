@@ -66,7 +66,7 @@ func (g *Group) barrier(ctx context.Context) error {
 	if err := g.readError(g.await(ctx, func() raft.Future { return g.raft.Barrier(timeout) })); err != nil {
 		return err
 	}
-	// A term that changed in progress leaves the barrier to the next read.
+	// If the term changed meanwhile, the next read issues the barrier.
 	if g.raft.CurrentTerm() == term {
 		g.mu.Lock()
 		g.mu.barrier = max(g.mu.barrier, term)
@@ -76,7 +76,7 @@ func (g *Group) barrier(ctx context.Context) error {
 	return &NotLeaderError{Leader: g.Leader()}
 }
 
-// barred reports whether the barrier of a term is behind.
+// barred reports whether the barrier of a term has been passed.
 func (g *Group) barred(term uint64) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -156,7 +156,7 @@ func (g *Group) Unapplied(seen Seen, each func(index uint64, command []byte)) Se
 	return Seen{last, term}
 }
 
-// termAt returns the term of an entry of the log, 0 where there is none.
+// termAt returns the term of an entry of the log, or 0 if there is none.
 func (g *Group) termAt(index uint64) uint64 {
 	var entry raft.Log
 	if err := g.log.GetLog(index, &entry); err != nil {
@@ -171,7 +171,7 @@ func (g *Group) LogBounds() (first, applied uint64) {
 	return first, g.position.get()
 }
 
-// Status is what a group can say of itself without asking others.
+// Status is what a group knows about itself without asking others.
 type Status struct {
 	Shard    uint32
 	Role     string // Leader, Follower, Candidate or Shutdown
@@ -187,7 +187,7 @@ type Status struct {
 	Blank     bool // no leader has given this node anything yet
 }
 
-// Leads reports whether the node led by its own word.
+// Leads reports whether the node believed itself to be the leader.
 func (s Status) Leads() bool { return s.Role == raft.Leader.String() }
 
 // Status describes the group at this moment.

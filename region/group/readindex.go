@@ -21,7 +21,7 @@ type readRounds struct {
 	rounds  atomic.Uint64 // so far
 }
 
-// readRound is one check: commit and err count once done is closed.
+// readRound is one check: commit and err are valid once done is closed.
 type readRound struct {
 	done   chan struct{}
 	commit uint64
@@ -183,7 +183,7 @@ const askAgain = 20 * time.Millisecond
 func (g *Group) verified(ctx context.Context, term uint64, began time.Time) error {
 	defer g.transport.beat.now()()
 	for {
-		if err := g.readError(g.await(ctx, g.raft.VerifyLeader)); err != nil { // it has heartbeats sent at once
+		if err := g.readError(g.await(ctx, g.raft.VerifyLeader)); err != nil { // it sends heartbeats at once
 			return err
 		}
 		if g.raft.CurrentTerm() != term {

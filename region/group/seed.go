@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// seedTerm is the term of a state that no leader of this group has made.
+// seedTerm is the term of a state that no leader of this group has produced.
 const seedTerm = 1
 
 // Seed makes a group that has never run begin with the machine's checkpoint in dir, whose last command is index. The group's log begins
@@ -99,7 +99,7 @@ func (c *Config) seats() []Seat {
 	return seats
 }
 
-// configurationOf returns seats as Raft takes them.
+// configurationOf returns seats in Raft's form.
 func configurationOf(seats []Seat) raft.Configuration {
 	var out raft.Configuration
 	for _, s := range seats {

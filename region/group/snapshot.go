@@ -43,7 +43,7 @@ type snapshotMeta struct {
 type snapshotStore struct {
 	fs       vfs.FS
 	dir      string
-	incoming string        // where files are that archives only name
+	incoming string        // holds the files that archives only name
 	made     atomic.Uint64 // snapshots that became whole, received ones too
 
 	mu struct {
@@ -169,7 +169,7 @@ func (s *snapshotStore) release(id string) {
 type snapshotReader struct {
 	*packer
 	index uint64
-	sums  []snapshotFile // with checksums; empty where none were kept
+	sums  []snapshotFile // with checksums; empty if none were kept
 	close func()
 }
 
@@ -190,7 +190,7 @@ func (s *snapshotStore) reap() error {
 		if i == 0 || s.mu.open[id] > 0 {
 			continue
 		}
-		// Renamed first: a crash in between leaves nothing that looks whole.
+		// Renamed first: a crash in between leaves nothing that looks complete.
 		gone := s.fs.PathJoin(s.dir, unfinished+id)
 		if err := s.fs.Rename(s.fs.PathJoin(s.dir, id), gone); err != nil {
 			return fmt.Errorf("remove snapshot: %w", err)
@@ -325,7 +325,7 @@ func (s *snapshotSink) finish() error {
 	return syncDir(fsys, s.store.dir)
 }
 
-// sum notes the files' checksums where they did not come with them.
+// sum notes the files' checksums unless they came with the files.
 func (s *snapshotSink) sum(state string) error {
 	if s.meta.Files != nil {
 		for i := range s.meta.Files { // as they are here

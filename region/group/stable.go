@@ -46,7 +46,7 @@ type stableWrite struct {
 	err        error
 }
 
-// stableVersion is that of the stable store.
+// stableVersion is the version of the stable store.
 const stableVersion = 2
 
 const stableChecksum = 4
@@ -161,7 +161,7 @@ func readStableVersion(value []byte) (int, error) {
 	return version, checkVersion("stable store", version, stableVersion)
 }
 
-// fill writes the records, the sum of them and the version into a new file.
+// fill writes the records, their checksum and the version into a new file.
 func (s *stableStore) fill(tx *bbolt.Tx) error {
 	bucket, err := tx.CreateBucket(stableBucket)
 	if err != nil {
@@ -201,7 +201,7 @@ func (s *stableStore) set(records ...*stableWrite) error {
 	return last.err
 }
 
-// put takes writes over, in their order.
+// put applies writes, in order.
 func (s *stableStore) put(bucket *bbolt.Bucket, writes []*stableWrite) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -78,7 +78,7 @@ func (s *staging) close() {
 	s.running.Wait()
 }
 
-// refuse tells the leader why, where it still listens.
+// refuse tells the leader why, if it is still listening.
 func refuse(conn net.Conn, err error) {
 	why := err.Error()
 	why = why[:min(len(why), maxRefusal)]
@@ -86,7 +86,7 @@ func refuse(conn net.Conn, err error) {
 	_, _ = conn.Write(append(answer, why...)) // it may be gone
 }
 
-// receive takes what one connection brings.
+// receive handles the data of one connection.
 func (s *staging) receive(conn net.Conn) error {
 	from := bufio.NewReaderSize(timedReader{conn}, 64<<10)
 	files, err := readOffer(from)
@@ -104,7 +104,7 @@ func (s *staging) receive(conn net.Conn) error {
 	}
 	var answer []byte
 	need := make([]int64, len(files))
-	asked := map[digest]bool{} // a file may be there under two names
+	asked := map[digest]bool{} // a file may exist under two names
 	for i, f := range files {
 		if need[i] = f.Size; !asked[f.Sum] {
 			if need[i], err = s.have(f); err != nil {
@@ -140,7 +140,7 @@ func (r timedReader) Read(p []byte) (int, error) {
 	return r.conn.Read(p)
 }
 
-// readOffer reads a manifest with its length before it.
+// readOffer reads a manifest prefixed with its length.
 func readOffer(r io.Reader) ([]snapshotFile, error) {
 	var length [4]byte
 	if _, err := io.ReadFull(r, length[:]); err != nil {
@@ -160,7 +160,7 @@ func readOffer(r io.Reader) ([]snapshotFile, error) {
 
 func (s *staging) path(f snapshotFile) string { return s.fs.PathJoin(s.dir, f.Sum.String()) }
 
-// clear removes what came for another snapshot.
+// clear removes the files received for another snapshot.
 func (s *staging) clear(files []snapshotFile) error {
 	wanted := make(map[string]bool, len(files))
 	for _, f := range files {
@@ -219,7 +219,7 @@ func (s *staging) have(f snapshotFile) (int64, error) {
 	if err != nil {
 		return 0, nil // none of it
 	}
-	// At least one byte is sent, so that what is here is looked at.
+	// At least one byte is sent, so that what is here is checked.
 	return min(info.Size(), max(f.Size-1, 0)), nil
 }
 
@@ -264,7 +264,7 @@ func (s *staging) write(from io.Reader, f snapshotFile, at int64) error {
 	return nil
 }
 
-// openPart opens what is there of a file up to a byte, for more.
+// openPart opens the received part of a file, up to a byte, for appending.
 func (s *staging) openPart(path string, at int64) (vfs.File, error) {
 	if at == 0 {
 		f, err := s.fs.Create(path, vfs.WriteCategoryUnspecified) // shorter than what may be there

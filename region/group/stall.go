@@ -53,7 +53,7 @@ func (g *Group) handOn() {
 	}
 }
 
-// handOnWithin bounds what a member may take to answer that it campaigns.
+// handOnWithin bounds how long a member may take to answer that it campaigns.
 const handOnWithin = 300 * time.Millisecond
 
 func (g *Group) timeoutNow(m Member, args *raft.TimeoutNowRequest) (done bool) {

@@ -14,7 +14,7 @@ type steady struct {
 	since, lost time.Time // lost is zero while there is a leader
 }
 
-// see takes whether there is a leader now.
+// see records whether there is a leader now.
 func (s *steady) see(led bool, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -30,7 +30,7 @@ func (s *steady) see(led bool, now time.Time) {
 	}
 }
 
-// span returns how long that has been, 0 where there never was a leader.
+// span returns how long that has been, or 0 if there never was a leader.
 func (s *steady) span(now time.Time) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -80,7 +80,7 @@ func closedStream(l *listener, shard uint32, address string, tables func(conn ne
 	return s
 }
 
-// open has other nodes reach the group here.
+// open lets other nodes reach the group here.
 func (s *stream) open() error {
 	if err := s.listener.register(s); err != nil {
 		return err

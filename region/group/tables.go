@@ -30,11 +30,11 @@ import (
 const (
 	// maxManifest bounds a manifest in bytes.
 	maxManifest = 64 << 20
-	// chunkSize is what is read, sent, and bounded in time at once.
+	// chunkSize is the size of one read or send; each has its own deadline.
 	chunkSize = 256 << 10
 	// answerWithin is how long the follower may look at what it has, or write what came.
 	answerWithin = 2 * time.Minute
-	// sendAgain is between two tries to send what was cut off.
+	// sendAgain is the pause before an interrupted transfer is retried.
 	sendAgain = 100 * time.Millisecond
 
 	takenTables   = 0
@@ -49,7 +49,7 @@ var errSnapshotRefused = errors.New("the follower refuses the files of a snapsho
 type Snapshots struct {
 	Made, Installed, Failed uint64 // made here; sent and installed elsewhere; not sent
 	Sent, Reused            uint64 // bytes of files that went to followers; that those had already
-	Resumed                 uint64 // transfers that went on after a cut
+	Resumed                 uint64 // transfers that resumed after an interruption
 	Sending                 int64  // transfers that have their turn
 	Waiting                 int64  // transfers that wait for a turn or are in progress
 }
@@ -199,7 +199,7 @@ func (t *transport) sendTables(id raft.ServerID, target raft.ServerAddress, term
 // endsSending reports whether an error makes it useless to retry the transfer.
 func endsSending(err error) bool {
 	if refused, ok := errors.AsType[refusal](err); ok {
-		return admission(refused) != refusedShard // which is usual while a node starts
+		return admission(refused) != refusedShard // normal while a node starts
 	}
 	return errors.Is(err, errSnapshotRefused) || errors.Is(err, ErrCorrupt)
 }
@@ -298,7 +298,7 @@ func (t *transport) wait(d time.Duration) error {
 	}
 }
 
-// readNeed reads from which byte on a file is needed.
+// readNeed reads the offset from which a file is needed.
 func readNeed(r io.Reader) (int64, error) {
 	if err := awaitTaken(r); err != nil {
 		return 0, err
@@ -314,7 +314,7 @@ func readNeed(r io.Reader) (int64, error) {
 	return int64(n), nil
 }
 
-// awaitTaken reads that the follower goes along, or why it doesn't.
+// awaitTaken reads the follower's acceptance, or its reason for refusing.
 func awaitTaken(r io.Reader) error {
 	var head [3]byte
 	if _, err := io.ReadFull(r, head[:1]); err != nil {

@@ -73,7 +73,7 @@ func newTerms(l *listener, address string, book *book, here func(node string, sh
 			}
 			t.running.Go(func() {
 				defer conn.Close()
-				_ = t.answer(conn, conn.(*streamConn).from) // the one who asks finds out by itself
+				_ = t.answer(conn, conn.(*streamConn).from) // the caller finds out by itself
 			})
 		}
 	})
@@ -156,7 +156,7 @@ type inquirer struct {
 	next    []termQuestion // of terms.mu
 	running bool           // of terms.mu
 
-	conn   net.Conn // this and the next are of run
+	conn   net.Conn // only run uses this and the next
 	failed time.Time
 }
 

@@ -12,7 +12,7 @@ import (
 const (
 	// pooledConns is how many idle connections a group keeps to each peer.
 	pooledConns = 3
-	// redial is how often a leader looks whether a peer that is down is back.
+	// redial is how often a leader checks whether a peer that is down is back.
 	redial = 50 * time.Millisecond
 )
 
@@ -36,7 +36,7 @@ type transport struct {
 	silence  silence
 	tables   *tables
 	holds    holds
-	damaged  func(error) // told of a snapshot here that is damaged
+	damaged  func(error) // called if a local snapshot is damaged
 	notices  notices
 	handed   atomic.Pointer[handed] // the last one, nil before
 	inbox    chan raft.RPC          // what Consumer returns, where the backlog is bounded
@@ -156,7 +156,7 @@ func (t *transport) reached(id raft.ServerID, args *raft.AppendEntriesRequest, r
 	t.holds.reached(id, args.PrevLogEntry+uint64(len(args.Entries)), commit)
 }
 
-// damagedSnapshot tells that a snapshot here is not what it was.
+// damagedSnapshot reports that a local snapshot is damaged.
 func (t *transport) damagedSnapshot(err error) {
 	if t.damaged != nil {
 		t.damaged(err)

@@ -54,7 +54,7 @@ func (v *votes) SetUint64(key []byte, value uint64) error {
 	return v.Set(key, binary.BigEndian.AppendUint64(nil, value))
 }
 
-// Get returns what was set last.
+// Get returns the value last set.
 func (v *votes) Get(key []byte) ([]byte, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -80,7 +80,7 @@ func (v *votes) settle() error {
 	return nil
 }
 
-// storeLocked stores together those that are not nil.
+// storeLocked stores its non-nil arguments together.
 func (v *votes) storeLocked(writes ...*stableWrite) error {
 	writes = slices.DeleteFunc(writes, func(w *stableWrite) bool { return w == nil })
 	if len(writes) == 0 {

@@ -49,7 +49,7 @@ func AppendList(b []byte, list []State) []byte {
 	return wire.AppendList(b, list, func(o State, b []byte) []byte { return o.Append(wire.AppendBytes(b, o.Outlet)) })
 }
 
-// ReadList takes what AppendList has appended.
+// ReadList decodes what AppendList wrote.
 func ReadList(r *registry.Reader) []State {
 	return wire.List(&r.Reader, MaxOutlets, func() State {
 		o := NewFor(r.Text(MaxOutletName), 0)

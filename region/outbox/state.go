@@ -163,7 +163,7 @@ func (o *State) Append(b []byte) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(b, o.Since), uint64(o.Until))
 }
 
-// Read takes what Append has appended.
+// Read decodes what Append wrote.
 func (o *State) Read(r *registry.Reader) {
 	o.Full, o.Partial, o.Last = r.Varint(), r.Varint(), r.Uvarint()
 	if r.Bool() {

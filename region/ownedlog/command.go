@@ -86,7 +86,7 @@ func (c *Change) ReadBody(r *registry.Reader) {
 	}
 }
 
-// Payloads returns how many entries a write has that are no control entries.
+// Payloads returns how many of a write's entries are not control entries.
 func Payloads(w ownership.Write) uint64 {
 	return uint64(w.Last-w.Prev.Position) - uint64(len(w.Control))
 }

@@ -57,7 +57,7 @@ func (o State) Append(b []byte) []byte {
 	return o.Record.AppendTo(binary.AppendUvarint(b, o.Revision))
 }
 
-// Read takes what Append has appended.
+// Read decodes what Append wrote.
 func (o *State) Read(r *registry.Reader) {
 	r.RecordVersion()
 	o.Incarnation, o.Revision = readMember(r), r.Uvarint()

@@ -13,7 +13,7 @@ import (
 type Shard interface {
 	// Get returns a small value as the last command left it.
 	Get(key []byte) (value []byte, ok bool)
-	// Fail says that what is stored can't be gone on from.
+	// Fail reports that the stored state is unusable.
 	Fail(err error)
 	Set(key, value []byte)
 	Clear(from, to []byte)
@@ -26,7 +26,7 @@ type Shard interface {
 type Home struct {
 	Region  crdt.RegionID
 	Witness bool // also before the log's members say so
-	Removed bool // the shard was told that the region is
+	Removed bool // the shard was told that the region is removed
 	Alone   bool // no other region holds data
 }
 
@@ -79,7 +79,7 @@ func (s *Step) holdsEntries(r ownership.Record) bool {
 	return m.Role != ownership.Witness && !s.home.Witness
 }
 
-// Change carries a step of the owned log out, or refuses it.
+// Change carries out a step of the owned log, or refuses it.
 func (s *Step) Change(c *Change) {
 	before := s.Record
 	if c.Revision != s.Revision && !mutant.On("forecast-of-another-record") {

@@ -16,9 +16,9 @@ var (
 	ErrGone = errors.New("was removed from the region")
 	// ErrTaken says that another node has an id or an address.
 	ErrTaken = errors.New("is taken")
-	// ErrLeaving says that a node is on its way out.
+	// ErrLeaving says that a node is being removed.
 	ErrLeaving = errors.New("is being removed from the region: wait until that is done")
-	// ErrNode says that what was said of a node can't be.
+	// ErrNode says that a node's description is invalid.
 	ErrNode = errors.New("not a node")
 	// ErrMajority says that a group would be without a majority.
 	ErrMajority = errors.New("no majority without it")
@@ -116,7 +116,7 @@ func (t *Table) present(id string) (Node, error) {
 	return n, nil
 }
 
-// shards names shards for people.
+// shards names shards in messages.
 func shards(list []int) string {
 	if len(list) == 0 {
 		return "no shard"

@@ -95,7 +95,7 @@ func (t *Table) Removes(id string) bool {
 	return ok && n.State == Removed
 }
 
-// Newer returns the later one of two tables of a region; either may be nil.
+// Newer returns the later of two tables of a region; either may be nil.
 func Newer(a, b *Table) *Table {
 	switch {
 	case a == nil:

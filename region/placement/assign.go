@@ -52,7 +52,7 @@ func (t *Table) assign() error {
 	return nil
 }
 
-// zone is a node's zone; one that names none is a zone of its own.
+// zone is a node's zone; a node without one is its own zone.
 func (l *layout) zone(n Node) string { return cmp.Or(n.Zone, "node "+n.ID) }
 
 // share is the least number of replicas that one zone must be allowed for all to find a place.
@@ -122,7 +122,7 @@ func (l *layout) fill(shard int) {
 	l.load[id]++
 }
 
-// fuller compares nodes by what one replica more would make of them.
+// fuller compares how full nodes would be with one more replica.
 func (l *layout) fuller(a, b Node) int {
 	return cmp.Compare((2*l.load[a.ID]+1)*b.Weight, (2*l.load[b.ID]+1)*a.Weight)
 }

@@ -30,7 +30,7 @@ type Member struct {
 	Caught bool // up with the leader's log, as good as a change needs
 }
 
-// Group is how a shard's group stands.
+// Group is the state of a shard's group.
 type Group struct {
 	Leader  string // "" where none answers: nothing can be done then
 	Index   uint64 // of the configuration, committed
@@ -56,7 +56,7 @@ func (g *Group) voters() int {
 	return n
 }
 
-// Observed is how the region stands.
+// Observed is the region's observed state.
 type Observed struct {
 	Groups []Group         // by shard
 	Up     map[string]bool // nodes that answer
@@ -139,7 +139,7 @@ func (t *Table) next(shard int, o Observed) (Step, bool) {
 	if shard != 0 {
 		return Step{}, false
 	}
-	for _, n := range t.Nodes { // everybody has shard 0, by and by
+	for _, n := range t.Nodes { // every node gets shard 0 eventually
 		if _, ok := g.member(n.ID); !ok && t.learns(n.ID, o) && o.Up[n.ID] {
 			return step(AddNonvoter, n.ID)
 		}

@@ -23,9 +23,9 @@ const (
 )
 
 var (
-	// ErrTable marks bytes that are no Table, or one that contradicts itself.
+	// ErrTable reports bytes that are not a Table, or an inconsistent one.
 	ErrTable = errors.New("malformed placement table")
-	// ErrNewer marks a Table that a newer version of watershed has written.
+	// ErrNewer reports a Table that a newer version of watershed has written.
 	ErrNewer = errors.New("the placement table was written by a newer version of watershed")
 )
 
@@ -37,7 +37,7 @@ const (
 	Joining  State = "joining"  // admitted; it holds no shard's vote yet
 	Active   State = "active"   // holds replicas
 	Draining State = "draining" // its replicas move to other nodes
-	Removed  State = "removed"  // gone, unless an operator takes it back
+	Removed  State = "removed"  // gone, unless an operator readmits it
 )
 
 // Node is a node of the region and where the others reach it.
@@ -59,9 +59,9 @@ type Table struct {
 	Replication int        `json:"replication"` // voters of each shard
 	Nodes       []Node     `json:"nodes"`       // by id
 	Shards      [][]string `json:"shards"`      // voters of each shard by number; the first is to lead
-	Plan        uint64     `json:"plan"`        // how often the aim has changed
+	Plan        uint64     `json:"plan"`        // how often the target has changed
 	Done        uint64     `json:"done"`        // the last plan that was carried out
-	Reason      string     `json:"reason"`      // of the last plan, for people
+	Reason      string     `json:"reason"`      // of the last plan, for display
 }
 
 // Encode returns the table as it is kept.
@@ -74,7 +74,7 @@ func (t *Table) Encode() ([]byte, error) {
 	return b, err
 }
 
-// Decode takes what Encode returned. It fails with ErrTable or ErrNewer.
+// Decode parses what Encode returned. It fails with ErrTable or ErrNewer.
 func Decode(b []byte) (*Table, error) {
 	if len(b) > MaxTable {
 		return nil, fmt.Errorf("%w: %d bytes", ErrTable, len(b))
@@ -97,7 +97,7 @@ func Decode(b []byte) (*Table, error) {
 	return t, t.check()
 }
 
-// check fails if the table contradicts itself.
+// check fails if the table is inconsistent.
 func (t *Table) check() error {
 	bad := func(format string, args ...any) error {
 		return fmt.Errorf("%w: %s", ErrTable, fmt.Sprintf(format, args...))

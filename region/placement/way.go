@@ -8,7 +8,7 @@ type Heard struct {
 	Table bool // it has a placement table
 }
 
-// Way is how a node that holds nothing comes into its region.
+// Way is how a node without data enters its region.
 type Way uint8
 
 // The ways into a region.

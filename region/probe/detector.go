@@ -11,8 +11,8 @@ import (
 
 // Timing says how quickly a Detector decides.
 type Timing struct {
-	// Interval is the time between two probes. A node whose groups are idle leaves out every second one (see Detector.Pause), and
-	// has one Interval more before it counts as dead.
+	// Interval is the time between two probes. A node whose groups are idle skips every other probe (see Detector.Pause),
+	// and gets one more Interval before it counts as dead.
 	Interval time.Duration
 	// DeadAfter is how long nothing is heard of a node before it counts as dead. A node that pauses for less keeps
 	// its leaderships.
@@ -134,9 +134,9 @@ func (d *Detector) Forget(keep func(node string) bool) {
 	}
 }
 
-// Tick looks at this node's groups, after every Pause. It sets Lost in own, which the next packet is to carry, and returns
-// the shards whose groups on this node are to ask for votes now. stalled says that this node's disk hangs: it
-// can't promise a vote then, and asks for none. jitter is a random number from 0 to 1, another one each time.
+// Tick checks this node's groups, after every Pause. It sets Lost in own, for the next packet to carry, and returns the
+// shards whose groups on this node should ask for votes now. stalled says that this node's disk hangs: it then can't
+// promise a vote, and asks for none. jitter is a fresh random number from 0 to 1.
 func (d *Detector) Tick(now time.Time, own []Candidacy, stalled bool, jitter float64) (campaign []uint32) {
 	// A node whose own tick is late can't tell who else is, so all others get a new grace period. If it is late repeatedly,
 	// as on a busy machine, a silent node gets that once, and afterwards only the time that this node missed. Otherwise
@@ -226,7 +226,7 @@ func (d *Detector) lost(now time.Time, g *Candidacy) bool {
 	}
 	p := d.peers[g.Leader]
 	if p == nil {
-		return false // unknown: Raft's own timeouts are for those
+		return false // unknown: Raft's own timeouts handle those
 	}
 	if d.silent(now, g.Leader) {
 		return true

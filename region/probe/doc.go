@@ -1,9 +1,9 @@
 // Package probe finds out within a few hundred milliseconds that a node of the region no longer serves, so that Raft's
 // heartbeats can be slow and cheap: a node sends one small datagram to every other every 50 ms, for all groups together,
-// where Raft would send one a group. While its groups are idle it sends one every 100 ms.
+// where Raft would send one per group. While its groups are idle it sends one every 100 ms.
 //
-// Beside the probes goes, with every tenth, what each node has free on its disk (Room). It is a datagram of its own so that
-// builds which don't know it go on understanding the probes.
+// With every tenth probe, a node also sends its free disk space (Room). That is a separate datagram, so that builds which
+// don't know it still understand the probes.
 //
 // Nodes that have TLS sign both kinds (envelope.go).
 //

@@ -26,7 +26,7 @@ import (
 // before a start is of no use after it. Within one start, the datagram's sequence number makes a repetition void.
 const (
 	envelopeMagic = "WSPM"
-	// EnvelopeVersion is that of envelopes.
+	// EnvelopeVersion is the format version of envelopes.
 	EnvelopeVersion = 1
 	macSize         = 16
 	envelopeHeader  = len(envelopeMagic) + 1 + macSize
@@ -53,7 +53,7 @@ func macOf(key, datagram []byte) []byte {
 	return h.Sum(nil)[:macSize]
 }
 
-// seal returns a datagram in its envelope, or as it is without a key.
+// seal returns a datagram in its envelope, or unchanged if there is no key.
 func seal(key, datagram []byte) []byte {
 	if key == nil {
 		return datagram

@@ -80,7 +80,7 @@ func (p *Prober) eachState(tell func(node string, known, dead bool)) {
 	}
 }
 
-// Old returns a collector of what the first release showed of other nodes.
+// Old returns a collector of the first release's metrics about other nodes.
 func (p *Prober) Old() prometheus.Collector { return old{p} }
 
 type old struct{ *Prober }

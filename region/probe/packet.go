@@ -10,7 +10,7 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Candidacy is what one Raft group on one node would bring to an election.
+// Candidacy is the election state of one Raft group on one node.
 type Candidacy struct {
 	Shard     uint32
 	Term      uint64 // the term the node is at
@@ -57,7 +57,7 @@ type Packet struct {
 
 const (
 	magic = "WSPB"
-	// Version is that of packets.
+	// Version is the format version of packets.
 	Version = 1
 
 	// MaxNodes and MaxGroups bound what a packet may name; MaxName bounds the bytes of a node's name.
@@ -76,7 +76,7 @@ const (
 )
 
 var (
-	// ErrPacket says that the bytes are no packet.
+	// ErrPacket says that the bytes are not a packet.
 	ErrPacket = errors.New("not a valid probe")
 	// ErrVersion says that a packet is of a version that this build does not read.
 	ErrVersion = errors.New("probe of another version")
@@ -84,7 +84,7 @@ var (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Identity tells the probes of one region from those of others.
+// Identity distinguishes the probes of one region from those of others.
 func Identity(deployment, region string) uint64 {
 	return xxh3.HashString(fmt.Sprintf("%d %s %s", len(deployment), deployment, region))
 }

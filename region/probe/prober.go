@@ -26,7 +26,7 @@ type Options struct {
 	Conn   net.PacketConn
 	// Peers gives the other nodes of the region and the UDP addresses of their Probers. It may change from call to call.
 	Peers func() map[string]string
-	// Groups tells how this node's groups stand, at most MaxGroups.
+	// Groups returns the state of this node's groups, at most MaxGroups.
 	Groups func() []Candidacy
 	// Room, where set, tells what is free and what is kept free of this node's disk, in bytes, and whether it lacks room.
 	Room func() (free, floor uint64, short bool)
@@ -199,7 +199,7 @@ func (p *Prober) report(now time.Time, node string, running time.Duration) {
 	}
 }
 
-// read takes datagrams until the connection is closed.
+// read receives datagrams until the connection is closed.
 func (p *Prober) read(ctx context.Context) {
 	buf := make([]byte, envelopeHeader+MaxPacket+1)
 	for {
@@ -225,7 +225,7 @@ func (p *Prober) read(ctx context.Context) {
 
 var errStranger = errors.New("not of this region")
 
-// take takes a datagram of any kind.
+// take handles a datagram of any kind.
 func (p *Prober) take(ctx context.Context, raw []byte) error {
 	raw, mac, err := unseal(raw)
 	switch {
@@ -237,7 +237,7 @@ func (p *Prober) take(ctx context.Context, raw []byte) error {
 	return p.hear(ctx, raw, mac)
 }
 
-// hear takes a datagram that is a Packet.
+// hear handles a datagram that is a Packet.
 func (p *Prober) hear(ctx context.Context, raw, mac []byte) error {
 	packet, err := Decode(raw)
 	if err != nil {

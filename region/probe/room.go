@@ -39,7 +39,7 @@ type Room struct {
 
 const (
 	roomMagic = "WSPR"
-	// RoomVersion is that of Rooms.
+	// RoomVersion is the format version of Rooms.
 	RoomVersion = 1
 	// roomEach is how many probes apart a Room is sent, where nothing has changed.
 	roomEach = 10
@@ -177,7 +177,7 @@ func (p *Prober) tellRoom(sequence uint64, peers map[string]netip.AddrPort) {
 	}
 }
 
-// hearRoom takes a datagram that is a Room.
+// hearRoom handles a datagram that is a Room.
 func (p *Prober) hearRoom(ctx context.Context, raw, mac []byte) error {
 	r, err := DecodeRoom(raw)
 	if err == nil && (r.Identity != p.identity || p.o.Peers()[r.Node] == "") {

@@ -17,7 +17,7 @@ type Ballot struct {
 	stands  map[Stand]crdt.Point // by Stand without a point
 }
 
-// Stand is where a shard of a region stands in a source of a generation.
+// Stand is the progress of a region's shard in a source of a generation.
 type Stand struct {
 	Shard      keyspace.ShardID
 	Generation crdt.GenerationID

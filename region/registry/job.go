@@ -15,7 +15,7 @@ import (
 // the job's registry entries, so that all regions have it. Jobs that were applied under format 1 have none, the zero Tag.
 type Tag [8]byte
 
-// Suffix returns the end of such a name, behind the generation or the job.
+// Suffix returns the end of such a name, after the generation or the job.
 func (t Tag) Suffix() string {
 	if t == (Tag{}) {
 		return ""
@@ -52,7 +52,7 @@ func Builtins(format uint32) []job.Pinned {
 	return slices.DeleteFunc(job.Announced(), func(p job.Pinned) bool { return broughtBy(p) > format })
 }
 
-// brought has the format of what came later than the second one.
+// brought holds the format of each feature added after the second format.
 var brought = map[job.Pinned]uint32{
 	{Name: "fold", Version: 1}:     5,
 	{Name: "max_past", Version: 1}: 3,

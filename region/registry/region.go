@@ -15,7 +15,7 @@ type Stage uint8
 const (
 	Member  Stage = iota + 1
 	Leaving       // it takes no new records or writes, so that the others can catch up with it
-	Removed       // for good: its name is never used again
+	Removed       // permanently: its name is never used again
 )
 
 var stages = [...]string{"", "member", "leaving", "removed"}
@@ -34,7 +34,7 @@ func (x RegionStage) AppendTo(b []byte) []byte {
 	return append(wire.AppendBytes(b, x.Region), byte(x.Stage))
 }
 
-// RegionStage takes a region and its stage.
+// RegionStage reads a region and its stage.
 func (r *Reader) RegionStage() RegionStage {
 	x := RegionStage{r.Region(), Stage(r.Byte())}
 	if r.Err == nil && (x.Region.Validate() != nil || x.Stage < Member || x.Stage > Removed) {
@@ -45,7 +45,7 @@ func (r *Reader) RegionStage() RegionStage {
 
 var stageOps = [...]EntryOp{Member: RegionAdded, Leaving: RegionLeaves, Removed: RegionRemoved}
 
-// Op returns what a registry entry does that puts a region into the stage.
+// Op returns the registry operation that puts a region into the stage.
 func (s Stage) Op() EntryOp { return stageOps[s] }
 
 // Region returns what the registry says of a region; false if there is no entry about it, as of one that was always there.

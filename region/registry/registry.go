@@ -21,7 +21,7 @@ type EntryOp uint8
 // What registry entries do. The numbers are on disk.
 const (
 	JobAdded   EntryOp = iota + 1 // a new generation: its id is the entry's (Epoch, Position)
-	JobUpdated                    // another file of the same meaning
+	JobUpdated                    // a different file with the same meaning
 	JobDeleted
 	TableAdded // a new table: its id is the entry's (Epoch, Position)
 	TableDropped
@@ -96,14 +96,14 @@ func (e Entry) AppendTo(b []byte) []byte {
 	return b
 }
 
-// DecodeEntry takes one whole encoded entry. It shares no bytes with b.
+// DecodeEntry decodes one whole encoded entry. It shares no bytes with b.
 func DecodeEntry(b []byte) (Entry, error) {
 	r := Reader{wire.Reader{B: bytes.Clone(b)}}
 	e := r.Entry()
 	return e, r.Done()
 }
 
-// Entry takes an entry, which shares the buffer's bytes.
+// Entry reads an entry, which shares the buffer's bytes.
 func (r *Reader) Entry() (e Entry) {
 	e.Epoch, e.Position = r.Uvarint(), r.Uvarint()
 	op := r.Byte()
@@ -152,7 +152,7 @@ func (d *Decided) AppendTo(b []byte) []byte {
 	return wire.AppendBytes(AppendPoint(b, d.Point), d.TopicID)
 }
 
-// Read takes what AppendTo has appended.
+// Read decodes what AppendTo wrote.
 func (d *Decided) Read(r *Reader) { d.Point, d.TopicID = r.Point(), r.Text(MaxTopicID) }
 
 // Stopped is a source that its region has stopped.
@@ -246,7 +246,7 @@ func (r *Registry) Clone() *Registry {
 		maps.Clone(r.tables), maps.Clone(r.regions), maps.Clone(r.seals), r.tableAt, r.regionAt, r.sealAt, r.verdicts}
 }
 
-// Next returns the entry that follows the last one, with an id of its own.
+// Next returns the entry that follows the last one, with a new id.
 func (r *Registry) Next(epoch uint64, op EntryOp) Entry {
 	position := r.Position() + 1
 	return Entry{Epoch: epoch, Position: position, Op: op, Generation: GenerationOf(epoch, position)}
@@ -343,7 +343,7 @@ func (r *Registry) Table(name string) (Entry, bool) {
 // TableAt returns the id of the last entry about a table.
 func (r *Registry) TableAt() table.ID { return r.tableAt }
 
-// enterTable takes an entry about a table; the registry must be a clone.
+// enterTable applies an entry about a table; the registry must be a clone.
 func (r *Registry) enterTable(e Entry) {
 	r.tableAt = table.IDOf(e.Epoch, e.Position)
 	if e.Op == TableAdded {

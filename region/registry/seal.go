@@ -112,10 +112,10 @@ func (r *Reader) Seal() (s Seal) {
 	return s
 }
 
-// Seal returns the seal of an incarnation of a log, nil if it stands.
+// Seal returns the seal of an incarnation of a log, or nil if it is not sealed.
 func (r *Registry) Seal(log crdt.Source) *Seal { return r.seals[log] }
 
-// Current returns the incarnation of a source's log that stands.
+// Current returns the current incarnation of a source's log.
 func (r *Registry) Current(source crdt.Source) uint32 {
 	log := LogOf(source)
 	for log.Incarnation = 0; r.seals[log] != nil; {

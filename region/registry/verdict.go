@@ -70,7 +70,7 @@ type verdicts struct {
 // VerdictsOf lists the verdicts of a generation, in order.
 func (r *Registry) VerdictsOf(id crdt.GenerationID) []Verdict { return r.verdicts.of[id] }
 
-// Passed lists the rising offsets of a source's records that are skipped.
+// Passed lists the ascending offsets of a source's records that are skipped.
 func (r *Registry) Passed(id crdt.GenerationID, s crdt.Source) (offsets []int64) {
 	for _, v := range r.verdicts.of[id] {
 		if v.Source == s && v.Finding == Passed {
@@ -99,7 +99,7 @@ func (e *Entry) verdict() (Verdict, error) {
 	return v, value.Done()
 }
 
-// enterVerdict takes an entry about a verdict; the registry must be a clone.
+// enterVerdict applies an entry about a verdict; the registry must be a clone.
 func (r *Registry) enterVerdict(e Entry) {
 	v, err := e.verdict()
 	if err != nil {

@@ -34,7 +34,7 @@ var ErrNewer = errors.New("written by a newer version of watershed")
 // Reader decodes the parts of registry entries and shard commands.
 type Reader struct{ wire.Reader }
 
-// RecordVersion takes the first byte of a stored record.
+// RecordVersion reads the first byte of a stored record.
 func (r *Reader) RecordVersion() {
 	switch v := r.Byte(); {
 	case r.Err != nil || v == RecordVersion:
@@ -45,7 +45,7 @@ func (r *Reader) RecordVersion() {
 	}
 }
 
-// Region takes a region's name.
+// Region reads a region's name.
 func (r *Reader) Region() crdt.RegionID { return crdt.RegionID(r.Text(MaxName)) }
 
 // AppendRegions appends regions, which are sorted.
@@ -53,7 +53,7 @@ func AppendRegions(b []byte, list []crdt.RegionID) []byte {
 	return wire.AppendList(b, list, func(x crdt.RegionID, b []byte) []byte { return wire.AppendBytes(b, x) })
 }
 
-// Regions takes what AppendRegions has appended.
+// Regions decodes what AppendRegions wrote.
 func (r *Reader) Regions() []crdt.RegionID {
 	return wire.List(&r.Reader, MaxSources, r.Region, cmp.Compare)
 }
@@ -66,7 +66,7 @@ func (r *Reader) Source() crdt.Source {
 	return s
 }
 
-// Log takes a source that stands for its log.
+// Log reads a source that stands for its log.
 func (r *Reader) Log() crdt.Source {
 	s := r.Source()
 	if r.Err == nil && s.Input != 0 {
@@ -78,7 +78,7 @@ func (r *Reader) Log() crdt.Source {
 // AppendPoint appends a point prefixed with its length.
 func AppendPoint(b []byte, p crdt.Point) []byte { return wire.AppendBytes(b, crdt.AppendPoint(nil, p)) }
 
-// Point takes what AppendPoint has appended.
+// Point decodes what AppendPoint wrote.
 func (r *Reader) Point() crdt.Point {
 	b := r.Bytes(maxPoint)
 	if r.Err != nil {
@@ -101,7 +101,7 @@ func AppendMark(b []byte, m crdt.Mark) []byte {
 	return append(b, m.Answers[:]...)
 }
 
-// Mark takes what AppendMark has appended.
+// Mark decodes what AppendMark wrote.
 func (r *Reader) Mark() crdt.Mark {
 	offset := r.Uvarint()
 	m := crdt.Mark{Offset: int64(offset &^ hasAnswers), Chain: r.Take16()}
@@ -120,7 +120,7 @@ func AppendSourcePoints(b []byte, list []crdt.SourcePoint) []byte {
 	})
 }
 
-// SourcePoints takes what AppendSourcePoints has appended.
+// SourcePoints decodes what AppendSourcePoints wrote.
 func (r *Reader) SourcePoints() []crdt.SourcePoint {
 	return wire.List(&r.Reader, MaxSources, func() crdt.SourcePoint { return crdt.SourcePoint{Source: r.Source(), Point: r.Point()} },
 		func(a, b crdt.SourcePoint) int { return crdt.CompareSources(a.Source, b.Source) })
@@ -133,20 +133,20 @@ func AppendPins(b []byte, list []job.Pinned) []byte {
 	})
 }
 
-// Pins takes what AppendPins has appended.
+// Pins decodes what AppendPins wrote.
 func (r *Reader) Pins() []job.Pinned {
 	return wire.List(&r.Reader, MaxPins, func() job.Pinned {
 		return job.Pinned{Name: r.Text(MaxName), Version: uint16(r.UvarintTo(1<<16 - 1))}
 	}, func(a, b job.Pinned) int { return cmp.Compare(a.Name, b.Name) })
 }
 
-// AppendTable appends what a table is.
+// AppendTable appends a table's definition.
 func AppendTable(b []byte, d table.Def) []byte {
 	b = append(wire.AppendBytes(b, d.Name), byte(d.Type), byte(d.Durability))
 	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(d.TTL)), uint64(d.MaxBytes))
 }
 
-// Table takes what AppendTable has appended.
+// Table decodes what AppendTable wrote.
 func (r *Reader) Table() (d table.Def) {
 	d.Name, d.Type, d.Durability = r.Text(table.MaxName), table.Type(r.Byte()), table.Durability(r.Byte())
 	d.TTL, d.MaxBytes = int64(r.UvarintTo(1<<63-1)), int(r.UvarintTo(table.MaxValueBytes))

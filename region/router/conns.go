@@ -158,7 +158,7 @@ func (c *Conns) Forget(address string) {
 	}
 	c.mu.Unlock()
 	for _, conn := range forgotten {
-		conn.Close() // which closes wires, and those want the lock
+		conn.Close() // which closes wires, and those need the lock
 	}
 }
 
@@ -171,7 +171,7 @@ func (c *Conns) Close() error {
 	c.mu.Unlock()
 	var errs []error
 	for _, conn := range open {
-		errs = append(errs, conn.Close()) // which closes wires, and those want the lock
+		errs = append(errs, conn.Close()) // which closes wires, and those need the lock
 	}
 	return errors.Join(errs...)
 }

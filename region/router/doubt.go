@@ -16,7 +16,7 @@ import (
 // concurrent use.
 type Doubt struct{ may bool }
 
-// Note takes what a try came to, and returns it.
+// Note records the result of a try, and returns it.
 func (d *Doubt) Note(err error) error {
 	d.may = d.may && !mutant.On("refused-after-an-unknown-try") || mayApply(err)
 	return err

@@ -14,7 +14,7 @@ const (
 	maxHops = 4
 )
 
-// Hops returns how often the call that ctx is of was sent on by nodes.
+// Hops returns how often nodes have forwarded the call of ctx.
 func Hops(ctx context.Context) int {
 	incoming, _ := metadata.FromIncomingContext(ctx)
 	n := 0

@@ -14,7 +14,7 @@ type Local struct {
 	shards []atomic.Pointer[replica.Replica]
 }
 
-// NewLocal returns an empty set for so many shards.
+// NewLocal returns an empty set for the given number of shards.
 func NewLocal(shards int) *Local { return &Local{make([]atomic.Pointer[replica.Replica], shards)} }
 
 // Shards returns how many shards there are, held here or not.
@@ -28,7 +28,7 @@ func (l *Local) Get(id keyspace.ShardID) *replica.Replica {
 	return l.shards[id].Load()
 }
 
-// Set replaces the replica of a shard; nil takes it away.
+// Set replaces the replica of a shard; nil removes it.
 func (l *Local) Set(id keyspace.ShardID, r *replica.Replica) { l.shards[id].Store(r) }
 
 // All lists the replicas that are here, in order of shards.
@@ -54,7 +54,7 @@ func (r *Router) Learn(l Layout) { r.layout.Store(&l) }
 // Nodes lists the region's nodes.
 func (r *Router) Nodes() []Node { return r.layout.Load().Nodes }
 
-// Holders lists the nodes that are to hold a shard, but this one.
+// Holders lists the nodes that should hold a shard, except this one.
 func (r *Router) Holders(id keyspace.ShardID) []Node {
 	l := r.layout.Load()
 	if int(id) >= len(l.Holders) {

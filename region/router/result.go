@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/region/tables"
 )
 
-// EncodeResult returns a command's result as it travels.
+// EncodeResult returns a command's result in its wire form.
 func EncodeResult(r shard.Result) *regionv1.Result {
 	out := &regionv1.Result{
 		Index: r.Index, Outcome: uint32(r.Outcome), Reason: r.Reason, Copy: r.Copy, Generation: r.Generation[:],

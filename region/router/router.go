@@ -21,12 +21,12 @@ import (
 const (
 	// bound is how long a call waits for a leader where its context does not say.
 	bound = 10 * time.Second
-	// firstPause and lastPause are between the tries of a call.
+	// firstPause and lastPause bound the pause between the tries of a call.
 	firstPause = 10 * time.Millisecond
 	lastPause  = 160 * time.Millisecond
 	// hops is how many redirects in a row a call follows without a pause.
 	hops = 2
-	// attempt bounds one try at a node that may be gone without a word.
+	// attempt bounds one try at a node that may have disappeared silently.
 	attempt = 3 * time.Second
 	// attemptDead bounds an attempt at a node that seems dead. It is not zero, because perhaps only its probes are lost.
 	attemptDead = 300 * time.Millisecond
@@ -165,7 +165,7 @@ type Progress struct {
 	Ahead []crdt.Source
 	// Idle are sources that are flagged idle at their points, in order.
 	Idle []crdt.Source
-	// Horizon is the generation's; crdt.MinTime where it is not known.
+	// Horizon is the generation's; crdt.MinTime if it is not known.
 	Horizon int64
 }
 

@@ -52,7 +52,7 @@ func Status(err error, address func(node string) string) error {
 			detail.Leader = address(elsewhere.Leader.ID)
 		}
 		return WithDetail(codes.Unavailable, err, detail)
-	case errors.Is(err, replica.ErrDamaged): // here; another node may have it whole
+	case errors.Is(err, replica.ErrDamaged): // damaged here; another node may have it intact
 		return WithDetail(codes.Unavailable, err, &watershedv1.ErrorDetail{Reason: "damaged"})
 	case errors.Is(err, group.ErrTooLarge):
 		return status.Error(codes.ResourceExhausted, err.Error())
@@ -103,13 +103,13 @@ func RetryAfter(err error) time.Duration {
 	return 0
 }
 
-// Reasons beside a status that the callers of any service act on.
+// Reasons attached to a status, which the callers of any service act on.
 const (
 	ReasonNotBegun = "not begun"     // nothing was taken; the shard takes writes soon
 	ReasonNotOwner = "not the owner" // another region owns the shard
 )
 
-// WithReason returns a status with an ErrorDetail.reason beside it.
+// WithReason returns a status with an ErrorDetail.reason attached.
 func WithReason(code codes.Code, reason, format string, args ...any) error {
 	return WithDetail(code, fmt.Errorf(format, args...), &watershedv1.ErrorDetail{Reason: reason})
 }
@@ -120,7 +120,7 @@ func Temporary(err error) bool {
 	return code == codes.Unavailable || code == codes.DeadlineExceeded || errors.Is(err, context.DeadlineExceeded)
 }
 
-// WithDetail returns err as a status with a detail beside it.
+// WithDetail returns err as a status with a detail attached.
 func WithDetail(code codes.Code, err error, detail *watershedv1.ErrorDetail) error {
 	s := status.New(code, err.Error())
 	if full, e := s.WithDetails(detail); e == nil {
@@ -129,7 +129,7 @@ func WithDetail(code codes.Code, err error, detail *watershedv1.ErrorDetail) err
 	return s.Err()
 }
 
-// Detail returns what stands beside a gRPC status, nil if there is nothing.
+// Detail returns the detail attached to a gRPC status, or nil if there is none.
 func Detail(err error) *watershedv1.ErrorDetail {
 	for _, d := range status.Convert(err).Details() {
 		if detail, ok := d.(*watershedv1.ErrorDetail); ok {

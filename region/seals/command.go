@@ -8,7 +8,7 @@ import (
 	"github.com/watershed-db/watershed/region/registry"
 )
 
-// Store takes the writes of a command. A nil value deletes.
+// Store receives the writes of a command. A nil value deletes.
 type Store interface{ Set(key, value []byte) }
 
 // Hold makes the shard take no more of a log until it learns the log's seal, so the greatest point that its region reports
@@ -36,7 +36,7 @@ type Tell struct {
 	Seals []registry.Seal   // in order of log
 }
 
-// NewTell returns what shards are to be told of seals.
+// NewTell returns the command that tells shards about seals.
 func NewTell(r *registry.Registry) *Tell { return &Tell{r.SealAt(), r.Seals()} }
 
 func (c *Tell) AppendBody(b []byte) []byte {

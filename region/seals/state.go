@@ -45,7 +45,7 @@ func (s *State) Before(at crdt.GenerationID) bool { return registry.Earlier(s.at
 // Sealed reports whether the shard was told the seal of a log.
 func (s *State) Sealed(log crdt.Source) bool { return s.of[log] != nil }
 
-// Held reports whether the shard takes no more of a log.
+// Held reports whether the shard accepts no more of a log.
 func (s *State) Held(log crdt.Source) bool { return s.held[log] || s.Sealed(log) }
 
 // Any reports whether the shard was told of a seal.
@@ -60,10 +60,10 @@ func (s *State) Stands(source crdt.Source) bool {
 	return s.Sealed(registry.LogOf(source)) && !mutant.On("sealed-and-unproved")
 }
 
-// Outranks reports whether an origin's state at the points to replaces the shard's own state at the points own, although it may lack
-// some of that: it has more of the first sealed log in which they differ. Nobody can read that log any more, so the local state would
-// never get there; what the other lacks of logs that are not sealed is read again. Points that the shard has told for a proposed seal
-// stay until it is told the seal.
+// Outranks reports whether an origin's state at the points to replaces the shard's own state at the points own, although it
+// may lack some of that state. It does if it has more of the first sealed log in which they differ. Nobody can read that
+// log any more, so the local state would never get there; what the other lacks of logs that are not sealed is read again.
+// Points that the shard has reported for a proposed seal stay until it is told the seal.
 func (s *State) Outranks(to, own crdt.Frontier) bool {
 	if s.Promises() {
 		return false

@@ -21,7 +21,7 @@ type Checkpoints struct {
 	Keeper   *checkpoint.Keeper
 	Lineage  *checkpoint.Lineage
 	Store    objects.Store
-	Place    string // where they are stored, for people
+	Place    string // where they are stored, for display
 	// Leading returns nil if this node makes the region's checkpoints, and a *group.NotLeaderError otherwise.
 	Leading func() error
 }

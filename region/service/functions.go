@@ -24,7 +24,7 @@ func (s jobService) lacking(ctx context.Context, name string, j *job.Job) (probl
 	if j.Fold != nil || !slices.ContainsFunc(problems, func(p string) bool { return strings.Contains(p, cantCall) }) {
 		return problems // a fold runs wherever a shard is led
 	}
-	_ = s.atCoordinator(ctx, func(ctx context.Context, there watershedv1.JobServiceClient) error { // without its answer, this node's stands
+	_ = s.atCoordinator(ctx, func(ctx context.Context, there watershedv1.JobServiceClient) error { // without its answer, this node's is used
 		if there == nil {
 			return nil
 		}

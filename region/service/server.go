@@ -54,7 +54,7 @@ type Options struct {
 	Router      *router.Router
 	Conns       *router.Conns // to nodes of any region; the caller closes them
 	Guard       *access.Guard
-	ProbeKey    []byte // that this node signs its probes with
+	ProbeKey    []byte // the key with which this node signs its probes
 	Coordinator *coordinator.Coordinator
 	// Functions returns why this node can't call a job's function, or nil. Without it no job has one.
 	Functions func(context.Context, *job.Process) error

@@ -10,8 +10,8 @@ import (
 // sentSession is a session that a watcher was sent.
 type sentSession struct{ start, end int64 }
 
-// sentSessions are those of a watcher by key, in order. Those of a key don't overlap. They are among the watch's sent rows, and so
-// have the same bound.
+// sentSessions holds a watcher's sent sessions by key, in order. A key's sessions don't overlap. They count among the
+// watch's sent rows, and so have the same bound.
 type sentSessions map[string][]sentSession
 
 // overlapping returns the range of a key's list that a row overlaps, or its place there.

@@ -1,5 +1,5 @@
-// Package staging brings another region's state into a shard: through the shard's own log, chunk by chunk, into a copy beside the
-// state in force. It serves an origin's cells, the tables that all regions write, and owned tables.
+// Package staging brings another region's state into a shard. The state goes through the shard's own log, chunk by chunk,
+// into a copy beside the current state. It serves an origin's cells, the tables that all regions write, and owned tables.
 package staging
 
 import (
@@ -13,10 +13,10 @@ import (
 // abandonWithin bounds the proposal that drops a copy.
 const abandonWithin = time.Second
 
-// Propose has a shard apply a command.
+// Propose makes a shard apply a command.
 type Propose func(context.Context, shard.Command) (shard.Result, error)
 
-// Copy is a copy that is being filled. Its user makes the commands, which differ with what is copied.
+// Copy is a copy that is being filled. Its user makes the commands, which depend on what is copied.
 type Copy struct {
 	Number uint32 // given by the shard
 	Chunks uint32 // added so far, which is the number of the next one

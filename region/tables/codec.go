@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/region/registry"
 )
 
-// Commands that speak of drawn actors are of format 2.
+// Commands that mention drawn actors need format 2.
 func (c *Write) Drawn() bool      { return c.Actor.Drawn() }
 func (c *Forward) Drawn() bool    { return c.Actor.Drawn() }
 func (c *Close) Drawn() bool      { return c.Actor.Drawn() }
@@ -137,7 +137,7 @@ func (c *Chunk) ReadBody(r *registry.Reader) {
 	}
 }
 
-// rowName takes the name of a row.
+// readRowName reads the name of a row.
 func readRowName(r *registry.Reader) []byte {
 	b := r.Bytes(maxRowName)
 	switch {
@@ -192,12 +192,12 @@ const maxMillis = 1<<48 - 1
 
 func readMillis(r *registry.Reader) int64 { return int64(r.UvarintTo(maxMillis)) }
 
-// AppendMark appends an actor and a mark of it.
+// AppendMark appends an actor and one of its marks.
 func AppendMark(b []byte, a table.Actor, m table.Mark) []byte {
 	return m.AppendOf(a, binary.AppendUvarint(b, uint64(a)))
 }
 
-// ReadMark takes what AppendMark has appended.
+// ReadMark decodes what AppendMark wrote.
 func ReadMark(r *registry.Reader) (table.Actor, table.Mark) {
 	a, m := readActor(r), table.Mark{Position: r.Uvarint(), Closed: readMillis(r)}
 	if a.Drawn() {
@@ -227,7 +227,7 @@ func readType(r *registry.Reader) table.Type {
 	return t
 }
 
-// rowKey takes the encoded key of a row: one value.
+// readRowKey reads the encoded key of a row: one value.
 func readRowKey(r *registry.Reader) []byte {
 	b := r.Bytes(keyspace.MaxUserKey)
 	if r.Err == nil {

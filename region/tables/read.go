@@ -80,7 +80,7 @@ func (s View) Scan(id tabledef.ID, of table.Type, from []byte, limit int,
 	return nil, nil
 }
 
-// named is what lies under one name.
+// named is what is stored under one name.
 type named struct {
 	name []byte
 	stored
@@ -189,8 +189,8 @@ func (s View) SessionParts(size int, each func(part []byte) error) (err error) {
 	return flush()
 }
 
-// Rows calls each with the values of all tables in parts of about size bytes, as they are stored: the local copy's, and
-// joined with one that was adopted. They are valid during the call.
+// Rows calls each with the values of all tables in parts of about size bytes, as they are stored: the local copy's values,
+// joined with those of an adopted copy. They are valid during the call.
 func (s View) Rows(size int, each func(part []Row) error) error {
 	const page = 64
 	for from := []byte{}; from != nil; {
@@ -276,5 +276,5 @@ func (s View) Digest() (crdt.Hash, error) {
 	return h.Sum128().Bytes(), err
 }
 
-// chunkOfDigest is about how many bytes a digest looks at at once.
+// chunkOfDigest is about how many bytes a digest reads at a time.
 const chunkOfDigest = 256 << 10

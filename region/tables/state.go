@@ -31,7 +31,7 @@ type State struct {
 	// ones that have ended above the floor, Beyond the operations that are held beyond one that is missing.
 	Closed             int64
 	Open, Kept, Beyond int
-	// Beside is another copy that is being taken, or taken in; nil for none.
+	// Beside is another copy that is being received or adopted; nil for none.
 	Beside *Beside
 	// Taken counts the operations of this region's clients since the machine was opened, Followed those of other regions.
 	Taken, Followed uint64
@@ -56,7 +56,7 @@ type Beside struct {
 // New returns the State of a shard without tables.
 func New() *State { return &State{Told: &Told{}, sessions: new(table.Sessions)} }
 
-// note brings the figures up to the sessions.
+// note updates the figures from the sessions.
 func (t *State) note() {
 	t.Floor, t.Closed, t.Open, t.Kept = t.sessions.Floor(), t.sessions.Closed(), t.sessions.Open(), t.sessions.Len()
 }
@@ -67,7 +67,7 @@ const (
 	nameTable = 'w' // all else, by kind
 )
 
-// Kinds of small values, behind nameTable:
+// Kinds of small values, after nameTable:
 const (
 	kindHead    = 'h' // actor, floor, the copy beside
 	kindMark    = 'm' // before an actor (2 bytes, a drawn one 8): its Marks
@@ -164,7 +164,7 @@ func Load(scan func(prefix []byte, each func(name, value *registry.Reader))) *St
 	return t
 }
 
-// withMark returns marks with one more. What was handed out stays.
+// withMark returns marks with one more. Marks that were handed out are not modified.
 func withMark(m table.Marks, a table.Actor, to table.Mark) table.Marks {
 	next := maps.Clone(m)
 	if next == nil {

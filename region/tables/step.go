@@ -8,7 +8,7 @@ import (
 type Shard interface {
 	// Get returns a small value as the last command left it.
 	Get(key []byte) (value []byte, ok bool)
-	// Fail says that what is stored can't be gone on from.
+	// Fail reports that the stored state is unusable.
 	Fail(err error)
 	Set(key, value []byte)
 	Clear(from, to []byte)
@@ -19,7 +19,7 @@ type Shard interface {
 
 	// ForPeers lets other regions know of the command, as an entry of an actor's history.
 	ForPeers(actor table.Actor, m table.Mark)
-	// Leaves reports whether the region takes nothing new any more.
+	// Leaves reports whether the region has stopped accepting new writes.
 	Leaves() bool
 	// FormatInForce is the shard's.
 	FormatInForce() uint32

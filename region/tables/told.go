@@ -29,7 +29,7 @@ type Tell struct {
 	Live []Live      // ascending by id
 }
 
-// NewTell returns what shards are to be told of tables.
+// NewTell returns the command that tells shards about tables.
 func NewTell(r *registry.Registry) *Tell {
 	c := &Tell{At: r.TableAt()}
 	for _, e := range r.Tables() {
@@ -64,7 +64,7 @@ type Told struct {
 // At returns how far the shard was told: every table of this id or a lower one is live or was dropped.
 func (t *Told) At() tabledef.ID { return t.at }
 
-// Get returns a live table. A write to any other is refused, not guessed at.
+// Get returns a live table. A write to any other is refused.
 func (t *Told) Get(id tabledef.ID) (tabledef.Def, bool) {
 	d, ok := t.live[id]
 	return d, ok

@@ -29,7 +29,7 @@ func decodeRow(of table.Type, b []byte, there bool, floor int64) (v table.Value,
 	return v, true, err
 }
 
-// joinRows returns the value that the rows of the local copy and of one beside, nil for none, make together.
+// joinRows joins the rows of the local copy and of the copy beside it (nil if there is none) into one value.
 func joinRows(of table.Type, t *State, x *Beside, row stored) (v table.Value, ok bool, err error) {
 	if x == nil {
 		return decodeRow(of, row.own, row.inOwn, t.Floor)

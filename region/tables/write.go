@@ -32,7 +32,7 @@ type Write struct {
 // refused where it is not the next one, and a duplicate where it is held.
 type Forward struct {
 	Actor table.Actor
-	Mark  table.Mark // where the actor's history stood after it
+	Mark  table.Mark // the actor's mark after it
 	Op    *Op        // nil for a beginning or closing
 }
 
@@ -73,7 +73,7 @@ type Sweep struct{ Floor int64 }
 // Refusal says why an operation on a table was refused. The numbers travel between nodes.
 type Refusal uint8
 
-// The reasons to refuse an operation, which has left nothing.
+// The reasons to refuse an operation, which then changes nothing.
 const (
 	RefusedOperation Refusal = iota + 1 // it does not fit the table's type, or is out of bounds
 	RefusedAhead                        // its session's birth or its stamp lies too far ahead

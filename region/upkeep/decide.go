@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	horizonEvery = time.Second      // how far apart a generation's horizon moves
-	checkEvery   = 10 * time.Second // how far apart replicas are compared
+	horizonEvery = time.Second      // the interval between moves of a generation's horizon
+	checkEvery   = 10 * time.Second // the interval between comparisons of replicas
 	stageAfter   = 2 * time.Second  // how long a copy is open that nobody fills, before it is given up
 )
 
@@ -25,11 +25,11 @@ const (
 type Decider struct {
 	// UnreachableAfter is how long nothing is heard from a region before it counts as unreachable.
 	UnreachableAfter time.Duration
-	// CheckEvery is how far apart the replicas are compared; 0 for 10 s.
+	// CheckEvery is the interval between comparisons of replicas; 0 means 10 s.
 	CheckEvery time.Duration
 
 	horizons map[crdt.GenerationID]time.Time // when one was last proposed
-	staged   map[copyOf]time.Time            // when a copy was first seen that nobody fills
+	staged   map[copyOf]time.Time            // when an abandoned copy was first seen
 	checked  time.Time
 	compared uint64 // the index of the last check
 
@@ -213,7 +213,7 @@ func (d *Decider) idle(s *Seen) []shard.Command {
 	return append(clears, sets...)
 }
 
-// own returns what takes the idle flags of a region's own sources away.
+// own returns the commands that remove the idle flags of a region's own sources.
 func own(st *shard.State, self crdt.RegionID) (list []shard.Command) {
 	for _, g := range st.Generations() {
 		c := &shard.Idle{Generation: g.ID}
@@ -282,7 +282,7 @@ func (s *Seen) sender(g *shard.Generation) bool {
 	})
 }
 
-// abandoned gives up copies that nobody fills any more.
+// abandoned drops copies that nobody fills any more.
 func (d *Decider) abandoned(s *Seen) (list []shard.Command) {
 	last := d.staged
 	d.staged = map[copyOf]time.Time{}
@@ -308,7 +308,7 @@ func (d *Decider) abandoned(s *Seen) (list []shard.Command) {
 	return list
 }
 
-// check has the replicas compared, now and then while there is anything new.
+// check has the replicas compared periodically, while there are new commands.
 func (d *Decider) check(s *Seen) []shard.Command {
 	if d.checked.IsZero() {
 		d.checked = s.Now

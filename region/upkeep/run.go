@@ -51,7 +51,7 @@ const (
 	steadyFor = 30 * time.Second
 )
 
-// Run keeps up a shard until ctx ends: while this node leads it.
+// Run maintains a shard until ctx ends. Call it while this node leads the shard.
 func Run(ctx context.Context, o Options) {
 	o.UnreachableAfter = cmp.Or(o.UnreachableAfter, 3*time.Second)
 	o.Every = cmp.Or(o.Every, 200*time.Millisecond)
@@ -125,7 +125,7 @@ func once(ctx context.Context, o Options, d *Decider, logger hclog.Logger) error
 	s.Now = o.Now()
 	for _, c := range d.Decide(s) {
 		if check, ok := c.(*shard.Check); ok && o.Compare != nil {
-			within, cancel := context.WithTimeout(ctx, o.UnreachableAfter/2) // or Run would take the wait for a pause
+			within, cancel := context.WithTimeout(ctx, o.UnreachableAfter/2) // or Run would mistake the wait for a pause
 			v := o.Compare(within, check.Index, check.Chain)
 			cancel()
 			if v != Right {

@@ -16,8 +16,8 @@ const (
 	// before, unless its clock has gone back by half an hour, and older than clients use one.
 	beginLife = 3 * SessionLife / 4
 
-	closeEvery = time.Minute // how far apart old sessions are ended
-	floorEvery = time.Second // how far apart the floor rises
+	closeEvery = time.Minute // the interval at which old sessions are ended
+	floorEvery = time.Second // the interval at which the floor rises
 	mergeBytes = 256 << 10   // about how much of a copy that was taken is merged at once
 )
 
@@ -76,7 +76,7 @@ func takesWrites(st *shard.State) bool {
 	return false
 }
 
-// abandonedTables gives up a copy of tables that nobody fills any more.
+// abandonedTables drops a copy of tables that nobody fills any more.
 func (d *Decider) abandonedTables(s *Seen) []shard.Command {
 	x := s.State.Tables().Beside
 	if x == nil || x.Adopted || s.Joining {

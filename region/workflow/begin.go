@@ -25,7 +25,7 @@ import (
 // What one region writes reaches the others. So a region also follows when another is at a higher format, whether an
 // operator raised it or this region was restored from an earlier checkpoint.
 
-// BeginningVersion is that of the note.
+// BeginningVersion is the format version of the note.
 const BeginningVersion = 1
 
 // beginningNote is the name of shard 0's note.

@@ -62,7 +62,7 @@ func (w *Runner) Flip(ctx context.Context, in *watershedv1.FlipRequest) (out *wa
 	if err := w.mayOwn(in.GetTo()); err != nil {
 		return nil, err
 	}
-	tried := false // and nobody said what became of it
+	tried := false // and nobody reported its outcome
 	err = w.Calls.AtOwner(ctx, in.GetShard(), func(ctx context.Context, here Owner, there grpc.ClientConnInterface) error {
 		if here == nil {
 			out, err = watershedv1.NewClusterServiceClient(there).Flip(ctx, in)

@@ -93,7 +93,8 @@ func (w *Runner) HoldLog(ctx context.Context, log crdt.Source, in *peerv1.HoldLo
 	return w.stopShards(ctx, &seals.Hold{Log: log}, func(id keyspace.ShardID) ([]registry.Stand, error) { return w.standsIn(ctx, id, log) })
 }
 
-// stopShards gives every shard a command that makes it take no more of a log, and reports where each stands after it.
+// stopShards gives every shard a command that stops it from applying more of a log, and reports each shard's resulting
+// point.
 func (w *Runner) stopShards(ctx context.Context, stop shard.Command, stands func(keyspace.ShardID) ([]registry.Stand, error)) (*peerv1.HoldLogResponse, error) {
 	out := &peerv1.HoldLogResponse{}
 	for _, a := range Each(w.shardIDs(), holdAtOnce, func(id keyspace.ShardID) ([]registry.Stand, error) {

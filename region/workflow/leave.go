@@ -112,7 +112,7 @@ func (w *Runner) RemoveRegion(ctx context.Context, in *watershedv1.RemoveRegionR
 
 // takeBack makes a region that was to leave a member again, and returns why it could not leave.
 func (w *Runner) takeBack(ctx context.Context, r config.Region, why error) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), enteredWithin) // also where nobody waits any more
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), enteredWithin) // even if nobody is waiting any more
 	defer cancel()
 	if _, err := w.stage(ctx, r.Name, registry.Member); err != nil {
 		return staysLeaving(r, nil, errors.Join(why, err))
@@ -213,7 +213,7 @@ func (w *Runner) AddRegion(ctx context.Context, in *watershedv1.AddRegionRequest
 			"with added: true", in.GetRegion())
 	}
 	if _, known := w.registry().Region(crdt.RegionID(r.Name)); r.Witness && !known {
-		return &watershedv1.AddRegionResponse{}, nil // it has a say as soon as its nodes run
+		return &watershedv1.AddRegionResponse{}, nil // it votes as soon as its nodes run
 	}
 	missing, err := w.stage(ctx, r.Name, registry.Member)
 	return &watershedv1.AddRegionResponse{Missing: missing}, err

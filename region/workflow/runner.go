@@ -39,14 +39,14 @@ type Coordinator interface {
 
 // Calls reaches other nodes, and what this node alone has; service.Server is one.
 type Calls interface {
-	// AtRegion calls call with a connection to a node of a region, or with none where the region is the local one.
+	// AtRegion calls call with a connection to a node of a region, or with none if the region is the local one.
 	AtRegion(ctx context.Context, region string, call func(ctx context.Context, there grpc.ClientConnInterface) error) error
 	// AtOwner calls call with a shard's owned log if this node leads the shard, and otherwise with a connection to the node
 	// of this region that does.
 	AtOwner(ctx context.Context, shard uint32, call func(ctx context.Context, here Owner, there grpc.ClientConnInterface) error) error
-	// AllRegions tells how each region sees itself.
+	// AllRegions returns each region's view of itself.
 	AllRegions(context.Context) []*watershedv1.Region
-	// OwnRegion tells how this region sees itself.
+	// OwnRegion returns this region's view of itself.
 	OwnRegion(context.Context) *watershedv1.Region
 	// LedElsewhere reports whether another node of this region says that it leads a shard.
 	LedElsewhere(context.Context, keyspace.ShardID) bool
@@ -105,7 +105,7 @@ func (w *Runner) hello() *peerv1.Hello { return HelloOf(w.Config, w.Region) }
 // summaryWithin bounds the request for another region's summary, over all its nodes.
 const summaryWithin = 1500 * time.Millisecond
 
-// Summary asks another region how it is.
+// Summary asks another region for its state.
 func (w *Runner) Summary(ctx context.Context, region string) (answer *peerv1.SummaryResponse, err error) {
 	ctx, cancel := context.WithTimeout(ctx, summaryWithin)
 	defer cancel()

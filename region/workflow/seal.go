@@ -24,7 +24,7 @@ import (
 // sealAtOnce is how many partitions of a topic are sealed at a time.
 const sealAtOnce = 4
 
-// errRuns refuses a source that is well.
+// errRuns refuses a source that is healthy.
 var errRuns = status.Error(codes.FailedPrecondition, "it runs; only a source that is stopped is sealed")
 
 // logsOf parses REGION/TOPIC/PARTITION or REGION/TOPIC/PARTITION@INCARNATION; without an incarnation the current one is meant. REGION/TOPIC

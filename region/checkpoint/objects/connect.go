@@ -65,7 +65,7 @@ func Open(ctx context.Context, o Options) (*S3, error) {
 	}, nil
 }
 
-// stay follows no redirection: what was signed is for one place.
+// stay refuses redirects: a signature is valid for one place only.
 func stay(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
 // renewed looks for credentials again each time it is asked: the library reads files once, and they are renewed in place.

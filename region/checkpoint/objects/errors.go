@@ -30,7 +30,7 @@ func (s *S3) fail(doing, key string, err error) error {
 	return fmt.Errorf("%s %s in %s: %w: %s", doing, key, s.o.Location, kind, hint)
 }
 
-// server returns the server's own words, short.
+// server returns the server's own message, shortened.
 func server(err error) string {
 	if api, ok := errors.AsType[smithy.APIError](err); ok {
 		return api.ErrorCode() + ": " + api.ErrorMessage()
@@ -46,7 +46,7 @@ func cause(err error) error {
 	return err
 }
 
-// kindOf sorts what the library returns; nil if it is none of ours.
+// kindOf classifies the library's error; nil if it is none of this package's.
 func kindOf(err error) (hint string, kind error) {
 	var api smithy.APIError
 	code := ""

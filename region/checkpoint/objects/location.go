@@ -16,7 +16,7 @@ type Location struct {
 	Region   string
 }
 
-// ErrLocation marks a text that names no place in a bucket.
+// ErrLocation reports a string that is not a valid bucket location.
 var ErrLocation = errors.New("not s3://BUCKET/PREFIX?endpoint=http://HOST:PORT&region=NAME")
 
 const maxPrefix = 512
@@ -63,7 +63,7 @@ func (l Location) String() string {
 	return "s3://" + strings.TrimSuffix(l.Bucket+"/"+l.Prefix, "/")
 }
 
-// key returns the bucket's key of a key of this place.
+// key converts a key of this place to the bucket's key.
 func (l Location) key(key string) string {
 	if l.Prefix == "" {
 		return key

@@ -19,7 +19,7 @@ type Memory struct {
 	// Hook, if set, is called before each call of a Store's method takes effect, with the method's name and the key; what
 	// it returns is the call's error. It may call the Memory. It must not be changed while calls are in progress.
 	Hook func(method, key string) error
-	// Now tells the store's time (default: the system's).
+	// Now returns the store's time (default: the system's).
 	Now func() time.Time
 
 	mu      sync.Mutex
@@ -184,7 +184,7 @@ func (m *Memory) Delete(ctx context.Context, keys []string) error {
 	return errors.Join(errs...)
 }
 
-// Abandon implements Store: uploads are whole at once here.
+// Abandon implements Store: uploads are atomic here.
 func (m *Memory) Abandon(ctx context.Context, prefix string, _ time.Time) (int, error) {
 	return 0, m.call(ctx, "Abandon", prefix)
 }

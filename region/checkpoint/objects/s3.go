@@ -39,7 +39,7 @@ func (o Options) withDefaults() Options {
 // maxBackoff bounds the pause between two tries.
 const maxBackoff = 5 * time.Second
 
-// maxParts is what S3 takes of one object.
+// maxParts is the most parts that S3 accepts for one object.
 const maxParts = 10_000
 
 // S3 is a Store in a bucket. Credentials are looked for where the AWS tools look: in the environment, in files, from the
@@ -47,7 +47,7 @@ const maxParts = 10_000
 type S3 struct {
 	o      Options
 	client *s3.Client
-	// stream is for answers that may take as long as they move.
+	// stream is for responses that may take any time, as long as they make progress.
 	stream      *s3.Client
 	credentials *aws.CredentialsCache
 	idle        []func() // close idle connections

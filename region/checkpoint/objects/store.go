@@ -20,15 +20,15 @@ var (
 	ErrRegion = errors.New("no AWS region is named: set AWS_REGION, or write ?region=NAME behind the bucket")
 	// ErrDenied says that the credentials do not allow it.
 	ErrDenied = errors.New("the object store denies access")
-	// ErrBucket says that the bucket is not there.
+	// ErrBucket says that the bucket does not exist.
 	ErrBucket = errors.New("no such bucket")
 	// ErrClock says that this machine's clock is too far from the object store's.
 	ErrClock = errors.New("this machine's clock is too far from the object store's")
-	// ErrBusy says that the object store asked to be asked less.
+	// ErrBusy says that the object store is throttling requests.
 	ErrBusy = errors.New("the object store is overloaded")
 	// ErrDamaged says that an object is not what was written.
 	ErrDamaged = errors.New("is damaged")
-	// ErrTooBig says that an object has more bytes than its reader takes.
+	// ErrTooBig says that an object has more bytes than its reader accepts.
 	ErrTooBig = errors.New("object is too big")
 )
 
@@ -60,7 +60,7 @@ type Store interface {
 	Stat(ctx context.Context, key string) (Info, error)
 	// List calls each with the objects whose keys begin with prefix, in the order of their keys, until it returns false.
 	List(ctx context.Context, prefix string, each func(Info) bool) error
-	// Delete removes objects. One that is not there is no error.
+	// Delete removes objects. A missing object is not an error.
 	Delete(ctx context.Context, keys []string) error
 	// Abandon removes what uploads under prefix that began before a moment have left unfinished, and returns how many.
 	Abandon(ctx context.Context, prefix string, before time.Time) (int, error)

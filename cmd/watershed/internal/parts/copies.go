@@ -68,7 +68,7 @@ func unusable(err error) error {
 	return err
 }
 
-// Ends implements worker.Log. It leaves out copies that can't tell their end at the moment.
+// Ends implements worker.Log. It leaves out copies that can't report their end at the moment.
 func (c copied) Ends(ctx context.Context, partitions ...log.Partition) (map[log.Partition]log.End, error) {
 	heard, err := c.ends.Of(ctx, partitions...)
 	out := make(map[log.Partition]log.End, len(heard))

@@ -11,16 +11,17 @@ import (
 )
 
 const (
-	// cursorFormat is the first format in which cursors lie apart. Builds that do not know it read them there, but write them beside
-	// the rows: the one that lies apart would grow old, and might be taken for the newer one.
+	// cursorFormat is the first format in which cursors are kept in a separate topic. Builds that do not know it read them
+	// there, but write them next to the rows, so the separate cursor would go stale and might be mistaken for the newer
+	// one.
 	cursorFormat = 4
-	// cursorsEvery is between two looks whether cursors lie apart.
+	// cursorsEvery is the interval between checks of whether cursors are kept separately.
 	cursorsEvery = 5 * time.Second
 	// cursorsRefused is the pause after the cluster has refused.
 	cursorsRefused = time.Minute
 )
 
-// keepCursorsApart moves the cursors of sinks to a topic of their own when the region's format allows that.
+// keepCursorsApart moves the cursors of sinks to their own topic when the region's format allows that.
 func (n *Node) keepCursorsApart(ctx context.Context, env *region.Env) error {
 	n.kafka.keepCursorsApart(ctx, func() uint32 { return env.Router.State(0).Format }, cursorsEvery)
 	return nil

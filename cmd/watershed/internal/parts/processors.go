@@ -20,8 +20,8 @@ func newRestarts() *prometheus.CounterVec {
 		Help: "Processes that have ended, by the number of their entry in processors, from 0: before they served (start), at a deadline, or by themselves (exit)."}, []string{"processor", "cause"})
 }
 
-// startProcessors starts the programs whose functions jobs may call. They get no more of the node's environment than its PATH: what else they
-// could see would differ between nodes, and may be secret.
+// startProcessors starts the programs whose functions jobs may call. They get only PATH from the node's environment:
+// anything else would differ between nodes, and may be secret.
 func startProcessors(list []config.Processor, restarts *prometheus.CounterVec, logger hclog.Logger) remote.Set {
 	var out remote.Set
 	for i, p := range list {

@@ -45,7 +45,7 @@ func (s sinks) Check(sink job.Sink) error {
 	return nil
 }
 
-// letters writes dead letters to the region's Kafka. It connects when there is a first one.
+// letters writes dead letters to the region's Kafka. It connects when the first one arrives.
 type letters struct {
 	kafka *cluster
 
