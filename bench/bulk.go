@@ -148,7 +148,7 @@ func (oneOperand) MergeOlder([]byte) error { return nil }
 
 func (o oneOperand) Finish(bool) ([]byte, io.Closer, error) { return o, nil, nil }
 
-// quiet drops what a database says, but for what ends it.
+// quiet discards a database's log, except for fatal errors.
 type quiet struct{}
 
 func (quiet) Infof(string, ...any)  {}

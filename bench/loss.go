@@ -165,7 +165,8 @@ func (l *live) lose(ctx context.Context, w *writers, n int, sig syscall.Signal) 
 }
 
 // all produces an event for each shard to each partition, and waits until all are seen. An event counts when a worker has
-// read it from Kafka, behind those before it: on a machine that lacks processors that takes as long as it takes, and is what is measured.
+// read it from Kafka, after those before it: on a machine that is short of CPU this may be slow, and that is what is
+// measured.
 func (l *live) all(ctx context.Context, prefix string) error {
 	var seeing errgroup.Group
 	for p := range int32(partitions) {

@@ -2,5 +2,5 @@ package main
 
 import "syscall"
 
-// thisThread has spent count the processor time of the calling thread.
+// thisThread makes spent count the processor time of the calling thread.
 const thisThread = syscall.RUSAGE_THREAD

@@ -118,7 +118,8 @@ func usual(s string) (Value, bool) {
 
 const eachByte = 0x0101010101010101
 
-// eightDigits returns the number that eight bytes spell, the first in the lowest, if all are digits. It puts neighbours together three times.
+// eightDigits returns the number that eight bytes spell, with the first digit in the lowest byte, if all are digits. It
+// combines neighbours three times.
 func eightDigits(w uint64) (int64, bool) {
 	const pairs = 0x000000ff000000ff
 	if w ^= '0' * eachByte; (w+(0x80-10)*eachByte|w)&(0x80*eachByte) != 0 {

@@ -65,7 +65,8 @@ func (h *Hasher) Record(offset, timestamp int64, key, value []byte, headers []He
 	return sum
 }
 
-// Load is the first half of Record. A processor reads bytes slowly that it has only just written, so other work is best done before Sum.
+// Load is the first half of Record. A CPU is slow to read bytes that it has just written, so other work is best done before
+// Sum.
 func (h *Hasher) Load(offset, timestamp int64, key, value []byte, headers []Header) {
 	b := binary.BigEndian.AppendUint64(h.buf[:0], uint64(offset))
 	b = binary.BigEndian.AppendUint64(b, uint64(timestamp))
@@ -103,8 +104,8 @@ func (h Hash) Next(last Hash) Hash {
 	return h
 }
 
-// chain makes h the XXH3-128 of its own bytes followed by those of last. This is that function's case for 32 bytes, written out: each record
-// waits for the one before it here, and the library's way leads through memory.
+// chain makes h the XXH3-128 of its own bytes followed by those of last. This is that function's case for 32 bytes, written
+// out: each record waits for the one before it here, and the library's version goes through memory.
 func (h *Hash) chain(last *Hash) {
 	const (
 		prime1, prime2, prime4             = 0x9e3779b185ebca87, 0xc2b2ae3d27d4eb4f, 0x85ebca77c2b2ae63

@@ -13,7 +13,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// defaultIngestBytes is the size of slots from which a write makes database files itself, and from which a copy or a time gets a file of its own.
+// defaultIngestBytes is the size of slots at which a write makes database files itself, and at which a copy or a time gets
+// its own file.
 const defaultIngestBytes = 1 << 20
 
 // ingestSublevels is the number of overlapping files in level 0 from which writes go through a batch: only a batch waits for compactions.
@@ -56,10 +57,12 @@ func (e *engine) forIngest(tables []*table) (*table, error) {
 	return all, nil
 }
 
-// ingest writes a frozen table and its position into files, and has the database take them all at once. The slots are in order already,
-// so this saves what a batch costs: copying them, sorting them again, and starting a merge for each when they are flushed.
+// ingest writes a frozen table and its position into files, and has the database ingest them atomically. The slots are in
+// order already, so this saves what a batch costs: copying them, sorting them again, and starting a merge for each when
+// they are flushed.
 //
-// All of a file has one sequence number, and a range deletion hides only lower ones. So, as in a table, deletions do not touch what is added.
+// A whole file has one sequence number, and a range deletion hides only lower ones. So, as in a table, deletions do not
+// touch what is added.
 func (e *engine) ingest(t *table) error {
 	f := &files{engine: e}
 	err := f.addSlots(t)

@@ -1,6 +1,7 @@
 package keyspace
 
-// Placer does what Window.Place does, for records of which most lie in the slice of the one before. It is for one goroutine.
+// Placer does what Window.Place does, and is fast when most records fall in the same slice as the previous one. It is not
+// safe for concurrent use.
 type Placer struct {
 	window   Window
 	lateness int64

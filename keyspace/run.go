@@ -10,8 +10,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// run is slots of one time in ascending order of their tails, each once. It never changes. Its summands hold no pointers, so the garbage
-// collector does not look at them.
+// run is slots of one time in ascending order of their tails, each once. It never changes. Its summands hold no pointers,
+// so the garbage collector does not scan them.
 type run struct {
 	data     []byte // the tail and the encoded cell of each summand
 	summands []summand

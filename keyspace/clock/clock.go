@@ -1,4 +1,4 @@
-// Package clock waits, wakes who waits, and spaces out log lines.
+// Package clock waits, wakes waiters, and spaces out log lines.
 package clock
 
 import (
@@ -20,8 +20,8 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// Next returns the wait until the next multiple of every. Those who wait for it do so together, on all nodes whose clocks agree: what an idle
-// node costs is mostly that it is woken.
+// Next returns the wait until the next multiple of every. All waiters then wake together, on all nodes whose clocks agree:
+// wake-ups are most of an idle node's cost.
 func Next(every time.Duration) time.Duration {
 	return every - time.Duration(time.Now().UnixNano())%every
 }

@@ -9,7 +9,7 @@ import (
 
 // Seldom keeps a log from repeating itself, and strangers from filling it. It is safe for concurrent use.
 type Seldom struct {
-	Every time.Duration // the least time between two of the same line; default a minute
+	Every time.Duration // minimum time between repeats of a line; default a minute
 	Lines int           // the most different lines in that time; default 128
 
 	mu   sync.Mutex

@@ -1,4 +1,4 @@
-// Package durable writes files so that they outlast a crash, and locks the folders that they lie in.
+// Package durable writes files so that they survive a crash, and locks their folders.
 package durable
 
 import (
@@ -13,7 +13,7 @@ import (
 // ErrLocked says that another process holds a lock.
 const ErrLocked = unix.EWOULDBLOCK
 
-// Write writes a file and syncs it. Its name lasts only once its folder is synced too.
+// Write writes a file and syncs it. Its name is durable only once its folder is synced too.
 func Write(path string, content []byte, mode fs.FileMode) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
 	if err != nil {
@@ -23,7 +23,8 @@ func Write(path string, content []byte, mode fs.FileMode) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// Replace writes a file by way of temp, which lies in the same folder. After a crash the file is either the old one or the new one.
+// Replace writes a file by way of temp, which is in the same folder. After a crash the file is either the old one or the
+// new one.
 func Replace(path, temp string, content []byte, mode fs.FileMode) error {
 	if err := Write(temp, content, mode); err != nil {
 		_ = os.Remove(temp) // it may be what fills the disk
@@ -35,7 +36,7 @@ func Replace(path, temp string, content []byte, mode fs.FileMode) error {
 	return SyncFolder(filepath.Dir(path))
 }
 
-// SyncFolder makes the names in a folder last.
+// SyncFolder makes the names in a folder durable.
 func SyncFolder(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {

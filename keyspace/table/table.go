@@ -91,7 +91,7 @@ type Def struct {
 	MaxBytes   int        // of a value as it was put or, for types that all regions write, as it is stored
 }
 
-// Check fails if no file says d.
+// Check fails if d could not have come from a valid file.
 func (d Def) Check() error {
 	switch {
 	case !tableName.MatchString(d.Name):

@@ -41,7 +41,7 @@ type Opener interface {
 	// A target that regions can share also keeps the highest epoch of each ID, unless the job emits from every region. Open raises
 	// it. Open and Commit fail with an EpochError under a lower epoch.
 	//
-	// Open fails with ErrShape if the target can't take the job's rows.
+	// Open fails with ErrShape if the target can't accept the job's rows.
 	Open(ctx context.Context, spec Spec) (Outlet, error)
 }
 
@@ -60,19 +60,19 @@ type Outlet interface {
 	Write(ctx context.Context, rows []job.Row) error
 	// Commit ends the transaction, or one without rows. It returns nil when rows and cursor are committed.
 	Commit(ctx context.Context, cursor string) error
-	// Close takes back what is not committed. It can be called twice.
+	// Close aborts what is not committed. It can be called twice.
 	Close()
 }
 
 // Paced is an Outlet whose sink wants few, large batches.
 type Paced interface {
-	// Gather returns the least time between two batches.
+	// Gather returns the minimum time between two batches.
 	Gather() time.Duration
 }
 
 // Yielder is an Outlet of which a node has a bounded number; see Places.
 type Yielder interface {
-	// Wanted is told when another outlet waits for the place of this one.
+	// Wanted is signalled when another outlet waits for the place of this one.
 	Wanted() <-chan struct{}
 }
 

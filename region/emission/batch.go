@@ -7,17 +7,17 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// Batch describes a batch that its sinks have got.
+// Batch describes a batch that its sinks have received.
 type Batch struct {
 	Generation *shard.Generation
 	Index      uint64 // up to which its rows reflect the shard's log
-	End        int64  // up to which windows are sent with it
+	End        int64  // the window end up to which it sends
 	Rows       int    // may be 0
 	Sinks      []job.Sink
 	Began      time.Time
 }
 
-// tell tells Config.Sent of the open batch, if that is through.
+// tell reports the open batch to Config.Sent, if it was delivered.
 func (r *runner) tell(w *writer, index uint64, began time.Time) {
 	o := w.g.Outbox
 	if r.e.c.Sent != nil && r.outlet != nil && r.cursor.N == o.Last && r.cursor.Index == index {

@@ -16,7 +16,7 @@ import (
 // CursorVersion is the version of the text in which a sink keeps a cursor.
 const CursorVersion = 1
 
-// What keeps a region from emitting until someone does something about it.
+// Errors that keep a region from emitting until an operator acts.
 var (
 	// ErrNewerEpoch: a region that took the shard over has written to this sink.
 	ErrNewerEpoch = errors.New("the sink holds rows of a newer epoch")
@@ -24,7 +24,7 @@ var (
 	ErrCursorLost = errors.New("the sink has lost its cursor, so that nobody knows whether the last batch was written")
 	// ErrCursorVersion: the cursor was written by a newer build.
 	ErrCursorVersion = errors.New("cursor of another version")
-	// ErrStranger: a writer that is no leader of this shard uses this outlet's name.
+	// ErrStranger: a writer that is not a leader of this shard uses this outlet's name.
 	ErrStranger = errors.New("another writer takes the right to write from this region again and again; is there another deployment of this " +
 		"name on the cluster?")
 	// errNoQuorum: the region owns the shard, and too few others have heard of it.

@@ -31,7 +31,7 @@ type Owner interface {
 	Raise(ctx context.Context, above ownership.Epoch) error
 }
 
-// Replica is what emission needs of a shard's replica.
+// Replica is what emission needs from a shard's replica.
 type Replica interface {
 	Propose(ctx context.Context, c shard.Command) (shard.Result, error)
 	State() *shard.State
@@ -49,7 +49,7 @@ type Config struct {
 	Others  Others      // nil: there are none
 	// Tell is called with the reason why a generation's rows wait, or "" if they don't. It may be nil.
 	Tell    func(id crdt.GenerationID, why string)
-	Sent    func(Batch) // nil, or told of each batch that is through
+	Sent    func(Batch) // nil, or called for each delivered batch
 	Logger  hclog.Logger
 	Metrics *Metrics // nil: counted and not shown
 }
@@ -60,7 +60,7 @@ const (
 	batchRows  = 1000
 	dirtyBatch = 4096
 	batchSlots = 100_000
-	// largeWindow is from how many rows on a window is worth a transaction of its own.
+	// largeWindow is the number of rows at which a window gets its own transaction.
 	largeWindow = 20_000
 	// maxDone bounds the keys of the dirty rows that one plan takes and one command clears, in bytes.
 	maxDone = 8 << 20
@@ -70,9 +70,9 @@ const (
 	renewEvery = 24 * time.Hour
 	// lookEvery is how often an idle generation is checked while nothing changes.
 	lookEvery = 15 * time.Second
-	// restEvery bounds how often a generation is looked at when only others change.
+	// restEvery bounds how often a generation is checked when only others change.
 	restEvery = 5 * time.Millisecond
-	// Pauses between tries of a sink that fails, or of a command that was not taken.
+	// Pauses between tries of a sink that fails, or of a command that was not accepted.
 	firstPause = 50 * time.Millisecond
 	maxPause   = 5 * time.Second
 	// strangerAfter is how often a leader loses the right to write, without losing the shard, before it reports ErrStranger, and
@@ -89,7 +89,7 @@ type Emission struct {
 	owner   Owner // nil: its epoch can't be raised
 	running atomic.Bool
 	holds   chan *hold
-	ended   chan struct{} // told when a runner has ended
+	ended   chan struct{} // signalled when a runner has ended
 	reasons reasons
 	back    int // rows that one command has taken back: maxBack, less in tests
 }

@@ -38,7 +38,7 @@ func (e *Emission) Hold(ctx context.Context) (release func(), err error) {
 	return release, err
 }
 
-// keep carries a hold out, until it is over.
+// keep carries out a hold until it is released.
 func (e *Emission) keep(ctx context.Context, st *shard.State, running map[name]*runner, h *hold) {
 	var ending sync.WaitGroup
 	var mu sync.Mutex
@@ -65,7 +65,7 @@ func (e *Emission) keep(ctx context.Context, st *shard.State, running map[name]*
 	}
 }
 
-// still stops the runner, and makes sure that nothing is on its way to its sink.
+// still stops the runner, and makes sure that nothing is in flight to its sink.
 func (r *runner) still(ctx context.Context) error {
 	replica := r.e.c.Replica
 	for changed := replica.Changed(); r.inherits(replica.State()) && rest(ctx, changed); changed = replica.Changed() {

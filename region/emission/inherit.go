@@ -27,7 +27,7 @@ type Others interface {
 	Account(ctx context.Context, from crdt.RegionID, id crdt.GenerationID, outlet string, epoch uint64, at crdt.Frontier) (*shard.Account, error)
 }
 
-// nobody is Others where there are none.
+// nobody is the Others of a deployment without other regions.
 type nobody struct{}
 
 func (nobody) Shown(*shard.Generation) int64 { return crdt.MinTime }
@@ -39,11 +39,11 @@ func (nobody) Account(context.Context, crdt.RegionID, crdt.GenerationID, string,
 const (
 	// accountWithin bounds how long the former owner may take to tell what it has sent, while it can be reached.
 	accountWithin = 30 * time.Second
-	// accountSlow is from when on `job show` tells of that wait.
+	// accountSlow is how long that wait lasts before `job show` reports it.
 	accountSlow = 2 * time.Second
-	// accountPause is between two questions.
+	// accountPause is the pause between two requests.
 	accountPause = 25 * time.Millisecond
-	// inheritBytes is about how much of dirty rows one command takes over.
+	// inheritBytes is about how many bytes of dirty rows one command takes over.
 	inheritBytes = 1 << 20
 )
 

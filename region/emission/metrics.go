@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Metrics count what the emissions of a node have sent, and what of it waits.
+// Metrics count what the emissions of a node have sent, and what is waiting.
 type Metrics struct {
 	rows     *prometheus.CounterVec
 	failures *prometheus.CounterVec
@@ -27,7 +27,7 @@ type bySink struct {
 	held *prometheus.GaugeVec
 }
 
-// released is what the first release shows of the same.
+// released holds the first release's versions of these metrics.
 type released struct {
 	rows     *prometheus.CounterVec
 	failures *prometheus.CounterVec

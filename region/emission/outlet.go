@@ -21,7 +21,7 @@ type name struct {
 // in returns the generation as the outlet sees it, nil if either is gone.
 func (n name) in(st *shard.State) *shard.Generation { return st.Generation(n.id).For(n.sink) }
 
-// command makes a command one about the outlet's outbox.
+// command directs a command at the outlet's outbox.
 func (n name) command(c outbox.Command) shard.Command {
 	if n.sink == job.KafkaKind {
 		return c
@@ -36,7 +36,7 @@ func (e *Emission) spec(g *shard.Generation, outlet string, epoch ownership.Epoc
 		Sinks: g.Job.Emit.SinksOf(outlet)}
 }
 
-// open opens the outlet, and so takes the right to write from everyone else.
+// open opens the outlet, which fences all other writers.
 func (r *runner) open(ctx context.Context, g *shard.Generation, epoch ownership.Epoch) error {
 	spec := r.e.spec(g, r.sink, epoch)
 	outlet, err := r.e.c.Sinks.Open(ctx, spec)
@@ -59,7 +59,7 @@ func (r *runner) release() {
 	}
 }
 
-// wanted is told when another outlet waits for the place of this one.
+// wanted is signalled when another outlet waits for the place of this one.
 func (r *runner) wanted() <-chan struct{} {
 	if y, ok := r.outlet.(emit.Yielder); ok {
 		return y.Wanted()

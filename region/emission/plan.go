@@ -66,8 +66,8 @@ func (r *runner) pace(g *shard.Generation, plan *outbox.Plan) time.Duration {
 	return 0
 }
 
-// slots returns how many slots the next plan may have. To count them costs half as much as to send them, so after a window that was worth
-// a transaction of its own the next one goes alone, uncounted.
+// slots returns how many slots the next plan may have. Counting them costs half as much as sending them, so after a window
+// that was worth its own transaction, the next one goes alone, uncounted.
 func (r *runner) slots(g *shard.Generation) int {
 	if k := g.Job.Window.Kind; r.lastWindow >= largeWindow && (k == keyspace.Tumbling || k == keyspace.Hopping) {
 		return 1
@@ -75,7 +75,7 @@ func (r *runner) slots(g *shard.Generation) int {
 	return batchSlots
 }
 
-// cut takes windows from the end of a plan of several until about slots are left, or those of one window.
+// cut removes windows from the end of a plan until about slots slots, or a single window, are left.
 func cut(snap *shard.Snapshot, g *shard.Generation, plan *outbox.Plan, slots int) error {
 	w, span := g.Job.Window, job.Span{From: begin(g, plan.Partial), To: plan.To, Horizon: g.Horizon}
 	from, to := g.Job.SlotTimes(span)

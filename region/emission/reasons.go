@@ -21,7 +21,7 @@ type reasons struct {
 	why map[crdt.GenerationID]map[string]string // by outlet
 }
 
-// set notes why an outlet waits; nil: it does not.
+// set records why an outlet waits; nil means it does not.
 func (r *reasons) set(n name, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

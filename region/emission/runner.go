@@ -18,7 +18,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// runner sends the rows of a generation by one outlet.
+// runner sends the rows of a generation through one outlet.
 type runner struct {
 	e *Emission
 	name
@@ -36,7 +36,7 @@ type runner struct {
 	planned   time.Time     // when the last plan was made
 	scanning  time.Duration // what the last search for sessions took
 	own       sent          // when that was most: a state join sends everything again, except what was settled
-	back      back          // what retractHidden has come to
+	back      back          // the progress of retractHidden
 	ended     bool          // the region does not emit the job, and nothing of it is on its way
 	held      string        // the reason under which the metrics say that nothing can be sent
 	fenced    int           // how often the right to write was taken from a leader that led on
@@ -305,7 +305,7 @@ func (r *runner) awaitQuorum(ctx context.Context, g *shard.Generation) error {
 	}
 }
 
-// claim takes the outlet from everyone else, and finds out what the sinks have.
+// claim fences all other writers, and finds out what the sinks have.
 func (r *runner) claim(ctx context.Context, st *shard.State, g *shard.Generation) error {
 	if err := r.open(ctx, g, st.Epoch()); err != nil {
 		if newer := new(emit.EpochError); errors.As(err, &newer) {
@@ -402,7 +402,7 @@ func (r *runner) commit(ctx context.Context, c cursor) error {
 	return nil
 }
 
-// propose has a command applied. One that is there already counts as applied.
+// propose proposes a command. A duplicate counts as applied.
 func (r *runner) propose(ctx context.Context, c outbox.Command) error {
 	res, err := r.e.c.Replica.Propose(ctx, r.command(c))
 	if err != nil {

@@ -35,13 +35,13 @@ type DirtyRow struct {
 // InheritStep says what an Inherit does.
 type InheritStep uint8
 
-// The steps. The numbers are on disk.
+// The steps. The numbers are stored on disk.
 const (
 	// InheritCursors begins with the cursors of the former owner's Account: from here on changes are marked.
 	InheritCursors InheritStep = iota + 1
 	// InheritDirty takes dirty rows over.
 	InheritDirty
-	// InheritEnd takes the last ones over, and has the region send.
+	// InheritEnd takes the last ones over, and lets the region send.
 	InheritEnd
 	// InheritNothing gives up: the region sends everything above the horizon.
 	InheritNothing
@@ -53,7 +53,7 @@ const (
 // at or above At, and have taken the cursors over at index Since, if ever.
 type Inherit struct {
 	Generation           crdt.GenerationID
-	Epoch                ownership.Epoch // of the owner, which it must be still
+	Epoch                ownership.Epoch // the owner's, which must still be current
 	Step                 InheritStep
 	Since                uint64
 	Full, Partial, Shown int64
@@ -61,7 +61,7 @@ type Inherit struct {
 	Dirty                []DirtyRow
 }
 
-// Unsent closes plan N, of which nothing stands in a sink, where the region sends no more.
+// Unsent closes plan N, of which no sink holds anything, when the region has stopped sending.
 type Unsent struct {
 	Generation crdt.GenerationID
 	N          uint64

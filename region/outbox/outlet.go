@@ -35,7 +35,7 @@ func (o *State) Hash() [16]byte {
 	return [16]byte(sum[:])
 }
 
-// Key returns what the names of the outbox's dirty rows begin with.
+// Key returns the prefix of the names of the outbox's dirty rows.
 func (o *State) Key(id crdt.GenerationID) []byte {
 	if o.Outlet == "" {
 		return Key(id[:]...)

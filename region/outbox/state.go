@@ -44,7 +44,7 @@ type State struct {
 	Open *OpenPlan
 
 	dirty *dirtySet // shared by all versions of the generation: only the applying goroutine may look inside
-	// Pending is the number of dirty rows, Oldest the least window end among them.
+	// Pending is the number of dirty rows, Oldest the lowest window end among them.
 	Pending int
 	Oldest  int64
 }
@@ -107,7 +107,7 @@ func (m *dirtySet) delete(k window) {
 	}
 }
 
-// Note brings the figures up to the dirty rows.
+// Note updates the figures from the dirty rows.
 func (o *State) Note() {
 	o.Pending, o.Oldest = len(o.dirty.index), 0
 	if o.Pending > 0 {
@@ -126,7 +126,7 @@ func (o *State) dirtyKey(id crdt.GenerationID, end int64, key string) []byte {
 	return append(binary.BigEndian.AppendUint64(o.Key(id), uint64(end)^1<<63), key...)
 }
 
-// Load takes a stored dirty row, by what its name has behind the generation.
+// Load loads a stored dirty row, given the part of its name after the generation.
 func (o *State) Load(name, value *registry.Reader) {
 	end := int64(name.Fixed64() ^ 1<<63)
 	o.dirty.put(window{end, string(name.Rest())}, value.Uvarint())

@@ -14,7 +14,7 @@ import (
 type Shard interface {
 	Set(key, value []byte)
 	Clear(from, to []byte)
-	// Wipe is Clear also of what the command has set.
+	// Wipe is like Clear, but also removes what the command has set.
 	Wipe(from, to []byte)
 
 	Duplicate(reason string, args ...any)
@@ -228,7 +228,7 @@ func (s *Step) takeOver(c *Inherit) {
 		s.Rewind(crdt.MinTime)
 		s.Full, s.Partial, s.Since = c.Full, c.Partial, s.Index
 		// The former owner's clock was as far, whatever this region holds against it: what it called complete stays so.
-		if c.Full < GlobalEnd-1 { // the cursor of a global window is no time
+		if c.Full < GlobalEnd-1 { // the cursor of a global window is not a time
 			s.Watermark = max(s.Watermark, c.Full)
 		}
 		s.PartialWatermark = max(s.PartialWatermark, s.Watermark)
@@ -238,7 +238,7 @@ func (s *Step) takeOver(c *Inherit) {
 	}
 	s.Shown, s.Theirs = max(s.Shown, c.Shown, s.Partial), max(s.Theirs, c.Shown)
 	for _, m := range c.Dirty {
-		if m.End > s.Horizon && m.End <= s.Partial { // a scan is to come of what lies above
+		if m.End > s.Horizon && m.End <= s.Partial { // what lies above will be scanned
 			s.markDirty(window{m.End, string(m.Key)})
 		}
 	}

@@ -19,7 +19,7 @@ const startSize = 8
 // MaxDirtyKey bounds the Key of a DirtyRow.
 const MaxDirtyKey = keyspace.MaxUserKey + startSize
 
-// DirtyRowOf returns the dirty row of a job's row, with a Key of its own.
+// DirtyRowOf returns the dirty row of a job's row, with a copy of its Key.
 func DirtyRowOf(j *job.Job, row *job.Row) DirtyRow {
 	if j.Window.Kind == keyspace.Session {
 		return DirtyRow{End: row.End, Key: sessionKey(row.Key, row.Start)}

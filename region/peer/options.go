@@ -89,7 +89,7 @@ type Prover func(ctx context.Context, id crdt.GenerationID, source crdt.Source, 
 // Timing holds the intervals of the protocol. Zero fields take the defaults named; only tests change them.
 type Timing struct {
 	Heartbeat time.Duration // longest interval between messages to a peer: 200 ms
-	Summaries time.Duration // how far apart what has changed of the summaries is told: 100 ms
+	Summaries time.Duration // the interval at which changes to the summaries are sent: 100 ms
 	Silence   time.Duration // how long a stream may be silent before it is given up: 1.5 s
 	// Forward is how long what came from another region is held before it is forwarded, to give it time to arrive directly:
 	// 300 ms.

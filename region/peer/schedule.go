@@ -126,8 +126,8 @@ func (o *schedule) give(n int64) {
 // close gives back all that waits here.
 func (o *schedule) close() { o.give(o.taken) }
 
-// makeRoom is called where there is no room for the command at an index, which is looked at again: first what is ready
-// goes out, then what is held back. A schedule that holds nothing fails with what there was no room for.
+// makeRoom is called when there is no room for the command at an index, which is then tried again. It sends what is ready
+// first, then what is held back. An empty schedule fails with the original error.
 func (o *schedule) makeRoom(index uint64, full error) (more bool, err error) {
 	o.scanned = index - 1
 	switch {

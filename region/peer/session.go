@@ -97,7 +97,7 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 	return s.work(ctx)
 }
 
-// say sends a request with what has changed of the summaries.
+// say sends a request with the changes to the summaries.
 func (s *session) say(m *peerv1.PullRequest) error {
 	list, _, err := s.shard.teller.tell()
 	if err != nil {

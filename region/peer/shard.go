@@ -93,7 +93,7 @@ type View struct {
 	Region crdt.RegionID
 	// Heard is when the peer was last heard, or when Run began if it has not been heard since.
 	Heard time.Time
-	// Connected says that the peer has told its summaries on the stream that stands now.
+	// Connected says that the peer has sent its summaries on the current stream.
 	Connected bool
 	// Level is the last time this shard held everything the peer reported; zero for never.
 	Level time.Time
@@ -111,7 +111,7 @@ type View struct {
 	Early uint64
 	// Tables is how many entries of table histories the peer has reported that this shard lacks.
 	Tables uint64
-	// TableSummary is what the peer last told of its tables.
+	// TableSummary is what the peer last reported about its tables.
 	TableSummary tables.Summary
 	// Told is what the peer last told of each generation.
 	Told map[crdt.GenerationID]*Summary

@@ -142,8 +142,7 @@ func decodeSummary(m *peerv1.Standing) (*Summary, error) {
 	return s, nil
 }
 
-// book holds what one peer has told of its summaries. It is not safe for concurrent use; the Summaries in it are
-// immutable.
+// book holds the summaries that one peer has sent. It is not safe for concurrent use; the Summaries in it are immutable.
 type book struct {
 	told    map[crdt.GenerationID]*Summary
 	changed map[originKey]uint64 // the peer's index at which what it told of an origin last changed

@@ -74,7 +74,7 @@ func (s *session) wait(c *tables.Forward, index uint64, due time.Time) {
 	}
 }
 
-// rewindEarly takes the cursor back to an entry that was skipped for its stamp, when its time has come.
+// rewindEarly rewinds the cursor to an entry that was skipped for its stamp, when its time has come.
 func (s *session) rewindEarly() bool {
 	g := &s.tables
 	if g.early == 0 || time.Now().Before(g.earlyAt) {

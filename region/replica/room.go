@@ -61,7 +61,7 @@ func (r *Replica) Backlog() *group.Backlog {
 // Held returns the bytes of the tables that wait in memory to be written, and how often a command had to wait for them.
 func (r *Replica) Held() (bytes int64, stalls uint64) { return r.life.Load().machine.Held() }
 
-// DiskBytes returns what the shard's store takes on the disk; not ok if the replica is out or closed.
+// DiskBytes returns the disk usage of the shard's store; not ok if the replica is out or closed.
 func (r *Replica) DiskBytes() (bytes uint64, ok bool) {
 	if r.damage.Load() != nil {
 		return 0, false

@@ -220,7 +220,7 @@ func (m *Machine) ChainAt(index uint64) (crdt.Hash, bool) {
 	return m.chains.at(index)
 }
 
-// Verify reads the store's tables through; see keyspace.Store.Verify.
+// Verify reads all the store's tables; see keyspace.Store.Verify.
 func (m *Machine) Verify(ctx context.Context, pace func(ctx context.Context, bytes int) error) error {
 	return m.o.Store.Verify(ctx, pace)
 }

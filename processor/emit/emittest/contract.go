@@ -131,7 +131,7 @@ func fencing(c *contract) {
 	}
 }
 
-// epochs has region b take the shard over while a continues.
+// epochs makes region b take over the shard while a continues.
 func epochs(c *contract) {
 	if !c.Shared {
 		c.Skip("each region has its own target, where the epoch in the cursor stops an older one")
@@ -191,7 +191,7 @@ func catchUp(c *contract) {
 	c.want(all...)
 }
 
-// again is what a region does that was started from old disks: the sink says what it has, or skips it.
+// again acts as a region that was started from old disks: the sink either reports the rows it has, or skips them.
 func again(c *contract) {
 	rows := []Row{version(0, "x", 1), version(0, "x", 2), version(1, "y", 1)}
 	c.must(c.send(c.open(c.spec), "2", rows...))

@@ -14,7 +14,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// Sink describes a kind of sink in one of its modes. The zero values promise what Kafka does.
+// Sink describes a kind of sink in one of its modes. The zero values promise what the Kafka sink does.
 type Sink struct {
 	// New makes an empty target. Each test has its own.
 	New func(t *testing.T) Target
@@ -37,13 +37,13 @@ type Target struct {
 	Sink string
 	// Opener returns the opener of another node at each call.
 	Opener func() emit.Opener
-	// Read returns what a reader sees now. The versions of one row come in the order that they were written in, unless Unordered.
+	// Read returns what a reader sees now. The versions of one row come in the order they were written, unless Unordered.
 	Read func() []Row
 	// Misshape makes the empty target unfit for the job's rows. It is nil if every target fits.
 	Misshape func()
 }
 
-// File is the job that the tests write the rows of. The verb stands for Target.Sink.
+// File is the job whose rows the tests write. The verb stands for Target.Sink.
 const File = `
 name: contract
 sources:
@@ -102,7 +102,8 @@ func Run(t *testing.T, s Sink) {
 const (
 	epoch  = 1<<16 | 1
 	minute = 60_000
-	// start is the beginning of the tests' first window: 2024-01-01T23:50:00Z, so that the later ones lie in another hour and day.
+	// start is the beginning of the tests' first window: 2024-01-01T23:50:00Z, so that the later ones fall in another hour
+	// and day.
 	start = 1704153000000
 )
 
@@ -142,7 +143,7 @@ func (c *contract) must(err error) {
 	}
 }
 
-// open opens an outlet on a node of its own. The test's end closes it.
+// open opens an outlet on a new node. The test's end closes it.
 func (c *contract) open(spec emit.Spec) emit.Outlet {
 	c.Helper()
 	o, err := c.Opener().Open(c.Context(), spec)
@@ -151,7 +152,7 @@ func (c *contract) open(spec emit.Spec) emit.Outlet {
 	return o
 }
 
-// write writes rows as emission does: a thousand at a time, from buffers that it uses again.
+// write writes rows as emission does: a thousand at a time, from buffers that it reuses.
 func (c *contract) write(o emit.Outlet, rows ...Row) error {
 	for part := range slices.Chunk(rows, 1000) {
 		list := typed(part)

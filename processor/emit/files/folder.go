@@ -23,7 +23,7 @@ import (
 // lockWithin bounds the wait for another process that replaces the same file.
 const lockWithin = 30 * time.Second
 
-// folder is a store in a file system, by its absolute path. What its methods have written is on the disk when they return.
+// folder is a store in a file system, by its absolute path. Its methods sync their writes before they return.
 type folder string
 
 func (f folder) path(key string) string { return filepath.Join(string(f), filepath.FromSlash(key)) }
@@ -146,7 +146,7 @@ func fill(file *os.File, content io.Reader) error {
 	return err
 }
 
-// Upload implements store. Unlike in a bucket, half a file can be seen: it is for staged files alone.
+// Upload implements store. Unlike in a bucket, a partial file can be seen, so use it only for staged files.
 func (f folder) Upload(_ context.Context, key string, body io.ReaderAt, size int64) error {
 	path := f.path(key)
 	if err := f.ensure(filepath.Dir(path)); err != nil {
@@ -174,7 +174,7 @@ func (f folder) Move(_ context.Context, from, to string) error {
 		}
 		err = fmt.Errorf("move %s: %w", from, objects.ErrNotFound)
 	}
-	if err := durable.SyncFolder(dir); err != nil { // also after a move by a process that was killed before this
+	if err := durable.SyncFolder(dir); err != nil { // even after a move by a process that was killed before this
 		return err
 	}
 	return err

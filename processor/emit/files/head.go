@@ -39,7 +39,7 @@ type writer struct {
 	Cursor *string `json:"cursor,omitempty"`
 }
 
-// move takes a staged file to its place. Both lie below the sink's path.
+// move moves a staged file to its final name. Both are under the sink's path.
 type move struct {
 	From string `json:"from"`
 	To   string `json:"to"`
@@ -106,10 +106,10 @@ func (o *outlet) finish(ctx context.Context) error {
 	return do(moves[len(moves)-1])
 }
 
-// maxConflicts bounds how often one update begins again because another outlet was faster.
+// maxConflicts bounds how often one update is retried because another outlet was faster.
 const maxConflicts = 16
 
-// update replaces the head by what change makes of it. change gets a head whose moves are finished, and is called again if
+// update replaces the head with the result of change. change gets a head whose moves are finished, and is called again if
 // another outlet has replaced that one.
 func (o *outlet) update(ctx context.Context, change func(*head) error) error {
 	for range maxConflicts {

@@ -52,8 +52,8 @@ func newLayout(spec emit.Spec, sink job.FilesSink) *layout {
 	return l
 }
 
-// typeOf returns the type of a column that the sink does not declare. Keys are looked up, so one of no known type is text. A
-// value of no known type is JSON, which keeps numbers apart from texts.
+// typeOf returns the type of a column that the sink does not declare. Keys are looked up, so a key of unknown type is text.
+// A value of unknown type is JSON, which distinguishes numbers from strings.
 func typeOf(t job.RowType, key bool) string {
 	switch {
 	case t == job.RowBool:
@@ -68,7 +68,7 @@ func typeOf(t job.RowType, key bool) string {
 	return "json"
 }
 
-// agree stores the schema for a path that has none, and fails with emit.ErrShape if the path has another one.
+// agree stores the schema for a path that has none, and fails with emit.ErrShape if the path has a different one.
 func (l *layout) agree(ctx context.Context, s store, key string) error {
 	body, _, err := s.Get(ctx, key, maxHead)
 	if errors.Is(err, objects.ErrNotFound) {

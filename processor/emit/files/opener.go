@@ -1,8 +1,8 @@
 // Package files writes rows as Parquet or JSON Lines, to a folder or to a bucket of an S3 store.
 //
 // A batch is written in three steps. Its files are staged under names that readers skip. One conditional write of the
-// shard's head commits them together with the cursor. Then they are moved to their places, the manifest last. Whoever reads a
-// head first finishes its moves. So a file that a reader finds is whole, committed, and there once.
+// shard's head commits them together with the cursor. Then they are moved to their places, the manifest last. Whoever reads
+// a head first finishes its moves. So a file that a reader finds is complete, committed, and not duplicated.
 package files
 
 import (
@@ -17,14 +17,14 @@ import (
 	"github.com/watershed-db/watershed/region/checkpoint/objects"
 )
 
-// store is what an outlet needs of a target. The methods are those of objects.S3, with its errors.
+// store is what an outlet needs from a target. The methods are those of objects.S3, with its errors.
 type store interface {
 	Get(ctx context.Context, key string, max int) ([]byte, objects.Tag, error)
 	Create(ctx context.Context, key string, body []byte) (objects.Tag, error)
 	Replace(ctx context.Context, key string, body []byte, tag objects.Tag) (objects.Tag, error)
 	Upload(ctx context.Context, key string, body io.ReaderAt, size int64) error
 	Move(ctx context.Context, from, to string) error
-	// List is asked only for prefixes that end with a slash, and have no slash in the keys behind them.
+	// List is called only with prefixes that end with a slash, and whose keys have no further slash.
 	List(ctx context.Context, prefix string, each func(objects.Info) bool) error
 	Delete(ctx context.Context, keys []string) error
 }
@@ -69,7 +69,8 @@ func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 	return out, nil
 }
 
-// forget drops a bucket's client. It signs with what it has derived from a secret for as long as the access key stays the same.
+// forget drops a bucket's client. The client keeps signing with a key derived from the old secret for as long as the access
+// key stays the same.
 func (o *Opener) forget(sink job.FilesSink) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

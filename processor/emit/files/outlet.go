@@ -96,7 +96,7 @@ func (o *outlet) staging() string {
 	return "_watershed/staged/" + o.spec.ID() + "/" + o.spec.Region + "/"
 }
 
-// heed refuses an epoch below the head's, and raises the head's.
+// heed refuses an epoch below the head's, and otherwise raises the head's to it.
 func (o *outlet) heed(h *head) error {
 	if o.spec.Epoch == 0 || o.spec.Job.Emit.EveryRegion {
 		return nil
@@ -108,14 +108,14 @@ func (o *outlet) heed(h *head) error {
 	return nil
 }
 
-// open takes the right to write, and removes what earlier outlets have staged and not committed.
+// open fences earlier outlets, and removes what they staged but did not commit.
 func (o *outlet) open(ctx context.Context) error {
 	if o.spec.Epoch != 0 {
 		if err := o.layout.agree(ctx, o.store, o.key("_watershed/schema.json")); err != nil {
 			return err
 		}
 	}
-	// The list comes first. Afterwards it could have files of a later outlet, which that one is about to commit.
+	// List first: a later listing could include files that a later outlet is about to commit.
 	var left []string
 	err := o.store.List(ctx, o.key(o.staging()), func(i objects.Info) bool {
 		left = append(left, i.Key)
@@ -279,5 +279,6 @@ func (o *outlet) Commit(ctx context.Context, cursor string) error {
 	return nil
 }
 
-// Close implements emit.Outlet. Staged files stay, since a commit that failed may stand: the next outlet moves or removes them.
+// Close implements emit.Outlet. Staged files stay, since a commit that failed may have taken effect: the next outlet moves
+// or removes them.
 func (o *outlet) Close() { o.batch = batch{} }

@@ -40,10 +40,10 @@ type cell struct {
 
 const rankBytes, cellBytes = 32, 16
 
-// maxPerRow bounds the room that is made for a row before it is encoded.
+// maxPerRow bounds the space reserved for a row before it is encoded.
 const maxPerRow = 256
 
-// spare has tables that were encoded, for their memory: to allocate it again takes as long as to fill it.
+// spare holds encoded tables so that their memory can be reused: allocating it takes as long as filling it.
 var spare = sync.Pool{New: func() any { return new(table) }}
 
 func newTable(l *layout) *table {
@@ -91,7 +91,7 @@ func (t *table) convert(to string, v crdt.Value) (c cell, ok bool) {
 	case to == "bool":
 		c.bits, ok = uint64(bit(v.Bool())), kind == crdt.KindBool
 	case to == "int":
-		v = v.Canonical() // makes an integer of a whole float
+		v = v.Canonical() // turns a whole float into an integer
 		c.bits, ok = uint64(v.Int()), v.Kind() == crdt.KindInt
 	case to == "float" && kind == crdt.KindInt:
 		f := float64(v.Int())
@@ -110,8 +110,9 @@ func (t *table) convert(to string, v crdt.Value) (c cell, ok bool) {
 	return c, ok
 }
 
-// field is a column of the file. fill sets values to those of the rows from one on: a loop for each column, since a call for each
-// value costs more than the library takes to write it. In an optional column, definition level 1 says that a value is not null.
+// field is a column of the file. fill sets values to the column's values from a given row on. It is one loop per column,
+// since a call per value would cost more than the library's write. In an optional column, definition level 1 says that a
+// value is not null.
 type field struct {
 	name string
 	node parquet.Node
@@ -206,7 +207,7 @@ func (t *table) field(c column, cells []cell) field {
 	}}
 }
 
-// ordered is a group whose fields keep their order. The library's sorts them by name.
+// ordered is a group whose fields keep their order. The library's group sorts them by name.
 type ordered struct {
 	parquet.Group
 	fields []parquet.Field
@@ -228,7 +229,7 @@ func (t *table) encode() ([]byte, error) {
 	defer spare.Put(t)
 	out := bytes.NewBuffer(make([]byte, 0, len(t.ranks)*t.perRow))
 	fields, buffer := t.fields(), t.values[:]
-	// A writer is not used again: Reset loses the paths of its columns.
+	// A writer is never reused: Reset loses the paths of its columns.
 	w := parquet.NewWriter(out, schemaOf(fields), parquet.Compression(&parquet.Snappy), parquet.DataPageVersion(1), parquet.WriteBufferSize(0))
 	for i, to := range w.ColumnWriters() {
 		for from := 0; from < len(t.ranks); from += len(buffer) {

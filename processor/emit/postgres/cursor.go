@@ -27,7 +27,7 @@ func (o *outlet) key(more ...any) []any {
 	return append([]any{o.spec.ID(), o.sink.Target(), o.spec.Region}, more...)
 }
 
-// claim takes the right to write from all earlier outlets, and reads the cursor.
+// claim fences all earlier outlets, and reads the cursor.
 func (o *outlet) claim(ctx context.Context, tx pgx.Tx) error {
 	cursors := o.table.beside(cursorsTable)
 	if err := o.check(ctx, tx, ""); err != nil && !errors.Is(err, errToken) {

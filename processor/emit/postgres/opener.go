@@ -1,7 +1,7 @@
 // Package postgres writes rows to a table of a PostgreSQL database, each batch in one transaction with its cursor.
 //
-// Beside the table stand two of Watershed's own: one for cursors (cursor.go), and one for rows that the table can't take
-// (outlet.go). Values travel as arrays of text that the server casts, so a table may use any type that reads them.
+// Watershed keeps two tables of its own next to it: one for cursors (cursor.go), and one for rows that the table rejects
+// (outlet.go). Values travel as arrays of text that the server casts, so a table may use any type that can parse them.
 package postgres
 
 import (
@@ -40,7 +40,7 @@ type Opener struct {
 	pools map[poolKey]*pool
 }
 
-// poolKey gives each table its own connections, so that one that is locked holds up no other. It has the DSN itself, so that
+// poolKey gives each table its own connections, so that a locked table blocks no other. It includes the DSN itself, so that
 // outlets that open after a secret has changed use the new one.
 type poolKey struct{ dsn, target string }
 
@@ -79,7 +79,7 @@ func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 }
 
 // secret returns the name of the secret with a sink's DSN. A job may name an environment variable, since only the operator
-// sets those. It may not name any file: others than the operator may be able to write one, and so choose the host.
+// sets those. It may not name a file: someone other than the operator might be able to write one, and so choose the host.
 func (o *Opener) secret(sink job.PostgresSink) (kafka.Secret, error) {
 	named := kafka.Secret(sink.DSN)
 	switch {
@@ -91,10 +91,10 @@ func (o *Opener) secret(sink job.PostgresSink) (kafka.Secret, error) {
 	return "", fmt.Errorf("%s is not the dsn of any of targets.postgres in the node's configuration", named)
 }
 
-// dsnForm keeps other secrets from being taken for a DSN, and sent to a default host.
+// dsnForm keeps other secrets from being mistaken for a DSN, and sent to a default host.
 var dsnForm = regexp.MustCompile(`^postgres(ql)?://|(^|\s)(host|service)\s*=`)
 
-// configure reads a sink's DSN again. Its errors never repeat the DSN.
+// configure reads a sink's DSN again. Its errors never quote the DSN.
 func (o *Opener) configure(sink job.PostgresSink) (dsn string, c *pgxpool.Config, err error) {
 	secret, err := o.secret(sink)
 	if err != nil {
@@ -160,7 +160,7 @@ var advice = map[string]string{
 	"53300": "raise max_connections, or lower pool_max_conns in the DSN",
 }
 
-// explain adds what to do to an error, and makes one line of it.
+// explain adds advice to an error, and puts it on one line.
 func explain(err error) error {
 	var refusal *pgconn.PgError
 	var connect *pgconn.ConnectError

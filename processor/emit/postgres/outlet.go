@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// rejectedTable holds the rows that a table can't take, as JSON. The column is text, since jsonb refuses \u0000.
+// rejectedTable holds the rows that a table rejects, as JSON. The column is text, since jsonb refuses \u0000.
 const (
 	rejectedTable   = "watershed_rejected"
 	rejectedColumns = `rejected_at timestamptz NOT NULL DEFAULT now(), job text NOT NULL, sink text NOT NULL, reason text NOT NULL, content text NOT NULL`
@@ -25,7 +25,7 @@ const (
 var begin = pgx.TxOptions{BeginQuery: `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '60s';
 	SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`}
 
-// briefly bounds what is done after a failure.
+// briefly bounds the cleanup after a failure.
 const briefly = 2 * time.Second
 
 // outlet writes the rows of one generation and shard. It holds a connection only while a transaction is open.
@@ -51,7 +51,7 @@ func (o *outlet) open(ctx context.Context) error {
 		if err := o.table.locate(ctx, tx); err != nil {
 			return err
 		}
-		if o.spec.Epoch == 0 { // it only ends the outlet before it
+		if o.spec.Epoch == 0 { // it only fences the previous outlet
 			if there, err := exists(ctx, tx, o.table.beside(cursorsTable)); !there {
 				return err
 			}
@@ -93,7 +93,7 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 	return o.failed(ctx, err)
 }
 
-// write adds rows to the transaction. If the table refuses their values, it halves them until it has the rows that are to blame.
+// write adds rows to the transaction. If the table refuses their values, it bisects them to find the offending rows.
 func (o *outlet) write(ctx context.Context, rows []*job.Row) error {
 	refusal, err := o.try(ctx, rows)
 	switch {
@@ -108,7 +108,7 @@ func (o *outlet) write(ctx context.Context, rows []*job.Row) error {
 	return o.write(ctx, rows[len(rows)/2:])
 }
 
-// try adds all of the rows to the transaction, or none. With a refusal the transaction continues.
+// try adds all of the rows to the transaction, or none. After a refusal the transaction continues.
 func (o *outlet) try(ctx context.Context, rows []*job.Row) (refusal *pgconn.PgError, err error) {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
@@ -126,20 +126,20 @@ func (o *outlet) try(ctx context.Context, rows []*job.Row) (refusal *pgconn.PgEr
 }
 
 // blamesRow reports whether the server refuses a row's values, and not the statement. Other errors hold all rows back until
-// they are mended: a missing partition, a foreign key, a trigger that fails.
+// they are fixed: a missing partition, a foreign key, a trigger that fails.
 func (o *outlet) blamesRow(e *pgconn.PgError) bool {
 	switch e.Code {
 	case "21000", "54000": // two keys are equal as the column's type; a key is too long for the index
 		return true
 	case "23502": // NOT NULL
 		return slices.ContainsFunc(o.table.columns, func(c column) bool { return c.name == e.ColumnName })
-	case "23514": // CHECK; it has no name where a partition is missing
+	case "23514": // CHECK; it has no name if a partition is missing
 		return e.ConstraintName != ""
 	}
 	return strings.HasPrefix(e.Code, "22") // data exceptions: out of range, too long, not of the type, NUL
 }
 
-// maxReason bounds the server's words for a rejected row, which may quote a value, in characters.
+// maxReason bounds the server's message for a rejected row, which may quote a value, in characters.
 const maxReason = 300
 
 // reject puts a row aside in the same transaction.
@@ -183,8 +183,8 @@ func (o *outlet) commit(ctx context.Context, cursor string) error {
 	return o.tx.Commit(ctx)
 }
 
-// failed ends the transaction after an error, and returns what to tell. A later outlet ends this one's connection; then that
-// is the reason, and not the broken connection.
+// failed ends the transaction after an error, and returns the error to report. If a later outlet has ended this one's
+// connection, it reports that instead of the broken connection.
 func (o *outlet) failed(ctx context.Context, err error) error {
 	if err == nil {
 		return nil

@@ -46,7 +46,7 @@ func (t *table) insert() string {
 }
 
 // remove returns the statement that deletes retracted rows. nulls has an n for each column of the identity that is null in
-// all of them: IS NOT DISTINCT FROM would do for any row, but uses no index.
+// all of them: IS NOT DISTINCT FROM would work for any row, but uses no index.
 //
 // After a takeover the sender does not know which bounds a session had. So a session also removes the lower ones that it
 // overlaps, and a retraction the lower ones within its bounds.
@@ -74,7 +74,7 @@ type arrays struct {
 	columns [][]pgtype.Text
 	next    int // the column that the next cell is for
 
-	// The rows of one window come together, and share these texts.
+	// The rows of one window arrive together, and share these texts.
 	start, end int64
 	bounds     [2]pgtype.Text
 }
@@ -180,8 +180,8 @@ func (o *outlet) queue(b *pgx.Batch, rows []*job.Row) {
 	}
 }
 
-// latest returns rows in their order. For a table of current rows it leaves out those whose identity comes again, since one
-// statement can't change a row twice.
+// latest returns rows in their order. For a table of current rows it leaves out those whose identity occurs again later,
+// since one statement can't change a row twice.
 func (t *table) latest(rows []job.Row) []*job.Row {
 	type identity struct {
 		start, end int64

@@ -31,8 +31,8 @@ var (
 	nameShape  = shape{"text NOT NULL", texts}
 )
 
-// shapeOf returns the shape of one of the job's columns. Keys are looked up, so one of no known type is text. A value of no
-// known type is JSON, which keeps numbers apart from texts.
+// shapeOf returns the shape of one of the job's columns. Keys are looked up, so a key of unknown type is text. A value of
+// unknown type is JSON, which distinguishes numbers from strings.
 func shapeOf(t job.RowType, key bool) shape {
 	switch {
 	case t == job.RowBool:
@@ -64,7 +64,7 @@ func (c column) json() bool { return slices.Contains(jsons, c.cast) }
 type table struct {
 	schema, name string
 	columns      []column
-	identity     int // how many of the first columns tell which row it is
+	identity     int // how many of the first columns identify a row
 	appends      bool
 	sessions     bool // a row replaces those that it overlaps
 }
@@ -121,7 +121,7 @@ func list(names []string) string {
 	return strings.Join(quoted, ", ")
 }
 
-// locate finds the table's schema where the job names none, and refuses a server that can't hold the rows.
+// locate finds the table's schema if the job names none, and refuses a server that can't hold the rows.
 func (t *table) locate(ctx context.Context, tx pgx.Tx) error {
 	var version int
 	var encoding, schema string
@@ -148,12 +148,12 @@ func exists(ctx context.Context, tx pgx.Tx, name string) (there bool, err error)
 	return there, err
 }
 
-// ensure creates a table that is missing. It asks first, since CREATE needs a privilege even for a table that exists.
+// ensure creates a table that is missing. It checks first, since CREATE needs a privilege even for a table that exists.
 func ensure(ctx context.Context, tx pgx.Tx, name, columns string) error {
 	if there, err := exists(ctx, tx, name); there || err != nil {
 		return err
 	}
-	// All shards come at once, and IF NOT EXISTS does not see a table that is being created.
+	// All shards do this at once, and IF NOT EXISTS does not see a table that is being created.
 	_, err := tx.Exec(ctx, `SELECT pg_advisory_xact_lock(hashtext('watershed')); CREATE TABLE IF NOT EXISTS `+name+` (`+columns+`)`)
 	return err
 }
@@ -187,7 +187,7 @@ type found struct {
 	Computed   bool // can't be given
 }
 
-// inspect returns the type of each of the outlet's columns, or all that is wrong with the table, as emit.ErrShape.
+// inspect returns the type of each of the outlet's columns, or everything wrong with the table, as emit.ErrShape.
 func (t *table) inspect(ctx context.Context, tx pgx.Tx) (casts []string, err error) {
 	rows, _ := tx.Query(ctx, `SELECT attname, format_type(CASE typtype WHEN 'd' THEN typbasetype ELSE atttypid END, -1),
 		attnotnull AND NOT atthasdef AND attidentity = '', attgenerated <> '' OR attidentity = 'a'
@@ -230,7 +230,8 @@ func (t *table) inspect(ctx context.Context, tx pgx.Tx) (casts []string, err err
 	return casts, nil
 }
 
-// indexed reports whether the table has the unique index, and no two rows with null in the same places can pass it.
+// indexed reports whether the table has the unique index, and whether it also rejects two rows with nulls in the same
+// columns.
 func (t *table) indexed(ctx context.Context, tx pgx.Tx) (ok bool, err error) {
 	err = tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_index i, LATERAL (
 			SELECT array_agg(attname::text) AS names, bool_and(attnotnull) AS never_null FROM pg_attribute

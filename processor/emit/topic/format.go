@@ -17,7 +17,7 @@ import (
 	"github.com/watershed-db/watershed/processor/schema"
 )
 
-// formatHeader is on rows that are not JSON. A sink's format may change while its job runs, so each row tells its own.
+// formatHeader is on rows that are not JSON. A sink's format may change while its job runs, so each row states its own.
 const formatHeader = "format"
 
 // formats is what an outlet needs for rows in Avro and Protobuf.
@@ -28,7 +28,7 @@ type formats struct {
 	err     error // why a row could not be written
 }
 
-// register has the schema registry give an id to the schema of each sink that has one, in the subject TOPIC-value.
+// register registers the schema of each sink that has one, in the subject TOPIC-value, and gets its id.
 func (o *outlet) register(ctx context.Context) error {
 	f := &o.formats
 	f.rows, f.headers = make(map[int]*encode.Rows), make(map[int][]byte)
@@ -74,7 +74,7 @@ func formatNamed(name string) schema.Format {
 	return 0
 }
 
-// formatOf returns that of a row, zero for JSON.
+// formatOf returns a row's format, zero for JSON.
 func formatOf(r *log.Record) schema.Format {
 	for _, h := range r.Headers {
 		if h.Key == formatHeader {

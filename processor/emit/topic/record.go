@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// The buffer for the next rows has room for what the last ones took, rowSlack bytes more each, and at most maxRowGuess.
+// The buffer for the next rows allows each row the size of the last ones plus rowSlack bytes, up to maxRowGuess.
 const rowSlack, maxRowGuess = 8, 4096
 
 // appendMessages makes a record of each row for each topic. Its key is the JSON of the row's key and chooses the partition, so the rows of
@@ -45,7 +45,7 @@ func (o *outlet) appendMessages(messages []kafka.Message, rows []job.Row) []kafk
 	return messages
 }
 
-// sentOf reads a record back. It is not ours if it is no row, or one of another generation.
+// sentOf reads a record back. It is not ours if it is not a row, or belongs to another generation.
 func (o *outlet) sentOf(r *log.Record) (row emit.Sent, ours bool, err error) {
 	for _, h := range r.Headers {
 		switch h.Key {

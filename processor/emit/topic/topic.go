@@ -73,7 +73,8 @@ func (k *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 	return o, nil
 }
 
-// check refuses a topic that does not exist, and registers the rows' schemas. Any other trouble is left to the first write, whose error says more.
+// check refuses a topic that does not exist, and registers the rows' schemas. Any other problem is left to the first write,
+// whose error says more.
 func (o *outlet) check(ctx context.Context) error {
 	for _, s := range o.sinks {
 		found, err := o.opener.client.Describe(ctx, s.Topic)
@@ -84,7 +85,7 @@ func (o *outlet) check(ctx context.Context) error {
 	return o.register(ctx)
 }
 
-// fencedError is an error of the transactor that also is emit.ErrFenced.
+// fencedError is an error of the transactor that also matches emit.ErrFenced.
 type fencedError struct{ error }
 
 func (e fencedError) Unwrap() []error { return []error{e.error, emit.ErrFenced} }

@@ -21,13 +21,13 @@ import (
 const (
 	// within bounds one request with its answer.
 	within = 15 * time.Second
-	// maxAnswer bounds what is read of an answer, so that its connection can be used again.
+	// maxAnswer bounds what is read of an answer, so that its connection can be reused.
 	maxAnswer = 64 << 10
 	// maxRetryAfter bounds the pause that an endpoint can ask for.
 	maxRetryAfter = 10 * time.Minute
 )
 
-// endpoint is a target with its secrets read. No error has its URL or what it answers: either may hold a secret.
+// endpoint is a target with its secrets read. No error includes its URL or its response: either may hold a secret.
 type endpoint struct {
 	client             *http.Client
 	url, authorization string
@@ -64,7 +64,7 @@ func resolve(t Target, client *http.Client) (_ *endpoint, err error) {
 	return e, nil
 }
 
-// refusal is an answer that is no success.
+// refusal is an unsuccessful response.
 type refusal struct {
 	status     int
 	retryAfter time.Duration
@@ -74,7 +74,7 @@ func (r *refusal) Error() string {
 	return strings.TrimSpace(fmt.Sprintf("the endpoint answers %d %s", r.status, http.StatusText(r.status)))
 }
 
-// final says that the endpoint refuses this very row, so that it is of no use to try again.
+// final says that the endpoint refuses this particular row, so retrying is pointless.
 func (r *refusal) final() bool {
 	return r.status == http.StatusBadRequest || r.status == http.StatusRequestEntityTooLarge || r.status == http.StatusUnprocessableEntity
 }
@@ -87,7 +87,7 @@ func sign(key []byte, id, timestamp string, body []byte) string {
 	return "v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil))
 }
 
-// post makes one request. It returns nil if the endpoint has taken the row.
+// post makes one request. It returns nil if the endpoint has accepted the row.
 func (e *endpoint) post(ctx context.Context, job, id string, body []byte) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, e.url, bytes.NewReader(body))
 	if err != nil {

@@ -1,4 +1,5 @@
-// Package webhook posts each version of a row to an HTTP endpoint, at least once, with a key by which the endpoint knows it again.
+// Package webhook posts each version of a row to an HTTP endpoint, at least once, with a key by which the endpoint can
+// recognise duplicates.
 //
 // An endpoint keeps no cursor, so after a failure the whole open batch is written again. The node remembers which of its rows
 // were delivered, and leaves those out. Only another node, or this one after a restart, repeats them.
@@ -30,7 +31,7 @@ type Letters interface {
 	Close()
 }
 
-// forgetAfter is how long the progress of a batch is kept that nobody continues with.
+// forgetAfter is how long the progress of an abandoned batch is kept.
 const forgetAfter = time.Hour
 
 // Opener opens the outlets of a node. It is safe for concurrent use.

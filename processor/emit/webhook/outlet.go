@@ -43,7 +43,7 @@ func idOf(job string, body []byte) id {
 	return id(sum[:16])
 }
 
-// progress is how far the open batch has come.
+// progress is the progress of the open batch.
 type progress struct {
 	mu        sync.Mutex // held by the lanes
 	done      map[id]struct{}
@@ -158,13 +158,13 @@ func (o *outlet) deliver(ctx context.Context, row *job.Row) error {
 	return nil
 }
 
-// backoff returns the pause after a number of failures. A part of it is random, so that shards don't come back all at once.
+// backoff returns the pause after a number of failures. It has jitter, so that shards don't all retry at once.
 func backoff(first time.Duration, failures int) time.Duration {
 	pause := min(first<<min(failures-1, 20), maxPause)
 	return pause - rand.N(pause/4+1)
 }
 
-// giveUp writes a row to the topic of dead letters.
+// giveUp writes a row to the dead-letter topic.
 func (o *outlet) giveUp(ctx context.Context, row *job.Row, id id, body []byte, tries int, why error) error {
 	header := func(key, value string) crdt.Header { return crdt.Header{Key: key, Value: []byte(value)} }
 	err := o.opener.letters.Send(ctx, kafka.Message{Topic: o.sink.DeadLetters, Partition: kafka.AnyPartition,
