@@ -72,6 +72,7 @@ func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	if err := out.open(ctx); err != nil {
+		p.dropReadOnly(err)
 		out.Close()
 		return nil, explain(err)
 	}
@@ -150,14 +151,25 @@ func (o *Opener) release(p *pool) {
 	}
 }
 
+// readOnly is the SQLSTATE of a write to a server that takes none.
+const readOnly = "25006"
+
+// dropReadOnly closes the pool's connections if an error says that they are read-only. They stay so when another host has become the
+// primary, and idle outlets keep the pool open.
+func (p *pool) dropReadOnly(err error) {
+	if refusal := new(pgconn.PgError); errors.As(err, &refusal) && refusal.Code == readOnly {
+		p.Reset()
+	}
+}
+
 // advice says what to do about the server's errors, by SQLSTATE.
 var advice = map[string]string{
-	"25006": "name the primary in the DSN, or all hosts with target_session_attrs=read-write",
-	"28P01": "correct the secret; the node reads it again at each try",
-	"3F000": "create the schema",
-	"42501": "the role needs SELECT, INSERT, UPDATE and DELETE on the tables, and CREATE on the schema while they are missing",
-	"53100": "make room on the database's disk",
-	"53300": "raise max_connections, or lower pool_max_conns in the DSN",
+	readOnly: "name the primary in the DSN, or all hosts with target_session_attrs=read-write",
+	"28P01":  "correct the secret; the node reads it again at each try",
+	"3F000":  "create the schema",
+	"42501":  "the role needs SELECT, INSERT, UPDATE and DELETE on the tables, and CREATE on the schema while they are missing",
+	"53100":  "make room on the database's disk",
+	"53300":  "raise max_connections, or lower pool_max_conns in the DSN",
 }
 
 // explain adds advice to an error, and puts it on one line.

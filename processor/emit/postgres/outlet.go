@@ -190,6 +190,7 @@ func (o *outlet) failed(ctx context.Context, err error) error {
 		return nil
 	}
 	o.rollback()
+	defer o.pool.dropReadOnly(err)
 	ctx, cancel := context.WithTimeout(ctx, briefly)
 	defer cancel()
 	var newer *emit.EpochError

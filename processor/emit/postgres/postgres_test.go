@@ -130,7 +130,7 @@ func TestBadDays(t *testing.T) {
 	for name, test := range map[string]func(*database){
 		"names and values": namesAndValues, "null keys": nullKeys, "wrong shape": wrongShape, "rows that do not fit": misfits,
 		"errors that are not a row's": holds, "rights and passwords": rights, "TLS": encrypted, "a job applied again": appliedAgain,
-		"all shards at once": allAtOnce, "sessions": sessions,
+		"all shards at once": allAtOnce, "sessions": sessions, "read-only for a while": readOnlyForAWhile,
 	} {
 		t.Run(name, func(t *testing.T) { test(empty(t, s)) })
 	}
@@ -228,6 +228,24 @@ func holds(d *database) {
 	d.want("SELECT count(cursor), (SELECT count(*) FROM watershed_rejected) FROM watershed_cursors", "0|0")
 	d.must(d.send(spec, count("x", 1)))
 	d.want("SELECT k FROM out", "x")
+}
+
+// readOnlyForAWhile has connections that stay read-only when new ones can write again, as after a failover.
+func readOnlyForAWhile(d *database) {
+	spec, node := emittest.Spec(d, counts, out), d.opener()
+	other := spec
+	other.Shard++
+	idle, err := node.Open(d.Context(), other)
+	d.must(err)
+	defer idle.Close()
+	d.query("ALTER DATABASE postgres SET default_transaction_read_only = on")
+	d.query("SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE application_name = 'watershed'")
+	for range connections + 1 { // the first ones may meet a connection that was ended
+		err = emittest.Send(d.T, node, spec, "1", count("x", 1))
+	}
+	d.query("ALTER DATABASE postgres RESET default_transaction_read_only")
+	d.refused(err, "read-only")
+	d.must(emittest.Send(d.T, node, spec, "1", count("x", 1)))
 }
 
 func rights(d *database) {
