@@ -31,6 +31,7 @@ type runner struct {
 	outlet    emit.Outlet   // nil: not claimed, and cursor says nothing
 	spec      emit.Spec     // that it was opened with
 	cursor    cursor        // the last batch that the sinks have
+	stored    cursor        // the last one that this runner has committed
 	there     *there        // what they have, where the state does not know it
 	committed time.Time     // when the cursor was last written or read
 	planned   time.Time     // when the last plan was made
@@ -49,6 +50,9 @@ type runner struct {
 	cut        bool              // the last plan had no room for all windows
 	seen       *shard.Generation // as it was when a change last woke the runner
 }
+
+// lostBatches is logged when a sink's cursor has gone back.
+const lostBatches = "the sink has lost rows that it had committed, and they are not sent again: has it failed over to an old copy?"
 
 // sent is the window end up to which the region has sent everything under an epoch, and where the shard stood then. It is void under a
 // later epoch: another region may have sent rows in between that rank above.
@@ -361,6 +365,10 @@ func (r *runner) begin(ctx context.Context) error {
 	if begin {
 		return r.write(ctx, c)
 	}
+	if c.Epoch == r.stored.Epoch && c.N < r.stored.N && !c.Behind {
+		r.logger.Error(lostBatches, "job", g.Name, "last batch there", c.N, "last one committed", r.stored.N)
+		r.stored = c
+	}
 	if r.cursor = c; r.committed.IsZero() { // nobody says how old it is
 		r.committed = time.Now().Add(time.Hour - renewEvery)
 	}
@@ -398,7 +406,7 @@ func (r *runner) commit(ctx context.Context, c cursor) error {
 		r.release()
 		return err
 	}
-	r.cursor, r.committed = c, time.Now()
+	r.cursor, r.stored, r.committed = c, c, time.Now()
 	return nil
 }
 
