@@ -119,6 +119,14 @@ type field struct {
 	fill func(values []parquet.Value, from int)
 }
 
+// smallInts are the values of an optional column that most counts have. To copy one takes a fraction of the time to make it.
+var smallInts = func() (values [256]parquet.Value) {
+	for i := range values {
+		values[i] = parquet.Int64Value(int64(i)).Level(0, 1, 0)
+	}
+	return values
+}()
+
 // repeating returns a fill for a column whose value seldom changes from row to row.
 func repeating(ranks []rank, of func(*rank) int64, value func(int64) parquet.Value) func([]parquet.Value, int) {
 	return func(values []parquet.Value, from int) {
@@ -194,6 +202,8 @@ func (t *table) field(c column, cells []cell) field {
 			switch {
 			case !c.set:
 				values[i] = parquet.NullValue()
+			case kind == parquet.Int64 && c.bits < uint64(len(smallInts)):
+				values[i] = smallInts[c.bits]
 			case kind == parquet.Int64:
 				values[i] = parquet.Int64Value(int64(c.bits)).Level(0, 1, 0)
 			case kind == parquet.Double:
