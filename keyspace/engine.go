@@ -93,6 +93,7 @@ func openEngine(dir string, o engineOptions) (*engine, error) {
 	}
 	opts.EnsureDefaults()
 	e.db, e.fileOptions = db, opts.MakeWriterOptions(0, db.TableFormat())
+	e.fileOptions.BlockSize = ingestBlock
 	e.holders.Store(1)
 	if o.create {
 		err = db.Set(keyFormat, binary.BigEndian.AppendUint32(nil, formatVersion), pebble.NoSync)

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"golang.org/x/text/encoding"
@@ -443,7 +444,7 @@ func (r *Reader) fill() {
 	if len(r.buf)-r.w < r.options.buffer/2 {
 		to := r.buf
 		if size := min(2*len(r.buf), r.limit()+r.options.buffer); r.w-r.r > len(r.buf)/2 && size > len(r.buf) {
-			to = make([]byte, size)
+			to = slices.Grow(r.buf, size-len(r.buf))[:size] // a buffer from Keep may have room
 		}
 		copy(to, r.buf[r.r:r.w])
 		r.base += int64(r.r)

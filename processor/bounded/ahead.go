@@ -102,7 +102,7 @@ type crew struct {
 		looked map[int]*lot // by number
 		next   int
 		busy   bool
-		err    error // the first in the file's order, or io.EOF
+		err    error // the first in the file's order, or errEnd
 	}
 }
 
@@ -216,11 +216,13 @@ func (c *crew) hand(l *lot) {
 		t.next++
 		t.Unlock()
 		err := c.takeLot(l)
-		c.free <- l
-		t.Lock()
-		if t.err = err; err != nil {
+		if err != nil {
 			c.stop()
+		} else {
+			c.free <- l
 		}
+		t.Lock()
+		t.err = err
 	}
 	t.busy = false
 }

@@ -192,7 +192,7 @@ func (l *learner) object(i int, n *node, depth int) int {
 func (l *learner) cut(end int, then uint8, v pieceValue) {
 	t := &l.d.template
 	for l.done < end {
-		s := piece{then: thenText}
+		s := piece{then: thenText, length: 0, doubt: firstDoubt}
 		n := copy(s.text[:], l.b[l.done:end])
 		s.size, s.mask = uint32(n), uint32(uint64(1)<<n-1)
 		if l.done += n; l.done == end {
