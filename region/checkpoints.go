@@ -152,7 +152,7 @@ var _ checkpoint.Nodes = uploaders{}
 func (u uploaders) to(node string) (*grpc.ClientConn, error) {
 	address := u.env.Router.Address(node)
 	if address == "" {
-		return nil, fmt.Errorf("node %s: %w: it is none of the region's", node, checkpoint.ErrNode)
+		return nil, fmt.Errorf("node %s: %w: it is not a node of the region", node, checkpoint.ErrNode)
 	}
 	return u.env.Conns.To(address)
 }

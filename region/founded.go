@@ -137,7 +137,7 @@ func (n *Node) learnFounded(ctx context.Context) (known bool, err error) {
 			}
 			f, err := readFounded(b)
 			if err != nil {
-				n.o.Logger.Warn("what a node says that the region's shards began with is not taken", "node", address, "error", err)
+				n.o.Logger.Warn("a node's report of what the region's shards began with is rejected", "node", address, "error", err)
 			} else if first == nil || f.before(first) {
 				first = f
 			}

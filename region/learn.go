@@ -82,7 +82,7 @@ func (l *learner) ask(ctx context.Context, region crdt.RegionID, round int) {
 		address := known[(i+round)%len(known)]
 		answer, err := l.nodes(ctx, region, address)
 		if err != nil {
-			l.logger.Debug("a node of another region does not tell the others", "region", region, "address", address, "error", err)
+			l.logger.Debug("a node of another region does not list its region's nodes", "region", region, "address", address, "error", err)
 			continue
 		}
 		for _, gone := range l.directory.Tell(region, answer.GetRevision(), answer.GetGrpc()) {

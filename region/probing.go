@@ -66,7 +66,7 @@ func (n *Node) candidacies() []probe.Candidacy {
 // campaign makes this node campaign in a shard's group.
 func (n *Node) campaign(shard uint32) {
 	if g := n.host.Group(shard); g != nil {
-		n.o.Logger.Info("a shard's leader is not heard of: asking for votes", "shard", shard, "leader", g.Leader().ID)
+		n.o.Logger.Info("a shard's leader is silent: asking for votes", "shard", shard, "leader", g.Leader().ID)
 		g.Campaign()
 	}
 }

@@ -232,7 +232,7 @@ func Replace(ctx context.Context, c config.Config, logger hclog.Logger) error {
 	if _, begun := os.Stat(c.Data); err != nil && errors.Is(begun, fs.ErrNotExist) {
 		return errors.Join(err, folderError(c.Data, os.Rename(aside, c.Data)))
 	}
-	logger.Info("the data that was there is kept", "as", aside)
+	logger.Info("the previous data is kept", "as", aside)
 	return err
 }
 

@@ -180,7 +180,7 @@ func (n *Node) countStarts(ctx context.Context) error {
 func (n *Node) countStart(ctx context.Context) error {
 	c := n.o.Config
 	if table, _, err := n.carrier.Table(); err != nil || table == nil || n.entry.waits() {
-		return errors.Join(err, errors.New("the region has yet to take this node in"))
+		return errors.Join(err, errors.New("the region has not admitted this node yet"))
 	}
 	at, err := n.env.Router.Points(ctx, 0, crdt.GenerationID{})
 	if err == nil {

@@ -39,7 +39,7 @@ var (
 	errUncommitted = errors.New("the log's committed end is below the offset")
 	// errInRange is an offset that the broker calls out of range, though it lies within the log: the leader does not know yet
 	// what its remote storage holds.
-	errInRange = errors.New("the broker does not find the offset, though the log reaches over it")
+	errInRange = errors.New("the broker does not find the offset, although the log includes it")
 )
 
 // At returns the committed record at exactly offset; the caller owns it. If there is none, the error says why: the log begins

@@ -19,7 +19,7 @@ const (
 )
 
 // errElsewhere ends an attempt because the topic should be read from another cluster.
-var errElsewhere = errors.New("another cluster is to be read")
+var errElsewhere = errors.New("another cluster must be read")
 
 // relays reports whether another region's copy is being read.
 func (c *copier) relays() bool { return c.feed != nil && c.feed.region() != c.m.config.From.Region }

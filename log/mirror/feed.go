@@ -116,7 +116,7 @@ func (f *originFeed) find(ctx context.Context, p log.Partition, own *Reach) (*ta
 	origin := Origin{Region: f.config.From.Region, Partition: p, TopicID: f.id}
 	if own != nil {
 		if f.config.Renewed[f.topic] != f.id {
-			return nil, at, fmt.Errorf("%w: its id is %s, copied was %s", log.ErrTopicReplaced, f.id, own.TopicID)
+			return nil, at, fmt.Errorf("%w: its id is %s, but the copied topic's was %s", log.ErrTopicReplaced, f.id, own.TopicID)
 		}
 		origin.Life = own.Life + 1
 	}

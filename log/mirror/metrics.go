@@ -35,7 +35,7 @@ func describe(of, copied, lag, behind, stopped, waiting string) metrics {
 		behind: prometheus.NewDesc(behind, "How long ago the copy last held all that its origin did; 0 while it does.", labels, nil),
 		stopped: prometheus.NewDesc(stopped, "1 where the copy has stopped for good: its origin is not the log that was copied.",
 			labels, nil),
-		waiting: prometheus.NewDesc(waiting, "1 while the Kafka of a region, or the own one, has not answered since the mirror was started.",
+		waiting: prometheus.NewDesc(waiting, "1 while the Kafka of a region, or the mirror's own, has not answered since the mirror was started.",
 			[]string{of}, nil),
 	}
 }

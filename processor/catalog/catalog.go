@@ -82,7 +82,7 @@ func (c *Catalog) LookUp(ctx context.Context, id int32) error {
 		return nil
 	}
 	if c.mu.bytes+size > maxKept {
-		return fmt.Errorf("the schemas of %s that records have named take more than %d bytes", c.name, maxKept)
+		return fmt.Errorf("the schemas that records have named in %s take more than %d bytes", c.name, maxKept)
 	}
 	c.mu.known[id], c.mu.bytes = r, c.mu.bytes+size
 	return nil

@@ -34,11 +34,11 @@ func (c Config) Validate() error {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "":
 		return errors.New("the address of the schema registry is not like http://HOST:PORT or https://HOST:PORT/PATH")
 	case u.User != nil:
-		return errors.New("the address of the schema registry holds a user: give user and password apart from it")
+		return errors.New("the address of the schema registry contains a user: give user and password as separate settings")
 	case c.Token != "" && (c.User != "" || c.Password != ""):
 		return errors.New("the schema registry has a token and a user or password: want one of both")
 	case c.TLS != nil && u.Scheme != "https":
-		return errors.New("the schema registry has settings of TLS, and its address is not https")
+		return errors.New("the schema registry has TLS settings, but its address is not https")
 	case c.Password != "" && c.User == "":
 		return errors.New("the schema registry has a password and no user")
 	}

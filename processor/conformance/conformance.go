@@ -129,7 +129,7 @@ func (t *trial) describe(ctx context.Context) (string, error) {
 		case f.Version == 0 || f.Version > 65535:
 			return "", fmt.Errorf("%s has version %d; want 1 to 65535", f.Name, f.Version)
 		case len(f.Takes) == 0 || len(f.Gives) == 0:
-			return "", fmt.Errorf("%s takes %d fields and gives %d; want one each at least", f.Name, len(f.Takes), len(f.Gives))
+			return "", fmt.Errorf("%s takes %d fields and gives %d; want at least one of each", f.Name, len(f.Takes), len(f.Gives))
 		}
 		seen[f.Name] = true
 		for _, field := range append(f.Takes[:len(f.Takes):len(f.Takes)], f.Gives...) {
@@ -151,6 +151,6 @@ func (t *trial) endOfInput(ctx context.Context) (string, error) {
 	case <-p.ended:
 		return "", nil
 	case <-ctx.Done():
-		return "", errors.New("it goes on when the node that started it is gone")
+		return "", errors.New("it keeps running after the node that started it is gone")
 	}
 }

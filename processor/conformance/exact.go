@@ -101,7 +101,7 @@ func fail(ctx context.Context, t *trial) error {
 	select {
 	case <-t.process.ended:
 		if status := t.process.cmd.ProcessState.ExitCode(); status != 75 {
-			return fmt.Errorf("the exit status is %d; want 75, after which no pipe or fold passes the record over", status)
+			return fmt.Errorf("the exit status is %d; want 75, which keeps pipes and folds from skipping the record", status)
 		}
 		return nil
 	case <-ctx.Done():

@@ -176,7 +176,7 @@ func (t *trial) play(ctx context.Context, f *processorv1.Function, orders []orde
 		}
 		times := response.Times.GetInts()
 		if requests++; requests > 100 || len(response.Gives) != 2 || len(response.Gives[0].Texts) != len(times) || len(response.Gives[1].Floats) != len(times) {
-			return "", errors.New("the fold gets no further, or its columns don't fit its rows")
+			return "", errors.New("the fold makes no progress, or its columns don't fit its rows")
 		}
 		for i, at := range times {
 			told = append(told, fmt.Sprint(at, " ", response.Gives[0].Texts[i], " ", response.Gives[1].Floats[i]))

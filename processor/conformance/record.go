@@ -133,7 +133,7 @@ func answers(f *processorv1.Function, request *processorv1.MapRequest, response 
 		}
 		for j, null := range response.Gives[i].Nulls {
 			if int(null) >= total || j > 0 && null <= response.Gives[i].Nulls[j-1] {
-				return nil, fmt.Errorf("%s: a null at %d of %d rows, which is none or out of order", field.Name, null, total)
+				return nil, fmt.Errorf("%s: a null at %d of %d rows, which is out of range or out of order", field.Name, null, total)
 			}
 			columns[i][null] = nil
 		}

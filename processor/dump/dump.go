@@ -133,7 +133,7 @@ func (r *Reader) Lines() []file.Lines { return r.lines }
 // Close implements log.Reader.
 func (r *Reader) Close() error { return r.closer.Close() }
 
-var errBroken = errors.New("the file ends within a record: want an Avro container file, records that each follow their length, " +
+var errBroken = errors.New("the file ends within a record: want an Avro container file, length-prefixed records, " +
 	"or JSON under a name that ends in .jsonl")
 
 // whole turns the end of a file into an error.

@@ -50,7 +50,7 @@ func Open(ctx context.Context, client *kafka.Client, id string, j *job.Job, s St
 		w.at, err = begin(cursors, s)
 	}
 	if errors.Is(err, ErrCursorLost) && j.Pipe.Resume {
-		logger.Warn("a pipe goes on from the region's point: rows from there on may be written twice", "offset", s.Known.Offset, "why", err)
+		logger.Warn("a pipe resumes from the region's point: later rows may be written twice", "offset", s.Known.Offset, "why", err)
 		w.at, err = s.Known, nil
 	}
 	if err != nil {
@@ -94,14 +94,14 @@ func begin(cursors map[string]string, s Start) (crdt.Point, error) {
 			p, err = crdt.DecodePoint(b)
 		}
 		if err != nil {
-			return at, fmt.Errorf("%w: what lies beside topic %s is no cursor: %w", ErrCursorLost, topic, err)
+			return at, fmt.Errorf("%w: what is stored beside topic %s is not a cursor: %w", ErrCursorLost, topic, err)
 		}
 		if p.Offset > at.Offset {
 			at = p
 		}
 	}
 	if at.Offset < s.Known.Offset && !mutant.On("pipe-begins-anew") {
-		return at, fmt.Errorf("%w: it had written up to offset %d, and Kafka knows of that up to %d only. With lost_cursor: resume in its file it "+
+		return at, fmt.Errorf("%w: it had written up to offset %d, but Kafka's cursor is only at %d. With lost_cursor: resume in its file it "+
 			"goes on from %[2]d, and may write some rows twice", ErrCursorLost, s.Known.Offset, at.Offset)
 	}
 	return at, nil

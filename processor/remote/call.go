@@ -227,7 +227,7 @@ func (p *Processor) answered(function string, records int, took time.Duration) {
 // read checks a response for the given number of records.
 func read(r *processorv1.MapResponse, gives []sheet.Field, records int) (*sheet.Answer, error) {
 	if int64(r.Count) != int64(records) {
-		return nil, fmt.Errorf("%w: it is to %d records, not %d", sheet.ErrShape, r.Count, records)
+		return nil, fmt.Errorf("%w: it covers %d records, not %d", sheet.ErrShape, r.Count, records)
 	}
 	columns := make([]sheet.Column, len(r.Gives))
 	for i, c := range r.Gives {

@@ -62,7 +62,7 @@ const (
 var ErrDown = errors.New("the processor does not run")
 
 // errUnasked says that a process exited while it had no batch.
-var errUnasked = errors.New("it ended without being asked anything")
+var errUnasked = errors.New("it exited while it had no request")
 
 // Processor runs functions in processes that it keeps alive.
 type Processor struct {

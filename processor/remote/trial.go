@@ -22,7 +22,7 @@ const (
 // try finds out whether the record or the processor is at fault when a record sent alone gets no answer.
 func (q *query) try(ctx context.Context, record *sheet.Sheet, number int, failed error) (a *sheet.Answer, _ error) {
 	named := func(why error) error {
-		return &sheet.Fault{Record: number, What: fmt.Sprintf("the processor does not answer this record, also when asked about it alone: %v", why)}
+		return &sheet.Fault{Record: number, What: fmt.Sprintf("the processor does not answer this record, even when it is sent alone: %v", why)}
 	}
 	witnesses := q.witnesses(number)
 	if q.p.cfg.Socket != "" || len(witnesses) == 0 || q.process.Recorded && passes(failed) {
@@ -112,7 +112,7 @@ func (q *query) trial(ctx context.Context, record *sheet.Sheet, witnesses []*she
 	if err == nil {
 		return nil, false, errors.New("it refuses other records, and does not answer this one")
 	}
-	return nil, false, fmt.Errorf("it answers other records no more than this one: %w", err)
+	return nil, false, fmt.Errorf("it does not answer other records either: %w", err)
 }
 
 // keepWitness remembers a record of a batch that the function has answered.

@@ -70,7 +70,7 @@ func TestWhichEventIsPassedOver(t *testing.T) {
 		"live die":   "1 refused",
 		"die live":   "1 refused",
 		"die":        "no other event to compare",
-		"die die":    "no more than this one",
+		"die die":    "does not answer other events either",
 		"live later": "exit status 75",
 	} {
 		t.Run(acts, func(t *testing.T) {

@@ -170,7 +170,7 @@ func (c *Column) check(t Type, rows int) string {
 	}
 	for i, n := range c.Nulls {
 		if int(n) >= rows || i > 0 && n <= c.Nulls[i-1] {
-			return "a list of nulls that does not rise within the rows"
+			return "a list of nulls that is out of order or out of range"
 		}
 	}
 	return ""

@@ -225,7 +225,7 @@ func (f *feeder) repeat(ctx context.Context, once func() error) {
 		case err == nil:
 		case pause == maxPause && time.Since(complained) >= complainEvery:
 			complained = time.Now()
-			f.logger.Warn("the job cannot be worked; retrying", "error", err)
+			f.logger.Warn("the worker can't run the job; retrying", "error", err)
 		default:
 			f.logger.Debug("task begins again", "error", err, "pause", pause)
 		}

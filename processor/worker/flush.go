@@ -196,7 +196,7 @@ func (t *task) replied(r reply) error {
 				t.f.leaveOut(s.Input, processor.ErrAnswers.Error())
 				continue
 			}
-			t.f.halt(s, errors.New("the shard stands on another history of this log"))
+			t.f.halt(s, errors.New("the shard holds a different history of this log"))
 		}
 		return errAgain
 	}

@@ -137,7 +137,7 @@ func (f *feeder) furthest(ctx context.Context, s crdt.Source) (crdt.Point, error
 		return furthest, nil
 	}
 	if err := errors.Join(errs...); err != nil {
-		return furthest, fmt.Errorf("no shard tells how far it has come: %w", err)
+		return furthest, fmt.Errorf("no shard reports its progress: %w", err)
 	}
 	return furthest, errors.New("no shard knows it yet")
 }

@@ -82,7 +82,7 @@ func (a *asker) waitsForSchema() (done func()) {
 
 // whyLeftOut names the schema registry where points differ in what was asked, and an input asks it.
 func whyLeftOut(in *job.Input, why string) string {
-	const other = "its schema registry tells other schemas than when a shard took the same records: compare schema_registries of all nodes"
+	const other = "its schema registry returns different schemas than when a shard applied the same records: compare schema_registries of all nodes"
 	switch {
 	case in.Process == nil:
 		return strings.Replace(why, processor.ErrAnswers.Error(), other, 1)

@@ -280,7 +280,7 @@ func (t *task) take() error {
 				t.halt(s, b.Err)
 				return nil
 			}
-			t.logger.Warn("a source's log can't be read on; reopening it", "source", s.ID, "error", b.Err)
+			t.logger.Warn("reading a source's log failed; reopening it", "source", s.ID, "error", b.Err)
 			s.trouble = b.Err.Error()
 			t.reopen(s, reopenPause)
 			continue

@@ -97,7 +97,7 @@ func (g *Guard) judge(ctx context.Context, port, what string, row Row, authoriza
 func (g *Guard) identify(port string, p secure.Peer, authorization []string) (caller, error) {
 	switch {
 	case p.Plain && port == httpPort:
-		return caller{}, errors.New("this page takes TLS: ask with https, and with a token or a certificate")
+		return caller{}, errors.New("this page needs TLS: use https, with a token or a certificate")
 	case p.Plain:
 		return caller{}, errors.New("the node takes TLS: set WATERSHED_ACCESS")
 	case p.Refused != nil:
@@ -137,7 +137,7 @@ func (g *Guard) permit(c caller, what string, row Row, relations Relations) erro
 	if row.From&relation != 0 {
 		return nil
 	}
-	is := map[Relation]string{Holder: "another region", Witness: "a witness", Removed: "a region that was removed", Stranger: "a region that is no member"}
+	is := map[Relation]string{Holder: "another region", Witness: "a witness", Removed: "a region that was removed", Stranger: "a region that is not a member"}
 	return fmt.Errorf("%s is a node of %s, and may not call %s", c.name, is[relation], what)
 }
 

@@ -32,7 +32,7 @@ var (
 	// ErrMember says that a region would be restored under a member number that it has already used.
 	ErrMember = errors.New("a restored region is a new member of its deployment")
 	// ErrTorn says that part of a checkpoint is missing or has changed.
-	ErrTorn = errors.New("the checkpoint is not whole")
+	ErrTorn = errors.New("the checkpoint is incomplete")
 	// ErrNone says that there is no such checkpoint.
 	ErrNone = errors.New("no such checkpoint")
 )

@@ -68,7 +68,7 @@ func (c *Coordinator) Work(stream regionv1.CoordinatorService_WorkServer) error 
 	case report.GetDeployment() != c.o.Deployment:
 		return status.Errorf(codes.PermissionDenied, "this is deployment %s", c.o.Deployment)
 	case name == "" || len(name) > maxWorker:
-		return status.Error(codes.InvalidArgument, "a worker has a name")
+		return status.Error(codes.InvalidArgument, "a worker must have a name")
 	}
 	lead, now := c.join(name)
 	if lead == nil {
@@ -94,7 +94,7 @@ func (c *Coordinator) Work(stream regionv1.CoordinatorService_WorkServer) error 
 	for {
 		assignment, current := c.assignment(name, now)
 		if !current {
-			return status.Error(codes.Aborted, "the session is over: the worker has another one, or was taken for dead")
+			return status.Error(codes.Aborted, "the session is over: the worker has another one, or was presumed dead")
 		}
 		if assignment != nil && assignment.Revision != sent {
 			if err := stream.Send(assignment); err != nil {
@@ -248,7 +248,7 @@ func (c *Coordinator) resume(ctx context.Context, t Task) {
 		return
 	}
 	if c.propose(ctx, 0, &shard.SourceResumed{Generation: t.Generation, Source: t.Source}) {
-		c.o.Logger.Warn("a source goes on: its log fits again", "source", t.Source, "was", reason)
+		c.o.Logger.Warn("a source resumes: its log fits again", "source", t.Source, "was", reason)
 	}
 }
 

@@ -21,11 +21,11 @@ var (
 	// ErrNewerEpoch: a region that took the shard over has written to this sink.
 	ErrNewerEpoch = errors.New("the sink holds rows of a newer epoch")
 	// ErrCursorLost: a batch is in progress, and the sink no longer says whether it has it.
-	ErrCursorLost = errors.New("the sink has lost its cursor, so that nobody knows whether the last batch was written")
+	ErrCursorLost = errors.New("the sink has lost its cursor, so it is not known whether the last batch was written")
 	// ErrCursorVersion: the cursor was written by a newer build.
 	ErrCursorVersion = errors.New("cursor of another version")
 	// ErrStranger: a writer that is not a leader of this shard uses this outlet's name.
-	ErrStranger = errors.New("another writer takes the right to write from this region again and again; is there another deployment of this " +
+	ErrStranger = errors.New("another writer keeps fencing this region; is there another deployment of this " +
 		"name on the cluster?")
 	// errNoQuorum: the region owns the shard, and too few others have heard of it.
 	errNoQuorum = errors.New("no quorum of the regions has heard that this one owns the shard")
@@ -95,7 +95,7 @@ func parseCursor(s string) (c cursor, err error) {
 		return c, fmt.Errorf("cursor %q: %w", s, err)
 	}
 	if k, err := hex.DecodeString(f[6]); err != nil || copy(c.Key[:], k) != len(c.Key) || len(k) != len(c.Key) {
-		return c, fmt.Errorf("cursor %q: its key is no hash", s)
+		return c, fmt.Errorf("cursor %q: its key is not a hash", s)
 	}
 	return c, nil
 }

@@ -43,7 +43,7 @@ func NewMetrics(now, old prometheus.Registerer) *Metrics {
 		failures: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_job_send_failures_total",
 			Help: "Batches that a sink or the shard did not take, and that were tried again."}, job),
 		held: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_job_held_shards",
-			Help: "Shards that this node leads and whose rows wait, once for each sink, by why: sink is tried again, the others need someone."}, held),
+			Help: "Shards that this node leads and whose rows wait, once for each sink, by reason: sink is retried, the others need an operator."}, held),
 		delay: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "watershed_job_window_delay_seconds",
 			Help:    "Time from a window's end, in event time, until a sink has its rows; of the latest window in each batch.",
 			Buckets: []float64{1, 5, 15, 60, 300, 900, 3600, 6 * 3600}}, job),
@@ -53,7 +53,7 @@ func NewMetrics(now, old prometheus.Registerer) *Metrics {
 			rows: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_sink_sent_rows_total",
 				Help: "Rows that a sink of the job has taken."}, []string{"job_name", "sink"}),
 			held: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_sink_held_shards",
-				Help: "Shards that this node leads and whose rows wait for a sink, by why."}, []string{"job_name", "sink", "reason"}),
+				Help: "Shards that this node leads and whose rows wait for a sink, by reason."}, []string{"job_name", "sink", "reason"}),
 		},
 		old: released{
 			rows: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_emitted_rows_total",
@@ -61,7 +61,7 @@ func NewMetrics(now, old prometheus.Registerer) *Metrics {
 			failures: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_emission_failures_total",
 				Help: "Batches that a sink or the shard did not take, and that were tried again."}, []string{"job"}),
 			held: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_emission_held",
-				Help: "Shards of this node whose rows of a job wait, by why: sink is tried again, the others need someone."},
+				Help: "Shards of this node whose rows of a job wait, by reason: sink is retried, the others need an operator."},
 				[]string{"job", "reason"}),
 		},
 	}

@@ -350,7 +350,7 @@ func (r *runner) begin(ctx context.Context) error {
 		return err
 	}
 	if _, reads := r.outlet.(emit.Reader); c.Behind && !reads {
-		r.logger.Warn("the region's state is an old copy: rows are sent again that the sink may have", "job", g.Name)
+		r.logger.Warn("the region's state is an old copy: resending rows that the sink may already have", "job", g.Name)
 		c.Behind = false
 	}
 	if c.Behind && r.there == nil {
@@ -359,7 +359,7 @@ func (r *runner) begin(ctx context.Context) error {
 			if ctx.Err() != nil {
 				return err
 			}
-			r.logger.Warn("rows are sent again that the sinks may have", "job", g.Name, "error", err)
+			r.logger.Warn("resending rows that the sinks may already have", "job", g.Name, "error", err)
 		}
 	}
 	if begin {

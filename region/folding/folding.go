@@ -220,7 +220,7 @@ func (f *Folding) write(ctx context.Context, op *owned.Op, quorum bool) (ownersh
 	case res.Outcome == owned.CompareFailed:
 		err = errOvertaken
 	case res.Outcome != owned.Applied:
-		err = fmt.Errorf("the owned log says of an entry: %v", res.Outcome)
+		err = fmt.Errorf("the owned log rejected an entry: %v", res.Outcome)
 	}
 	return res.At, err
 }

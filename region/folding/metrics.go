@@ -22,7 +22,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, job)
 	}
 	m := &Metrics{running: map[string]int{},
-		events:  counter("watershed_fold_events_total", "Events that this node has folded and written down."),
+		events:  counter("watershed_fold_events_total", "Events that this node has folded and logged."),
 		refused: counter("watershed_fold_refused_total", "Events and timers for which the fold raised an error."),
 		rows:    counter("watershed_fold_sent_rows_total", "Rows of the fold that a sink has taken, once for each outlet."),
 		waiting: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_fold_waiting_shards",

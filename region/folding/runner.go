@@ -205,7 +205,7 @@ func (r *runner) records(ctx context.Context) {
 			if more, err = r.record(ctx); err == nil && !more {
 				recorded = now
 			} else if err != nil && ctx.Err() == nil {
-				r.logger.Debug("how far the rows are sent can't be written down", "error", err)
+				r.logger.Debug("the progress of sending rows can't be recorded", "error", err)
 			}
 		}
 	}

@@ -30,7 +30,7 @@ const (
 
 var (
 	errOldCopy = errors.New("this node's folder is an old copy: it has no vote")
-	errUnheard = errors.New("the other node has yet to say what it knows of this one's folder: no votes before")
+	errUnheard = errors.New("the other node has not yet reported what it knows of this node's folder: no votes until then")
 )
 
 // ages is what the other nodes have counted of this one.

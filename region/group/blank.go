@@ -13,7 +13,7 @@ import (
 // lack entries that only this member and an absent leader had. Members of a group that is being founded hold nothing, and elect each
 // other. A majority of all members either holds something or holds nothing, so some majority can always elect a leader.
 
-var errBlank = errors.New("the replica holds nothing yet and elects nobody who does")
+var errBlank = errors.New("the replica holds no data yet, and votes for no node that has data")
 
 // blank reports whether no leader has given this member anything yet, as far as it knows.
 func (g *Group) blank() bool {

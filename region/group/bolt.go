@@ -124,7 +124,7 @@ func (f *boltFile) readHead(page uint64) (number uint64, err error) {
 	sum.Write(head[:headSum])
 	f.pageSize, f.root = uint64(order.Uint32(head[8:])), order.Uint64(head[headRoot:])
 	if order.Uint32(head) != headMagic || f.pageSize < headAt+headSize || f.pageSize > maxPage || sum.Sum64() != order.Uint64(head[headSum:]) {
-		return 0, fmt.Errorf("%w: the head at %d does not have its checksum", ErrCorrupt, page)
+		return 0, fmt.Errorf("%w: the head at %d does not match its checksum", ErrCorrupt, page)
 	}
 	if version := order.Uint32(head[4:]); version != headVersion {
 		return 0, fmt.Errorf("%w: a database of version %d, expected %d", ErrCorrupt, version, headVersion)

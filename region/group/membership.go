@@ -50,7 +50,7 @@ const (
 
 // ErrConfiguration says that a change was made for another configuration than the group has, or makes no sense for it.
 // Nothing was changed.
-var ErrConfiguration = errors.New("the group's members are others")
+var ErrConfiguration = errors.New("the group has different members")
 
 // configurations remembers the last configuration that was applied.
 type configurations struct {

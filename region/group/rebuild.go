@@ -34,7 +34,7 @@ func (s *shardStable) rebuild() (stage rebuildStage, last uint64, err error) {
 	value, err := s.Get(keyRebuild)
 	switch {
 	case err != nil:
-		return 0, 0, fmt.Errorf("read how far a rebuilding is: %w", err)
+		return 0, 0, fmt.Errorf("read the progress of a rebuild: %w", err)
 	case len(value) == 0:
 		return rebuildNone, 0, nil
 	case len(value) != 9 || value[0] > byte(rebuildSilent):

@@ -233,7 +233,7 @@ func sealed(key, value []byte) []byte {
 func unsealed(key, stored []byte) ([]byte, error) {
 	n := len(stored) - stableChecksum
 	if n < 0 || binary.BigEndian.Uint32(stored[n:]) != stableCRC(key, stored[:n]) {
-		return nil, fmt.Errorf("%w: record %q does not have its checksum", ErrCorrupt, key)
+		return nil, fmt.Errorf("%w: record %q does not match its checksum", ErrCorrupt, key)
 	}
 	return stored[:n:n], nil
 }

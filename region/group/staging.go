@@ -61,7 +61,7 @@ func (s *staging) take(conn net.Conn) {
 		s.taking.Lock()
 		defer s.taking.Unlock()
 		if err := s.receive(conn); err != nil {
-			s.logger.Warn("files of a snapshot did not come whole; what came is kept", "error", err)
+			s.logger.Warn("a snapshot transfer is incomplete; the part received is kept", "error", err)
 			refuse(conn, err)
 		}
 	})
@@ -148,7 +148,7 @@ func readOffer(r io.Reader) ([]snapshotFile, error) {
 	}
 	size := binary.BigEndian.Uint32(length[:])
 	if size > maxManifest {
-		return nil, fmt.Errorf("%w manifest: %d bytes, %d are the most", ErrCorrupt, size, maxManifest)
+		return nil, fmt.Errorf("%w manifest: %d bytes, the limit is %d", ErrCorrupt, size, maxManifest)
 	}
 	rest := io.LimitedReader{R: r, N: int64(size)}
 	_, files, err := readManifest(&rest)
@@ -199,7 +199,7 @@ func (s *staging) reuse(files []snapshotFile) error {
 			continue // removed meanwhile, or damaged: it is sent
 		}
 		if err := s.fs.Link(from, s.path(f)); err != nil {
-			s.logger.Debug("a file that is here is sent all the same", "file", from, "error", err)
+			s.logger.Debug("a file that is already here is sent again", "file", from, "error", err)
 		}
 	}
 	return nil
@@ -255,7 +255,7 @@ func (s *staging) write(from io.Reader, f snapshotFile, at int64) error {
 		return fmt.Errorf("receive %s: %w", f.Name, err)
 	}
 	if sum.digest() != f.Sum && !mutant.On("table-unchecked") {
-		err := fmt.Errorf("%w snapshot: %s did not come as it was sent", ErrCorrupt, f.Name)
+		err := fmt.Errorf("%w snapshot: %s was damaged in transit", ErrCorrupt, f.Name)
 		return errors.Join(err, s.fs.Remove(part))
 	}
 	if err := s.fs.Rename(part, s.path(f)); err != nil {

@@ -152,7 +152,7 @@ func (s *snapshotReader) manifest() ([]byte, error) {
 	}
 	manifest := appendManifest(nil, s.index, s.sums)
 	if len(manifest) > maxManifest {
-		return nil, fmt.Errorf("the manifest of a snapshot has %d bytes, %d are the most", len(manifest), maxManifest)
+		return nil, fmt.Errorf("the manifest of a snapshot has %d bytes, the limit is %d", len(manifest), maxManifest)
 	}
 	return manifest, nil
 }

@@ -95,10 +95,10 @@ type shown struct {
 }
 
 var (
-	ratioDesc   = desc("watershed_limit_used_ratio", "What part of a bound is in use: at 1 callers are refused, or wait.")
+	ratioDesc   = desc("watershed_limit_used_ratio", "The fraction of a bound that is in use: at 1 callers are refused, or wait.")
 	limitedDesc = desc("watershed_limited_total", "Callers that were refused, or made to wait, for a bound.")
 	mostDesc    = desc("watershed_limit", "Bound on what the node takes on, by name, in the unit that its name says.")
-	usedDesc    = desc("watershed_used", "What of a bound is in use.")
+	usedDesc    = desc("watershed_used", "How much of a bound is in use.")
 )
 
 func desc(name, help string) *prometheus.Desc {

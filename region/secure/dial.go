@@ -63,7 +63,7 @@ func (id *Identity) introduce(c *conn, region string) error {
 	c.Conn = secured
 	state := secured.ConnectionState()
 	if state.NegotiatedProtocol != admission {
-		return Refusal{errors.New("the other end is no node: does a proxy end TLS on the way?")}
+		return Refusal{errors.New("the other end is not a node: does a proxy terminate TLS on the way?")}
 	}
 	id.know(c, k, state.PeerCertificates, x509.ExtKeyUsageServerAuth)
 	if mutant.On("any-region-dialled") {

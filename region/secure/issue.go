@@ -73,7 +73,7 @@ func LoadAuthority(dir string) (*Authority, error) {
 	}
 	key, signs := pair.PrivateKey.(crypto.Signer)
 	if c := chain[0]; !signs || !c.IsCA || len(c.URIs) != 1 || !isTrust(c.URIs[0].Host) {
-		return nil, fmt.Errorf("%s is no authority with one URI spiffe://TRUST", certFile)
+		return nil, fmt.Errorf("%s is not an authority with one URI spiffe://TRUST", certFile)
 	}
 	return &Authority{Trust: chain[0].URIs[0].Host, cert: chain[0], key: key}, nil
 }

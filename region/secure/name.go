@@ -65,7 +65,7 @@ func (n Name) Prefix() string { return "spiffe://" + n.Trust + "/" + kind + "/" 
 // ParseName reads a URI. What it returns is valid.
 func ParseName(uri string) (Name, error) {
 	refuse := func(what string, args ...any) (Name, error) {
-		return Name{}, fmt.Errorf("%.200q is no name of this system: %s; expected spiffe://TRUST/watershed/DEPLOYMENT/REGION/ROLE[/NAME]",
+		return Name{}, fmt.Errorf("%.200q is not a Watershed name: %s; expected spiffe://TRUST/watershed/DEPLOYMENT/REGION/ROLE[/NAME]",
 			uri, fmt.Sprintf(what, args...))
 	}
 	if len(uri) > maxURI {

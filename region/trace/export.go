@@ -44,7 +44,7 @@ func New(o Options) (*Tracer, error) {
 		return nil, err
 	}
 	spans := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "watershed_trace_spans_total", Help: "Spans of traced records: exported, failed to be, or dropped because too many waited.",
+		Name: "watershed_trace_spans_total", Help: "Spans of traced records: exported, failed, or dropped because too many waited.",
 	}, []string{"outcome"})
 	o.Registerer.MustRegister(spans)
 	return &Tracer{o: o, read: map[sourceOf]int64{}, exporter: &exporter{

@@ -218,7 +218,7 @@ func (w *Runner) ReplayConflict(ctx context.Context, in *watershedv1.ReplayConfl
 func (w *Runner) replay(ctx context.Context, id ConflictID, in *watershedv1.ReplayConflictRequest) (*watershedv1.ReplayConflictResponse, error) {
 	op, err := owned.DecodeOp(in.GetPayload())
 	if err != nil || op.Kind == owned.Sweep || op.Replays.Sequence == 0 {
-		return nil, status.Errorf(codes.InvalidArgument, "what is to be done again is no write: %v", err)
+		return nil, status.Errorf(codes.InvalidArgument, "the operation to replay is not a write: %v", err)
 	}
 	if w.Router.State(0).Removed() {
 		return w.replayAway(ctx, in)
@@ -243,7 +243,7 @@ func (w *Runner) replay(ctx context.Context, id ConflictID, in *watershedv1.Repl
 // replayAway asks another region to replay a write from the ledger of this region, which was removed. This region never
 // hears that the write was applied, so it settles the entry itself.
 func (w *Runner) replayAway(ctx context.Context, in *watershedv1.ReplayConflictRequest) (out *watershedv1.ReplayConflictResponse, err error) {
-	err = status.Error(codes.Unavailable, "no region is known that is left")
+	err = status.Error(codes.Unavailable, "no remaining region is known")
 	for _, r := range w.Holders() {
 		if r.Name == w.Region {
 			continue

@@ -223,7 +223,7 @@ const (
 )
 
 // certify compares what the old owner, which this node leads, and the new one held at the new owner's first entry, which changes nothing. The
-// shard is in use again by then. Where a region does not tell what it held, the certificate says so.
+// shard is in use again by then. Where a region did not report what it held, the certificate says so.
 func (w *Runner) certify(ctx context.Context, here Owner, shard uint32, to string, first ownership.Mark) *watershedv1.FlipCertificate {
 	// This is a new request, however often the original was forwarded.
 	ctx, cancel := context.WithTimeout(metadata.NewOutgoingContext(metadata.NewIncomingContext(ctx, nil), nil), certifiedWithin)
@@ -231,7 +231,7 @@ func (w *Runner) certify(ctx context.Context, here Owner, shard uint32, to strin
 	out := &watershedv1.FlipCertificate{}
 	var err error
 	if out.Given, err = stateAt(here, first); err != nil {
-		out.Note = fmt.Sprintf("region %s does not tell what it held: %v", w.Region, err)
+		out.Note = fmt.Sprintf("region %s did not report what it held: %v", w.Region, err)
 		return out
 	}
 	for {
@@ -240,7 +240,7 @@ func (w *Runner) certify(ctx context.Context, here Owner, shard uint32, to strin
 			return out
 		}
 		if !clock.Sleep(ctx, lookEvery) {
-			out.Note = fmt.Sprintf("region %s does not tell what it holds: %v", to, err)
+			out.Note = fmt.Sprintf("region %s did not report what it holds: %v", to, err)
 			return out
 		}
 	}

@@ -150,7 +150,7 @@ func (w *Runner) empty(ctx context.Context, r config.Region, resigned bool) (lef
 		return left, false, nil
 	}
 	from := time.Now().Add(toldAfter)
-	left.coming = []string{"the others do not come to hold all that it has"}
+	left.coming = []string{"the other regions have not caught up with all its data"}
 	for {
 		if !clock.Sleep(ctx, toldAfter/2) {
 			return left, true, nil

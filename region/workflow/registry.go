@@ -69,7 +69,7 @@ func (w *Runner) submitAt(ctx context.Context, owner string, command shard.Comma
 		return w.Enter(ctx, command)
 	}
 	if _, ok := w.Member(owner); !ok {
-		return result, status.Errorf(codes.Unavailable, "no region is known that owns the registry")
+		return result, status.Errorf(codes.Unavailable, "it is not known which region owns the registry")
 	}
 	err = w.Calls.AtRegion(ctx, owner, func(ctx context.Context, there grpc.ClientConnInterface) error {
 		answer, err := peerv1.NewPeerServiceClient(there).Submit(ctx, &peerv1.SubmitRequest{Hello: w.hello(), Command: shard.Encode(command)})
@@ -126,7 +126,7 @@ func (w *Runner) Enter(ctx context.Context, command shard.Command) (shard.Result
 	case *verdict.Enter:
 		c.Epoch = epoch
 	default:
-		return shard.Result{}, status.Errorf(codes.InvalidArgument, "a %T is no registry command", command)
+		return shard.Result{}, status.Errorf(codes.InvalidArgument, "a %T is not a registry command", command)
 	}
 	result, err := w.Router.Propose(ctx, 0, command)
 	if err == nil && result.Outcome == shard.Elsewhere {

@@ -87,7 +87,7 @@ func (w *Runner) SealSource(ctx context.Context, in *watershedv1.SealSourceReque
 	}
 	topic := strings.Count(in.GetSource(), "/") == 1
 	if topic && in.From != nil {
-		return nil, status.Error(codes.InvalidArgument, "every partition has offsets of its own: seal them one by one to say where each goes on")
+		return nil, status.Error(codes.InvalidArgument, "every partition has its own offsets: seal them one by one to say where each resumes")
 	}
 	sealed := Each(logs, sealAtOnce, func(log crdt.Source) (*registry.Seal, error) { return w.seal(ctx, log, in) })
 	out := &watershedv1.SealSourceResponse{}
@@ -228,7 +228,7 @@ func begins(seal *registry.Seal, now *peerv1.HoldLogResponse, from *int64) (int6
 	first, ok := seal.Begins(now.GetStart(), now.GetReplaced())
 	if !ok {
 		return 0, status.Errorf(codes.FailedPrecondition, "it was taken up to offset %d, and the log still holds records below: "+
-			"say with --from at which offset the first one stands that has not been taken", seal.Top())
+			"give with --from the offset of the first record that has not been taken", seal.Top())
 	}
 	return first, nil
 }

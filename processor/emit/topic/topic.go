@@ -52,7 +52,7 @@ func (k *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 	for _, s := range spec.Sinks {
 		sink, ok := s.(job.KafkaSink)
 		if !ok {
-			return nil, fmt.Errorf("a %s sink is no Kafka topic", s.Kind())
+			return nil, fmt.Errorf("a %s sink is not a Kafka topic", s.Kind())
 		}
 		o.sinks = append(o.sinks, sink)
 	}

@@ -67,7 +67,7 @@ func fail(format string, args ...any) {
 
 // tryLater exits with the status that keeps pipes and folds from skipping the record.
 func tryLater(name string, err error) {
-	fmt.Fprintf(os.Stderr, "%s ends: this error speaks of the machine, not of the record: %v\n", name, err)
+	fmt.Fprintf(os.Stderr, "%s ends: this error comes from the machine, not the record: %v\n", name, err)
 	os.Exit(75)
 }
 

@@ -84,7 +84,7 @@ func kindOf(err error) (hint string, kind error) {
 		return fmt.Sprintf("the store answers %d", status), ErrBusy
 	}
 	if strings.Contains(err.Error(), "checksum did not match") { // the library has no type for that
-		return "its checksum is another one", ErrDamaged
+		return "its checksum differs", ErrDamaged
 	}
 	if lacksCredentials(err) {
 		return "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_PROFILE, or give the machine a role", ErrCredentials

@@ -40,13 +40,13 @@ func ParseLocation(text string) (Location, error) {
 	}
 	for name, values := range parameters {
 		if len(values) != 1 || values[0] == "" {
-			return Location{}, fmt.Errorf("%w: %q is to be given once", ErrLocation, name)
+			return Location{}, fmt.Errorf("%w: %q must be given only once", ErrLocation, name)
 		}
 		switch name {
 		case "endpoint":
 			e, err := url.Parse(values[0])
 			if err != nil || e.Host == "" || e.User != nil || e.Scheme != "http" && e.Scheme != "https" {
-				return Location{}, fmt.Errorf("%w: the endpoint is no http://HOST:PORT", ErrLocation)
+				return Location{}, fmt.Errorf("%w: the endpoint is not of the form http://HOST:PORT", ErrLocation)
 			}
 			l.Endpoint = values[0]
 		case "region":

@@ -17,7 +17,7 @@ var (
 	// ErrCredentials says that there are no credentials, or wrong ones.
 	ErrCredentials = errors.New("no usable credentials for the object store")
 	// ErrRegion says that nothing names the AWS region of the bucket.
-	ErrRegion = errors.New("no AWS region is named: set AWS_REGION, or write ?region=NAME behind the bucket")
+	ErrRegion = errors.New("no AWS region is named: set AWS_REGION, or write ?region=NAME after the bucket")
 	// ErrDenied says that the credentials do not allow it.
 	ErrDenied = errors.New("the object store denies access")
 	// ErrBucket says that the bucket does not exist.

@@ -124,7 +124,7 @@ def end(error: BaseException) -> NoReturn:
     """Exits without answering, so that the batch is retried elsewhere."""
     traceback.print_exception(type(error), error, error.__traceback__)
     if isinstance(error, Broken):
-        print("watershed_processor ends: this error speaks of the machine, not of the record", file=sys.stderr)
+        print("watershed_processor ends: this error comes from the machine, not the record", file=sys.stderr)
     sys.stderr.flush()
     # A record may need too much memory on every machine.
     os._exit(TRY_LATER if isinstance(error, Broken) and not isinstance(error.__cause__, MemoryError) else 1)

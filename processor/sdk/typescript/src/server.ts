@@ -117,7 +117,7 @@ const fold: handleUnaryCall<ToFold, Folded> = ({ request }, callback) => {
 
 /** Returns the status for a request that is wrong. Any other error ends the process. */
 function failure(request: Request | ToFold, error: unknown): { code: status; details: string } {
-  if (error instanceof Broken) end(error.cause, "this error speaks of the machine, not of the record", tryLater);
+  if (error instanceof Broken) end(error.cause, "this error comes from the machine, not the record", tryLater);
   if (!(error instanceof Other) && !(error instanceof Misfit)) end(error);
   const code = error instanceof Other ? status.FAILED_PRECONDITION : status.INVALID_ARGUMENT;
   return { code, details: `${name}.${request.function}: ${error.message}` };
