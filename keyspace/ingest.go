@@ -20,7 +20,8 @@ const defaultIngestBytes = 1 << 20
 // ingestBlock is the size of the blocks of such files. Each block wakes another goroutine, and their slots are mostly read in order.
 const ingestBlock = 16 << 10
 
-// ingestSublevels is the number of overlapping files in level 0 from which writes go through a batch: only a batch waits for compactions.
+// ingestSublevels is the number of overlapping files in level 0 at which writes go through a batch: only a batch waits for
+// compactions.
 const ingestSublevels = 12
 
 // forIngest returns the tables as one, with its runs merged, if that is to be ingested. Otherwise it returns nil.

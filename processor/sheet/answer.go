@@ -131,7 +131,7 @@ func (a *Answer) Records() int { return len(a.ends) }
 // Refusals returns the number of records that were refused.
 func (a *Answer) Refusals() int { return len(a.refusals) }
 
-// Size returns about how many bytes the values take, and how many rows there are.
+// Size returns the approximate size of the values in bytes, and the number of rows.
 func (a *Answer) Size() (bytes, rows int) { return a.bytes, a.rows.Rows }
 
 // Rows returns which rows a record produced.

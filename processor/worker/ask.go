@@ -40,7 +40,7 @@ type asker struct {
 	passed    map[log.Partition][]int64 // offsets of records that it is not asked about
 	logger    hclog.Logger
 	metrics   *Metrics
-	until     time.Time // before which it is not asked
+	until     time.Time // it is not called before this time
 	limit     int       // of records in the next poll
 	underWay
 	trouble atomic.Pointer[string] // why there is no answer, nil while there are answers

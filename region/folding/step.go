@@ -34,7 +34,8 @@ const (
 	othersWithin = 5 * time.Second
 	// sealedWithin is how long steps wait for the rest of a sealed log.
 	sealedWithin = time.Minute
-	// restShare is how many times as long as it took to gather a step that leaves time standing the next such step waits.
+	// restShare sets the pause between steps that do not advance time, as a multiple of the time that the last such step
+	// took to gather.
 	restShare = 4
 
 	stepping = "the fold"
