@@ -226,7 +226,7 @@ func (k *deck) opensWhole(old, now string, i, n int) {
 func TestTheReleaseIsUpgraded(t *testing.T) {
 	now, old := binary(t), released(t)
 	var loads []*load
-	for _, l := range []struct{ name, extra string }{{"rides-surge", sinkPart}, {"mixed-values", ""}, {"rides-poisoned-sessions", ""}} {
+	for _, l := range []struct{ name, extra string }{{"rides-surge", windowsPart}, {"mixed-values", ""}, {"rides-poisoned-sessions", ""}} {
 		loads = append(loads, newLoad(t, l.name, l.name+"-", l.extra, east, west))
 	}
 	d := &deployment{t: t, dir: filepath.Join(t.TempDir(), "deployment"), build: filepath.Join(t.TempDir(), "watershed")}
@@ -273,7 +273,14 @@ func TestTheReleaseIsUpgraded(t *testing.T) {
 		d.writeAll(now, east, "raised")
 	})
 	k.check()
-	k.checkOutputs()
+	k.checkOutputs() // in both regions: with a witness, the second takes over whenever the first is slow to start
+	for _, list := range k.versions()[loads[0].job] {
+		for i, v := range list {
+			if slices.ContainsFunc(list[:i], func(o version) bool { return o.epoch == v.epoch && o.value == v.value }) {
+				t.Errorf("epoch %d sent %s twice", v.epoch, v.value)
+			}
+		}
+	}
 	d.sameChains(east, west)
 	await(t, settleWithin, "the regions to say the same of their tables", func() (bool, string) {
 		a, b := d.says(now, east), d.says(old, west)
