@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/parquet-go/parquet-go"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
@@ -21,7 +22,6 @@ type table struct {
 	text   []byte   // what cells point into
 
 	perRow int // bytes that a row took in the last file
-	values [1024]parquet.Value
 }
 
 // rank has the columns of a row that are not the job's.
@@ -235,20 +235,43 @@ func schemaOf(fields []field) *parquet.Schema {
 	return parquet.NewSchema("row", root)
 }
 
+// columnsAtOnce bounds the columns of a file that are encoded at the same time.
+const columnsAtOnce = 4
+
+var spareValues = sync.Pool{New: func() any { return new([1024]parquet.Value) }}
+
+// write encodes the whole column.
+func (f field) write(to *parquet.ColumnWriter, rows int) error {
+	buffer := spareValues.Get().(*[1024]parquet.Value)
+	defer spareValues.Put(buffer)
+	for from := 0; from < rows; from += len(buffer) {
+		values := buffer[:min(len(buffer), rows-from)]
+		f.fill(values, from)
+		if _, err := to.WriteRowValues(values); err != nil {
+			return err
+		}
+	}
+	return to.Close()
+}
+
 func (t *table) encode() ([]byte, error) {
 	defer spare.Put(t)
 	out := bytes.NewBuffer(make([]byte, 0, len(t.ranks)*t.perRow))
-	fields, buffer := t.fields(), t.values[:]
+	fields := t.fields()
 	// A writer is never reused: Reset loses the paths of its columns.
 	w := parquet.NewWriter(out, schemaOf(fields), parquet.Compression(&parquet.Snappy), parquet.DataPageVersion(1), parquet.WriteBufferSize(0))
+	var g errgroup.Group
+	g.SetLimit(columnsAtOnce)
 	for i, to := range w.ColumnWriters() {
-		for from := 0; from < len(t.ranks); from += len(buffer) {
-			values := buffer[:min(len(buffer), len(t.ranks)-from)]
-			fields[i].fill(values, from)
-			if _, err := to.WriteRowValues(values); err != nil {
-				return nil, fmt.Errorf("encode the column %s: %w", fields[i].name, err)
+		g.Go(func() error {
+			if err := fields[i].write(to, len(t.ranks)); err != nil {
+				return fmt.Errorf("encode the column %s: %w", fields[i].name, err)
 			}
-		}
+			return nil
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return nil, err
 	}
 	if err := w.Close(); err != nil {
 		return nil, fmt.Errorf("encode a Parquet file: %w", err)
