@@ -17,6 +17,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/watershed-db/watershed/jepsen/child"
 	"github.com/watershed-db/watershed/jepsen/port"
 )
@@ -133,7 +135,12 @@ func (s *Server) Run(ctx context.Context) error {
 		cmd = exec.Command(path, "server", "--quiet", "--address", s.addr, filepath.Dir(s.data()))
 		cmd.Env = append(os.Environ(), "MINIO_ROOT_USER="+AccessKey, "MINIO_ROOT_PASSWORD="+SecretKey, "MINIO_BROWSER=off", "MINIO_UPDATE=off")
 	} else {
-		cmd = exec.Command(path, "--port", s.addr, "--quiet", "posix", "--sidecar", s.sidecar(), filepath.Dir(s.data()))
+		args := []string{"--port", s.addr, "--quiet", "posix"}
+		// Extended attributes appear together with their object. With a sidecar, a kill can leave an object with another one's checksum.
+		if unix.Setxattr(s.sidecar(), "user.probe", []byte{1}, 0) != nil {
+			args = append(args, "--sidecar", s.sidecar())
+		}
+		cmd = exec.Command(path, append(args, filepath.Dir(s.data()))...)
 		cmd.Env = append(os.Environ(), "ROOT_ACCESS_KEY="+AccessKey, "ROOT_SECRET_KEY="+SecretKey)
 	}
 	output := new(child.Tail)
