@@ -179,7 +179,8 @@ func (l *live) produce(ctx context.Context, p int32, value []byte, ts int64) {
 		l.crossed[p][end] = time.Now()
 	}
 	l.mu.Unlock()
-	l.k.Produce(ctx, &kgo.Record{Topic: "bench-live", Partition: p, Value: value}, func(_ *kgo.Record, err error) {
+	// The end of the load must not fail a probe's record, which may be in the same batch.
+	l.k.Produce(context.WithoutCancel(ctx), &kgo.Record{Topic: "bench-live", Partition: p, Value: value}, func(_ *kgo.Record, err error) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.produced++

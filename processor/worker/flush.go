@@ -25,7 +25,7 @@ const (
 	// maxTry is the longest that one try may take.
 	maxTry = 10 * time.Second
 	// turnShards is how many shards share a turn, and turnEvery is the time between two turns.
-	turnShards, turnEvery = 8, 10 * time.Millisecond
+	turnShards, turnEvery = 2, 10 * time.Millisecond
 )
 
 // reply is a shard's answer to an Advance.
@@ -79,8 +79,8 @@ func (t *task) flushed() bool {
 }
 
 // turn returns a shard's place in the flush interval. All workers flush a shard at the same moments, so that their Advances
-// enter its log together. The shards of a turn share fsyncs, packets and wake-ups. Further shards have later turns: if a region
-// flushed dozens of shards at once, reads would wait for a processor.
+// enter its log together. The shards of a turn share fsyncs, packets and wake-ups. Other shards have later turns: if a region
+// flushed all shards at once, reads would wait for a processor.
 func turn(interval time.Duration, shard int) time.Duration {
 	return turnEvery * time.Duration(shard/turnShards%max(int(interval/turnEvery), 1))
 }

@@ -683,12 +683,12 @@ func TestOneSlowFlush(t *testing.T) {
 	}
 }
 
-// TestFlushesOfAShardMeet: two workers that flushed at different times flush a shard next at the same moment, and eight shards
+// TestFlushesOfAShardMeet: two workers that flushed at different times flush a shard next at the same moment, and two shards
 // share a moment.
 func TestFlushesOfAShardMeet(t *testing.T) {
 	const ms = time.Millisecond
 	start, moments := time.Unix(1000, 0), map[time.Duration]bool{}
-	for shard := range 32 {
+	for shard := range 8 {
 		at := turn(40*ms, shard)
 		next := func(flushed time.Duration) time.Duration { return flushed + untilSlot(start.Add(flushed), 40*ms, at) }
 		if early, late := next(at), next(at+39*ms); early != late || early != at+40*ms {
@@ -697,9 +697,9 @@ func TestFlushesOfAShardMeet(t *testing.T) {
 		moments[at] = true
 	}
 	if len(moments) != 4 {
-		t.Errorf("32 shards are flushed at %d different moments", len(moments))
+		t.Errorf("8 shards are flushed at %d different moments", len(moments))
 	}
-	if got := turn(ms, 31); got != 0 {
+	if got := turn(ms, 7); got != 0 {
 		t.Errorf("with flushes every ms a shard waits for its turn %v", got)
 	}
 }
