@@ -26,18 +26,19 @@ type Copy struct {
 
 // Begin opens a copy with the command begin. The shard drops one of the same kind that is still open.
 func Begin(ctx context.Context, propose Propose, begin shard.Command) (*Copy, error) {
-	c := &Copy{propose: propose}
-	res, err := c.do(ctx, "begin a copy", begin)
+	res, err := propose(ctx, begin)
 	if err != nil {
 		return nil, err
 	}
-	c.Number = res.Copy
-	return c, nil
+	if res.Outcome != shard.Applied { // only then has the shard given a number
+		return nil, fmt.Errorf("begin a copy: %v %s", res.Outcome, res.Reason)
+	}
+	return &Copy{Number: res.Copy, propose: propose}, nil
 }
 
 // Add adds a chunk, which names c.Number and c.Chunks.
 func (c *Copy) Add(ctx context.Context, chunk shard.Command) error {
-	_, err := c.do(ctx, fmt.Sprintf("stage chunk %d", c.Chunks), chunk)
+	err := c.do(ctx, fmt.Sprintf("stage chunk %d", c.Chunks), chunk)
 	if err == nil {
 		c.Chunks++
 	}
@@ -46,23 +47,21 @@ func (c *Copy) Add(ctx context.Context, chunk shard.Command) error {
 
 // Switch puts the copy in force.
 func (c *Copy) Switch(ctx context.Context, command shard.Command) error {
-	_, err := c.do(ctx, "switch to the copy", command)
-	return err
+	return c.do(ctx, "switch to the copy", command)
 }
 
 // Abandon drops the copy, even if ctx has ended. If that fails, the next Begin drops it.
 func (c *Copy) Abandon(ctx context.Context, command shard.Command) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abandonWithin)
 	defer cancel()
-	_, err := c.do(ctx, "abandon the copy", command)
-	return err
+	return c.do(ctx, "abandon the copy", command)
 }
 
 // do proposes a command, and fails unless it is accepted.
-func (c *Copy) do(ctx context.Context, what string, command shard.Command) (shard.Result, error) {
+func (c *Copy) do(ctx context.Context, what string, command shard.Command) error {
 	res, err := c.propose(ctx, command)
 	if err == nil && !res.Outcome.Accepted() {
 		err = fmt.Errorf("%s: %v %s", what, res.Outcome, res.Reason)
 	}
-	return res, err
+	return err
 }

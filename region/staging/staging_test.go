@@ -30,3 +30,12 @@ func TestOnlyChunksThatStandAreCounted(t *testing.T) {
 		t.Errorf("a copy is left open when its context has ended: %v", err)
 	}
 }
+
+func TestNoCopyBeginsWithoutANumber(t *testing.T) {
+	for _, outcome := range []shard.Outcome{shard.Duplicate, shard.Refused} {
+		propose := func(context.Context, shard.Command) (shard.Result, error) { return shard.Result{Outcome: outcome}, nil }
+		if c, err := Begin(t.Context(), propose, &shard.StageBegin{}); err == nil {
+			t.Errorf("%v: began the copy %+v", outcome, c)
+		}
+	}
+}
