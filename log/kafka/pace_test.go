@@ -1,12 +1,15 @@
 package kafka
 
 import (
+	"context"
 	"io"
 	"net"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/watershed-db/watershed/keyspace/clock"
@@ -43,4 +46,26 @@ func TestOnlyAFetchAfterASmallOneWaits(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestAReaderDialsPacedConnections(t *testing.T) {
+	broker, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer broker.Close()
+	address := broker.Addr().String()
+	r, err := NewReader(&Client{config: Config{Brokers: []string{address}}}, ReaderConfig{}, hclog.NewNullLogger())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	conn, err := r.cl.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))(t.Context(), "tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if _, ok := conn.(*paced); !ok {
+		t.Errorf("the reader dials a %T", conn)
+	}
 }

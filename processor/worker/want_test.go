@@ -2,6 +2,7 @@ package worker
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -30,7 +31,8 @@ func TestWhatSomebodyWaitsForIsFlushedAtOnce(t *testing.T) {
 func TestWhatClosesAWindowIsFlushedAtOnce(t *testing.T) {
 	b := newBench(t, 2)
 	b.flush, b.empty = time.Hour, time.Hour
-	b.file += "\nemit: {sinks: [{kafka: {topic: rows}}]}\n"
+	// An idle source would let the other one close the window alone, before the second record has come.
+	b.file = strings.Replace(b.file, "idle_after: 1s", "idle_after: 1h", 1) + "\nemit: {sinks: [{kafka: {topic: rows}}]}\n"
 	b.start()
 	defer func() { b.stop() }()
 	b.await("all are at work", func() bool { return b.region.asked >= 2 })

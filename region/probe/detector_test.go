@@ -115,6 +115,13 @@ func TestIdleNodesProbeLess(t *testing.T) {
 		if pause := w.detectors["a"].Pause(); pause != 2*interval {
 			t.Errorf("an idle node pauses for %v", pause)
 		}
+		b, heard := w.detectors["b"], w.detectors["b"].peers["a"].heard
+		if b.Dead(heard.Add(2*interval+200*time.Millisecond), "a") {
+			t.Error("an idle node that stalls for 200 ms, right before its next probe, counts as dead")
+		}
+		if !b.Dead(heard.Add(DefaultTiming().DeadAfter+interval), "a") {
+			t.Error("an idle node has more than one interval longer")
+		}
 		w.silent["a"] = true
 		w.run(200 * time.Millisecond)
 		w.silent["a"] = false
