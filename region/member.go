@@ -36,7 +36,7 @@ type membership struct {
 	retry    time.Time         // nothing is opened before
 	dropping []atomic.Bool     // by shard: it is being deleted
 	asked    time.Time         // when the other nodes were last asked
-	told     clock.Seldom      // when it was last logged that the node waits
+	told     clock.Seldom      // limits the log line that the node waits
 }
 
 // departure records a leader's statement that this node is no longer in its group.

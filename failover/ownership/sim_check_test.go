@@ -184,7 +184,7 @@ func (w *world) lose(r *simRegion) {
 	}
 }
 
-// somewhere reports whether an acknowledged write is in a log or a ledger, but for those of one region.
+// somewhere reports whether any region holds an acknowledged write in its log or ledger. It skips the region but, which may be nil.
 func (w *world) somewhere(a simAck, but *simRegion) bool {
 	for _, r := range w.regions {
 		if r == but {

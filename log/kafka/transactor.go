@@ -50,7 +50,7 @@ type Transactor struct {
 	cl       *kgo.Client
 	queued   []part            // parts in flight, oldest first
 	bytes    int               // of that
-	lingers  int               // bytes of the newest part, which the client may still hold back
+	lingers  int               // bytes of the newest parts, which the client may still hold back
 	open     bool              // records were written that are not committed yet
 	spoiled  bool              // a record of the open transaction was refused, so the others must not be committed
 	cursors  map[string]string // the committed ones, by the topic that they lie beside; nil: not read yet

@@ -281,7 +281,7 @@ func (f *feeder) rejoin(shard int) {
 	delete(f.mu.parked, shard)
 	f.w.metrics.parked.Dec()
 	f.logger.Info("a shard has caught up", "shard", shard)
-	clock.Wake(f.rejoined) // the main task is about to begin again
+	clock.Wake(f.rejoined)
 }
 
 // forgetParked removes the shards that are still left behind from the metric.

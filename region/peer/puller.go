@@ -44,7 +44,7 @@ type puller struct {
 	goals   map[originKey]*goal
 	tables  tableGoal
 	legacy  legacy       // of a peer that was removed
-	warned  clock.Seldom // when a refusal by the peer was last logged
+	warned  clock.Seldom // limits the log line about a refusal by the peer
 
 	mu sync.Mutex
 	in struct { // by mu

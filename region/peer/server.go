@@ -227,7 +227,7 @@ func (in *intake) first(ctx context.Context, quit chan struct{}) (*peerv1.PullRe
 	case <-quit:
 		return nil, status.Error(codes.Unavailable, "the node is stopping")
 	}
-	clock.Wake(in.wake) // another message has come
+	clock.Wake(in.wake) // the wait above may have taken the signal of a later message too
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if len(in.list) == 0 {

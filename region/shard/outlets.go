@@ -155,7 +155,7 @@ func (a *applier) onOutlet(outlet string, c outbox.Command) {
 	}
 }
 
-// outletDirtyRow takes a stored mark of a named outlet.
+// outletDirtyRow loads a stored dirty row of a named outlet.
 func (l *loader) outletDirtyRow(name, value *registry.Reader) {
 	g, hash := l.of(name), name.Take16()
 	for i := range g.outlets {
