@@ -140,17 +140,23 @@ func begun(regions []*watershedv1.Region) bool {
 // CommonFormat returns the newest format that is in force in every region. A format is raised only when all nodes of all regions know it; so a
 // region that does not answer knew the format of this one when that was raised. A deployment that is being founded is waited for.
 func (w *Runner) CommonFormat(ctx context.Context) uint32 {
-	least := w.Router.State(0).Format
-	if b, _, err := readBeginning(w.Router.State(0)); err == nil && max(b.Begins, least) > 1 {
-		for _, r := range w.awaitBegun(ctx) {
-			for _, in := range r.GetShards() {
-				if f := in.GetFormat(); f > 0 {
-					least = min(least, f)
-				}
+	st := w.Router.State(0)
+	if b, _, err := readBeginning(st); err != nil || max(b.Begins, st.Format) <= 1 {
+		return st.Format
+	}
+	regions := w.awaitBegun(ctx)
+	own, least := w.Router.State(0).Format, uint32(math.MaxUint32)
+	for _, r := range regions {
+		for _, in := range r.GetShards() {
+			if f := in.GetFormat(); f > 0 {
+				least = min(least, f)
+			}
+			if r.GetName() == w.Region && in.GetShard() == 0 { // its leader may be ahead of this node's replica
+				own = max(own, in.GetFormat())
 			}
 		}
 	}
-	return least
+	return min(own, least)
 }
 
 // awaitBegun waits for a moment until a deployment that is being founded has raised itself, so that its first job gets the newest

@@ -106,3 +106,31 @@ func TestADeploymentRaisesItselfWhenAllAreHeard(t *testing.T) {
 		}
 	})
 }
+
+// TestAFirstJobGetsTheFormatThatItWaitedFor: the region is raised during the wait, and this node's replica hears of it at once or later.
+func TestAFirstJobGetsTheFormatThatItWaitedFor(t *testing.T) {
+	for _, lags := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			w, began := newWorld(t), time.Now()
+			w.look = func() []*watershedv1.Region {
+				format := uint32(1)
+				if time.Since(began) >= time.Second {
+					format = shard.Format
+				}
+				if !lags {
+					if err := w.raise(t.Context(), format); err != nil {
+						t.Error(err)
+					}
+				}
+				return []*watershedv1.Region{{Name: "a", Begins: shard.Format, Nodes: []*watershedv1.Node{{Format: shard.Format}},
+					Shards: []*watershedv1.Shard{{Shard: 0, Format: format}, {Shard: 1, Format: format}}}}
+			}
+			if err := FoundFormat(t.Context(), w); err != nil {
+				t.Fatal(err)
+			}
+			if got := w.CommonFormat(t.Context()); got != shard.Format {
+				t.Errorf("format %d, want %d; the replica lags: %v", got, shard.Format, lags)
+			}
+		})
+	}
+}
