@@ -99,7 +99,7 @@ func (w *flips) write(ctx context.Context) (stop func()) {
 				return err
 			}
 			for c := range workload.Calls(ctx, workload.Pause(w.every), write) {
-				switch c.Outcome() {
+				switch c.Ack() {
 				case drill.Acknowledged:
 					w.writes.Add(1)
 					expect.Version = version

@@ -163,7 +163,7 @@ func (w *way) take(values [][]byte) error {
 		w.drain += int64(at - start)
 		w.bytes, w.deltas = w.bytes+int64(len(command)), w.deltas+int64(len(a.Deltas))
 		for _, m := range all {
-			if res, ok := m.Apply(w.index, command).(shard.Result); !ok || res.Outcome != shard.Applied {
+			if res, ok := m.Apply(w.index, command).(shard.Result); !ok || res.Code != shard.Applied {
 				return fmt.Errorf("shard %d: %+v", s, res)
 			}
 		}

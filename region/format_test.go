@@ -44,8 +44,8 @@ func TestAShardOfAnOlderCheckpointFollows(t *testing.T) {
 		}
 		value := fmt.Sprintf(`{"version":1,"begins":%d,"given":%[1]d}`, shard.Format)
 		res, err := r.Propose(ctx, 0, &shard.Note{Name: "beginning", Revision: kept.Revision, Value: []byte(value)})
-		if err == nil && res.Outcome != shard.Applied {
-			err = fmt.Errorf("%v: %s", res.Outcome, res.Reason)
+		if err == nil && res.Code != shard.Applied {
+			err = fmt.Errorf("%v: %s", res.Code, res.Reason)
 		}
 		return err
 	})

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/jepsen/s3"
 	"github.com/watershed-db/watershed/region/checkpoint"
 	"github.com/watershed-db/watershed/region/config"
@@ -39,7 +39,7 @@ func TestWhoComesBackHasLostNothing(t *testing.T) {
 	}
 	a.table(0, "name: drivers\ntype: owned\ndurability: quorum\n")
 	here, there := scribe{a, "drivers"}, scribe{b, "drivers"}
-	record := func(c *cluster) ownership.Record { return c.nodes[0].node.local.Get(0).State().Ownership().Record }
+	record := func(c *cluster) election.Record { return c.nodes[0].node.local.Get(0).State().Ownership().Record }
 	until(t, "b to forget how it came to what it holds", func(context.Context) error {
 		here.write(0, here.prepare(0, "k", put("first")))
 		if r := record(b); r.Base < 3 {

@@ -214,8 +214,8 @@ func (n *Node) countStart(ctx context.Context) error {
 	}
 	n.number.Store(first)
 	result, err := n.env.Router.Propose(ctx, 0, &shard.Note{Name: name, Revision: kept.Revision, Value: fmt.Appendf(nil, "%d", number)})
-	if err == nil && !result.Outcome.Accepted() {
-		err = fmt.Errorf("%v: %s", result.Outcome, result.Reason)
+	if err == nil && !result.Code.Accepted() {
+		err = fmt.Errorf("%v: %s", result.Code, result.Reason)
 	}
 	if err != nil || had > 0 {
 		return err

@@ -35,7 +35,7 @@ func (n *Node) exportTraces(ctx context.Context) error {
 // traceCommand tells the tracer of an Advance that was proposed here and applied.
 func (n *Node) traceCommand(id keyspace.ShardID, c shard.Command, r shard.Result, took time.Duration) {
 	a, ok := c.(*shard.Advance)
-	if n.env.Tracer == nil || !ok || r.Outcome != shard.Applied {
+	if n.env.Tracer == nil || !ok || r.Code != shard.Applied {
 		return
 	}
 	sends := false

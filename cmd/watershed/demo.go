@@ -62,7 +62,7 @@ func runDemo(ctx context.Context, o demo.Options, format output.Format, stdout, 
 		err = output.Object(stdout, format, v)
 	}
 	if err != nil {
-		return fmt.Errorf("print the verdict: %w", err)
+		return fmt.Errorf("print the report: %w", err)
 	}
 	if !v.OK {
 		return fmt.Errorf("%w: %s", errDemo, v.Problems[0])

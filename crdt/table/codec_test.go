@@ -27,7 +27,7 @@ var decoders = map[string]func([]byte) ([]byte, error){
 		return s.Append(nil), nil
 	},
 	"marks": func(b []byte) ([]byte, error) {
-		m, err := DecodeMarks(b)
+		m, err := DecodeTips(b)
 		return m.Append(nil), err
 	},
 }
@@ -80,23 +80,23 @@ func TestOpRoundTrip(t *testing.T) {
 	})
 }
 
-func genMarks() *rapid.Generator[Marks] {
-	return rapid.Map(rapid.MapOfN(rapid.Uint16(), rapid.Uint64(), 0, 5), func(m map[uint16]uint64) Marks {
-		marks := Marks{}
+func genTips() *rapid.Generator[Tips] {
+	return rapid.Map(rapid.MapOfN(rapid.Uint16(), rapid.Uint64(), 0, 5), func(m map[uint16]uint64) Tips {
+		tips := Tips{}
 		for a, n := range m {
-			marks[Actor(a)] = Mark{Position: n, Closed: int64(n & maxMillis)}
+			tips[Actor(a)] = Tip{Position: n, Closed: int64(n & maxMillis)}
 			if n%3 == 0 {
-				marks[ActorOf(a, n)] = Mark{n, 1, int64(n & maxMillis)}
+				tips[ActorOf(a, n)] = Tip{n, 1, int64(n & maxMillis)}
 			}
 		}
-		return marks
+		return tips
 	})
 }
 
-func TestMarksRoundTrip(t *testing.T) {
+func TestTipsRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		m := genMarks().Draw(t, "marks")
-		if got, err := DecodeMarks(m.Append(nil)); err != nil || !reflect.DeepEqual(got, m) {
+		m := genTips().Draw(t, "marks")
+		if got, err := DecodeTips(m.Append(nil)); err != nil || !reflect.DeepEqual(got, m) {
 			t.Fatalf("%v decodes as %v, %v", m, got, err)
 		}
 	})
@@ -205,9 +205,9 @@ func FuzzDecodeSessions(f *testing.F) {
 	fuzzDecoder(f, "sessions")
 }
 
-func FuzzDecodeMarks(f *testing.F) {
+func FuzzDecodeTips(f *testing.F) {
 	for seed := range 6 {
-		f.Add(genMarks().Example(seed).Append(nil))
+		f.Add(genTips().Example(seed).Append(nil))
 	}
 	fuzzDecoder(f, "marks")
 }

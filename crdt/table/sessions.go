@@ -90,7 +90,7 @@ func (s *Sessions) Load(b []byte) error {
 }
 
 // Close ends the sessions born before a moment, for good, and reports whether it ended any that could have lived. It is a
-// promise to the other regions (Mark), so it arrives as a command, with the leader's time minus a session's lifetime.
+// promise to the other regions (Tip), so it arrives as a command, with the leader's time minus a session's lifetime.
 func (s *Sessions) Close(born int64) bool {
 	born = min(born, maxMillis)
 	if born <= s.closed {
@@ -169,14 +169,14 @@ func (s *Sessions) Join(o *Sessions) bool {
 	return changed
 }
 
-// Raise raises the floor: every session born before it is complete. The caller must know this: the copy's marks must cover
+// Raise raises the floor: every session born before it is complete. The caller must know this: the copy's tips must cover
 // those that were reported with the floor. It reports whether the floor rose.
 func (s *Sessions) Raise(floor int64) bool {
 	s.Close(floor)
 	return s.ids.raise(min(floor, maxMillis))
 }
 
-// Append appends the encoding of the operations. It omits what is closed, which is stored in the copy's own Mark.
+// Append appends the encoding of the operations. It omits what is closed, which is stored in the copy's own Tip.
 func (s *Sessions) Append(b []byte) []byte { return s.ids.appendTo(append(b, version, kindSessions)) }
 
 // DecodeSessions decodes one whole Sessions, which does not alias b. It fails with crdt.ErrEncoding.

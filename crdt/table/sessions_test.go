@@ -201,30 +201,30 @@ func TestValidate(t *testing.T) {
 	}
 }
 
-func TestMarks(t *testing.T) {
-	m := Marks{}
-	if got, err := m.Begin(3, 50); err != nil || got != (Mark{Position: 1, Closed: 50}) {
+func TestTips(t *testing.T) {
+	m := Tips{}
+	if got, err := m.Begin(3, 50); err != nil || got != (Tip{Position: 1, Closed: 50}) {
 		t.Fatal(got, err)
 	}
-	if got := m.Take(3, 0, 900); got != (Mark{Position: 2, Closed: 50}) {
+	if got := m.Take(3, 0, 900); got != (Tip{Position: 2, Closed: 50}) {
 		t.Errorf("an operation moves the mark to %v", got)
 	}
-	if got := m.Take(3, 70, 0); got != (Mark{Position: 3, Closed: 70}) {
+	if got := m.Take(3, 70, 0); got != (Tip{Position: 3, Closed: 70}) {
 		t.Errorf("a closing moves the mark to %v", got)
 	}
-	if _, err := m.Begin(3, 90); !errors.Is(err, ErrActor) || m[3] != (Mark{Position: 3, Closed: 70}) {
+	if _, err := m.Begin(3, 90); !errors.Is(err, ErrActor) || m[3] != (Tip{Position: 3, Closed: 70}) {
 		t.Errorf("an actor begins twice: %v, %v", err, m[3])
 	}
-	n := Marks{4: {Position: 5, Closed: 60}}
+	n := Tips{4: {Position: 5, Closed: 60}}
 	for _, x := range []struct {
-		to   Mark
+		to   Tip
 		want bool
-	}{{Mark{Position: 2, Closed: 50}, false}, {Mark{Position: 1, Closed: 50}, true}, {Mark{Position: 1, Closed: 50}, false}, {Mark{Position: 2, Closed: 50}, true}, {Mark{Position: 3, Closed: 70}, true}, {Mark{Position: 5, Closed: 90}, false}} {
+	}{{Tip{Position: 2, Closed: 50}, false}, {Tip{Position: 1, Closed: 50}, true}, {Tip{Position: 1, Closed: 50}, false}, {Tip{Position: 2, Closed: 50}, true}, {Tip{Position: 3, Closed: 70}, true}, {Tip{Position: 5, Closed: 90}, false}} {
 		if got := n.Follow(3, x.to); got != x.want {
 			t.Errorf("follows to %v: %t", x.to, got)
 		}
 	}
-	if !n.Covers(m, 0) || m.Covers(n, 99) || !m.Covers(Marks{9: {}}, 0) {
+	if !n.Covers(m, 0) || m.Covers(n, 99) || !m.Covers(Tips{9: {}}, 0) {
 		t.Error("covers")
 	}
 	m.Join(n)
@@ -233,22 +233,22 @@ func TestMarks(t *testing.T) {
 	}
 }
 
-// The marks of a drawn actor that no longer writes go when every region has passed all that it took.
-func TestMarksOfDrawnActors(t *testing.T) {
+// The tips of a drawn actor that no longer writes go when every region has passed all that it took.
+func TestTipsOfDrawnActors(t *testing.T) {
 	a, b := ActorOf(3, 1<<16), ActorOf(3, 0)
 	if a.Member() != 3 || !a.Drawn() || !b.Drawn() || Actor(3).Drawn() || ActorOf(3, 1<<63) == a {
 		t.Fatal(a, b)
 	}
-	m := Marks{3: {Position: 7, Closed: 10}}
+	m := Tips{3: {Position: 7, Closed: 10}}
 	if _, err := m.Begin(a, 50); err != nil {
 		t.Fatal(err)
 	}
 	m.Take(a, 0, 90)
-	if got := m.Take(a, 60, 80); got != (Mark{3, 60, 90}) {
+	if got := m.Take(a, 60, 80); got != (Tip{3, 60, 90}) {
 		t.Errorf("it stands at %v", got)
 	}
-	held := Marks{3: {Position: 7}}
-	if held.Covers(m, 90) || !held.Covers(m, 91) || held.Covers(Marks{3: {Position: 8}}, 91) {
+	held := Tips{3: {Position: 7}}
+	if held.Covers(m, 90) || !held.Covers(m, 91) || held.Covers(Tips{3: {Position: 8}}, 91) {
 		t.Error("a copy below the floor is taken for whole, or one above it not")
 	}
 	if over := m.Sweep(90); len(over) > 0 || len(m) != 2 {

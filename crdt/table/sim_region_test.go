@@ -16,12 +16,12 @@ func (w *world) exchange(r, s *region) {
 		return
 	}
 	var missing []entry
-	for _, a := range slices.Sorted(maps.Keys(s.marks)) {
-		if r.marks.Holds(a, s.marks[a], r.sessions.Floor()) {
+	for _, a := range slices.Sorted(maps.Keys(s.tips)) {
+		if r.tips.Holds(a, s.tips[a], r.sessions.Floor()) {
 			continue
 		}
-		from := r.marks[a].Position
-		n := int(s.marks[a].Position) - int(from)
+		from := r.tips[a].Position
+		n := int(s.tips[a].Position) - int(from)
 		if n > len(s.log[a]) {
 			w.joinState(r, s)
 			return
@@ -41,8 +41,8 @@ func (w *world) exchange(r, s *region) {
 
 // follow takes an entry if it is the next one of its actor.
 func (w *world) follow(r *region, e entry) bool {
-	if !r.marks.Follow(e.actor, e.mark) {
-		if e.mark.Position <= r.marks[e.actor].Position {
+	if !r.tips.Follow(e.actor, e.tip) {
+		if e.tip.Position <= r.tips[e.actor].Position {
 			w.t.Fatalf("entry %v again", e)
 		}
 		return false
@@ -69,7 +69,7 @@ func (w *world) joinState(r, s *region) {
 		r.values[key] = v
 	}
 	r.sessions.Join(s.sessions)
-	r.marks.Join(s.marks)
+	r.tips.Join(s.tips)
 	r.log = map[Actor][]entry{} // what was joined came without entries
 	maps.Copy(r.held, s.held)
 	for key := range simKeys {
@@ -87,28 +87,28 @@ func (w *world) admit(r *region) {
 
 // adopt raises a region's floor to the registry's.
 func (w *world) adopt(r *region) bool {
-	if !r.marks.Covers(w.need, r.sessions.Floor()) {
+	if !r.tips.Covers(w.need, r.sessions.Floor()) {
 		return false
 	}
 	r.sessions.Raise(w.floor)
 	return true
 }
 
-// raise is what a connected region does with the registry: it tells its mark, has departed actors sealed, raises the
+// raise is what a connected region does with the registry: it tells its tip, has departed actors sealed, raises the
 // floor as far as all members allow, and its own with it.
 func (w *world) raise(r *region) {
 	if r.cutAt != 0 {
 		return
 	}
 	if r.admitted {
-		w.told[r.actor] = r.marks[r.actor]
+		w.told[r.actor] = r.tips[r.actor]
 		if i := slices.IndexFunc(w.members, func(a Actor) bool { return a.Member() == r.actor.Member() }); i >= 0 {
 			w.members[i] = r.actor
 		}
 	}
-	for a, mark := range r.marks {
+	for a, tip := range r.tips {
 		if w.former(a) {
-			w.told.Join(Marks{a: mark})
+			w.told.Join(Tips{a: tip})
 		}
 	}
 	w.seal()
@@ -140,10 +140,10 @@ func (w *world) seal() {
 		if slices.Contains(w.members, a) {
 			continue
 		}
-		seal := Marks{}
+		seal := Tips{}
 		for _, r := range w.regions {
 			if !r.removed {
-				seal.Join(Marks{a: r.marks[a]})
+				seal.Join(Tips{a: r.tips[a]})
 			}
 		}
 		w.told[a] = seal[a]
@@ -156,9 +156,9 @@ func (w *world) seal() {
 
 // void reports whether a copy goes beyond where an actor's history was sealed, so that nobody may take anything from it.
 func (w *world) void(r *region) bool {
-	for a, mark := range r.marks {
+	for a, tip := range r.tips {
 		told, known := w.told[a]
-		if mark.Position > told.Position && !slices.Contains(w.members, a) && !slices.Contains(w.departed, a) && (known || !w.former(a)) {
+		if tip.Position > told.Position && !slices.Contains(w.members, a) && !slices.Contains(w.departed, a) && (known || !w.former(a)) {
 			return true
 		}
 	}
@@ -168,7 +168,7 @@ func (w *world) void(r *region) bool {
 func (r *region) clone() *region {
 	c := newRegion()
 	c.actor, c.admitted, c.swept = r.actor, r.admitted, r.swept
-	c.marks = maps.Clone(r.marks)
+	c.tips = maps.Clone(r.tips)
 	c.sessions.Join(r.sessions)
 	c.sessions.Close(r.sessions.Closed())
 	for key, v := range r.values {
@@ -200,7 +200,7 @@ func (w *world) restore(i int) {
 	r.skew = old.skew
 	w.replace(i, r, "lost")
 	if _, told := w.told[old.actor]; !told {
-		w.told[old.actor] = old.marks[old.actor] // it was cut off since it began
+		w.told[old.actor] = old.tips[old.actor] // it was cut off since it began
 	}
 	if _, err := w.told.Begin(old.actor, 0); err == nil { // the seeded bug: it goes on as if nothing had happened
 		r.actor, r.admitted = old.actor, true
@@ -252,27 +252,27 @@ func (w *world) startFromOldDisks(i int) {
 	w.replace(i, r, "forgotten for good")
 	r.actor = ActorOf(old.actor.Member(), w.rng.Uint64())
 	r.sessions.Close(w.now + r.skew - simLife + 5*minute) // its clock was never that far ahead
-	mark, err := r.marks.Begin(r.actor, r.sessions.Closed())
+	tip, err := r.tips.Begin(r.actor, r.sessions.Closed())
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	r.log[r.actor] = []entry{{r.actor, mark, nil}}
+	r.log[r.actor] = []entry{{r.actor, tip, nil}}
 	for range w.rng.IntN(8) {
 		w.writeAt(i) // more than it has forgotten, or less
 	}
 }
 
-// sweep drops the marks of actors that are over in every region.
+// sweep drops the tips of actors that are over in every region.
 func (w *world) sweep(r *region) {
 	floor := r.sessions.Floor()
 	for _, s := range w.regions {
 		floor = min(floor, s.sessions.Floor())
 	}
-	if len(r.marks.Sweep(floor)) > 0 {
+	if len(r.tips.Sweep(floor)) > 0 {
 		w.count("swept marks")
 	}
 	r.swept = max(r.swept, floor)
-	maps.DeleteFunc(r.log, func(a Actor, _ []entry) bool { return r.marks[a] == Mark{} })
+	maps.DeleteFunc(r.log, func(a Actor, _ []entry) bool { return r.tips[a] == Tip{} })
 }
 
 // enter makes a region a member under a number that was never given. It takes writes once it is admitted.

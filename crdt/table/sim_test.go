@@ -79,9 +79,9 @@ type world struct {
 	numbers  uint16 // that were given to members
 	members  []Actor
 	departed []Actor // not sealed yet
-	told     Marks   // of members their own marks; of actors that have left, where they were sealed
+	told     Tips    // of members their own tips; of actors that have left, where they were sealed
 	floor    int64
-	need     Marks // what a copy must cover to raise its floor to that
+	need     Tips // what a copy must cover to raise its floor to that
 }
 
 type simOp struct {
@@ -92,7 +92,7 @@ type simOp struct {
 // entry is what an actor took: an operation, or a closing.
 type entry struct {
 	actor Actor
-	mark  Mark
+	tip   Tip
 	op    *simOp
 }
 
@@ -100,14 +100,14 @@ type region struct {
 	actor    Actor
 	skew     int64
 	cutAt    int64 // 0 while connected
-	swept    int64 // the floor below which it has dropped the marks of actors that are over
+	swept    int64 // the floor below which it has dropped the tips of actors that are over
 	removed  bool  // while it was cut off, and does not know it
 	admitted bool  // takes writes
-	marks    Marks
+	tips     Tips
 	sessions *Sessions
 	values   map[int]Value // empty ones may be missing
 	held     map[ID]*simOp
-	log      map[Actor][]entry // without gaps, up to the mark
+	log      map[Actor][]entry // without gaps, up to the tip
 	copies   []*region         // old ones, on other disks
 }
 
@@ -121,7 +121,7 @@ type client struct {
 }
 
 func newWorld(t *testing.T, seed uint64, stats map[string]int) *world {
-	w := &world{t: t, rng: rand.New(rand.NewPCG(seed, 1)), now: 100 * day, told: Marks{}, need: Marks{},
+	w := &world{t: t, rng: rand.New(rand.NewPCG(seed, 1)), now: 100 * day, told: Tips{}, need: Tips{},
 		acked: map[ID]bool{}, lost: map[ID]bool{}, stats: stats}
 	for range 2 + w.rng.IntN(3) {
 		r := newRegion()
@@ -134,7 +134,7 @@ func newWorld(t *testing.T, seed uint64, stats map[string]int) *world {
 }
 
 func newRegion() *region {
-	return &region{marks: Marks{}, sessions: new(Sessions), values: map[int]Value{}, held: map[ID]*simOp{},
+	return &region{tips: Tips{}, sessions: new(Sessions), values: map[int]Value{}, held: map[ID]*simOp{},
 		log: map[Actor][]entry{}}
 }
 
@@ -149,11 +149,11 @@ func (w *world) join(r *region, a Actor) {
 
 // begin has a member write.
 func (w *world) begin(r *region) {
-	mark, err := r.marks.Begin(r.actor, w.floor)
+	tip, err := r.tips.Begin(r.actor, w.floor)
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	r.log[r.actor] = []entry{{r.actor, mark, nil}}
+	r.log[r.actor] = []entry{{r.actor, tip, nil}}
 	r.admitted = true
 }
 
@@ -341,7 +341,7 @@ func (w *world) own(r *region, closed int64, op *simOp) {
 	if op != nil {
 		born = op.ID.Session.Born
 	}
-	e := entry{r.actor, r.marks.Take(r.actor, closed, born), op}
+	e := entry{r.actor, r.tips.Take(r.actor, closed, born), op}
 	r.log[r.actor] = append(r.log[r.actor], e)
 	if op != nil {
 		w.take(r, op)
@@ -476,8 +476,8 @@ func (w *world) converge() {
 		w.sweep(r)
 	}
 	for _, r := range w.regions {
-		if !bytes.Equal(r.marks.Append(nil), w.regions[0].marks.Append(nil)) || !r.admitted {
-			w.t.Fatalf("marks %v with actor %d and %v with %d", r.marks, r.actor, w.regions[0].marks, w.regions[0].actor)
+		if !bytes.Equal(r.tips.Append(nil), w.regions[0].tips.Append(nil)) || !r.admitted {
+			w.t.Fatalf("marks %v with actor %d and %v with %d", r.tips, r.actor, w.regions[0].tips, w.regions[0].actor)
 		}
 	}
 }

@@ -112,14 +112,14 @@ func New(t Type, floor int64) Value {
 const (
 	version byte = 1
 
-	kindCounter    byte = 1
-	kindRegister   byte = 2
-	kindSet        byte = 3
-	kindLWWSet     byte = 4
-	kindOp         byte = 5
-	kindSessions   byte = 6
-	kindMarks      byte = 7
-	kindDrawnMarks byte = 8 // of format 2
+	kindCounter   byte = 1
+	kindRegister  byte = 2
+	kindSet       byte = 3
+	kindLWWSet    byte = 4
+	kindOp        byte = 5
+	kindSessions  byte = 6
+	kindTips      byte = 7
+	kindDrawnTips byte = 8 // of format 2
 )
 
 // TypeOf returns the type of an encoded value, and whether it is known. Every counter is TypeUpDown, even one that only

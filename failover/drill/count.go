@@ -1,19 +1,19 @@
 package drill
 
-// Outcome is what a writer knows of a write.
-type Outcome byte
+// Ack is what a writer knows of a write.
+type Ack byte
 
-// The outcomes.
+// What a writer can know.
 const (
-	Acknowledged Outcome = iota
-	Unknown              // it may have been taken
-	Refused              // it was not taken
-	Differs              // it expected another value; in a drill it had already been applied, and the retry was not recognised as the same write
+	Acknowledged Ack = iota
+	Unknown          // it may have been taken
+	Refused          // it was not taken
+	Differs          // it expected another value; in a drill it had already been applied, and the retry was not recognised as the same write
 )
 
 // Place of a write, as it was read back in the end.
 const (
-	Standing byte = 1 << iota // it is there
+	Present  byte = 1 << iota // it is there
 	InLedger                  // a divergence ledger lists it
 )
 
@@ -30,8 +30,8 @@ type Count struct {
 }
 
 // Values counts writes that each have a key of their own. found says where each was found; it is as long as outcomes.
-func (c *Count) Values(outcomes []Outcome, found []byte) {
-	for i, o := range outcomes {
+func (c *Count) Values(acks []Ack, found []byte) {
+	for i, o := range acks {
 		at := found[i]
 		c.note(o)
 		if at&InLedger != 0 {
@@ -40,13 +40,13 @@ func (c *Count) Values(outcomes []Outcome, found []byte) {
 		switch {
 		case o == Acknowledged && at == 0:
 			c.Lost++
-		case o == Differs, o == Refused && at&Standing != 0:
+		case o == Differs, o == Refused && at&Present != 0:
 			c.Doubled++
 		}
 	}
 }
 
-func (c *Count) note(o Outcome) {
+func (c *Count) note(o Ack) {
 	c.Written++
 	switch o {
 	case Acknowledged:
@@ -65,9 +65,9 @@ type Total struct {
 }
 
 // Sum counts the writes of a writer by the totals of all regions: the worst of them says what is wrong.
-func (c *Count) Sum(outcomes []Outcome, totals []Total) {
+func (c *Count) Sum(acks []Ack, totals []Total) {
 	sure, maybe := 0, 0
-	for _, o := range outcomes {
+	for _, o := range acks {
 		c.note(o)
 		switch o {
 		case Acknowledged:

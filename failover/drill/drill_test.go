@@ -118,12 +118,12 @@ func TestSeries(t *testing.T) {
 
 func TestCounts(t *testing.T) {
 	var c Count
-	c.Values([]Outcome{Acknowledged, Acknowledged, Acknowledged, Unknown, Unknown, Refused, Refused, Differs},
-		[]byte{Standing, InLedger, 0, 0, InLedger, 0, Standing, Standing})
+	c.Values([]Ack{Acknowledged, Acknowledged, Acknowledged, Unknown, Unknown, Refused, Refused, Differs},
+		[]byte{Present, InLedger, 0, 0, InLedger, 0, Present, Present})
 	if c != (Count{Written: 8, Acknowledged: 3, Unknown: 2, Refused: 2, Lost: 1, Doubled: 2, Diverged: 2}) {
 		t.Errorf("values: %+v", c)
 	}
-	outcomes := []Outcome{Acknowledged, Acknowledged, Unknown, Refused}
+	acks := []Ack{Acknowledged, Acknowledged, Unknown, Refused}
 	for _, x := range []struct {
 		totals        []Total
 		lost, doubled int
@@ -134,7 +134,7 @@ func TestCounts(t *testing.T) {
 		{[]Total{{2, 1}}, 1, 1}, // one was counted twice, which a sum alone would hide
 	} {
 		c = Count{}
-		if c.Sum(outcomes, x.totals); c.Lost != x.lost || c.Doubled != x.doubled || c.Written != 4 {
+		if c.Sum(acks, x.totals); c.Lost != x.lost || c.Doubled != x.doubled || c.Written != 4 {
 			t.Errorf("%v: %+v", x.totals, c)
 		}
 	}

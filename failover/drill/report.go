@@ -59,7 +59,7 @@ type ReportedWriters struct {
 
 func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
-// Judge returns the verdict on what happened.
+// Judge checks what happened against the expectations.
 func (d *Drill) Judge(started time.Time, h *History, f Findings) *Report {
 	r := &Report{Drill: d.Name, Started: started.UTC(), Problems: append([]string{}, f.Problems...), Counts: f.Counts}
 	loaded := false

@@ -23,11 +23,11 @@ type Call struct {
 	Err   error
 }
 
-// Outcome says what the caller knows of a write.
-func (c Call) Outcome() drill.Outcome { return OutcomeOf(c.Err) }
+// Ack says what the caller knows of a write.
+func (c Call) Ack() drill.Ack { return AckOf(c.Err) }
 
-// OutcomeOf says what an error of the client means for a write.
-func OutcomeOf(err error) drill.Outcome {
+// AckOf says what an error of the client means for a write.
+func AckOf(err error) drill.Ack {
 	switch {
 	case err == nil:
 		return drill.Acknowledged

@@ -18,7 +18,7 @@ func TestCallsKeepTheirPaceAndEndWhole(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 32*time.Second)
 		defer cancel()
 		start, answers := time.Now(), []error{nil, client.ErrCompare, client.ErrOutcomeUnknown, io.EOF}
-		var outcomes []drill.Outcome
+		var outcomes []drill.Ack
 		for c := range Calls(ctx, Every(10*time.Second), func(n int) error {
 			clock.Sleep(t.Context(), 4*time.Second)
 			return answers[n]
@@ -26,9 +26,9 @@ func TestCallsKeepTheirPaceAndEndWhole(t *testing.T) {
 			if at := c.Began.Sub(start); at != time.Duration(c.N)*10*time.Second || c.Took != 4*time.Second {
 				t.Errorf("call %d began at %v and took %v", c.N, at, c.Took)
 			}
-			outcomes = append(outcomes, c.Outcome())
+			outcomes = append(outcomes, c.Ack())
 		}
-		if want := []drill.Outcome{drill.Acknowledged, drill.Differs, drill.Unknown, drill.Refused}; !slices.Equal(outcomes, want) {
+		if want := []drill.Ack{drill.Acknowledged, drill.Differs, drill.Unknown, drill.Refused}; !slices.Equal(outcomes, want) {
 			t.Errorf("outcomes %v, want %v", outcomes, want)
 		}
 	})

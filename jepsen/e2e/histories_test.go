@@ -100,7 +100,7 @@ func (r *recording) more(n int) {
 	r.d.t.Helper()
 	count := func() (done int) {
 		for _, o := range r.Operations() {
-			if o.Outcome == history.Done && o.Kind != history.Get {
+			if o.Ack == history.Done && o.Kind != history.Get {
 				done++
 			}
 		}
@@ -117,9 +117,9 @@ func (r *recording) more(n int) {
 func (r *recording) check() (failed int) {
 	r.d.t.Helper()
 	r.stop()
-	ops, count := r.Operations(), map[history.Outcome]int{}
+	ops, count := r.Operations(), map[history.Ack]int{}
 	for _, o := range ops {
-		count[o.Outcome]++
+		count[o.Ack]++
 	}
 	began := time.Now()
 	found, err := linear.Check(ops, decideWithin)

@@ -20,29 +20,29 @@ const (
 	Get    Kind = "get"
 )
 
-// Outcome says what a client was told.
-type Outcome string
+// Ack says what a client was told.
+type Ack string
 
-// The outcomes.
+// What a client can be told.
 const (
-	Done    Outcome = "done"
-	Differs Outcome = "differs" // for Swap: the key was at another version, which is Version
-	Refused Outcome = "refused" // it did not happen
-	Unknown Outcome = "unknown" // it may have happened, or happen yet
+	Done    Ack = "done"
+	Differs Ack = "differs" // for Swap: the key was at another version, which is Version
+	Refused Ack = "refused" // it did not happen
+	Unknown Ack = "unknown" // it may have happened, or happen yet
 )
 
 // Operation is one call of a client. Every write has a unique value.
 type Operation struct {
-	Client  int     `json:"client"`
-	Key     string  `json:"key"`
-	Kind    Kind    `json:"kind"`
-	Value   string  `json:"value,omitempty"`  // written, or read; "" for none
-	Expect  string  `json:"expect,omitempty"` // of Swap
-	Outcome Outcome `json:"outcome"`
-	Version string  `json:"version,omitempty"` // of the value that was written or read, or that made a Swap fail; "" for none
-	Call    int64   `json:"call"`              // in ns since the recording began
-	Return  int64   `json:"return"`
-	Error   string  `json:"error,omitempty"`
+	Client  int    `json:"client"`
+	Key     string `json:"key"`
+	Kind    Kind   `json:"kind"`
+	Value   string `json:"value,omitempty"`  // written, or read; "" for none
+	Expect  string `json:"expect,omitempty"` // of Swap
+	Ack     Ack    `json:"outcome"`
+	Version string `json:"version,omitempty"` // of the value that was written or read, or that made a Swap fail; "" for none
+	Call    int64  `json:"call"`              // in ns since the recording began
+	Return  int64  `json:"return"`
+	Error   string `json:"error,omitempty"`
 }
 
 // String returns the operation in a line.

@@ -44,8 +44,8 @@ func (r *Recorder) Client(number int, table *client.Table) *Client {
 	return &Client{r, number, table, map[string]*watershedv1.Version{}}
 }
 
-// outcomes has the names that histories give to outcomes.
-var outcomes = [...]Outcome{drill.Acknowledged: Done, drill.Differs: Differs, drill.Unknown: Unknown, drill.Refused: Refused}
+// acks has the names that histories give to what a client was told.
+var acks = [...]Ack{drill.Acknowledged: Done, drill.Differs: Differs, drill.Unknown: Unknown, drill.Refused: Refused}
 
 // Do performs an operation whose Key, Kind and, for writes, Value are set. A Swap expects the version at which the client
 // last saw the key. Do returns the operation as recorded.
@@ -69,13 +69,13 @@ func (c *Client) Do(ctx context.Context, o Operation) Operation {
 		o.Value, version = string(v.GetBytes()), v.GetVersion()
 	}
 	o.Return = time.Since(c.r.began).Nanoseconds()
-	o.Outcome = outcomes[workload.OutcomeOf(err)]
-	if o.Outcome == Done || o.Outcome == Differs {
+	o.Ack = acks[workload.AckOf(err)]
+	if o.Ack == Done || o.Ack == Differs {
 		o.Version = name(version)
 	} else {
 		o.Error = err.Error()
 	}
-	if o.Outcome == Done { // else it is a version whose value the client has not seen
+	if o.Ack == Done { // else it is a version whose value the client has not seen
 		c.seen[o.Key] = version
 	}
 	c.r.mu.Lock()

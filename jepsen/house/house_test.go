@@ -53,51 +53,51 @@ var may = map[string][]string{
 	"processor/conformance": {"proto"},
 	"processor/sdk/go":      {"proto"},
 
-	"region":                    {"crdt", "crdt/table", "failover/ownership", "keyspace", "proto", "processor/emit", "processor/fold", "processor/job", "region/..."},
+	"region":                    {"crdt", "crdt/table", "failover/election", "keyspace", "proto", "processor/emit", "processor/fold", "processor/job", "region/..."},
 	"region/config":             {"crdt", "strict", "region/checkpoint/objects", "region/secure"},
 	"region/checkpoint":         {"region/checkpoint/objects"},
 	"region/checkpoint/objects": {},
-	"region/election":           {},
-	"region/group":              {"region/election", "region/limit", "region/secure"},
-	"region/foldlog":            {"crdt", "crdt/wire", "failover/owned", "failover/ownership", "keyspace", "processor/fold", "processor/job"},
-	"region/folding":            {"crdt", "failover/owned", "failover/ownership", "processor/emit", "processor/fold", "processor/job", "region/foldlog", "region/registry", "region/shard"},
+	"region/campaign":           {},
+	"region/group":              {"region/campaign", "region/limit", "region/secure"},
+	"region/foldlog":            {"crdt", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "processor/fold", "processor/job"},
+	"region/folding":            {"crdt", "failover/ownedtable", "failover/election", "processor/emit", "processor/fold", "processor/job", "region/foldlog", "region/registry", "region/shard"},
 	"region/limit":              {},
 	"region/carrier": {"keyspace", "proto", "region/group", "region/placement", "region/router",
 		"region/shard"},
 	"region/placement":       {},
 	"region/secure":          {},
 	"region/access":          {"region/config", "region/secure"},
-	"region/probe":           {"region/election"},
-	"region/owner":           {"crdt", "failover/owned", "failover/ownership", "keyspace", "keyspace/table", "proto", "region/group", "region/limit", "region/ownedlog", "region/shard", "region/staging"},
+	"region/probe":           {"region/campaign"},
+	"region/owner":           {"crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/group", "region/limit", "region/ownedlog", "region/shard", "region/staging"},
 	"region/staging":         {"region/shard"},
 	"region/registry":        {"crdt", "crdt/wire", "keyspace", "keyspace/table", "processor/job"},
-	"region/shard":           {"crdt", "crdt/table", "crdt/wire", "failover/owned", "failover/ownership", "keyspace", "keyspace/table", "processor/job", "region/foldlog", "region/ownedlog", "region/outbox", "region/registry", "region/tables", "region/members", "region/seals", "region/verdict"},
+	"region/shard":           {"crdt", "crdt/table", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "processor/job", "region/foldlog", "region/ownedlog", "region/outbox", "region/registry", "region/tables", "region/members", "region/seals", "region/verdict"},
 	"region/members":         {"crdt", "crdt/wire", "keyspace", "region/registry"},
 	"region/seals":           {"crdt", "crdt/wire", "keyspace", "region/registry"},
 	"region/verdict":         {"crdt", "crdt/wire", "region/registry"},
 	"region/tables":          {"crdt", "crdt/table", "crdt/wire", "keyspace", "keyspace/table", "region/registry"},
-	"region/outbox":          {"crdt", "crdt/wire", "failover/ownership", "keyspace", "processor/job", "region/registry"},
-	"region/ownedlog":        {"crdt", "crdt/wire", "failover/owned", "failover/ownership", "keyspace", "region/registry"},
+	"region/outbox":          {"crdt", "crdt/wire", "failover/election", "keyspace", "processor/job", "region/registry"},
+	"region/ownedlog":        {"crdt", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "region/registry"},
 	"region/shard/shardtest": {},
 	"region/replica":         {"crdt", "crdt/table", "keyspace", "region/group", "region/limit", "region/registry", "region/shard", "region/tables"},
 	"region/router":          {"crdt", "keyspace", "proto", "region/group", "region/limit", "region/replica", "region/shard", "region/tables"},
 	"region/peer":            {"crdt", "crdt/table", "keyspace", "processor/job", "proto", "region/group", "region/limit", "region/router", "region/registry", "region/outbox", "region/shard", "region/staging", "region/tables", "region/members"},
 	"region/peer/peertest":   {"crdt", "processor/job", "proto", "region/group", "region/limit", "region/peer", "region/replica", "region/registry", "region/shard"},
-	"region/metrics":         {"crdt", "failover/ownership", "keyspace", "region/owner", "region/peer", "region/replica", "region/router", "region/shard", "region/tables"},
+	"region/metrics":         {"crdt", "failover/election", "keyspace", "region/owner", "region/peer", "region/replica", "region/router", "region/shard", "region/tables"},
 	"region/trace":           {"crdt", "log", "processor"},
 	"region/upkeep":          {"crdt", "crdt/table", "region/peer", "region/registry", "region/shard", "region/tables"},
-	"region/emission":        {"crdt", "failover/ownership", "keyspace", "processor/emit", "processor/job", "region/outbox", "region/shard"},
+	"region/emission":        {"crdt", "failover/election", "keyspace", "processor/emit", "processor/job", "region/outbox", "region/shard"},
 	"region/coordinator":     {"crdt", "keyspace", "keyspace/table", "log", "processor/job", "proto", "region/registry", "region/shard", "region/verdict"},
-	"region/workflow": {"crdt", "failover/owned", "failover/ownership", "keyspace", "keyspace/table", "processor/job", "proto", "region/config",
+	"region/workflow": {"crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "processor/job", "proto", "region/config",
 		"region/carrier", "region/coordinator", "region/owner", "region/peer", "region/replica", "region/router", "region/ownedlog", "region/registry", "region/seals", "region/shard", "region/verdict"},
 	"region/service": {"region/carrier", "region/placement", "crdt", "crdt/table", "keyspace", "keyspace/table", "processor/job", "proto", "region/config", "region/coordinator", "region/group",
-		"failover/owned", "failover/ownership", "region/limit", "region/metrics", "region/owner", "region/peer", "region/replica", "region/router", "region/registry", "region/shard", "region/tables", "region/checkpoint",
+		"failover/ownedtable", "failover/election", "region/limit", "region/metrics", "region/owner", "region/peer", "region/replica", "region/router", "region/registry", "region/shard", "region/tables", "region/checkpoint",
 		"region/checkpoint/objects", "region/workflow", "region/access", "region/secure"},
 
-	"failover/ownership": {"crdt/wire"},
-	"failover/owned":     {"crdt/table", "crdt/wire", "failover/ownership"},
-	"failover/drill":     {"strict"},
-	"failover/workload":  {"failover/drill", "log", "proto", "proto/client"},
+	"failover/election":   {"crdt/wire"},
+	"failover/ownedtable": {"crdt/table", "crdt/wire", "failover/election"},
+	"failover/drill":      {"strict"},
+	"failover/workload":   {"failover/drill", "log", "proto", "proto/client"},
 
 	"cmd/watershed": {"processor/catalog", "processor/dump", "processor/schema", "crdt", "failover/drill", "log", "processor", "processor/bounded", "processor/conformance", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region", "region/config", "strict",
 		"cmd/watershed/...", "region/access", "region/secure"},
@@ -247,7 +247,7 @@ func allows(entry, room string) bool {
 
 func TestBannedImports(t *testing.T) {
 	pure := []string{"crdt", "crdt/table", "keyspace/mutant", "processor/job", "processor/decode", "region/placement", "region/shard", "region/tables", "region/outbox", "region/ownedlog",
-		"failover/ownership", "failover/owned"}
+		"failover/election", "failover/ownedtable"}
 	for _, s := range sources(t) {
 		for _, path := range s.imports() {
 			if path == "log" || path == "log/slog" {
@@ -262,7 +262,7 @@ func TestBannedImports(t *testing.T) {
 }
 
 func TestThePureRoomsReadNoClock(t *testing.T) {
-	pure := []string{"crdt", "crdt/table", "processor", "processor/job", "processor/decode", "region/tables", "region/outbox", "region/ownedlog", "failover/ownership", "failover/owned"}
+	pure := []string{"crdt", "crdt/table", "processor", "processor/job", "processor/decode", "region/tables", "region/outbox", "region/ownedlog", "failover/election", "failover/ownedtable"}
 	for _, s := range sources(t) {
 		if s.test() || !slices.Contains(pure, s.room()) {
 			continue

@@ -67,14 +67,14 @@ func operations(ops []history.Operation, versions names) (list []porcupine.Opera
 	for _, o := range ops {
 		clients = max(clients, o.Client+1)
 		read[o.Value] = read[o.Value] || o.Kind == history.Get
-		unnamed = unnamed || o.Outcome == history.Differs && o.Version != "" && versions[o.Version] == "" // it may be any of them
+		unnamed = unnamed || o.Ack == history.Differs && o.Version != "" && versions[o.Version] == "" // it may be any of them
 	}
 	for _, o := range ops {
 		x := porcupine.Operation{ClientId: o.Client, Input: o, Call: o.Call, Return: o.Return}
 		switch {
-		case o.Outcome == history.Refused, o.Kind == history.Get && o.Outcome != history.Done:
+		case o.Ack == history.Refused, o.Kind == history.Get && o.Ack != history.Done:
 			continue
-		case o.Outcome == history.Unknown: // it may happen at any time after
+		case o.Ack == history.Unknown: // it may happen at any time after
 			if o.Kind != history.Delete && !read[o.Value] && !unnamed {
 				continue
 			}
@@ -90,14 +90,14 @@ func operations(ops []history.Operation, versions names) (list []porcupine.Opera
 // value that was refused or never written must not be read.
 func nameVersions(ops []history.Operation) (versions names, wrong []string) {
 	versions = names{}
-	writes, of := map[string]history.Outcome{}, map[string]string{}
+	writes, of := map[string]history.Ack{}, map[string]string{}
 	for _, o := range ops {
 		if o.Kind == history.Put || o.Kind == history.Swap {
-			writes[o.Value] = o.Outcome
+			writes[o.Value] = o.Ack
 		}
 	}
 	for _, o := range ops {
-		if o.Outcome != history.Done || o.Version == "" {
+		if o.Ack != history.Done || o.Version == "" {
 			continue
 		}
 		if outcome, ok := writes[o.Value]; !ok || outcome == history.Refused || outcome == history.Differs {

@@ -38,7 +38,7 @@ func TestAViolationIsSaved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ops = append(ops, history.Operation{Key: "other", Kind: history.Get, Outcome: history.Done, Call: 1, Return: 2})
+	ops = append(ops, history.Operation{Key: "other", Kind: history.Get, Ack: history.Done, Call: 1, Return: 2})
 	found, err := Check(ops, time.Minute)
 	if err != nil || len(found) != 1 || found[0].Key != "k" {
 		t.Fatalf("%v, %v", found, err)

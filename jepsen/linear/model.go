@@ -29,12 +29,12 @@ func model(versions names) porcupine.Model {
 			}
 			expected := versions.has(o.Expect, now)
 			switch {
-			case o.Outcome == history.Differs:
+			case o.Ack == history.Differs:
 				return !expected && versions.has(o.Version, now), now
 			case expected:
 				return true, o.Value
 			}
-			return o.Outcome == history.Unknown, now
+			return o.Ack == history.Unknown, now
 		},
 		DescribeOperation: func(input, _ any) string { return describe(input.(history.Operation)) },
 		DescribeState:     func(state any) string { return fmt.Sprintf("%q", state) },
@@ -61,11 +61,11 @@ func (n names) has(version, value string) bool {
 func describe(o history.Operation) string {
 	switch o.Kind {
 	case history.Put:
-		return fmt.Sprintf("put %s: %s %s", o.Value, o.Outcome, o.Version)
+		return fmt.Sprintf("put %s: %s %s", o.Value, o.Ack, o.Version)
 	case history.Swap:
-		return fmt.Sprintf("put %s if at %q: %s %s", o.Value, o.Expect, o.Outcome, o.Version)
+		return fmt.Sprintf("put %s if at %q: %s %s", o.Value, o.Expect, o.Ack, o.Version)
 	case history.Delete:
-		return fmt.Sprintf("delete: %s", o.Outcome)
+		return fmt.Sprintf("delete: %s", o.Ack)
 	}
 	return fmt.Sprintf("get: %q %s", o.Value, o.Version)
 }

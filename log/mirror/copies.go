@@ -207,7 +207,7 @@ func (c Copies) lifeAt(ctx context.Context, at log.Partition, span log.Span, lif
 
 // located is an entry and its offset in the copy's own log.
 type located struct {
-	entry
+	copyRecord
 	at int64
 }
 
@@ -228,7 +228,7 @@ func (c Copies) entries(ctx context.Context, p log.Partition, from, limit int64)
 			return stretch{}, fmt.Errorf("search %s: %w", p, ofCopy(err))
 		}
 		for i := range records {
-			e, ok, err := parseEntry(&records[i])
+			e, ok, err := parseCopyRecord(&records[i])
 			if err != nil {
 				return stretch{}, fmt.Errorf("%s at %d: %w", p, records[i].Offset, err)
 			}

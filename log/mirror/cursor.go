@@ -31,7 +31,7 @@ func newCursor(region crdt.RegionID, pos log.Position) *cursor {
 
 // take reports whether e is the next record. It skips entries that say nothing new. An error means that the copy does not fit,
 // and satisfies log.Unfit if waiting can't help.
-func (c *cursor) take(e *entry) (next bool, err error) {
+func (c *cursor) take(e *copyRecord) (next bool, err error) {
 	if !bytes.Equal(e.origin, c.origin) {
 		if err := c.bind(e.origin); err != nil {
 			return false, err
@@ -81,7 +81,7 @@ func (c *cursor) bind(text []byte) error {
 
 // fits checks the position against the first entry that reaches it. As on the origin itself, the record before the position
 // must be the one that was read there, or it is gone and the copy begins exactly at the position.
-func (c *cursor) fits(e *entry) error {
+func (c *cursor) fits(e *copyRecord) error {
 	at := c.want.Offset
 	var last crdt.Hash
 	switch {

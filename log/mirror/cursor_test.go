@@ -24,7 +24,7 @@ func follow(t interface{ Fatal(...any) }, pos log.Position, entries []log.Record
 	c := newCursor(origin.Region, pos)
 	var got []int64
 	for i := range entries {
-		e, ok, err := parseEntry(&entries[i])
+		e, ok, err := parseCopyRecord(&entries[i])
 		if err != nil || !ok {
 			t.Fatal(ok, err)
 		}

@@ -155,28 +155,28 @@ func number(b []byte, ok bool) (n int64, rest []byte, fine bool) {
 	return n, b[i+1:], err == nil
 }
 
-// entry is one record of a copy's own log: a record of the origin, or a mark.
-type entry struct {
+// copyRecord is one record of a copy's own log: a record of the origin, or a mark.
+type copyRecord struct {
 	origin   []byte // the text of its OriginHeader
 	mark     bool
-	from     int64 // the first offset of the origin that the entry covers
+	from     int64 // the first offset of the origin that the record covers
 	next     int64 // the offset after the last one
 	record   log.Record
 	Progress // set in marks only
 }
 
-// parseEntry parses a record of a copy, and shares its bytes. ok is false if no mirror wrote the record.
-func parseEntry(r *log.Record) (e entry, ok bool, err error) {
+// parseCopyRecord parses a record of a copy, and shares its bytes. ok is false if no mirror wrote the record.
+func parseCopyRecord(r *log.Record) (e copyRecord, ok bool, err error) {
 	n := len(r.Headers)
 	if n < 2 || r.Headers[n-2].Key != OriginHeader {
-		return entry{}, false, nil
+		return copyRecord{}, false, nil
 	}
 	e.origin = r.Headers[n-2].Value
 	switch last := r.Headers[n-1]; last.Key {
 	case RecordHeader:
 		p, err := parsePlace(last.Value)
 		if err != nil {
-			return entry{}, false, err
+			return copyRecord{}, false, err
 		}
 		e.from, e.next, e.record = p.from, p.offset+1, *r
 		e.record.Offset, e.record.Timestamp = p.offset, p.timestamp
@@ -186,11 +186,11 @@ func parseEntry(r *log.Record) (e entry, ok bool, err error) {
 	case MarkHeader:
 		m, err := parseProgress(last.Value)
 		if err != nil {
-			return entry{}, false, err
+			return copyRecord{}, false, err
 		}
 		e.mark, e.from, e.next, e.Progress = true, m.From, m.Next, m
 	default:
-		return entry{}, false, fmt.Errorf("%w: %s stands before %.100q", ErrFormat, OriginHeader, last.Key)
+		return copyRecord{}, false, fmt.Errorf("%w: %s stands before %.100q", ErrFormat, OriginHeader, last.Key)
 	}
 	return e, true, nil
 }

@@ -39,7 +39,7 @@ func TestEntriesComeBack(t *testing.T) {
 		}
 		from := rapid.Int64Range(0, r.Offset).Draw(t, "from")
 		in := copied(origin, from, r)
-		e, ok, err := parseEntry(&in)
+		e, ok, err := parseCopyRecord(&in)
 		if err != nil || !ok || e.mark || e.from != from || e.next != r.Offset+1 {
 			t.Fatalf("%+v %v %v", e, ok, err)
 		}
@@ -52,7 +52,7 @@ func TestEntriesComeBack(t *testing.T) {
 		}
 		m := Progress{From: from, Next: r.Offset, End: r.Offset + 1, Heard: 5, Offset: from, Last: crdt.Hash{7}}
 		in = marked(origin, m)
-		if e, ok, err = parseEntry(&in); err != nil || !ok || !e.mark || e.Progress != m || e.from != from || e.next != r.Offset {
+		if e, ok, err = parseCopyRecord(&in); err != nil || !ok || !e.mark || e.Progress != m || e.from != from || e.next != r.Offset {
 			t.Errorf("%+v comes back as %+v, %v, %v", m, e, ok, err)
 		}
 	})
@@ -98,7 +98,7 @@ func FuzzEntry(f *testing.F) {
 				t.Errorf("%q is %+v, and that %+v, %v", first, o, again, err)
 			}
 		}
-		e, ok, err := parseEntry(&r)
+		e, ok, err := parseCopyRecord(&r)
 		if err != nil {
 			return
 		}

@@ -191,7 +191,7 @@ func (r *region) committed(t *testing.T, p log.Partition) (n int) {
 	t.Helper()
 	records, _ := r.records(t, p)
 	for i := range records {
-		e, ok, err := parseEntry(&records[i])
+		e, ok, err := parseCopyRecord(&records[i])
 		if err != nil || !ok {
 			t.Fatalf("%+v: %v, %v", records[i], ok, err)
 		}

@@ -133,9 +133,9 @@ func (r *Reader) take(in *log.Batch) {
 	first, start := len(r.records), c.next
 	var err error
 	for i := range in.Records {
-		var e entry
+		var e copyRecord
 		var fine, next bool
-		if e, fine, err = parseEntry(&in.Records[i]); err == nil && fine {
+		if e, fine, err = parseCopyRecord(&in.Records[i]); err == nil && fine {
 			next, err = c.take(&e)
 		}
 		if err != nil {

@@ -81,19 +81,19 @@ func (j *Job) Fires(slot crdt.Slot, added []byte, lookup keyspace.Lookup) (bool,
 	if err != nil {
 		return false, err
 	}
-	before, shown, err := j.standing(slot.Key, cells)
+	before, shown, err := j.countAndPass(slot.Key, cells)
 	if err != nil {
 		return false, err
 	}
-	after, shows, err := j.standing(slot.Key, append(cells, added))
+	after, shows, err := j.countAndPass(slot.Key, append(cells, added))
 	if shows {
 		return after/count > before/count, err
 	}
 	return shown && before >= count, err
 }
 
-// standing returns how many records some cells hold, and whether having passes their row.
-func (j *Job) standing(key []byte, cells [][]byte) (records uint64, shown bool, err error) {
+// countAndPass returns how many records some cells hold, and whether having passes their row.
+func (j *Job) countAndPass(key []byte, cells [][]byte) (records uint64, shown bool, err error) {
 	if j.Having == nil || len(cells) == 0 {
 		for _, cell := range cells {
 			n, _, _, err := crdt.CellHead(cell)

@@ -100,12 +100,12 @@ func (c *Carrier) write(ctx context.Context, t *placement.Table, revision uint64
 	switch {
 	case err != nil:
 		return false, err
-	case result.Outcome.Accepted():
+	case result.Code.Accepted():
 		return true, nil
-	case result.Outcome == shard.Refused:
+	case result.Code == shard.Refused:
 		return false, nil
 	}
-	return false, fmt.Errorf("the placement table is not taken: %v: %s", result.Outcome, result.Reason)
+	return false, fmt.Errorf("the placement table is not taken: %v: %s", result.Code, result.Reason)
 }
 
 // Change replaces the table with the result of change, which gets the table and the region's observed state. The new table

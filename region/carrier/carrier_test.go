@@ -164,7 +164,7 @@ func TestObserve(t *testing.T) {
 	var o placement.Observed
 	f.await("a whole view", func() bool {
 		o = lead.carrier.Observe(t.Context(), gone)
-		return !slices.ContainsFunc(o.Groups, func(g placement.Group) bool {
+		return !slices.ContainsFunc(o.Groups, func(g placement.GroupState) bool {
 			return g.Leader == "" || slices.ContainsFunc(g.Members, func(m placement.Member) bool { return !m.Caught })
 		})
 	})

@@ -220,12 +220,12 @@ func (c *Coordinator) propose(ctx context.Context, id keyspace.ShardID, command 
 		c.notes.warn(crdt.GenerationID{}, "a shard did not accept the registry's changes; retrying",
 			"shard", id, "error", err)
 		return false
-	case result.Outcome.Accepted():
+	case result.Code.Accepted():
 		return true
-	case result.Outcome == shard.Unknown: // the generation was dropped in the meantime, or the next look tells the shard again
+	case result.Code == shard.Unknown: // the generation was dropped in the meantime, or the next look tells the shard again
 		return false
 	}
-	c.notes.warn(crdt.GenerationID{}, "a shard refuses the registry's changes", "shard", id, "outcome", result.Outcome,
+	c.notes.warn(crdt.GenerationID{}, "a shard refuses the registry's changes", "shard", id, "outcome", result.Code,
 		"reason", result.Reason)
 	return false
 }

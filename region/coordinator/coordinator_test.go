@@ -178,7 +178,7 @@ func (f *fixture) apply(extra string) crdt.GenerationID {
 		f.t.Fatal(err)
 	}
 	res := f.propose(&shard.JobApply{Epoch: 1<<16 | 1, Name: j.Name, File: j.File, Meaning: j.Meaning()})
-	if res.Outcome != shard.Applied {
+	if res.Code != shard.Applied {
 		f.t.Fatalf("%+v", res)
 	}
 	return res.Generation

@@ -86,7 +86,7 @@ func TestReadingsOfMoreLogsThanANoteHolds(t *testing.T) {
 		list = append(list, reading{crdt.Source{Region: "a", Topic: "a-topic-with-a-long-name", Partition: p}, 1 << 40, 1<<40 + 1})
 	}
 	f := newFixture(t)
-	if res := f.propose(&shard.Note{Name: ReadingsNote, Value: encodeReadings(list)}); res.Outcome != shard.Applied {
+	if res := f.propose(&shard.Note{Name: ReadingsNote, Value: encodeReadings(list)}); res.Code != shard.Applied {
 		t.Fatalf("%+v", res)
 	}
 	if n := len(readings(f.shards.State(0))); n == 0 || n >= len(list) {

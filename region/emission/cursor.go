@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -33,10 +33,10 @@ var (
 
 // cursor is what a sink keeps with the rows, in the same transaction: the last batch that it has.
 type cursor struct {
-	Epoch  uint64             // under which the rows were sent
-	Member ownership.MemberID // whose shard numbered the batch: a restored region is a new member and counts afresh
-	N      uint64             // of the plan
-	Index  uint64             // of the view that its rows were made from
+	Epoch  uint64            // under which the rows were sent
+	Member election.MemberID // whose shard numbered the batch: a restored region is a new member and counts afresh
+	N      uint64            // of the plan
+	Index  uint64            // of the view that its rows were made from
 	// Last is the last of the dirty rows that the batch covers, where it does not cover all; a hash stands for the key.
 	Bounded bool
 	End     int64
@@ -85,7 +85,7 @@ func parseCursor(s string) (c cursor, err error) {
 			return c, fmt.Errorf("cursor %q: %w", s, err)
 		}
 	}
-	c.Epoch, c.Member, c.N, c.Index = n[0], ownership.MemberID(n[1]), n[2], n[3]
+	c.Epoch, c.Member, c.N, c.Index = n[0], election.MemberID(n[1]), n[2], n[3]
 	c.Behind = len(f[4]) > 1 && strings.HasPrefix(f[4], behind)
 	if len(f) == 5 {
 		return c, nil
@@ -137,7 +137,7 @@ func stand(st *shard.State, g *shard.Generation, found []string) (c cursor, begi
 	case last == nil:
 		return next, true, nil
 	case last.Epoch > next.Epoch && !mutant.On("old-epoch-accepted"):
-		return *last, false, fmt.Errorf("%w: %v, not %v", ErrNewerEpoch, ownership.Epoch(last.Epoch), st.Epoch())
+		return *last, false, fmt.Errorf("%w: %v, not %v", ErrNewerEpoch, election.Epoch(last.Epoch), st.Epoch())
 	case last.Member == mine && last.N > o.Last:
 		return next, true, nil
 	case last.Member == mine && o.Open != nil && last.N == o.Last:

@@ -18,7 +18,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/region/shard"
@@ -28,7 +28,7 @@ import (
 type Owner interface {
 	// Raise makes the region own the shard with an epoch above one that a sink holds. It fails while another region may own the shard
 	// by that epoch.
-	Raise(ctx context.Context, above ownership.Epoch) error
+	Raise(ctx context.Context, above election.Epoch) error
 }
 
 // Replica is what emission needs from a shard's replica.

@@ -15,7 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/ownedlog"
 	"github.com/watershed-db/watershed/region/shard"
@@ -197,19 +197,19 @@ func TestANewerEpochInTheSink(t *testing.T) {
 // state is an old copy.
 func TestAnEpochThatNobodyOwns(t *testing.T) {
 	for name, c := range map[string]struct {
-		member  ownership.MemberID
+		member  election.MemberID
 		refused error
 		goesOn  bool
 	}{
 		"alone":       {2, nil, true},
-		"not alone":   {2, ownership.ErrNotAlone, false},
+		"not alone":   {2, election.ErrNotAlone, false},
 		"an old copy": {1, nil, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newMachine(t)
 			theirs := cursor{Epoch: uint64(m.State().Epoch()) + 5<<16 + 1, Member: c.member, N: 7, Index: 70}
 			s, registry := &sink{cursors: []string{theirs.String()}}, prometheus.NewRegistry()
-			raise := ownerFunc(func(_ context.Context, above ownership.Epoch) error {
+			raise := ownerFunc(func(_ context.Context, above election.Epoch) error {
 				if c.refused == nil {
 					m.own(above.Next(1))
 				}
@@ -236,33 +236,33 @@ func TestAnEpochThatNobodyOwns(t *testing.T) {
 	}
 }
 
-type ownerFunc func(ctx context.Context, above ownership.Epoch) error
+type ownerFunc func(ctx context.Context, above election.Epoch) error
 
-func (f ownerFunc) Raise(ctx context.Context, above ownership.Epoch) error { return f(ctx, above) }
+func (f ownerFunc) Raise(ctx context.Context, above election.Epoch) error { return f(ctx, above) }
 
 // own has the region own the shard again, with a higher epoch that a quorum knows of.
-func (m *machine) own(e ownership.Epoch) {
+func (m *machine) own(e election.Epoch) {
 	m.claim(e)
 	m.confirm()
 }
 
 // claim has the region own the shard again, with a higher epoch.
-func (m *machine) claim(e ownership.Epoch) {
-	m.change(ownership.Command{Kind: ownership.Promise, Epoch: e})
+func (m *machine) claim(e election.Epoch) {
+	m.change(election.Command{Kind: election.Promise, Epoch: e})
 	rec := m.State().Ownership().Record
-	first := ownership.Mark{Epoch: e, Position: rec.Last + 1}
-	m.change(ownership.Command{Kind: ownership.Append, Write: ownership.Write{Epoch: e, Prev: rec.LastMark(),
-		Control: []ownership.Control{{Mark: first, Config: rec.Config()}}, Last: first.Position}})
+	first := election.EntryID{Epoch: e, Position: rec.Last + 1}
+	m.change(election.Command{Kind: election.Append, Write: election.Write{Epoch: e, Prev: rec.LastID(),
+		Control: []election.Control{{EntryID: first, Config: rec.Config()}}, Last: first.Position}})
 }
 
 // confirm tells the region that a quorum holds all that it has written.
 func (m *machine) confirm() {
 	rec := m.State().Ownership().Record
-	m.change(ownership.Command{Kind: ownership.Append, Write: ownership.Write{Epoch: rec.Promised, Prev: rec.LastMark(), Last: rec.Last,
+	m.change(election.Command{Kind: election.Append, Write: election.Write{Epoch: rec.Promised, Prev: rec.LastID(), Last: rec.Last,
 		Confirmed: rec.Last}})
 }
 
-func (m *machine) change(c ownership.Command) {
+func (m *machine) change(c election.Command) {
 	m.must(&ownedlog.Change{Revision: m.State().Ownership().Revision, Command: c})
 }
 
@@ -319,11 +319,11 @@ func TestAnOwnerThatBeginsAnewSendsNothingAgain(t *testing.T) {
 	m, s := newMachine(t), &sink{}
 	m.must(&shard.Raise{Format: 2})
 	now := time.Duration(0)
-	lead := func(events ...ownership.Event) {
-		st := ownership.Lead(m.State().Ownership().Record, ownership.Default(), 1, now)
-		for _, e := range append(events, ownership.Tick{}) {
+	lead := func(events ...election.Event) {
+		st := election.Lead(m.State().Ownership().Record, election.Default(), 1, now)
+		for _, e := range append(events, election.Tick{}) {
 			now += time.Minute
-			var out ownership.Effects
+			var out election.Effects
 			if st, out = st.Step(e, now); out.Refused != nil {
 				t.Fatal(out.Refused)
 			}
@@ -332,13 +332,13 @@ func TestAnOwnerThatBeginsAnewSendsNothingAgain(t *testing.T) {
 			}
 		}
 	}
-	lead(ownership.Force{Remove: []ownership.MemberID{2}})
+	lead(election.Force{Remove: []election.MemberID{2}})
 	defer start(m, s)()
 	m.advance("a", "x", 5, 15)
 	m.advance("b", "y", 6, 15)
 	await(t, "both rows are sent", func() bool { return m.settled(10) })
 	before := m.State().Epoch()
-	lead(ownership.Anew{Leap: 1})
+	lead(election.Anew{Leap: 1})
 	if m.State().Epoch() <= before {
 		t.Fatalf("it owned by %v, and owns by %v", before, m.State().Epoch())
 	}

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/ownedlog"
 	"github.com/watershed-db/watershed/region/peer/peertest"
@@ -124,7 +124,7 @@ func (p *pair) record(r *peertest.Region, key string, at int64) {
 }
 
 // own changes a region's record of ownership.
-func (p *pair) own(r *peertest.Region, c ownership.Command) {
+func (p *pair) own(r *peertest.Region, c election.Command) {
 	p.t.Helper()
 	r.Must(&ownedlog.Change{Revision: r.Replica.State().Ownership().Revision, Command: c})
 }
@@ -133,14 +133,14 @@ func (p *pair) own(r *peertest.Region, c ownership.Command) {
 func (p *pair) claim(to *peertest.Region) (tell func()) {
 	p.t.Helper()
 	rec := to.Replica.State().Ownership().Record
-	e, last := rec.Promised, rec.LastMark()
+	e, last := rec.Promised, rec.LastID()
 	if e.Owner() != rec.Self {
 		e = e.Next(rec.Self)
-		p.own(to, ownership.Command{Kind: ownership.Promise, Epoch: e})
+		p.own(to, election.Command{Kind: election.Promise, Epoch: e})
 	}
-	first := ownership.Mark{Epoch: e, Position: last.Position + 1}
-	c := ownership.Command{Kind: ownership.Append, Write: ownership.Write{Epoch: e, Prev: last, Last: first.Position, Confirmed: first.Position,
-		Floor: last.Position, Control: []ownership.Control{{Mark: first, Config: rec.Config()}}}}
+	first := election.EntryID{Epoch: e, Position: last.Position + 1}
+	c := election.Command{Kind: election.Append, Write: election.Write{Epoch: e, Prev: last, Last: first.Position, Confirmed: first.Position,
+		Floor: last.Position, Control: []election.Control{{EntryID: first, Config: rec.Config()}}}}
 	p.own(to, c)
 	p.owner = to
 	return func() { p.own(p.other(to), c) }
@@ -158,7 +158,7 @@ func (p *pair) flip() {
 		p.t.Fatal(err)
 	}
 	rec := to.Replica.State().Ownership().Record
-	p.own(from, ownership.Command{Kind: ownership.Promise, Epoch: rec.Promised.Next(rec.Self)})
+	p.own(from, election.Command{Kind: election.Promise, Epoch: rec.Promised.Next(rec.Self)})
 	release()
 	tell := p.claim(to)
 	tell()

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/processor/job"
@@ -66,7 +66,7 @@ func (r *runner) inherit(ctx context.Context, st *shard.State, g *shard.Generati
 type heir struct {
 	*runner
 	from  crdt.RegionID
-	epoch ownership.Epoch // of this region
+	epoch election.Epoch // of this region
 }
 
 // waits reports whether the region still waits for that.
@@ -166,8 +166,8 @@ func (h *heir) reach(ctx context.Context, at crdt.Frontier, c *outbox.Inherit) (
 func (h *heir) propose(ctx context.Context, c *outbox.Inherit) (uint64, error) {
 	c.Generation, c.Epoch = h.id, h.epoch
 	res, err := h.e.c.Replica.Propose(ctx, h.command(c))
-	if err == nil && res.Outcome != shard.Applied {
-		err = fmt.Errorf("take over what was sent: %v: %s", res.Outcome, res.Reason)
+	if err == nil && res.Code != shard.Applied {
+		err = fmt.Errorf("take over what was sent: %v: %s", res.Code, res.Reason)
 	}
 	return res.Index, err
 }
@@ -177,7 +177,7 @@ const maxBack = outbox.MaxDirty / 2
 
 // back is where retractHidden continues, under an epoch, in a window with more rows to retract than one command takes: behind this row.
 type back struct {
-	epoch      ownership.Epoch
+	epoch      election.Epoch
 	start, end int64
 	key        []byte
 }

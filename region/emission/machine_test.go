@@ -55,7 +55,7 @@ func (m *machine) Linearizable(context.Context) error { return nil }
 
 func (m *machine) must(c shard.Command) {
 	m.t.Helper()
-	if r, err := m.Propose(context.Background(), c); err != nil || r.Outcome != shard.Applied {
+	if r, err := m.Propose(context.Background(), c); err != nil || r.Code != shard.Applied {
 		m.t.Fatalf("%T: %v %+v", c, err, r)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/outbox"
@@ -30,14 +30,14 @@ func (n name) command(c outbox.Command) shard.Command {
 }
 
 // spec describes an outlet of a generation under an epoch, or under 0 one that writes nothing.
-func (e *Emission) spec(g *shard.Generation, outlet string, epoch ownership.Epoch) emit.Spec {
+func (e *Emission) spec(g *shard.Generation, outlet string, epoch election.Epoch) emit.Spec {
 	c := e.c.Replica.Config()
 	return emit.Spec{Region: string(c.Self), Job: g.Job, Generation: g.ID, Shard: uint32(c.Shard), Epoch: uint64(epoch),
 		Sinks: g.Job.Emit.SinksOf(outlet)}
 }
 
 // open opens the outlet, which fences all other writers.
-func (r *runner) open(ctx context.Context, g *shard.Generation, epoch ownership.Epoch) error {
+func (r *runner) open(ctx context.Context, g *shard.Generation, epoch election.Epoch) error {
 	spec := r.e.spec(g, r.sink, epoch)
 	outlet, err := r.e.c.Sinks.Open(ctx, spec)
 	if err == nil {

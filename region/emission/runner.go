@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -57,7 +57,7 @@ const lostBatches = "the sink has lost rows that it had committed, and they are 
 // sent is the window end up to which the region has sent everything under an epoch, and where the shard stood then. It is void under a
 // later epoch: another region may have sent rows in between that rank above.
 type sent struct {
-	epoch ownership.Epoch
+	epoch election.Epoch
 	end   int64
 	at    crdt.Frontier
 }
@@ -313,7 +313,7 @@ func (r *runner) awaitQuorum(ctx context.Context, g *shard.Generation) error {
 func (r *runner) claim(ctx context.Context, st *shard.State, g *shard.Generation) error {
 	if err := r.open(ctx, g, st.Epoch()); err != nil {
 		if newer := new(emit.EpochError); errors.As(err, &newer) {
-			return r.raise(ctx, st, ownership.Epoch(newer.Epoch), ownership.Epoch(newer.Epoch).Owner())
+			return r.raise(ctx, st, election.Epoch(newer.Epoch), election.Epoch(newer.Epoch).Owner())
 		}
 		return err
 	}
@@ -344,7 +344,7 @@ func (r *runner) begin(ctx context.Context) error {
 	c, begin, err := stand(st, g, found)
 	if errors.Is(err, ErrNewerEpoch) {
 		r.release()
-		return r.raise(ctx, st, ownership.Epoch(c.Epoch), c.Member)
+		return r.raise(ctx, st, election.Epoch(c.Epoch), c.Member)
 	}
 	if err != nil {
 		return err
@@ -377,7 +377,7 @@ func (r *runner) begin(ctx context.Context) error {
 
 // raise makes the region own the shard above the epoch that a member left in the sink, if nobody can own it by that epoch
 // any more. If that member is this region, its state is an old copy, and it must hear from the other regions first.
-func (r *runner) raise(ctx context.Context, st *shard.State, found ownership.Epoch, by ownership.MemberID) error {
+func (r *runner) raise(ctx context.Context, st *shard.State, found election.Epoch, by election.MemberID) error {
 	newer := fmt.Errorf("%w: %v, not %v", ErrNewerEpoch, found, st.Epoch())
 	if r.e.owner == nil || by == st.Ownership().Incarnation {
 		return newer
@@ -416,8 +416,8 @@ func (r *runner) propose(ctx context.Context, c outbox.Command) error {
 	if err != nil {
 		return err
 	}
-	if !res.Outcome.Accepted() {
-		return fmt.Errorf("%s: %s", res.Outcome, res.Reason)
+	if !res.Code.Accepted() {
+		return fmt.Errorf("%s: %s", res.Code, res.Reason)
 	}
 	return nil
 }

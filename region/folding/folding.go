@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/fold"
@@ -36,11 +36,11 @@ type Replica interface {
 type Owner interface {
 	// Confirmed returns the position up to which no later owner can truncate the log. It fails unless the region owns the
 	// shard and has a lease.
-	Confirmed() (ownership.Position, error)
-	// Write appends an entry and returns its owned.Result; with quorum, when it is confirmed.
+	Confirmed() (election.Position, error)
+	// Write appends an entry and returns its ownedtable.Result; with quorum, when it is confirmed.
 	Write(ctx context.Context, entry []byte, quorum bool) ([]byte, error)
 	// Raise gives the only remaining region an epoch for the shard above one that a sink holds.
-	Raise(ctx context.Context, above ownership.Epoch) error
+	Raise(ctx context.Context, above election.Epoch) error
 }
 
 // Config describes a Folding.
@@ -207,20 +207,20 @@ func (f *Folding) reading(do func(*shard.Snapshot) error) (err error) {
 var errOvertaken = errors.New("the owned log has changed meanwhile")
 
 // write appends an entry and returns its position.
-func (f *Folding) write(ctx context.Context, op *owned.Op, quorum bool) (ownership.Mark, error) {
+func (f *Folding) write(ctx context.Context, op *ownedtable.Op, quorum bool) (election.EntryID, error) {
 	ctx, cancel := context.WithTimeout(ctx, writeWithin)
 	defer cancel()
 	b, err := f.owner.Write(ctx, op.Append(nil), quorum)
 	if err != nil {
-		return ownership.Mark{}, fmt.Errorf("write to the owned log: %w", err)
+		return election.EntryID{}, fmt.Errorf("write to the owned log: %w", err)
 	}
-	res, err := owned.DecodeResult(b)
+	res, err := ownedtable.DecodeResult(b)
 	switch {
 	case err != nil:
-	case res.Outcome == owned.CompareFailed:
+	case res.Code == ownedtable.CompareFailed:
 		err = errOvertaken
-	case res.Outcome != owned.Applied:
-		err = fmt.Errorf("the owned log rejected an entry: %v", res.Outcome)
+	case res.Code != ownedtable.Applied:
+		err = fmt.Errorf("the owned log rejected an entry: %v", res.Code)
 	}
 	return res.At, err
 }
@@ -239,7 +239,7 @@ func (f *Folding) sweeps(ctx context.Context) {
 
 // sweep removes as much as one entry may, and reports whether there was anything.
 func (f *Folding) sweep(ctx context.Context) (bool, error) {
-	var op *owned.Op
+	var op *ownedtable.Op
 	err := f.reading(func(snap *shard.Snapshot) error {
 		r, err := snap.Owned()
 		if err != nil {

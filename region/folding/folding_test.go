@@ -11,8 +11,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/ownedlog"
@@ -158,7 +158,7 @@ func successor(t *testing.T) (next *rig, s *sink, lost []event) {
 	first.folded(1000)
 	stop()
 	for _, entry := range first.entries {
-		if op, _ := owned.DecodeOp(entry); string(op.Key) == "h" { // and not what was sent
+		if op, _ := ownedtable.DecodeOp(entry); string(op.Key) == "h" { // and not what was sent
 			_, err := next.Write(context.Background(), entry, true)
 			next.check(err)
 		}
@@ -333,7 +333,7 @@ func TestARegionThatLostTheShardEndsItsTransaction(t *testing.T) {
 	r := newRig(t)
 	left := &outlet{}
 	s := &sink{writer: left}
-	r.must(&ownedlog.Change{Revision: r.State().Ownership().Revision, Command: ownership.Command{Kind: ownership.Promise, Epoch: ownership.EpochOf(2, 2)}})
+	r.must(&ownedlog.Change{Revision: r.State().Ownership().Revision, Command: election.Command{Kind: election.Promise, Epoch: election.EpochOf(2, 2)}})
 	r.pass(1000)
 	r.pass(2000)
 	_, stop := r.lead(s)

@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/log"
@@ -137,7 +137,7 @@ func (r *rig) check(err error) {
 
 func (r *rig) applyLocked(c shard.Command) shard.Result {
 	res, _ := r.Apply(r.AppliedIndex()+1, shard.Encode(c)).(shard.Result)
-	if res.Outcome != shard.Applied {
+	if res.Code != shard.Applied {
 		r.t.Errorf("%T: %+v", c, res)
 	}
 	return res
@@ -176,9 +176,9 @@ func (r *rig) pass(time int) {
 
 func (r *rig) Linearizable(context.Context) error { return nil }
 
-func (r *rig) Raise(context.Context, ownership.Epoch) error { return ownership.ErrNotAlone }
+func (r *rig) Raise(context.Context, election.Epoch) error { return election.ErrNotAlone }
 
-func (r *rig) Confirmed() (ownership.Position, error) {
+func (r *rig) Confirmed() (election.Position, error) {
 	r.asked.Add(1)
 	return r.State().Ownership().Record.Confirmed, nil
 }
@@ -194,11 +194,11 @@ func (r *rig) Write(ctx context.Context, entry []byte, quorum bool) ([]byte, err
 		return nil, errFault
 	}
 	own, alone := r.State().Ownership(), r.alone.Load()
-	w := ownership.Write{Epoch: own.Record.Promised, Prev: own.Record.LastMark(), Last: own.Record.Last + 1}
+	w := election.Write{Epoch: own.Record.Promised, Prev: own.Record.LastID(), Last: own.Record.Last + 1}
 	if !alone {
 		w.Confirmed, w.Floor = w.Last, w.Last-min(w.Last, 5)
 	}
-	res := r.applyLocked(&ownedlog.Change{Revision: own.Revision, Command: ownership.Command{Kind: ownership.Append, Write: w}, Entries: [][]byte{entry}})
+	res := r.applyLocked(&ownedlog.Change{Revision: own.Revision, Command: election.Command{Kind: election.Append, Write: w}, Entries: [][]byte{entry}})
 	r.entries = append(r.entries, entry)
 	failed := r.failsLocked()
 	r.mu.Unlock()
@@ -216,9 +216,9 @@ func (r *rig) Write(ctx context.Context, entry []byte, quorum bool) ([]byte, err
 func (r *rig) takeOver() {
 	own := r.State().Ownership()
 	rec, _ := own.Record.Yield()
-	first := ownership.Mark{Epoch: ownership.EpochOf(rec.Promised.Counter()+1, rec.Self), Position: rec.Last + 1}
-	r.must(&ownedlog.Change{Revision: own.Revision, Command: ownership.Command{Kind: ownership.Append, Write: ownership.Write{Epoch: first.Epoch,
-		Prev: rec.LastMark(), Control: []ownership.Control{{Mark: first, Config: rec.Config()}}, Last: first.Position, Confirmed: first.Position}}})
+	first := election.EntryID{Epoch: election.EpochOf(rec.Promised.Counter()+1, rec.Self), Position: rec.Last + 1}
+	r.must(&ownedlog.Change{Revision: own.Revision, Command: election.Command{Kind: election.Append, Write: election.Write{Epoch: first.Epoch,
+		Prev: rec.LastID(), Control: []election.Control{{EntryID: first, Config: rec.Config()}}, Last: first.Position, Confirmed: first.Position}}})
 }
 
 // lead runs a leader's tasks until stop is called.

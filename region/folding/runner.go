@@ -14,8 +14,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/processor/job"
@@ -25,7 +25,7 @@ import (
 
 const (
 	// held is the position that stands for the end of the region's copy of the owned log.
-	held = ownership.Position(math.MaxInt64)
+	held = election.Position(math.MaxInt64)
 	// recordEvery is how often the outlets' progress is recorded in the owned log. After a takeover the rest is sent again.
 	recordEvery = 500 * time.Millisecond
 	// complainEvery bounds how often one task logs its failures.
@@ -37,7 +37,7 @@ type runner struct {
 	*Folding
 	id     crdt.GenerationID
 	job    *job.Job
-	epoch  ownership.Epoch
+	epoch  election.Epoch
 	logger hclog.Logger
 
 	cancel    context.CancelFunc // ends all tasks
@@ -54,7 +54,7 @@ type runner struct {
 	}
 }
 
-func (f *Folding) start(ctx context.Context, g *shard.Generation, epoch ownership.Epoch) *runner {
+func (f *Folding) start(ctx context.Context, g *shard.Generation, epoch election.Epoch) *runner {
 	r := &runner{Folding: f, id: g.ID, job: g.Job, epoch: epoch, logger: f.c.Logger.With("job", g.Name), finishing: make(chan struct{})}
 	r.mu.sent, r.mu.waits, r.mu.complained = map[string]foldlog.Position{}, map[string]string{}, map[string]time.Time{}
 	f.c.Metrics.begin(g.Job.Name)
@@ -170,7 +170,7 @@ var errSoon = errors.New("for now")
 const soonPause = 250 * time.Millisecond
 
 // confirmed returns the position up to which the owned log is confirmed, if this region may act as the owner.
-func (r *runner) confirmed() (ownership.Position, error) {
+func (r *runner) confirmed() (election.Position, error) {
 	at, err := r.owner.Confirmed()
 	if err != nil {
 		return 0, fmt.Errorf("%w, %w", errSoon, err)
@@ -179,7 +179,7 @@ func (r *runner) confirmed() (ownership.Position, error) {
 }
 
 // viewing calls do with the fold as of a position of the owned log.
-func (r *runner) viewing(at ownership.Position, do func(*foldlog.View) error) error {
+func (r *runner) viewing(at election.Position, do func(*foldlog.View) error) error {
 	return r.reading(func(snap *shard.Snapshot) error {
 		v, err := snap.Fold(r.id, at)
 		if err != nil {
@@ -213,7 +213,7 @@ func (r *runner) records(ctx context.Context) {
 
 // record writes one such entry, and reports whether more chunks are to be removed.
 func (r *runner) record(ctx context.Context) (more bool, err error) {
-	var op *owned.Op
+	var op *ownedtable.Op
 	sent := r.sent()
 	err = r.viewing(held, func(v *foldlog.View) (err error) {
 		op, more, err = v.Record(r.job.FoldOutlets(), sent)

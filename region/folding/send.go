@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -35,9 +35,9 @@ type sender struct {
 	ended chan struct{}
 
 	outlet emit.Outlet
-	at     foldlog.Position   // of the sink
-	unsure error              // why the sink may be ahead of at; nil if it is not
-	looked ownership.Position // the owned log has no unsent rows up to here
+	at     foldlog.Position  // of the sink
+	unsure error             // why the sink may be ahead of at; nil if it is not
+	looked election.Position // the owned log has no unsent rows up to here
 }
 
 func (r *runner) sender(name string) *sender {
@@ -154,7 +154,7 @@ func (s *sender) turn(ctx context.Context) (pause time.Duration, err error) {
 }
 
 // next returns the rows of the next transaction, with the position and the cursor after them.
-func (s *sender) next(confirmed ownership.Position) (rows []job.Row, end foldlog.Position, cursor string, err error) {
+func (s *sender) next(confirmed election.Position) (rows []job.Row, end foldlog.Position, cursor string, err error) {
 	err = s.viewing(confirmed, func(v *foldlog.View) error {
 		for end = s.at; end.Chunks < v.Written.Chunks && end.Bytes-s.at.Bytes < commitBytes; {
 			c, by, ok, err := v.Chunk(end.Chunks)
@@ -193,7 +193,7 @@ func (s *sender) open(ctx context.Context) error {
 	s.close()
 	outlet, err := s.c.Sinks.Open(ctx, s.spec)
 	if newer := new(emit.EpochError); errors.As(err, &newer) {
-		return errors.Join(err, s.owner.Raise(ctx, ownership.Epoch(newer.Epoch)))
+		return errors.Join(err, s.owner.Raise(ctx, election.Epoch(newer.Epoch)))
 	}
 	if err != nil {
 		return err
@@ -222,7 +222,7 @@ func (s *sender) resume(v *foldlog.View, cursors []string) error {
 	s.reach(sent.Of(s.name))
 	for _, text := range cursors {
 		var number uint64
-		var by ownership.Mark
+		var by election.EntryID
 		if _, err := fmt.Sscanf(text, cursorForm, &number, &by.Epoch, &by.Position); err != nil || mutant.On("fold-cursor-ignored") {
 			continue // the sink keeps none, or an operator has set it back
 		}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/owned"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/processor/fold"
@@ -83,7 +83,7 @@ func (s *stepper) step(ctx context.Context) error {
 		return err
 	}
 	var step *fold.Step
-	var expect owned.Expect
+	var expect ownedtable.Expect
 	err := s.reading(func(snap *shard.Snapshot) error {
 		v, err := snap.Fold(s.id, held)
 		if err == nil {
@@ -281,7 +281,7 @@ func (s *stepper) awaitOthers(ctx context.Context, to fold.Progress) {
 
 // fold folds the first keys of what is left of a step. It retries until it has all answers, and requests none twice, unless
 // only a step of a different length can succeed.
-func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, expect owned.Expect) (batch *foldlog.Batch, err error) {
+func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, expect ownedtable.Expect) (batch *foldlog.Batch, err error) {
 	begun := false // a part of the step is logged, so its end is fixed
 	err = s.viewing(held, func(v *foldlog.View) (err error) {
 		if begun = v.Open != nil; v.Expect.Version != expect.Version {
@@ -319,7 +319,7 @@ func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, 
 }
 
 // enter logs a batch, and returns what the next one must expect. It returns when all of it is confirmed.
-func (s *stepper) enter(ctx context.Context, batch *foldlog.Batch, expect owned.Expect) (owned.Expect, error) {
+func (s *stepper) enter(ctx context.Context, batch *foldlog.Batch, expect ownedtable.Expect) (ownedtable.Expect, error) {
 	entries := batch.Entries(s.job)
 	for i, op := range entries {
 		op.Expect = expect
@@ -327,7 +327,7 @@ func (s *stepper) enter(ctx context.Context, batch *foldlog.Batch, expect owned.
 		if err != nil {
 			return expect, err
 		}
-		expect = owned.Expect{Kind: owned.AtVersion, Version: at}
+		expect = ownedtable.Expect{Kind: ownedtable.AtVersion, Version: at}
 	}
 	for _, to := range s.senders {
 		clock.Wake(to.wake)

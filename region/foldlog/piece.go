@@ -3,7 +3,7 @@ package foldlog
 import (
 	"strings"
 
-	"github.com/watershed-db/watershed/failover/owned"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
@@ -15,7 +15,7 @@ const (
 	batchEvents = 20_000
 	batchBytes  = 4 << 20
 	// entryBytes is the approximate size of the rows in a chunk, and of the keys in an entry. Even with the last row or
-	// key, which may exceed it, and the head, an entry stays below owned.MaxEntry.
+	// key, which may exceed it, and the head, an entry stays below ownedtable.MaxEntry.
 	entryBytes = 256 << 10
 )
 
@@ -25,7 +25,7 @@ type Batch struct {
 
 	before []before // by Work
 	head   Head
-	table  owned.TableID
+	table  ownedtable.TableID
 	to     fold.Progress
 	next   []byte // the first key that is left for later; nil if the step ends with this batch
 }
@@ -53,7 +53,7 @@ func (v *View) Load(work []*fold.Work, to fold.Progress, limit []byte) (*Batch, 
 			return nil, err
 		}
 		w.Held, size, events = k.Held, size+len(w.Key)+len(k.State)+len(k.Timers)*fold.MaxName, events+len(w.Events)
-		b.Work, b.before = work[:i+1], append(b.before, before{e.Kind == owned.AtVersion, k.due, len(w.Events)})
+		b.Work, b.before = work[:i+1], append(b.before, before{e.Kind == ownedtable.AtVersion, k.due, len(w.Events)})
 	}
 	return b, nil
 }
@@ -61,7 +61,7 @@ func (v *View) Load(work []*fold.Work, to fold.Progress, limit []byte) (*Batch, 
 // Entries returns the entries that log a folded batch. The first one must expect the head that the batch was loaded at,
 // each other one the head of the entry before it. The log may end after any of them: a key's state and its rows count with
 // the same head.
-func (b *Batch) Entries(j *job.Job) []*owned.Op {
+func (b *Batch) Entries(j *job.Job) []*ownedtable.Op {
 	p := &piece{table: b.table, head: b.head, from: b.head.Numbered, stands: b.to.End == b.head.Done.End}
 	p.head.Job = j.Name
 	p.whole, p.chunk.End = p.head, p.head.Written
@@ -80,11 +80,11 @@ func (b *Batch) Entries(j *job.Job) []*owned.Op {
 
 // piece gathers whole keys for one entry. Rows that don't fit go ahead in entries of their own, and count only with that one.
 type piece struct {
-	table   owned.TableID
-	entries []*owned.Op
+	table   ownedtable.TableID
+	entries []*ownedtable.Op
 	whole   Head // after the last piece
 	head    Head // with the keys that are gathered
-	sets    []owned.Set
+	sets    []ownedtable.Set
 	size    int
 	chunk   Chunk
 	rows    int    // bytes in chunk
@@ -93,14 +93,14 @@ type piece struct {
 }
 
 func (p *piece) set(key, value []byte) {
-	p.sets, p.size = append(p.sets, owned.Set{Key: key, Value: value}), p.size+len(key)+len(value)+8
+	p.sets, p.size = append(p.sets, ownedtable.Set{Key: key, Value: value}), p.size+len(key)+len(value)+8
 }
 
 // add adds rows of the key that comes next.
 func (p *piece) add(rows []fold.Row) {
 	for _, row := range rows {
 		if p.rows >= entryBytes {
-			p.entry(&p.whole, []owned.Set{p.seal()})
+			p.entry(&p.whole, []ownedtable.Set{p.seal()})
 		}
 		if row.Time == p.head.Done.End && !mutant.On("fold-numbers-rows-again") {
 			if row.Number += p.from; p.stands {
@@ -145,10 +145,10 @@ func (p *piece) key(w *fold.Work, was before, end, forgetAfter int64) {
 }
 
 // seal ends the chunk, and begins the next one.
-func (p *piece) seal() owned.Set {
+func (p *piece) seal() ownedtable.Set {
 	at := p.chunk.End
 	p.chunk.End = Position{at.Chunks + 1, at.Rows, at.Bytes + uint64(p.rows)}
-	s := owned.Set{Key: chunkKey(at.Chunks), Value: p.chunk.encode()}
+	s := ownedtable.Set{Key: chunkKey(at.Chunks), Value: p.chunk.encode()}
 	if p.chunk.Rows, p.rows = nil, 0; mutant.On("fold-rows-before-their-keys") {
 		p.whole.Written = p.chunk.End
 	}
@@ -170,7 +170,7 @@ func (p *piece) end(to fold.Progress, next []byte) {
 	p.whole, p.sets, p.size = p.head, nil, 0
 }
 
-func (p *piece) entry(h *Head, sets []owned.Set) {
+func (p *piece) entry(h *Head, sets []ownedtable.Set) {
 	key := []byte{keyHead}
-	p.entries = append(p.entries, &owned.Op{Kind: owned.Step, Table: p.table, Key: key, Sets: append(sets, owned.Set{Key: key, Value: h.encode()})})
+	p.entries = append(p.entries, &ownedtable.Op{Kind: ownedtable.Step, Table: p.table, Key: key, Sets: append(sets, ownedtable.Set{Key: key, Value: h.encode()})})
 }

@@ -1,5 +1,5 @@
 // Package foldlog defines how a fold is stored in a shard's owned log: as the rows of a table of its own, which entries of
-// the kind owned.Step change. It is pure: region/folding reads through it, and writes the entries that it makes.
+// the kind ownedtable.Step change. It is pure: region/folding reads through it, and writes the entries that it makes.
 package foldlog
 
 import (
@@ -9,7 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/failover/owned"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/fold"
 )
@@ -39,13 +39,13 @@ const (
 const foldBit = 0x80
 
 // Table returns the table of a generation's fold.
-func Table(id crdt.GenerationID) owned.TableID {
+func Table(id crdt.GenerationID) ownedtable.TableID {
 	id[0] |= foldBit
-	return owned.TableID(id)
+	return ownedtable.TableID(id)
 }
 
 // GenerationOf returns the generation whose fold a table holds; false for a user's table.
-func GenerationOf(t owned.TableID) (crdt.GenerationID, bool) {
+func GenerationOf(t ownedtable.TableID) (crdt.GenerationID, bool) {
 	ok := t[0]&foldBit != 0
 	t[0] &^= foldBit
 	return crdt.GenerationID(t), ok
@@ -159,7 +159,7 @@ func (c *Chunk) encode() []byte {
 
 func (c *Chunk) read(r *wire.Reader) {
 	c.End = readPosition(r)
-	c.Rows = wire.List(r, owned.MaxValue, func() fold.Row { return fold.ReadRow(r) }, nil)
+	c.Rows = wire.List(r, ownedtable.MaxValue, func() fold.Row { return fold.ReadRow(r) }, nil)
 }
 
 // Sent says which rows the sinks are known to have. Their own cursors may be ahead.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/processor/fold"
 )
 
@@ -19,14 +19,14 @@ var ErrRecord = errors.New("malformed record of a fold")
 type View struct {
 	Head
 	// Expect is what the next entry of a step must expect: this head.
-	Expect owned.Expect
+	Expect ownedtable.Expect
 
-	view  *owned.View
-	table owned.TableID
+	view  *ownedtable.View
+	table ownedtable.TableID
 }
 
 // At returns a fold as of a position. Steps continue from Reader.Held; only rows up to the confirmed position may be sent.
-func At(r *owned.Reader, at ownership.Position, id crdt.GenerationID) (*View, error) {
+func At(r *ownedtable.Reader, at election.Position, id crdt.GenerationID) (*View, error) {
 	view, err := r.At(at)
 	if err != nil {
 		return nil, err
@@ -37,12 +37,12 @@ func At(r *owned.Reader, at ownership.Position, id crdt.GenerationID) (*View, er
 }
 
 // get reads a row, if there is one, and returns the expectation that it meets.
-func (v *View) get(key []byte, read func(*wire.Reader)) (owned.Expect, error) {
+func (v *View) get(key []byte, read func(*wire.Reader)) (ownedtable.Expect, error) {
 	row, ok, err := v.view.Get(v.table, key)
 	if err != nil || !ok {
-		return owned.Expect{Kind: owned.Absent}, err
+		return ownedtable.Expect{Kind: ownedtable.Absent}, err
 	}
-	return owned.Expect{Kind: owned.AtVersion, Version: row.Version}, decode(key, row.Value, read)
+	return ownedtable.Expect{Kind: ownedtable.AtVersion, Version: row.Version}, decode(key, row.Value, read)
 }
 
 func decode(key, value []byte, read func(*wire.Reader)) error {
@@ -57,7 +57,7 @@ func decode(key, value []byte, read func(*wire.Reader)) error {
 
 // Due calls each with the keys that a step before end must look at, by time, until it returns false.
 func (v *View) Due(end int64, each func(at int64, key []byte) bool) error {
-	_, err := v.view.Scan(v.table, dueKey(v.Done.End, nil), math.MaxInt, func(key []byte, _ owned.Row) bool {
+	_, err := v.view.Scan(v.table, dueKey(v.Done.End, nil), math.MaxInt, func(key []byte, _ ownedtable.Row) bool {
 		return key[0] == keyDue && len(key) >= dueSize && dueTime(key) < end && each(dueTime(key), key[dueSize:])
 	})
 	return err
@@ -70,12 +70,12 @@ func (v *View) Sent() (s Sent, err error) {
 }
 
 // Chunk returns a chunk with the entry that wrote it; false if it is gone, or does not count yet.
-func (v *View) Chunk(number uint64) (c Chunk, by ownership.Mark, ok bool, err error) {
+func (v *View) Chunk(number uint64) (c Chunk, by election.EntryID, ok bool, err error) {
 	if number >= v.Written.Chunks {
 		return c, by, false, nil
 	}
 	e, err := v.get(chunkKey(number), c.read)
-	return c, e.Version, e.Kind == owned.AtVersion && err == nil, err
+	return c, e.Version, e.Kind == ownedtable.AtVersion && err == nil, err
 }
 
 // Bounds of what one entry removes: the log keeps the old values until all regions have the entry.
@@ -88,7 +88,7 @@ const (
 // Record returns the entry that records the progress of the job's outlets, and removes chunks that all of them have; nil if
 // there is nothing to record. more says that chunks are left for the next one. known holds positions that may be newer than
 // the log's.
-func (v *View) Record(outlets []string, known map[string]Position) (op *owned.Op, more bool, err error) {
+func (v *View) Record(outlets []string, known map[string]Position) (op *ownedtable.Op, more bool, err error) {
 	var old Sent
 	expect, err := v.get([]byte{keySent}, old.read)
 	if err != nil {
@@ -100,27 +100,27 @@ func (v *View) Record(outlets []string, known map[string]Position) (op *owned.Op
 			next.Outlets[name], changed = known[name], true
 		}
 	}
-	op = &owned.Op{Kind: owned.Step, Table: v.table, Key: []byte{keySent}, Expect: expect}
+	op = &ownedtable.Op{Kind: ownedtable.Step, Table: v.table, Key: []byte{keySent}, Expect: expect}
 	least := next.Least(outlets)
 	for next.Removed.Chunks < least.Chunks && len(op.Sets) < removeRows && next.Removed.Bytes-old.Removed.Bytes < removeBytes {
 		c, _, ok, err := v.Chunk(next.Removed.Chunks)
 		if !ok {
 			return nil, false, errors.Join(fmt.Errorf("%w: chunk %d is missing", ErrRecord, next.Removed.Chunks), err)
 		}
-		op.Sets, next.Removed = append(op.Sets, owned.Set{Key: chunkKey(next.Removed.Chunks)}), c.End
+		op.Sets, next.Removed = append(op.Sets, ownedtable.Set{Key: chunkKey(next.Removed.Chunks)}), c.End
 	}
 	if !changed && len(op.Sets) == 0 {
 		return nil, false, nil
 	}
-	op.Sets = append(op.Sets, owned.Set{Key: op.Key, Value: next.encode()})
+	op.Sets = append(op.Sets, ownedtable.Set{Key: op.Key, Value: next.encode()})
 	return op, next.Removed.Chunks < least.Chunks, nil
 }
 
 // Remove returns an entry that removes some rows of a fold whose job is gone; nil if none is left.
-func (v *View) Remove() (*owned.Op, error) {
-	op, size, keys := &owned.Op{Kind: owned.Step, Table: v.table}, 0, 0
-	_, err := v.view.Scan(v.table, nil, math.MaxInt, func(key []byte, r owned.Row) bool {
-		op.Sets, size, keys = append(op.Sets, owned.Set{Key: key}), size+len(r.Value), keys+len(key)
+func (v *View) Remove() (*ownedtable.Op, error) {
+	op, size, keys := &ownedtable.Op{Kind: ownedtable.Step, Table: v.table}, 0, 0
+	_, err := v.view.Scan(v.table, nil, math.MaxInt, func(key []byte, r ownedtable.Row) bool {
+		op.Sets, size, keys = append(op.Sets, ownedtable.Set{Key: key}), size+len(r.Value), keys+len(key)
 		return len(op.Sets) < removeRows && size < removeBytes && keys < removeKeys
 	})
 	if err != nil || len(op.Sets) == 0 {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
-	"github.com/watershed-db/watershed/region/election"
+	"github.com/watershed-db/watershed/region/campaign"
 )
 
 const (
@@ -101,7 +101,7 @@ func (g *Group) shouldCampaign(peer string) bool {
 		if newest == term || g.hopeless() {
 			return g.gone(peer)
 		}
-		if time.Since(began) > election.Most || !g.pause(goneCheckPause) { // leave the rest to the probes and Raft's own timers
+		if time.Since(began) > campaign.Most || !g.pause(goneCheckPause) { // leave the rest to the probes and Raft's own timers
 			return false
 		}
 	}

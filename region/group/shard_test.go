@@ -78,7 +78,7 @@ func TestShardMachine(t *testing.T) {
 				index, result, err := n.group.Propose(ctx, command)
 				cancel()
 				if err == nil {
-					if r, ok := result.(shard.Result); !ok || r.Outcome != shard.Applied {
+					if r, ok := result.(shard.Result); !ok || r.Code != shard.Applied {
 						t.Fatalf("result %+v", result)
 					}
 					last = index

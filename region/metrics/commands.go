@@ -50,7 +50,7 @@ func (c *Commands) Observe(id keyspace.ShardID, command shard.Command, r shard.R
 		c.commits.Observe(took.Seconds())
 	}
 	a, ok := command.(*shard.Advance)
-	if !ok || r.Outcome != shard.Applied {
+	if !ok || r.Code != shard.Applied {
 		return
 	}
 	c.mu.Lock()

@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/owner"
 )
@@ -54,7 +54,7 @@ func ownerOf(out chan<- prometheus.Metric, id string, s *owner.Shard) owner.Coun
 	ownerRemoved.tell(out, truth(v.Removed), id)
 	if v.Leads {
 		epoch := uint64(0)
-		if v.Phase == ownership.Owning {
+		if v.Phase == election.Owning {
 			epoch = v.Epoch.Counter()
 		}
 		ownerEpoch.tell(out, float64(epoch), id)

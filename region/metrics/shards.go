@@ -42,7 +42,7 @@ func Shards(r *router.Router) prometheus.Collector {
 			shardLeader.tell(out, truth(here.IsLeader()), id)
 			shardTerm.tell(out, float64(status.Term), id)
 			shardMissing.tell(out, truth(status.Leader.ID == ""), id)
-			here.Outcomes(func(k shard.Kind, o shard.Outcome, n uint64) {
+			here.CodeCounts(func(k shard.Kind, o shard.Code, n uint64) {
 				shardCommands.tell(out, float64(n), id, k.String(), o.String())
 			})
 			if bytes, ok := here.DiskBytes(); ok {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/region/registry"
 )
 
@@ -53,7 +53,7 @@ const (
 // at or above At, and have taken the cursors over at index Since, if ever.
 type Inherit struct {
 	Generation           crdt.GenerationID
-	Epoch                ownership.Epoch // the owner's, which must still be current
+	Epoch                election.Epoch // the owner's, which must still be current
 	Step                 InheritStep
 	Since                uint64
 	Full, Partial, Shown int64
@@ -97,7 +97,7 @@ func (c *Inherit) AppendBody(b []byte) []byte {
 }
 
 func (c *Inherit) ReadBody(r *registry.Reader) {
-	c.Generation, c.Epoch, c.Step, c.Since = r.Take16(), ownership.Epoch(r.Uvarint()), InheritStep(r.Byte()), r.Uvarint()
+	c.Generation, c.Epoch, c.Step, c.Since = r.Take16(), election.Epoch(r.Uvarint()), InheritStep(r.Byte()), r.Uvarint()
 	c.Full, c.Partial, c.Shown = r.Varint(), r.Varint(), r.Varint()
 	c.At, c.Dirty = r.SourcePoints(), readDirty(r)
 	if c.Step < InheritCursors || c.Step > InheritShown {

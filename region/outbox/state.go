@@ -12,7 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/registry"
 )
@@ -38,7 +38,7 @@ type State struct {
 	From  crdt.RegionID
 	Since uint64
 	// Until is the epoch that took over from this region, if this region has an Account of what it had sent until then; else 0.
-	Until ownership.Epoch
+	Until election.Epoch
 	// Last is the number of the last plan; Open says that it was not done yet.
 	Last uint64
 	Open *OpenPlan
@@ -170,5 +170,5 @@ func (o *State) Read(r *registry.Reader) {
 		o.Open = &OpenPlan{r.Bool(), r.Varint(), r.Uvarint()}
 	}
 	o.Shown, o.Theirs = r.Varint(), r.Varint()
-	o.From, o.Since, o.Until = r.Region(), r.Uvarint(), ownership.Epoch(r.Uvarint())
+	o.From, o.Since, o.Until = r.Region(), r.Uvarint(), election.Epoch(r.Uvarint())
 }

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/processor/job"
@@ -40,9 +40,9 @@ type Step struct {
 	Sources                     Sources
 	Index                       uint64 // of the command
 	Horizon                     int64
-	Watermark, PartialWatermark int64           // the next ones
-	Emits                       bool            // the region sends the generation's rows
-	Epoch                       ownership.Epoch // that the region has promised
+	Watermark, PartialWatermark int64          // the next ones
+	Emits                       bool           // the region sends the generation's rows
+	Epoch                       election.Epoch // that the region has promised
 }
 
 func (s *Step) markDirty(k window) {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/registry"
@@ -37,7 +37,7 @@ func (g *generation) Latest() int64 { return g.clock }
 var (
 	id       = crdt.GenerationID{1}
 	tumbling = &job.Job{Window: keyspace.Window{Kind: keyspace.Tumbling, Size: 10}}
-	epoch    = ownership.EpochOf(2, 1)
+	epoch    = election.EpochOf(2, 1)
 )
 
 // do carries a command out, which must be refused as is said, "" for not at all. What was written must make the same marks again.

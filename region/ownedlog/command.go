@@ -4,24 +4,24 @@ import (
 	"encoding/binary"
 
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/region/registry"
 )
 
 // Bounds of what commands may hold.
 const (
 	MaxBytes   = 8 << 20 // of all entries of a Change
-	maxCommand = 4 << 20 // bytes of an encoded ownership.Command
+	maxCommand = 4 << 20 // bytes of an encoded election.Command
 	maxChunk   = 4 << 20 // bytes of a Chunk
 )
 
-// Change is one step of the shard's owned log, as failover/ownership decides it. The proposer names the revision of the
+// Change is one step of the shard's owned log, as failover/election decides it. The proposer names the revision of the
 // record that it has computed the step from; at any other revision the step is refused. So the outcome is what the proposer
 // predicted.
 type Change struct {
 	Revision uint64
-	Command  ownership.Command
+	Command  election.Command
 	// Entries are the payloads of the entries after Command.Write.Prev, except control entries, in order. It is empty if
 	// the region keeps no payloads.
 	Entries [][]byte
@@ -31,20 +31,20 @@ type Change struct {
 // With Alone no other member is left, and it is the owner at once.
 type Rejoin struct {
 	Revision    uint64
-	As          ownership.MemberID
-	Incarnation ownership.MemberID
+	As          election.MemberID
+	Incarnation election.MemberID
 	Alone       bool
 }
 
 // Stage opens a new copy of the state of the shard's owned tables, to be filled by chunks with what the owner held at a
-// mark; one that was open before is dropped. The result's Copy is its number.
+// entry id; one that was open before is dropped. The result's Copy is its number.
 type Stage struct {
-	Mark   ownership.Mark
-	Digest owned.Digest
+	EntryID election.EntryID
+	Digest  ownedtable.Digest
 }
 
-// Chunk adds rows, as owned.Export hands them out, to the open copy. Chunks are numbered from 0 and taken each once, in
-// order. When all are there, a Change that installs the mark switches to it.
+// Chunk adds rows, as ownedtable.Export hands them out, to the open copy. Chunks are numbered from 0 and taken each once, in
+// order. When all are there, a Change that installs the entry id switches to it.
 type Chunk struct {
 	Copy, Number uint32
 	Rows         []byte
@@ -55,8 +55,8 @@ type Unstage struct{ Copy uint32 }
 
 // Discard settles an entry of the region's divergence ledger at an operator's request.
 type Discard struct {
-	Mark   ownership.Mark
-	Reason string
+	EntryID election.EntryID
+	Reason  string
 }
 
 func (c *Change) AppendBody(b []byte) []byte {
@@ -68,17 +68,17 @@ func (c *Change) ReadBody(r *registry.Reader) {
 	c.Revision = r.Uvarint()
 	raw := r.Bytes(maxCommand)
 	if r.Err == nil {
-		command, err := ownership.DecodeCommand(raw)
+		command, err := election.DecodeCommand(raw)
 		if r.Check(err); err == nil {
 			c.Command = command
 		}
 	}
 	n, size := r.Count(MaxBytes), 0
-	if r.Err == nil && n > 0 && (c.Command.Kind != ownership.Append || uint64(n) != Payloads(c.Command.Write)) {
+	if r.Err == nil && n > 0 && (c.Command.Kind != election.Append || uint64(n) != Payloads(c.Command.Write)) {
 		r.Fail("%d payloads for %v", n, c.Command)
 	}
 	for i := 0; i < n && r.Err == nil; i++ {
-		e := r.Bytes(owned.MaxEntry)
+		e := r.Bytes(ownedtable.MaxEntry)
 		if size += len(e); size > MaxBytes {
 			r.Fail("entries of more than %d bytes", MaxBytes)
 		}
@@ -87,7 +87,7 @@ func (c *Change) ReadBody(r *registry.Reader) {
 }
 
 // Payloads returns how many of a write's entries are not control entries.
-func Payloads(w ownership.Write) uint64 {
+func Payloads(w election.Write) uint64 {
 	return uint64(w.Last-w.Prev.Position) - uint64(len(w.Control))
 }
 
@@ -104,15 +104,15 @@ func (c *Rejoin) ReadBody(r *registry.Reader) {
 	}
 }
 
-func readMember(r *registry.Reader) ownership.MemberID {
-	return ownership.MemberID(r.UvarintTo(1<<16 - 1))
+func readMember(r *registry.Reader) election.MemberID {
+	return election.MemberID(r.UvarintTo(1<<16 - 1))
 }
 
 func (c *Stage) AppendBody(b []byte) []byte {
-	return append(ownership.AppendMark(b, c.Mark), c.Digest[:]...)
+	return append(election.AppendEntryID(b, c.EntryID), c.Digest[:]...)
 }
 
-func (c *Stage) ReadBody(r *registry.Reader) { c.Mark, c.Digest = readMark(r), r.Take16() }
+func (c *Stage) ReadBody(r *registry.Reader) { c.EntryID, c.Digest = readEntryID(r), r.Take16() }
 
 func (c *Chunk) AppendBody(b []byte) []byte {
 	return wire.AppendBytes(binary.AppendUvarint(binary.AppendUvarint(b, uint64(c.Copy)), uint64(c.Number)), c.Rows)
@@ -127,14 +127,14 @@ func (c *Unstage) AppendBody(b []byte) []byte { return binary.AppendUvarint(b, u
 func (c *Unstage) ReadBody(r *registry.Reader) { c.Copy = r.Uint32() }
 
 func (c *Discard) AppendBody(b []byte) []byte {
-	return wire.AppendBytes(ownership.AppendMark(b, c.Mark), c.Reason)
+	return wire.AppendBytes(election.AppendEntryID(b, c.EntryID), c.Reason)
 }
 
 func (c *Discard) ReadBody(r *registry.Reader) {
-	c.Mark, c.Reason = readMark(r), r.Text(owned.MaxReason)
+	c.EntryID, c.Reason = readEntryID(r), r.Text(ownedtable.MaxReason)
 }
 
-func readMark(r *registry.Reader) ownership.Mark {
-	e := ownership.Epoch(r.Uvarint())
-	return ownership.Mark{Epoch: e, Position: ownership.Position(r.Uvarint())}
+func readEntryID(r *registry.Reader) election.EntryID {
+	e := election.Epoch(r.Uvarint())
+	return election.EntryID{Epoch: e, Position: election.Position(r.Uvarint())}
 }

@@ -3,15 +3,15 @@ package ownedlog
 import (
 	"bytes"
 
-	"github.com/watershed-db/watershed/failover/owned"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace"
 )
 
 // Read reads the shard's owned tables, the answers that clients got, the entries and the divergence ledger, all as the region holds them
 // in a view of its store. The owner's lease says whether the region may answer with them, and the Record which entries are confirmed.
-func Read(view *keyspace.View) (*owned.Reader, error) { return owned.Read(rows{view}) }
+func Read(view *keyspace.View) (*ownedtable.Reader, error) { return ownedtable.Read(rows{view}) }
 
-// rows are the values of failover/owned in a view.
+// rows are the values of failover/ownedtable in a view.
 type rows struct{ view *keyspace.View }
 
 func (v rows) Get(key []byte) ([]byte, error) {

@@ -1,5 +1,5 @@
 // Package ownedlog is a region's part of a shard's owned log, as replicated within the region: what the region has promised
-// and holds, the payloads, and their effects. failover/ownership decides which entries there are, and failover/owned what
+// and holds, the payloads, and their effects. failover/election decides which entries there are, and failover/ownedtable what
 // they do. It is pure: the shard's machine passes it commands in order, and stores what they write.
 package ownedlog
 
@@ -8,30 +8,30 @@ import (
 	"encoding/binary"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/registry"
 )
 
 // State is what the region has promised and holds of the shard's owned log.
 type State struct {
-	Record ownership.Record
+	Record election.Record
 	// Incarnation is the number that the region's configuration gave it when the record was made. A region whose
 	// configuration gives another was restored and has forgotten what it promised: it takes no part until the others have
 	// admitted it.
-	Incarnation ownership.MemberID
+	Incarnation election.MemberID
 	// Revision counts the changes of the record.
 	Revision uint64
 }
 
 // Found returns the record of a region in a deployment whose members are the regions, numbered in order. Owner says whether this one owns
 // the shard first, or the first other.
-func Found(self crdt.RegionID, regions []crdt.RegionID, owner bool) ownership.Record {
-	conf := ownership.Config{Number: 1}
-	var mine, first ownership.MemberID
+func Found(self crdt.RegionID, regions []crdt.RegionID, owner bool) election.Record {
+	conf := election.Config{Number: 1}
+	var mine, first election.MemberID
 	for _, region := range regions {
 		conf.Highest++
-		conf.Members = append(conf.Members, ownership.Member{ID: conf.Highest, Region: string(region)})
+		conf.Members = append(conf.Members, election.Member{ID: conf.Highest, Region: string(region)})
 		if region == self {
 			mine = conf.Highest
 		}
@@ -39,11 +39,11 @@ func Found(self crdt.RegionID, regions []crdt.RegionID, owner bool) ownership.Re
 			first = conf.Highest
 		}
 	}
-	return ownership.FoundOwned(mine, conf, max(first, 1))
+	return election.FoundOwned(mine, conf, max(first, 1))
 }
 
 // nameOf is the name prefix of this package's small values. By itself it names the State; followed by a name of
-// failover/owned, the entries' effects.
+// failover/ownedtable, the entries' effects.
 const nameOf = 'o'
 
 // Key returns the name of the stored State.
@@ -65,7 +65,7 @@ func (o *State) Read(r *registry.Reader) {
 	if r.Err != nil {
 		return
 	}
-	rec, err := ownership.DecodeRecord(raw)
+	rec, err := election.DecodeRecord(raw)
 	if r.Check(err); err == nil {
 		o.Record = rec
 	}

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
@@ -44,12 +44,12 @@ type Step struct {
 func (o State) Step(s Shard, home Home) *Step { return &Step{Shard: s, State: o, home: home} }
 
 // become makes a record the region's.
-func (s *Step) become(r ownership.Record, incarnation ownership.MemberID) {
+func (s *Step) become(r election.Record, incarnation election.MemberID) {
 	s.State = State{r, incarnation, s.Revision + 1}
 	s.Set(Key(), s.Append(nil))
 }
 
-// values gives a command the values of failover/owned, and takes what it writes.
+// values gives a command the values of failover/ownedtable, and takes what it writes.
 type values struct{ Shard }
 
 func (v values) Get(key []byte) ([]byte, error) {
@@ -65,8 +65,8 @@ func (v values) Clear(from, to []byte) { v.Shard.Clear(rowKey(from), rowKey(to))
 func (v values) Set(key, value []byte) { v.Shard.Set(rowKey(key), value) }
 
 // log lets a command change what the owned log did.
-func (s *Step) log(f func(l *owned.Log)) {
-	l := owned.Open(values{s.Shard})
+func (s *Step) log(f func(l *ownedtable.Log)) {
+	l := ownedtable.Open(values{s.Shard})
 	f(l)
 	if err := l.Close(values{s.Shard}); err != nil {
 		s.Fail(fmt.Errorf("owned log: %w", err))
@@ -74,9 +74,9 @@ func (s *Step) log(f func(l *owned.Log)) {
 }
 
 // holdsEntries reports whether the region keeps what entries of its log did: a witness does not.
-func (s *Step) holdsEntries(r ownership.Record) bool {
+func (s *Step) holdsEntries(r election.Record) bool {
 	m, _ := r.Config().Find(r.Self)
-	return m.Role != ownership.Witness && !s.home.Witness
+	return m.Role != election.Witness && !s.home.Witness
 }
 
 // Change carries out a step of the owned log, or refuses it.
@@ -86,22 +86,22 @@ func (s *Step) Change(c *Change) {
 		s.Refuse("the record of ownership has revision %d, not %d", s.Revision, c.Revision)
 		return
 	}
-	if s.home.Removed && c.Command.Kind == ownership.Append && c.Command.Write.Epoch.Owner() == before.Self {
+	if s.home.Removed && c.Command.Kind == election.Append && c.Command.Write.Epoch.Owner() == before.Self {
 		s.Refuse("the region was removed from the deployment") // nobody will confirm it, and the ledger is written
 		return
 	}
 	if !s.staged(c.Command) {
-		s.Refuse("the state at %v is not there", c.Command.Mark)
+		s.Refuse("the state at %v is not there", c.Command.EntryID)
 		return
 	}
 	next := before
 	out := next.Apply(c.Command)
-	switch out.Outcome {
-	case ownership.Applied:
-	case ownership.Refused:
+	switch out.Code {
+	case election.Applied:
+	case election.Refused:
 		s.Refuse("epoch %v is promised", before.Promised)
 		return
-	case ownership.Gap:
+	case election.Gap:
 		s.Refuse("the entry before %v is not held", c.Command.Write.Prev)
 		return
 	default:
@@ -110,50 +110,50 @@ func (s *Step) Change(c *Change) {
 	}
 	s.Whole = !out.Cut.Empty()
 	if s.holdsEntries(next) {
-		s.log(func(l *owned.Log) { s.carryOut(l, c, next.Base, out) })
+		s.log(func(l *ownedtable.Log) { s.carryOut(l, c, next.Base, out) })
 	}
 	s.become(next, s.Incarnation)
 }
 
 // staged reports whether a state that a step installs stands in the open copy, or need not.
-func (s *Step) staged(c ownership.Command) (ok bool) {
-	if c.Kind != ownership.Install || s.Record.Holds(c.Mark) || !s.holdsEntries(s.Record) {
+func (s *Step) staged(c election.Command) (ok bool) {
+	if c.Kind != election.Install || s.Record.Holds(c.EntryID) || !s.holdsEntries(s.Record) {
 		return true
 	}
-	s.log(func(l *owned.Log) { ok = l.Staged(c.Mark) })
+	s.log(func(l *ownedtable.Log) { ok = l.Staged(c.EntryID) })
 	return ok
 }
 
 // carryOut does to rows, sessions and ledger what a step of the owned log has done to the record.
-func (s *Step) carryOut(l *owned.Log, c *Change, base ownership.Position, out ownership.Result) {
+func (s *Step) carryOut(l *ownedtable.Log, c *Change, base election.Position, out election.Result) {
 	by := c.Command.Epoch
-	if c.Command.Kind == ownership.Append {
+	if c.Command.Kind == election.Append {
 		by = c.Command.Write.Epoch
 	}
 	if !out.Cut.Empty() {
 		l.Cut(out.Cut.From, by)
 	}
 	switch {
-	case c.Command.Kind == ownership.Append:
+	case c.Command.Kind == election.Append:
 		s.take(l, c, out)
-	case c.Command.Kind == ownership.Install && !s.Record.Holds(c.Command.Mark):
-		l.Install(c.Command.Mark, out.Aside, by)
+	case c.Command.Kind == election.Install && !s.Record.Holds(c.Command.EntryID):
+		l.Install(c.Command.EntryID, out.Aside, by)
 		s.Whole = true
 	}
 	l.Drop(base)
 }
 
 // take takes the entries that a step adds to the log: those behind what was held and not cut off.
-func (s *Step) take(l *owned.Log, c *Change, out ownership.Result) {
+func (s *Step) take(l *ownedtable.Log, c *Change, out election.Result) {
 	held, w := s.Record.Last, c.Command.Write
 	if !out.Cut.Empty() {
 		held = out.Cut.From - 1
 	}
 	i, control, epoch := 0, w.Control, w.Prev.Epoch
 	for p := w.Prev.Position + 1; p <= w.Last; p++ {
-		e := owned.Entry{}
-		if len(control) > 0 && control[0].Mark.Position == p {
-			epoch, control, e.Control = control[0].Mark.Epoch, control[1:], true
+		e := ownedtable.LogEntry{}
+		if len(control) > 0 && control[0].EntryID.Position == p {
+			epoch, control, e.Control = control[0].EntryID.Epoch, control[1:], true
 		} else if i < len(c.Entries) {
 			e.Payload = c.Entries[i]
 			i++
@@ -161,7 +161,7 @@ func (s *Step) take(l *owned.Log, c *Change, out ownership.Result) {
 		if p <= held {
 			continue
 		}
-		e.Mark = ownership.Mark{Epoch: epoch, Position: p}
+		e.EntryID = election.EntryID{Epoch: epoch, Position: p}
 		if res := l.Take(e); !e.Control {
 			s.Answers = append(s.Answers, res.Append(nil))
 		}
@@ -171,12 +171,12 @@ func (s *Step) take(l *owned.Log, c *Change, out ownership.Result) {
 // Yield moves to the divergence ledger what a removed region had written and does not know to be held by a quorum. The
 // region never sees the surviving log, so the ledger may list what the others have too. By is the epoch of the registry's
 // entry about the removal.
-func (s *Step) Yield(by ownership.Epoch) {
+func (s *Step) Yield(by election.Epoch) {
 	rest, cut := s.Record.Yield()
 	if !s.holdsEntries(s.Record) || cut.Empty() {
 		return
 	}
-	s.log(func(l *owned.Log) { l.Yield(cut.From, by) })
+	s.log(func(l *ownedtable.Log) { l.Yield(cut.From, by) })
 	s.Whole = true
 	s.become(rest, s.Incarnation)
 }
@@ -201,7 +201,7 @@ func (s *Step) Rejoin(c *Rejoin) {
 			from = uint64(c.As) * lostEpochs
 		}
 		next = alone(s.Record, c.As, string(s.home.Region), from)
-		s.log(func(l *owned.Log) { l.Rebase(next.Last) })
+		s.log(func(l *ownedtable.Log) { l.Rebase(next.Last) })
 	}
 	s.become(next, c.Incarnation)
 }
@@ -214,23 +214,23 @@ const lostEpochs = 1 << 20
 
 // alone returns the record of the only member there is, which owns the shard with an epoch above all that was there, and a counter no
 // lower than from.
-func alone(r ownership.Record, as ownership.MemberID, region string, from uint64) ownership.Record {
-	conf := ownership.Config{Number: r.Config().Number + 1, Highest: max(as, r.Config().Highest),
-		Members: []ownership.Member{{ID: as, Region: region}}}
-	epoch := ownership.EpochOf(max(max(r.Promised, r.LastMark().Epoch).Counter()+1, from), as)
-	at := ownership.Mark{Epoch: epoch, Position: r.Last + 1}
-	return ownership.Record{Self: as, Promised: epoch, Control: []ownership.Control{{Mark: at, Config: conf}},
+func alone(r election.Record, as election.MemberID, region string, from uint64) election.Record {
+	conf := election.Config{Number: r.Config().Number + 1, Highest: max(as, r.Config().Highest),
+		Members: []election.Member{{ID: as, Region: region}}}
+	epoch := election.EpochOf(max(max(r.Promised, r.LastID().Epoch).Counter()+1, from), as)
+	at := election.EntryID{Epoch: epoch, Position: r.Last + 1}
+	return election.Record{Self: as, Promised: epoch, Control: []election.Control{{EntryID: at, Config: conf}},
 		Base: at.Position, Last: at.Position, Confirmed: at.Position}
 }
 
 // Stage opens a copy.
 func (s *Step) Stage(c *Stage) {
-	s.log(func(l *owned.Log) { s.Copy = l.Stage(c.Mark, c.Digest) })
+	s.log(func(l *ownedtable.Log) { s.Copy = l.Stage(c.EntryID, c.Digest) })
 }
 
 // Chunk fills it.
 func (s *Step) Chunk(c *Chunk) {
-	s.log(func(l *owned.Log) {
+	s.log(func(l *ownedtable.Log) {
 		if !l.Fill(c.Copy, c.Number, c.Rows) {
 			s.Refuse("chunk %d of copy %d is not the next one", c.Number, c.Copy)
 		}
@@ -238,13 +238,13 @@ func (s *Step) Chunk(c *Chunk) {
 }
 
 // Unstage drops it.
-func (s *Step) Unstage(c *Unstage) { s.log(func(l *owned.Log) { l.Unstage(c.Copy) }) }
+func (s *Step) Unstage(c *Unstage) { s.log(func(l *ownedtable.Log) { l.Unstage(c.Copy) }) }
 
 // Discard settles an entry of the ledger.
 func (s *Step) Discard(c *Discard) {
-	s.log(func(l *owned.Log) {
-		if !l.Discard(c.Mark, c.Reason) {
-			s.Refuse("the ledger has no open entry of %v", c.Mark)
+	s.log(func(l *ownedtable.Log) {
+		if !l.Discard(c.EntryID, c.Reason) {
+			s.Refuse("the ledger has no open entry of %v", c.EntryID)
 		}
 	})
 }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/shard/shardtest"
 )
@@ -50,9 +50,9 @@ func apply[C any](r *region, want string, command func(*Step, C), c C) *Step {
 
 // put is a change that appends one operation at the log's end.
 func put(o State, key string) *Change {
-	op := owned.Op{Kind: owned.Put, Time: 1000, ID: owned.ID{Session: owned.Session{Born: 1000, Nonce: 1}, Sequence: uint64(o.Record.Last)}, Key: []byte(key)}
-	w := ownership.Write{Epoch: o.Record.Promised, Prev: o.Record.LastMark(), Last: o.Record.Last + 1}
-	return &Change{o.Revision, ownership.Command{Kind: ownership.Append, Write: w}, [][]byte{op.Append(nil)}}
+	op := ownedtable.Op{Kind: ownedtable.Put, Time: 1000, ID: ownedtable.ID{Session: ownedtable.Session{Born: 1000, Nonce: 1}, Sequence: uint64(o.Record.Last)}, Key: []byte(key)}
+	w := election.Write{Epoch: o.Record.Promised, Prev: o.Record.LastID(), Last: o.Record.Last + 1}
+	return &Change{o.Revision, election.Command{Kind: election.Append, Write: w}, [][]byte{op.Append(nil)}}
 }
 
 // TestAChangeMeetsTheRecordOfItsForecast: at any other revision it is refused, and leaves nothing.
@@ -88,10 +88,10 @@ func TestARemovedRegionYields(t *testing.T) {
 	r.home.Removed = true
 	apply(r, "the region was removed", (*Step).Change, put(r.state, "l"))
 	apply(r, "there are other regions", (*Step).Rejoin, &Rejoin{r.state.Revision, 5, 5, true})
-	if s := apply(r, "", (*Step).Yield, ownership.EpochOf(2, 2)); s.Record.Last != 1 || !s.Whole {
+	if s := apply(r, "", (*Step).Yield, election.EpochOf(2, 2)); s.Record.Last != 1 || !s.Whole {
 		t.Errorf("%+v", s.Record)
 	}
-	if s := apply(r, "", (*Step).Yield, ownership.EpochOf(2, 2)); s.Whole || s.Revision != 2 {
+	if s := apply(r, "", (*Step).Yield, election.EpochOf(2, 2)); s.Whole || s.Revision != 2 {
 		t.Errorf("yielding again changes revision %d", s.Revision)
 	}
 }

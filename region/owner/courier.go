@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 )
@@ -20,7 +20,7 @@ const (
 	// Bounds of a courier's queue. Anything beyond them is dropped, which members tolerate.
 	maxCourierBytes    = 16 << 20
 	maxCourierMessages = 1 << 13
-	maxCourierLeases   = 1 << 10 // messages, each of up to ownership.MaxLeases shards: as many as may tick apart under load
+	maxCourierLeases   = 1 << 10 // messages, each of up to election.MaxLeases shards: as many as may tick apart under load
 	// requestBytes is about how much one message of the stream carries.
 	requestBytes = 2 << 20
 	// linger is how long leases wait for those of other shards, to go in one message.
@@ -45,7 +45,7 @@ type courier struct {
 
 	mu struct {
 		sync.Mutex
-		leases   []ownership.Leases
+		leases   []election.Leases
 		messages []*peerv1.OwnMessage
 		bytes    int
 	}
@@ -57,11 +57,11 @@ func newCourier(first *peerv1.OwnRequest, dropped *atomic.Uint64) *courier {
 }
 
 // put queues a message.
-func (l *courier) put(shard uint32, m ownership.Message, entries [][]byte) {
+func (l *courier) put(shard uint32, m election.Message, entries [][]byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if m.Kind == ownership.Ask || m.Kind == ownership.Grant {
-		l.putLease(ownership.ShardID(shard), m)
+	if m.Kind == election.Ask || m.Kind == election.Grant {
+		l.putLease(election.ShardID(shard), m)
 	} else {
 		x := &peerv1.OwnMessage{Shard: shard, Message: m.AppendTo(nil), Entries: entries}
 		size := len(x.Message) + 16
@@ -78,7 +78,7 @@ func (l *courier) put(shard uint32, m ownership.Message, entries [][]byte) {
 	clock.Wake(l.wake)
 }
 
-func (l *courier) putLease(shard ownership.ShardID, m ownership.Message) {
+func (l *courier) putLease(shard election.ShardID, m election.Message) {
 	for i := range l.mu.leases {
 		if l.mu.leases[i].Put(shard, m) {
 			return
@@ -88,7 +88,7 @@ func (l *courier) putLease(shard ownership.ShardID, m ownership.Message) {
 		l.dropped.Add(uint64(len(l.mu.leases[0].Shards)))
 		l.mu.leases = l.mu.leases[1:]
 	}
-	var fresh ownership.Leases
+	var fresh election.Leases
 	fresh.Put(shard, m)
 	l.mu.leases = append(l.mu.leases, fresh)
 }

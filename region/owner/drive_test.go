@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/shard"
@@ -54,8 +54,8 @@ func (c *handClock) setTrusted(ok bool) {
 }
 
 // slow are settings by which nobody takes over because a machine is slow.
-func slow() ownership.Settings {
-	s := ownership.Default()
+func slow() election.Settings {
+	s := election.Default()
 	s.Lease, s.Longest, s.ClaimAfter, s.Stagger, s.Alone, s.Flip = time.Minute, 2*time.Minute, time.Minute, time.Minute, time.Minute, time.Minute
 	return s
 }
@@ -83,7 +83,7 @@ var born = time.Now().UnixMilli()
 
 // putOf is a write of a key that a session makes for the first time.
 func putOf(key string, n uint64) []byte {
-	op := owned.Op{Kind: owned.Put, Time: 1, Table: owned.TableID{0xff}, Key: []byte(key), ID: owned.ID{Session: owned.Session{Born: born, Nonce: n}, Sequence: 1}}
+	op := ownedtable.Op{Kind: ownedtable.Put, Time: 1, Table: ownedtable.TableID{0xff}, Key: []byte(key), ID: ownedtable.ID{Session: ownedtable.Session{Born: born, Nonce: n}, Sequence: 1}}
 	return op.Append(nil)
 }
 
@@ -218,10 +218,10 @@ func TestAWriteWaitsForANewLeader(t *testing.T) {
 func TestAStrangerIsAnswered(t *testing.T) {
 	w := startThree(t, slow(), time.Hour)
 	w.serves("a")
-	e := ownership.EpochOf(9, 77)
-	prev := ownership.Mark{Epoch: e, Position: 500}
-	w.shards["c"].Offer("b", ownership.Message{Kind: ownership.Entries, From: 77, To: 3, Epoch: e,
-		Write: ownership.Write{Epoch: e, Prev: prev, Last: prev.Position}}, nil)
+	e := election.EpochOf(9, 77)
+	prev := election.EntryID{Epoch: e, Position: 500}
+	w.shards["c"].Offer("b", election.Message{Kind: election.Entries, From: 77, To: 3, Epoch: e,
+		Write: election.Write{Epoch: e, Prev: prev, Last: prev.Position}}, nil)
 	awaitThat(t, "an answer", func() bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -245,8 +245,8 @@ func TestPausedPastItsLease(t *testing.T) {
 		_, err := w.shards["a"].Write(ctx, putOf("k", 1), false)
 		written <- err
 	}()
-	w.await("the entry", "a", func(_ *shard.Snapshot, r *owned.Reader) bool {
-		_, ok, err := r.Outcome(owned.ID{Session: owned.Session{Born: born, Nonce: 1}, Sequence: 1})
+	w.await("the entry", "a", func(_ *shard.Snapshot, r *ownedtable.Reader) bool {
+		_, ok, err := r.ResultOf(ownedtable.ID{Session: ownedtable.Session{Born: born, Nonce: 1}, Sequence: 1})
 		return ok && err == nil
 	})
 	cancel()
@@ -270,7 +270,7 @@ func TestLeadershipLostInBetween(t *testing.T) {
 			}
 			return x.err == nil
 		})
-		if res, err := owned.DecodeResult(x.result); err != nil || lost && !res.Again {
+		if res, err := ownedtable.DecodeResult(x.result); err != nil || lost && !res.Again {
 			t.Errorf("a retry of what was applied: %+v, %v", res, err)
 		}
 		if lost {
@@ -297,7 +297,7 @@ func TestAClockThatJumps(t *testing.T) {
 // TestWhatWasCutOffWaitsNoMore: an owner that is cut off takes writes until as much waits to be confirmed as may. Another region
 // takes over, and what waited goes to the ledger. When the first one owns the shard again, it takes writes again.
 func TestWhatWasCutOffWaitsNoMore(t *testing.T) {
-	set := ownership.Default()
+	set := election.Default()
 	set.Lease, set.Longest = time.Minute, time.Minute // the owner serves throughout, by its own clock
 	w := startThree(t, set, time.Hour)
 	w.serves("a")
@@ -307,8 +307,8 @@ func TestWhatWasCutOffWaitsNoMore(t *testing.T) {
 		if n <= 10 { // whose positions are used again soon
 			size = 1
 		}
-		op := owned.Op{Kind: owned.Put, Time: 1, Table: owned.TableID{0xff}, Key: []byte("k"), Value: make([]byte, size),
-			ID: owned.ID{Session: owned.Session{Born: born, Nonce: n}, Sequence: 1}}
+		op := ownedtable.Op{Kind: ownedtable.Put, Time: 1, Table: ownedtable.TableID{0xff}, Key: []byte("k"), Value: make([]byte, size),
+			ID: ownedtable.ID{Session: ownedtable.Session{Born: born, Nonce: n}, Sequence: 1}}
 		return op.Append(nil)
 	}
 	for n := uint64(1); n <= 45; n++ {
@@ -333,7 +333,7 @@ func TestWhatWasCutOffWaitsNoMore(t *testing.T) {
 		return owner != ""
 	})
 	w.setCut("a", false)
-	w.await("the ledger", "a", func(_ *shard.Snapshot, r *owned.Reader) bool {
+	w.await("the ledger", "a", func(_ *shard.Snapshot, r *ownedtable.Reader) bool {
 		list, _, err := r.Conflicts(0, 100)
 		return err == nil && len(list) == 45
 	})
@@ -365,12 +365,12 @@ func TestWhatWaitsIsBounded(t *testing.T) {
 	courier := newCourier(nil, &l.stats.dropped)
 	l.stats.dropped.Store(0)
 	for range 100 {
-		courier.put(0, ownership.Message{Kind: ownership.Entries}, big)
+		courier.put(0, election.Message{Kind: election.Entries}, big)
 	}
 	if n := l.stats.dropped.Load(); n < 84 {
 		t.Errorf("%d messages wait to be sent", 100-n)
 	}
-	courier.put(0, ownership.Message{Kind: ownership.Vote}, nil)
+	courier.put(0, election.Message{Kind: election.Vote}, nil)
 	if last := courier.mu.messages[len(courier.mu.messages)-1]; len(last.Entries) > 0 {
 		t.Error("a vote is held up by entries")
 	}
@@ -379,7 +379,7 @@ func TestWhatWaitsIsBounded(t *testing.T) {
 // TestStorm: messages between regions are lost, repeated and late, while the shard goes from one to the next. Each write expects what
 // the one before has left, and is tried again until it is answered: none that was acknowledged is missing, and none counts twice.
 func TestStorm(t *testing.T) {
-	set := ownership.Default()
+	set := election.Default()
 	set.Resend, set.Flip = 20*time.Millisecond, 500*time.Millisecond
 	w := startThree(t, set, time.Hour)
 	w.serves("a")
@@ -409,10 +409,10 @@ func TestStorm(t *testing.T) {
 	w.mu.Lock()
 	w.storm = nil
 	w.mu.Unlock()
-	w.write(owned.Op{Kind: owned.Put, Time: 1, Key: []byte("last"), ID: owned.ID{Session: owned.Session{Born: born, Nonce: 1}, Sequence: 1}})
+	w.write(ownedtable.Op{Kind: ownedtable.Put, Time: 1, Key: []byte("last"), ID: ownedtable.ID{Session: ownedtable.Session{Born: born, Nonce: 1}, Sequence: 1}})
 	for _, name := range w.names {
-		w.await("all of it", name, func(s *shard.Snapshot, r *owned.Reader) bool {
-			_, ok, err := r.Outcome(owned.ID{Session: owned.Session{Born: born, Nonce: 1}, Sequence: 1})
+		w.await("all of it", name, func(s *shard.Snapshot, r *ownedtable.Reader) bool {
+			_, ok, err := r.ResultOf(ownedtable.ID{Session: ownedtable.Session{Born: born, Nonce: 1}, Sequence: 1})
 			return ok && err == nil
 		})
 	}
@@ -420,12 +420,12 @@ func TestStorm(t *testing.T) {
 
 // chain writes a key so many times, each write expecting the version that the one before has left.
 func (w *threeRegions) chain(key string, nonce, times uint64) {
-	expect := owned.Expect{Kind: owned.Absent}
+	expect := ownedtable.Expect{Kind: ownedtable.Absent}
 	for n := uint64(1); n <= times; n++ {
-		op := owned.Op{Kind: owned.Put, Time: 1, Table: owned.TableID{0xff}, Key: []byte(key), Value: []byte{byte(n)}, Expect: expect,
-			ID: owned.ID{Session: owned.Session{Born: born, Nonce: nonce}, Sequence: n}}
-		var res owned.Result
-		for turn := 0; res.Outcome == 0; turn++ {
+		op := ownedtable.Op{Kind: ownedtable.Put, Time: 1, Table: ownedtable.TableID{0xff}, Key: []byte(key), Value: []byte{byte(n)}, Expect: expect,
+			ID: ownedtable.ID{Session: ownedtable.Session{Born: born, Nonce: nonce}, Sequence: n}}
+		var res ownedtable.Result
+		for turn := 0; res.Code == 0; turn++ {
 			ctx, cancel := context.WithTimeout(w.t.Context(), 300*time.Millisecond)
 			raw, err := w.shards[w.names[turn%3]].Write(ctx, op.Append(nil), true)
 			cancel()
@@ -433,16 +433,16 @@ func (w *threeRegions) chain(key string, nonce, times uint64) {
 				return
 			}
 			if err == nil {
-				res, err = owned.DecodeResult(raw)
+				res, err = ownedtable.DecodeResult(raw)
 			}
 			if err != nil && turn%3 == 2 {
 				clock.Sleep(w.t.Context(), time.Millisecond)
 			}
 		}
-		if res.Outcome != owned.Applied {
-			w.t.Errorf("%s: write %d is %v, where %v stands", key, n, res.Outcome, res.Version)
+		if res.Code != ownedtable.Applied {
+			w.t.Errorf("%s: write %d is %v, where %v stands", key, n, res.Code, res.Version)
 			return
 		}
-		expect = owned.Expect{Kind: owned.AtVersion, Version: res.Version}
+		expect = ownedtable.Expect{Kind: ownedtable.AtVersion, Version: res.Version}
 	}
 }

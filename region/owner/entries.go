@@ -5,14 +5,14 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 )
 
 // messageBytes is about how much payload one message carries.
 const messageBytes = 1 << 20
 
 // sendEntries sends entries with their payload, in as many messages as that takes: each part is a valid message of its own.
-func (l *leading) sendEntries(to crdt.RegionID, m ownership.Message) (err error) {
+func (l *leading) sendEntries(to crdt.RegionID, m election.Message) (err error) {
 	snap, err := l.o.Replica.Snapshot()
 	if err != nil {
 		return err
@@ -33,11 +33,11 @@ func (l *leading) sendEntries(to crdt.RegionID, m ownership.Message) (err error)
 		part.Write.Prev, part.Write.Control, part.Write.Last = from, nil, from.Position
 		control := whole.Control
 		for p := first; p <= whole.Last; p++ {
-			for len(control) > 0 && control[0].Mark.Position < p {
+			for len(control) > 0 && control[0].EntryID.Position < p {
 				control = control[1:]
 			}
-			if len(control) > 0 && control[0].Mark.Position == p {
-				part.Write.Control, from = append(part.Write.Control, control[0]), control[0].Mark
+			if len(control) > 0 && control[0].EntryID.Position == p {
+				part.Write.Control, from = append(part.Write.Control, control[0]), control[0].EntryID
 			} else if i := int(p - first); i < len(payloads) && payloads[i] != nil {
 				entries = append(entries, payloads[i])
 			} else {

@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/ownedlog"
@@ -104,7 +104,7 @@ func (x *Exchange) Sent() uint64 { return x.sent.Load() }
 func (x *Exchange) Taken() uint64 { return x.taken.Load() }
 
 // Send queues a message for another region's leader of a shard.
-func (x *Exchange) Send(to crdt.RegionID, id keyspace.ShardID, m ownership.Message, entries [][]byte) {
+func (x *Exchange) Send(to crdt.RegionID, id keyspace.ShardID, m election.Message, entries [][]byte) {
 	if l := x.courier(route{to: string(to), from: x.o.Self}); l != nil {
 		x.sent.Add(1)
 		l.put(uint32(id), m, entries)
@@ -176,7 +176,7 @@ func (x *Exchange) receive(stream grpc.BidiStreamingServer[peerv1.OwnRequest, pe
 // their leases through it.
 func (x *Exchange) take(from crdt.RegionID, in *peerv1.OwnRequest, forwarded bool) {
 	for _, raw := range in.GetLeases() {
-		list, err := ownership.DecodeLeases(raw)
+		list, err := election.DecodeLeases(raw)
 		if err != nil {
 			x.senseless(from, err)
 			continue
@@ -187,7 +187,7 @@ func (x *Exchange) take(from crdt.RegionID, in *peerv1.OwnRequest, forwarded boo
 		}
 	}
 	for _, raw := range in.GetMessages() {
-		m, err := ownership.DecodeMessage(raw.GetMessage())
+		m, err := election.DecodeMessage(raw.GetMessage())
 		if err == nil {
 			err = checkEntries(m, raw.GetEntries())
 		}
@@ -204,20 +204,20 @@ func (x *Exchange) senseless(from crdt.RegionID, err error) {
 	x.o.Logger.Warn("a message about who owns a shard makes no sense", "from", from, "error", err)
 }
 
-func checkEntries(m ownership.Message, list [][]byte) error {
-	if m.Kind != ownership.Entries && len(list) > 0 {
+func checkEntries(m election.Message, list [][]byte) error {
+	if m.Kind != election.Entries && len(list) > 0 {
 		return errors.New("entries with a message that has none")
 	}
 	size := 0
 	for _, e := range list {
-		if size += len(e); len(e) > owned.MaxEntry || size > ownedlog.MaxBytes {
+		if size += len(e); len(e) > ownedtable.MaxEntry || size > ownedlog.MaxBytes {
 			return errors.New("entries that are too large")
 		}
 	}
 	return nil
 }
 
-func (x *Exchange) deliver(from crdt.RegionID, id uint32, m ownership.Message, entries [][]byte, forwarded bool) {
+func (x *Exchange) deliver(from crdt.RegionID, id uint32, m election.Message, entries [][]byte, forwarded bool) {
 	if int(id) >= x.o.Shards {
 		x.dropped.Add(1)
 		return

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
@@ -23,9 +23,9 @@ const (
 	registryPause = 10 * time.Millisecond
 )
 
-// Given describes a completed handover. Mark is this region's last entry; the new owner begins after it.
+// Given describes a completed handover. EntryID is this region's last entry; the new owner begins after it.
 type Given struct {
-	ownership.Note
+	election.Note
 	Since time.Time // when the region began to take no writes any more
 }
 
@@ -37,7 +37,7 @@ func (s *Shard) Flip(ctx context.Context, to crdt.RegionID) (given Given, err er
 	defer cancel()
 	for {
 		given, err = s.flip(ctx, to)
-		passes := errors.Is(err, ownership.ErrBusy) || errors.Is(err, ownership.ErrUnreachable)
+		passes := errors.Is(err, election.ErrBusy) || errors.Is(err, election.ErrUnreachable)
 		if !passes || !clock.Sleep(within, retry) {
 			return given, err
 		}
@@ -72,11 +72,11 @@ func (s *Shard) mayFlip(to crdt.RegionID) error {
 	if !st.Owns() {
 		return s.notOwner()
 	}
-	if m, ok := st.Ownership().Record.Config().Member(string(to)); !ok || m.Role != ownership.Data {
-		return fmt.Errorf("shard %d: region %.64q: %w", s.id, to, ownership.ErrNoMember)
+	if m, ok := st.Ownership().Record.Config().Member(string(to)); !ok || m.Role != election.Data {
+		return fmt.Errorf("shard %d: region %.64q: %w", s.id, to, election.ErrNoMember)
 	}
 	if string(to) == string(s.o.Replica.Config().Self) {
-		return fmt.Errorf("shard %d: %w", s.id, ownership.ErrIsOwner)
+		return fmt.Errorf("shard %d: %w", s.id, election.ErrIsOwner)
 	}
 	return nil
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 )
 
 // patience returns how long a member may be silent before it counts as lost.
@@ -17,7 +17,7 @@ func (l *leading) patience() time.Duration {
 // watch checks whether another region could take over by itself if this owner were lost now, and logs when that changes.
 func (l *leading) watch(now time.Duration) {
 	var lacking []crdt.RegionID
-	if l.state.Phase() == ownership.Owning {
+	if l.state.Phase() == election.Owning {
 		lacking = l.missed(now)
 	}
 	if slices.Equal(lacking, l.absent()) {
@@ -27,7 +27,7 @@ func (l *leading) watch(now time.Duration) {
 	switch {
 	case len(lacking) > 0:
 		l.logger.Warn("if this region were lost now, no other one could take over by itself", "not there", lacking)
-	case l.state.Phase() == ownership.Owning:
+	case l.state.Phase() == election.Owning:
 		l.logger.Info("another region could take over again")
 	}
 }
@@ -48,7 +48,7 @@ func (l *leading) missed(now time.Duration) (lacking []crdt.RegionID) {
 		if there {
 			votes++
 		}
-		if there && m.Role == ownership.Data && !m.Behind {
+		if there && m.Role == election.Data && !m.Behind {
 			copies++
 		}
 		if !there || m.Behind {

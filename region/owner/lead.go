@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/region/ownedlog"
 	"github.com/watershed-db/watershed/region/shard"
@@ -29,21 +29,21 @@ const (
 // incoming is a message of another region.
 type incoming struct {
 	from    crdt.RegionID
-	message ownership.Message
+	message election.Message
 	entries [][]byte
 }
 
 // outgoing is a message without entries, and the region that it is for.
 type outgoing struct {
 	to      crdt.RegionID
-	message ownership.Message
+	message election.Message
 }
 
 // handover is the latest handover under a leadership.
 type handover struct {
-	epoch ownership.Epoch // that was given up
-	first ownership.Mark  // what the new owner begins with, if it is the one that it was given to
-	till  time.Duration   // until when writes wait for it
+	epoch election.Epoch   // that was given up
+	first election.EntryID // what the new owner begins with, if it is the one that it was given to
+	till  time.Duration    // until when writes wait for it
 }
 
 // leading is the shard's owned log under one leadership of this node. Fields without a named lock belong to the driving
@@ -53,10 +53,10 @@ type leading struct {
 	ctx      context.Context
 	term     uint64
 	last     time.Duration // of the clock; never goes back
-	state    ownership.State
+	state    election.State
 	revision uint64
-	origins  map[ownership.MemberID]crdt.RegionID // of members that are in no configuration
-	heard    map[ownership.MemberID]time.Duration
+	origins  map[election.MemberID]crdt.RegionID // of members that are in no configuration
+	heard    map[election.MemberID]time.Duration
 	stood    map[crdt.RegionID]stood
 	aheadAt  time.Time   // when it was said last that the wall clock is ahead; of sweeps
 	fetching atomic.Bool // a state is being brought
@@ -68,7 +68,7 @@ type leading struct {
 	flipping *order
 	given    handover
 
-	shown   atomic.Pointer[ownership.State] // the state whose commands are all applied
+	shown   atomic.Pointer[election.State] // the state whose commands are all applied
 	lacking atomic.Pointer[[]crdt.RegionID]
 	prover  sync.WaitGroup // what goes on beside the driving goroutine
 
@@ -89,11 +89,11 @@ type leading struct {
 func (s *Shard) lead(ctx context.Context, own ownedlog.State, led uint64) *leading {
 	l := &leading{
 		Shard: s, ctx: ctx, term: led >> 16, last: s.o.Clock.Now(), revision: own.Revision,
-		origins: map[ownership.MemberID]crdt.RegionID{}, heard: map[ownership.MemberID]time.Duration{},
+		origins: map[election.MemberID]crdt.RegionID{}, heard: map[election.MemberID]time.Duration{},
 		stood: map[crdt.RegionID]stood{}, proofs: make(chan struct{}, 1),
 	}
 	l.began = l.last
-	l.state = ownership.Lead(own.Record, s.o.Settings, led, l.last)
+	l.state = election.Lead(own.Record, s.o.Settings, led, l.last)
 	if sizes, err := s.Sizes(); err == nil { // else it counts from here
 		l.tail.add(own.Record.Last, sizes.Waiting)
 	}
@@ -121,13 +121,13 @@ func (l *leading) end() {
 		orders = append(orders, l.flipping)
 	}
 	for _, o := range orders {
-		o.finish(ownership.Note{}, l.notLeader())
+		o.finish(election.Note{}, l.notLeader())
 	}
 	for _, w := range writes {
 		w.finish(nil, l.notLeader())
 	}
 	for _, w := range l.waiting {
-		w.finish(nil, errOutcome)
+		w.finish(nil, errInDoubt)
 	}
 	l.prover.Wait()
 }
@@ -162,7 +162,7 @@ func (l *leading) run(ctx context.Context) error {
 			return ctx.Err()
 		case <-timer.C:
 			if !l.o.Clock.Trusted() {
-				if err := l.step(ctx, ownership.Distrust{}, l.o.Clock.Now(), nil); err != nil {
+				if err := l.step(ctx, election.Distrust{}, l.o.Clock.Now(), nil); err != nil {
 					return err
 				}
 				return ErrClock
@@ -171,7 +171,7 @@ func (l *leading) run(ctx context.Context) error {
 			now := l.o.Clock.Now()
 			l.weigh(now)
 			l.watch(now)
-			if err := l.step(ctx, ownership.Tick{}, now-now%l.o.Tick, nil); err != nil {
+			if err := l.step(ctx, election.Tick{}, now-now%l.o.Tick, nil); err != nil {
 				return err
 			}
 			timer.Reset(l.o.Tick - now%l.o.Tick)
@@ -215,7 +215,7 @@ func (l *leading) work(ctx context.Context) error {
 // where to go.
 func (l *leading) between() bool {
 	r := &l.state.Record
-	return l.state.Phase() != ownership.Owning && r.LastMark().Epoch < r.Promised && l.o.Clock.Now() < l.given.till
+	return l.state.Phase() != election.Owning && r.LastID().Epoch < r.Promised && l.o.Clock.Now() < l.given.till
 }
 
 // receive takes a message of another member.
@@ -227,34 +227,34 @@ func (l *leading) receive(ctx context.Context, x incoming) error {
 	} else if !ok {
 		l.origins[m.From] = x.from
 	}
-	if m.Kind == ownership.Entries && !l.witness() && uint64(len(x.entries)) != ownedlog.Payloads(m.Write) {
+	if m.Kind == election.Entries && !l.witness() && uint64(len(x.entries)) != ownedlog.Payloads(m.Write) {
 		l.stats.dropped.Add(1) // never hold positions without their entries
 		return nil
 	}
 	now := l.o.Clock.Now()
 	l.heard[m.From] = now
-	if m.Kind == ownership.StateAt {
+	if m.Kind == election.StateAt {
 		if ok, err := l.held(x); !ok {
 			return err
 		}
 	}
-	return l.step(ctx, ownership.Receive{Message: m}, now, x.entries)
+	return l.step(ctx, election.Receive{Message: m}, now, x.entries)
 }
 
 // witness reports whether this region holds only control entries.
 func (l *leading) witness() bool {
 	m, _ := l.state.Record.Config().Find(l.state.Record.Self)
-	return m.Role == ownership.Witness || l.o.Replica.Config().Witness
+	return m.Role == election.Witness || l.o.Replica.Config().Witness
 }
 
 // step takes one complete step: when it returns, the step's commands are applied and its messages sent. After an error the
 // state is unusable.
-func (l *leading) step(ctx context.Context, e ownership.Event, now time.Duration, entries [][]byte) error {
+func (l *leading) step(ctx context.Context, e election.Event, now time.Duration, entries [][]byte) error {
 	_, _, err := l.stepFor(ctx, e, now, entries)
 	return err
 }
 
-func (l *leading) stepFor(ctx context.Context, e ownership.Event, now time.Duration, entries [][]byte) (ownership.Effects, []shard.Result, error) {
+func (l *leading) stepFor(ctx context.Context, e election.Event, now time.Duration, entries [][]byte) (election.Effects, []shard.Result, error) {
 	l.last = max(l.last, now)
 	next, out := l.state.Step(e, l.last)
 	results, err := l.log(ctx, out.Commands, entries)
@@ -276,7 +276,7 @@ func (l *leading) stepFor(ctx context.Context, e ownership.Event, now time.Durat
 }
 
 // log proposes a step's commands to the group, in order, and waits for them.
-func (l *leading) log(ctx context.Context, commands []ownership.Command, entries [][]byte) ([]shard.Result, error) {
+func (l *leading) log(ctx context.Context, commands []election.Command, entries [][]byte) ([]shard.Result, error) {
 	if len(commands) == 0 {
 		return nil, nil
 	}
@@ -285,7 +285,7 @@ func (l *leading) log(ctx context.Context, commands []ownership.Command, entries
 	waits := make([]func(context.Context) (shard.Result, error), len(commands))
 	for i, c := range commands {
 		own := &ownedlog.Change{Revision: l.revision, Command: c}
-		if c.Kind == ownership.Append && ownedlog.Payloads(c.Write) == uint64(len(entries)) {
+		if c.Kind == election.Append && ownedlog.Payloads(c.Write) == uint64(len(entries)) {
 			own.Entries = entries
 		}
 		waits[i] = l.o.Replica.Submit(ctx, own, shard.Encode(own))
@@ -296,8 +296,8 @@ func (l *leading) log(ctx context.Context, commands []ownership.Command, entries
 	var errs []error
 	for i, wait := range waits {
 		res, err := wait(ctx)
-		if err == nil && res.Outcome != shard.Applied {
-			err = fmt.Errorf("%v is %v: %s", commands[i], res.Outcome, res.Reason)
+		if err == nil && res.Code != shard.Applied {
+			err = fmt.Errorf("%v is %v: %s", commands[i], res.Code, res.Reason)
 		}
 		results[i] = res
 		errs = append(errs, err)
@@ -306,20 +306,20 @@ func (l *leading) log(ctx context.Context, commands []ownership.Command, entries
 }
 
 // send sends a message to its member's region.
-func (l *leading) send(m ownership.Message) {
+func (l *leading) send(m election.Message) {
 	to := l.regionOf(m.To)
 	if to == "" {
 		return // it will speak first
 	}
-	if m.Kind == ownership.Ask { // counted from a little earlier, so that those of shards that ticked late go in one message too
+	if m.Kind == election.Ask { // counted from a little earlier, so that those of shards that ticked late go in one message too
 		m.Stamp -= m.Stamp % l.o.Tick
 	}
-	if m.Kind != ownership.Entries {
+	if m.Kind != election.Entries {
 		l.o.Regions.Send(to, l.id, m, nil)
 		return
 	}
 	member, _ := l.state.Record.Config().Find(m.To)
-	if member.Role == ownership.Witness || ownedlog.Payloads(m.Write) == 0 {
+	if member.Role == election.Witness || ownedlog.Payloads(m.Write) == 0 {
 		l.o.Regions.Send(to, l.id, m, nil)
 		return
 	}
@@ -329,7 +329,7 @@ func (l *leading) send(m ownership.Message) {
 }
 
 // regionOf returns the region of a member, "" where it isn't known.
-func (l *leading) regionOf(id ownership.MemberID) crdt.RegionID {
+func (l *leading) regionOf(id election.MemberID) crdt.RegionID {
 	for _, c := range slices.Backward(l.state.Record.Control) {
 		if m, ok := c.Config.Find(id); ok {
 			return crdt.RegionID(m.Region)
@@ -339,7 +339,7 @@ func (l *leading) regionOf(id ownership.MemberID) crdt.RegionID {
 }
 
 // toProve keeps messages until this node has proved that it still leads.
-func (l *leading) toProve(list []ownership.Message) {
+func (l *leading) toProve(list []election.Message) {
 	if len(list) == 0 {
 		return
 	}
@@ -379,42 +379,42 @@ func (l *leading) prove() {
 }
 
 // note reports what happened in a step.
-func (l *leading) note(n ownership.Note) {
+func (l *leading) note(n election.Note) {
 	l.stats.note(n.Kind)
 	switch n.Kind {
-	case ownership.NoteBegan, ownership.NoteEnded, ownership.NoteHandedOver, ownership.NoteFlipDone, ownership.NoteFlipBack,
-		ownership.NoteConfig, ownership.NoteRemoved:
-		l.logger.Info("ownership", "what", n.Kind, "epoch", n.Epoch, "at", n.Mark, "member", n.Member, "config", l.state.Record.Config())
+	case election.NoteBegan, election.NoteEnded, election.NoteHandedOver, election.NoteFlipDone, election.NoteFlipBack,
+		election.NoteConfig, election.NoteRemoved:
+		l.logger.Info("ownership", "what", n.Kind, "epoch", n.Epoch, "at", n.EntryID, "member", n.Member, "config", l.state.Record.Config())
 	default:
-		l.logger.Warn("ownership", "what", n.Kind, "epoch", n.Epoch, "at", n.Mark, "member", n.Member)
+		l.logger.Warn("ownership", "what", n.Kind, "epoch", n.Epoch, "at", n.EntryID, "member", n.Member)
 	}
 	switch n.Kind {
-	case ownership.NoteRemoved:
+	case election.NoteRemoved:
 		l.removed = true
-	case ownership.NoteHandedOver:
-		first := ownership.Mark{Epoch: l.state.Record.Promised, Position: n.Mark.Position + 1}
+	case election.NoteHandedOver:
+		first := election.EntryID{Epoch: l.state.Record.Promised, Position: n.EntryID.Position + 1}
 		l.given = handover{n.Epoch, first, l.last + l.o.Settings.ClaimAfter}
-	case ownership.NoteBegan: // what another owner has cut off meanwhile is not confirmed any more, but gone
+	case election.NoteBegan: // what another owner has cut off meanwhile is not confirmed any more, but gone
 		l.tail = tail{}
 		if sizes, err := l.Sizes(); err == nil {
-			l.tail.add(n.Mark.Position, sizes.Waiting)
+			l.tail.add(n.EntryID.Position, sizes.Waiting)
 		}
 	}
 }
 
 // flipped finishes a planned flip that a step has completed or reverted.
-func (l *leading) flipped(notes []ownership.Note) {
+func (l *leading) flipped(notes []election.Note) {
 	if l.flipping == nil {
 		return
 	}
-	over := ownership.Note{}
+	over := election.Note{}
 	for _, n := range notes {
 		switch n.Kind {
-		case ownership.NoteHandedOver:
+		case election.NoteHandedOver:
 			l.flipping.finish(n, nil)
 			l.flipping = nil
 			return
-		case ownership.NoteFlipBack, ownership.NoteEnded:
+		case election.NoteFlipBack, election.NoteEnded:
 			over = n
 		}
 	}

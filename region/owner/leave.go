@@ -6,10 +6,10 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 )
 
-// Leave removes a region from the owned log's members, as planned. It fails with ownership.ErrBusy until that is confirmed;
+// Leave removes a region from the owned log's members, as planned. It fails with election.ErrBusy until that is confirmed;
 // call it again then. It succeeds if the region is not a member.
 func (s *Shard) Leave(ctx context.Context, region crdt.RegionID) error {
 	return s.give(ctx, &order{leave: region})
@@ -20,21 +20,21 @@ func (l *leading) leaveOut(ctx context.Context, o *order) error {
 	m, there := rec.Config().Member(string(o.leave))
 	_, epoch := l.state.Owner()
 	switch {
-	case l.state.Phase() != ownership.Owning:
-		o.finish(ownership.Note{}, l.notOwner())
+	case l.state.Phase() != election.Owning:
+		o.finish(election.Note{}, l.notOwner())
 		return nil
-	case !there && rec.Control[len(rec.Control)-1].Mark.Position <= l.state.Confirmed():
-		o.finish(ownership.Note{}, nil)
+	case !there && rec.Control[len(rec.Control)-1].EntryID.Position <= l.state.Confirmed():
+		o.finish(election.Note{}, nil)
 		return nil
 	case !there:
-		o.finish(ownership.Note{}, fmt.Errorf("shard %d: %w: epoch %v", l.id, ownership.ErrBusy, epoch))
+		o.finish(election.Note{}, fmt.Errorf("shard %d: %w: epoch %v", l.id, election.ErrBusy, epoch))
 		return nil
 	}
-	out, _, err := l.stepFor(ctx, ownership.Remove{Member: m.ID}, l.o.Clock.Now(), nil)
+	out, _, err := l.stepFor(ctx, election.Remove{Member: m.ID}, l.o.Clock.Now(), nil)
 	why := errors.Join(err, out.Refused)
 	if why == nil {
-		why = ownership.ErrBusy
+		why = election.ErrBusy
 	}
-	o.finish(ownership.Note{}, fmt.Errorf("shard %d: %w", l.id, why))
+	o.finish(election.Note{}, fmt.Errorf("shard %d: %w", l.id, why))
 	return err
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
@@ -18,11 +18,11 @@ type order struct {
 	cost  bool // tell what a force would cost, and do nothing
 	force bool
 	add   *addition
-	leave crdt.RegionID   // is to be no member any more
-	above ownership.Epoch // own with one above it
+	leave crdt.RegionID  // is to be no member any more
+	above election.Epoch // own with one above it
 
 	out     Forced
-	note    ownership.Note
+	note    election.Note
 	since   time.Time
 	release func()
 	err     error
@@ -32,15 +32,15 @@ type order struct {
 
 type addition struct {
 	region  crdt.RegionID
-	role    ownership.Role
-	instead ownership.MemberID
-	held    []ownership.Mark
-	number  ownership.MemberID
-	stands  ownership.Position
+	role    election.Role
+	instead election.MemberID
+	held    []election.EntryID
+	number  election.MemberID
+	stands  election.Position
 }
 
 // finish may be called only by the driving goroutine.
-func (o *order) finish(n ownership.Note, err error) {
+func (o *order) finish(n election.Note, err error) {
 	if o.over {
 		return
 	}
@@ -55,7 +55,7 @@ func (o *order) finish(n ownership.Note, err error) {
 // Forced is what a force costs, or did: as far as this region can tell.
 type Forced struct {
 	Remove []crdt.RegionID // that are left out
-	ownership.Cost
+	election.Cost
 }
 
 // give passes an order to the driving goroutine, and waits until it is finished.
@@ -63,7 +63,7 @@ func (s *Shard) give(ctx context.Context, o *order) error {
 	o.done = make(chan struct{})
 	l := s.current()
 	if l == nil || !l.order(o) {
-		o.finish(ownership.Note{}, s.notLeader())
+		o.finish(election.Note{}, s.notLeader())
 		return o.err
 	}
 	select {
@@ -106,14 +106,14 @@ func (s *Shard) Force(ctx context.Context) (Forced, error) {
 // Newcomer is a region that is to be taken in, again or for the first time.
 type Newcomer struct {
 	Region  crdt.RegionID
-	Role    ownership.Role
-	Instead ownership.MemberID // its old number, if it has one
-	Held    []ownership.Mark   // entries of the owned log that it holds, the last one first
+	Role    election.Role
+	Instead election.MemberID  // its old number, if it has one
+	Held    []election.EntryID // entries of the owned log that it holds, the last one first
 }
 
 // Add admits a region as a new member. It returns the member's number, and the first of its listed entries that this log is
 // known to hold for good, or 0.
-func (s *Shard) Add(ctx context.Context, n Newcomer) (ownership.MemberID, ownership.Position, error) {
+func (s *Shard) Add(ctx context.Context, n Newcomer) (election.MemberID, election.Position, error) {
 	a := &addition{region: n.Region, role: n.Role, instead: n.Instead, held: n.Held}
 	err := s.give(ctx, &order{add: a})
 	return a.number, a.stands, err
@@ -132,29 +132,29 @@ func (l *leading) obey(ctx context.Context, o *order) error {
 		return l.forced(ctx, o)
 	}
 	if l.flipping != nil {
-		o.finish(ownership.Note{}, fmt.Errorf("shard %d: %w", l.id, ownership.ErrFlipping))
+		o.finish(election.Note{}, fmt.Errorf("shard %d: %w", l.id, election.ErrFlipping))
 		return nil
 	}
 	m, _ := l.state.Record.Config().Member(string(o.to))
 	l.flipping, o.since = o, time.Now()
-	out, _, err := l.stepFor(ctx, ownership.Flip{To: m.ID}, l.o.Clock.Now(), nil)
+	out, _, err := l.stepFor(ctx, election.Flip{To: m.ID}, l.o.Clock.Now(), nil)
 	if err != nil {
 		return err
 	}
 	if out.Refused != nil {
 		l.flipping = nil
 		err := fmt.Errorf("shard %d: %w", l.id, out.Refused)
-		if _, ok := errors.AsType[*ownership.NotOwnerError](out.Refused); ok {
+		if _, ok := errors.AsType[*election.NotOwnerError](out.Refused); ok {
 			err = l.notOwner()
 		}
-		o.finish(ownership.Note{}, err)
+		o.finish(election.Note{}, err)
 	}
 	return nil
 }
 
 // silent lists the members that count as lost, since nothing was heard of them for too long. It also lists witnesses that have recorded
 // that one of those went on without this region: they will never vote for it.
-func (l *leading) silent() (ids []ownership.MemberID, regions []crdt.RegionID) {
+func (l *leading) silent() (ids []election.MemberID, regions []crdt.RegionID) {
 	now := l.o.Clock.Now()
 	for _, m := range l.state.Record.Config().Members {
 		if m.ID == l.state.Record.Self {
@@ -172,33 +172,33 @@ func (l *leading) forced(ctx context.Context, o *order) error {
 	if l.state.Conceded() { // to a region that it left out itself before, and that was lost since
 		regions = append(regions, l.regionOf(l.state.Record.Promised.Owner()))
 	} else if len(ids) == 0 {
-		o.finish(ownership.Note{}, fmt.Errorf("shard %d: %w", l.id, ErrNothingLost))
+		o.finish(election.Note{}, fmt.Errorf("shard %d: %w", l.id, ErrNothingLost))
 		return nil
 	}
 	cost, err := l.state.Cost(ids, l.o.Clock.Now())
 	if owner, _ := l.state.Owner(); err == nil && cost.Wait > 0 && !slices.Contains(ids, owner) {
-		err = ownership.ErrOwnerLives // a member that follows it may hear of nobody else
+		err = election.ErrOwnerLives // a member that follows it may hear of nobody else
 	}
 	if err != nil {
-		o.finish(ownership.Note{}, fmt.Errorf("shard %d: %w", l.id, err))
+		o.finish(election.Note{}, fmt.Errorf("shard %d: %w", l.id, err))
 		return nil
 	}
 	o.out = Forced{regions, cost}
 	if o.cost {
-		o.finish(ownership.Note{}, nil)
+		o.finish(election.Note{}, nil)
 		return nil
 	}
-	out, _, err := l.stepFor(ctx, ownership.Force{Remove: ids, Leap: leap()}, l.o.Clock.Now(), nil)
+	out, _, err := l.stepFor(ctx, election.Force{Remove: ids, Leap: leap()}, l.o.Clock.Now(), nil)
 	if err != nil {
-		o.finish(ownership.Note{}, err)
+		o.finish(election.Note{}, err)
 		return err
 	}
 	if out.Refused != nil {
-		o.finish(ownership.Note{}, fmt.Errorf("shard %d: %w", l.id, out.Refused))
+		o.finish(election.Note{}, fmt.Errorf("shard %d: %w", l.id, out.Refused))
 		return nil
 	}
 	l.logger.Warn("an operator is forcing ownership", "without", regions, "may cost acknowledged writes", cost.Unknown)
-	o.finish(ownership.Note{}, nil)
+	o.finish(election.Note{}, nil)
 	return nil
 }
 
@@ -206,56 +206,56 @@ func (l *leading) forced(ctx context.Context, o *order) error {
 func (l *leading) takeIn(ctx context.Context, o *order) error {
 	a, conf := o.add, l.state.Record.Config()
 	a.stands = l.recall(a)
-	if m, ok := conf.Member(string(a.region)); ok && m.Joining && m.ID != a.instead && l.state.Phase() == ownership.Owning {
+	if m, ok := conf.Member(string(a.region)); ok && m.Joining && m.ID != a.instead && l.state.Phase() == election.Owning {
 		a.number = m.ID
 		var err error
 		if _, wrote := l.state.Owner(); !l.confirmed(m.ID) {
-			err = fmt.Errorf("shard %d: %w: epoch %v", l.id, ownership.ErrBusy, wrote)
+			err = fmt.Errorf("shard %d: %w: epoch %v", l.id, election.ErrBusy, wrote)
 		}
-		o.finish(ownership.Note{}, err)
+		o.finish(election.Note{}, err)
 		return nil
 	}
-	var e ownership.Event = ownership.Add{Role: a.role, Region: string(a.region), Instead: a.instead}
+	var e election.Event = election.Add{Role: a.role, Region: string(a.region), Instead: a.instead}
 	if m, ok := conf.Member(string(a.region)); ok && a.instead == 0 {
 		a.instead = m.ID // it has lost all its state
 	}
 	if m, ok := conf.Find(a.instead); ok {
 		if m.Region != string(a.region) {
-			o.finish(ownership.Note{}, fmt.Errorf("shard %d: %w", l.id, ownership.ErrNoMember))
+			o.finish(election.Note{}, fmt.Errorf("shard %d: %w", l.id, election.ErrNoMember))
 			return nil
 		}
-		e = ownership.Remove{Member: a.instead} // restored: its old member is gone for good
-	} else if slices.ContainsFunc(conf.Members, func(m ownership.Member) bool { return m.Region == string(a.region) }) {
-		o.finish(ownership.Note{}, fmt.Errorf("shard %d: region %s has a member: %w", l.id, a.region, ownership.ErrNoMember))
+		e = election.Remove{Member: a.instead} // restored: its old member is gone for good
+	} else if slices.ContainsFunc(conf.Members, func(m election.Member) bool { return m.Region == string(a.region) }) {
+		o.finish(election.Note{}, fmt.Errorf("shard %d: region %s has a member: %w", l.id, a.region, election.ErrNoMember))
 		return nil
 	}
 	out, _, err := l.stepFor(ctx, e, l.o.Clock.Now(), nil)
 	if err == nil && out.Refused != nil {
 		err := fmt.Errorf("shard %d: %w", l.id, out.Refused)
-		if _, ok := errors.AsType[*ownership.NotOwnerError](out.Refused); ok {
+		if _, ok := errors.AsType[*election.NotOwnerError](out.Refused); ok {
 			err = l.notOwner()
 		}
-		o.finish(ownership.Note{}, err)
+		o.finish(election.Note{}, err)
 		return nil
 	}
 	if err == nil { // it asks again, until what was written is confirmed
-		err2 := fmt.Errorf("shard %d: %w", l.id, ownership.ErrBusy)
-		o.finish(ownership.Note{}, err2)
+		err2 := fmt.Errorf("shard %d: %w", l.id, election.ErrBusy)
+		o.finish(election.Note{}, err2)
 		return nil
 	}
-	o.finish(ownership.Note{}, err)
+	o.finish(election.Note{}, err)
 	return err
 }
 
 // stood records which of a newcomer's entries were in the log when it first asked to join.
 type stood struct {
-	held   ownership.Mark
-	stands ownership.Position
+	held   election.EntryID
+	stands election.Position
 }
 
 // recall returns which of a newcomer's entries survive. It decides at the first request, because the log may be truncated
 // once the region's old member is left out.
-func (l *leading) recall(a *addition) ownership.Position {
+func (l *leading) recall(a *addition) election.Position {
 	if len(a.held) == 0 {
 		return 0
 	}
@@ -271,10 +271,10 @@ func (l *leading) recall(a *addition) ownership.Position {
 }
 
 // confirmed reports whether the configuration that added a member is confirmed. Until then, its number may be reused.
-func (l *leading) confirmed(id ownership.MemberID) bool {
+func (l *leading) confirmed(id election.MemberID) bool {
 	for _, c := range l.state.Record.Control {
 		if _, ok := c.Config.Find(id); ok {
-			return c.Mark.Position <= l.state.Confirmed()
+			return c.EntryID.Position <= l.state.Confirmed()
 		}
 	}
 	return false
@@ -285,13 +285,13 @@ type View struct {
 	Leads     bool
 	Removed   bool // the region was removed from the deployment, and has no part in this
 	Owner     crdt.RegionID
-	Epoch     ownership.Epoch
-	Phase     ownership.Phase
+	Epoch     election.Epoch
+	Phase     election.Phase
 	Serves    bool
 	Lease     time.Duration // what is left of it; 0 for none
-	Last      ownership.Mark
-	Confirmed ownership.Position
-	Config    ownership.Config
+	Last      election.EntryID
+	Confirmed election.Position
+	Config    election.Config
 	// Lacking lists the regions that must come back before another region could take over by itself if this owner were
 	// lost. It is empty if one could, or if that is never possible, as with two regions.
 	Lacking []crdt.RegionID
@@ -302,7 +302,7 @@ func (s *Shard) View() View {
 	st := s.o.Replica.State()
 	owner, epoch := st.Owner()
 	rec := st.Ownership().Record
-	v := View{Removed: st.Removed(), Owner: owner, Epoch: epoch, Last: rec.LastMark(), Confirmed: rec.Confirmed, Config: rec.Config()}
+	v := View{Removed: st.Removed(), Owner: owner, Epoch: epoch, Last: rec.LastID(), Confirmed: rec.Confirmed, Config: rec.Config()}
 	l := s.current()
 	if l == nil {
 		return v

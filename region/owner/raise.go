@@ -4,28 +4,28 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 )
 
 // Raise makes this region own the shard with an epoch above one that was found in a sink. That is for the only region of a
 // deployment that holds data, when it was restored from before that epoch and nobody is left who owned it. It fails with
-// ownership.ErrNotAlone if another region may be alive, even one that was left out by force and not removed.
-func (s *Shard) Raise(ctx context.Context, above ownership.Epoch) error {
+// election.ErrNotAlone if another region may be alive, even one that was left out by force and not removed.
+func (s *Shard) Raise(ctx context.Context, above election.Epoch) error {
 	if len(s.o.Replica.State().Members(s.o.Replica.Config())) > 1 {
-		return fmt.Errorf("shard %d: %w", s.id, ownership.ErrNotAlone)
+		return fmt.Errorf("shard %d: %w", s.id, election.ErrNotAlone)
 	}
 	return s.give(ctx, &order{above: above})
 }
 
 func (l *leading) raise(ctx context.Context, o *order) error {
-	out, _, err := l.stepFor(ctx, ownership.Raise{Above: o.above}, l.o.Clock.Now(), nil)
+	out, _, err := l.stepFor(ctx, election.Raise{Above: o.above}, l.o.Clock.Now(), nil)
 	switch {
 	case err == nil && out.Refused != nil:
-		o.finish(ownership.Note{}, fmt.Errorf("shard %d: %w", l.id, out.Refused))
+		o.finish(election.Note{}, fmt.Errorf("shard %d: %w", l.id, out.Refused))
 		return nil
 	case err == nil:
 		l.logger.Warn("a sink holds rows of an epoch that nobody owns any more: this region goes on above it", "epoch", o.above)
 	}
-	o.finish(ownership.Note{}, err)
+	o.finish(election.Note{}, err)
 	return err
 }

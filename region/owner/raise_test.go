@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/region/members"
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -17,10 +17,10 @@ import (
 func TestOnlyTheLastRegionRaisesItsEpoch(t *testing.T) {
 	w := startThree(t, slow(), time.Hour)
 	w.serves("a")
-	a, found := w.shards["a"], ownership.EpochOf(7, 2)
+	a, found := w.shards["a"], election.EpochOf(7, 2)
 	refused := func(when string) {
 		t.Helper()
-		if err := a.Raise(t.Context(), found); !errors.Is(err, ownership.ErrNotAlone) {
+		if err := a.Raise(t.Context(), found); !errors.Is(err, election.ErrNotAlone) {
 			t.Fatalf("%s: %v, and owns by %v", when, err, a.View().Epoch)
 		}
 	}
@@ -36,7 +36,7 @@ func TestOnlyTheLastRegionRaisesItsEpoch(t *testing.T) {
 	if err := a.Raise(t.Context(), found); err != nil {
 		t.Fatal(err)
 	}
-	if v := a.View(); v.Epoch != ownership.EpochOf(8, 1) || !v.Serves {
+	if v := a.View(); v.Epoch != election.EpochOf(8, 1) || !v.Serves {
 		t.Errorf("it owns by %v, and serves: %v", v.Epoch, v.Serves)
 	}
 }

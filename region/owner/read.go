@@ -3,7 +3,7 @@ package owner
 import (
 	"fmt"
 
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/region/group"
 )
@@ -12,9 +12,9 @@ import (
 type Reading struct {
 	shard *Shard
 	by    *leading
-	epoch ownership.Epoch
+	epoch election.Epoch
 	// Confirmed is the position up to which tables of `quorum` durability are shown.
-	Confirmed ownership.Position
+	Confirmed election.Position
 }
 
 // Read begins a read. The node must already have proved that it leads the shard (Linearizable), and must take its snapshot
@@ -37,7 +37,7 @@ func (s *Shard) Read() (Reading, error) {
 }
 
 // Confirmed returns the position up to which no later owner can cut the log off. It fails as Read does.
-func (s *Shard) Confirmed() (ownership.Position, error) {
+func (s *Shard) Confirmed() (election.Position, error) {
 	r, err := s.Read()
 	return r.Confirmed, err
 }
@@ -59,11 +59,11 @@ func (r Reading) End() error {
 }
 
 // mayServe returns an error if a state may not answer right now.
-func (s *Shard) mayServe(state *ownership.State) error {
+func (s *Shard) mayServe(state *election.State) error {
 	switch {
 	case s.serves(state):
 		return nil
-	case state.Phase() != ownership.Owning || s.o.Replica.State().Removed():
+	case state.Phase() != election.Owning || s.o.Replica.State().Removed():
 		return s.notOwner()
 	case !s.o.Clock.Trusted():
 		return fmt.Errorf("shard %d: %w: %w", s.id, group.ErrUnavailable, ErrClock)

@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 )
@@ -41,8 +41,8 @@ func (x *Exchange) hello(id keyspace.ShardID) *peerv1.Hello {
 }
 
 // Join implements Regions: it asks one region after the other.
-func (x *Exchange) Join(ctx context.Context, id keyspace.ShardID, instead ownership.MemberID, held []ownership.Mark) (
-	as ownership.MemberID, stands ownership.Position, err error,
+func (x *Exchange) Join(ctx context.Context, id keyspace.ShardID, instead election.MemberID, held []election.EntryID) (
+	as election.MemberID, stands election.Position, err error,
 ) {
 	in := &peerv1.JoinRequest{Hello: x.hello(id), Instead: uint32(instead)}
 	for _, m := range held {
@@ -55,7 +55,7 @@ func (x *Exchange) Join(ctx context.Context, id keyspace.ShardID, instead owners
 			answer, e := node.Join(try, in)
 			cancel()
 			if e == nil && answer.GetMember() > 0 && answer.GetMember() < 1<<16 {
-				return ownership.MemberID(answer.GetMember()), ownership.Position(answer.GetStands()), nil
+				return election.MemberID(answer.GetMember()), election.Position(answer.GetStands()), nil
 			}
 			if err = cmp.Or(e, fmt.Errorf("region %s names member %d", region, answer.GetMember())); status.Code(err) != codes.Unavailable {
 				break // the region has answered
@@ -81,14 +81,14 @@ func (x *Exchange) Registry(ctx context.Context, region crdt.RegionID) (epoch, p
 }
 
 // State implements Regions.
-func (x *Exchange) State(ctx context.Context, id keyspace.ShardID, from crdt.RegionID, at ownership.Mark,
-	take func(owned.Digest, []byte) error,
+func (x *Exchange) State(ctx context.Context, id keyspace.ShardID, from crdt.RegionID, at election.EntryID,
+	take func(ownedtable.Digest, []byte) error,
 ) error {
 	in := &peerv1.OwnStateRequest{Hello: x.hello(id), Epoch: uint64(at.Epoch), Position: uint64(at.Position)}
 	err := fmt.Errorf("no node of region %s is known", from)
 	for node := range x.nodes(from) {
 		began := false
-		err = receiveState(ctx, node, in, func(d owned.Digest, rows []byte) error {
+		err = receiveState(ctx, node, in, func(d ownedtable.Digest, rows []byte) error {
 			began = true
 			return take(d, rows)
 		})
@@ -99,7 +99,7 @@ func (x *Exchange) State(ctx context.Context, id keyspace.ShardID, from crdt.Reg
 	return err
 }
 
-func receiveState(ctx context.Context, node peerv1.PeerServiceClient, in *peerv1.OwnStateRequest, take func(owned.Digest, []byte) error) error {
+func receiveState(ctx context.Context, node peerv1.PeerServiceClient, in *peerv1.OwnStateRequest, take func(ownedtable.Digest, []byte) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := node.OwnState(ctx, in)
@@ -114,10 +114,10 @@ func receiveState(ctx context.Context, node peerv1.PeerServiceClient, in *peerv1
 		if err != nil {
 			return err
 		}
-		if len(m.GetDigest()) != len(owned.Digest{}) {
+		if len(m.GetDigest()) != len(ownedtable.Digest{}) {
 			return fmt.Errorf("a digest of %d bytes", len(m.GetDigest()))
 		}
-		if err := take(owned.Digest(m.GetDigest()), m.GetRows()); err != nil {
+		if err := take(ownedtable.Digest(m.GetDigest()), m.GetRows()); err != nil {
 			return err
 		}
 	}

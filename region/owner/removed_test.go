@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/region/members"
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -24,7 +24,7 @@ func TestARemovedRegionServesNothing(t *testing.T) {
 	waiting := w.write1("a", putOf("k", 1), true)
 	a := w.shards["a"]
 	awaitThat(t, "the write", func() bool { return w.replica["a"].State().Ownership().Record.Last == 3 })
-	out := &members.Tell{At: registry.GenerationOf(uint64(ownership.EpochOf(2, 2)), 1),
+	out := &members.Tell{At: registry.GenerationOf(uint64(election.EpochOf(2, 2)), 1),
 		Regions: []registry.RegionStage{{Region: "a", Stage: registry.Removed}}}
 	if _, err := w.replica["a"].Submit(t.Context(), out, shard.Encode(out))(t.Context()); err != nil {
 		t.Fatal(err)

@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/region/group"
@@ -41,13 +41,13 @@ type Replica interface {
 // Regions is what a Shard needs of the other regions; *Exchange is it.
 type Regions interface {
 	// Send queues a message, with the payload of its entries, for a region's leader of the shard. It does not wait.
-	Send(to crdt.RegionID, id keyspace.ShardID, m ownership.Message, entries [][]byte)
+	Send(to crdt.RegionID, id keyspace.ShardID, m election.Message, entries [][]byte)
 	// Join asks the other regions, one of which may own the shard, to admit this one as a new member in place of the named
 	// one. It returns the new member's number, and the first of the given entries that the owner is known to hold for good.
-	Join(ctx context.Context, id keyspace.ShardID, instead ownership.MemberID, held []ownership.Mark) (ownership.MemberID, ownership.Position, error)
-	// State fetches the state of the shard's owned tables at a mark from a region, chunk by chunk, each with the digest of
+	Join(ctx context.Context, id keyspace.ShardID, instead election.MemberID, held []election.EntryID) (election.MemberID, election.Position, error)
+	// State fetches the state of the shard's owned tables at an entry id from a region, chunk by chunk, each with the digest of
 	// the whole.
-	State(ctx context.Context, id keyspace.ShardID, from crdt.RegionID, at ownership.Mark, take func(digest owned.Digest, rows []byte) error) error
+	State(ctx context.Context, id keyspace.ShardID, from crdt.RegionID, at election.EntryID, take func(digest ownedtable.Digest, rows []byte) error) error
 	// Registry returns the last entry of the registry that a region has taken.
 	Registry(ctx context.Context, region crdt.RegionID) (epoch, position uint64, err error)
 }
@@ -63,8 +63,8 @@ type Rows interface {
 type Options struct {
 	Replica Replica
 	// Incarnation is this region's member number as configured.
-	Incarnation ownership.MemberID
-	Settings    ownership.Settings
+	Incarnation election.MemberID
+	Settings    election.Settings
 	// Tick is how often a leader asks for leases and looks what is due.
 	Tick    time.Duration
 	Clock   Clock
@@ -100,7 +100,7 @@ var (
 type NotOwnerError struct {
 	Shard keyspace.ShardID
 	Owner crdt.RegionID // "" where none is known
-	Epoch ownership.Epoch
+	Epoch election.Epoch
 }
 
 // Error names the owner.
@@ -194,7 +194,7 @@ func (s *Shard) reign(ctx context.Context, attempt uint64) error {
 		l.end()
 	}()
 	if !s.anew.Load() && len(s.o.Replica.State().Members(s.o.Replica.Config())) > 1 { // else no other region can hold what was forgotten
-		if err := l.step(ctx, ownership.Anew{Leap: leap()}, l.last, nil); err != nil {
+		if err := l.step(ctx, election.Anew{Leap: leap()}, l.last, nil); err != nil {
 			return err
 		}
 	}
@@ -204,7 +204,7 @@ func (s *Shard) reign(ctx context.Context, attempt uint64) error {
 }
 
 // leap draws how many epochs to skip.
-func leap() uint64 { return 1 + rand.Uint64N(ownership.MaxLeap) }
+func leap() uint64 { return 1 + rand.Uint64N(election.MaxLeap) }
 
 // begin wakes the writes that wait for a leading to begin. They continue with l, or go elsewhere if l is nil.
 func (s *Shard) begin(l *leading) {
@@ -257,7 +257,7 @@ func (s *Shard) Now() time.Time { return s.o.Wall.Now() }
 
 // Offer queues a message from another region's member, with the payload of its entries. It returns false if this node does
 // not lead the shard. If the queue is full it drops the message, which members tolerate.
-func (s *Shard) Offer(from crdt.RegionID, m ownership.Message, entries [][]byte) bool {
+func (s *Shard) Offer(from crdt.RegionID, m election.Message, entries [][]byte) bool {
 	l := s.current()
 	if l == nil {
 		return false
@@ -294,7 +294,7 @@ func (s *Shard) alone(ctx context.Context, own ownedlog.State) bool {
 // rejoin joins again as a new member, after the region was restored, left out by force, or lost its state.
 func (s *Shard) rejoin(ctx context.Context, own ownedlog.State, alone bool) error {
 	c := &ownedlog.Rejoin{Revision: own.Revision, As: s.o.Incarnation, Incarnation: s.o.Incarnation, Alone: alone}
-	stands := ownership.Position(0)
+	stands := election.Position(0)
 	if !alone {
 		instead := own.Record.Self
 		if own.Incarnation == 0 { // it never was one
@@ -317,12 +317,12 @@ func (s *Shard) rejoin(ctx context.Context, own ownedlog.State, alone bool) erro
 	if err != nil {
 		return err
 	}
-	s.logger.Info("this region is a new member of the shard's owners", "member", c.As, "was", own.Record.Self, "outcome", res.Outcome)
-	if stands > 0 && res.Outcome == shard.Applied {
+	s.logger.Info("this region is a new member of the shard's owners", "member", c.As, "was", own.Record.Self, "outcome", res.Code)
+	if stands > 0 && res.Code == shard.Applied {
 		affirm := &ownedlog.Change{Revision: own.Revision + 1, Command: own.Record.Affirm(stands, 0)}
 		if _, err := s.o.Replica.Submit(ctx, affirm, shard.Encode(affirm))(ctx); err != nil {
 			return err
 		}
 	}
-	return fmt.Errorf("rejoined as member %d: %v %s", c.As, res.Outcome, res.Reason)
+	return fmt.Errorf("rejoined as member %d: %v %s", c.As, res.Code, res.Reason)
 }

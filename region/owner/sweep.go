@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/table"
 )
@@ -33,7 +33,7 @@ func (l *leading) sweeps() {
 
 // sweep removes as much as one entry may, and says whether there was more.
 func (l *leading) sweep() (more bool, err error) {
-	if l.shown.Load().Phase() != ownership.Owning {
+	if l.shown.Load().Phase() != election.Owning {
 		return false, nil
 	}
 	now, ahead := l.o.Wall.Look()
@@ -52,7 +52,7 @@ func (l *leading) sweep() (more bool, err error) {
 }
 
 // over returns the rows and sessions that should be removed.
-func (l *leading) over(now time.Time) (op owned.Op, more bool, err error) {
+func (l *leading) over(now time.Time) (op ownedtable.Op, more bool, err error) {
 	snap, err := l.o.Replica.Snapshot()
 	if err != nil {
 		return op, false, err

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 )
 
 // defaultTail is the default of Options.Tail.
@@ -18,17 +18,17 @@ type tail struct {
 }
 
 type tailEntry struct {
-	at    ownership.Position
+	at    election.Position
 	bytes uint64
 }
 
-func (t *tail) add(at ownership.Position, bytes uint64) {
+func (t *tail) add(at election.Position, bytes uint64) {
 	t.entries = append(t.entries, tailEntry{at, bytes})
 	t.bytes += bytes
 }
 
 // confirm forgets entries up to a position.
-func (t *tail) confirm(upto ownership.Position) {
+func (t *tail) confirm(upto election.Position) {
 	n := 0
 	for n < len(t.entries) && t.entries[n].at <= upto {
 		t.bytes -= t.entries[n].bytes
@@ -45,11 +45,11 @@ const (
 )
 
 // span returns how many entries to keep, given the log's current size.
-func span(s owned.Sizes, most ownership.Position) ownership.Position {
+func span(s ownedtable.Sizes, most election.Position) election.Position {
 	if s.Kept <= maxLog {
 		return most
 	}
-	return min(most, ownership.Position(s.Entries/(s.Kept/maxLog+1)))
+	return min(most, election.Position(s.Entries/(s.Kept/maxLog+1)))
 }
 
 // weigh bounds the log's size in bytes by adjusting how many entries it keeps.
@@ -64,7 +64,7 @@ func (l *leading) weigh(now time.Duration) {
 }
 
 // Sizes returns what this node's copy of the owned log and its ledger keep.
-func (s *Shard) Sizes() (sizes owned.Sizes, err error) {
+func (s *Shard) Sizes() (sizes ownedtable.Sizes, err error) {
 	snap, err := s.o.Replica.Snapshot()
 	if err != nil {
 		return sizes, err
@@ -79,7 +79,7 @@ func (s *Shard) Sizes() (sizes owned.Sizes, err error) {
 
 // Turns lists the last entries of the owned log by which an owner began or members changed, with what this node's replica held
 // there.
-func (s *Shard) Turns() (turns []owned.Turn, err error) {
+func (s *Shard) Turns() (turns []ownedtable.Turn, err error) {
 	snap, err := s.o.Replica.Snapshot()
 	if err != nil {
 		return nil, err

@@ -3,8 +3,8 @@ package owner
 import (
 	"testing"
 
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 )
 
 // TestTail: what waits to be confirmed is counted until it is.
@@ -18,7 +18,7 @@ func TestTail(t *testing.T) {
 		if x.confirm(0); x.bytes != 60 {
 			t.Fatalf("%d bytes", x.bytes)
 		}
-		if x.confirm(ownership.Position(p)); x.bytes != want {
+		if x.confirm(election.Position(p)); x.bytes != want {
 			t.Errorf("confirmed to %d: %d bytes, not %d", p, x.bytes, want)
 		}
 	}
@@ -27,7 +27,7 @@ func TestTail(t *testing.T) {
 // TestSpan: so many entries are kept that their payload stays within the bound, about.
 func TestSpan(t *testing.T) {
 	for _, x := range []struct{ kept, entries, want uint64 }{{0, 0, 100}, {maxLog, 9, 100}, {maxLog + 1, 50, 25}, {3 * maxLog, 400, 100}, {9 * maxLog, 400, 40}} {
-		if got := span(owned.Sizes{Kept: x.kept, Entries: x.entries}, 100); got != ownership.Position(x.want) {
+		if got := span(ownedtable.Sizes{Kept: x.kept, Entries: x.entries}, 100); got != election.Position(x.want) {
 			t.Errorf("%d bytes in %d entries: %d are kept, not %d", x.kept, x.entries, got, x.want)
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/region/ownedlog"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/staging"
@@ -16,13 +16,13 @@ import (
 // stateBytes is the approximate chunk size of a state transfer.
 const stateBytes = 1 << 20
 
-// ErrNoState means that the state at the requested mark is not available: the log has another history, or no longer reaches
+// ErrNoState means that the state at the requested entry id is not available: the log has another history, or no longer reaches
 // back that far.
 var ErrNoState = errors.New("no state at that mark is known")
 
-// State hands out the state of the shard's owned tables at a mark, with the digest of the whole beside each chunk. It reads
+// State hands out the state of the shard's owned tables at an entry id, with the digest of the whole beside each chunk. It reads
 // what this node's replica holds.
-func (s *Shard) State(ctx context.Context, at ownership.Mark, send func(digest owned.Digest, rows []byte) error) (err error) {
+func (s *Shard) State(ctx context.Context, at election.EntryID, send func(digest ownedtable.Digest, rows []byte) error) (err error) {
 	snap, err := s.o.Replica.Snapshot()
 	if err != nil {
 		return err
@@ -55,7 +55,7 @@ func (s *Shard) State(ctx context.Context, at ownership.Mark, send func(digest o
 // the state, one at a time, and the message is delivered again afterwards. Senders repeat any other requests that arrive
 // meanwhile.
 func (l *leading) held(x incoming) (bool, error) {
-	at, rec := x.message.Mark, l.state.Record
+	at, rec := x.message.EntryID, l.state.Record
 	if l.witness() || rec.Holds(at) || at.Position <= rec.Confirmed || x.message.Epoch < rec.Promised {
 		return true, nil
 	}
@@ -77,7 +77,7 @@ func (l *leading) held(x incoming) (bool, error) {
 	return false, nil
 }
 
-func (l *leading) staged(at ownership.Mark) (ok bool, err error) {
+func (l *leading) staged(at election.EntryID) (ok bool, err error) {
 	snap, err := l.o.Replica.Snapshot()
 	if err != nil {
 		return false, err
@@ -91,7 +91,7 @@ func (l *leading) staged(at ownership.Mark) (ok bool, err error) {
 }
 
 // fetch downloads a state into a second copy.
-func (l *leading) fetch(from crdt.RegionID, at ownership.Mark) (err error) {
+func (l *leading) fetch(from crdt.RegionID, at election.EntryID) (err error) {
 	propose := func(ctx context.Context, c shard.Command) (shard.Result, error) {
 		ctx, cancel := context.WithTimeout(ctx, stepWithin)
 		defer cancel()
@@ -103,9 +103,9 @@ func (l *leading) fetch(from crdt.RegionID, at ownership.Mark) (err error) {
 			err = errors.Join(err, c.Abandon(l.ctx, &ownedlog.Unstage{Copy: c.Number}))
 		}
 	}()
-	err = l.o.Regions.State(l.ctx, l.id, from, at, func(digest owned.Digest, rows []byte) (err error) {
+	err = l.o.Regions.State(l.ctx, l.id, from, at, func(digest ownedtable.Digest, rows []byte) (err error) {
 		if c == nil {
-			if c, err = staging.Begin(l.ctx, propose, &ownedlog.Stage{Mark: at, Digest: digest}); err != nil {
+			if c, err = staging.Begin(l.ctx, propose, &ownedlog.Stage{EntryID: at, Digest: digest}); err != nil {
 				return err
 			}
 		}

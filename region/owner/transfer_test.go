@@ -13,8 +13,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/region/group"
@@ -74,7 +74,7 @@ type threeRegions struct {
 	storm   *rand.Rand                 // messages are lost, repeated and late, if set
 }
 
-func startThree(t *testing.T, set ownership.Settings, life time.Duration) *threeRegions {
+func startThree(t *testing.T, set election.Settings, life time.Duration) *threeRegions {
 	w := &threeRegions{t: t, names: []crdt.RegionID{"a", "b", "c"}, shards: map[crdt.RegionID]*Shard{}, replica: map[crdt.RegionID]*solo{},
 		rows:   map[crdt.RegionID]*rows{},
 		clocks: map[crdt.RegionID]*handClock{}, cut: map[crdt.RegionID]bool{}, held: map[crdt.RegionID][]func(){}}
@@ -95,7 +95,7 @@ func startThree(t *testing.T, set ownership.Settings, life time.Duration) *three
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	for i, name := range w.names {
-		w.shards[name] = New(Options{Replica: w.replica[name], Incarnation: ownership.MemberID(i + 1), Settings: set, Tick: 5 * time.Millisecond,
+		w.shards[name] = New(Options{Replica: w.replica[name], Incarnation: election.MemberID(i + 1), Settings: set, Tick: 5 * time.Millisecond,
 			Clock: w.clocks[name], Wall: NewWall(time.Now, w.clocks[name]), SessionLife: life,
 			Regions: others{w, name}, Rows: w.rows[name], Tail: 1 << 20,
 		})
@@ -113,15 +113,15 @@ type others struct {
 	from crdt.RegionID
 }
 
-func (o others) Send(to crdt.RegionID, _ keyspace.ShardID, m ownership.Message, entries [][]byte) {
+func (o others) Send(to crdt.RegionID, _ keyspace.ShardID, m election.Message, entries [][]byte) {
 	o.send(o.from, to, m, entries)
 }
 
-func (others) Join(context.Context, keyspace.ShardID, ownership.MemberID, []ownership.Mark) (ownership.MemberID, ownership.Position, error) {
+func (others) Join(context.Context, keyspace.ShardID, election.MemberID, []election.EntryID) (election.MemberID, election.Position, error) {
 	return 0, 0, errors.New("who was left out stays out")
 }
 
-func (o others) State(ctx context.Context, _ keyspace.ShardID, from crdt.RegionID, at ownership.Mark, take func(owned.Digest, []byte) error) error {
+func (o others) State(ctx context.Context, _ keyspace.ShardID, from crdt.RegionID, at election.EntryID, take func(ownedtable.Digest, []byte) error) error {
 	return o.shards[from].State(ctx, at, take)
 }
 
@@ -130,7 +130,7 @@ func (o others) Registry(_ context.Context, region crdt.RegionID) (epoch, positi
 	return epoch, position, nil
 }
 
-func (w *threeRegions) send(from, to crdt.RegionID, m ownership.Message, entries [][]byte) {
+func (w *threeRegions) send(from, to crdt.RegionID, m election.Message, entries [][]byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.sent = append(w.sent, fmt.Sprintf("%s->%s %v", from, to, m))
@@ -173,14 +173,14 @@ func (w *threeRegions) setCut(region crdt.RegionID, cut bool) {
 }
 
 // write writes at the first region that takes it, again and again.
-func (w *threeRegions) write(op owned.Op) owned.Result {
+func (w *threeRegions) write(op ownedtable.Op) ownedtable.Result {
 	w.t.Helper()
 	var last error
 	for range 2000 {
 		for _, name := range w.names {
 			raw, err := w.shards[name].Write(w.t.Context(), op.Append(nil), true)
 			if err == nil {
-				res, err := owned.DecodeResult(raw)
+				res, err := ownedtable.DecodeResult(raw)
 				if err != nil {
 					w.t.Fatal(err)
 				}
@@ -193,11 +193,11 @@ func (w *threeRegions) write(op owned.Op) owned.Result {
 		}
 	}
 	w.t.Fatalf("no region takes a write: %v", last)
-	return owned.Result{}
+	return ownedtable.Result{}
 }
 
 // see returns what a region holds, and whether that is what it should be.
-func (w *threeRegions) see(region crdt.RegionID, f func(s *shard.Snapshot, r *owned.Reader) bool) bool {
+func (w *threeRegions) see(region crdt.RegionID, f func(s *shard.Snapshot, r *ownedtable.Reader) bool) bool {
 	w.t.Helper()
 	s, err := w.replica[region].Snapshot()
 	if err != nil {
@@ -211,7 +211,7 @@ func (w *threeRegions) see(region crdt.RegionID, f func(s *shard.Snapshot, r *ow
 	return f(s, r)
 }
 
-func (w *threeRegions) await(what string, region crdt.RegionID, f func(s *shard.Snapshot, r *owned.Reader) bool) {
+func (w *threeRegions) await(what string, region crdt.RegionID, f func(s *shard.Snapshot, r *ownedtable.Reader) bool) {
 	w.t.Helper()
 	for range 4000 {
 		if w.see(region, f) {
@@ -225,14 +225,16 @@ func (w *threeRegions) await(what string, region crdt.RegionID, f func(s *shard.
 }
 
 // quick are settings with which a member that is away is soon sent the state instead of the log.
-func quick() ownership.Settings {
-	s := ownership.Default()
+func quick() election.Settings {
+	s := election.Default()
 	s.Unconfirmed, s.Span, s.Lag = 64, 65, 64
 	s.Resend, s.Alone = 50*time.Millisecond, 200*time.Millisecond
 	return s
 }
 
-func session(n uint64) owned.Session { return owned.Session{Born: time.Now().UnixMilli(), Nonce: n} }
+func session(n uint64) ownedtable.Session {
+	return ownedtable.Session{Born: time.Now().UnixMilli(), Nonce: n}
+}
 
 // TestAStateIsTakenOver: a region that was cut off while the owner's log forgot what it lacks is sent the state, and continues
 // with the log behind it.
@@ -240,9 +242,9 @@ func TestAStateIsTakenOver(t *testing.T) {
 	w := startThree(t, quick(), time.Hour)
 	who := session(1)
 	put := func(n int) {
-		op := owned.Op{Kind: owned.Put, Table: owned.TableID{0xff}, Key: fmt.Appendf(nil, "k%d", n%50), Value: make([]byte, 20<<10),
-			ID: owned.ID{Session: who, Sequence: uint64(n)}}
-		if res := w.write(op); res.Outcome != owned.Applied {
+		op := ownedtable.Op{Kind: ownedtable.Put, Table: ownedtable.TableID{0xff}, Key: fmt.Appendf(nil, "k%d", n%50), Value: make([]byte, 20<<10),
+			ID: ownedtable.ID{Session: who, Sequence: uint64(n)}}
+		if res := w.write(op); res.Code != ownedtable.Applied {
 			t.Fatalf("write %d: %+v", n, res)
 		}
 	}
@@ -251,29 +253,29 @@ func TestAStateIsTakenOver(t *testing.T) {
 	for n := 2; n <= 200; n++ {
 		put(n)
 	}
-	w.await("the log forgets what c lacks", "a", func(s *shard.Snapshot, _ *owned.Reader) bool {
+	w.await("the log forgets what c lacks", "a", func(s *shard.Snapshot, _ *ownedtable.Reader) bool {
 		return s.Ownership().Record.Base > w.replica["c"].State().Ownership().Record.Last
 	})
 	w.setCut("c", false)
 	put(201)
-	at := func(r *owned.Reader) owned.Digest {
+	at := func(r *ownedtable.Reader) ownedtable.Digest {
 		v, err := r.At(r.Held())
 		if err != nil {
 			t.Fatal(err)
 		}
 		return v.Head().Digest()
 	}
-	w.await("c holds what a holds", "c", func(_ *shard.Snapshot, c *owned.Reader) bool {
+	w.await("c holds what a holds", "c", func(_ *shard.Snapshot, c *ownedtable.Reader) bool {
 		same := false
-		w.see("a", func(_ *shard.Snapshot, a *owned.Reader) bool {
+		w.see("a", func(_ *shard.Snapshot, a *ownedtable.Reader) bool {
 			same = a.Held() == c.Held() && at(a) == at(c)
 			return same
 		})
 		return same
 	})
-	w.see("c", func(s *shard.Snapshot, r *owned.Reader) bool {
-		res, ok, err := r.Outcome(owned.ID{Session: who, Sequence: 200})
-		if err != nil || !ok || res.Outcome != owned.Applied {
+	w.see("c", func(s *shard.Snapshot, r *ownedtable.Reader) bool {
+		res, ok, err := r.ResultOf(ownedtable.ID{Session: who, Sequence: 200})
+		if err != nil || !ok || res.Code != ownedtable.Applied {
 			t.Errorf("c does not know what became of write 200: %+v %v %v", res, ok, err)
 		}
 		return true
@@ -282,10 +284,10 @@ func TestAStateIsTakenOver(t *testing.T) {
 
 // TestAnOwnerSweeps: what has expired is removed in all regions, and what is left of sessions when their life is over.
 func TestAnOwnerSweeps(t *testing.T) {
-	w := startThree(t, ownership.Default(), 100*time.Millisecond)
-	w.write(owned.Op{Kind: owned.Put, Time: time.Now().UnixMilli(), Table: owned.TableID{0xff}, Key: []byte("k"), TTL: 50, ID: owned.ID{Session: session(1), Sequence: 1}})
+	w := startThree(t, election.Default(), 100*time.Millisecond)
+	w.write(ownedtable.Op{Kind: ownedtable.Put, Time: time.Now().UnixMilli(), Table: ownedtable.TableID{0xff}, Key: []byte("k"), TTL: 50, ID: ownedtable.ID{Session: session(1), Sequence: 1}})
 	for _, name := range w.names {
-		w.await("it is swept", name, func(_ *shard.Snapshot, r *owned.Reader) bool {
+		w.await("it is swept", name, func(_ *shard.Snapshot, r *ownedtable.Reader) bool {
 			v, err := r.At(r.Held())
 			if err != nil {
 				t.Fatal(err)
@@ -294,17 +296,17 @@ func TestAnOwnerSweeps(t *testing.T) {
 			return h.Time > 0 && h.Rows == 0 && h.Sessions == 0
 		})
 	}
-	if s := session(2); w.write(owned.Op{Kind: owned.Put, Key: []byte("k"), ID: owned.ID{Session: owned.Session{Born: s.Born - 1000}, Sequence: 1}}).
-		Outcome != owned.Expired {
+	if s := session(2); w.write(ownedtable.Op{Kind: ownedtable.Put, Key: []byte("k"), ID: ownedtable.ID{Session: ownedtable.Session{Born: s.Born - 1000}, Sequence: 1}}).
+		Code != ownedtable.Expired {
 		t.Error("a session that has ended is taken")
 	}
 }
 
-// TestNoStateOfAnotherHistory: a mark that is not in the log is not handed out.
+// TestNoStateOfAnotherHistory: an entry id that is not in the log is not handed out.
 func TestNoStateOfAnotherHistory(t *testing.T) {
-	w := startThree(t, ownership.Default(), time.Hour)
-	err := w.shards["a"].State(t.Context(), ownership.Mark{Epoch: ownership.EpochOf(9, 2), Position: 1},
-		func(owned.Digest, []byte) error { return nil })
+	w := startThree(t, election.Default(), time.Hour)
+	err := w.shards["a"].State(t.Context(), election.EntryID{Epoch: election.EpochOf(9, 2), Position: 1},
+		func(ownedtable.Digest, []byte) error { return nil })
 	if !errors.Is(err, ErrNoState) {
 		t.Errorf("%v", err)
 	}

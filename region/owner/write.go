@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/limit"
@@ -22,16 +22,16 @@ const (
 	busyWait      = 50 * time.Millisecond
 )
 
-// errOutcome means that a write may survive or be rolled back by another owner. Only a retry can tell.
-var errOutcome = fmt.Errorf("%w: the region ceased to own the shard before it was confirmed", group.ErrIndefinite)
+// errInDoubt means that a write may survive or be rolled back by another owner. Only a retry can tell.
+var errInDoubt = fmt.Errorf("%w: the region ceased to own the shard before it was confirmed", group.ErrIndefinite)
 
 // write is a client's entry.
 type write struct {
 	entry  []byte
 	quorum bool
 
-	at     ownership.Position
-	epoch  ownership.Epoch
+	at     election.Position
+	epoch  election.Epoch
 	result []byte
 	done   sync.Once
 	ended  chan struct{}
@@ -51,8 +51,8 @@ func (w *write) finish(result []byte, err error) {
 // the shard, and waits during a flip. After group.ErrIndefinite the entry may or may not take effect. The caller must not
 // change the entry afterwards.
 func (s *Shard) Write(ctx context.Context, entry []byte, quorum bool) ([]byte, error) {
-	if len(entry) > owned.MaxEntry {
-		return nil, fmt.Errorf("%w: an entry of %d bytes, at most %d are allowed", group.ErrTooLarge, len(entry), owned.MaxEntry)
+	if len(entry) > ownedtable.MaxEntry {
+		return nil, fmt.Errorf("%w: an entry of %d bytes, at most %d are allowed", group.ErrTooLarge, len(entry), ownedtable.MaxEntry)
 	}
 	l := s.awaitLeading(ctx)
 	if l == nil {
@@ -133,7 +133,7 @@ func (l *leading) propose(ctx context.Context) error {
 	if len(list) == 0 {
 		return nil
 	}
-	out, results, err := l.stepFor(ctx, ownership.Propose{Entries: ownership.Position(len(list))}, l.o.Clock.Now(), entries)
+	out, results, err := l.stepFor(ctx, election.Propose{Entries: election.Position(len(list))}, l.o.Clock.Now(), entries)
 	if err == nil && out.Refused == nil && len(results) == 0 {
 		err = errors.New("a write was not logged")
 	}
@@ -152,7 +152,7 @@ func (l *leading) propose(ctx context.Context) error {
 	}
 	_, epoch := l.state.Owner()
 	for i, w := range list {
-		w.at, w.epoch = out.Wrote.From+ownership.Position(i), epoch
+		w.at, w.epoch = out.Wrote.From+election.Position(i), epoch
 		l.tail.add(w.at, uint64(len(w.entry)))
 		if all := results[0].Entries; i < len(all) {
 			w.result = all[i]
@@ -165,14 +165,14 @@ func (l *leading) propose(ctx context.Context) error {
 
 // refusal returns the error for a write that was not accepted.
 func (l *leading) refusal(err error) error {
-	var other *ownership.NotOwnerError
+	var other *election.NotOwnerError
 	switch {
 	case errors.As(err, &other):
 		if mutant.On("redirect-as-success") {
 			return nil
 		}
 		return l.notOwner()
-	case errors.Is(err, ownership.ErrFull):
+	case errors.Is(err, election.ErrFull):
 		return &limit.Exhausted{What: fmt.Sprintf("shard %d: %v", l.id, err), Wait: busyWait}
 	}
 	return fmt.Errorf("shard %d: %w: %s", l.id, group.ErrUnavailable, err.Error()) // whatever it is, another try can help
@@ -185,7 +185,7 @@ func (l *leading) acknowledge() {
 		return
 	}
 	_, epoch := l.state.Owner()
-	owning := l.state.Phase() == ownership.Owning
+	owning := l.state.Phase() == election.Owning
 	serves := l.serves(&l.state) || mutant.On("lease-of-the-step-before") && l.state.Serves(l.last)
 	kept := l.waiting[:0]
 	for _, w := range l.waiting {
@@ -194,7 +194,7 @@ func (l *leading) acknowledge() {
 		case w.at <= l.state.Confirmed() && (mine || l.stands(w)), mine && !w.quorum && serves:
 			w.finish(w.result, nil)
 		case !mine && (w.epoch != l.given.epoch || l.last >= l.given.till):
-			w.finish(nil, errOutcome)
+			w.finish(nil, errInDoubt)
 		default:
 			kept = append(kept, w)
 		}
@@ -207,12 +207,12 @@ func (l *leading) acknowledge() {
 // entry of the owner that this region flipped the shard to.
 func (l *leading) stands(w *write) bool {
 	r := &l.state.Record
-	return r.Holds(ownership.Mark{Epoch: w.epoch, Position: w.at}) || w.epoch == l.given.epoch && w.at < l.given.first.Position &&
-		slices.ContainsFunc(r.Control, func(c ownership.Control) bool { return c.Mark == l.given.first })
+	return r.Holds(election.EntryID{Epoch: w.epoch, Position: w.at}) || w.epoch == l.given.epoch && w.at < l.given.first.Position &&
+		slices.ContainsFunc(r.Control, func(c election.Control) bool { return c.EntryID == l.given.first })
 }
 
 // serves reports whether the state may answer right now.
-func (s *Shard) serves(state *ownership.State) bool {
+func (s *Shard) serves(state *election.State) bool {
 	return s.o.Clock.Trusted() && !s.o.Replica.State().Removed() && state.Serves(s.o.Clock.Now())
 }
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/region/outbox"
 	"github.com/watershed-db/watershed/region/ownedlog"
 	"github.com/watershed-db/watershed/region/peer/peertest"
@@ -19,7 +19,7 @@ func TestAnAccountOfWhatWasSent(t *testing.T) {
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	j := begin(t, w, "emit: {sinks: [{kafka: {topic: out}}]}")
 	owner, next := w.Region("a"), w.Region("b")
-	epoch := uint64(ownership.EpochOf(2, 2))
+	epoch := uint64(election.EpochOf(2, 2))
 	ask := func(of uint64, at crdt.Frontier) (*shard.Account, error) {
 		return next.Shard.Account(context.Background(), "a", j.ID, "kafka", of, at)
 	}
@@ -31,8 +31,8 @@ func TestAnAccountOfWhatWasSent(t *testing.T) {
 	if a, err := ask(epoch, nil); !errors.Is(err, shard.ErrAccountLater) {
 		t.Errorf("it is still the owner, and tells %+v, %v", a, err)
 	}
-	owner.Must(&ownedlog.Change{Command: ownership.Command{Kind: ownership.Promise, Epoch: ownership.Epoch(epoch)}})
-	if a, err := ask(uint64(ownership.EpochOf(1, 2)), nil); !errors.Is(err, shard.ErrNoAccount) {
+	owner.Must(&ownedlog.Change{Command: election.Command{Kind: election.Promise, Epoch: election.Epoch(epoch)}})
+	if a, err := ask(uint64(election.EpochOf(1, 2)), nil); !errors.Is(err, shard.ErrNoAccount) {
 		t.Errorf("another epoch took over, and it tells %+v, %v", a, err)
 	}
 	a, err := ask(epoch, nil)

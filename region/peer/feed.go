@@ -34,7 +34,7 @@ type feed struct {
 	registry registryMark // of the last registry entry sent, or that the puller has
 
 	last    map[crdt.GenerationID]*Summary // as sent
-	marks   table.Marks                    // as sent; nil for not yet
+	tips    table.Tips                     // as sent; nil for not yet
 	tables  tableHead                      // as sent
 	lastAt  time.Time                      // when summaries were last looked at
 	sentAt  time.Time                      // when anything was last sent
@@ -140,10 +140,10 @@ func (f *feed) step(now time.Time) (more bool, err error) {
 		f.lastAt = now
 		st := f.shard.o.Replica.State()
 		t := st.Tables()
-		if head := (tableHead{t.Actor, t.Floor, t.Swept}); f.marks == nil || !maps.Equal(t.Marks, f.marks) || head != f.tables {
-			f.marks, f.tables = table.Marks{}, head
-			f.marks.Join(t.Marks)
-			m.Marks, m.MarksIndex = f.marks.Append(nil), st.Index
+		if head := (tableHead{t.Actor, t.Floor, t.Swept}); f.tips == nil || !maps.Equal(t.Tips, f.tips) || head != f.tables {
+			f.tips, f.tables = table.Tips{}, head
+			f.tips.Join(t.Tips)
+			m.Marks, m.MarksIndex = f.tips.Append(nil), st.Index
 			m.Actor, m.Floor, m.Swept = uint64(t.Actor), t.Floor, t.Swept
 		}
 	}

@@ -59,7 +59,7 @@ func (p *puller) inherit(ctx context.Context) {
 	if p.legacy.unnoted && p.legacy.cursor > 0 {
 		res, err := p.replica.Propose(ctx, &shard.Note{Name: note, Revision: p.replica.State().Note(note).Revision,
 			Value: strconv.AppendUint(nil, p.legacy.cursor, 10)})
-		p.legacy.unnoted = err != nil || res.Outcome == shard.Refused
+		p.legacy.unnoted = err != nil || res.Code == shard.Refused
 	}
 }
 
@@ -75,7 +75,7 @@ func (p *puller) inheritFrom(ctx context.Context, conn *link) error {
 		return err
 	}
 	ask := &peerv1.PullRequest{Hello: p.shard.o.Hello(p.replica.Config().Shard), Cursor: p.legacy.cursor, Credit: Window,
-		Standings: appendChanged(nil, nil, summaries), Marks: p.replica.State().Tables().Marks.Append(nil)}
+		Standings: appendChanged(nil, nil, summaries), Marks: p.replica.State().Tables().Tips.Append(nil)}
 	ask.RegistryEpoch, ask.Registry = p.replica.State().Registry().Last()
 	if err := stream.Send(ask); err != nil {
 		return err
@@ -154,15 +154,15 @@ func (p *puller) inheritEntries(ctx context.Context, list []*peerv1.Entry) (cost
 // inherited handles an operation's result.
 func (p *puller) inherited(res shard.Result) error {
 	switch {
-	case res.Outcome == shard.Applied:
+	case res.Code == shard.Applied:
 		p.legacy.taken++
-	case res.Outcome == shard.Duplicate || res.Refusal == tables.RefusedDropped:
+	case res.Code == shard.Duplicate || res.Refusal == tables.RefusedDropped:
 	case res.Refusal == tables.RefusedExpired:
 		p.legacy.late++
 	case res.Refusal == tables.RefusedOperation || res.Refusal == tables.RefusedSize:
 		p.logger.Error("a write to a table that only a removed region has can't be taken", "reason", res.Reason)
 	default:
-		return fmt.Errorf("the shard says %v: %s", res.Outcome, res.Reason)
+		return fmt.Errorf("the shard says %v: %s", res.Code, res.Reason)
 	}
 	return nil
 }

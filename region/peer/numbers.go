@@ -50,7 +50,7 @@ func (s *Shard) Actor() table.Actor {
 	}
 	now.mu.Lock()
 	defer now.mu.Unlock()
-	if _, used := t.Marks[now.actor]; now.actor == 0 || used && t.Actor != now.actor { // a late command of an earlier reign has ended it
+	if _, used := t.Tips[now.actor]; now.actor == 0 || used && t.Actor != now.actor { // a late command of an earlier reign has ended it
 		var random [8]byte
 		_, _ = rand.Read(random[:]) // it never fails
 		now.actor = table.ActorOf(s.Member(), binary.LittleEndian.Uint64(random[:]))
@@ -88,12 +88,12 @@ func (s *Shard) Forgot(silence time.Duration) error {
 	}
 	for _, p := range s.pullers {
 		p.mu.Lock()
-		told, answered := p.in.book.marks, p.in.answered
+		told, answered := p.in.book.tips, p.in.answered
 		if p.in.heard.After(answered) {
 			answered = p.in.heard
 		}
 		p.mu.Unlock()
-		own := table.Marks{}
+		own := table.Tips{}
 		for a, mark := range told {
 			if a.Member() == s.Member() {
 				own[a] = mark

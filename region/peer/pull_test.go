@@ -375,8 +375,8 @@ func TestStateUnderTraffic(t *testing.T) {
 	for _, name := range []string{"a", "b"} {
 		traffic.Go(func() {
 			for i := int64(0); ctx.Err() == nil; i++ {
-				if res := w.Region(name).Propose(j.Step(peertest.Source(name, 0), "y", i, i+1, "l")); res.Outcome != shard.Applied {
-					t.Errorf("step %d in %s: %v", i, name, res.Outcome)
+				if res := w.Region(name).Propose(j.Step(peertest.Source(name, 0), "y", i, i+1, "l")); res.Code != shard.Applied {
+					t.Errorf("step %d in %s: %v", i, name, res.Code)
 					return
 				}
 			}

@@ -293,8 +293,8 @@ func (p *puller) isStopped(id crdt.GenerationID, src crdt.Source) bool {
 func (p *puller) view(st *shard.State) View {
 	p.mu.Lock()
 	v := View{Region: p.peer.Region, Heard: p.in.heard, Connected: p.in.connected, Level: p.in.level,
-		Told: maps.Clone(p.in.book.told), Tables: entriesBehind(st.Tables(), p.in.book.marks),
-		TableSummary: tables.Summary{Actor: p.in.book.tables.actor, Marks: p.in.book.marks, Floor: p.in.book.tables.floor, Swept: p.in.book.tables.swept}}
+		Told: maps.Clone(p.in.book.told), Tables: entriesBehind(st.Tables(), p.in.book.tips),
+		TableSummary: tables.Summary{Actor: p.in.book.tables.actor, Tips: p.in.book.tips, Floor: p.in.book.tables.floor, Swept: p.in.book.tables.swept}}
 	if v.TableSummary.Actor.Member() != p.peer.Number { // it does not write yet, or writes under the number that it had before
 		v.TableSummary.Actor = table.Actor(p.peer.Number)
 	}

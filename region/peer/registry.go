@@ -63,7 +63,7 @@ func (s *session) takeRegistry(ctx context.Context, list [][]byte) error {
 		return nil
 	case err != nil:
 		return err
-	case res.Outcome == shard.Refused: // another stream was ahead, or behind: ask again
+	case res.Code == shard.Refused: // another stream was ahead, or behind: ask again
 		return fmt.Errorf("registry: %s", res.Reason)
 	}
 	s.registry = s.registry[len(s.registry)-1:]

@@ -12,7 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/region/members"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/peer/peertest"
@@ -36,8 +36,8 @@ func TestARemovedRegionHearsOfIt(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			w := peertest.New(t, peertest.Options{Timing: peer.Timing{Apart: 50 * time.Millisecond}}, "a", "b")
 			w.Between("a", "b", (*peertest.Proxy).Cut)
-			remove := func(at, other string, counter uint64, member ownership.MemberID) {
-				epoch := uint64(ownership.EpochOf(counter, member))
+			remove := func(at, other string, counter uint64, member election.MemberID) {
+				epoch := uint64(election.EpochOf(counter, member))
 				r := w.Region(at)
 				r.Must(&shard.RegistryCopy{Entries: []registry.Entry{
 					{Epoch: epoch, Position: 1, Op: registry.RegionRemoved, Name: other, Generation: registry.GenerationOf(epoch, 1)},
@@ -78,7 +78,7 @@ func TestWhatARemovedRegionHad(t *testing.T) {
 	again := two.op(table.Increment, "")
 	rc.Must(write(rc, table.TypeUpDown, "k", again), write(rc, table.TypeSet, "s", two.op(table.Insert, "e")))
 	ra.Must(write(ra, table.TypeUpDown, "k", again))
-	epoch := uint64(ownership.EpochOf(2, 2))
+	epoch := uint64(election.EpochOf(2, 2))
 	ra.Must(&shard.RegistryCopy{Entries: []registry.Entry{
 		{Epoch: epoch, Position: 1, Op: registry.RegionRemoved, Name: "c", Generation: registry.GenerationOf(epoch, 1)},
 	}})
@@ -119,7 +119,7 @@ func TestTheNextLeaderOfWhatARemovedRegionHad(t *testing.T) {
 	for range 3 {
 		rb.Must(write(rb, table.TypeUpDown, "k", one.op(table.Increment, "")))
 	}
-	epoch := uint64(ownership.EpochOf(2, 1))
+	epoch := uint64(election.EpochOf(2, 1))
 	ra.Must(&shard.RegistryCopy{Entries: []registry.Entry{
 		{Epoch: epoch, Position: 1, Op: registry.RegionRemoved, Name: "b", Generation: registry.GenerationOf(epoch, 1)},
 	}})

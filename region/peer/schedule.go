@@ -57,7 +57,7 @@ type head struct {
 	origin     crdt.RegionID
 	to         []crdt.SourcePoint
 	sources    bool             // an AddSources
-	mark       *shard.PeerEntry // of an entry of a table's history, where nothing above says anything
+	tip        *shard.PeerEntry // of an entry of a table's history, where nothing above says anything
 }
 
 func headOf(c shard.Command) (head, bool) {
@@ -77,8 +77,8 @@ func headOf(c shard.Command) (head, bool) {
 // has reports whether a command would change nothing at the puller, as far as that has told. An Advance that leads to the same offset by
 // another history counts as new: the puller must see it.
 func (b *book) has(h head) bool {
-	if h.mark != nil {
-		return b.marks[h.mark.Actor].Position >= h.mark.Mark.Position
+	if h.tip != nil {
+		return b.tips[h.tip.Actor].Position >= h.tip.Tip.Position
 	}
 	s := b.told[h.generation]
 	if s == nil || h.sources && !slices.Contains(s.Declared, h.origin) {
@@ -249,9 +249,9 @@ func (o *schedule) read(out shard.PeerEntry) ([]byte, head, error) {
 	if err != nil {
 		return nil, head{}, fmt.Errorf("log entry %d: %w", out.Index, err)
 	}
-	if f := tables.Forwarded(c, out.Actor, out.Mark); f != nil && out.Kind == shard.PeerTable {
-		h, t := head{mark: &out}, o.replica.State().Tables()
-		if out.Actor.Drawn() && out.Mark.Over(t.Swept) {
+	if f := tables.Forwarded(c, out.Actor, out.Tip); f != nil && out.Kind == shard.PeerTable {
+		h, t := head{tip: &out}, o.replica.State().Tables()
+		if out.Actor.Drawn() && out.Tip.Over(t.Swept) {
 			return nil, h, nil // every region has it
 		}
 		if t.Begun && t.Actor.Member() == out.Actor.Member() {

@@ -39,7 +39,7 @@ type session struct {
 	news   uint64      // how often the peer told summaries; by puller.mu
 
 	last     map[crdt.GenerationID]*Summary // own summaries, as told
-	marks    table.Marks                    // own, as told
+	tips     table.Tips                     // own, as told
 	owed     uint64                         // credit to be given back
 	granted  atomic.Uint64                  // bytes of entries that the peer was allowed
 	received uint64                         // bytes of entries that it sent; of receive
@@ -108,8 +108,8 @@ func (s *session) say(m *peerv1.PullRequest) error {
 	for _, st := range list {
 		s.last[st.Generation] = st
 	}
-	if marks := s.replica.State().Tables().Marks; !maps.Equal(marks, s.marks) {
-		s.marks, m.Marks = marks, marks.Append(nil)
+	if tips := s.replica.State().Tables().Tips; !maps.Equal(tips, s.tips) {
+		s.tips, m.Marks = tips, tips.Append(nil)
 	}
 	now := time.Now()
 	if m.Hello == nil && m.Credit == 0 && len(m.Standings) == 0 && m.Marks == nil && now.Sub(s.saidAt) < sayEvery {

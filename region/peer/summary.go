@@ -147,12 +147,12 @@ type book struct {
 	told    map[crdt.GenerationID]*Summary
 	changed map[originKey]uint64 // the peer's index at which what it told of an origin last changed
 
-	marks   table.Marks // of tables; replaced, never changed
-	marksAt uint64      // the peer's index at which they were so
-	tables  tableHead   // told with them
+	tips   table.Tips // of tables; replaced, never changed
+	tipsAt uint64     // the peer's index at which they were so
+	tables tableHead  // told with them
 }
 
-// tableHead is what a shard tells of its tables beside their marks.
+// tableHead is what a shard tells of its tables beside their tips.
 type tableHead struct {
 	actor        table.Actor // under which the region writes; 0 for its member number
 	floor, swept int64
@@ -173,11 +173,11 @@ func (b *book) takeMarks(encoded []byte, index uint64, head tableHead) error {
 	if len(encoded) == 0 {
 		return nil
 	}
-	m, err := table.DecodeMarks(encoded)
+	m, err := table.DecodeTips(encoded)
 	if err != nil || min(head.floor, head.swept) < 0 || max(head.floor, head.swept) > maxMillis {
-		return errors.Join(fmt.Errorf("%w: marks of tables, floor %d", ErrProtocol, head.floor), err)
+		return errors.Join(fmt.Errorf("%w: tips of tables, floor %d", ErrProtocol, head.floor), err)
 	}
-	b.marks, b.marksAt, b.tables = m, index, head
+	b.tips, b.tipsAt, b.tables = m, index, head
 	return nil
 }
 

@@ -24,12 +24,12 @@ const MaxAhead = 5 * time.Minute
 
 // tableGoal is what a peer reported holding of tables, and what delays fetching it.
 type tableGoal struct {
-	index uint64      // of the peer's log
-	marks table.Marks // nil: nothing is missing
+	index uint64     // of the peer's log
+	tips  table.Tips // nil: nothing is missing
 
-	since time.Time   // when it was first seen that no entry will bring what is missing
-	at    table.Marks // where the shard stood then
-	again time.Time   // not before
+	since time.Time  // when it was first seen that no entry will bring what is missing
+	at    table.Tips // where the shard stood then
+	again time.Time  // not before
 
 	early   uint64    // index of the first entry that waits for its stamp's time; 0: none
 	earlyAt time.Time // that time
@@ -38,9 +38,9 @@ type tableGoal struct {
 // wantedEntry reports whether an entry of a table's history is worth proposing: the next one of its actor.
 func (s *session) wantedEntry(a *ahead, c *tables.Forward, index uint64) bool {
 	t := a.st.Tables()
-	at, ok := a.marks[c.Actor]
+	at, ok := a.tips[c.Actor]
 	if !ok {
-		at = t.Marks[c.Actor].Position
+		at = t.Tips[c.Actor].Position
 	}
 	switch {
 	case c.Actor.Drawn() && a.st.Format < drawnFormat: // this region follows soon
@@ -48,9 +48,9 @@ func (s *session) wantedEntry(a *ahead, c *tables.Forward, index uint64) bool {
 			s.higher = index
 		}
 		return false
-	case c.Mark.Position <= at, t.Marks.Holds(c.Actor, c.Mark, t.Floor):
+	case c.Tip.Position <= at, t.Tips.Holds(c.Actor, c.Tip, t.Floor):
 		return false
-	case c.Mark.Position != at+1:
+	case c.Tip.Position != at+1:
 		s.gaps.Add(1)
 		return false
 	}
@@ -60,7 +60,7 @@ func (s *session) wantedEntry(a *ahead, c *tables.Forward, index uint64) bool {
 			return false
 		}
 	}
-	a.marks[c.Actor] = c.Mark.Position
+	a.tips[c.Actor] = c.Tip.Position
 	return true
 }
 
@@ -88,19 +88,19 @@ func (s *session) rewindEarly() bool {
 // lookAtTables compares what the peer holds of tables with what the shard holds, and fetches the state if entries can't
 // close the gap. It reports whether nothing is missing.
 func (s *session) lookAtTables(ctx context.Context, st *shard.State, b *book) (level bool, err error) {
-	if b.marks.Drawn() && st.Format < drawnFormat {
+	if b.tips.Drawn() && st.Format < drawnFormat {
 		return false, nil
 	}
 	g, t := &s.tables, st.Tables()
-	own, trails := t.Marks, t.Trails(tables.Summary{Swept: b.tables.swept})
-	if t.Covers(b.marks) && !trails {
-		g.marks, g.since = nil, time.Time{}
+	own, trails := t.Tips, t.Trails(tables.Summary{Swept: b.tables.swept})
+	if t.Covers(b.tips) && !trails {
+		g.tips, g.since = nil, time.Time{}
 		return true, nil
 	}
-	if g.marks == nil || t.Covers(g.marks) {
-		// The peer reports new marks faster than it sends its log, so the goal stays its first report until that is
+	if g.tips == nil || t.Covers(g.tips) {
+		// The peer reports new tips faster than it sends its log, so the goal stays its first report until that is
 		// reached.
-		g.index, g.marks, g.since = b.marksAt, b.marks, time.Time{}
+		g.index, g.tips, g.since = b.tipsAt, b.tips, time.Time{}
 	}
 	if s.cursor < g.index && !trails || g.early > 0 {
 		return false, nil
@@ -109,7 +109,7 @@ func (s *session) lookAtTables(ctx context.Context, st *shard.State, b *book) (l
 	if g.since.IsZero() || !g.at.Covers(own, 0) {
 		g.since, g.at = now, own
 	}
-	if now.Sub(g.since) < s.tablePatience(t, g.marks) && !trails || now.Before(g.again) {
+	if now.Sub(g.since) < s.tablePatience(t, g.tips) && !trails || now.Before(g.again) {
 		return false, nil
 	}
 	g.again = now.Add(s.timing.Again)
@@ -129,20 +129,20 @@ func (s *session) lookAtTables(ctx context.Context, st *shard.State, b *book) (l
 
 // tablePatience returns how long to wait for another peer to supply what is missing. It doesn't wait for this peer's own
 // writes, or for this region's, which takes no writes until it has them.
-func (s *session) tablePatience(t *tables.State, told table.Marks) time.Duration {
-	for a, mark := range told {
-		if m := a.Member(); (m == s.peer.Number || m == s.shard.Member()) && !t.Marks.Holds(a, mark, t.Floor) {
+func (s *session) tablePatience(t *tables.State, told table.Tips) time.Duration {
+	for a, tip := range told {
+		if m := a.Member(); (m == s.peer.Number || m == s.shard.Member()) && !t.Tips.Holds(a, tip, t.Floor) {
 			return 0
 		}
 	}
 	return s.timing.Patience
 }
 
-// entriesBehind counts the entries by which the reported marks are ahead of the local ones.
-func entriesBehind(t *tables.State, told table.Marks) (n uint64) {
+// entriesBehind counts the entries by which the reported tips are ahead of the local ones.
+func entriesBehind(t *tables.State, told table.Tips) (n uint64) {
 	for a, m := range told {
-		if !t.Marks.Holds(a, m, t.Floor) {
-			n += m.Position - t.Marks[a].Position
+		if !t.Tips.Holds(a, m, t.Floor) {
+			n += m.Position - t.Tips[a].Position
 		}
 	}
 	return n
@@ -168,7 +168,7 @@ func (s *Server) tables(sh *Shard, stream grpc.ServerStreamingServer[peerv1.Tabl
 	}
 	defer func() { err = errors.Join(err, snap.Close()) }()
 	t := snap.Tables()
-	head := &peerv1.TablesHead{Marks: t.Marks.Append(nil), Floor: t.Floor, AppliedIndex: snap.Index}
+	head := &peerv1.TablesHead{Marks: t.Tips.Append(nil), Floor: t.Floor, AppliedIndex: snap.Index}
 	if err := stream.Send(&peerv1.TablesChunk{Head: head}); err != nil {
 		return err
 	}
@@ -207,7 +207,7 @@ func (p *puller) joinTables(ctx context.Context, conn *link) (err error) {
 		return fmt.Errorf("%w: a state of tables without a head", ErrProtocol)
 	}
 	adopt := &tables.Adopt{Floor: first.Head.Floor}
-	if adopt.Marks, err = table.DecodeMarks(first.Head.Marks); err != nil {
+	if adopt.Tips, err = table.DecodeTips(first.Head.Marks); err != nil {
 		return fmt.Errorf("%w: %w", ErrProtocol, err)
 	}
 	c, err := staging.Begin(ctx, p.replica.Propose, &tables.Stage{})

@@ -76,7 +76,7 @@ func awaitTables(t *testing.T, w *peertest.World) {
 	first := w.Regions[0]
 	for _, r := range w.Regions[1:] {
 		w.Await("regions to hold the same of tables", func() bool {
-			a, b := first.Replica.State().Tables().Marks, r.Replica.State().Tables().Marks
+			a, b := first.Replica.State().Tables().Tips, r.Replica.State().Tables().Tips
 			return a.Covers(b, 0) && b.Covers(a, 0) && digest(t, first) == digest(t, r)
 		})
 	}
@@ -130,14 +130,14 @@ func TestTablesConverge(t *testing.T) {
 	for range 50 {
 		x, y := one.op(table.Increment, ""), two.op(table.Increment, "")
 		ra.Must(write(ra, table.TypeUpDown, "k", x))
-		if res := rb.Propose(write(rb, table.TypeUpDown, "k", x)); res.Outcome != shard.Applied && res.Outcome != shard.Duplicate {
-			t.Fatalf("a retry is %v: %s", res.Outcome, res.Reason)
+		if res := rb.Propose(write(rb, table.TypeUpDown, "k", x)); res.Code != shard.Applied && res.Code != shard.Duplicate {
+			t.Fatalf("a retry is %v: %s", res.Code, res.Reason)
 		}
 		rb.Must(write(rb, table.TypeUpDown, "k", y))
 	}
 	set := two.op(table.Insert, "e")
 	rb.Must(write(rb, table.TypeSet, "k", set))
-	w.Await("the insert to arrive", func() bool { return ra.Replica.State().Tables().Covers(rb.Replica.State().Tables().Marks) })
+	w.Await("the insert to arrive", func() bool { return ra.Replica.State().Tables().Covers(rb.Replica.State().Tables().Tips) })
 	remove := one.op(table.Remove, "e")
 	remove.Observed = []table.ID{set.ID}
 	ra.Must(write(ra, table.TypeSet, "k", remove))
@@ -152,8 +152,8 @@ func TestTablesConverge(t *testing.T) {
 			}
 		}
 	}
-	if res := rb.Propose(write(rb, table.TypeUpDown, "k", table.Op{ID: table.ID{Session: one.id, Sequence: 50}, Kind: table.Increment, Amount: 1})); res.Outcome != shard.Duplicate {
-		t.Errorf("a retry of what another region took is %v", res.Outcome)
+	if res := rb.Propose(write(rb, table.TypeUpDown, "k", table.Op{ID: table.ID{Session: one.id, Sequence: 50}, Kind: table.Increment, Amount: 1})); res.Code != shard.Duplicate {
+		t.Errorf("a retry of what another region took is %v", res.Code)
 	}
 }
 

@@ -25,7 +25,7 @@ const (
 type ahead struct {
 	st    *shard.State
 	moved map[crdt.GenerationID]crdt.Frontier
-	marks map[table.Actor]uint64 // positions
+	tips  map[table.Actor]uint64 // positions
 }
 
 func (a *ahead) point(id crdt.GenerationID, src crdt.Source) (crdt.Point, bool) {
@@ -86,7 +86,7 @@ func (s *session) takeEntries(ctx context.Context, list []*peerv1.Entry) (n int,
 	for _, p := range underWay {
 		res, err := p.wait(ctx)
 		if err == nil {
-			err = s.outcome(ctx, p, res)
+			err = s.settle(ctx, p, res)
 		}
 		if errors.Is(err, shard.ErrInvalid) {
 			s.logger.Error("the peer sent what this shard can't hold", "index", p.index, "error", err)
@@ -153,9 +153,9 @@ func (s *session) touchesStopped(c *shard.Advance) bool {
 	return slices.ContainsFunc(c.Ranges, func(x crdt.Range) bool { return s.isStopped(c.Generation, x.Source) })
 }
 
-// outcome handles a proposal's result.
-func (s *session) outcome(ctx context.Context, p pending, res shard.Result) error {
-	switch res.Outcome {
+// settle handles a proposal's result.
+func (s *session) settle(ctx context.Context, p pending, res shard.Result) error {
+	switch res.Code {
 	case shard.Refused: // another stream moved the point in between; what is missing shows in the summaries
 		s.gap(p.index)
 	case shard.Mismatch:
@@ -196,7 +196,7 @@ func (s *session) look(ctx context.Context) error {
 		return nil
 	}
 	s.looked = now
-	b := &book{told: maps.Clone(s.book.told), changed: maps.Clone(s.book.changed), marks: s.book.marks, marksAt: s.book.marksAt, tables: s.book.tables}
+	b := &book{told: maps.Clone(s.book.told), changed: maps.Clone(s.book.changed), tips: s.book.tips, tipsAt: s.book.tipsAt, tables: s.book.tables}
 	s.mu.Unlock()
 	level, err := s.lookAtTables(ctx, st, b)
 	if err != nil {

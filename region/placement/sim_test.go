@@ -32,7 +32,7 @@ func found(t *rapid.T) *world {
 	}
 	w := &world{t: t, table: table, Observed: Observed{Up: map[string]bool{}}}
 	for i, voters := range table.Shards {
-		g := Group{Index: 1, Leader: voters[0]}
+		g := GroupState{Index: 1, Leader: voters[0]}
 		for _, n := range nodes {
 			w.Up[n.ID] = true
 			if v := slices.Contains(voters, n.ID); v || i == 0 {

@@ -30,14 +30,14 @@ type Member struct {
 	Caught bool // up with the leader's log, as good as a change needs
 }
 
-// Group is the state of a shard's group.
-type Group struct {
+// GroupState is the state of a shard's group.
+type GroupState struct {
 	Leader  string // "" where none answers: nothing can be done then
 	Index   uint64 // of the configuration, committed
 	Members []Member
 }
 
-func (g *Group) member(id string) (Member, bool) {
+func (g *GroupState) member(id string) (Member, bool) {
 	for _, m := range g.Members {
 		if m.ID == id {
 			return m, true
@@ -46,7 +46,7 @@ func (g *Group) member(id string) (Member, bool) {
 	return Member{}, false
 }
 
-func (g *Group) voters() int {
+func (g *GroupState) voters() int {
 	n := 0
 	for _, m := range g.Members {
 		if m.Voter {
@@ -58,7 +58,7 @@ func (g *Group) voters() int {
 
 // Observed is the region's observed state.
 type Observed struct {
-	Groups []Group         // by shard
+	Groups []GroupState    // by shard
 	Up     map[string]bool // nodes that answer
 	Short  map[string]bool // nodes that lack room on their disks: they take no writes as leaders
 }
@@ -149,7 +149,7 @@ func (t *Table) next(shard int, o Observed) (Step, bool) {
 
 // shed removes a vote from a group that has too many. It picks a node that should not vote, and the leader last, after
 // transferring its leadership.
-func (t *Table) shed(shard int, g *Group, o Observed) (Op, string) {
+func (t *Table) shed(shard int, g *GroupState, o Observed) (Op, string) {
 	if g.voters() <= t.Replication {
 		return 0, ""
 	}
@@ -191,7 +191,7 @@ func (t *Table) clear(id string, o Observed) bool {
 
 // successor returns the node that should take over a shard's leadership, "" if the leader may go on or nobody can follow it. While a plan is
 // in progress, that is the table's first voter. If the leader goes, it is any voter that stays; if the leader's disk is full, one with room.
-func (t *Table) successor(shard int, g *Group, o Observed) string {
+func (t *Table) successor(shard int, g *GroupState, o Observed) string {
 	voters := t.Shards[shard]
 	able := func(id string) bool {
 		m, _ := g.member(id)
@@ -216,7 +216,7 @@ func (t *Table) successor(shard int, g *Group, o Observed) string {
 }
 
 // safeWithout reports whether a group keeps a majority of voters that are up when one voter leaves it.
-func safeWithout(g *Group, id string, up map[string]bool) bool {
+func safeWithout(g *GroupState, id string, up map[string]bool) bool {
 	voters, alive := 0, 0
 	for _, m := range g.Members {
 		if !m.Voter || m.ID == id {

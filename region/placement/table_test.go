@@ -78,7 +78,7 @@ func TestRefusals(t *testing.T) {
 	table := three(t, 4)
 	o := Observed{Up: map[string]bool{"a": true, "b": true, "c": true}}
 	for _, voters := range table.Shards {
-		g := Group{Index: 1, Leader: voters[0]}
+		g := GroupState{Index: 1, Leader: voters[0]}
 		for _, id := range voters {
 			g.Members = append(g.Members, Member{id, true, true})
 		}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/keyspace/mutant"
-	"github.com/watershed-db/watershed/region/election"
+	"github.com/watershed-db/watershed/region/campaign"
 )
 
 // Timing says how quickly a Detector decides.
@@ -57,7 +57,7 @@ type peer struct {
 // watch is what a Detector remembers of a group without a leader.
 type watch struct {
 	lostSince time.Time // zero while there is a leader
-	elections election.Rounds
+	elections campaign.Rounds
 }
 
 // askedFor is how long a silent member is assumed to continue its election.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/watershed-db/watershed/region/election"
+	"github.com/watershed-db/watershed/region/campaign"
 )
 
 // world is three nodes of one region, whose detectors run on one clock and hear each other as the test lets them.
@@ -15,13 +15,13 @@ type world struct {
 	detectors map[string]*Detector
 	groups    map[string][]Candidacy
 	stalled   map[string]bool
-	silent    map[string]bool       // sends nothing and does nothing
-	cut       map[[2]string]bool    // from, to
-	asked     map[string][]campaign // by node
+	silent    map[string]bool      // sends nothing and does nothing
+	cut       map[[2]string]bool   // from, to
+	asked     map[string][]request // by node
 	sequence  uint64
 }
 
-type campaign struct {
+type request struct {
 	at    time.Duration
 	shard uint32
 }
@@ -31,7 +31,7 @@ var start = time.Unix(1_800_000_000, 0)
 func newWorld(t *testing.T, leader string, shards ...uint32) *world {
 	w := &world{
 		t: t, now: start, detectors: map[string]*Detector{}, groups: map[string][]Candidacy{}, stalled: map[string]bool{},
-		silent: map[string]bool{}, cut: map[[2]string]bool{}, asked: map[string][]campaign{},
+		silent: map[string]bool{}, cut: map[[2]string]bool{}, asked: map[string][]request{},
 	}
 	for _, node := range []string{"a", "b", "c"} {
 		w.detectors[node] = NewDetector(node, DefaultTiming())
@@ -56,7 +56,7 @@ func (w *world) run(d time.Duration) {
 			}
 			own := slices.Clone(w.groups[node])
 			for _, shard := range det.Tick(w.now, own, w.stalled[node], 0.5) {
-				w.asked[node] = append(w.asked[node], campaign{w.now.Sub(start), shard})
+				w.asked[node] = append(w.asked[node], request{w.now.Sub(start), shard})
 			}
 			w.sequence++
 			others := slices.DeleteFunc([]string{"a", "b", "c"}, func(o string) bool { return o == node })
@@ -152,7 +152,7 @@ func TestTurns(t *testing.T) {
 	if wait := c[0].at - b[0].at; wait < DefaultTiming().Step-DefaultTiming().Interval {
 		t.Errorf("c waited %v for b", wait)
 	}
-	if pause := b[1].at - b[0].at; pause < election.First {
+	if pause := b[1].at - b[0].at; pause < campaign.First {
 		t.Errorf("b asked again after %v", pause)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/watershed-db/watershed/region/election"
+	"github.com/watershed-db/watershed/region/campaign"
 )
 
 // voting is a group whose elections take a while, as Raft holds them: its members ask for votes when their detectors say so, or
@@ -163,7 +163,7 @@ func (v *voting) follow(m *voter, rank int, leader string, term uint64, began ti
 	switch {
 	case newest == term || hopeless:
 		v.ask(m)
-	case v.now-began <= election.Most:
+	case v.now-began <= campaign.Most:
 		v.after(25*time.Millisecond+time.Duration(v.r.Float64()*float64(v.busy)), func() { v.follow(m, rank, leader, term, began) })
 	}
 }

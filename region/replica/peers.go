@@ -40,7 +40,7 @@ func (r *Replica) result(c shard.Command, k shard.Kind, took time.Duration, appl
 	}
 	switch x := applied.(type) {
 	case shard.Result:
-		r.outcomes.count(k, x.Outcome)
+		r.outcomes.count(k, x.Code)
 		if r.o.Observe != nil {
 			r.o.Observe(c, x, took)
 		}

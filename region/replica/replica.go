@@ -61,7 +61,7 @@ type Replica struct {
 	renewing sync.Mutex             // held while one life ends or the next begins
 	log      *group.LogStore        // the node's
 	watchers watchers
-	outcomes outcomes
+	outcomes codeCounts
 	waits    waits
 	hasRoom  func() error        // nil: always
 	entries  *semaphore.Weighted // see HoldRegistry

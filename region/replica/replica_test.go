@@ -98,24 +98,24 @@ func TestProposeAndReopen(t *testing.T) {
 	t.Run("first life", func(t *testing.T) {
 		r := alone(t, dir)
 		changed := r.Changed()
-		if res := propose(t, r, c); res.Outcome != shard.Applied {
+		if res := propose(t, r, c); res.Code != shard.Applied {
 			t.Fatalf("%+v", res)
 		}
 		<-changed
-		if res := propose(t, r, c); res.Outcome != shard.Duplicate {
+		if res := propose(t, r, c); res.Code != shard.Duplicate {
 			t.Fatalf("%+v", res)
 		}
 		if r.State().Generation(c.ID) == nil || !r.Ready() {
 			t.Fatal("the generation is not there")
 		}
 		var outcomes uint64
-		r.Outcomes(func(k shard.Kind, o shard.Outcome, n uint64) { outcomes += n })
+		r.CodeCounts(func(k shard.Kind, o shard.Code, n uint64) { outcomes += n })
 		if outcomes != 2 {
 			t.Fatalf("%d outcomes were counted", outcomes)
 		}
 	})
 	r := alone(t, dir)
-	if res := propose(t, r, c); res.Outcome != shard.Duplicate {
+	if res := propose(t, r, c); res.Code != shard.Duplicate {
 		t.Fatalf("after a restart: %+v", res)
 	}
 }
@@ -139,7 +139,7 @@ func TestProposeRefusesWhatIsMalformed(t *testing.T) {
 	if !errors.Is(err, shard.ErrInvalid) {
 		t.Fatal(err)
 	}
-	if res := propose(t, r, add(t)); res.Outcome != shard.Duplicate {
+	if res := propose(t, r, add(t)); res.Code != shard.Duplicate {
 		t.Fatalf("%+v", res)
 	}
 }

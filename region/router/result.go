@@ -13,7 +13,7 @@ import (
 // EncodeResult returns a command's result in its wire form.
 func EncodeResult(r shard.Result) *regionv1.Result {
 	out := &regionv1.Result{
-		Index: r.Index, Outcome: uint32(r.Outcome), Reason: r.Reason, Copy: r.Copy, Generation: r.Generation[:],
+		Index: r.Index, Outcome: uint32(r.Code), Reason: r.Reason, Copy: r.Copy, Generation: r.Generation[:],
 		Refusal: uint32(r.Refusal),
 	}
 	for _, sp := range r.Points {
@@ -31,7 +31,7 @@ func DecodeResult(m *regionv1.Result) (shard.Result, error) {
 	if o := m.GetOutcome(); o < uint32(shard.Applied) || o > math.MaxUint8 {
 		return shard.Result{}, fmt.Errorf("decode result: outcome %d is unknown", o)
 	}
-	r.Outcome = shard.Outcome(m.GetOutcome())
+	r.Code = shard.Code(m.GetOutcome())
 	if m.GetRefusal() > math.MaxUint8 {
 		return shard.Result{}, fmt.Errorf("decode result: refusal %d is unknown", m.GetRefusal())
 	}

@@ -81,7 +81,7 @@ func TestStatusCrossesAConnection(t *testing.T) {
 func TestResultCrossesAConnection(t *testing.T) {
 	s := crdt.Source{Region: "a", Topic: "t", Partition: 3}
 	want := shard.Result{
-		Index: 9, Outcome: shard.Refused, Reason: "because", Copy: 4, Generation: crdt.GenerationID{15: 2},
+		Index: 9, Code: shard.Refused, Reason: "because", Copy: 4, Generation: crdt.GenerationID{15: 2},
 		Points:  []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 7)}},
 		Sources: []crdt.Source{s}, Refusal: tables.RefusedGaps,
 	}

@@ -92,7 +92,7 @@ func (c *conn) exchange(own error) error {
 	case own != nil:
 		return Refusal{own}
 	case err != nil:
-		return fmt.Errorf("exchange verdicts: %w", err)
+		return fmt.Errorf("tell each other whether they accept: %w", err)
 	case other != "":
 		return Refusal{errors.New("the other end refuses this one: " + other)}
 	}

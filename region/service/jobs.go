@@ -110,14 +110,14 @@ func (s jobService) Apply(ctx context.Context, in *watershedv1.ApplyJobRequest) 
 	if err != nil {
 		return nil, err
 	}
-	switch result.Outcome {
+	switch result.Code {
 	case shard.Applied, shard.Duplicate:
 	case shard.Refused:
 		return nil, s.refused(j, result)
 	default:
-		return nil, status.Errorf(codes.Internal, "the registry says %v: %s", result.Outcome, result.Reason)
+		return nil, status.Errorf(codes.Internal, "the registry says %v: %s", result.Code, result.Reason)
 	}
-	out := &watershedv1.ApplyJobResponse{Changed: result.Outcome == shard.Applied, Warnings: warnings}
+	out := &watershedv1.ApplyJobResponse{Changed: result.Code == shard.Applied, Warnings: warnings}
 	out.Regions, out.Missing = s.Workflows.Spread(ctx, func(r *registry.Registry) uint64 {
 		e, ok := r.Job(j.Name)
 		if !ok || e.Generation != result.Generation || !slices.Equal(e.File, j.File) {

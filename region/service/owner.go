@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -65,8 +65,8 @@ func (s peerService) OwnState(in *peerv1.OwnStateRequest, stream peerv1.PeerServ
 	if here == nil {
 		return status.Errorf(codes.Unavailable, "this node no longer holds shard %d", id)
 	}
-	at := ownership.Mark{Epoch: ownership.Epoch(in.GetEpoch()), Position: ownership.Position(in.GetPosition())}
-	err = here.State(ctx, at, func(digest owned.Digest, rows []byte) error {
+	at := election.EntryID{Epoch: election.Epoch(in.GetEpoch()), Position: election.Position(in.GetPosition())}
+	err = here.State(ctx, at, func(digest ownedtable.Digest, rows []byte) error {
 		return stream.Send(&peerv1.OwnStateResponse{Digest: digest[:], Rows: rows})
 	})
 	if errors.Is(err, owner.ErrNoState) {
@@ -116,7 +116,7 @@ func (s *Server) Ledger(ctx context.Context, id keyspace.ShardID, in *watershedv
 		return nil, err
 	}
 	out = &watershedv1.ConflictsResponse{}
-	add := func(c owned.Conflict, whole bool) error {
+	add := func(c ownedtable.Conflict, whole bool) error {
 		if c.Settled && !in.GetSettled() && !whole {
 			return nil
 		}
@@ -129,7 +129,7 @@ func (s *Server) Ledger(ctx context.Context, id keyspace.ShardID, in *watershedv
 		if err != nil {
 			return nil, err
 		}
-		c, ok, err := reader.Conflict(want.Mark)
+		c, ok, err := reader.Conflict(want.EntryID)
 		if err != nil || !ok {
 			return out, err
 		}
@@ -155,10 +155,10 @@ func (s *Server) Ledger(ctx context.Context, id keyspace.ShardID, in *watershedv
 	}
 }
 
-func (s *Server) toConflict(id keyspace.ShardID, c owned.Conflict, whole bool) (*watershedv1.Conflict, error) {
+func (s *Server) toConflict(id keyspace.ShardID, c ownedtable.Conflict, whole bool) (*watershedv1.Conflict, error) {
 	out := &watershedv1.Conflict{
-		Id: workflow.ConflictID{Shard: id, Mark: c.Mark}.String(), Shard: uint32(id), Regions: []string{s.o.Region}, Operation: "state",
-		Epoch: uint64(c.Mark.Epoch), Position: uint64(c.Mark.Position), ByEpoch: uint64(c.By), Doubt: c.Doubt, Settled: c.Settled, Reason: c.Reason,
+		Id: workflow.ConflictID{Shard: id, EntryID: c.EntryID}.String(), Shard: uint32(id), Regions: []string{s.o.Region}, Operation: "state",
+		Epoch: uint64(c.EntryID.Epoch), Position: uint64(c.EntryID.Position), ByEpoch: uint64(c.By), Doubt: c.Doubt, Settled: c.Settled, Reason: c.Reason,
 	}
 	if c.Aside > 0 {
 		return out, nil

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/owned"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/replica"
@@ -131,8 +131,8 @@ func (s *Server) Settled(ctx context.Context, position uint64) bool {
 }
 
 // Room refuses an operation that would make an owner's state here grow while there is no room for it.
-func (s *Server) Room(id keyspace.ShardID, op *owned.Op) error {
-	if r := s.o.Router.Replica(id); r != nil && op.Kind == owned.Put {
+func (s *Server) Room(id keyspace.ShardID, op *ownedtable.Op) error {
+	if r := s.o.Router.Replica(id); r != nil && op.Kind == ownedtable.Put {
 		return r.Room()
 	}
 	return nil

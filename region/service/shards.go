@@ -97,7 +97,7 @@ func (s shardService) Advance(ctx context.Context, in *regionv1.AdvanceRequest) 
 		return nil, err
 	}
 	out := &regionv1.AdvanceResponse{}
-	switch result.Outcome {
+	switch result.Code {
 	case shard.Applied:
 		out.Outcome = regionv1.Outcome_OUTCOME_APPLIED
 	case shard.Duplicate:
@@ -109,7 +109,7 @@ func (s shardService) Advance(ctx context.Context, in *regionv1.AdvanceRequest) 
 	case shard.Unknown:
 		out.Outcome = regionv1.Outcome_OUTCOME_UNKNOWN_GENERATION
 	default:
-		return nil, status.Errorf(codes.InvalidArgument, "%v: %s", result.Outcome, result.Reason)
+		return nil, status.Errorf(codes.InvalidArgument, "%v: %s", result.Code, result.Reason)
 	}
 	present := crdt.Frontier{}
 	for _, sp := range result.Points {

@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace/table"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -52,7 +52,7 @@ func (s stateService) writeOwned(ctx context.Context, e registry.Entry, key []by
 		if err != nil {
 			return doubt.Note(err)
 		}
-		out, err = s.ownedOutcome(e.Name, b)
+		out, err = s.ownedResponse(e.Name, b)
 		return err
 	}
 	if refuse {
@@ -68,28 +68,28 @@ func (s stateService) writeOwned(ctx context.Context, e registry.Entry, key []by
 }
 
 // toOwnedOp converts a client's operation on an owned table. Its time is set when it is appended.
-func toOwnedOp(e registry.Entry, key []byte, in *watershedv1.WriteRequest) (op owned.Op, err error) {
+func toOwnedOp(e registry.Entry, key []byte, in *watershedv1.WriteRequest) (op ownedtable.Op, err error) {
 	id, err := toID(in.GetSession(), in.GetSequence())
 	if err != nil {
 		return op, err
 	}
-	op = owned.Op{Kind: owned.Put, Table: owned.TableID(e.TableID()), Key: key, TTL: e.Table.TTL, ID: id}
+	op = ownedtable.Op{Kind: ownedtable.Put, Table: ownedtable.TableID(e.TableID()), Key: key, TTL: e.Table.TTL, ID: id}
 	switch x := in.GetOperation().(type) {
 	case *watershedv1.WriteRequest_Put:
 		op.Value = x.Put
 	case *watershedv1.WriteRequest_Delete:
-		op.Kind, op.TTL = owned.Delete, 0
+		op.Kind, op.TTL = ownedtable.Delete, 0
 	case *watershedv1.WriteRequest_CompareAndSet:
 		op.Value = x.CompareAndSet.GetPut()
 		switch expect := x.CompareAndSet.GetExpect().(type) {
 		case *watershedv1.CompareAndSet_Version:
-			op.Expect = owned.Expect{Kind: owned.AtVersion, Version: toMark(expect.Version)}
+			op.Expect = ownedtable.Expect{Kind: ownedtable.AtVersion, Version: toEntryID(expect.Version)}
 		case *watershedv1.CompareAndSet_Value:
-			op.Expect = owned.Expect{Kind: owned.EqualValue, Value: expect.Value}
+			op.Expect = ownedtable.Expect{Kind: ownedtable.EqualValue, Value: expect.Value}
 		case *watershedv1.CompareAndSet_Absent:
-			op.Expect = owned.Expect{Kind: owned.Absent}
+			op.Expect = ownedtable.Expect{Kind: ownedtable.Absent}
 		}
-		if op.Expect.Kind == owned.Anything || op.Expect.Kind == owned.Absent && !x.CompareAndSet.GetAbsent() {
+		if op.Expect.Kind == ownedtable.Anything || op.Expect.Kind == ownedtable.Absent && !x.CompareAndSet.GetAbsent() {
 			return op, status.Error(codes.InvalidArgument, "a compare-and-set that expects nothing")
 		}
 	default:
@@ -98,37 +98,37 @@ func toOwnedOp(e registry.Entry, key []byte, in *watershedv1.WriteRequest) (op o
 	if n := max(len(op.Value), len(op.Expect.Value)); n > e.Table.MaxBytes {
 		return op, status.Errorf(codes.FailedPrecondition, "table %s: a value of %d bytes, %d are allowed", e.Name, n, e.Table.MaxBytes)
 	}
-	if id.Session.Born < 0 || id.Session.Born > owned.MaxMillis {
+	if id.Session.Born < 0 || id.Session.Born > ownedtable.MaxMillis {
 		return op, status.Error(codes.InvalidArgument, "the session has no valid time of birth")
 	}
 	return op, nil
 }
 
-func toMark(v *watershedv1.Version) ownership.Mark {
-	return ownership.Mark{Epoch: ownership.Epoch(v.GetEpoch()), Position: ownership.Position(v.GetPosition())}
+func toEntryID(v *watershedv1.Version) election.EntryID {
+	return election.EntryID{Epoch: election.Epoch(v.GetEpoch()), Position: election.Position(v.GetPosition())}
 }
 
-func fromMark(m ownership.Mark) *watershedv1.Version {
+func fromEntryID(m election.EntryID) *watershedv1.Version {
 	return &watershedv1.Version{Epoch: uint64(m.Epoch), Position: uint64(m.Position)}
 }
 
-// ownedOutcome converts the outcome of an operation.
-func (s *Server) ownedOutcome(name string, b []byte) (*watershedv1.WriteResponse, error) {
-	r, err := owned.DecodeResult(b)
+// ownedResponse converts the result of an operation.
+func (s *Server) ownedResponse(name string, b []byte) (*watershedv1.WriteResponse, error) {
+	r, err := ownedtable.DecodeResult(b)
 	if err != nil {
 		return nil, err
 	}
-	out := &watershedv1.WriteResponse{Region: s.o.Region, Again: r.Again, Failed: r.Outcome == owned.CompareFailed}
+	out := &watershedv1.WriteResponse{Region: s.o.Region, Again: r.Again, Failed: r.Code == ownedtable.CompareFailed}
 	if r.Stands {
-		out.Version = fromMark(r.Version)
+		out.Version = fromEntryID(r.Version)
 	}
-	switch r.Outcome {
-	case owned.Applied, owned.CompareFailed:
+	switch r.Code {
+	case ownedtable.Applied, ownedtable.CompareFailed:
 		return out, nil
-	case owned.Forgotten, owned.Expired:
-		return nil, router.WithReason(codes.Aborted, reasonExpired, "table %s: the session's operation is %v", name, r.Outcome)
+	case ownedtable.Forgotten, ownedtable.Expired:
+		return nil, router.WithReason(codes.Aborted, reasonExpired, "table %s: the session's operation is %v", name, r.Code)
 	}
-	return nil, status.Errorf(codes.InvalidArgument, "table %s: the operation is %v", name, r.Outcome)
+	return nil, status.Errorf(codes.InvalidArgument, "table %s: the operation is %v", name, r.Code)
 }
 
 // readOwnedHere reads an owned table from this node's replica. Unless a local read is enough, this node must own the shard.
@@ -166,10 +166,10 @@ func (s *Server) readOwnedHere(ctx context.Context, r *replica.Replica, d table.
 	return out, reading.End()
 }
 
-func (s *Server) ownedRows(r *replica.Replica, snap *shard.Snapshot, view *owned.View, in *regionv1.ReadTableRequest, now int64) (
+func (s *Server) ownedRows(r *replica.Replica, snap *shard.Snapshot, view *ownedtable.View, in *regionv1.ReadTableRequest, now int64) (
 	out *regionv1.ReadTableResponse, err error,
 ) {
-	id := owned.TableID(in.GetTable())
+	id := ownedtable.TableID(in.GetTable())
 	if key := in.GetKey(); len(key) > 0 {
 		answer := &watershedv1.GetValueResponse{
 			Region: s.o.Region, AppliedIndex: snap.Index, StalenessMs: r.Staleness().Milliseconds(),
@@ -183,7 +183,7 @@ func (s *Server) ownedRows(r *replica.Replica, snap *shard.Snapshot, view *owned
 	out = &regionv1.ReadTableResponse{}
 	size := 0
 	var failed error
-	out.Next, err = view.Scan(id, in.GetFrom(), tablePage, func(key []byte, row owned.Row) bool {
+	out.Next, err = view.Scan(id, in.GetFrom(), tablePage, func(key []byte, row ownedtable.Row) bool {
 		if over(row, now) {
 			return true
 		}
@@ -199,14 +199,14 @@ func (s *Server) ownedRows(r *replica.Replica, snap *shard.Snapshot, view *owned
 }
 
 // over reports whether a row has expired at now, in ms. The log's own time may be behind: it moves with entries.
-func over(row owned.Row, now int64) bool { return row.Expires > 0 && row.Expires <= now }
+func over(row ownedtable.Row, now int64) bool { return row.Expires > 0 && row.Expires <= now }
 
-func ownedValue(key []byte, row owned.Row) (*watershedv1.TableValue, error) {
+func ownedValue(key []byte, row ownedtable.Row) (*watershedv1.TableValue, error) {
 	name, err := keyValue(key)
 	if err != nil {
 		return nil, err
 	}
-	out := &watershedv1.TableValue{Key: name, Kind: &watershedv1.TableValue_Bytes{Bytes: row.Value}, Version: fromMark(row.Version)}
+	out := &watershedv1.TableValue{Key: name, Kind: &watershedv1.TableValue_Bytes{Bytes: row.Value}, Version: fromEntryID(row.Version)}
 	if row.Expires > 0 {
 		out.ExpiresMs = &row.Expires
 	}

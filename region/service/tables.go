@@ -45,14 +45,14 @@ func (s tableService) Apply(ctx context.Context, in *watershedv1.ApplyTableReque
 	if err != nil {
 		return nil, err
 	}
-	switch result.Outcome {
+	switch result.Code {
 	case shard.Applied, shard.Duplicate:
 	case shard.Refused:
 		return nil, s.refusedTable(d, result)
 	default:
-		return nil, status.Errorf(codes.Internal, "the registry says %v: %s", result.Outcome, result.Reason)
+		return nil, status.Errorf(codes.Internal, "the registry says %v: %s", result.Code, result.Reason)
 	}
-	out := &watershedv1.ApplyTableResponse{Changed: result.Outcome == shard.Applied}
+	out := &watershedv1.ApplyTableResponse{Changed: result.Code == shard.Applied}
 	made := registry.Entry{Name: d.Name, Generation: result.Generation, File: in.GetFile(), Table: d}
 	out.Regions, out.Missing = s.Workflows.Spread(ctx, func(r *registry.Registry) uint64 {
 		e, ok := r.Table(d.Name)

@@ -94,12 +94,12 @@ func (s stateService) Write(ctx context.Context, in *watershedv1.WriteRequest) (
 	switch {
 	case err != nil:
 		return nil, err
-	case result.Outcome.Accepted():
-		return &watershedv1.WriteResponse{Region: s.o.Region, Again: result.Outcome == shard.Duplicate}, nil
-	case result.Outcome == shard.Refused:
+	case result.Code.Accepted():
+		return &watershedv1.WriteResponse{Region: s.o.Region, Again: result.Code == shard.Duplicate}, nil
+	case result.Code == shard.Refused:
 		return nil, s.refusedWrite(e.Name, result)
 	}
-	return nil, status.Errorf(codes.Internal, "the shard says %v: %s", result.Outcome, result.Reason)
+	return nil, status.Errorf(codes.Internal, "the shard says %v: %s", result.Code, result.Reason)
 }
 
 // refusedWrite says why a shard refused an operation, which had no effect.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/region/outbox"
 	"github.com/watershed-db/watershed/region/registry"
 )
@@ -43,7 +43,7 @@ var (
 // Account returns what this region sent through an outlet before the owner of an epoch took over, as of the given points or
 // later ones. Without points it omits Dirty. An account stays true, whichever replica gave it and however old it is.
 func (s *Snapshot) Account(id crdt.GenerationID, outlet string, epoch uint64, at crdt.Frontier) (*Account, error) {
-	g, next := s.Generation(id).For(outlet), ownership.Epoch(epoch)
+	g, next := s.Generation(id).For(outlet), election.Epoch(epoch)
 	switch {
 	case s.Epoch() < next:
 		return nil, fmt.Errorf("%w: the region has not heard of epoch %v", ErrAccountLater, next)

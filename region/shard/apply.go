@@ -9,7 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/ownedlog"
 	"github.com/watershed-db/watershed/region/registry"
@@ -24,7 +24,7 @@ type Config struct {
 	Shards  int
 	// Found is the record of ownership that the shard begins with, the same on all replicas. Without one (Self 0) the
 	// members are the Regions, numbered in order, and Owner says whether this one owns the shard first, or the first other.
-	Found ownership.Record
+	Found election.Record
 	Owner bool
 	// Joins says that the region was added to a running deployment: it is not a member of the owned log until the others
 	// admit it.
@@ -57,7 +57,7 @@ type Change struct {
 	Restored   bool          // the whole state was replaced by another replica's, without applying the commands here
 	Out        PeerEntryKind // the command's kind of peer entry; 0 if other regions don't need it
 	Actor      table.Actor   // PeerTable: whose entry the command is
-	Mark       table.Mark    // and the actor's mark after it
+	Tip        table.Tip     // and the actor's tip after it
 }
 
 // rows gives commands the store's small values as the previous command left them. A command must remember its own writes. A
@@ -113,14 +113,14 @@ func apply(cfg *Config, st *State, stored rows, index uint64, raw []byte, c Comm
 	h := xxh3.New()
 	_, _ = h.Write(st.Chain[:])
 	_, _ = h.Write(raw)
-	_, _ = h.Write(a.appendTo([]byte{byte(a.res.Outcome)}))
+	_, _ = h.Write(a.appendTo([]byte{byte(a.res.Code)}))
 	next.Chain = h.Sum128().Bytes()
 	return a.st, a.Writes, a.res, a.change
 }
 
 // end sets the outcome.
-func (a *applier) end(o Outcome, reason string, args ...any) {
-	a.res.Outcome = o
+func (a *applier) end(o Code, reason string, args ...any) {
+	a.res.Code = o
 	if reason != "" {
 		a.res.Reason = fmt.Sprintf(reason, args...)
 	}
@@ -203,9 +203,9 @@ func (a *applier) forPeers(k PeerEntryKind) {
 }
 
 // ForPeers implements tables.Shard.
-func (a *applier) ForPeers(actor table.Actor, m table.Mark) {
-	a.change.Out, a.change.Actor, a.change.Mark = PeerTable, actor, m
-	a.Set(keyspace.PeerEntryKey(a.index), PeerEntry{Kind: PeerTable, Actor: actor, Mark: m}.append(nil))
+func (a *applier) ForPeers(actor table.Actor, m table.Tip) {
+	a.change.Out, a.change.Actor, a.change.Tip = PeerTable, actor, m
+	a.Set(keyspace.PeerEntryKey(a.index), PeerEntry{Kind: PeerTable, Actor: actor, Tip: m}.append(nil))
 }
 
 // finish writes the records of what was edited.

@@ -50,7 +50,7 @@ func BenchmarkApply(b *testing.B) {
 			b.ReportAllocs()
 			b.ResetTimer()
 			for i, raw := range commands {
-				if res := m.Apply(uint64(i+5), raw).(Result); res.Outcome != Applied {
+				if res := m.Apply(uint64(i+5), raw).(Result); res.Code != Applied {
 					b.Fatalf("%+v", res)
 				}
 			}
@@ -80,7 +80,7 @@ func BenchmarkRowsOf(b *testing.B) {
 			x.Deltas = append(x.Deltas, crdt.Delta{Slot: crdt.Slot{Time: 10 * (w + 1), Key: keyOf(fmt.Sprint(k))}, Cell: cell})
 		}
 		sortedDeltas(x.Deltas)
-		if res := m.Apply(uint64(w+4), Encode(x)).(Result); res.Outcome != Applied {
+		if res := m.Apply(uint64(w+4), Encode(x)).(Result); res.Code != Applied {
 			b.Fatalf("%+v", res)
 		}
 		if at = to; w == 90 {
@@ -133,7 +133,7 @@ func BenchmarkTableWrite(b *testing.B) {
 			b.ReportAllocs()
 			b.ResetTimer()
 			for i, raw := range commands {
-				if res := m.Apply(uint64(i+sessions+3), raw).(Result); res.Outcome != Applied {
+				if res := m.Apply(uint64(i+sessions+3), raw).(Result); res.Code != Applied {
 					b.Fatalf("%+v", res)
 				}
 			}

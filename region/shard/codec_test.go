@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/members"
@@ -124,11 +124,11 @@ func TestDecodeRefuses(t *testing.T) {
 		"a table twice": Encode(&tables.Tell{At: table.IDOf(1, 9), Live: []tables.Live{{ID: table.IDOf(1, 3), Def: table.Def{Name: "a", Type: table.Set, MaxBytes: 1}},
 			{ID: table.IDOf(1, 3), Def: table.Def{Name: "b", Type: table.Set, MaxBytes: 1}}}}),
 		"a table of later":   Encode(&tables.Tell{At: table.IDOf(1, 2), Live: []tables.Live{{ID: table.IDOf(1, 3), Def: table.Def{Name: "a", Type: table.Set, MaxBytes: 1}}}}),
-		"a payload too many": Encode(&ownedlog.Change{Command: ownership.Command{Kind: ownership.Promise, Epoch: 9}, Entries: [][]byte{{1}}}),
-		"a payload too large": Encode(&ownedlog.Change{Command: ownership.Command{Kind: ownership.Append, Write: ownership.Write{Epoch: 9, Last: 1}},
-			Entries: [][]byte{make([]byte, owned.MaxEntry+1)}}),
-		"payloads too large": Encode(&ownedlog.Change{Command: ownership.Command{Kind: ownership.Append, Write: ownership.Write{Epoch: 9, Last: 9}},
-			Entries: slices.Repeat([][]byte{make([]byte, owned.MaxEntry)}, 9)}),
+		"a payload too many": Encode(&ownedlog.Change{Command: election.Command{Kind: election.Promise, Epoch: 9}, Entries: [][]byte{{1}}}),
+		"a payload too large": Encode(&ownedlog.Change{Command: election.Command{Kind: election.Append, Write: election.Write{Epoch: 9, Last: 1}},
+			Entries: [][]byte{make([]byte, ownedtable.MaxEntry+1)}}),
+		"payloads too large": Encode(&ownedlog.Change{Command: election.Command{Kind: election.Append, Write: election.Write{Epoch: 9, Last: 9}},
+			Entries: slices.Repeat([][]byte{make([]byte, ownedtable.MaxEntry)}, 9)}),
 		"not a change of the owned log": append(Encode(&ownedlog.Change{})[:3], 2, 9, 9, 0),
 		"member 0":                      Encode(&ownedlog.Rejoin{}),
 		"a count beyond the end": append(Encode(&DropGeneration{id})[:2],

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/foldlog"
@@ -13,7 +13,7 @@ import (
 
 // Fold returns a generation's fold at a position of the owned log. For a position beyond the log's end, it returns the
 // latest state that the region holds.
-func (s *Snapshot) Fold(id crdt.GenerationID, at ownership.Position) (*foldlog.View, error) {
+func (s *Snapshot) Fold(id crdt.GenerationID, at election.Position) (*foldlog.View, error) {
 	r, err := s.Owned()
 	if err != nil {
 		return nil, err

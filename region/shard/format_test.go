@@ -58,12 +58,12 @@ func TestRaise(t *testing.T) {
 		st = next
 		return w, res
 	}
-	if _, res := step(1, &Raise{1}); res.Outcome != Duplicate || st.Format != 1 {
-		t.Errorf("raising to the first format: %v, in force %d", res.Outcome, st.Format)
+	if _, res := step(1, &Raise{1}); res.Code != Duplicate || st.Format != 1 {
+		t.Errorf("raising to the first format: %v, in force %d", res.Code, st.Format)
 	}
 	w, res := step(2, &Raise{7})
-	if res.Outcome != Applied || st.Format != 7 {
-		t.Errorf("raising: %v, in force %d", res.Outcome, st.Format)
+	if res.Code != Applied || st.Format != 7 {
+		t.Errorf("raising: %v, in force %d", res.Code, st.Format)
 	}
 	found := false
 	for _, set := range w.Sets {
@@ -77,8 +77,8 @@ func TestRaise(t *testing.T) {
 	if !found {
 		t.Error("the format is not stored")
 	}
-	if _, res := step(3, &Raise{3}); res.Outcome != Duplicate || st.Format != 7 {
-		t.Errorf("going back: %v, in force %d", res.Outcome, st.Format)
+	if _, res := step(3, &Raise{3}); res.Code != Duplicate || st.Format != 7 {
+		t.Errorf("going back: %v, in force %d", res.Code, st.Format)
 	}
 	if err := cfg.Validate(st, &Raise{Format + 1}); !errors.Is(err, ErrInvalid) || !errors.Is(err, registry.ErrNewer) {
 		t.Errorf("a raise beyond this build is let in: %v", err)

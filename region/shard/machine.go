@@ -136,7 +136,7 @@ func (m *Machine) apply(index uint64, raw []byte) (Result, Change, error) {
 		return Result{}, Change{}, err
 	}
 	m.chains.put(index, next.Chain)
-	m.peerLog.put(PeerEntry{index, change.Out, change.Actor, change.Mark})
+	m.peerLog.put(PeerEntry{index, change.Out, change.Actor, change.Tip})
 	m.publish(next)
 	return res, change, nil
 }

@@ -33,7 +33,7 @@ func startJob(tb testing.TB, m *Machine, options ...string) crdt.GenerationID {
 		&AddSources{id, "a", []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 0)}}},
 		&AddSources{Generation: id, Origin: "b"},
 	} {
-		if res, ok := m.Apply(uint64(i+1), Encode(c)).(Result); !ok || res.Outcome != Applied {
+		if res, ok := m.Apply(uint64(i+1), Encode(c)).(Result); !ok || res.Code != Applied {
 			tb.Fatalf("%T: %+v", c, res)
 		}
 	}
@@ -62,7 +62,7 @@ func TestCheckStopsADivergedReplica(t *testing.T) {
 	defer closeMachine(t, m)
 	startJob(t, m)
 	good := newCheck(m)
-	if res, ok := m.Apply(4, Encode(good)).(Result); !ok || res.Outcome != Applied || fatal != nil {
+	if res, ok := m.Apply(4, Encode(good)).(Result); !ok || res.Code != Applied || fatal != nil {
 		t.Fatalf("an equal chain: %+v, %v", res, fatal)
 	}
 	if _, ok := m.Apply(5, Encode(&Check{Index: 99, Chain: crdt.Hash{1}})).(Result); !ok {

@@ -52,7 +52,7 @@ func (w *twin) add(origin crdt.RegionID, deltas []crdt.Delta) {
 	}
 }
 
-func (w *twin) advance(c *Advance) Outcome {
+func (w *twin) advance(c *Advance) Code {
 	duplicate, fits := true, true
 	for _, x := range c.Ranges {
 		own, ok := w.points[x.Source]
@@ -222,7 +222,7 @@ func (f *fuzzer) advance() {
 	if _, err := Decode(Encode(c)); err != nil {
 		return // a range that stands with two chains
 	}
-	if got, want := f.apply(c).Outcome, f.twin.advance(c); got != want {
+	if got, want := f.apply(c).Code, f.twin.advance(c); got != want {
 		f.rt.Fatalf("Advance is %v, want %v: %+v", got, want, c.Ranges)
 	}
 }
@@ -233,7 +233,7 @@ func (f *fuzzer) horizon() {
 	if f.twin.raise(h) {
 		want = Applied
 	}
-	if got := f.apply(&Horizon{f.id, h}).Outcome; got != want {
+	if got := f.apply(&Horizon{f.id, h}).Code; got != want {
 		f.rt.Fatalf("Horizon %d is %v, want %v", h, got, want)
 	}
 }
@@ -271,7 +271,7 @@ func (f *fuzzer) install() {
 	case moves == 0 && c.Horizon <= f.twin.horizon:
 		want = Duplicate
 	}
-	if got := f.apply(c).Outcome; got != want {
+	if got := f.apply(c).Code; got != want {
 		f.rt.Fatalf("Install is %v, want %v", got, want)
 	}
 	if want == Applied {

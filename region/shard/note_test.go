@@ -10,11 +10,11 @@ import (
 func TestNotes(t *testing.T) {
 	cfg := &Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 1}
 	st := newState()
-	do := func(c *Note, want Outcome) {
+	do := func(c *Note, want Code) {
 		t.Helper()
 		next, _, res, _ := apply(cfg, st, nil, st.Index+1, Encode(c), c)
-		if res.Outcome != want {
-			t.Fatalf("%+v: %v %s, wanted %v", c, res.Outcome, res.Reason, want)
+		if res.Code != want {
+			t.Fatalf("%+v: %v %s, wanted %v", c, res.Code, res.Reason, want)
 		}
 		st = next
 	}

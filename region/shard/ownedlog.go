@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/region/ownedlog"
 	"github.com/watershed-db/watershed/region/registry"
@@ -15,26 +15,26 @@ import (
 func (s *State) Ownership() ownedlog.State { return s.own }
 
 // Owned reads what the entries of the owned log did; see ownedlog.Read.
-func (s *Snapshot) Owned() (*owned.Reader, error) { return ownedlog.Read(s.view) }
+func (s *Snapshot) Owned() (*ownedtable.Reader, error) { return ownedlog.Read(s.view) }
 
 // Owns reports whether this region owns the shard by what it has promised and holds. Serving tables also needs a lease.
 // Emission and the registry of jobs need none: sinks keep the row of the highest epoch, and no two generations share state.
 func (s *State) Owns() bool { return !s.restored && !s.removed && s.own.Record.Owns() }
 
 // Epoch returns the highest epoch that the region has promised; where it Owns the shard, its own.
-func (s *State) Epoch() ownership.Epoch { return s.own.Record.Promised }
+func (s *State) Epoch() election.Epoch { return s.own.Record.Promised }
 
 // Known reports whether a quorum holds the first entry of this region's epoch as owner, so that every later owner will know
 // of it.
 func (s *State) Known() bool {
 	r := s.own.Record
-	return r.Holds(ownership.Mark{Epoch: r.Promised, Position: r.Confirmed}) || mutant.On("sends-unknown-to-others")
+	return r.Holds(election.EntryID{Epoch: r.Promised, Position: r.Confirmed}) || mutant.On("sends-unknown-to-others")
 }
 
 // Owner returns the region that owns the shard according to this region's owned log, and the epoch; "" where none is known,
 // as in a region that was removed.
-func (s *State) Owner() (crdt.RegionID, ownership.Epoch) {
-	e := s.own.Record.LastMark().Epoch
+func (s *State) Owner() (crdt.RegionID, election.Epoch) {
+	e := s.own.Record.LastID().Epoch
 	if s.removed {
 		return "", e
 	}

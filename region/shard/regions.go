@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/region/members"
 	"github.com/watershed-db/watershed/region/ownedlog"
 	"github.com/watershed-db/watershed/region/registry"
@@ -79,7 +79,7 @@ func (a *applier) tellRegions(c *members.Tell) {
 	a.resume(func() { a.st.regions, a.st.removed = told, told.Removed(a.cfg.Self) })
 	a.Set(c.Record())
 	if a.st.removed && !before {
-		a.ownedLog(func(s *ownedlog.Step) { s.Yield(ownership.Epoch(binary.BigEndian.Uint64(c.At[:]))) })
+		a.ownedLog(func(s *ownedlog.Step) { s.Yield(election.Epoch(binary.BigEndian.Uint64(c.At[:]))) })
 	}
 	for _, g := range a.st.Generations() {
 		a.tick(a.edit(g.ID))

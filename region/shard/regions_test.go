@@ -8,7 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/members"
 	"github.com/watershed-db/watershed/region/ownedlog"
@@ -36,20 +36,20 @@ func newRegionWorld(t *testing.T, cfg Config, fs vfs.FS, options ...string) *reg
 	return w
 }
 
-func (w *regionWorld) do(want Outcome, c Command) Result {
+func (w *regionWorld) do(want Code, c Command) Result {
 	w.t.Helper()
 	res, _, err := w.m.apply(w.m.State().Index+1, Encode(c))
 	if err != nil {
 		w.t.Fatalf("%T: %v", c, err)
 	}
-	if res.Outcome != want {
-		w.t.Errorf("%T is %v (%s), want %v", c, res.Outcome, res.Reason, want)
+	if res.Code != want {
+		w.t.Errorf("%T is %v (%s), want %v", c, res.Code, res.Reason, want)
 	}
 	return res
 }
 
 // move takes a region's source from one record to another.
-func (w *regionWorld) move(want Outcome, region string, from, to, watermark int64) {
+func (w *regionWorld) move(want Code, region string, from, to, watermark int64) {
 	w.t.Helper()
 	s := sourceOf(region, 0)
 	st, _ := w.m.State().Generation(w.id).SourceState(s)
@@ -128,14 +128,14 @@ func TestARemovedRegionOwnsNothing(t *testing.T) {
 	fs, cfg := vfs.NewMem(), twoRegions()
 	w := newRegionWorld(t, cfg, fs, "emit: {from: every-region, sinks: [{kafka: {topic: out}}]}")
 	put := func(n int) []byte { return (&args{t: t}).ownedEntry(fmt.Sprintf("put/k%d/v/%d", n, n)) }
-	e := ownership.EpochOf(1, 1)
-	w.do(Applied, &ownedlog.Change{Command: ownership.Command{Kind: ownership.Append, Write: ownership.Write{Epoch: e,
-		Prev: ownership.Mark{Epoch: e, Position: 1}, Last: 4, Confirmed: 2}}, Entries: [][]byte{put(1), put(2), put(3)}})
+	e := election.EpochOf(1, 1)
+	w.do(Applied, &ownedlog.Change{Command: election.Command{Kind: election.Append, Write: election.Write{Epoch: e,
+		Prev: election.EntryID{Epoch: e, Position: 1}, Last: 4, Confirmed: 2}}, Entries: [][]byte{put(1), put(2), put(3)}})
 	emits := func() bool { st := w.m.State(); return st.Emits(st.Generation(w.id)) }
 	if !w.m.State().Owns() || !emits() {
 		t.Fatal("it owns nothing from the start")
 	}
-	by := uint64(ownership.EpochOf(2, 2))
+	by := uint64(election.EpochOf(2, 2))
 	out := &members.Tell{At: registry.GenerationOf(by, 9), Regions: []registry.RegionStage{{Region: "a", Stage: registry.Removed}}}
 	w.do(Applied, out)
 	for range 2 {
@@ -156,7 +156,7 @@ func TestARemovedRegionOwnsNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 		list, _, err := ledger.Conflicts(0, 10)
-		if err != nil || len(list) != 2 || list[0].Mark.Position != 4 || uint64(list[0].By) != by || string(list[1].Op.Value) != "v" || !list[1].Doubt {
+		if err != nil || len(list) != 2 || list[0].EntryID.Position != 4 || uint64(list[0].By) != by || string(list[1].Op.Value) != "v" || !list[1].Doubt {
 			t.Errorf("the ledger holds %+v, %v", list, err)
 		}
 		snap.Close()
@@ -175,23 +175,23 @@ func TestARemovedRegionOwnsNothing(t *testing.T) {
 func TestARemovedRegionWritesNothing(t *testing.T) {
 	w := newRegionWorld(t, twoRegions(), vfs.NewMem())
 	defer func() { closeMachine(t, w.m) }()
-	put := func(want Outcome, e ownership.Epoch) {
+	put := func(want Code, e election.Epoch) {
 		t.Helper()
 		now := w.m.State().Ownership()
-		write := ownership.Write{Epoch: e, Prev: now.Record.LastMark(), Last: now.Record.Last + 1, Confirmed: now.Record.Last + 1}
+		write := election.Write{Epoch: e, Prev: now.Record.LastID(), Last: now.Record.Last + 1, Confirmed: now.Record.Last + 1}
 		if e != write.Prev.Epoch {
-			write.Control = []ownership.Control{{Mark: ownership.Mark{Epoch: e, Position: write.Last}, Config: now.Record.Config()}}
+			write.Control = []election.Control{{EntryID: election.EntryID{Epoch: e, Position: write.Last}, Config: now.Record.Config()}}
 		}
-		c := &ownedlog.Change{Revision: now.Revision, Command: ownership.Command{Kind: ownership.Append, Write: write}}
+		c := &ownedlog.Change{Revision: now.Revision, Command: election.Command{Kind: election.Append, Write: write}}
 		if write.Control == nil {
 			c.Entries = [][]byte{(&args{t: t}).ownedEntry("put/k/v/1")}
 		}
 		w.do(want, c)
 	}
-	put(Applied, ownership.EpochOf(1, 1))
-	w.do(Applied, &members.Tell{At: registry.GenerationOf(uint64(ownership.EpochOf(2, 2)), 9), Regions: []registry.RegionStage{{Region: "a", Stage: registry.Removed}}})
-	put(Refused, ownership.EpochOf(1, 1))
-	put(Applied, ownership.EpochOf(2, 2))
+	put(Applied, election.EpochOf(1, 1))
+	w.do(Applied, &members.Tell{At: registry.GenerationOf(uint64(election.EpochOf(2, 2)), 9), Regions: []registry.RegionStage{{Region: "a", Stage: registry.Removed}}})
+	put(Refused, election.EpochOf(1, 1))
+	put(Applied, election.EpochOf(2, 2))
 }
 
 // TestAnAddedRegionCounts: from when the shard is told of it.

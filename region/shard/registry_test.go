@@ -23,14 +23,14 @@ func TestTablesHaveABound(t *testing.T) {
 		return do(&RegisterTable{Epoch: 1, Def: table.Def{Name: fmt.Sprint("t", i), Type: table.Set, MaxBytes: 1}})
 	}
 	for i := range tables.MaxLive {
-		if res := add(i); res.Outcome != Applied {
+		if res := add(i); res.Code != Applied {
 			t.Fatalf("table %d: %+v", i, res)
 		}
 	}
-	if res := add(tables.MaxLive); res.Outcome != Refused || !strings.Contains(res.Reason, "1024") {
+	if res := add(tables.MaxLive); res.Code != Refused || !strings.Contains(res.Reason, "1024") {
 		t.Errorf("one more: %+v", res)
 	}
-	if res := add(0); res.Outcome != Duplicate {
+	if res := add(0); res.Code != Duplicate {
 		t.Errorf("the same again: %+v", res)
 	}
 	tell := tables.NewTell(st.Registry())
@@ -38,7 +38,7 @@ func TestTablesHaveABound(t *testing.T) {
 		t.Fatal(err)
 	}
 	do(&UnregisterTable{Epoch: 1, Name: "t0"})
-	if res := add(tables.MaxLive); res.Outcome != Applied {
+	if res := add(tables.MaxLive); res.Code != Applied {
 		t.Errorf("where one went: %+v", res)
 	}
 }

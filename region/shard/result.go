@@ -7,23 +7,23 @@ import (
 	"github.com/watershed-db/watershed/region/tables"
 )
 
-// Outcome says what happened when a command was applied.
-type Outcome uint8
+// Code says what happened when a command was applied.
+type Code uint8
 
-// The outcomes. An Advance has exactly one of Applied, Duplicate, Refused, Mismatch and Unknown, decided when it is
+// The codes. An Advance has exactly one of Applied, Duplicate, Refused, Mismatch and Unknown, decided when it is
 // applied.
 const (
-	Applied   Outcome = iota + 1 // it changed the state
-	Duplicate                    // all of it was there already; nothing changed
-	Refused                      // it does not fit; Result.Points are the shard's points
-	Mismatch                     // Result.Sources have a different history at the same offset
-	Unknown                      // no such generation here; the registry has not told this shard of it
-	Malformed                    // it contradicts itself or the configuration: its proposer's bug
-	Elsewhere                    // another region owns the shard
+	Applied   Code = iota + 1 // it changed the state
+	Duplicate                 // all of it was there already; nothing changed
+	Refused                   // it does not fit; Result.Points are the shard's points
+	Mismatch                  // Result.Sources have a different history at the same offset
+	Unknown                   // no such generation here; the registry has not told this shard of it
+	Malformed                 // it contradicts itself or the configuration: its proposer's bug
+	Elsewhere                 // another region owns the shard
 )
 
-// String returns the outcome's name.
-func (o Outcome) String() string {
+// String returns the code's name.
+func (o Code) String() string {
 	if o < Applied || o > Elsewhere {
 		return fmt.Sprintf("outcome %d", uint8(o))
 	}
@@ -31,13 +31,13 @@ func (o Outcome) String() string {
 }
 
 // Accepted reports whether the state has the command: a proposal that is retried may be applied twice.
-func (o Outcome) Accepted() bool { return o == Applied || o == Duplicate }
+func (o Code) Accepted() bool { return o == Applied || o == Duplicate }
 
 // Result is the result of applying a command. It is the same on every replica.
 type Result struct {
 	Index      uint64 // of the command in the shard's log
-	Outcome    Outcome
-	Reason     string             // for people, where the outcome does not say all
+	Code       Code
+	Reason     string             // for people, where the code does not say all
 	Points     []crdt.SourcePoint // Refused: the points of the named sources, omitting those that the shard lacks
 	Sources    []crdt.Source      // Mismatch: which sources
 	Copy       uint32             // StageBegin: the number of the copy

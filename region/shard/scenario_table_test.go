@@ -33,12 +33,12 @@ func (a *args) id(text string) table.ID {
 	return table.ID{Session: table.SessionID{Born: a.int(born), Nonce: uint64(a.int(nonce))}, Sequence: uint64(a.int(sequence))}
 }
 
-// marks reads "actor:position:closed,...".
-func (a *args) marks(text string) table.Marks {
-	m := table.Marks{}
+// tips reads "actor:position:closed,...".
+func (a *args) tips(text string) table.Tips {
+	m := table.Tips{}
 	for _, x := range strings.FieldsFunc(text, func(r rune) bool { return r == ',' }) {
 		f := append(strings.Split(x, ":"), "0")
-		m[table.Actor(a.int(f[0]))] = table.Mark{Position: uint64(a.int(f[1])), Closed: a.int(f[2])}
+		m[table.Actor(a.int(f[0]))] = table.Tip{Position: uint64(a.int(f[1])), Closed: a.int(f[2])}
 	}
 	return m
 }
@@ -85,8 +85,8 @@ func tableCommand(verb string, a *args) Command {
 		return c
 	case "forward":
 		c := &tables.Forward{}
-		for actor, mark := range a.marks(a.next()) {
-			c.Actor, c.Mark = actor, mark
+		for actor, tip := range a.tips(a.next()) {
+			c.Actor, c.Tip = actor, tip
 		}
 		if len(a.words) > 0 {
 			c.Op = a.op()
@@ -95,9 +95,9 @@ func tableCommand(verb string, a *args) Command {
 	case "close":
 		return &tables.Close{Actor: table.Actor(a.int(a.next())), Born: a.int(a.next())}
 	case "begin":
-		return &tables.Begin{Actor: table.Actor(a.int(a.next())), Floor: a.named64("floor", 0), Need: a.marks(a.named["need"])}
+		return &tables.Begin{Actor: table.Actor(a.int(a.next())), Floor: a.named64("floor", 0), Need: a.tips(a.named["need"])}
 	case "raise":
-		return &tables.RaiseFloor{Floor: a.int(a.next()), Need: a.marks(a.named["need"])}
+		return &tables.RaiseFloor{Floor: a.int(a.next()), Need: a.tips(a.named["need"])}
 	case "types": // types at type...: tables named by their types, of values of 200 bytes
 		c := &tables.Tell{At: simTable(int(a.int(a.next())))}
 		for len(a.words) > 0 {
@@ -132,7 +132,7 @@ func tableJoin(verb string, a *args) Command {
 		return c
 	case "adopt":
 		c := &tables.Adopt{Copy: uint32(a.int(a.next())), Chunks: uint32(a.named64("chunks", 0)), Floor: a.named64("floor", 0)}
-		c.Marks = a.marks(a.named["marks"])
+		c.Tips = a.tips(a.named["marks"])
 		return c
 	case "merge":
 		c := &tables.Merge{Copy: uint32(a.int(a.next())), End: true}
@@ -151,8 +151,8 @@ func dumpTables(t *tables.State) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "member %d begun %t floor %d closed %d open %d kept %d beyond %d\n", t.Actor, t.Begun, t.Floor, t.Closed,
 		t.Open, t.Kept, t.Beyond)
-	for _, a := range slices.Sorted(maps.Keys(t.Marks)) {
-		fmt.Fprintf(&b, "  %d: %d closed %d\n", a, t.Marks[a].Position, t.Marks[a].Closed)
+	for _, a := range slices.Sorted(maps.Keys(t.Tips)) {
+		fmt.Fprintf(&b, "  %d: %d closed %d\n", a, t.Tips[a].Position, t.Tips[a].Closed)
 	}
 	if x := t.Beside; x != nil {
 		fmt.Fprintf(&b, "  beside: copy %d chunks %d adopted %t\n", x.Copy, x.Chunks, x.Adopted)

@@ -233,7 +233,7 @@ func (sc *scenario) apply(verb string, c Command) string {
 	sc.index++
 	res := sc.m.Apply(sc.index, raw).(Result)
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d %s: %s", res.Index, verb, res.Outcome)
+	fmt.Fprintf(&b, "%d %s: %s", res.Index, verb, res.Code)
 	if res.Reason != "" {
 		fmt.Fprintf(&b, " (%s)", res.Reason)
 	}
@@ -295,7 +295,7 @@ func (sc *scenario) read(verb string, a *args) (text string) {
 		for _, o := range list {
 			fmt.Fprintf(&b, "%d %s\n", o.Index, [...]string{"", "advance", "sources", "horizon", "install", "table"}[o.Kind])
 			if o.Kind == PeerTable {
-				fmt.Fprintf(&b, "  entry %d of member %d\n", o.Mark.Position, o.Actor)
+				fmt.Fprintf(&b, "  entry %d of member %d\n", o.Tip.Position, o.Actor)
 			}
 		}
 		if !complete {

@@ -9,7 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/outbox"
 	"github.com/watershed-db/watershed/region/ownedlog"
@@ -48,7 +48,7 @@ type ownerWorld struct {
 	regions   [2]*ownerRegion
 	owner     int // behind a cut: the one before
 	takeovers bool
-	claimed   *ownership.Command // behind a cut: what the other region owns the shard by; else nil
+	claimed   *election.Command // behind a cut: what the other region owns the shard by; else nil
 	now       int64
 	sent      map[simRow][]sentVersion // by both
 }
@@ -70,7 +70,7 @@ type ownerRegion struct {
 
 // sentVersion is a version of a row in a sink; sentBatch is one on its way.
 type sentVersion struct {
-	epoch               ownership.Epoch
+	epoch               election.Epoch
 	revision            uint64
 	complete, retracted bool
 	sum                 string
@@ -126,8 +126,8 @@ func (r *ownerRegion) must(c Command) Result {
 	}
 	r.raft = append(r.raft, Encode(c))
 	res := r.m.Apply(uint64(len(r.raft)), r.raft[len(r.raft)-1]).(Result)
-	if res.Outcome != Applied {
-		r.w.t.Fatalf("%s: %T is %v: %s", r.cfg.Self, c, res.Outcome, res.Reason)
+	if res.Code != Applied {
+		r.w.t.Fatalf("%s: %T is %v: %s", r.cfg.Self, c, res.Code, res.Reason)
 	}
 	return res
 }
@@ -197,7 +197,7 @@ func (r *ownerRegion) crash() {
 func (w *ownerWorld) flip() {
 	from, to := w.regions[w.owner], w.regions[1-w.owner]
 	rec := to.m.State().Ownership().Record
-	from.own(ownership.Command{Kind: ownership.Promise, Epoch: rec.Promised.Next(rec.Self)})
+	from.own(election.Command{Kind: election.Promise, Epoch: rec.Promised.Next(rec.Self)})
 	from.own(*to.claim(0))
 	w.owner = 1 - w.owner
 }
@@ -214,19 +214,19 @@ func (w *ownerWorld) heal() {
 }
 
 // claim makes the region the owner by an epoch above one, and returns the first entry of it.
-func (r *ownerRegion) claim(above ownership.Epoch) *ownership.Command {
+func (r *ownerRegion) claim(above election.Epoch) *election.Command {
 	rec := r.m.State().Ownership().Record
-	e, last := max(above, rec.Promised).Next(rec.Self), rec.LastMark()
-	first := ownership.Mark{Epoch: e, Position: last.Position + 1}
-	begins := ownership.Command{Kind: ownership.Append, Write: ownership.Write{Epoch: e, Prev: last, Last: first.Position,
-		Control: []ownership.Control{{Mark: first, Config: rec.Config()}}}}
-	r.own(ownership.Command{Kind: ownership.Promise, Epoch: e})
+	e, last := max(above, rec.Promised).Next(rec.Self), rec.LastID()
+	first := election.EntryID{Epoch: e, Position: last.Position + 1}
+	begins := election.Command{Kind: election.Append, Write: election.Write{Epoch: e, Prev: last, Last: first.Position,
+		Control: []election.Control{{EntryID: first, Config: rec.Config()}}}}
+	r.own(election.Command{Kind: election.Promise, Epoch: e})
 	r.own(begins)
 	r.first, r.last, r.begun = nil, nil, 0
 	return &begins
 }
 
-func (r *ownerRegion) own(c ownership.Command) {
+func (r *ownerRegion) own(c election.Command) {
 	r.must(&ownedlog.Change{Revision: r.m.State().Ownership().Revision, Command: c})
 }
 
@@ -289,7 +289,7 @@ func (r *ownerRegion) gather() *sentBatch {
 	return b
 }
 
-func versionOf(row *job.Row, e ownership.Epoch) sentVersion {
+func versionOf(row *job.Row, e election.Epoch) sentVersion {
 	if row.Hidden {
 		return sentVersion{epoch: e, revision: row.Revision, retracted: true}
 	}

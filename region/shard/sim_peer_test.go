@@ -84,7 +84,7 @@ func (sh *simShard) stateJoin(y *simShard, origin crdt.RegionID, now bool) bool 
 	w.stats["state join"]++
 	if now {
 		before := sh.generation().OriginPoints(origin)
-		done := sh.submit(c).Outcome == Applied
+		done := sh.submit(c).Code == Applied
 		if done && outranked {
 			w.seals.gaveUp(before, c.To)
 		}
@@ -122,7 +122,7 @@ func (sh *simShard) level(origin crdt.RegionID, to []crdt.SourcePoint) bool {
 			c := &Advance{crdt.Advance{Generation: w.gen, Origin: origin, Deltas: cells.deltas(w),
 				Ranges: []crdt.Range{{Source: sp.Source, From: st.Point.Mark(), To: at}}}}
 			w.stats["levelled from own log"]++
-			if sh.submit(c).Outcome != Applied {
+			if sh.submit(c).Code != Applied {
 				w.need(w.seals.held(sh.region, sp.Source), "%s: an Advance of its own is not taken", sh.name())
 				return false
 			}
@@ -190,7 +190,7 @@ func (sh *simShard) pull(y *simShard, now bool) bool {
 			return false
 		}
 	case *Advance:
-		if res := sh.submit(c); res.Outcome == Refused || res.Outcome == Mismatch {
+		if res := sh.submit(c); res.Code == Refused || res.Code == Mismatch {
 			to := []crdt.SourcePoint{}
 			for _, x := range c.Ranges {
 				to = append(to, crdt.SourcePoint{Source: x.Source, Point: x.To})
@@ -303,14 +303,14 @@ func (sh *simShard) emit() bool {
 		if c.To <= o.Full && o.Pending == 0 {
 			return false
 		}
-		w.need(sh.submit(c).Outcome == Applied, "%s: plan %+v is refused, outbox %+v", sh.name(), c, o)
+		w.need(sh.submit(c).Code == Applied, "%s: plan %+v is refused, outbox %+v", sh.name(), c, o)
 	case sh.view == nil || sh.view.n != o.Last:
 		sh.view = sh.gather()
 	default:
 		for id, v := range sh.view.rows {
 			sh.send(id, v)
 		}
-		w.need(sh.submit(&outbox.Done{Generation: w.gen, N: sh.view.n, Index: sh.view.index, Dirty: sh.view.marks}).Outcome == Applied, "%s: done is refused", sh.name())
+		w.need(sh.submit(&outbox.Done{Generation: w.gen, N: sh.view.n, Index: sh.view.index, Dirty: sh.view.marks}).Code == Applied, "%s: done is refused", sh.name())
 		sh.view = nil
 	}
 	return true

@@ -301,7 +301,7 @@ func (s *simSeals) enter(b *simBallot) bool {
 		w.stats["sealed unheard of"]++
 	}
 	owner := w.shards[0][0]
-	if res := owner.submit(&SealLog{Epoch: uint64(owner.m.State().Epoch()), Seal: seal}); res.Outcome == Applied {
+	if res := owner.submit(&SealLog{Epoch: uint64(owner.m.State().Epoch()), Seal: seal}); res.Code == Applied {
 		s.least[b.log] = b.least
 	}
 	return true

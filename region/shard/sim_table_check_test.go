@@ -60,9 +60,9 @@ func (w *tableWorld) startFromOldDisks(r *tableRegion) {
 	if c.begun == 0 || !c.begun.Drawn() && !c.raised && (!reached || r.tables().Actor.Drawn()) {
 		return
 	}
-	at, old := r.tables().Marks[r.tables().Actor].Position, r.held
+	at, old := r.tables().Tips[r.tables().Actor].Position, r.held
 	w.need1(r.m.Restore(c.dir))
-	forgot := at - min(at, r.tables().Marks[c.begun].Position)
+	forgot := at - min(at, r.tables().Tips[c.begun].Position)
 	r.raft, r.base = make([][]byte, c.index), c.index
 	r.held, r.cursor, r.told, r.drawn = maps.Clone(c.held), map[*tableRegion]uint64{}, map[*tableRegion]tables.Summary{}, 0
 	w.forget(r, old)
@@ -72,7 +72,7 @@ func (w *tableWorld) startFromOldDisks(r *tableRegion) {
 		w.quiet = true                                                                              // it takes no write meanwhile
 		defer func() { w.quiet = false }()
 		for _, s := range w.regions {
-			for tries := 0; s != r && r.tables().Marks[c.begun].Position < s.tables().Marks[c.begun].Position && tries < 1000; tries++ {
+			for tries := 0; s != r && r.tables().Tips[c.begun].Position < s.tables().Tips[c.begun].Position && tries < 1000; tries++ {
 				if !r.pull(s) {
 					w.joinState(r, s)
 					r.merge(1 << 20)
@@ -233,7 +233,7 @@ func (w *tableWorld) converge() {
 				}
 				for r.pull(s) {
 				}
-				for tries := 0; !r.tables().Covers(s.tables().Marks) && tries < 100; tries++ {
+				for tries := 0; !r.tables().Covers(s.tables().Tips) && tries < 100; tries++ {
 					w.joinState(r, s)
 					for r.tables().Beside != nil && r.tables().Beside.Adopted {
 						r.merge(1 << 20)
@@ -271,9 +271,9 @@ func (w *tableWorld) raise(r *tableRegion) {
 		if s == r || r.cut || s.cut || !w.quiet && w.rng.IntN(4) == 0 {
 			continue
 		}
-		marks := table.Marks{}
-		marks.Join(s.tables().Marks)
-		told := tables.Summary{Actor: table.Actor(s.member), Marks: marks, Floor: s.tables().Floor, Swept: s.tables().Swept}
+		tips := table.Tips{}
+		tips.Join(s.tables().Tips)
+		told := tables.Summary{Actor: table.Actor(s.member), Tips: tips, Floor: s.tables().Floor, Swept: s.tables().Swept}
 		if s.tables().Actor.Member() == s.member {
 			told.Actor = s.tables().Actor
 		}
@@ -282,14 +282,14 @@ func (w *tableWorld) raise(r *tableRegion) {
 	r.begin()
 	if c := r.tables().NextFloor(r.others()); c != nil && r.begun() {
 		w.stats["floor"]++
-		if res := r.submit(c); res.Outcome != Applied {
-			w.t.Fatalf("raise: %v %s", res.Outcome, res.Reason)
+		if res := r.submit(c); res.Code != Applied {
+			w.t.Fatalf("raise: %v %s", res.Code, res.Reason)
 		}
 	}
 	if c := r.tables().NextSweep(r.others()); c != nil {
 		w.stats["swept"]++
-		if res := r.submit(c); res.Outcome != Applied {
-			w.t.Fatalf("sweep: %v %s", res.Outcome, res.Reason)
+		if res := r.submit(c); res.Code != Applied {
+			w.t.Fatalf("sweep: %v %s", res.Code, res.Reason)
 		}
 	}
 }
@@ -319,8 +319,8 @@ func (r *tableRegion) merge(size int) {
 	r.w.need1(errors.Join(err, snap.Close()))
 	if c != nil {
 		r.w.stats["merged"]++
-		if res := r.submit(c); res.Outcome != Applied {
-			r.w.t.Fatalf("merge: %v %s", res.Outcome, res.Reason)
+		if res := r.submit(c); res.Code != Applied {
+			r.w.t.Fatalf("merge: %v %s", res.Code, res.Reason)
 		}
 	}
 }

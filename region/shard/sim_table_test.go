@@ -206,7 +206,7 @@ func (r *tableRegion) actor() table.Actor {
 	if r.m.State().Format < tables.DrawnFormat {
 		return table.Actor(r.member)
 	}
-	if _, used := t.Marks[r.drawn]; r.drawn == 0 || used && t.Actor != r.drawn {
+	if _, used := t.Tips[r.drawn]; r.drawn == 0 || used && t.Actor != r.drawn {
 		r.drawn = table.ActorOf(r.member, r.w.rng.Uint64())
 	}
 	return r.drawn
@@ -217,8 +217,8 @@ func (r *tableRegion) begun() bool { return r.tables().Begun && r.tables().Actor
 // begin has the region write, where it may.
 func (r *tableRegion) begin() {
 	if c := r.tables().BeginAs(r.actor(), r.w.now-simDay+1, r.others()); c != nil {
-		if res := r.submit(c); res.Outcome != Applied {
-			r.w.t.Fatalf("%s: begin as %d: %v %s", r.name, c.Actor, res.Outcome, res.Reason)
+		if res := r.submit(c); res.Code != Applied {
+			r.w.t.Fatalf("%s: begin as %d: %v %s", r.name, c.Actor, res.Code, res.Reason)
 		}
 	}
 }
@@ -227,8 +227,8 @@ func (r *tableRegion) submit(c Command) Result {
 	raw := Encode(c)
 	r.raft = append(r.raft, raw)
 	res, ok := r.m.Apply(uint64(len(r.raft)), raw).(Result)
-	if !ok || res.Outcome == Malformed {
-		r.w.t.Fatalf("%s: %T is %v: %s", r.name, c, res.Outcome, res.Reason)
+	if !ok || res.Code == Malformed {
+		r.w.t.Fatalf("%s: %T is %v: %s", r.name, c, res.Code, res.Reason)
 	}
 	return res
 }
@@ -370,7 +370,7 @@ func (w *tableWorld) send(c *tableClient, op *simTableOp, r *tableRegion) {
 		r.close() // the leader does so every minute
 	}
 	res := r.submit(&tables.Write{Actor: r.actor(), Table: simTable(op.table), Type: simTypes[op.table], Key: simKey(op.key), Op: op.Op, Now: w.now, Limits: simLimits})
-	switch res.Outcome {
+	switch res.Code {
 	case Refused:
 		w.stats[res.Refusal.String()]++
 		c.next = 0 // the client goes on in another session
@@ -400,7 +400,7 @@ func (r *tableRegion) close() {
 
 // follows raises the format where what s tells is of a higher one.
 func (r *tableRegion) follows(s *tableRegion) {
-	if s.tables().Marks.Drawn() && r.m.State().Format < 2 {
+	if s.tables().Tips.Drawn() && r.m.State().Format < 2 {
 		r.submit(&Raise{2})
 	}
 }
@@ -420,7 +420,7 @@ func (r *tableRegion) pull(s *tableRegion) bool {
 		w.stats["trails"]++
 	}
 	if r.cursor[s] < s.base || trails {
-		if (trails || !r.tables().Covers(snap.Tables().Marks)) && !w.joinState(r, s) {
+		if (trails || !r.tables().Covers(snap.Tables().Tips)) && !w.joinState(r, s) {
 			return false
 		}
 		r.cursor[s] = snap.Index
@@ -433,14 +433,14 @@ func (r *tableRegion) pull(s *tableRegion) bool {
 	}
 	c, err := Decode(s.raft[list[0].Index-1])
 	w.need1(err)
-	f := tables.Forwarded(c, list[0].Actor, list[0].Mark)
+	f := tables.Forwarded(c, list[0].Actor, list[0].Tip)
 	res := r.submit(f)
 	switch {
-	case res.Outcome == Refused:
+	case res.Code == Refused:
 		if !w.joinState(r, s) {
 			return false
 		}
-	case res.Outcome == Applied && f.Op != nil:
+	case res.Code == Applied && f.Op != nil:
 		op := s.held[f.Op.Op.ID]
 		r.held[op.ID] = op
 	}
@@ -459,10 +459,10 @@ func (w *tableWorld) joinState(r, s *tableRegion) bool {
 	r.follows(s)
 	held := maps.Clone(s.held)
 	stage := r.submit(&tables.Stage{})
-	if stage.Outcome != Applied {
+	if stage.Code != Applied {
 		return false
 	}
-	c := &tables.Adopt{Copy: stage.Copy, Floor: snap.Tables().Floor, Marks: snap.Tables().Marks}
+	c := &tables.Adopt{Copy: stage.Copy, Floor: snap.Tables().Floor, Tips: snap.Tables().Tips}
 	broken := errors.New("broken off")
 	chunk := func(x *tables.Chunk) error {
 		if w.rng.IntN(12) == 0 {
@@ -488,7 +488,7 @@ func (w *tableWorld) joinState(r, s *tableRegion) bool {
 		return false
 	}
 	w.need1(err)
-	if r.submit(c).Outcome == Applied {
+	if r.submit(c).Code == Applied {
 		w.stats["adopted"]++
 		maps.Copy(r.held, held)
 	}

@@ -247,9 +247,9 @@ func (sh *simShard) submit(c Command) Result {
 	w.need(sh.m.Validate(c) == nil, "%s: %T is invalid: %v", sh.name(), c, sh.m.Validate(c))
 	sh.raft = append(sh.raft, raw)
 	res := sh.m.Apply(uint64(len(sh.raft)), raw).(Result)
-	w.stats[fmt.Sprintf("%T %v", c, res.Outcome)]++
-	w.need(res.Outcome != Malformed && res.Outcome != Unknown, "%s: %T is %v: %s", sh.name(), c, res.Outcome, res.Reason)
-	if res.Outcome == Applied {
+	w.stats[fmt.Sprintf("%T %v", c, res.Code)]++
+	w.need(res.Code != Malformed && res.Code != Unknown, "%s: %T is %v: %s", sh.name(), c, res.Code, res.Reason)
+	if res.Code == Applied {
 		_, installed := c.(*Install)
 		sh.keepsHistory(before, installed && w.seals != nil)
 		if installed || w.chance(0.05) {

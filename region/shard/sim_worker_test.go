@@ -343,7 +343,7 @@ func (w *world) deliver(i int) {
 	}
 	w.net = slices.Delete(w.net, i, i+1)
 	res := m.to.submit(m.c)
-	if k := m.worker; k != nil && !k.dead && (res.Outcome == Refused || res.Outcome == Mismatch) {
+	if k := m.worker; k != nil && !k.dead && (res.Code == Refused || res.Code == Mismatch) {
 		if w.chance(0.2) {
 			k.dead = true // stands down
 		} else {

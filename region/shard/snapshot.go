@@ -93,7 +93,7 @@ type PeerEntry struct {
 	Index uint64
 	Kind  PeerEntryKind
 	Actor table.Actor // PeerTable: whose entry the command is
-	Mark  table.Mark  // and the actor's mark after it
+	Tip   table.Tip   // and the actor's tip after it
 }
 
 // append appends all but the index.
@@ -101,14 +101,14 @@ func (o PeerEntry) append(b []byte) []byte {
 	if b = append(b, byte(o.Kind)); o.Kind != PeerTable {
 		return b
 	}
-	return tables.AppendMark(b, o.Actor, o.Mark)
+	return tables.AppendTip(b, o.Actor, o.Tip)
 }
 
 func readPeerEntry(index uint64, value []byte) (PeerEntry, error) {
 	r := readerOf(value)
 	o := PeerEntry{Index: index, Kind: PeerEntryKind(r.Byte())}
 	if o.Kind == PeerTable {
-		o.Actor, o.Mark = tables.ReadMark(r)
+		o.Actor, o.Tip = tables.ReadTip(r)
 	}
 	return o, r.Done()
 }

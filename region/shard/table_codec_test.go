@@ -21,17 +21,17 @@ func tableExamples() []Command {
 	sessions.Add(o.ID)
 	set := table.New(table.TypeSet, 5)
 	set.Apply(&o)
-	marks := table.Marks{1: {Position: 4, Closed: 5}, 300: {Position: 1}}
+	tips := table.Tips{1: {Position: 4, Closed: 5}, 300: {Position: 1}}
 	row := tables.RowName(op.Table, op.Key)
 	return []Command{
 		&tables.Write{Actor: 1, Table: op.Table, Type: op.Type, Key: op.Key, Op: o, Now: 2000, Limits: table.Limits{MaxAhead: 100, Open: 5, Gaps: 6}},
-		&tables.Forward{Actor: 2, Mark: table.Mark{Position: 9, Closed: 4}, Op: &op},
+		&tables.Forward{Actor: 2, Tip: table.Tip{Position: 9, Closed: 4}, Op: &op},
 		&tables.Close{Actor: 2, Born: 1500},
-		&tables.Begin{Actor: 2, Floor: 1100, Need: marks, Closed: 0},
-		&tables.RaiseFloor{Floor: 1200, Need: marks},
+		&tables.Begin{Actor: 2, Floor: 1100, Need: tips, Closed: 0},
+		&tables.RaiseFloor{Floor: 1200, Need: tips},
 		&tables.Stage{},
 		&tables.Chunk{Copy: 2, Number: 1, Rows: []tables.Row{{Row: row, Value: set.Append(nil)}}, Sessions: sessions.Append(nil)},
-		&tables.Adopt{Copy: 2, Chunks: 3, Floor: 1100, Marks: marks},
+		&tables.Adopt{Copy: 2, Chunks: 3, Floor: 1100, Tips: tips},
 		&tables.Merge{Copy: 2, From: []byte{0}, To: row, End: true, Keys: [][]byte{row}},
 		&tables.Abandon{Copy: 2},
 	}
@@ -40,15 +40,15 @@ func tableExamples() []Command {
 // Commands that speak of drawn actors come back too, and are of the format that has them.
 func TestCommandsOfDrawnActors(t *testing.T) {
 	drawn := table.ActorOf(2, 1<<63)
-	marks := table.Marks{1: {Position: 4, Closed: 5}, drawn: {Position: 1, Closed: 2, Latest: 3}}
+	tips := table.Tips{1: {Position: 4, Closed: 5}, drawn: {Position: 1, Closed: 2, Latest: 3}}
 	op := tables.Op{Table: tabledef.ID(registry.GenerationOf(1, 2)), Type: table.TypeCounter, Key: keyOf("k"), Op: increment(1)}
 	for _, c := range []Command{
 		&tables.Write{Actor: drawn, Table: op.Table, Type: op.Type, Key: op.Key, Op: op.Op, Now: 2000, Limits: table.Limits{MaxAhead: 100, Open: 5, Gaps: 6}},
-		&tables.Forward{Actor: drawn, Mark: table.Mark{Position: 9, Closed: 4, Latest: 7}, Op: &op},
+		&tables.Forward{Actor: drawn, Tip: table.Tip{Position: 9, Closed: 4, Latest: 7}, Op: &op},
 		&tables.Close{Actor: drawn, Born: 1500},
-		&tables.Begin{Actor: drawn, Floor: 1100, Need: marks, Closed: 1200},
-		&tables.RaiseFloor{Floor: 1200, Need: marks},
-		&tables.Adopt{Copy: 2, Chunks: 3, Floor: 1100, Marks: marks},
+		&tables.Begin{Actor: drawn, Floor: 1100, Need: tips, Closed: 1200},
+		&tables.RaiseFloor{Floor: 1200, Need: tips},
+		&tables.Adopt{Copy: 2, Chunks: 3, Floor: 1100, Tips: tips},
 	} {
 		raw := Encode(c)
 		got, err := Decode(raw)
@@ -74,8 +74,8 @@ func TestDecodeRefusesTables(t *testing.T) {
 	for name, raw := range map[string][]byte{
 		"a row without a table":   Encode(&tables.Chunk{Rows: []tables.Row{{Row: []byte("k"), Value: table.New(table.TypeSet, 0).Append(nil)}}}),
 		"a row of no type":        Encode(&tables.Chunk{Rows: []tables.Row{{Row: tables.RowName(id, keyOf("k")), Value: []byte("value")}}}),
-		"a key that is two":       Encode(&tables.Forward{Actor: 1, Mark: table.Mark{}, Op: &tables.Op{Table: id, Type: table.TypeCounter, Key: append(keyOf("k"), keyOf("l")...), Op: increment(1)}}),
-		"an operation of no type": Encode(&tables.Forward{Actor: 1, Mark: table.Mark{}, Op: &tables.Op{Table: id, Type: 77, Key: keyOf("k"), Op: increment(1)}}),
+		"a key that is two":       Encode(&tables.Forward{Actor: 1, Tip: table.Tip{}, Op: &tables.Op{Table: id, Type: table.TypeCounter, Key: append(keyOf("k"), keyOf("l")...), Op: increment(1)}}),
+		"an operation of no type": Encode(&tables.Forward{Actor: 1, Tip: table.Tip{}, Op: &tables.Op{Table: id, Type: 77, Key: keyOf("k"), Op: increment(1)}}),
 		"keys to merge in disorder": Encode(&tables.Merge{To: tables.RowName(id, keyOf("l")),
 			Keys: [][]byte{tables.RowName(id, keyOf("l")), tables.RowName(id, keyOf("k"))}}),
 		"keys to merge beyond the last": Encode(&tables.Merge{To: tables.RowName(id, keyOf("k")), Keys: [][]byte{tables.RowName(id, keyOf("l"))}}),

@@ -19,8 +19,8 @@ func TestTags(t *testing.T) {
 		t.Helper()
 		index++
 		res := m.Apply(index, Encode(c)).(Result)
-		if res.Outcome != Applied {
-			t.Fatalf("%T: %v: %s", c, res.Outcome, res.Reason)
+		if res.Code != Applied {
+			t.Fatalf("%T: %v: %s", c, res.Code, res.Reason)
 		}
 		return res
 	}

@@ -19,15 +19,15 @@ func TestAShardKeepsToVerdicts(t *testing.T) {
 	cfg, st := &Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 1}, newState()
 	v := verdictExamples()[0].(*verdict.Enter).Verdict
 	at, index := crdt.FirstPoint(v.Source, 0), uint64(0)
-	step := func(c Command, want Outcome) {
+	step := func(c Command, want Code) {
 		t.Helper()
 		index++
 		next, _, res, _ := apply(cfg, st, nil, index, Encode(c), c)
-		if st = next; res.Outcome != want {
-			t.Fatalf("command %d, a %T: %v %s; want %v", index, c, res.Outcome, res.Reason, want)
+		if st = next; res.Code != want {
+			t.Fatalf("command %d, a %T: %v %s; want %v", index, c, res.Code, res.Reason, want)
 		}
 	}
-	advance := func(offset int64, passed uint32, want Outcome) {
+	advance := func(offset int64, passed uint32, want Code) {
 		t.Helper()
 		to := pointOf(v.Source, "", offset, 10)
 		to.Passed = passed

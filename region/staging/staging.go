@@ -30,8 +30,8 @@ func Begin(ctx context.Context, propose Propose, begin shard.Command) (*Copy, er
 	if err != nil {
 		return nil, err
 	}
-	if res.Outcome != shard.Applied { // only then has the shard given a number
-		return nil, fmt.Errorf("begin a copy: %v %s", res.Outcome, res.Reason)
+	if res.Code != shard.Applied { // only then has the shard given a number
+		return nil, fmt.Errorf("begin a copy: %v %s", res.Code, res.Reason)
 	}
 	return &Copy{Number: res.Copy, propose: propose}, nil
 }
@@ -60,8 +60,8 @@ func (c *Copy) Abandon(ctx context.Context, command shard.Command) error {
 // do proposes a command, and fails unless it is accepted.
 func (c *Copy) do(ctx context.Context, what string, command shard.Command) error {
 	res, err := c.propose(ctx, command)
-	if err == nil && !res.Outcome.Accepted() {
-		err = fmt.Errorf("%s: %v %s", what, res.Outcome, res.Reason)
+	if err == nil && !res.Code.Accepted() {
+		err = fmt.Errorf("%s: %v %s", what, res.Code, res.Reason)
 	}
 	return err
 }

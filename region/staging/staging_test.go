@@ -8,13 +8,13 @@ import (
 )
 
 func TestOnlyChunksThatStandAreCounted(t *testing.T) {
-	next := shard.Result{Outcome: shard.Applied, Copy: 7}
+	next := shard.Result{Code: shard.Applied, Copy: 7}
 	c, err := Begin(t.Context(), func(ctx context.Context, _ shard.Command) (shard.Result, error) { return next, ctx.Err() }, &shard.StageBegin{})
 	if err != nil || c.Number != 7 {
 		t.Fatalf("copy %+v: %v", c, err)
 	}
-	for _, outcome := range []shard.Outcome{shard.Applied, shard.Duplicate, shard.Refused} {
-		next = shard.Result{Outcome: outcome}
+	for _, outcome := range []shard.Code{shard.Applied, shard.Duplicate, shard.Refused} {
+		next = shard.Result{Code: outcome}
 		if err := c.Add(t.Context(), &shard.StageChunk{}); (err != nil) != (outcome == shard.Refused) {
 			t.Errorf("%v: %v", outcome, err)
 		}
@@ -25,15 +25,15 @@ func TestOnlyChunksThatStandAreCounted(t *testing.T) {
 
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	next = shard.Result{Outcome: shard.Applied}
+	next = shard.Result{Code: shard.Applied}
 	if err := c.Abandon(ended, &shard.StageAbandon{}); err != nil {
 		t.Errorf("a copy is left open when its context has ended: %v", err)
 	}
 }
 
 func TestNoCopyBeginsWithoutANumber(t *testing.T) {
-	for _, outcome := range []shard.Outcome{shard.Duplicate, shard.Refused} {
-		propose := func(context.Context, shard.Command) (shard.Result, error) { return shard.Result{Outcome: outcome}, nil }
+	for _, outcome := range []shard.Code{shard.Duplicate, shard.Refused} {
+		propose := func(context.Context, shard.Command) (shard.Result, error) { return shard.Result{Code: outcome}, nil }
 		if c, err := Begin(t.Context(), propose, &shard.StageBegin{}); err == nil {
 			t.Errorf("%v: began the copy %+v", outcome, c)
 		}

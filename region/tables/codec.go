@@ -19,7 +19,7 @@ func (c *Forward) Drawn() bool    { return c.Actor.Drawn() }
 func (c *Close) Drawn() bool      { return c.Actor.Drawn() }
 func (c *Begin) Drawn() bool      { return c.Actor.Drawn() || c.Need.Drawn() }
 func (c *RaiseFloor) Drawn() bool { return c.Need.Drawn() }
-func (c *Adopt) Drawn() bool      { return c.Marks.Drawn() }
+func (c *Adopt) Drawn() bool      { return c.Tips.Drawn() }
 
 func (o *Op) append(b []byte) []byte {
 	b = wire.AppendBytes(append(append(b, o.Table[:]...), byte(o.Type)), o.Key)
@@ -53,7 +53,7 @@ func (c *Write) ReadBody(r *registry.Reader) {
 }
 
 func (c *Forward) AppendBody(b []byte) []byte {
-	b = AppendMark(b, c.Actor, c.Mark)
+	b = AppendTip(b, c.Actor, c.Tip)
 	if b = wire.AppendBool(b, c.Op != nil); c.Op != nil {
 		b = c.Op.append(b)
 	}
@@ -61,7 +61,7 @@ func (c *Forward) AppendBody(b []byte) []byte {
 }
 
 func (c *Forward) ReadBody(r *registry.Reader) {
-	c.Actor, c.Mark = ReadMark(r)
+	c.Actor, c.Tip = ReadTip(r)
 	if r.Bool() {
 		c.Op = &Op{}
 		c.Op.read(r)
@@ -83,7 +83,7 @@ func (c *Begin) AppendBody(b []byte) []byte {
 }
 
 func (c *Begin) ReadBody(r *registry.Reader) {
-	c.Actor, c.Floor, c.Need = readActor(r), readMillis(r), readMarks(r)
+	c.Actor, c.Floor, c.Need = readActor(r), readMillis(r), readTips(r)
 	if c.Actor.Drawn() {
 		c.Closed = readMillis(r)
 	}
@@ -93,7 +93,7 @@ func (c *RaiseFloor) AppendBody(b []byte) []byte {
 	return wire.AppendBytes(binary.AppendUvarint(b, uint64(c.Floor)), c.Need.Append(nil))
 }
 
-func (c *RaiseFloor) ReadBody(r *registry.Reader) { c.Floor, c.Need = readMillis(r), readMarks(r) }
+func (c *RaiseFloor) ReadBody(r *registry.Reader) { c.Floor, c.Need = readMillis(r), readTips(r) }
 
 func (c *Sweep) AppendBody(b []byte) []byte { return binary.AppendUvarint(b, uint64(c.Floor)) }
 
@@ -154,11 +154,11 @@ func readRowName(r *registry.Reader) []byte {
 
 func (c *Adopt) AppendBody(b []byte) []byte {
 	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(c.Copy)), uint64(c.Chunks))
-	return wire.AppendBytes(binary.AppendUvarint(b, uint64(c.Floor)), c.Marks.Append(nil))
+	return wire.AppendBytes(binary.AppendUvarint(b, uint64(c.Floor)), c.Tips.Append(nil))
 }
 
 func (c *Adopt) ReadBody(r *registry.Reader) {
-	c.Copy, c.Chunks, c.Floor, c.Marks = r.Uint32(), uint32(r.UvarintTo(maxParts)), readMillis(r), readMarks(r)
+	c.Copy, c.Chunks, c.Floor, c.Tips = r.Uint32(), uint32(r.UvarintTo(maxParts)), readMillis(r), readTips(r)
 }
 
 func (c *Merge) AppendBody(b []byte) []byte {
@@ -192,29 +192,29 @@ const maxMillis = 1<<48 - 1
 
 func readMillis(r *registry.Reader) int64 { return int64(r.UvarintTo(maxMillis)) }
 
-// AppendMark appends an actor and one of its marks.
-func AppendMark(b []byte, a table.Actor, m table.Mark) []byte {
+// AppendTip appends an actor and one of its tips.
+func AppendTip(b []byte, a table.Actor, m table.Tip) []byte {
 	return m.AppendOf(a, binary.AppendUvarint(b, uint64(a)))
 }
 
-// ReadMark decodes what AppendMark wrote.
-func ReadMark(r *registry.Reader) (table.Actor, table.Mark) {
-	a, m := readActor(r), table.Mark{Position: r.Uvarint(), Closed: readMillis(r)}
+// ReadTip decodes what AppendTip wrote.
+func ReadTip(r *registry.Reader) (table.Actor, table.Tip) {
+	a, m := readActor(r), table.Tip{Position: r.Uvarint(), Closed: readMillis(r)}
 	if a.Drawn() {
 		m.Latest = readMillis(r)
 	}
 	return a, m
 }
 
-// maxMarks bounds encoded Marks: all actors that there can be.
-const maxMarks = 1 << 21
+// maxTips bounds encoded Tips: all actors that there can be.
+const maxTips = 1 << 21
 
-func readMarks(r *registry.Reader) table.Marks {
-	b := r.Bytes(maxMarks)
+func readTips(r *registry.Reader) table.Tips {
+	b := r.Bytes(maxTips)
 	if r.Err != nil {
 		return nil
 	}
-	m, err := table.DecodeMarks(b)
+	m, err := table.DecodeTips(b)
 	r.Check(err)
 	return m
 }

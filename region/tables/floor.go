@@ -8,15 +8,15 @@ import (
 // Summary is what another region has told of its copy of the shard's tables, at one moment.
 type Summary struct {
 	Actor table.Actor // under which the region writes
-	Marks table.Marks // of all actors; nil if it has told nothing yet
+	Tips  table.Tips  // of all actors; nil if it has told nothing yet
 	Floor int64
 	Swept int64 // as in State
 }
 
-// Covers reports whether the shard holds all that another copy does, given that one's marks.
-func (t *State) Covers(o table.Marks) bool { return t.Marks.Covers(o, t.Floor) }
+// Covers reports whether the shard holds all that another copy does, given that one's tips.
+func (t *State) Covers(o table.Tips) bool { return t.Tips.Covers(o, t.Floor) }
 
-// Trails reports whether another copy has dropped marks of what this one may never have held: the shard was started from old disks, and
+// Trails reports whether another copy has dropped tips of what this one may never have held: the shard was started from old disks, and
 // only the state of that copy helps.
 func (t *State) Trails(o Summary) bool { return o.Swept > t.Floor }
 
@@ -30,7 +30,7 @@ func (t *State) BeginAs(self table.Actor, born int64, others []Summary) *Begin {
 	if t.Begun && t.Actor == self {
 		return nil
 	}
-	c := &Begin{Actor: self, Floor: t.Floor, Need: table.Marks{}}
+	c := &Begin{Actor: self, Floor: t.Floor, Need: table.Tips{}}
 	if self.Drawn() {
 		c.Closed = max(born, 0)
 		if t.Begun && t.Actor.Member() == self.Member() {
@@ -38,11 +38,11 @@ func (t *State) BeginAs(self table.Actor, born int64, others []Summary) *Begin {
 		}
 	}
 	for _, o := range others {
-		if o.Marks == nil || !t.Covers(o.Marks) || t.Trails(o) {
+		if o.Tips == nil || !t.Covers(o.Tips) || t.Trails(o) {
 			return nil
 		}
 		c.Floor = max(c.Floor, o.Floor)
-		c.Need.Join(o.Marks)
+		c.Need.Join(o.Tips)
 	}
 	return c
 }
@@ -53,17 +53,17 @@ func (t *State) NextFloor(others []Summary) *RaiseFloor {
 	if !t.Begun {
 		return nil
 	}
-	c := &RaiseFloor{Floor: t.Marks[t.Actor].Closed, Need: table.Marks{}}
-	c.Need.Join(t.Marks)
+	c := &RaiseFloor{Floor: t.Tips[t.Actor].Closed, Need: table.Tips{}}
+	c.Need.Join(t.Tips)
 	for _, o := range others {
-		own, begun := o.Marks[o.Actor]
+		own, begun := o.Tips[o.Actor]
 		if !begun && !mutant.On("table-floor-of-those-heard") || t.Trails(o) {
 			return nil
 		}
 		if begun {
 			c.Floor = min(c.Floor, own.Closed)
 		}
-		c.Need.Join(o.Marks)
+		c.Need.Join(o.Tips)
 	}
 	if c.Floor <= t.Floor || !t.Covers(c.Need) {
 		return nil
@@ -71,17 +71,17 @@ func (t *State) NextFloor(others []Summary) *RaiseFloor {
 	return c
 }
 
-// NextSweep returns the command that drops the marks of actors that are over in every region, nil if there are none.
+// NextSweep returns the command that drops the tips of actors that are over in every region, nil if there are none.
 func (t *State) NextSweep(others []Summary) *Sweep {
 	floor := t.Floor
 	for _, o := range others {
-		if o.Marks == nil {
+		if o.Tips == nil {
 			return nil
 		}
 		floor = min(floor, o.Floor)
 	}
-	for a, mark := range t.Marks {
-		if floor > t.Swept && a.Drawn() && mark.Over(floor) {
+	for a, tip := range t.Tips {
+		if floor > t.Swept && a.Drawn() && tip.Over(floor) {
 			return &Sweep{floor}
 		}
 	}

@@ -37,12 +37,12 @@ type Chunk struct {
 	Sessions     []byte // encoded table.Sessions; nil for none
 }
 
-// Adopt puts a filled copy into effect, with the marks and floor that cover it. From now on a key's value is the join of
+// Adopt puts a filled copy into effect, with the tips and floor that cover it. From now on a key's value is the join of
 // both copies.
 type Adopt struct {
 	Copy, Chunks uint32
 	Floor        int64
-	Marks        table.Marks
+	Tips         table.Tips
 }
 
 // Merge merges both copies' values of the next keys: all from From up to To, or to the end. Keys names those that either holds.
@@ -133,7 +133,7 @@ func (s *Step) Adopt(c *Adopt) {
 	case x.Chunks != c.Chunks:
 		s.Refuse("copy %d has %d chunks, not %d", x.Copy, x.Chunks, c.Chunks)
 		return
-	case s.Covers(c.Marks) && c.Floor <= s.sessions.Floor():
+	case s.Covers(c.Tips) && c.Floor <= s.sessions.Floor():
 		s.unstage()
 		s.Duplicate("")
 		return
@@ -150,16 +150,16 @@ func (s *Step) Adopt(c *Adopt) {
 		}
 	}
 	s.Clear(keyspace.PrefixRange(nameOf(kindPart)))
-	marks := table.Marks{}
-	marks.Join(t.Marks)
-	marks.Join(c.Marks)
-	marks.Sweep(t.Swept)
-	for _, actor := range slices.Sorted(maps.Keys(c.Marks)) {
-		if mark, kept := marks[actor]; kept {
-			s.Set(markKeyOf(actor), table.Marks{actor: mark}.Append(nil))
+	tips := table.Tips{}
+	tips.Join(t.Tips)
+	tips.Join(c.Tips)
+	tips.Sweep(t.Swept)
+	for _, actor := range slices.Sorted(maps.Keys(c.Tips)) {
+		if tip, kept := tips[actor]; kept {
+			s.Set(tipKeyOf(actor), table.Tips{actor: tip}.Append(nil))
 		}
 	}
-	t.Marks = marks
+	t.Tips = tips
 }
 
 // joinSessions adds a part of another copy's sessions. Those below the floor are complete.

@@ -254,9 +254,9 @@ func (s View) Digest() (crdt.Hash, error) {
 		return crdt.Hash{}, err
 	}
 	_, _ = h.Write(sessions.Append(nil))
-	marks := maps.Clone(s.Marks)
-	marks.Sweep(s.Floor) // each region drops them when it hears that all others may
-	_, _ = h.Write(marks.Append(nil))
+	tips := maps.Clone(s.Tips)
+	tips.Sweep(s.Floor) // each region drops them when it hears that all others may
+	_, _ = h.Write(tips.Append(nil))
 	err := s.Rows(chunkOfDigest, func(part []Row) error {
 		for _, row := range part {
 			of, ok := table.TypeOf(row.Value)

@@ -20,12 +20,12 @@ type State struct {
 	// Actor is the number under which this region last began to write; Begun says that it ever did.
 	Actor table.Actor
 	Begun bool
-	// Marks say how far each actor's history is held. Not to be modified.
-	Marks table.Marks
+	// Tips say how far each actor's history is held. Not to be modified.
+	Tips table.Tips
 	// Floor is the birth below which every session is complete in every region, Need what a copy had to hold to know so.
 	Floor int64
-	Need  table.Marks
-	// Swept is a floor that every region has reached: the marks of drawn actors that are over at it were dropped.
+	Need  table.Tips
+	// Swept is a floor that every region has reached: the tips of drawn actors that are over at it were dropped.
 	Swept int64
 	// Closed is the birth below which sessions take nothing more here. Open counts the sessions that live, Kept those and the
 	// ones that have ended above the floor, Beyond the operations that are held beyond one that is missing.
@@ -70,7 +70,7 @@ const (
 // Kinds of small values, after nameTable:
 const (
 	kindHead    = 'h' // actor, floor, the copy beside
-	kindMark    = 'm' // before an actor (2 bytes, a drawn one 8): its Marks
+	kindTip     = 'm' // before an actor (2 bytes, a drawn one 8): its Tips
 	kindSession = 's' // before birth (8) and nonce (8): the Sessions of one session
 	kindValue   = 'v' // before a row's name: a value
 	kindBeside  = 'w' // the same: a value of the copy beside
@@ -81,11 +81,11 @@ func nameOf(kind byte, parts ...[]byte) []byte {
 	return keyspace.MetaKey(append([][]byte{{nameTable, kind}}, parts...)...)
 }
 
-func markKeyOf(a table.Actor) []byte {
+func tipKeyOf(a table.Actor) []byte {
 	if a.Drawn() {
-		return nameOf(kindMark, binary.BigEndian.AppendUint64(nil, uint64(a)))
+		return nameOf(kindTip, binary.BigEndian.AppendUint64(nil, uint64(a)))
 	}
-	return nameOf(kindMark, binary.BigEndian.AppendUint16(nil, uint16(a)))
+	return nameOf(kindTip, binary.BigEndian.AppendUint16(nil, uint16(a)))
 }
 
 func sessionKey(id table.SessionID) []byte {
@@ -123,7 +123,7 @@ func (t *State) readHead(r *registry.Reader) {
 	r.RecordVersion()
 	t.Begun, t.Actor = r.Bool(), readActor(r)
 	t.sessions.Raise(readMillis(r))
-	t.Need, t.copies = readMarks(r), r.Uint32()
+	t.Need, t.copies = readTips(r), r.Uint32()
 	if r.Bool() {
 		x := &Beside{Copy: r.Uint32(), Chunks: r.Uint32(), Adopted: r.Bool(), Own: readMillis(r), Theirs: readMillis(r)}
 		x.Merged = bytes.Clone(r.Bytes(maxRowName + 1))
@@ -140,13 +140,13 @@ func Load(scan func(prefix []byte, each func(name, value *registry.Reader))) *St
 	t := New()
 	scan(toldKey(), t.Told.load)
 	scan(nameOf(kindHead), func(_, value *registry.Reader) { t.readHead(value) }) // the floor before the sessions above it
-	scan(nameOf(kindMark), func(name, value *registry.Reader) {
-		m, err := table.DecodeMarks(value.Rest())
+	scan(nameOf(kindTip), func(name, value *registry.Reader) {
+		m, err := table.DecodeTips(value.Rest())
 		value.Check(err)
-		for a, mark := range m {
-			t.Marks = withMark(t.Marks, a, mark)
-			if !bytes.Equal(name.Rest(), markKeyOf(a)[len(nameOf(kindMark)):]) {
-				name.Fail("the mark of actor %d", a)
+		for a, tip := range m {
+			t.Tips = withTip(t.Tips, a, tip)
+			if !bytes.Equal(name.Rest(), tipKeyOf(a)[len(nameOf(kindTip)):]) {
+				name.Fail("the tip of actor %d", a)
 			}
 		}
 	})
@@ -155,7 +155,7 @@ func Load(scan func(prefix []byte, each func(name, value *registry.Reader))) *St
 		value.Check(t.sessions.Load(value.Rest()))
 	})
 	if t.Begun {
-		t.sessions.Close(t.Marks[t.Actor].Closed)
+		t.sessions.Close(t.Tips[t.Actor].Closed)
 	}
 	for id := range t.sessions.All() {
 		t.Beyond += t.sessions.Beyond(id)
@@ -164,11 +164,11 @@ func Load(scan func(prefix []byte, each func(name, value *registry.Reader))) *St
 	return t
 }
 
-// withMark returns marks with one more. Marks that were handed out are not modified.
-func withMark(m table.Marks, a table.Actor, to table.Mark) table.Marks {
+// withTip returns tips with one more. Tips that were handed out are not modified.
+func withTip(m table.Tips, a table.Actor, to table.Tip) table.Tips {
 	next := maps.Clone(m)
 	if next == nil {
-		next = table.Marks{}
+		next = table.Tips{}
 	}
 	next[a] = to
 	return next

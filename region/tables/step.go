@@ -18,7 +18,7 @@ type Shard interface {
 	Malformed(reason string, args ...any)
 
 	// ForPeers lets other regions know of the command, as an entry of an actor's history.
-	ForPeers(actor table.Actor, m table.Mark)
+	ForPeers(actor table.Actor, m table.Tip)
 	// Leaves reports whether the region has stopped accepting new writes.
 	Leaves() bool
 	// FormatInForce is the shard's.

@@ -47,7 +47,7 @@ func apply[C any](m *shard, want string, command func(*Step, C), c C) Refusal {
 
 // text prints all of a State that is stored.
 func text(t *State) string {
-	return fmt.Sprintf("%x %x %x %d %d %d %v %v", t.appendHead(nil), t.Marks.Append(nil), t.sessions.Append(nil), t.Closed, t.Open, t.Beyond,
+	return fmt.Sprintf("%x %x %x %d %d %d %v %v", t.appendHead(nil), t.Tips.Append(nil), t.sessions.Append(nil), t.Closed, t.Open, t.Beyond,
 		t.Told.At(), t.Told.Live())
 }
 
@@ -74,7 +74,7 @@ func (m *shard) rows() (n int) {
 	return n
 }
 
-func (m *shard) ForPeers(table.Actor, table.Mark) {}
+func (m *shard) ForPeers(table.Actor, table.Tip) {}
 
 func (m *shard) Leaves() bool { return m.leaves }
 
@@ -134,7 +134,7 @@ func TestWhyAWriteIsRefused(t *testing.T) {
 	}
 }
 
-// TestDroppedTablesTakeTheirValues: and what other regions still bring of one counts for their marks alone.
+// TestDroppedTablesTakeTheirValues: and what other regions still bring of one counts for their tips alone.
 func TestDroppedTablesTakeTheirValues(t *testing.T) {
 	m := newShard(t, clicks, tags)
 	apply(m, "", (*Step).Begin, &Begin{Actor: 1})
@@ -146,9 +146,9 @@ func TestDroppedTablesTakeTheirValues(t *testing.T) {
 	apply(m, "duplicate", (*Step).Tell, &Tell{tabledef.IDOf(1, 10), nil})
 	apply(m, "", (*Step).Tell, &Tell{tabledef.IDOf(1, 11), nil})
 	w := add(2, "b")
-	apply(m, "", (*Step).Forward, &Forward{2, table.Mark{Position: 1}, &Op{w.Table, w.Type, w.Key, w.Op}})
-	if m.rows() != 0 || m.state.Marks[2].Position != 1 {
-		t.Errorf("%d values of a table that was dropped, marks %v", m.rows(), m.state.Marks)
+	apply(m, "", (*Step).Forward, &Forward{2, table.Tip{Position: 1}, &Op{w.Table, w.Type, w.Key, w.Op}})
+	if m.rows() != 0 || m.state.Tips[2].Position != 1 {
+		t.Errorf("%d values of a table that was dropped, marks %v", m.rows(), m.state.Tips)
 	}
 	apply(m, "table", (*Step).Tell, &Tell{tabledef.IDOf(1, 12), []Live{tags}})
 }
@@ -177,7 +177,7 @@ func TestACopyCountsOnceItIsAdopted(t *testing.T) {
 	if n := holds(); n != 1 {
 		t.Errorf("%d elements before the copy is adopted", n)
 	}
-	apply(m, "", (*Step).Adopt, &Adopt{1, 1, 0, from.state.Marks})
+	apply(m, "", (*Step).Adopt, &Adopt{1, 1, 0, from.state.Tips})
 	if n := holds(); n != 2 {
 		t.Errorf("%d elements when it is", n)
 	}
@@ -186,5 +186,5 @@ func TestACopyCountsOnceItIsAdopted(t *testing.T) {
 	if n := holds(); n != 2 || m.state.Beside != nil || m.rows() != 1 {
 		t.Errorf("%d elements when it is merged, in %d rows", n, m.rows())
 	}
-	apply(m, "duplicate", (*Step).Forward, &Forward{2, from.state.Marks[2], &Op{w.Table, w.Type, w.Key, w.Op}})
+	apply(m, "duplicate", (*Step).Forward, &Forward{2, from.state.Tips[2], &Op{w.Table, w.Type, w.Key, w.Op}})
 }

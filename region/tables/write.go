@@ -32,8 +32,8 @@ type Write struct {
 // refused where it is not the next one, and a duplicate where it is held.
 type Forward struct {
 	Actor table.Actor
-	Mark  table.Mark // the actor's mark after it
-	Op    *Op        // nil for a beginning or closing
+	Tip   table.Tip // the actor's tip after it
+	Op    *Op       // nil for a beginning or closing
 }
 
 // Op is an operation on a key of a table.
@@ -55,7 +55,7 @@ type Close struct {
 type Begin struct {
 	Actor table.Actor
 	Floor int64
-	Need  table.Marks
+	Need  table.Tips
 	// Closed also ends the sessions born before it. It covers everything the region may have promised to close, even if it
 	// was started from old disks and has forgotten. Only drawn actors use it.
 	Closed int64
@@ -64,10 +64,10 @@ type Begin struct {
 // RaiseFloor raises the birth below which every session is complete, where the shard holds what is needed for that.
 type RaiseFloor struct {
 	Floor int64
-	Need  table.Marks
+	Need  table.Tips
 }
 
-// Sweep drops the marks of drawn actors that are over at a floor which every region has reached.
+// Sweep drops the tips of drawn actors that are over at a floor which every region has reached.
 type Sweep struct{ Floor int64 }
 
 // Refusal says why an operation on a table was refused. The numbers travel between nodes.
@@ -163,33 +163,33 @@ func (s *Step) Write(c *Write) {
 // takeOwn numbers the next entry of this region's actor: an operation of a session born at born, or a closing.
 func (s *Step) takeOwn(closed, born int64) {
 	t := s.State
-	marks := withMark(t.Marks, t.Actor, t.Marks[t.Actor])
-	marks.Take(t.Actor, closed, born)
-	s.setMarks(marks, t.Actor)
+	tips := withTip(t.Tips, t.Actor, t.Tips[t.Actor])
+	tips.Take(t.Actor, closed, born)
+	s.setTips(tips, t.Actor)
 }
 
-// setMarks stores an actor's mark and lets other regions know.
-func (s *Step) setMarks(m table.Marks, actor table.Actor) {
+// setTips stores an actor's tip and lets other regions know.
+func (s *Step) setTips(m table.Tips, actor table.Actor) {
 	t := s.State
 	stored := m[actor]
 	if mutant.On("table-marks-apart") {
-		stored = t.Marks[actor] // the next command brings it
+		stored = t.Tips[actor] // the next command brings it
 	}
-	t.Marks = m
-	s.Set(markKeyOf(actor), table.Marks{actor: stored}.Append(nil))
+	t.Tips = m
+	s.Set(tipKeyOf(actor), table.Tips{actor: stored}.Append(nil))
 	s.ForPeers(actor, m[actor])
 }
 
-// Forwarded returns what another region is told of a command that is an entry of an actor's history, nil for any other command. Mark says
+// Forwarded returns what another region is told of a command that is an entry of an actor's history, nil for any other command. Tip says
 // where the history stands after it.
-func Forwarded(command any, actor table.Actor, m table.Mark) *Forward {
+func Forwarded(command any, actor table.Actor, m table.Tip) *Forward {
 	switch c := command.(type) {
 	case *Write:
 		return &Forward{actor, m, &Op{c.Table, c.Type, c.Key, c.Op}}
 	case *Forward:
 		return c
 	case *Close, *Begin:
-		return &Forward{Actor: actor, Mark: m}
+		return &Forward{Actor: actor, Tip: m}
 	}
 	return nil
 }
@@ -217,13 +217,13 @@ func (s *Step) keepOp(o *Op, v table.Value) {
 
 func (s *Step) Forward(c *Forward) {
 	t := s.State
-	if t.Marks.Holds(c.Actor, c.Mark, t.sessions.Floor()) {
+	if t.Tips.Holds(c.Actor, c.Tip, t.sessions.Floor()) {
 		s.Duplicate("")
 		return
 	}
-	marks := withMark(t.Marks, c.Actor, t.Marks[c.Actor])
-	if !marks.Follow(c.Actor, c.Mark) {
-		s.Refuse("entry %d of member %d is missing", t.Marks[c.Actor].Position+1, c.Actor)
+	tips := withTip(t.Tips, c.Actor, t.Tips[c.Actor])
+	if !tips.Follow(c.Actor, c.Tip) {
+		s.Refuse("entry %d of member %d is missing", t.Tips[c.Actor].Position+1, c.Actor)
 		return
 	}
 	if o := c.Op; o != nil {
@@ -242,7 +242,7 @@ func (s *Step) Forward(c *Forward) {
 		s.Followed++
 		s.keepOp(o, v)
 	}
-	s.setMarks(marks, c.Actor)
+	s.setTips(tips, c.Actor)
 }
 
 func (s *Step) Close(c *Close) {
@@ -267,15 +267,15 @@ func (s *Step) Begin(c *Begin) {
 		s.refuse(RefusedActor, "the shard does not hold yet what its floor was told with")
 		return
 	}
-	marks := withMark(t.Marks, c.Actor, t.Marks[c.Actor])
-	if t.Marks[c.Actor] == (table.Mark{}) {
-		delete(marks, c.Actor)
+	tips := withTip(t.Tips, c.Actor, t.Tips[c.Actor])
+	if t.Tips[c.Actor] == (table.Tip{}) {
+		delete(tips, c.Actor)
 	}
 	closed := max(c.Floor, t.sessions.Floor())
 	if s.FormatInForce() >= DrawnFormat { // before, a replica that was opened again took more than the others
 		closed = max(closed, c.Closed, t.promised(c.Actor.Member()))
 	}
-	if _, err := marks.Begin(c.Actor, closed); err != nil {
+	if _, err := tips.Begin(c.Actor, closed); err != nil {
 		s.refuse(RefusedActor, "%v", err)
 		return
 	}
@@ -288,14 +288,14 @@ func (s *Step) Begin(c *Begin) {
 	}
 	s.headChanged = true
 	t.Actor, t.Begun = c.Actor, true
-	s.setMarks(marks, c.Actor)
+	s.setTips(tips, c.Actor)
 }
 
 // promised returns the birth below which a member has closed sessions under any of its numbers.
 func (t *State) promised(member uint16) (closed int64) {
-	for a, mark := range t.Marks {
+	for a, tip := range t.Tips {
 		if a.Member() == member {
-			closed = max(closed, mark.Closed)
+			closed = max(closed, tip.Closed)
 		}
 	}
 	return max(closed, t.sessions.Closed())
@@ -308,9 +308,9 @@ func (s *Step) Sweep(c *Sweep) {
 		return
 	}
 	s.headChanged = true
-	t.Swept, t.Marks = c.Floor, maps.Clone(t.Marks)
-	for _, actor := range t.Marks.Sweep(c.Floor) {
-		s.Set(markKeyOf(actor), nil)
+	t.Swept, t.Tips = c.Floor, maps.Clone(t.Tips)
+	for _, actor := range t.Tips.Sweep(c.Floor) {
+		s.Set(tipKeyOf(actor), nil)
 	}
 }
 

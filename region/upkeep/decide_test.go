@@ -9,7 +9,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/ownedlog"
 	"github.com/watershed-db/watershed/region/peer"
@@ -63,7 +63,7 @@ func (b *bench) apply(list ...shard.Command) {
 	b.t.Helper()
 	for _, c := range list {
 		b.index++
-		if res, ok := b.machine.Apply(b.index, shard.Encode(c)).(shard.Result); !ok || res.Outcome != shard.Applied {
+		if res, ok := b.machine.Apply(b.index, shard.Encode(c)).(shard.Result); !ok || res.Code != shard.Applied {
 			b.t.Fatalf("%T: %+v", c, res)
 		}
 	}
@@ -275,7 +275,7 @@ func TestHorizonIsWhatEveryRegionBears(t *testing.T) {
 // Between two owners nobody says what is yet to be sent: no horizon moves meanwhile.
 func TestHorizonWaitsForTheNextOwner(t *testing.T) {
 	b := newBench(t, "emit: {sinks: [{kafka: {topic: out}}]}")
-	epoch := ownership.EpochOf(2, 2)
+	epoch := election.EpochOf(2, 2)
 	for i := range b.peers {
 		b.peers[i].Told[b.job.ID].Floor, b.peers[i].Told[b.job.ID].Sent = 2000, crdt.MinTime
 	}
@@ -283,7 +283,7 @@ func TestHorizonWaitsForTheNextOwner(t *testing.T) {
 	if b.settle(); b.generation().Horizon != 1000 {
 		t.Fatalf("horizon %d, and the owner bears 1000", b.generation().Horizon)
 	}
-	b.apply(&ownedlog.Change{Command: ownership.Command{Kind: ownership.Promise, Epoch: epoch}})
+	b.apply(&ownedlog.Change{Command: election.Command{Kind: election.Promise, Epoch: epoch}})
 	b.floor = 2000 // it has nothing to send any more
 	b.pass(horizonEvery, 0, 1)
 	if b.settle(); b.generation().Horizon != 1000 {

@@ -141,7 +141,7 @@ func once(ctx context.Context, o Options, d *Decider, logger hclog.Logger) error
 		if r, ok := c.(*shard.Reach); ok {
 			logger.Info("regions that can't be reached", "regions", names(r.Unreachable), "left out by", len(r.Excluded))
 		}
-		if res.Outcome == shard.Malformed {
+		if res.Code == shard.Malformed {
 			return fmt.Errorf("%T: %s", c, res.Reason)
 		}
 	}

@@ -22,7 +22,7 @@ const (
 )
 
 // tables makes the shard begin to write under the region's number once it knows of a table that all regions write, ends old
-// sessions, raises the floor, drops marks that nobody needs any more, and merges the copy fetched from another region.
+// sessions, raises the floor, drops tips that nobody needs any more, and merges the copy fetched from another region.
 func (d *Decider) tables(s *Seen) (list []shard.Command) {
 	t := s.State.Tables()
 	begun := t.Begun && t.Actor == s.Actor
@@ -54,10 +54,10 @@ func (d *Decider) tables(s *Seen) (list []shard.Command) {
 	return append(list, d.abandonedTables(s)...)
 }
 
-// waits reports whether there are marks of actors that write no more: they go when the floor has passed them, which rises by what is closed.
+// waits reports whether there are tips of actors that write no more: they go when the floor has passed them, which rises by what is closed.
 func waits(t *tables.State) bool {
 	members := map[uint16]bool{}
-	for a := range t.Marks {
+	for a := range t.Tips {
 		if a.Drawn() && members[a.Member()] {
 			return true
 		}

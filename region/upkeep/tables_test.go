@@ -54,7 +54,7 @@ func TestBeginsAndCloses(t *testing.T) {
 		t.Fatalf("before all others have told of theirs: %v", list)
 	}
 	for i := range b.peers {
-		b.peers[i].TableSummary = tables.Summary{Actor: table.Actor(i + 2), Marks: table.Marks{}}
+		b.peers[i].TableSummary = tables.Summary{Actor: table.Actor(i + 2), Tips: table.Tips{}}
 	}
 	if list := b.tablesOf(); len(list) != 1 || list[0].(*tables.Begin).Actor != 1 {
 		t.Fatalf("with a table: %v", list)
@@ -80,12 +80,12 @@ func TestBeginsAndCloses(t *testing.T) {
 	if list := b.tablesOf(); len(list) > 0 {
 		t.Errorf("when none is open: %v", list)
 	}
-	b.peers[0].TableSummary.Marks = table.Marks{2: {Position: 1, Closed: 1 << 47}}
+	b.peers[0].TableSummary.Tips = table.Tips{2: {Position: 1, Closed: 1 << 47}}
 	if list := b.tablesOf(); len(list) > 0 {
 		t.Errorf("when one has yet to begin: %v", list)
 	}
-	b.peers[1].TableSummary.Marks = table.Marks{3: {Position: 0, Closed: 1 << 47}}
-	b.apply(&tables.Forward{Actor: 2, Mark: table.Mark{Position: 1}})
+	b.peers[1].TableSummary.Tips = table.Tips{3: {Position: 0, Closed: 1 << 47}}
+	b.apply(&tables.Forward{Actor: 2, Tip: table.Tip{Position: 1}})
 	if list := b.tablesOf(); len(list) != 1 || b.State().Tables().Kept != 0 {
 		t.Errorf("when all have closed: %v, %d sessions are kept", list, b.State().Tables().Kept)
 	}
@@ -113,7 +113,7 @@ func TestCopyOfTables(t *testing.T) {
 	if list := b.tablesOf(); len(list) != 1 || b.State().Tables().Beside != nil {
 		t.Fatalf("not given up: %v", list)
 	}
-	b.apply(&tables.Stage{}, &tables.Adopt{Copy: 2, Marks: table.Marks{7: {Position: 1}}})
+	b.apply(&tables.Stage{}, &tables.Adopt{Copy: 2, Tips: table.Tips{7: {Position: 1}}})
 	if list := b.tablesOf(); len(list) != 1 || b.State().Tables().Beside != nil {
 		t.Fatalf("not merged: %v", list)
 	}

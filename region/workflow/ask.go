@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/router"
@@ -95,14 +95,14 @@ func OwnerStatus(err error) error {
 	case errors.As(err, &other):
 		return router.WithDetail(codes.FailedPrecondition, err,
 			&watershedv1.ErrorDetail{Owner: string(other.Owner), OwnerEpoch: uint64(other.Epoch), Reason: router.ReasonNotOwner})
-	case errors.Is(err, ownership.ErrIsOwner):
+	case errors.Is(err, election.ErrIsOwner):
 		return router.WithReason(codes.FailedPrecondition, reasonOwner, "%v", err)
-	case errors.Is(err, ownership.ErrNoMember), errors.Is(err, ownership.ErrBehind),
-		errors.Is(err, ownership.ErrUnreachable), errors.Is(err, ownership.ErrOwnerLives), errors.Is(err, ownership.ErrOut),
-		errors.Is(err, ownership.ErrLastCopy), errors.Is(err, owner.ErrNothingLost), errors.Is(err, owner.ErrFlipBack),
+	case errors.Is(err, election.ErrNoMember), errors.Is(err, election.ErrBehind),
+		errors.Is(err, election.ErrUnreachable), errors.Is(err, election.ErrOwnerLives), errors.Is(err, election.ErrOut),
+		errors.Is(err, election.ErrLastCopy), errors.Is(err, owner.ErrNothingLost), errors.Is(err, owner.ErrFlipBack),
 		errors.Is(err, owner.ErrRemoved):
 		return status.Error(codes.FailedPrecondition, err.Error())
-	case errors.Is(err, ownership.ErrBusy), errors.Is(err, ownership.ErrFlipping), errors.Is(err, ownership.ErrFull):
+	case errors.Is(err, election.ErrBusy), errors.Is(err, election.ErrFlipping), errors.Is(err, election.ErrFull):
 		return status.Error(codes.Aborted, err.Error())
 	}
 	return err

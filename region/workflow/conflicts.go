@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/table"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -26,20 +26,20 @@ import (
 
 // ConflictID names an entry of the divergence ledger: the shard, and the entry of its log that was cut off.
 type ConflictID struct {
-	Shard keyspace.ShardID
-	Mark  ownership.Mark
+	Shard   keyspace.ShardID
+	EntryID election.EntryID
 }
 
 // String returns the ID as operators write it.
 func (c ConflictID) String() string {
-	return fmt.Sprintf("%d-%d@%d-%d", c.Shard, c.Mark.Epoch.Counter(), c.Mark.Epoch.Owner(), c.Mark.Position)
+	return fmt.Sprintf("%d-%d@%d-%d", c.Shard, c.EntryID.Epoch.Counter(), c.EntryID.Epoch.Owner(), c.EntryID.Position)
 }
 
 // ParseConflictID reads what String returns, in a deployment of so many shards.
 func ParseConflictID(text string, shards int) (c ConflictID, err error) {
 	var id, counter, member, position uint64
 	_, err = fmt.Sscanf(text, "%d-%d@%d-%d", &id, &counter, &member, &position)
-	c.Mark = ownership.Mark{Epoch: ownership.EpochOf(counter, ownership.MemberID(member)), Position: ownership.Position(position)}
+	c.EntryID = election.EntryID{Epoch: election.EpochOf(counter, election.MemberID(member)), Position: election.Position(position)}
 	c.Shard = keyspace.ShardID(id)
 	if err != nil || id >= uint64(shards) || member >= 1<<16 || c.String() != text {
 		return c, status.Errorf(codes.InvalidArgument, "%.64q names no entry of a ledger", text)
@@ -128,8 +128,8 @@ func (w *Runner) DiscardConflict(ctx context.Context, in *watershedv1.DiscardCon
 	switch _, err := ParseConflictID(in.GetId(), w.Shards); {
 	case err != nil:
 		return nil, err
-	case strings.TrimSpace(in.GetReason()) == "" || len(in.GetReason()) > owned.MaxReason:
-		return nil, status.Errorf(codes.InvalidArgument, "a reason is needed, of at most %d bytes", owned.MaxReason)
+	case strings.TrimSpace(in.GetReason()) == "" || len(in.GetReason()) > ownedtable.MaxReason:
+		return nil, status.Errorf(codes.InvalidArgument, "a reason is needed, of at most %d bytes", ownedtable.MaxReason)
 	case in.GetRegion() == w.Region:
 		return w.discard(ctx, in)
 	}
@@ -165,12 +165,12 @@ func (w *Runner) discard(ctx context.Context, in *watershedv1.DiscardConflictReq
 	if err != nil {
 		return nil, err
 	}
-	res, err := w.Router.Propose(ctx, id.Shard, &ownedlog.Discard{Mark: id.Mark, Reason: in.GetReason()})
+	res, err := w.Router.Propose(ctx, id.Shard, &ownedlog.Discard{EntryID: id.EntryID, Reason: in.GetReason()})
 	if err != nil {
 		return nil, err
 	}
 	out := &watershedv1.DiscardConflictResponse{}
-	if res.Outcome == shard.Applied {
+	if res.Code == shard.Applied {
 		out.Regions = []string{w.Region}
 	}
 	return out, nil
@@ -193,7 +193,7 @@ func (w *Runner) ReplayConflict(ctx context.Context, in *watershedv1.ReplayConfl
 		return nil, w.noConflict(in.GetId(), found.GetMissing())
 	}
 	c := found.GetConflicts()[0]
-	op, err := owned.DecodeOp(c.GetPayload())
+	op, err := ownedtable.DecodeOp(c.GetPayload())
 	switch {
 	case c.GetOperation() == "state":
 		return nil, status.Errorf(codes.FailedPrecondition, "%s is a whole state, not a single write", in.GetId())
@@ -207,17 +207,17 @@ func (w *Runner) ReplayConflict(ctx context.Context, in *watershedv1.ReplayConfl
 		return nil, fmt.Errorf("open a session: %w", err)
 	}
 	op.Replays, op.Time = op.Names(), time.Now().UnixMilli()
-	op.ID = owned.ID{Session: owned.Session{Born: op.Time, Nonce: binary.LittleEndian.Uint64(nonce[:])}, Sequence: 1}
+	op.ID = ownedtable.ID{Session: ownedtable.Session{Born: op.Time, Nonce: binary.LittleEndian.Uint64(nonce[:])}, Sequence: 1}
 	if in.GetAnyway() {
-		op.Expect = owned.Expect{}
+		op.Expect = ownedtable.Expect{}
 	}
 	return w.replay(ctx, id, &watershedv1.ReplayConflictRequest{Id: in.GetId(), Payload: op.Append(nil)})
 }
 
 // replay writes at the shard's owner, wherever that is.
 func (w *Runner) replay(ctx context.Context, id ConflictID, in *watershedv1.ReplayConflictRequest) (*watershedv1.ReplayConflictResponse, error) {
-	op, err := owned.DecodeOp(in.GetPayload())
-	if err != nil || op.Kind == owned.Sweep || op.Replays.Sequence == 0 {
+	op, err := ownedtable.DecodeOp(in.GetPayload())
+	if err != nil || op.Kind == ownedtable.Sweep || op.Replays.Sequence == 0 {
 		return nil, status.Errorf(codes.InvalidArgument, "the operation to replay is not a write: %v", err)
 	}
 	if w.Router.State(0).Removed() {
@@ -234,8 +234,8 @@ func (w *Runner) replay(ctx context.Context, id ConflictID, in *watershedv1.Repl
 		if err != nil {
 			return nil, err
 		}
-		res, err := owned.DecodeResult(raw)
-		return &watershedv1.ReplayConflictResponse{Applied: res.Outcome == owned.Applied, Again: res.Again, Verdict: res.Outcome.String(), Owner: w.Region}, err
+		res, err := ownedtable.DecodeResult(raw)
+		return &watershedv1.ReplayConflictResponse{Applied: res.Code == ownedtable.Applied, Again: res.Again, Verdict: res.Code.String(), Owner: w.Region}, err
 	}
 	return atOwner(ctx, w, uint32(id.Shard), in, watershedv1.ClusterServiceClient.ReplayConflict, write)
 }

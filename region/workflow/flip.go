@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
@@ -33,13 +33,13 @@ const (
 // Owner is a shard's owned log where this node leads it; owner.Shard is one.
 type Owner interface {
 	View() owner.View
-	Turns() ([]owned.Turn, error)
+	Turns() ([]ownedtable.Turn, error)
 	Now() time.Time
 	Write(ctx context.Context, entry []byte, quorum bool) ([]byte, error)
 	Flip(ctx context.Context, to crdt.RegionID) (owner.Given, error)
 	Cost(context.Context) (owner.Forced, error)
 	Force(context.Context) (owner.Forced, error)
-	Add(context.Context, owner.Newcomer) (ownership.MemberID, ownership.Position, error)
+	Add(context.Context, owner.Newcomer) (election.MemberID, election.Position, error)
 	Leave(ctx context.Context, region crdt.RegionID) error
 }
 
@@ -102,7 +102,7 @@ func (w *Runner) flip(ctx context.Context, here Owner, in *watershedv1.FlipReque
 		return nil, err
 	}
 	out := &watershedv1.FlipResponse{
-		From: w.Region, FromEpoch: uint64(note.Epoch), Position: uint64(note.Mark.Position), PositionEpoch: uint64(note.Mark.Epoch),
+		From: w.Region, FromEpoch: uint64(note.Epoch), Position: uint64(note.EntryID.Position), PositionEpoch: uint64(note.EntryID.Epoch),
 	}
 	for {
 		v := here.View()
@@ -111,7 +111,7 @@ func (w *Runner) flip(ctx context.Context, here Owner, in *watershedv1.FlipReque
 				return nil, status.Errorf(codes.Aborted, "shard %d was given up, and region %s owns it now", in.GetShard(), v.Owner)
 			}
 			out.Epoch, out.PauseUs = uint64(v.Epoch), time.Since(note.Since).Microseconds()
-			first := ownership.Mark{Epoch: v.Epoch, Position: note.Mark.Position + 1}
+			first := election.EntryID{Epoch: v.Epoch, Position: note.EntryID.Position + 1}
 			out.Certificate = w.certify(ctx, here, in.GetShard(), in.GetTo(), first)
 			return out, nil
 		}
@@ -135,7 +135,7 @@ func (w *Runner) Force(ctx context.Context, in *watershedv1.ForceRequest) (*wate
 // force claims a shard that this node leads, and waits until this region owns it. A dry one only tells what that would cost.
 func (w *Runner) force(ctx context.Context, here Owner, in *watershedv1.ForceRequest) (*watershedv1.ForceResponse, error) {
 	if v := here.View(); v.Serves {
-		return nil, ownership.ErrIsOwner
+		return nil, election.ErrIsOwner
 	}
 	act := here.Force
 	if in.GetDry() {
@@ -210,7 +210,7 @@ func (w *Runner) view(_ context.Context, here Owner, _ *watershedv1.OwnershipReq
 	}
 	for _, m := range v.Config.Members {
 		out.Members = append(out.Members, &watershedv1.OwnershipMember{Member: uint32(m.ID), Region: m.Region,
-			Witness: m.Role == ownership.Witness, Joining: m.Joining, Behind: m.Behind})
+			Witness: m.Role == election.Witness, Joining: m.Joining, Behind: m.Behind})
 	}
 	return &watershedv1.OwnershipResponse{Regions: []*watershedv1.ShardOwnership{out}}, nil
 }
@@ -224,7 +224,7 @@ const (
 
 // certify compares what the old owner, which this node leads, and the new one held at the new owner's first entry, which changes nothing. The
 // shard is in use again by then. Where a region did not report what it held, the certificate says so.
-func (w *Runner) certify(ctx context.Context, here Owner, shard uint32, to string, first ownership.Mark) *watershedv1.FlipCertificate {
+func (w *Runner) certify(ctx context.Context, here Owner, shard uint32, to string, first election.EntryID) *watershedv1.FlipCertificate {
 	// This is a new request, however often the original was forwarded.
 	ctx, cancel := context.WithTimeout(metadata.NewOutgoingContext(metadata.NewIncomingContext(ctx, nil), nil), certifiedWithin)
 	defer cancel()
@@ -248,22 +248,22 @@ func (w *Runner) certify(ctx context.Context, here Owner, shard uint32, to strin
 
 var errNoTurn = errors.New("the entry is not among the last ones of its kind")
 
-func stateAt(here Owner, at ownership.Mark) (*watershedv1.HeldState, error) {
+func stateAt(here Owner, at election.EntryID) (*watershedv1.HeldState, error) {
 	turns, err := here.Turns()
 	for _, t := range turns {
-		if t.Mark == at {
+		if t.EntryID == at {
 			return heldState(t), nil
 		}
 	}
 	return nil, errors.Join(err, errNoTurn)
 }
 
-func heldState(t owned.Turn) *watershedv1.HeldState {
+func heldState(t ownedtable.Turn) *watershedv1.HeldState {
 	digest := t.Head.Digest()
 	return &watershedv1.HeldState{Rows: t.Head.Rows, Sessions: t.Head.Sessions, Digest: digest[:]}
 }
 
-func (w *Runner) stateElsewhere(ctx context.Context, shard uint32, region string, at ownership.Mark) (*watershedv1.HeldState, error) {
+func (w *Runner) stateElsewhere(ctx context.Context, shard uint32, region string, at election.EntryID) (*watershedv1.HeldState, error) {
 	view, err := AtRegion(ctx, w, region, &watershedv1.OwnershipRequest{Shard: shard}, watershedv1.ClusterServiceClient.Ownership, nil)
 	if err != nil {
 		return nil, err
@@ -285,7 +285,7 @@ func turnsOf(here Owner) (list []*watershedv1.OwnershipTurn) {
 		return nil // the view is of use without
 	}
 	for _, t := range turns[max(0, len(turns)-toldTurns):] {
-		list = append(list, &watershedv1.OwnershipTurn{Epoch: uint64(t.Mark.Epoch), Position: uint64(t.Mark.Position), State: heldState(t)})
+		list = append(list, &watershedv1.OwnershipTurn{Epoch: uint64(t.EntryID.Epoch), Position: uint64(t.EntryID.Position), State: heldState(t)})
 	}
 	return list
 }

@@ -11,16 +11,16 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/owner"
 )
 
 // given is what region a ends with, and taken where region b begins.
 var (
-	given = ownership.Mark{Epoch: ownership.EpochOf(1, 1), Position: 7}
-	taken = ownership.Mark{Epoch: ownership.EpochOf(2, 2), Position: 8}
+	given = election.EntryID{Epoch: election.EpochOf(1, 1), Position: 7}
+	taken = election.EntryID{Epoch: election.EpochOf(2, 2), Position: 8}
 )
 
 // flipped has region a hand shard 0 to region b. A word of b's epoch comes after some time, and b itself answers some time later.
@@ -28,7 +28,7 @@ func flipped(t *testing.T, heard, answers time.Duration, by string) (*watershedv
 	w, began := newWorld(t, "b", "c"), time.Now()
 	w.owner = &ownedLog{
 		flip: func() (owner.Given, error) {
-			return owner.Given{Note: ownership.Note{Epoch: given.Epoch, Mark: given}, Since: began}, nil
+			return owner.Given{Note: election.Note{Epoch: given.Epoch, EntryID: given}, Since: began}, nil
 		},
 		view: func() owner.View {
 			if time.Since(began) < heard {
@@ -42,7 +42,7 @@ func flipped(t *testing.T, heard, answers time.Duration, by string) (*watershedv
 			return nil, errSilent
 		}
 		return &watershedv1.OwnershipResponse{Regions: []*watershedv1.ShardOwnership{{Region: region, Turns: []*watershedv1.OwnershipTurn{
-			{Epoch: uint64(taken.Epoch), Position: uint64(taken.Position), State: heldState(owned.Turn{})}}}}}, nil
+			{Epoch: uint64(taken.Epoch), Position: uint64(taken.Position), State: heldState(ownedtable.Turn{})}}}}}, nil
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()

@@ -102,8 +102,8 @@ func (w *Runner) stopShards(ctx context.Context, stop shard.Command, stands func
 		if err != nil {
 			return nil, err
 		}
-		if !result.Outcome.Accepted() {
-			return nil, fmt.Errorf("shard %d: %v %s", id, result.Outcome, result.Reason)
+		if !result.Code.Accepted() {
+			return nil, fmt.Errorf("shard %d: %v %s", id, result.Code, result.Reason)
 		}
 		return stands(id)
 	}) {

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -168,13 +168,13 @@ func (w *Runner) empty(ctx context.Context, r config.Region, resigned bool) (lef
 // stage enters a region's new stage into the registry, and names the regions that have yet to hear of it.
 func (w *Runner) stage(ctx context.Context, region string, to registry.Stage) (missing []string, err error) {
 	res, err := w.Submit(ctx, &shard.ChangeRegion{Region: crdt.RegionID(region), Stage: to})
-	if err == nil && !res.Outcome.Accepted() {
+	if err == nil && !res.Code.Accepted() {
 		err = status.Error(codes.FailedPrecondition, res.Reason)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if r, _ := w.Member(region); res.Outcome == shard.Duplicate && to == registry.Member && !r.Added {
+	if r, _ := w.Member(region); res.Code == shard.Duplicate && to == registry.Member && !r.Added {
 		return nil, nil // it is a founding region, so the registry has no entry for others to hear of
 	}
 	_, missing = w.Spread(ctx, func(r *registry.Registry) uint64 {
@@ -193,7 +193,7 @@ func (w *Runner) leaveShard(ctx context.Context, in *watershedv1.RemoveRegionReq
 	leave := func(ctx context.Context, here Owner, in *watershedv1.RemoveRegionRequest) (*watershedv1.RemoveRegionResponse, error) {
 		for {
 			err := here.Leave(ctx, crdt.RegionID(in.GetRegion()))
-			if !errors.Is(err, ownership.ErrBusy) {
+			if !errors.Is(err, election.ErrBusy) {
 				return &watershedv1.RemoveRegionResponse{}, err
 			}
 			if !clock.Sleep(ctx, lookEvery) {
@@ -234,13 +234,13 @@ func (w *Runner) Join(ctx context.Context, in *peerv1.JoinRequest) (*peerv1.Join
 			out = answer
 			return err
 		}
-		region, role := in.GetHello().GetRegion(), ownership.Data
+		region, role := in.GetHello().GetRegion(), election.Data
 		if r, _ := w.Member(region); r.Witness {
-			role = ownership.Witness
+			role = election.Witness
 		}
-		n := owner.Newcomer{Region: crdt.RegionID(region), Role: role, Instead: ownership.MemberID(min(in.GetInstead(), 1<<16-1))}
+		n := owner.Newcomer{Region: crdt.RegionID(region), Role: role, Instead: election.MemberID(min(in.GetInstead(), 1<<16-1))}
 		for _, m := range in.GetHeld()[:min(len(in.GetHeld()), maxHeld)] {
-			n.Held = append(n.Held, ownership.Mark{Epoch: ownership.Epoch(m.GetEpoch()), Position: ownership.Position(m.GetPosition())})
+			n.Held = append(n.Held, election.EntryID{Epoch: election.Epoch(m.GetEpoch()), Position: election.Position(m.GetPosition())})
 		}
 		m, stands, err := here.Add(ctx, n)
 		out.Member, out.Stands = uint32(m), uint64(stands)

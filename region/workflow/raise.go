@@ -48,7 +48,7 @@ func (w *Runner) raise(ctx context.Context, format uint32) error {
 				if err != nil {
 					return err
 				}
-				if o := result.Outcome; o != shard.Applied && o != shard.Duplicate {
+				if o := result.Code; o != shard.Applied && o != shard.Duplicate {
 					return status.Errorf(codes.Internal, "shard %d: %v: %s", id, o, result.Reason)
 				}
 			}

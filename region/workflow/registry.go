@@ -129,7 +129,7 @@ func (w *Runner) Enter(ctx context.Context, command shard.Command) (shard.Result
 		return shard.Result{}, status.Errorf(codes.InvalidArgument, "a %T is not a registry command", command)
 	}
 	result, err := w.Router.Propose(ctx, 0, command)
-	if err == nil && result.Outcome == shard.Elsewhere {
+	if err == nil && result.Code == shard.Elsewhere {
 		region, epoch := w.Router.State(0).Owner()
 		err = OwnerStatus(&owner.NotOwnerError{Owner: region, Epoch: epoch})
 	}
@@ -168,11 +168,11 @@ func (w *Runner) Spread(ctx context.Context, position func(*registry.Registry) u
 // Delete removes a job or a table from the registry, by a command that makes an entry op. It names the regions that have yet to hear of it.
 func (w *Runner) Delete(ctx context.Context, command shard.Command, op registry.EntryOp) (existed bool, missing []string, err error) {
 	result, err := w.Submit(ctx, command)
-	if err != nil || result.Outcome == shard.Duplicate {
+	if err != nil || result.Code == shard.Duplicate {
 		return false, nil, err
 	}
-	if result.Outcome != shard.Applied {
-		return false, nil, status.Errorf(codes.Internal, "the registry says %v: %s", result.Outcome, result.Reason)
+	if result.Code != shard.Applied {
+		return false, nil, status.Errorf(codes.Internal, "the registry says %v: %s", result.Code, result.Reason)
 	}
 	_, missing = w.Spread(ctx, func(r *registry.Registry) uint64 {
 		for _, e := range r.After(0) {

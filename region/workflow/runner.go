@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/owned"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -53,7 +53,7 @@ type Calls interface {
 	// Ledger reads the ledger of a shard that this node leads.
 	Ledger(context.Context, keyspace.ShardID, *watershedv1.ConflictsRequest) (*watershedv1.ConflictsResponse, error)
 	// Room refuses an operation that makes the state of a shard that this node leads grow, while there is no room for it.
-	Room(keyspace.ShardID, *owned.Op) error
+	Room(keyspace.ShardID, *ownedtable.Op) error
 	// CatchUp returns when this node's replica of shard 0 has applied every command that was acknowledged before the call.
 	CatchUp(context.Context) error
 	// Settled reports whether every shard of this region is up to a position of the registry.

@@ -302,7 +302,7 @@ func (w *Runner) answering(ctx context.Context, regions []config.Region) []confi
 // enterSeal enters a seal into the registry, and returns the one that the registry has: another call may have been faster.
 func (w *Runner) enterSeal(ctx context.Context, seal *registry.Seal) (*registry.Seal, error) {
 	result, err := w.Submit(ctx, &shard.SealLog{Seal: *seal})
-	if err != nil || result.Outcome == shard.Applied {
+	if err != nil || result.Code == shard.Applied {
 		return seal, err
 	}
 	looking, cancel := share(ctx, 2)
@@ -312,7 +312,7 @@ func (w *Runner) enterSeal(ctx context.Context, seal *registry.Seal) (*registry.
 		stands = r.Seal(seal.Log)
 		return stands != nil
 	}) {
-		return nil, status.Errorf(codes.FailedPrecondition, "the registry says %v: %s", result.Outcome, result.Reason)
+		return nil, status.Errorf(codes.FailedPrecondition, "the registry says %v: %s", result.Code, result.Reason)
 	}
 	return stands, nil
 }

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/router"
 )
@@ -19,7 +19,7 @@ import (
 // A call follows the word of each region until one that owns the shard takes it, over the moment when none does.
 func TestSeekOwner(t *testing.T) {
 	named := func(region crdt.RegionID) error {
-		return OwnerStatus(&owner.NotOwnerError{Owner: region, Epoch: ownership.EpochOf(3, 2)})
+		return OwnerStatus(&owner.NotOwnerError{Owner: region, Epoch: election.EpochOf(3, 2)})
 	}
 	never := func(uint64) bool { return false }
 	gone := status.Error(codes.Unavailable, "connection refused")
@@ -80,18 +80,18 @@ func TestSeekOwner(t *testing.T) {
 // TestAFrozenOwnerIsNotWaitedFor: as soon as this region has heard that another one has taken over from the one that was asked, the call
 // goes there. The word of the owner that hangs is not heard of as later.
 func TestAFrozenOwnerIsNotWaitedFor(t *testing.T) {
-	last := ownership.EpochOf(3, 2)
+	last := election.EpochOf(3, 2)
 	var asked []string
 	err := SeekOwner(t.Context(), "a", func(epoch uint64) bool {
-		if epoch == uint64(ownership.EpochOf(3, 2)) {
-			last = ownership.EpochOf(4, 3) // c has taken over
+		if epoch == uint64(election.EpochOf(3, 2)) {
+			last = election.EpochOf(4, 3) // c has taken over
 		}
 		return uint64(last) > epoch
 	}, func(ctx context.Context, region string) error {
 		asked = append(asked, region)
 		switch region {
 		case "a":
-			return OwnerStatus(&owner.NotOwnerError{Owner: map[ownership.MemberID]crdt.RegionID{2: "b", 3: "c"}[last.Owner()], Epoch: last})
+			return OwnerStatus(&owner.NotOwnerError{Owner: map[election.MemberID]crdt.RegionID{2: "b", 3: "c"}[last.Owner()], Epoch: last})
 		case "b":
 			<-ctx.Done()
 			if !errors.Is(ctx.Err(), context.Canceled) {

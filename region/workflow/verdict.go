@@ -91,10 +91,10 @@ func (w *Runner) openCase(ctx context.Context, v registry.Verdict) error {
 // enterVerdict reports whether it was this call that entered the verdict.
 func (w *Runner) enterVerdict(ctx context.Context, v registry.Verdict) (entered bool, err error) {
 	result, err := w.Submit(ctx, &verdict.Enter{Verdict: v})
-	if err == nil && !result.Outcome.Accepted() {
+	if err == nil && !result.Code.Accepted() {
 		err = errors.New(result.Reason)
 	}
-	return err == nil && result.Outcome == shard.Applied, err
+	return err == nil && result.Code == shard.Applied, err
 }
 
 // decideCase asks every region where its shards stand, and enters the finding.

@@ -14,8 +14,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/failover/owned"
-	"github.com/watershed-db/watershed/failover/ownership"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -137,7 +137,7 @@ func (conn) NewStream(context.Context, *grpc.StreamDesc, string, ...grpc.CallOpt
 
 var errSilent = status.Error(codes.Unavailable, "connection refused")
 
-func (w *world) Room(keyspace.ShardID, *owned.Op) error { return nil }
+func (w *world) Room(keyspace.ShardID, *ownedtable.Op) error { return nil }
 
 // Log and CopyEnd make it the Coordinator of a region that reads nothing.
 func (w *world) Log(context.Context, crdt.Source) (coordinator.LogState, error) {
@@ -160,12 +160,14 @@ func (l *ownedLog) Flip(context.Context, crdt.RegionID) (owner.Given, error) { r
 
 func (l *ownedLog) View() owner.View { return l.view() }
 
-func (l *ownedLog) Turns() ([]owned.Turn, error) { return []owned.Turn{{Mark: taken}}, nil }
+func (l *ownedLog) Turns() ([]ownedtable.Turn, error) {
+	return []ownedtable.Turn{{EntryID: taken}}, nil
+}
 
 // Leave does what it should at every second try.
 func (l *ownedLog) Leave(context.Context, crdt.RegionID) error {
 	if l.busy = !l.busy; l.busy || l.err != nil {
-		return cmp.Or(l.err, ownership.ErrBusy)
+		return cmp.Or(l.err, election.ErrBusy)
 	}
 	l.left++
 	return nil

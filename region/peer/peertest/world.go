@@ -219,8 +219,8 @@ func (r *Region) Propose(c shard.Command) (res shard.Result) {
 func (r *Region) Must(commands ...shard.Command) {
 	r.World.t.Helper()
 	for _, c := range commands {
-		if res := r.Propose(c); res.Outcome != shard.Applied {
-			r.World.t.Fatalf("%T in %s: %v %s", c, r.Name, res.Outcome, res.Reason)
+		if res := r.Propose(c); res.Code != shard.Applied {
+			r.World.t.Fatalf("%T in %s: %v %s", c, r.Name, res.Code, res.Reason)
 		}
 	}
 }

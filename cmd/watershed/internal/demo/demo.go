@@ -70,7 +70,7 @@ type run struct {
 	screen     *screen
 }
 
-// Run runs the demo and returns what it found. An error says why there is no verdict; a bad verdict is not an error. The
+// Run runs the demo and returns what it found. An error says why there is no report; a report of problems is not an error. The
 // temporary folder is kept if something is wrong.
 func Run(ctx context.Context, o Options) (v *Report, err error) {
 	started, asked := time.Now(), ctx

@@ -13,11 +13,11 @@ import (
 	"time"
 )
 
-// outcome is the result for a record. Every record has exactly one.
-type outcome int
+// modelOutcome is what the model expects to become of a record. Every record has exactly one.
+type modelOutcome int
 
 const (
-	counted outcome = iota
+	counted modelOutcome = iota
 	filtered
 	late
 	implausible
@@ -51,7 +51,7 @@ func newTally() *tally {
 }
 
 // take counts a record that reaches the log at the time logged.
-func (t *tally) take(e event, logged int64) outcome {
+func (t *tally) take(e event, logged int64) modelOutcome {
 	o := t.judge(e, logged)
 	t.counts[o]++
 	if o == counted {
@@ -65,7 +65,7 @@ func (t *tally) take(e event, logged int64) outcome {
 }
 
 // judge checks in the order that the job file's documentation gives.
-func (t *tally) judge(e event, logged int64) outcome {
+func (t *tally) judge(e event, logged int64) modelOutcome {
 	if e.undecodable {
 		return invalid
 	}

@@ -30,7 +30,7 @@ func play(t *testing.T, keep func(n int, e event) int) *tally {
 
 func all(int, event) int { return 1 }
 
-func verdict(want, got *tally) *Report {
+func reportOn(want, got *tally) *Report {
 	v := &Report{}
 	v.check(want.expect(), []string{"us-east", "eu-west"}, map[string]map[rowID]string{"us-east": want.expect(), "eu-west": got.expect()})
 	return v
@@ -43,12 +43,12 @@ func TestEveryOutcomeIsPlayed(t *testing.T) {
 			t.Errorf("no event with outcome %d", o)
 		}
 	}
-	if v := verdict(total, play(t, all)); len(v.Problems) > 0 || !v.Alike || v.Rows < 100 || v.Windows < 5 {
+	if v := reportOn(total, play(t, all)); len(v.Problems) > 0 || !v.Alike || v.Rows < 100 || v.Windows < 5 {
 		t.Errorf("%+v", v)
 	}
 }
 
-// A single event that is dropped or counted twice shows in the verdict.
+// A single event that is dropped or counted twice shows in the report.
 func TestOneEventMakesTheDifference(t *testing.T) {
 	want := play(t, all)
 	// An early request that is counted, and that does not decide its source's watermark.
@@ -70,7 +70,7 @@ func TestOneEventMakesTheDifference(t *testing.T) {
 			}
 			return 1
 		})
-		v := verdict(want, got)
+		v := reportOn(want, got)
 		if v.Alike || len(v.Problems) == 0 || v.Regions[0].Equal != v.Rows || v.Regions[1].Equal != v.Rows-1 {
 			t.Errorf("%s: %+v", name, v)
 		}
@@ -107,7 +107,7 @@ func TestLate(t *testing.T) {
 	for _, step := range []struct {
 		e      event
 		logged int64
-		want   outcome
+		want   modelOutcome
 	}{
 		{ride(100_000), 100_000, counted},
 		{event{undecodable: true}, 100_000, invalid},

@@ -214,7 +214,7 @@ func (r *run) checkAsides(ctx context.Context, v *Report) error {
 		}
 		for _, side := range []struct {
 			topic string
-			what  outcome
+			what  modelOutcome
 		}{{"surge-late", late}, {"surge-implausible", implausible}, {"surge-invalid", invalid}} {
 			n := 0
 			err := workload.Await(ctx, "read "+side.topic, func() (ok bool, err error) {
@@ -248,7 +248,7 @@ func (r *run) latencies(v *Report) {
 	}
 }
 
-// Table returns the verdict as text.
+// Table returns the report as text.
 func (v *Report) Table() string {
 	word := func(ok bool, text string) string {
 		if ok {

@@ -70,7 +70,7 @@ func (t *traffic) run(ctx context.Context, brokers map[string][]string, logger h
 		return 0, fmt.Errorf("generate events: %w", err)
 	}
 	defer logs.Close()
-	// A record with an unknown outcome would spoil the verdict, so the last batch is written completely after ctx has ended.
+	// A record with an unknown outcome would spoil the report, so the last batch is written completely after ctx has ended.
 	writing := context.WithoutCancel(ctx)
 	g, ctx := errgroup.WithContext(ctx)
 	for _, s := range t.sources {

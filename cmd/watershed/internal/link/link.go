@@ -75,7 +75,7 @@ func (l *Link) Advance(ctx context.Context, id int, a *crdt.Advance) (worker.Rep
 	case err != nil:
 		return 0, nil, err
 	}
-	switch res.Outcome {
+	switch res.Code {
 	case shard.Applied, shard.Duplicate:
 		return worker.Accepted, nil, nil
 	case shard.Mismatch:
@@ -94,7 +94,7 @@ func (l *Link) Idle(ctx context.Context, id int, g crdt.GenerationID, at map[crd
 	if err != nil {
 		return false, err
 	}
-	return res.Outcome.Accepted(), nil
+	return res.Code.Accepted(), nil
 }
 
 // Awake removes idle flags. It always asks the shard's leader: this node's copy may lag behind a flag.

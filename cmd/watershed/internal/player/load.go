@@ -41,13 +41,13 @@ type load struct {
 
 // writer makes numbered writes, one after another.
 type writer struct {
-	kind     string
-	region   string
-	write    func(ctx context.Context, n int) error
-	latest   atomic.Int64 // when the last acknowledged write began, as time since the start of the drill
-	ended    atomic.Bool
-	trouble  atomic.Pointer[error] // why the last write was not acknowledged; nil if it was
-	outcomes []drill.Outcome       // only the writer uses it until it has ended
+	kind    string
+	region  string
+	write   func(ctx context.Context, n int) error
+	latest  atomic.Int64 // when the last acknowledged write began, as time since the start of the drill
+	ended   atomic.Bool
+	trouble atomic.Pointer[error] // why the last write was not acknowledged; nil if it was
+	acks    []drill.Ack           // only the writer uses it until it has ended
 }
 
 // Kinds of writes.
@@ -194,7 +194,7 @@ func (l *load) run(ctx, writing context.Context, w *writer, every time.Duration)
 		if since < 0 {
 			since = began
 		}
-		if w.outcomes = append(w.outcomes, c.Outcome()); c.Err != nil {
+		if w.acks = append(w.acks, c.Ack()); c.Err != nil {
 			w.trouble.Store(&c.Err)
 		} else {
 			w.latest.Store(int64(began))
@@ -202,7 +202,7 @@ func (l *load) run(ctx, writing context.Context, w *writer, every time.Duration)
 			p.wrote(w, since, true)
 			since = -1
 		}
-		if len(w.outcomes) == maxWrites {
+		if len(w.acks) == maxWrites {
 			break
 		}
 	}

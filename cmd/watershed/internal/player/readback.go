@@ -87,14 +87,14 @@ func (l *load) count(ctx context.Context, ledger map[string]bool) (out []drill.C
 			switch {
 			case w.kind != t.kind:
 			case t.kind == valuesKind:
-				c.Values(w.outcomes, places(i, len(w.outcomes), found, ledger))
+				c.Values(w.acks, places(i, len(w.acks), found, ledger))
 			default:
 				totals := make([]drill.Total, len(found))
 				for r := range found {
 					n, _ := strconv.Atoi(found[r][strconv.Itoa(i)]) // a writer that was never counted has no entry
 					totals[r] = drill.Total{All: n, Distinct: -1}
 				}
-				c.Sum(w.outcomes, totals)
+				c.Sum(w.acks, totals)
 			}
 		}
 		out = append(out, c)
@@ -110,7 +110,7 @@ func (l *load) count(ctx context.Context, ledger map[string]bool) (out []drill.C
 			for r := range found {
 				totals[r] = found[r][i]
 			}
-			c.Sum(w.outcomes, totals)
+			c.Sum(w.acks, totals)
 		}
 	}
 	return append(out, c), err
@@ -143,7 +143,7 @@ func places(writer, writes int, found []map[string]string, ledger map[string]boo
 			}
 		}
 		if has == len(found) {
-			out[n] |= drill.Standing
+			out[n] |= drill.Present
 		}
 		if ledger[key] {
 			out[n] |= drill.InLedger

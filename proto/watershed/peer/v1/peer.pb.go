@@ -9,11 +9,12 @@
 package peerv1
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -1233,7 +1234,7 @@ type OwnRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`          // in the first message; its shard is ignored
 	Forwarded     bool                   `protobuf:"varint,2,opt,name=forwarded,proto3" json:"forwarded,omitempty"` // in the first message: by another node of the receiving region
-	Leases        [][]byte               `protobuf:"bytes,3,rep,name=leases,proto3" json:"leases,omitempty"`        // ownership.Leases
+	Leases        [][]byte               `protobuf:"bytes,3,rep,name=leases,proto3" json:"leases,omitempty"`        // election.Leases
 	Messages      []*OwnMessage          `protobuf:"bytes,4,rep,name=messages,proto3" json:"messages,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1300,7 +1301,7 @@ func (x *OwnRequest) GetMessages() []*OwnMessage {
 type OwnMessage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Shard         uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
-	Message       []byte                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"` // ownership.Message
+	Message       []byte                 `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"` // election.Message
 	Entries       [][]byte               `protobuf:"bytes,3,rep,name=entries,proto3" json:"entries,omitempty"` // the payload of its entries
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

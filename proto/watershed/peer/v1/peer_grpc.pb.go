@@ -10,6 +10,7 @@ package peerv1
 
 import (
 	context "context"
+
 	grpc "google.golang.org/grpc"
 	codes "google.golang.org/grpc/codes"
 	status "google.golang.org/grpc/status"
@@ -59,7 +60,7 @@ type PeerServiceClient interface {
 	Own(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[OwnRequest, OwnResponse], error)
 	// Join asks a shard's owner to admit the calling region as a new member, replacing the region's old member.
 	Join(ctx context.Context, in *JoinRequest, opts ...grpc.CallOption) (*JoinResponse, error)
-	// OwnState streams the state of a shard's owned tables at an entry of the owned log, as owned.Export produces it. It
+	// OwnState streams the state of a shard's owned tables at an entry of the owned log, as ownedtable.Export produces it. It
 	// fails with FAILED_PRECONDITION if the log has a different history at that entry or no longer reaches back to it.
 	OwnState(ctx context.Context, in *OwnStateRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[OwnStateResponse], error)
 	// HoldLog stops every shard of this region from applying more of a log that is to be sealed, and reports their progress.
@@ -254,7 +255,7 @@ type PeerServiceServer interface {
 	Own(grpc.BidiStreamingServer[OwnRequest, OwnResponse]) error
 	// Join asks a shard's owner to admit the calling region as a new member, replacing the region's old member.
 	Join(context.Context, *JoinRequest) (*JoinResponse, error)
-	// OwnState streams the state of a shard's owned tables at an entry of the owned log, as owned.Export produces it. It
+	// OwnState streams the state of a shard's owned tables at an entry of the owned log, as ownedtable.Export produces it. It
 	// fails with FAILED_PRECONDITION if the log has a different history at that entry or no longer reaches back to it.
 	OwnState(*OwnStateRequest, grpc.ServerStreamingServer[OwnStateResponse]) error
 	// HoldLog stops every shard of this region from applying more of a log that is to be sealed, and reports their progress.

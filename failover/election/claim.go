@@ -1,0 +1,187 @@
+package election
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/keyspace/mutant"
+)
+
+// mayClaim reports whether the member may own: it is a copy, and if it wins, it holds all that is confirmed.
+func (x *step) mayClaim() bool {
+	return x.config().copies(x.Record.Self) && len(x.Record.Control) < MaxControl && !x.Record.forgetful()
+}
+
+// free reports whether a promise to a candidate would break no lease: neither one that this member granted, nor its own if it is the
+// owner. Leases of an epoch that its owner has given up bind nobody.
+func (x *step) free(candidate MemberID, released Epoch) bool {
+	if x.phase == Owning && candidate != x.Record.Self {
+		if till, ok := x.Leased(); ok && x.now < till {
+			return false
+		}
+	}
+	return x.held <= released || x.held.Owner() == candidate || x.now >= x.heldTill
+}
+
+// ask finds out whether a claim would succeed (a pre-vote). A failed claim costs an epoch, and the claimant could no longer
+// follow the current owner.
+func (x *step) ask() {
+	x.waitForOwner()
+	x.released = 0
+	x.canvass(Asking, max(x.Record.Promised, x.seen).Next(x.Record.Self), 0)
+}
+
+// inquire makes a member that may not claim, such as a witness, still ask the others when it hears of no owner. It has no
+// use for the answers. But a member that was left out is told so only when it speaks, and would otherwise wait forever.
+func (x *step) inquire() {
+	x.waitForOwner()
+	for i := range x.peers {
+		x.send(Message{Kind: PreClaim, To: x.peers[i].id, Epoch: max(x.Record.Promised, x.seen).Next(x.Record.Self), EntryID: x.Record.LastID()})
+	}
+}
+
+// canvass asks all voters for their votes, or whether they would give them.
+func (x *step) canvass(as Phase, e Epoch, voted MemberID) {
+	x.phase, x.epoch = as, e
+	kind := PreClaim
+	if as == Claiming {
+		kind = Claim
+		if x.command(Command{Kind: Promise, Epoch: e}).Code != Applied {
+			x.follow()
+			return
+		}
+	}
+	for i := range x.peers {
+		p := &x.peers[i]
+		p.voted = p.id == voted
+		if x.config().votes(p.id) && !p.voted {
+			x.send(Message{Kind: kind, To: p.id, Epoch: e, Released: x.released, EntryID: x.Record.LastID()})
+		}
+	}
+	x.count()
+}
+
+// count proceeds once a majority of the voters has voted for this member.
+func (x *step) count() {
+	c, votes := x.config(), 1
+	for _, p := range x.peers {
+		if p.voted && c.votes(p.id) {
+			votes++
+		}
+	}
+	switch {
+	case votes < c.Majority():
+	case x.phase == Asking:
+		x.canvass(Claiming, x.epoch, 0)
+	default:
+		x.begin()
+	}
+}
+
+// claimed answers a claim or a pre-vote. It applies Raft's election restriction, and refuses to break a lease.
+func (x *step) claimed(m Message) {
+	r := &x.Record
+	last := !m.EntryID.Less(r.LastID()) || mutant.On("votes-for-a-shorter-log")
+	may := r.Last > 0 && m.Epoch > r.Promised && m.Epoch.Owner() == m.From && x.free(m.From, m.Released)
+	ok := may && last && m.Number >= x.confirmedConfig().Number
+	reply := Message{Kind: PreVote, To: m.From, OK: ok, Epoch: m.Epoch}
+	if may && !ok {
+		reply.EntryID = r.LastID()
+	}
+	if m.Kind == Claim {
+		reply.Kind = Vote
+		if ok {
+			x.follow()
+			x.command(Command{Kind: Promise, Epoch: m.Epoch})
+			x.waitForOwner()
+		}
+	}
+	x.send(reply)
+}
+
+func (x *step) voted(m Message) {
+	p := x.peer(m.From)
+	if p != nil {
+		p.would = answerOf(m)
+	}
+	match := x.phase == Asking && m.Kind == PreVote || x.phase == Claiming && m.Kind == Vote
+	if p == nil || p.lost || !match || m.Epoch != x.epoch || !m.OK {
+		return
+	}
+	p.voted = true
+	x.count()
+}
+
+// begin makes the winner of a claim the owner: its first entry says who takes part.
+func (x *step) begin() {
+	last := x.Record.LastID()
+	first := EntryID{x.epoch, last.Position + 1}
+	x.phase, x.confirmed, x.first, x.flip = Owning, x.Record.Confirmed, first.Position, flip{}
+	x.write(Write{Prev: last, Control: []Control{{first, x.config()}}, Last: first.Position})
+	x.forced = nil
+	x.listen(x.now)
+	x.restart(first.Position)
+	x.note(Note{Kind: NoteBegan, Epoch: x.epoch, Released: x.released, EntryID: first})
+	if x.released > 0 {
+		x.note(Note{Kind: NoteFlipDone, Epoch: x.epoch, Released: x.released, EntryID: first})
+	}
+	x.advance()
+	x.broadcast()
+	x.askLeases()
+}
+
+// raise claims the shard with an epoch above one that nobody owns any more.
+func (x *step) raise(above Epoch) error {
+	switch {
+	case !x.mayClaim():
+		return ErrOut
+	case !x.alone() && !mutant.On("raised-beside-others"):
+		return ErrNotAlone
+	case above.Next(x.Record.Self) <= above:
+		return fmt.Errorf("no epoch is left above %v", above)
+	case x.phase == Owning && x.epoch > above:
+		return nil
+	}
+	x.follow()
+	x.waitForOwner()
+	x.seen = max(x.seen, above)
+	x.canvass(Claiming, max(x.Record.Promised, x.seen).Next(x.Record.Self), 0)
+	return nil
+}
+
+// ownsAlone reports whether the member owns the shard and is the only voter.
+func (x *step) ownsAlone() bool {
+	voters, _ := x.config().count()
+	return x.phase == Owning && voters == 1
+}
+
+// MaxLeap bounds Anew.Leap.
+const MaxLeap = 1 << 8
+
+// anew moves an owner to a later epoch, if it is the only voter. It needs no vote, so it skips the promise before its first
+// entry. Between the two its region would not own the shard, and would resend all rows afterwards.
+func (x *step) anew(leap uint64) {
+	if !x.ownsAlone() || !x.mayClaim() || mutant.On("alone-under-its-old-epoch") {
+		return
+	}
+	next := EpochOf(max(x.Record.Promised, x.seen).Counter()+leap, x.Record.Self)
+	x.follow()
+	if mutant.On("anew-by-a-promise") {
+		x.canvass(Claiming, next, 0)
+		return
+	}
+	x.epoch = next
+	x.begin()
+}
+
+// alone reports whether no other member could own, by the configuration in force and by the one that is confirmed.
+func (x *step) alone() bool {
+	other := func(m Member) bool { return m.ID != x.Record.Self && m.Role == Data }
+	return !slices.ContainsFunc(x.config().Members, other) && !slices.ContainsFunc(x.confirmedConfig().Members, other)
+}
+
+// overtaken gives the epoch up because a voter has promised a higher one, and asks at once for one above that.
+func (x *step) overtaken() {
+	x.follow()
+	x.claimAt = x.now
+}

@@ -1,0 +1,131 @@
+package region
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/keyspace"
+	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
+	"github.com/watershed-db/watershed/region/access"
+	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/owner"
+	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/workflow"
+)
+
+// foundOwned returns the record of ownership that every shard of a new deployment begins with: all regions are members under
+// their configured numbers, and hold the first entry of the configured owner's epoch.
+func foundOwned(c config.Config) election.Record {
+	conf := election.Config{Number: 1}
+	for _, r := range c.Regions {
+		if r.Added {
+			continue
+		}
+		id := election.MemberID(r.Member)
+		conf.Members = append(conf.Members, election.Member{ID: id, Region: r.Name, Role: role(r)})
+		conf.Highest = max(conf.Highest, id)
+	}
+	slices.SortFunc(conf.Members, func(a, b election.Member) int { return int(a.ID) - int(b.ID) })
+	self, _ := c.Member(c.Region)
+	owner, _ := c.Member(c.Owner)
+	return election.FoundOwned(election.MemberID(self.Member), conf, election.MemberID(owner.Member))
+}
+
+// role returns what a region does in the ownership of shards.
+func role(r config.Region) election.Role {
+	if r.Witness {
+		return election.Witness
+	}
+	return election.Data
+}
+
+// settings returns what a configuration says of leases and claims.
+func settings(c config.Ownership) election.Settings {
+	s := election.Default()
+	lease := c.Lease.D()
+	s.Lease, s.Margin, s.ClaimAfter = lease, c.Margin.D(), c.ClaimAfter.D()
+	s.Longest = min(2*lease, election.MaxLease)
+	s.Stagger, s.Alone = c.ClaimAfter.D()/4, lease*2/5
+	s.Flip, s.Resend = max(3*lease, 3*time.Second), max(lease/2, 500*time.Millisecond)
+	return s
+}
+
+// owners is a node's part in the ownership of its shards.
+type owners struct {
+	config   config.Config
+	guard    *access.Guard
+	logger   hclog.Logger
+	set      election.Settings
+	clock    owner.Clock
+	wall     *owner.Wall
+	conns    *router.Conns // to nodes of other regions
+	shards   []atomic.Pointer[owner.Shard]
+	exchange *owner.Exchange
+}
+
+func newOwners(env *Env, p *peers, clock owner.Clock) *owners {
+	c := env.Config
+	o := &owners{config: c, guard: env.Guard, logger: env.Logger.Named("owner"), set: settings(c.Ownership), clock: clock,
+		shards: make([]atomic.Pointer[owner.Shard], c.Shards)}
+	if o.clock == nil {
+		o.clock = owner.NewClock(o.set.Margin / 2)
+	}
+	o.wall = owner.NewWall(time.Now, o.clock)
+	// Notice the end of a partition within about a lease.
+	o.conns = router.NewConns(append(router.DialOptions(), grpc.WithConnectParams(grpc.ConnectParams{
+		Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 300 * time.Millisecond},
+		MinConnectTimeout: time.Second,
+	}))...).Secure(c.Region, env.Guard.DialOptions)
+	o.exchange = owner.NewExchange(owner.ExchangeOptions{
+		Self: c.RegionID(), Hello: func(of crdt.RegionID) *peerv1.Hello { return workflow.HelloOf(c, string(of)) }, Check: p.server.Check,
+		Directory: p.directory, Conn: o.conns.ToRegion, Forget: o.conns.Forget, Near: env.Conns.To, Shard: o.Shard, Shards: c.Shards,
+		Leader: func(id keyspace.ShardID) string {
+			if n, ok := env.Router.Leader(id); ok && n.ID != c.Node {
+				return n.GRPC
+			}
+			return ""
+		},
+		Wall: o.wall, Logger: o.logger,
+	})
+	return o
+}
+
+// Shard returns the owned log of a shard that is on this node, nil if it isn't.
+func (o *owners) Shard(id keyspace.ShardID) *owner.Shard { return o.shards[id].Load() }
+
+// ownedSessions is how long outcomes of a session are kept on a shard: longer than clients continue with it.
+const ownedSessions = 2 * time.Hour
+
+// attach makes a replica, while it leads, act for its region in the shard's ownership. The owner sends rows.
+func (o *owners) attach(r *replica.Replica, rows owner.Rows) *owner.Shard {
+	c := o.config
+	self, _ := c.Member(c.Region)
+	var alone func(context.Context) error
+	if c.Checkpoints.Alone {
+		alone = func(ctx context.Context) error { return lost(ctx, c, o.guard) }
+	}
+	s := owner.New(owner.Options{
+		Replica: r, Incarnation: election.MemberID(self.Member), Settings: o.set, Tick: c.Ownership.Tick.D(), Clock: o.clock,
+		Regions: o.exchange, Rows: rows, Alone: alone, Wall: o.wall, SessionLife: ownedSessions, Logger: o.logger,
+	})
+	o.shards[r.Shard()].Store(s)
+	r.Lead(s.Run)
+	return s
+}
+
+// detach forgets a replica that is being removed.
+func (o *owners) detach(id keyspace.ShardID) { o.shards[id].Store(nil) }
+
+func (o *owners) close() error {
+	o.exchange.Close()
+	return o.conns.Close()
+}
