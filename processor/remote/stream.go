@@ -58,7 +58,7 @@ func resumable(err error) bool {
 func (p *Processor) stream(ctx context.Context, client processorv1.ProcessorServiceClient) (failed []*call, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, err := client.Map(ctx)
+	stream, err := client.Map(ctx, grpc.ForceCodecV2(newCodec()))
 	if err != nil {
 		return nil, fmt.Errorf("open a stream: %w", err)
 	}

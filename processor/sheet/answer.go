@@ -33,7 +33,7 @@ type Refusal struct {
 // Answer is a function's result for a batch of records.
 type Answer struct {
 	rows     *Sheet
-	ends     []int          // by record: where its rows end
+	ends     []int32        // by record: where its rows end
 	refusals map[int]string // by record
 	bytes    int            // of the rows' values
 }
@@ -43,9 +43,9 @@ type Answer struct {
 // counts as refused.
 func NewAnswer(gives []Field, records int, columns []Column, rows []uint32, refusals []Refusal) (*Answer, error) {
 	a := &Answer{rows: &Sheet{Fields: gives, Columns: columns}, refusals: make(map[int]string)}
-	if a.ends = make([]int, 0, records); rows == nil {
+	if a.ends = make([]int32, 0, records); rows == nil {
 		for i := range records {
-			a.ends = append(a.ends, i+1)
+			a.ends = append(a.ends, int32(i+1))
 		}
 		a.rows.Rows = records
 	}
@@ -53,7 +53,7 @@ func NewAnswer(gives []Field, records int, columns []Column, rows []uint32, refu
 		if a.rows.Rows += int(n); a.rows.Rows > math.MaxInt32 {
 			return nil, fmt.Errorf("%w: more rows than any batch has", ErrShape)
 		}
-		a.ends = append(a.ends, a.rows.Rows)
+		a.ends = append(a.ends, int32(a.rows.Rows))
 	}
 	if len(a.ends) != records || len(columns) != len(gives) {
 		return nil, fmt.Errorf("%w: %d records and %d columns; want %d and %d", ErrShape, len(a.ends), len(columns), records, len(gives))
@@ -84,7 +84,7 @@ func (a *Answer) count(record int) int {
 func (a *Answer) checkRows() {
 	record := 0
 	refuse := func(row int, format string, args ...any) {
-		for a.ends[record] <= row {
+		for int(a.ends[record]) <= row {
 			record++
 		}
 		if _, known := a.refusals[record]; !known {
@@ -99,12 +99,21 @@ func (a *Answer) checkRows() {
 			}
 		}
 		record = 0
+		a.bytes += 8 * a.rows.Rows
 		for row, s := range c.Texts {
+			a.bytes += len(s)
 			if !utf8.ValidString(s) {
 				refuse(row, "the function gave a text for %s that is not UTF-8", a.rows.Fields[i].Name)
 			}
 		}
 	}
+	if a.rows.Rows > MaxRows || a.bytes > MaxRowsBytes {
+		a.checkSizes()
+	}
+}
+
+// checkSizes refuses records whose output is too large.
+func (a *Answer) checkSizes() {
 	for record := range a.ends {
 		from, to := a.Rows(record)
 		if to-from > MaxRows {
@@ -118,7 +127,6 @@ func (a *Answer) checkRows() {
 				size += len(s)
 			}
 		}
-		a.bytes += size
 		if size > MaxRowsBytes && !mutant.On("rows-unbounded") {
 			a.refusals[record] = fmt.Sprintf("the function gave %d bytes, more than %d", size, MaxRowsBytes)
 		}
@@ -137,9 +145,9 @@ func (a *Answer) Size() (bytes, rows int) { return a.bytes, a.rows.Rows }
 // Rows returns which rows a record produced.
 func (a *Answer) Rows(record int) (from, to int) {
 	if record > 0 {
-		from = a.ends[record-1]
+		from = int(a.ends[record-1])
 	}
-	return from, a.ends[record]
+	return from, int(a.ends[record])
 }
 
 // Refused returns why a record was refused, or nothing.
@@ -209,7 +217,7 @@ func Join(parts []*Answer) *Answer {
 			out.rows.Append(row)
 		}
 		for _, end := range a.ends {
-			out.ends = append(out.ends, start+end)
+			out.ends = append(out.ends, int32(start)+end)
 		}
 	}
 	return out

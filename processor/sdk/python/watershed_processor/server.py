@@ -8,13 +8,11 @@ import stat
 import sys
 import threading
 import traceback
-from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
-from typing import Any, NoReturn, TypeVar
+from typing import Callable, NoReturn, TypeVar
 
-import grpc
+from google.protobuf.message import DecodeError, Message
 
-from watershed_processor import step
+from watershed_processor import step, transport
 from watershed_processor.batch import Broken, Misfit, answer
 from watershed_processor.folding import Fold
 from watershed_processor.function import Field, Function
@@ -24,27 +22,20 @@ from watershed_processor.processor_pb2 import (
     TYPE_FLOAT,
     TYPE_INT,
     TYPE_TEXT,
-    DescribeRequest,
     DescribeResponse,
     FoldRequest,
-    FoldResponse,
     MapRequest,
-    MapResponse,
 )
 from watershed_processor.processor_pb2 import Field as FieldMessage
 from watershed_processor.processor_pb2 import Function as FunctionMessage
+from watershed_processor.transport import Code, Status
 
-SERVICE = "watershed.processor.v1.ProcessorService"
+SERVICE = "/watershed.processor.v1.ProcessorService/"
 TYPES = {str: TYPE_TEXT, int: TYPE_INT, float: TYPE_FLOAT, bool: TYPE_BOOL, bytes: TYPE_BYTES}
-LARGEST = 64 << 20  # bytes of a request
 TRY_LATER = 75  # the exit status that keeps pipes and folds from skipping the record
-OPTIONS = [
-    ("grpc.max_receive_message_length", LARGEST),
-    ("grpc.http2.bdp_probe", 0),  # a fixed window avoids the pings with which gRPC would size it
-    ("grpc.http2.lookahead_bytes", 4 << 20),
-]
 
 Served = TypeVar("Served", Function, Fold)
+Request = TypeVar("Request", MapRequest, FoldRequest)
 
 
 class Other(Exception):
@@ -57,40 +48,35 @@ class Service:
         self.build = build
         self.functions = functions
         self.folds = folds
-        self.turn = threading.Lock()  # a batch of a stream that has ended may be under way when the next one begins
 
-    def describe(self, request: DescribeRequest, context: grpc.ServicerContext) -> DescribeResponse:
+    def describe(self, _: bytes) -> bytes:
         return DescribeResponse(
             name=self.name,
             functions=map(message, self.functions.values()),
             folds=map(message, self.folds.values()),
             sdk=f"Python {sys.version.split()[0]}",
             build=self.build,
-        )
+        ).SerializeToString()
 
-    def map(self, requests: Iterator[MapRequest], context: grpc.ServicerContext) -> Iterator[MapResponse]:
-        for request in requests:
-            try:
-                function = self.called(request, self.functions)
-                with self.turn:
-                    response = answer(function, request)
-            except Other as error:
-                context.abort(grpc.StatusCode.FAILED_PRECONDITION, str(error))
-            except Misfit as error:
-                context.abort(grpc.StatusCode.INVALID_ARGUMENT, f"{self.name}.{request.function}: {error}")
-            except BaseException as error:
-                end(error)
-            yield response
+    def map(self, data: bytes) -> bytes:
+        return self.respond(MapRequest(), data, self.functions, answer)
 
-    def fold(self, request: FoldRequest, context: grpc.ServicerContext) -> FoldResponse:
+    def fold(self, data: bytes) -> bytes:
+        return self.respond(FoldRequest(), data, self.folds, step.answer)
+
+    def respond(
+        self, request: Request, data: bytes, among: dict[str, Served], call: Callable[[Served, Request], Message]
+    ) -> bytes:
         try:
-            fold = self.called(request, self.folds)
-            with self.turn:
-                return step.answer(fold, request)
+            request.ParseFromString(data)
+        except DecodeError as error:
+            raise Status(Code.INTERNAL, f"the request can't be decoded: {error}") from error
+        try:
+            return call(self.called(request, among), request).SerializeToString()
         except Other as error:
-            context.abort(grpc.StatusCode.FAILED_PRECONDITION, str(error))
+            raise Status(Code.FAILED_PRECONDITION, str(error)) from error
         except Misfit as error:
-            context.abort(grpc.StatusCode.INVALID_ARGUMENT, f"{self.name}.{request.function}: {error}")
+            raise Status(Code.INVALID_ARGUMENT, f"{self.name}.{request.function}: {error}") from error
         except BaseException as error:
             end(error)
 
@@ -134,19 +120,16 @@ def serve(service: Service, socket: str) -> None:
     """Serves until the process is ended."""
     keep_output()
     lifeline = take_input()
-    server = grpc.server(ThreadPoolExecutor(max_workers=64), options=OPTIONS)
-    describe = grpc.unary_unary_rpc_method_handler(
-        service.describe, DescribeRequest.FromString, DescribeResponse.SerializeToString
-    )
-    map_ = grpc.stream_stream_rpc_method_handler(service.map, MapRequest.FromString, MapResponse.SerializeToString)
-    fold = grpc.unary_unary_rpc_method_handler(service.fold, FoldRequest.FromString, FoldResponse.SerializeToString)
-    handlers: dict[str, grpc.RpcMethodHandler[Any, Any]] = {"Describe": describe, "Map": map_, "Fold": fold}
-    server.add_generic_rpc_handlers((grpc.method_handlers_generic_handler(SERVICE, handlers),))
-    server.add_insecure_port(f"unix:{socket}")
-    server.start()
-    if lifeline is None:
-        server.wait_for_termination()
-        return
+    if lifeline is not None:
+        threading.Thread(target=end_with, args=(lifeline,), daemon=True).start()
+    methods = {"Describe": service.describe, "Map": service.map, "Fold": service.fold}
+    try:
+        transport.run(transport.listen(socket), {SERVICE + name: method for name, method in methods.items()})
+    except Exception as error:
+        end(error)  # threads that functions have started would keep the process alive
+
+
+def end_with(lifeline: int) -> NoReturn:
     while os.read(lifeline, 4096):
         pass
     os._exit(0)  # a function may be in the middle of a record, and nobody waits for it
