@@ -272,7 +272,8 @@ func (n *fakeNode) SealSource(_ context.Context, in *watershedv1.SealSourceReque
 		return &watershedv1.SealSourceResponse{Sources: []*watershedv1.SealedSource{
 			{Source: one, End: 4, Incarnation: 1, Whole: 2, Silent: []string{"ap-south"}},
 			{Source: in.GetSource() + "/1", Problem: "1 of 3 regions agree, a majority has to"},
-			{Source: in.GetSource() + "/2", End: 9, First: -1, Incarnation: 2, Whole: 9},
+			{Source: in.GetSource() + "/2", End: 9, First: -1, Incarnation: 2, Whole: 9,
+				Pipes: []*watershedv1.SealedPipe{{Pipe: "scores", Offset: 6}, {Pipe: "names", Offset: 9}}},
 		}}, nil
 	}
 	return &watershedv1.SealSourceResponse{Missing: []string{"ap-south"},

@@ -136,6 +136,8 @@ type sealedJSON struct {
 	First       *int64   `json:"first"` // of the next incarnation; null if its region has not decided yet
 	Whole       int64    `json:"whole"` // from here to end, some shards may lack records
 	Silent      []string `json:"silent"`
+	// Pipes has, for each pipe that reads the log, the offset from which it has not read the sealed incarnation.
+	Pipes map[string]int64 `json:"pipes,omitempty"`
 }
 
 func newSourceSeal() *cobra.Command {
@@ -181,7 +183,7 @@ func showSealed(cmd *cobra.Command, f output.Format, answer *watershedv1.SealSou
 			continue
 		}
 		x := sealedJSON{Source: s.GetSource(), Incarnation: s.GetIncarnation(), End: s.GetEnd(), Whole: s.GetWhole(),
-			Silent: append([]string{}, s.GetSilent()...)}
+			Silent: append([]string{}, s.GetSilent()...), Pipes: map[string]int64{}}
 		if s.GetFirst() >= 0 {
 			x.First = &s.First
 		}
@@ -190,6 +192,14 @@ func showSealed(cmd *cobra.Command, f output.Format, answer *watershedv1.SealSou
 		}
 		if len(x.Silent) > 0 {
 			warn("%s: what %s alone had taken beyond offset %d is given up", x.Source, strings.Join(x.Silent, ", "), x.End)
+		}
+		for _, p := range s.GetPipes() {
+			x.Pipes[p.GetPipe()] = p.GetOffset()
+			missed := "any records that the log had from there on"
+			if p.GetOffset() < x.End {
+				missed = fmt.Sprintf("the records from there up to offset %d, which others have read, and any later ones", x.End)
+			}
+			warn("%s: pipe %s stopped at offset %d, and reads no copies: it misses %s", x.Source, p.GetPipe(), p.GetOffset(), missed)
 		}
 	}
 	for _, region := range answer.GetMissing() {

@@ -183,6 +183,10 @@ func TestRecordedThroughASeal(t *testing.T) {
 	m.round(2, east)
 	m.restart(east, 0)
 	m.until(east, "source", "seal", east+"/numbers")
+	missed := fmt.Sprintf("pipe draws stopped at offset %d, and reads no copies: it misses the records from there up to offset %d", mixRound, 2*mixRound)
+	if r := watershed(t, nil, append([]string{"source", "seal", east + "/numbers/0@0"}, m.endpoint(east)...)...); !strings.Contains(string(r.stderr), missed) {
+		t.Errorf("the seal says %s; want %s", r.stderr, missed)
+	}
 	for i := 1; i < mixRounds; i++ {
 		if m.round(i, west); i > 2 {
 			m.round(i, east)

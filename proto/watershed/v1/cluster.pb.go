@@ -3594,6 +3594,7 @@ type SealedSource struct {
 	First         int64                  `protobuf:"varint,5,opt,name=first,proto3" json:"first,omitempty"`             // the offset at which the next one begins; -1: its region has not reported it yet
 	Whole         int64                  `protobuf:"varint,6,opt,name=whole,proto3" json:"whole,omitempty"`             // between this offset and end, some shards may lack records
 	Silent        []string               `protobuf:"bytes,7,rep,name=silent,proto3" json:"silent,omitempty"`            // regions that were not heard: anything beyond end that only they have is discarded
+	Pipes         []*SealedPipe          `protobuf:"bytes,8,rep,name=pipes,proto3" json:"pipes,omitempty"`              // the pipes that read the log
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3675,6 +3676,66 @@ func (x *SealedSource) GetSilent() []string {
 		return x.Silent
 	}
 	return nil
+}
+
+func (x *SealedSource) GetPipes() []*SealedPipe {
+	if x != nil {
+		return x.Pipes
+	}
+	return nil
+}
+
+// SealedPipe says where a pipe stopped in a sealed log. It reads no copies, so it gets no later record of this incarnation.
+type SealedPipe struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pipe          string                 `protobuf:"bytes,1,opt,name=pipe,proto3" json:"pipe,omitempty"`
+	Offset        int64                  `protobuf:"varint,2,opt,name=offset,proto3" json:"offset,omitempty"` // of the first record that it is not known to have processed
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SealedPipe) Reset() {
+	*x = SealedPipe{}
+	mi := &file_watershed_v1_cluster_proto_msgTypes[56]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SealedPipe) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SealedPipe) ProtoMessage() {}
+
+func (x *SealedPipe) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_cluster_proto_msgTypes[56]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SealedPipe.ProtoReflect.Descriptor instead.
+func (*SealedPipe) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{56}
+}
+
+func (x *SealedPipe) GetPipe() string {
+	if x != nil {
+		return x.Pipe
+	}
+	return ""
+}
+
+func (x *SealedPipe) GetOffset() int64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
 }
 
 var File_watershed_v1_cluster_proto protoreflect.FileDescriptor
@@ -3950,7 +4011,7 @@ const file_watershed_v1_cluster_proto_rawDesc = "" +
 	"\x05_from\"d\n" +
 	"\x12SealSourceResponse\x124\n" +
 	"\asources\x18\x01 \x03(\v2\x1a.watershed.v1.SealedSourceR\asources\x12\x18\n" +
-	"\amissing\x18\x02 \x03(\tR\amissing\"\xb8\x01\n" +
+	"\amissing\x18\x02 \x03(\tR\amissing\"\xe8\x01\n" +
 	"\fSealedSource\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x18\n" +
 	"\aproblem\x18\x02 \x01(\tR\aproblem\x12 \n" +
@@ -3958,7 +4019,12 @@ const file_watershed_v1_cluster_proto_rawDesc = "" +
 	"\x03end\x18\x04 \x01(\x03R\x03end\x12\x14\n" +
 	"\x05first\x18\x05 \x01(\x03R\x05first\x12\x14\n" +
 	"\x05whole\x18\x06 \x01(\x03R\x05whole\x12\x16\n" +
-	"\x06silent\x18\a \x03(\tR\x06silent2\x83\r\n" +
+	"\x06silent\x18\a \x03(\tR\x06silent\x12.\n" +
+	"\x05pipes\x18\b \x03(\v2\x18.watershed.v1.SealedPipeR\x05pipes\"8\n" +
+	"\n" +
+	"SealedPipe\x12\x12\n" +
+	"\x04pipe\x18\x01 \x01(\tR\x04pipe\x12\x16\n" +
+	"\x06offset\x18\x02 \x01(\x03R\x06offset2\x83\r\n" +
 	"\x0eClusterService\x12I\n" +
 	"\bTopology\x12\x1d.watershed.v1.TopologyRequest\x1a\x1e.watershed.v1.TopologyResponse\x12C\n" +
 	"\aAddNode\x12\x1c.watershed.v1.AddNodeRequest\x1a\x1a.watershed.v1.NodeResponse\x12R\n" +
@@ -3997,7 +4063,7 @@ func file_watershed_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_cluster_proto_rawDescData
 }
 
-var file_watershed_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
+var file_watershed_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
 var file_watershed_v1_cluster_proto_goTypes = []any{
 	(*TopologyRequest)(nil),         // 0: watershed.v1.TopologyRequest
 	(*TopologyResponse)(nil),        // 1: watershed.v1.TopologyResponse
@@ -4055,9 +4121,10 @@ var file_watershed_v1_cluster_proto_goTypes = []any{
 	(*SealSourceRequest)(nil),       // 53: watershed.v1.SealSourceRequest
 	(*SealSourceResponse)(nil),      // 54: watershed.v1.SealSourceResponse
 	(*SealedSource)(nil),            // 55: watershed.v1.SealedSource
-	(*SourcePoint)(nil),             // 56: watershed.v1.SourcePoint
-	(*Value)(nil),                   // 57: watershed.v1.Value
-	(*Job)(nil),                     // 58: watershed.v1.Job
+	(*SealedPipe)(nil),              // 56: watershed.v1.SealedPipe
+	(*SourcePoint)(nil),             // 57: watershed.v1.SourcePoint
+	(*Value)(nil),                   // 58: watershed.v1.Value
+	(*Job)(nil),                     // 59: watershed.v1.Job
 }
 var file_watershed_v1_cluster_proto_depIdxs = []int32{
 	9,  // 0: watershed.v1.TopologyResponse.regions:type_name -> watershed.v1.Region
@@ -4070,7 +4137,7 @@ var file_watershed_v1_cluster_proto_depIdxs = []int32{
 	13, // 7: watershed.v1.Shard.lag:type_name -> watershed.v1.PeerLag
 	24, // 8: watershed.v1.CheckpointResponse.checkpoint:type_name -> watershed.v1.Checkpoint
 	24, // 9: watershed.v1.CheckpointsResponse.checkpoints:type_name -> watershed.v1.Checkpoint
-	56, // 10: watershed.v1.ErrorDetail.points:type_name -> watershed.v1.SourcePoint
+	57, // 10: watershed.v1.ErrorDetail.points:type_name -> watershed.v1.SourcePoint
 	34, // 11: watershed.v1.OwnershipResponse.regions:type_name -> watershed.v1.ShardOwnership
 	37, // 12: watershed.v1.ShardOwnership.members:type_name -> watershed.v1.OwnershipMember
 	35, // 13: watershed.v1.ShardOwnership.turns:type_name -> watershed.v1.OwnershipTurn
@@ -4079,57 +4146,58 @@ var file_watershed_v1_cluster_proto_depIdxs = []int32{
 	36, // 16: watershed.v1.FlipCertificate.given:type_name -> watershed.v1.HeldState
 	36, // 17: watershed.v1.FlipCertificate.taken:type_name -> watershed.v1.HeldState
 	45, // 18: watershed.v1.ConflictsResponse.conflicts:type_name -> watershed.v1.Conflict
-	57, // 19: watershed.v1.Conflict.key:type_name -> watershed.v1.Value
+	58, // 19: watershed.v1.Conflict.key:type_name -> watershed.v1.Value
 	52, // 20: watershed.v1.SourcesResponse.regions:type_name -> watershed.v1.RegionSources
-	58, // 21: watershed.v1.RegionSources.jobs:type_name -> watershed.v1.Job
+	59, // 21: watershed.v1.RegionSources.jobs:type_name -> watershed.v1.Job
 	55, // 22: watershed.v1.SealSourceResponse.sources:type_name -> watershed.v1.SealedSource
-	0,  // 23: watershed.v1.ClusterService.Topology:input_type -> watershed.v1.TopologyRequest
-	2,  // 24: watershed.v1.ClusterService.AddNode:input_type -> watershed.v1.AddNodeRequest
-	3,  // 25: watershed.v1.ClusterService.FoundRegion:input_type -> watershed.v1.FoundRegionRequest
-	5,  // 26: watershed.v1.ClusterService.DrainNode:input_type -> watershed.v1.DrainNodeRequest
-	6,  // 27: watershed.v1.ClusterService.RemoveNode:input_type -> watershed.v1.RemoveNodeRequest
-	16, // 28: watershed.v1.ClusterService.Raise:input_type -> watershed.v1.RaiseRequest
-	18, // 29: watershed.v1.ClusterService.Checkpoint:input_type -> watershed.v1.CheckpointRequest
-	20, // 30: watershed.v1.ClusterService.Checkpoints:input_type -> watershed.v1.CheckpointsRequest
-	22, // 31: watershed.v1.ClusterService.DeleteSavepoint:input_type -> watershed.v1.DeleteSavepointRequest
-	14, // 32: watershed.v1.ClusterService.Rebuild:input_type -> watershed.v1.RebuildRequest
-	32, // 33: watershed.v1.ClusterService.Ownership:input_type -> watershed.v1.OwnershipRequest
-	38, // 34: watershed.v1.ClusterService.Flip:input_type -> watershed.v1.FlipRequest
-	41, // 35: watershed.v1.ClusterService.Force:input_type -> watershed.v1.ForceRequest
-	43, // 36: watershed.v1.ClusterService.Conflicts:input_type -> watershed.v1.ConflictsRequest
-	46, // 37: watershed.v1.ClusterService.DiscardConflict:input_type -> watershed.v1.DiscardConflictRequest
-	48, // 38: watershed.v1.ClusterService.ReplayConflict:input_type -> watershed.v1.ReplayConflictRequest
-	50, // 39: watershed.v1.ClusterService.Sources:input_type -> watershed.v1.SourcesRequest
-	26, // 40: watershed.v1.ClusterService.CheckRegion:input_type -> watershed.v1.CheckRegionRequest
-	28, // 41: watershed.v1.ClusterService.RemoveRegion:input_type -> watershed.v1.RemoveRegionRequest
-	30, // 42: watershed.v1.ClusterService.AddRegion:input_type -> watershed.v1.AddRegionRequest
-	53, // 43: watershed.v1.ClusterService.SealSource:input_type -> watershed.v1.SealSourceRequest
-	1,  // 44: watershed.v1.ClusterService.Topology:output_type -> watershed.v1.TopologyResponse
-	7,  // 45: watershed.v1.ClusterService.AddNode:output_type -> watershed.v1.NodeResponse
-	4,  // 46: watershed.v1.ClusterService.FoundRegion:output_type -> watershed.v1.FoundRegionResponse
-	7,  // 47: watershed.v1.ClusterService.DrainNode:output_type -> watershed.v1.NodeResponse
-	7,  // 48: watershed.v1.ClusterService.RemoveNode:output_type -> watershed.v1.NodeResponse
-	17, // 49: watershed.v1.ClusterService.Raise:output_type -> watershed.v1.RaiseResponse
-	19, // 50: watershed.v1.ClusterService.Checkpoint:output_type -> watershed.v1.CheckpointResponse
-	21, // 51: watershed.v1.ClusterService.Checkpoints:output_type -> watershed.v1.CheckpointsResponse
-	23, // 52: watershed.v1.ClusterService.DeleteSavepoint:output_type -> watershed.v1.DeleteSavepointResponse
-	15, // 53: watershed.v1.ClusterService.Rebuild:output_type -> watershed.v1.RebuildResponse
-	33, // 54: watershed.v1.ClusterService.Ownership:output_type -> watershed.v1.OwnershipResponse
-	39, // 55: watershed.v1.ClusterService.Flip:output_type -> watershed.v1.FlipResponse
-	42, // 56: watershed.v1.ClusterService.Force:output_type -> watershed.v1.ForceResponse
-	44, // 57: watershed.v1.ClusterService.Conflicts:output_type -> watershed.v1.ConflictsResponse
-	47, // 58: watershed.v1.ClusterService.DiscardConflict:output_type -> watershed.v1.DiscardConflictResponse
-	49, // 59: watershed.v1.ClusterService.ReplayConflict:output_type -> watershed.v1.ReplayConflictResponse
-	51, // 60: watershed.v1.ClusterService.Sources:output_type -> watershed.v1.SourcesResponse
-	27, // 61: watershed.v1.ClusterService.CheckRegion:output_type -> watershed.v1.CheckRegionResponse
-	29, // 62: watershed.v1.ClusterService.RemoveRegion:output_type -> watershed.v1.RemoveRegionResponse
-	31, // 63: watershed.v1.ClusterService.AddRegion:output_type -> watershed.v1.AddRegionResponse
-	54, // 64: watershed.v1.ClusterService.SealSource:output_type -> watershed.v1.SealSourceResponse
-	44, // [44:65] is the sub-list for method output_type
-	23, // [23:44] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	56, // 23: watershed.v1.SealedSource.pipes:type_name -> watershed.v1.SealedPipe
+	0,  // 24: watershed.v1.ClusterService.Topology:input_type -> watershed.v1.TopologyRequest
+	2,  // 25: watershed.v1.ClusterService.AddNode:input_type -> watershed.v1.AddNodeRequest
+	3,  // 26: watershed.v1.ClusterService.FoundRegion:input_type -> watershed.v1.FoundRegionRequest
+	5,  // 27: watershed.v1.ClusterService.DrainNode:input_type -> watershed.v1.DrainNodeRequest
+	6,  // 28: watershed.v1.ClusterService.RemoveNode:input_type -> watershed.v1.RemoveNodeRequest
+	16, // 29: watershed.v1.ClusterService.Raise:input_type -> watershed.v1.RaiseRequest
+	18, // 30: watershed.v1.ClusterService.Checkpoint:input_type -> watershed.v1.CheckpointRequest
+	20, // 31: watershed.v1.ClusterService.Checkpoints:input_type -> watershed.v1.CheckpointsRequest
+	22, // 32: watershed.v1.ClusterService.DeleteSavepoint:input_type -> watershed.v1.DeleteSavepointRequest
+	14, // 33: watershed.v1.ClusterService.Rebuild:input_type -> watershed.v1.RebuildRequest
+	32, // 34: watershed.v1.ClusterService.Ownership:input_type -> watershed.v1.OwnershipRequest
+	38, // 35: watershed.v1.ClusterService.Flip:input_type -> watershed.v1.FlipRequest
+	41, // 36: watershed.v1.ClusterService.Force:input_type -> watershed.v1.ForceRequest
+	43, // 37: watershed.v1.ClusterService.Conflicts:input_type -> watershed.v1.ConflictsRequest
+	46, // 38: watershed.v1.ClusterService.DiscardConflict:input_type -> watershed.v1.DiscardConflictRequest
+	48, // 39: watershed.v1.ClusterService.ReplayConflict:input_type -> watershed.v1.ReplayConflictRequest
+	50, // 40: watershed.v1.ClusterService.Sources:input_type -> watershed.v1.SourcesRequest
+	26, // 41: watershed.v1.ClusterService.CheckRegion:input_type -> watershed.v1.CheckRegionRequest
+	28, // 42: watershed.v1.ClusterService.RemoveRegion:input_type -> watershed.v1.RemoveRegionRequest
+	30, // 43: watershed.v1.ClusterService.AddRegion:input_type -> watershed.v1.AddRegionRequest
+	53, // 44: watershed.v1.ClusterService.SealSource:input_type -> watershed.v1.SealSourceRequest
+	1,  // 45: watershed.v1.ClusterService.Topology:output_type -> watershed.v1.TopologyResponse
+	7,  // 46: watershed.v1.ClusterService.AddNode:output_type -> watershed.v1.NodeResponse
+	4,  // 47: watershed.v1.ClusterService.FoundRegion:output_type -> watershed.v1.FoundRegionResponse
+	7,  // 48: watershed.v1.ClusterService.DrainNode:output_type -> watershed.v1.NodeResponse
+	7,  // 49: watershed.v1.ClusterService.RemoveNode:output_type -> watershed.v1.NodeResponse
+	17, // 50: watershed.v1.ClusterService.Raise:output_type -> watershed.v1.RaiseResponse
+	19, // 51: watershed.v1.ClusterService.Checkpoint:output_type -> watershed.v1.CheckpointResponse
+	21, // 52: watershed.v1.ClusterService.Checkpoints:output_type -> watershed.v1.CheckpointsResponse
+	23, // 53: watershed.v1.ClusterService.DeleteSavepoint:output_type -> watershed.v1.DeleteSavepointResponse
+	15, // 54: watershed.v1.ClusterService.Rebuild:output_type -> watershed.v1.RebuildResponse
+	33, // 55: watershed.v1.ClusterService.Ownership:output_type -> watershed.v1.OwnershipResponse
+	39, // 56: watershed.v1.ClusterService.Flip:output_type -> watershed.v1.FlipResponse
+	42, // 57: watershed.v1.ClusterService.Force:output_type -> watershed.v1.ForceResponse
+	44, // 58: watershed.v1.ClusterService.Conflicts:output_type -> watershed.v1.ConflictsResponse
+	47, // 59: watershed.v1.ClusterService.DiscardConflict:output_type -> watershed.v1.DiscardConflictResponse
+	49, // 60: watershed.v1.ClusterService.ReplayConflict:output_type -> watershed.v1.ReplayConflictResponse
+	51, // 61: watershed.v1.ClusterService.Sources:output_type -> watershed.v1.SourcesResponse
+	27, // 62: watershed.v1.ClusterService.CheckRegion:output_type -> watershed.v1.CheckRegionResponse
+	29, // 63: watershed.v1.ClusterService.RemoveRegion:output_type -> watershed.v1.RemoveRegionResponse
+	31, // 64: watershed.v1.ClusterService.AddRegion:output_type -> watershed.v1.AddRegionResponse
+	54, // 65: watershed.v1.ClusterService.SealSource:output_type -> watershed.v1.SealSourceResponse
+	45, // [45:66] is the sub-list for method output_type
+	24, // [24:45] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_cluster_proto_init() }
@@ -4148,7 +4216,7 @@ func file_watershed_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_cluster_proto_rawDesc), len(file_watershed_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   56,
+			NumMessages:   57,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
