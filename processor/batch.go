@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/keyspace/prefetch"
 )
 
 // Batch gathers what records contribute to one shard: a cell for each slot they touched. It is not safe for concurrent
@@ -228,7 +229,7 @@ func (b *Batch) Drain() []crdt.Delta {
 	keys, cells := make([]byte, 0, keyBytes), make([]byte, 0, 20*len(order))
 	for i, at := range order {
 		if i+ahead < len(order) {
-			prefetch(unsafe.Pointer(&b.words[order[i+ahead].head-1]), 8*(b.keyAt+3))
+			prefetch.Bytes(unsafe.Pointer(&b.words[order[i+ahead].head-1]), 8*(b.keyAt+3))
 		}
 		d, start := &deltas[i], len(keys)
 		keys = append(keys, b.key(at.head)...)

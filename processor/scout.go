@@ -5,6 +5,7 @@ import (
 	"unsafe"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/prefetch"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/sheet"
@@ -78,7 +79,7 @@ func (s *Scout) Look(records []log.Record, to *Looked) {
 	for i := range records {
 		if i+lookAhead < len(records) {
 			v := records[i+lookAhead].Value
-			prefetch(unsafe.Pointer(unsafe.SliceData(v)), min(len(v), 512))
+			prefetch.Bytes(unsafe.Pointer(unsafe.SliceData(v)), min(len(v), 512))
 		}
 		l := &to.looks[i]
 		free := to.bytes[len(to.bytes):]

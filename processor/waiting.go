@@ -1,6 +1,10 @@
 package processor
 
-import "unsafe"
+import (
+	"unsafe"
+
+	"github.com/watershed-db/watershed/keyspace/prefetch"
+)
 
 // ahead is how many records' time the processor gets to bring one piece of memory.
 const ahead = 8
@@ -21,7 +25,7 @@ func (w *waiting) next() *contribution { return w.at(w.came) }
 // push takes the next contribution, and may add an earlier one. It returns by how many bytes a batch has grown.
 func (w *waiting) push() (grown int) {
 	c := w.next()
-	prefetch(unsafe.Pointer(&c.batch.table[c.hash>>c.batch.shift]), 8)
+	prefetch.Bytes(unsafe.Pointer(&c.batch.table[c.hash>>c.batch.shift]), 8)
 	if w.came++; w.came-w.guessed > ahead {
 		w.guess()
 	}
@@ -60,7 +64,7 @@ func (w *waiting) guess() {
 		t = b.table[at]
 	}
 	if c.guess = uint32(t); t != 0 {
-		prefetch(unsafe.Pointer(&b.words[c.guess-1]), 8*(1+b.keyAt)+len(c.slot.Key))
+		prefetch.Bytes(unsafe.Pointer(&b.words[c.guess-1]), 8*(1+b.keyAt)+len(c.slot.Key))
 	}
 }
 
@@ -69,7 +73,7 @@ func (w *waiting) reach() {
 	c := w.at(w.reached)
 	w.reached++
 	if b := c.batch; len(b.cells) > 0 && c.guess != 0 && b.words[c.guess]>>cellShift != 0 {
-		prefetch(unsafe.Pointer(b.wide(int(c.guess)).Cell), 192)
+		prefetch.Bytes(unsafe.Pointer(b.wide(int(c.guess)).Cell), 192)
 	}
 }
 

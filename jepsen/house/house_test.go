@@ -20,16 +20,17 @@ var may = map[string][]string{
 	"proto":        {},
 	"proto/client": {"crdt", "crdt/table", "proto", "region/secure"},
 
-	"crdt":             {"crdt/wire"},
-	"crdt/wire":        {},
-	"crdt/table":       {"crdt", "crdt/wire"},
-	"keyspace":         {"crdt"},
-	"keyspace/clock":   {},
-	"keyspace/durable": {},
-	"keyspace/mutant":  {},
-	"keyspace/table":   {"crdt", "crdt/table", "keyspace", "strict"},
-	"log":              {"crdt"},
-	"strict":           {},
+	"crdt":              {"crdt/wire"},
+	"crdt/wire":         {},
+	"crdt/table":        {"crdt", "crdt/wire"},
+	"keyspace":          {"crdt"},
+	"keyspace/clock":    {},
+	"keyspace/durable":  {},
+	"keyspace/prefetch": {},
+	"keyspace/mutant":   {},
+	"keyspace/table":    {"crdt", "crdt/table", "keyspace", "strict"},
+	"log":               {"crdt"},
+	"strict":            {},
 
 	"processor":         {"processor/schema", "crdt", "keyspace", "log", "processor/job", "processor/decode", "processor/sheet", "processor/zone"},
 	"processor/fold":    {"crdt", "crdt/wire", "keyspace", "processor/job"},
@@ -124,7 +125,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"keyspace/clock", "keyspace/durable", "keyspace/mutant"}
+var everywhere = []string{"keyspace/clock", "keyspace/durable", "keyspace/mutant", "keyspace/prefetch"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}

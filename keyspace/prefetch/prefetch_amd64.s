@@ -2,8 +2,8 @@
 
 #include "textflag.h"
 
-// func prefetch(from unsafe.Pointer, size int)
-TEXT ·prefetch(SB), NOSPLIT, $0-16
+// func Bytes(from unsafe.Pointer, size int)
+TEXT ·Bytes(SB), NOSPLIT, $0-16
 	MOVQ from+0(FP), AX
 	MOVQ size+8(FP), BX
 	ADDQ AX, BX

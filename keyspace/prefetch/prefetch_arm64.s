@@ -2,8 +2,8 @@
 
 #include "textflag.h"
 
-// func prefetch(from unsafe.Pointer, size int)
-TEXT ·prefetch(SB), NOSPLIT, $0-16
+// func Bytes(from unsafe.Pointer, size int)
+TEXT ·Bytes(SB), NOSPLIT, $0-16
 	MOVD from+0(FP), R0
 	MOVD size+8(FP), R1
 	ADD  R0, R1, R1

@@ -1,0 +1,2 @@
+// Package prefetch loads memory into the processor's cache before it is needed.
+package prefetch
