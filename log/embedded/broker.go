@@ -1,6 +1,6 @@
 // Package embedded runs a Kafka broker of its own in the process, for development and tests: franz-go's kfake with a data
 // folder. It speaks the protocol and keeps acknowledged data across a SIGKILL. It is no substitute for Kafka: it also holds
-// everything in memory, and a fetch that MaxBytes cuts short includes the records of aborted transactions.
+// everything in memory, and a fetch of more than 64 MiB includes the records of aborted transactions.
 package embedded
 
 import (
@@ -86,15 +86,23 @@ func Start(config Config) (*Broker, error) {
 		return nil, fmt.Errorf("start embedded kafka in %s: %w", config.DataDir, err)
 	}
 	b.cluster = cluster
-	if b.decisions != nil {
-		observe := b.decisions.observe
-		cluster.Control(func(in kmsg.Request) (kmsg.Response, error, bool) {
-			cluster.KeepControl() // kfake drops a function that has answered a request
-			return observe(in)
-		})
-	}
+	decisions := b.decisions
+	cluster.Control(func(in kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.KeepControl() // kfake drops a function that has answered a request
+		if fetch, ok := in.(*kmsg.FetchRequest); ok {
+			fetch.MaxBytes = max(fetch.MaxBytes, fetchBytes)
+		}
+		if decisions == nil {
+			return nil, nil, false
+		}
+		return decisions.observe(in)
+	})
 	return b, nil
 }
+
+// fetchBytes is the least limit on a whole fetch. When that limit cuts a response short, kfake leaves out which transactions were
+// aborted, and their records count. The limits of the partitions still hold.
+const fetchBytes = 64 << 20
 
 // finish ends what the broker of the folder had begun when it was killed.
 func (b *Broker) finish(dir string, logger hclog.Logger) (err error) {
