@@ -2,11 +2,9 @@ package kafka_test
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -155,45 +153,6 @@ func testOpenTransaction(t *testing.T, c *cluster) {
 	}
 }
 
-func testPause(t *testing.T, c *cluster) {
-	topic := c.topic(t, 2)
-	p0, p1 := log.Partition{Topic: topic}, log.Partition{Topic: topic, Index: 1}
-	r := c.reader(t, kafka.ReaderConfig{})
-	id := c.topicID(t, topic)
-	for _, err := range r.Assign(t.Context(), log.Position{Partition: p0, TopicID: id},
-		log.Position{Partition: p1, TopicID: id}) {
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	r.Pause(p0)
-	messages := make([]kafka.Message, 100)
-	for i := range messages {
-		messages[i] = kafka.Message{Topic: topic, Partition: int32(i % 2), Value: []byte("v")}
-	}
-	if err := c.producer(t).Produce(t.Context(), messages); err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-	defer cancel()
-	for n := 0; n < 50; {
-		batches, err := r.Poll(ctx, 10)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, b := range batches {
-			if b.Err != nil || b.Partition != p1 {
-				t.Fatalf("a batch of %s came: %v", b.Partition, b.Err)
-			}
-			n += len(b.Records)
-		}
-	}
-	r.Resume(p0)
-	if got := readUntil(t, r, 50); got[0].Offset != 0 || got[49].Offset != 49 {
-		t.Errorf("got %d to %d, want 0 to 49", got[0].Offset, got[49].Offset)
-	}
-}
-
 func testBounds(t *testing.T, c *cluster) {
 	topic := c.topic(t, 1)
 	const n, size = 400, 10_000
@@ -228,9 +187,9 @@ func testBounds(t *testing.T, c *cluster) {
 		if got += one; one > 7 {
 			t.Fatalf("a poll brought %d records, want at most 7", one)
 		}
-		// One fetch of this size, or one batch that is larger, and the key, offset and such of its records.
-		if held := r.Buffered(); held > 2<<20 {
-			t.Fatalf("%d bytes are held", held)
+		// Two fetches of this size, or two batches that are larger.
+		if client, bypassed := r.Held(); client+bypassed > 3<<20 {
+			t.Fatalf("%d bytes are held", client+bypassed)
 		}
 	}
 }
@@ -249,7 +208,6 @@ func testReassign(t *testing.T, c *cluster) {
 	if _, err := r.Poll(t.Context(), 10); err != nil {
 		t.Fatal(err)
 	}
-	r.Pause(p)
 	r.Remove(p, log.Partition{Topic: "unknown"})
 	if err := r.Assign(t.Context(), c.position(t, topic, 90, true))[0]; err != nil {
 		t.Fatal(err)

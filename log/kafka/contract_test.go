@@ -200,7 +200,7 @@ var contract = []struct {
 	{"a rewritten log does not fit", testRewritten},
 	{"a topic made again stops the partition", testTopicReplaced},
 	{"a missing topic stops the partition", testTopicMissing},
-	{"paused partitions bring nothing", testPause},
+	{"large batches are read as the library reads them", testLargeBatches},
 	{"polls and buffers are bounded", testBounds},
 	{"partitions can be given up and taken again", testReassign},
 	{"spans, topics and lag", testAdmin},

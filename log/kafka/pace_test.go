@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"reflect"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -65,7 +66,8 @@ func TestAReaderDialsPacedConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if _, ok := conn.(*paced); !ok {
-		t.Errorf("the reader dials a %T", conn)
+	inner := reflect.ValueOf(conn).Elem().FieldByName("Conn").Interface() // of the bypass
+	if _, ok := inner.(*paced); !ok {
+		t.Errorf("the reader dials a %T", inner)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -15,13 +16,14 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/kafka/bypass"
 )
 
 // ReaderConfig bounds what a Reader fetches ahead. Zero fields get the defaults.
 type ReaderConfig struct {
 	// MaxBytes bounds one fetch from one broker, counted as the batches are stored, that is compressed (default 8 MiB).
 	MaxBytes int32
-	// MaxPartitionBytes bounds one partition's share of a fetch (default 1 MiB). A larger batch comes whole.
+	// MaxPartitionBytes bounds one partition's share of a fetch (default: see partitionBytes). A larger batch comes whole.
 	MaxPartitionBytes int32
 	// MaxWait is how long a broker may hold back a fetch while there are no records (default 500 ms).
 	MaxWait time.Duration
@@ -48,9 +50,6 @@ func (c ReaderConfig) withDefaults() ReaderConfig {
 	if c.MaxBytes <= 0 {
 		c.MaxBytes = 8 << 20
 	}
-	if c.MaxPartitionBytes <= 0 {
-		c.MaxPartitionBytes = 1 << 20
-	}
 	if c.MaxWait <= 0 {
 		c.MaxWait = 500 * time.Millisecond
 	}
@@ -60,9 +59,17 @@ func (c ReaderConfig) withDefaults() ReaderConfig {
 	return c
 }
 
-// Reader reads committed records of partitions, from positions that it is given. It joins no group. It fetches at most one
-// fetch per broker ahead of what was polled. It belongs to one goroutine; only Assign, Pause, Resume and Buffered may be
-// called from others.
+// partitionBytes returns one partition's share of a fetch: a megabyte, or up to four if there are few partitions. A broker cuts off
+// the batch that exceeds the share, and sends it again with the next fetch. A producer's batches are up to a megabyte.
+func (c ReaderConfig) partitionBytes(partitions int) int32 {
+	if c.MaxPartitionBytes > 0 {
+		return c.MaxPartitionBytes
+	}
+	return min(max(c.MaxBytes/int32(max(partitions, 1)), 1<<20), 4<<20, c.MaxBytes)
+}
+
+// Reader reads committed records of partitions, from positions that it is given. It joins no group. It holds at most two
+// fetches per broker: the one that is being polled, and the next. It belongs to one goroutine; only Assign may be called from others.
 type Reader struct {
 	client *Client // for requests; the caller closes it
 	cl     *kgo.Client
@@ -72,8 +79,17 @@ type Reader struct {
 	mu    sync.Mutex // guards parts; what an assigned points to belongs to the reader's goroutine
 	parts map[log.Partition]*assigned
 
-	// Records and buffers that the last poll lent to the caller.
-	lent    []*kgo.Record
+	bypass       *bypass.Bypass
+	pool         *pool
+	decompressor kgo.Decompressor
+
+	// What the client has returned: all of its records, and the partitions that Poll has not finished.
+	polled  []*kgo.Record
+	pending []fetched
+
+	// What the last poll lent to the caller.
+	plain   [][]byte // decompressed batches that were finished
+	decoded int      // their bytes
 	batches []log.Batch
 	records []log.Record
 	headers []crdt.Header
@@ -94,27 +110,36 @@ func NewReader(client *Client, config ReaderConfig, logger hclog.Logger) (*Reade
 		return nil, fmt.Errorf("kafka %s: %w", client.config, err)
 	}
 	config = config.withDefaults()
+	r := &Reader{client: client, config: config, logger: logger, parts: make(map[log.Partition]*assigned), bypass: bypass.New(), pool: new(pool)}
 	opts = append(opts,
 		kgo.WithLogger(newClientLogger(logger)),
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.FetchMaxBytes(config.MaxBytes),
-		kgo.FetchMaxPartitionBytes(config.MaxPartitionBytes),
+		kgo.FetchMaxPartitionBytes(config.partitionBytes(0)),
 		kgo.FetchMaxWait(config.MaxWait),
 		kgo.MaxDecompressBatchBytes(maxBatchBytes),
 		kgo.RetryBackoffFn(func(fails int) time.Duration {
 			return min(firstBackoff<<min(max(fails-1, 0), 8), maxRetryPause)
 		}),
-		kgo.Dialer(client.config.dialPaced),
-		kgo.WithPools(new(pool)),
+		kgo.BrokerMaxReadBytes(bypass.MaxResponse),
+		kgo.Dialer(r.dial),
+		kgo.WithPools(r.pool),
 		kgo.KeepControlRecords(), // without them, a log that retention has emptied up to a marker would seem to have lost records
 	)
-	cl, err := kgo.NewClient(opts...)
-	if err != nil {
+	if r.cl, err = kgo.NewClient(opts...); err != nil {
 		return nil, fmt.Errorf("kafka %s: %w", client.config, err)
 	}
-	return &Reader{client: client, cl: cl, config: config, logger: logger,
-		parts: make(map[log.Partition]*assigned)}, nil
+	r.decompressor = r.cl.OptValue(kgo.WithDecompressor).(kgo.Decompressor) // it has the pool, and the bound on a batch
+	return r, nil
+}
+
+func (r *Reader) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := r.client.config.dialPaced(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return r.bypass.Wrap(conn, address), nil
 }
 
 // Assign checks positions (see Client.Check) and begins to read from those that fit. Its result is parallel to positions:
@@ -157,6 +182,7 @@ func (r *Reader) Assign(ctx context.Context, positions ...log.Position) []error 
 		}
 		add[pos.Topic][pos.Index] = kgo.NoResetOffset().At(begin[i])
 	}
+	r.cl.UpdateFetchMaxBytes(r.config.MaxBytes, r.config.partitionBytes(len(r.parts)))
 	r.cl.AddConsumePartitions(add)
 	return errs
 }
@@ -170,7 +196,6 @@ func (r *Reader) Remove(partitions ...log.Partition) {
 		return
 	}
 	r.cl.RemoveConsumePartitions(byTopic(known))
-	r.cl.ResumeFetchPartitions(byTopic(known)) // so that they are not paused when they are assigned again
 	for _, p := range known {
 		delete(r.parts, p)
 	}
@@ -188,24 +213,6 @@ func (r *Reader) Remove(partitions ...log.Partition) {
 	r.cl.PurgeTopicsFromConsuming(idle...)
 }
 
-// Pause stops fetching partitions until Resume, and drops what was fetched ahead of them. Meanwhile polls return nothing of
-// them.
-func (r *Reader) Pause(partitions ...log.Partition) {
-	if len(partitions) > 0 {
-		r.cl.PauseFetchPartitions(byTopic(partitions))
-	}
-}
-
-// Resume fetches paused partitions again, from where the last poll ended.
-func (r *Reader) Resume(partitions ...log.Partition) {
-	if len(partitions) > 0 {
-		r.cl.ResumeFetchPartitions(byTopic(partitions))
-	}
-}
-
-// Buffered returns the number of bytes that were fetched and not yet polled.
-func (r *Reader) Buffered() int64 { return r.cl.BufferedFetchBytes() }
-
 // Partitions returns the assigned partitions, in no order.
 func (r *Reader) Partitions() []log.Partition {
 	r.mu.Lock()
@@ -222,84 +229,6 @@ func (r *Reader) assigned(p log.Partition) *assigned {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.parts[p]
-}
-
-// Poll recycles the last poll's batches, waits for records or for a partition to stop, and returns at most limit records
-// (limit > 0). One poll may return several batches of a partition, in order. It fails only if ctx has ended or the reader is
-// closed.
-func (r *Reader) Poll(ctx context.Context, limit int) ([]log.Batch, error) {
-	r.Recycle()
-	for {
-		fetches := r.cl.PollRecords(ctx, limit)
-		if fetches.IsClientClosed() {
-			return nil, fmt.Errorf("poll: %w", kgo.ErrClientClosed)
-		}
-		// If the client has already moved a partition to another offset, no record from there may come through.
-		fetches.EachError(func(topic string, index int32, err error) {
-			if loss, ok := errors.AsType[*kgo.ErrDataLoss](err); ok {
-				r.stop(log.Partition{Topic: topic, Index: index}, fmt.Errorf("%w: %w", log.ErrDoubtful, loss))
-			}
-		})
-		for i := range fetches {
-			for j := range fetches[i].Topics {
-				t := &fetches[i].Topics[j]
-				for k := range t.Partitions {
-					r.take(ctx, t, &t.Partitions[k])
-				}
-			}
-		}
-		if len(r.batches) > 0 {
-			return r.batches, nil
-		}
-		if err := ctx.Err(); err != nil {
-			return nil, err
-		}
-	}
-}
-
-// take turns the records fetched from one partition into batches.
-func (r *Reader) take(ctx context.Context, t *kgo.FetchTopic, fp *kgo.FetchPartition) {
-	r.lent = append(r.lent, fp.Records...)
-	p := log.Partition{Topic: t.Topic, Index: fp.Partition}
-	a := r.assigned(p)
-	if a == nil {
-		return
-	}
-	if len(fp.Records) > 0 {
-		if err := a.accept(t, fp); err != nil {
-			r.stop(p, err)
-			return
-		}
-		first := len(r.records)
-		for _, rec := range fp.Records {
-			if !rec.Attrs.IsControl() {
-				r.records = append(r.records, toRecord(rec, &r.headers))
-			}
-		}
-		a.next = fp.Records[len(fp.Records)-1].Offset + 1
-		a.missing = time.Time{}
-		if len(r.records) > first || r.config.Progress {
-			r.batches = append(r.batches, log.Batch{Partition: p, Start: fp.LogStartOffset, End: fp.LastStableOffset, Next: a.next,
-				Records: r.records[first:len(r.records):len(r.records)]})
-		}
-	}
-	if fp.Err != nil {
-		r.fail(ctx, p, a, fp.Err)
-	}
-}
-
-// accept checks that fetched records continue where the partition's last ones ended.
-func (a *assigned) accept(t *kgo.FetchTopic, fp *kgo.FetchPartition) error {
-	first := fp.Records[0].Offset
-	switch id := log.TopicID(t.TopicID); {
-	case a.isOther(id):
-		return fmt.Errorf("%w: the topic's id is %s, it was %s", log.ErrDoubtful, id, a.topicID)
-	case first < a.next:
-		return fmt.Errorf("%w: offset %d came after %d", log.ErrDoubtful, first, a.next-1)
-	case first > a.next && fp.LogStartOffset > a.next:
-		return fmt.Errorf("%w: it begins at %d, %d was next", log.ErrDoubtful, fp.LogStartOffset, a.next)
-	}
-	return nil
 }
 
 // isOther reports whether a topic is another one than the one assigned. Not every broker tells ids.
@@ -357,41 +286,8 @@ func (r *Reader) stop(p log.Partition, err error) {
 	r.batches = append(r.batches, log.Batch{Partition: p, Err: err})
 }
 
-// Recycle gives back the records of the last poll, which must not be used after that. Poll calls it too.
-func (r *Reader) Recycle() {
-	for i, rec := range r.lent {
-		rec.Recycle()
-		r.lent[i] = nil
-	}
-	r.lent = r.lent[:0]
-	clear(r.records)
-	clear(r.headers)
-	clear(r.batches)
-	r.records, r.headers, r.batches = r.records[:0], r.headers[:0], r.batches[:0]
-}
-
 // Close stops fetching and closes the connections. A Poll in progress returns an error.
 func (r *Reader) Close() { r.cl.Close() }
-
-// toRecord converts the client's record and shares its bytes. Headers are appended to arena, if there is one.
-func toRecord(rec *kgo.Record, arena *[]crdt.Header) log.Record {
-	out := log.Record{Offset: rec.Offset, Timestamp: rec.Timestamp.UnixMilli(), Key: rec.Key, Value: rec.Value}
-	if out.Timestamp < 0 || rec.Attrs.TimestampType() < 0 {
-		out.Timestamp = log.NoTimestamp
-	}
-	if len(rec.Headers) == 0 {
-		return out
-	}
-	if arena == nil {
-		arena = new([]crdt.Header)
-	}
-	first := len(*arena)
-	for _, h := range rec.Headers {
-		*arena = append(*arena, crdt.Header{Key: h.Key, Value: h.Value})
-	}
-	out.Headers = (*arena)[first:len(*arena):len(*arena)]
-	return out
-}
 
 func byTopic(partitions []log.Partition) map[string][]int32 {
 	out := make(map[string][]int32)

@@ -41,8 +41,8 @@ func (c Cluster) Open(logger hclog.Logger) (Reader, error) {
 	return r, nil
 }
 
-// pollLimit bounds the records of one poll, so that a batch stays within its bounds between two checks.
-const pollLimit = 4096
+// pollLimit bounds the records of one poll: so many are still in the processor's cache when they are judged.
+const pollLimit = 1024
 
 // fetched is one poll of one input. Its records are valid until ack is closed.
 type fetched struct {

@@ -1,0 +1,124 @@
+// Package bypass takes large record batches past the Kafka client.
+//
+// The client allocates each response anew, and a large struct for each record in it. A node that reads a backlog spends a quarter
+// of its time on that. So the connection reads a large fetch response into a reused buffer, and gives the client a placeholder for
+// each large batch: a batch with the same producer and offsets, and one record. The client still does all of the protocol: sessions,
+// leaders, epochs, quotas, and dropping aborted transactions. When it returns a placeholder, the caller reads the real batch.
+package bypass
+
+import (
+	"bytes"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// ErrReleased is a placeholder whose batch is no longer held. The records must be fetched again.
+var ErrReleased = errors.New("a fetched batch was released before it was read")
+
+// Bypass holds the batches that one client has placeholders for. Find and Release belong to the goroutine that polls the client.
+type Bypass struct {
+	secret [16]byte // begins the key of a placeholder, so that no producer can write one
+
+	mu        sync.Mutex
+	responses map[uint64]*response
+	newest    map[string]uint64 // by a broker's address: its response, until the client fetches from there again
+	last      uint64
+}
+
+// response is a fetch response whose batches have placeholders.
+type response struct {
+	buffer  *[]byte
+	broker  string
+	batches [][]byte
+}
+
+// New returns a Bypass without connections.
+func New() *Bypass {
+	b := &Bypass{responses: make(map[uint64]*response), newest: make(map[string]uint64)}
+	_, _ = rand.Read(b.secret[:]) // it never fails
+	return b
+}
+
+// keySize is the length of a placeholder's key: the secret, the number of the response, and that of the batch in it.
+const keySize = 16 + 8 + 4
+
+func (b *Bypass) appendKey(key []byte, response uint64, batch int) []byte {
+	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(append(key, b.secret[:]...), response), uint32(batch))
+}
+
+// IsPlaceholder reports whether a record of the client stands for a batch.
+func (b *Bypass) IsPlaceholder(r *kgo.Record) bool {
+	return len(r.Key) == keySize && bytes.HasPrefix(r.Key, b.secret[:])
+}
+
+// Find returns the batch that a placeholder stands for. It is valid until Release.
+func (b *Bypass) Find(placeholder *kgo.Record) (Batch, error) {
+	key := placeholder.Key[len(b.secret):]
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	r := b.responses[binary.BigEndian.Uint64(key)]
+	if r == nil {
+		return nil, ErrReleased
+	}
+	return r.batches[binary.BigEndian.Uint32(key[8:])], nil
+}
+
+// Release frees the buffers of responses that the client is done with. The caller must be done with all that it has polled.
+//
+// The client fetches from a broker again only when the last response was polled or discarded. So all but each broker's newest can go.
+func (b *Bypass) Release() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for n, r := range b.responses {
+		if b.newest[r.broker] != n {
+			delete(b.responses, n)
+			buffers.Put(r.buffer)
+		}
+	}
+}
+
+// Held returns the bytes of the responses that are held.
+func (b *Bypass) Held() (n int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, r := range b.responses {
+		n += int64(len(*r.buffer))
+	}
+	return n
+}
+
+// number returns a number for a response.
+func (b *Bypass) number() uint64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.last++
+	return b.last
+}
+
+func (b *Bypass) hold(n uint64, r *response) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.responses[n], b.newest[r.broker] = r, n
+}
+
+// fetches notes that the client fetches from a broker again.
+func (b *Bypass) fetches(broker string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.newest, broker)
+}
+
+var buffers sync.Pool
+
+// takeBuffer returns a buffer of a size. A new one has some room to spare, since a backlog's responses are of about the same size.
+func takeBuffer(size int) *[]byte {
+	if b, ok := buffers.Get().(*[]byte); ok && cap(*b) >= size {
+		*b = (*b)[:size]
+		return b
+	}
+	return new(make([]byte, size, size+size/8))
+}
