@@ -21,10 +21,11 @@ import (
 // LogStore holds the Raft logs of all groups of a node in one Pebble with a synced WAL. Groups that write at the same time share an
 // fsync. Its methods may be called concurrently, but the writes of one shard by one goroutine at a time.
 type LogStore struct {
-	db    *pebble.DB
-	dir   string
-	guard *guard
-	syncs prometheus.Histogram
+	db     *pebble.DB
+	dir    string
+	splits *logSplits
+	guard  *guard
+	syncs  prometheus.Histogram
 
 	mu struct {
 		sync.Mutex
@@ -66,6 +67,8 @@ func openLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, guar
 	opts.Cache = cache
 	// The default scheduler checks ten times a second whether more compactions are allowed, which never changes here.
 	opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
+	splits := new(logSplits)
+	opts.Experimental.SpanPolicyFunc = splits.policy
 	opts.EventListener = &pebble.EventListener{
 		// A failed flush or compaction is not repeated: the next one could count pages as written that are lost.
 		BackgroundError: func(err error) { guard.fail(fmt.Errorf("log store background work: %w", err)) },
@@ -100,7 +103,7 @@ func openLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, guar
 			return nil, errors.Join(fmt.Errorf("open log store: %w", err), db.Close())
 		}
 	}
-	s := &LogStore{db: db, dir: dir, guard: guard, syncs: prometheus.NewHistogram(prometheus.HistogramOpts{
+	s := &LogStore{db: db, dir: dir, splits: splits, guard: guard, syncs: prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name: "watershed_raft_sync_seconds", Help: "Time until what was written to Raft's log was on disk.",
 		Buckets: prometheus.ExponentialBuckets(0.0005, 2, 14),
 	})}
@@ -135,6 +138,7 @@ func (s *LogStore) Shard(shard uint32) (*ShardLog, error) {
 		return nil, fmt.Errorf("open log of shard %d: %w", shard, err)
 	}
 	s.mu.shards[shard] = l
+	s.splits.shards.Add(1)
 	return l, nil
 }
 
