@@ -28,6 +28,7 @@ var may = map[string][]string{
 	"keyspace/durable":  {},
 	"keyspace/prefetch": {},
 	"keyspace/mutant":   {},
+	"keyspace/stack":    {},
 	"keyspace/table":    {"crdt", "crdt/table", "keyspace", "strict"},
 	"log":               {"crdt"},
 	"strict":            {},
@@ -125,7 +126,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"keyspace/clock", "keyspace/durable", "keyspace/mutant", "keyspace/prefetch"}
+var everywhere = []string{"keyspace/clock", "keyspace/durable", "keyspace/mutant", "keyspace/prefetch", "keyspace/stack"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}
