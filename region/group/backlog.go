@@ -184,33 +184,35 @@ func (t *transport) pass(b *Backlog, commit func() uint64, refuses func(raft.RPC
 		}
 	}
 	for {
+		var rpc raft.RPC
 		select {
 		case <-t.stream.closed:
 			return
-		case rpc := <-calls:
-			if from, address := candidate(rpc); from != "" && !t.ages.met(from) {
-				t.stream.listener.book.mention(from, address)
-				waiting.Go(func() { // its connection delivers nothing more meanwhile
-					if err := t.ages.exchanges(from, t.patience, t.stream.closed); err != nil {
-						rpc.Respond(nil, err)
-					} else if !refuses(rpc) {
-						hand(rpc)
-					}
-				})
-				continue
-			}
-			if refuses(rpc) {
-				continue
-			}
-			args, ok := rpc.Command.(*raft.AppendEntriesRequest)
-			if !ok || len(args.Entries) == 0 || b.room(commit()) == nil {
-				hand(rpc)
-				continue
-			}
-			waiting.Go(func() { // as above
-				b.await(t.stream.closed)
-				hand(rpc)
-			})
+		case rpc = <-calls:
+		case rpc = <-t.stream.trunked:
 		}
+		if from, address := candidate(rpc); from != "" && !t.ages.met(from) {
+			t.stream.listener.book.mention(from, address)
+			waiting.Go(func() { // its connection delivers nothing more meanwhile
+				if err := t.ages.exchanges(from, t.patience, t.stream.closed); err != nil {
+					rpc.Respond(nil, err)
+				} else if !refuses(rpc) {
+					hand(rpc)
+				}
+			})
+			continue
+		}
+		if refuses(rpc) {
+			continue
+		}
+		args, ok := rpc.Command.(*raft.AppendEntriesRequest)
+		if !ok || len(args.Entries) == 0 || b.room(commit()) == nil {
+			hand(rpc)
+			continue
+		}
+		waiting.Go(func() { // as above
+			b.await(t.stream.closed)
+			hand(rpc)
+		})
 	}
 }

@@ -2,80 +2,101 @@ package group
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
-// batchWithin is how far apart the commands of one batch may arrive, and so the longest that the first one waits.
-const batchWithin = 2 * time.Millisecond
+const (
+	// batchWithin is the longest that the first command of a batch waits for the others.
+	batchWithin = 2 * time.Millisecond
+	// batchSpan is how far apart senders may be that are expected together the next time.
+	batchSpan = 2 * batchWithin
+)
 
-// batcher collects commands that arrive at about the same time into one batch of the log: one write, one fsync and one
-// message to each follower serve all of them. It waits for as many as came together the last time, so a command that comes
-// alone waits for nobody.
+// batcher collects the commands that reach a node's groups at about the same time: one fsync and one message to each follower
+// serve all of them. It waits for as many senders as came together the last time, so a sender that comes alone waits for nobody.
+// The commands of one clock.Burst have one sender.
 type batcher struct {
 	mu       sync.Mutex
-	began    time.Time // when the first command of the current batch came
-	came     int       // commands of the current batch so far
-	expected int       // commands of the last batch
+	began    time.Time      // when the first sender of the current batch came
+	senders  []*clock.Burst // of the current batch so far
+	expected int            // senders of the last batch
 	waiting  []*waiter
+	late     *time.Timer // runs while some sender waits for others
 }
 
 // waiter is a command that waits to be submitted.
 type waiter struct {
-	submit    func() *Proposal
-	submitted chan *Proposal // holds one
+	group    *Group
+	submit   func()
+	released chan []*waiter // holds one: the commands that this one's goroutine is to submit, or nil once its own is submitted
 }
 
-// join adds x, which comes now, and returns those that are to be submitted at once.
-func (b *batcher) join(x *waiter, now time.Time) []*waiter {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if now.Sub(b.began) >= batchWithin {
-		b.began, b.expected, b.came = now, b.came, 0
+// come counts a sender whose commands are all waiting, and reports whether it is the last one that is expected.
+func (b *batcher) come(sender *clock.Burst, now time.Time) bool {
+	if now.Sub(b.began) >= batchSpan {
+		b.began, b.expected, b.senders = now, len(b.senders), nil
 	}
-	b.came++
-	if b.waiting = append(b.waiting, x); b.came < b.expected {
-		return nil
+	if sender == nil || !slices.Contains(b.senders, sender) {
+		b.senders = append(b.senders, sender)
 	}
-	return b.leaveLocked()
+	return len(b.senders) >= b.expected || now.Sub(b.began) >= batchWithin
 }
 
-// leave returns all waiting commands, for the caller to submit.
-func (b *batcher) leave() []*waiter {
+// join makes x wait until its batch is released.
+func (b *batcher) join(x *waiter, sender *clock.Burst) {
 	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.leaveLocked()
+	b.waiting = append(b.waiting, x)
+	b.mu.Unlock()
+	sender.Arrive(func() {
+		b.mu.Lock()
+		last := b.come(sender, time.Now())
+		if !last && b.late == nil {
+			b.late = time.AfterFunc(batchWithin, b.release)
+		}
+		b.mu.Unlock()
+		if last {
+			b.release()
+		}
+	})
 }
 
-func (b *batcher) leaveLocked() []*waiter {
+// release has the first waiter of each group submit that group's commands. Submitting may block, and must not hold up other groups.
+func (b *batcher) release() {
+	b.mu.Lock()
 	all := b.waiting
-	b.waiting = nil
-	return all
-}
-
-// submitAll submits commands one right after the other, so that Raft finds them together.
-func submitAll(all []*waiter) {
+	if b.waiting = nil; b.late != nil {
+		b.late.Stop()
+		b.late = nil
+	}
+	b.mu.Unlock()
+	byGroup := map[*Group][]*waiter{}
+	var logs []*ShardLog
 	for _, x := range all {
-		x.submitted <- x.submit()
+		if byGroup[x.group] == nil {
+			logs = append(logs, x.group.log)
+		}
+		byGroup[x.group] = append(byGroup[x.group], x)
+	}
+	expectWrites(logs)
+	for _, list := range byGroup {
+		list[0].released <- list
 	}
 }
 
 // submitBatched is Submit, after a short wait for other commands to join.
-func (g *Group) submitBatched(ctx context.Context, command []byte) *Proposal {
-	x := &waiter{func() *Proposal { return g.Submit(ctx, command) }, make(chan *Proposal, 1)}
-	submitAll(g.batcher.join(x, time.Now()))
-	select {
-	case p := <-x.submitted:
-		return p
-	default:
+func (g *Group) submitBatched(ctx context.Context, command []byte) (p *Proposal) {
+	x := &waiter{g, func() { p = g.submit(ctx, command, true) }, make(chan []*waiter, 1)}
+	g.host.batcher.join(x, clock.BurstOf(ctx))
+	list := <-x.released
+	for _, each := range list { // one right after the other, so that Raft finds them together
+		each.submit()
 	}
-	late := time.NewTimer(batchWithin)
-	defer late.Stop()
-	select {
-	case p := <-x.submitted:
-		return p
-	case <-late.C:
-		submitAll(g.batcher.leave())
-		return <-x.submitted
+	for _, each := range list {
+		each.released <- nil
 	}
+	return p
 }

@@ -6,25 +6,28 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
-// TestAsManyAreWaitedForAsCameLast checks who leaves when.
+// TestAsManyAreWaitedForAsCameLast checks which sender ends the wait.
 func TestAsManyAreWaitedForAsCameLast(t *testing.T) {
+	const ms = time.Millisecond
 	var c batcher
-	start := time.Unix(1000, 0)
+	start, burst := time.Unix(1000, 0), new(clock.Burst)
 	for i, step := range []struct {
 		at     time.Duration
-		leaves int // with the one that comes
+		sender *clock.Burst
+		last   bool
 	}{
-		{0, 1}, {100 * time.Microsecond, 1}, {200 * time.Microsecond, 1}, // nobody is expected yet
-		{40 * time.Millisecond, 0}, {40*time.Millisecond + batchWithin/2, 0}, {41 * time.Millisecond, 3},
-		{41*time.Millisecond + 1, 1}, // one more than expected
-		{80 * time.Millisecond, 0},   // the others don't come any more
-		{120 * time.Millisecond, 2},  // so one is enough, with the one that waited
-		{160 * time.Millisecond, 1},
+		{0, nil, true}, {1, nil, true}, {2, nil, true}, // nobody is expected yet
+		{40 * ms, burst, false}, {40 * ms, burst, false}, {40 * ms, nil, false}, {41 * ms, nil, true},
+		{80 * ms, nil, false}, {80*ms + batchWithin, nil, true}, // a late one waits for nobody, and still counts
+		{120 * ms, nil, false}, // the other one doesn't come any more
+		{160 * ms, nil, true},
 	} {
-		if got := len(c.join(new(waiter), start.Add(step.at))); got != step.leaves {
-			t.Errorf("step %d: %d leave, want %d", i, got, step.leaves)
+		if got := c.come(step.sender, start.Add(step.at)); got != step.last {
+			t.Errorf("step %d: the wait ends: %v", i, got)
 		}
 	}
 }

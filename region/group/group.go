@@ -41,7 +41,6 @@ type Group struct {
 	outdone   atomic.Uint64 // the last term at which a candidate asked here whose log ends before this member's
 	raft      *raft.Raft
 	reads     readRounds
-	batcher   batcher
 	underWay  *limit.Limit // bytes of commands without an outcome
 	backlog   Backlog
 	heir      atomic.Pointer[Member] // to whom leadership was handed when the disk stalled; nil while it doesn't
@@ -223,13 +222,14 @@ func (g *Group) run() error {
 	self, _ := cfg.member(cfg.NodeID)
 	g.staging = newStaging(g.snapshots, g.logger)
 	s := closedStream(g.host.listener, g.shard, self.Address, g.staging.take)
+	s.log = g.log
 	if !g.apart.Load() {
 		if err := s.open(); err != nil {
 			return err
 		}
 	}
 	g.transport = newTransport(s, cfg, g.host.guard, g.host.tables, g.logger.Named("transport"))
-	g.transport.ages = g.host.ages
+	g.transport.ages, g.transport.trunks = g.host.ages, g.host.trunks
 	g.transport.end = func() uint64 {
 		last, _ := g.log.LastIndex()
 		return last
@@ -261,6 +261,7 @@ func (g *Group) run() error {
 	if err != nil {
 		return errors.Join(fmt.Errorf("start raft: %w", err), g.transport.Close())
 	}
+	g.log.transport.Store(g.transport)
 	g.transport.silence.raft.Store(g.raft)
 	g.running.Go(func() { g.transport.pass(&g.backlog, g.raft.CommitIndex, g.refuses) })
 	g.transport.servesBy(g.isMember)
@@ -309,6 +310,7 @@ func (g *Group) halt(transfer bool) error {
 		g.logger.mute()
 		close(g.stopped)
 		closed := g.transport.Close() // first: Raft waits for calls in progress
+		g.log.transport.Store(nil)
 		g.staging.close()
 		stopped := g.raft.Shutdown().Error()
 		close(g.ended)

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/watershed-db/watershed/keyspace/stack"
 )
 
 // guard sits between Raft and the disk. It never repeats a write that failed, since the pages that the write was to make
@@ -146,6 +148,7 @@ func (g *guard) do(what string, write func() error) error {
 	done := make(chan error, 1)
 	end := g.begin(what)
 	go func() {
+		stack.Grow()
 		err := fmt.Errorf("%s: ended without a result", what) // pebble's Fatalf ends the goroutine
 		defer func() {
 			end()

@@ -22,6 +22,8 @@ type Host struct {
 	listener *listener
 	tables   *tables
 	terms    *terms
+	trunks   *trunks
+	batcher  batcher
 	ages     *ages
 	turns    chan struct{} // of groups that make a snapshot because one is due: one at a time
 
@@ -94,6 +96,9 @@ func open(cfg Config) (host *Host, err error) {
 	me, _ := cfg.member(cfg.NodeID)
 	if h.terms, err = newTerms(h.listener, me.Address, h.book, h.termOf); err != nil {
 		return nil, errors.Join(err, h.listener.close())
+	}
+	if h.trunks, err = newTrunks(h.listener, me.Address, cfg.TransportTimeout); err != nil {
+		return nil, errors.Join(err, h.terms.close(), h.listener.close())
 	}
 	h.ages = newAges(h.terms, &h.cfg)
 	return h, nil
@@ -193,7 +198,7 @@ func (h *Host) close(transfer bool) error {
 		stopping.Go(func() { errs[i] = g.halt(transfer) })
 	}
 	stopping.Wait()
-	errs = append(errs, h.terms.close())
+	errs = append(errs, h.terms.close(), h.trunks.close())
 	h.ages.close()
 	return errors.Join(errors.Join(errs...), h.listener.close(), h.closeStores())
 }

@@ -35,6 +35,7 @@ type listener struct {
 	book     *book
 	refused  [refusedCertificate + 1]atomic.Uint64
 	damaged  atomic.Uint64 // frames that arrived with wrong checksums
+	lives    atomic.Uint64 // streams that were made
 	slots    chan struct{} // bounds the connections without a first frame
 	repeats  clock.Seldom
 	expelled func() // called when another node says that this one was removed
@@ -165,12 +166,17 @@ func (m *listener) judge(conn net.Conn, p preface, err error) (admission, *strea
 	case m.book.isRemoved(p.Node):
 		return refusedNode, nil
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if s := m.mu.streams[p.Shard]; s != nil {
+	if s := m.streamOf(p.Shard); s != nil {
 		return accepted, s
 	}
 	return refusedShard, nil
+}
+
+// streamOf returns the open stream of a shard, or nil.
+func (m *listener) streamOf(shard uint32) *stream {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.mu.streams[shard]
 }
 
 // isOf is false if a connection has the certificate of another node.

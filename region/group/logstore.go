@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -15,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
@@ -26,6 +28,7 @@ type LogStore struct {
 	splits *logSplits
 	guard  *guard
 	syncs  prometheus.Histogram
+	rounds rounds
 
 	mu struct {
 		sync.Mutex
@@ -173,6 +176,10 @@ type ShardLog struct {
 	store *LogStore
 	shard uint32
 
+	burst     atomic.Pointer[clock.Burst] // that its next write is expected in
+	inRound   atomic.Bool
+	transport atomic.Pointer[transport] // of its group, while that runs
+
 	mu struct {
 		sync.RWMutex
 		first, last uint64 // bounds of what is stored, both 0 when nothing is
@@ -301,16 +308,7 @@ func (l *ShardLog) StoreLogs(entries []*raft.Log) error {
 		}
 		size += logKeySize + logValueSize(entry) + 16
 	}
-	batch := l.store.db.NewBatchWithSize(size)
-	for _, entry := range entries {
-		op := batch.SetDeferred(logKeySize, logValueSize(entry))
-		appendLogKey(op.Key[:0], l.shard, entry.Index)
-		putLogValue(op.Value, entry)
-		if err := op.Finish(); err != nil {
-			return l.store.guard.fail(fmt.Errorf("store log entries: %w", err))
-		}
-	}
-	if err := l.commit("store log entries", batch); err != nil {
+	if err := l.write(entries, size); err != nil {
 		return err
 	}
 	l.mu.Lock()
@@ -321,6 +319,30 @@ func (l *ShardLog) StoreLogs(entries []*raft.Log) error {
 	l.mu.last, l.mu.lastTerm = entries[len(entries)-1].Index, entries[len(entries)-1].Term
 	l.mu.tail.add(entries)
 	return nil
+}
+
+// write makes entries of about size bytes durable.
+func (l *ShardLog) write(entries []*raft.Log, size int) error {
+	fill := func(batch *pebble.Batch) error {
+		for _, entry := range entries {
+			op := batch.SetDeferred(logKeySize, logValueSize(entry))
+			appendLogKey(op.Key[:0], l.shard, entry.Index)
+			putLogValue(op.Value, entry)
+			if err := op.Finish(); err != nil {
+				return fmt.Errorf("store log entries: %w", err)
+			}
+		}
+		return nil
+	}
+	if size <= maxRoundWrite {
+		return l.writeInRound(fill)
+	}
+	l.burst.Swap(nil).Arrive(nil)
+	batch := l.store.db.NewBatchWithSize(size)
+	if err := fill(batch); err != nil {
+		return l.store.guard.fail(err)
+	}
+	return l.store.commit("store log entries", batch)
 }
 
 // DeleteRange drops the entries from low to high, both included: from the log's start (compaction), to its end (a
@@ -354,11 +376,11 @@ func (l *ShardLog) DeleteRange(low, high uint64) error {
 	if err := batch.DeleteRange(appendLogKey(nil, l.shard, low), upperBound(l.shard, high), nil); err != nil {
 		return l.store.guard.fail(fmt.Errorf("delete log entries: %w", err))
 	}
-	return l.commit("delete log entries", batch)
+	return l.store.commit("delete log entries", batch)
 }
 
-func (l *ShardLog) commit(what string, batch *pebble.Batch) error {
-	return l.store.guard.do(what, func() error {
+func (s *LogStore) commit(what string, batch *pebble.Batch) error {
+	return s.guard.do(what, func() error {
 		durably := pebble.Sync
 		if mutant.On("acknowledged-before-fsync") {
 			durably = pebble.NoSync
@@ -367,7 +389,7 @@ func (l *ShardLog) commit(what string, batch *pebble.Batch) error {
 		if err := batch.Commit(durably); err != nil {
 			return err
 		}
-		l.store.syncs.Observe(time.Since(began).Seconds())
+		s.syncs.Observe(time.Since(began).Seconds())
 		return batch.Close()
 	})
 }

@@ -2,6 +2,7 @@ package group
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -15,6 +16,8 @@ import (
 const (
 	// noticeAfter is how long after an entry was sent a follower is first told that it is committed.
 	noticeAfter = 15 * time.Millisecond
+	// patientAfter is the same where workers flush. Their next Advances tell it sooner than that, at no cost.
+	patientAfter = 30 * time.Millisecond
 	// noticeTries is how often the leader checks whether the entry is committed, each time after twice the pause.
 	noticeTries = 6
 )
@@ -23,7 +26,8 @@ const (
 type notices struct {
 	send func(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest)
 	// reign returns the term at which this node leads, 0 where it doesn't, and its commit index.
-	reign func() (term, commit uint64)
+	reign   func() (term, commit uint64)
+	patient atomic.Bool // the last command was one of a batch
 
 	mu struct {
 		sync.Mutex
@@ -53,13 +57,16 @@ func (n *notices) sent(id raft.ServerID, target raft.ServerAddress, args *raft.A
 	if n.mu.closed {
 		return
 	}
-	to := n.mu.to[id]
+	to, after := n.mu.to[id], noticeAfter
+	if n.patient.Load() {
+		after = patientAfter
+	}
 	if to == nil {
 		to = &notice{id: id}
 		n.mu.to[id] = to
-		to.timer = time.AfterFunc(noticeAfter, func() { n.fire(to) })
+		to.timer = time.AfterFunc(after, func() { n.fire(to) })
 	} else {
-		to.timer.Reset(noticeAfter)
+		to.timer.Reset(after)
 	}
 	to.target, to.tries, to.told = target, 0, args.LeaderCommitIndex
 	to.args = *args

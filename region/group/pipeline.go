@@ -2,11 +2,17 @@ package group
 
 import (
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
+
+// unreadAnswers is how many answers of a pipeline may wait for Raft. It reads them at once unless it is about to close the pipeline.
+const unreadAnswers = 64
 
 // AppendEntriesPipeline returns a pipeline that sends nothing while the disk stalls, and that ends with the first answer
 // that is not a success.
@@ -15,7 +21,9 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	if err != nil {
 		return nil, err
 	}
-	p := &pipeline{under: under, transport: t, id: id, target: target, done: make(chan raft.AppendFuture), closed: make(chan struct{})}
+	p := &pipeline{under: under, transport: t, id: id, target: target, done: make(chan raft.AppendFuture, unreadAnswers),
+		closed: make(chan struct{}), onTrunk: make(chan struct{}, 1)}
+	t.pipelines.Store(p, nil)
 	go p.pass()
 	return p, nil
 }
@@ -24,6 +32,8 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 // not a success, and closes the pipeline when its sender returns. But the sender waits until an earlier answer was read.
 // With the few requests that may be in progress it would wait forever: the follower would get nothing more, and the group
 // could not stop. So the answers pass through here, and the pipeline closes itself after such an answer.
+//
+// Small messages take the trunk, one at a time. A message never overtakes one on the other connection.
 type pipeline struct {
 	under     raft.AppendPipeline
 	transport *transport
@@ -33,7 +43,10 @@ type pipeline struct {
 	closing   sync.Once
 	closed    chan struct{}
 	closeErr  error
-	said      said // what AppendEntries sent last; only that uses it
+	said      said                        // what AppendEntries sent last; only that uses it
+	onTrunk   chan struct{}               // holds a value while a message is on the trunk
+	onOwn     atomic.Int32                // messages on the pipeline's own connection
+	burst     atomic.Pointer[clock.Burst] // that the next message is expected in
 }
 
 // said is what a follower was told: up to which entry it has the log, and what is committed.
@@ -49,7 +62,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	if err := p.transport.hold(args.Term); err != nil {
 		return nil, err
 	}
-	now := said{args.PrevLogEntry + uint64(len(args.Entries)), args.LeaderCommitIndex, p.transport.stream.ended.Load()}
+	now := said{args.PrevLogEntry + uint64(len(args.Entries)), args.LeaderCommitIndex, p.transport.ended()}
 	if mutant.On("told-once-for-all") {
 		now.ended = 0
 	}
@@ -62,8 +75,45 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 		}
 	}
 	p.said = now
+	select {
+	case p.onTrunk <- struct{}{}:
+	case <-p.closed:
+		return nil, raft.ErrPipelineShutdown
+	}
 	p.transport.notices.sent(p.id, p.target, args)
-	return p.under.AppendEntries(args, resp)
+	burst := p.burst.Swap(nil)
+	k := p.transport.trunkFor(p.id, p.target, args)
+	if k == nil || p.onOwn.Load() > 0 && !mutant.On("small-overtakes-large") {
+		burst.Arrive(nil)
+		<-p.onTrunk
+		p.onOwn.Add(1)
+		return p.under.AppendEntries(args, resp)
+	}
+	began := time.Now()
+	k.send(p.transport.stream.shard, args, burst, func(a trunkAnswer, err error) {
+		*resp = a.resp
+		if p.answered(&trunkFuture{began, args, resp, err}) {
+			<-p.onTrunk
+		}
+	})
+	return nil, nil
+}
+
+// answered hands an answer to Raft, without waiting. It returns false if that has closed the pipeline.
+func (p *pipeline) answered(f raft.AppendFuture) bool {
+	goesOn := f.Error() == nil && f.Response().Success
+	if goesOn {
+		p.transport.acks.stored(p.id, f.Request())
+	}
+	select {
+	case p.done <- f:
+	default:
+		goesOn = false
+	}
+	if !goesOn {
+		p.Close() // Raft asks again, and gets the error
+	}
+	return goesOn
 }
 
 // Consumer returns the answers, in the order of the requests.
@@ -73,6 +123,7 @@ func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.done }
 func (p *pipeline) Close() error {
 	p.closing.Do(func() {
 		close(p.closed)
+		p.transport.pipelines.Delete(p)
 		p.closeErr = p.under.Close()
 	})
 	return p.closeErr
@@ -83,19 +134,10 @@ func (p *pipeline) pass() {
 	for {
 		select {
 		case f := <-p.under.Consumer():
-			ends := f.Error() != nil || !f.Response().Success
-			if !ends {
-				p.transport.acks.stored(p.id, f.Request())
-			}
-			select {
-			case p.done <- f:
-			case <-p.closed:
+			if !p.answered(f) {
 				return
 			}
-			if ends {
-				p.Close() // Raft asks again, and gets the error
-				return
-			}
+			p.onOwn.Add(-1)
 		case <-p.closed:
 			return
 		}

@@ -56,6 +56,11 @@ func (g *Group) propose(ctx context.Context, command []byte, submit func(context
 // Submit proposes command and returns without waiting for its outcome. If one goroutine submits several commands to a
 // leader, those that reach the log are in that order.
 func (g *Group) Submit(ctx context.Context, command []byte) *Proposal {
+	return g.submit(ctx, command, false)
+}
+
+func (g *Group) submit(ctx context.Context, command []byte, batched bool) *Proposal {
+	g.transport.notices.patient.Store(batched)
 	p := &Proposal{group: g, done: make(chan struct{})}
 	timeout := g.host.cfg.ProposeTimeout
 	if deadline, ok := ctx.Deadline(); ok {

@@ -53,6 +53,9 @@ type stream struct {
 	lost     chan string         // nodes whose connections to here have ended; some may be left out while it is full
 	closed   chan struct{}
 	ended    atomic.Uint64 // connections that were closed
+	life     uint64        // differs from that of the group's earlier streams
+	trunked  chan raft.RPC // calls that trunks have brought
+	log      *ShardLog     // of its group; nil for the streams of the whole node
 
 	mu struct {
 		sync.Mutex
@@ -75,6 +78,7 @@ func closedStream(l *listener, shard uint32, address string, tables func(conn ne
 	s := &stream{
 		listener: l, shard: shard, address: advertised(address), tables: tables,
 		incoming: make(chan net.Conn, backlog), lost: make(chan string, backlog), closed: make(chan struct{}),
+		life: l.lives.Add(1), trunked: make(chan raft.RPC, trunkBacklog),
 	}
 	s.mu.conns = make(map[*streamConn]struct{})
 	return s

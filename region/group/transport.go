@@ -2,11 +2,14 @@ package group
 
 import (
 	"errors"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 const (
@@ -23,23 +26,26 @@ const (
 // (notices). Snapshots travel beside it (tables.go).
 type transport struct {
 	*raft.NetworkTransport
-	stream   *stream
-	acks     acks
-	ballot   ballot
-	beat     *beat
-	patience time.Duration // within which a failed request for a vote is worth repeating
-	ages     *ages
-	reigns   atomic.Pointer[func() (term, commit uint64)]
-	member   atomic.Pointer[func(id raft.ServerID) bool]
-	end      func() uint64 // of this node's log
-	stall    func() (stalled bool, changed <-chan struct{})
-	silence  silence
-	tables   *tables
-	holds    holds
-	damaged  func(error) // called if a local snapshot is damaged
-	notices  notices
-	handed   atomic.Pointer[handed] // the last one, nil before
-	inbox    chan raft.RPC          // what Consumer returns, where the backlog is bounded
+	stream    *stream
+	trunks    *trunks  // nil for none
+	pipelines sync.Map // the open ones, as keys
+	lives     sync.Map // of the followers' groups, as trunks last told them
+	acks      acks
+	ballot    ballot
+	beat      *beat
+	patience  time.Duration // within which a failed request for a vote is worth repeating
+	ages      *ages
+	reigns    atomic.Pointer[func() (term, commit uint64)]
+	member    atomic.Pointer[func(id raft.ServerID) bool]
+	end       func() uint64 // of this node's log
+	stall     func() (stalled bool, changed <-chan struct{})
+	silence   silence
+	tables    *tables
+	holds     holds
+	damaged   func(error) // called if a local snapshot is damaged
+	notices   notices
+	handed    atomic.Pointer[handed] // the last one, nil before
+	inbox     chan raft.RPC          // what Consumer returns, where the backlog is bounded
 }
 
 var (
@@ -87,9 +93,16 @@ func (t *transport) leads(term uint64) bool {
 
 // sendNotice sends a follower just the commit index. If that fails, Raft's next message covers it.
 func (t *transport) sendNotice(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest) {
-	if stalled, _ := t.stall(); !stalled {
-		_ = t.NetworkTransport.AppendEntries(id, target, args, new(raft.AppendEntriesResponse))
+	if stalled, _ := t.stall(); stalled {
+		return
 	}
+	var burst *clock.Burst
+	if t.trunks != nil {
+		burst = &t.trunks.notices
+		burst.Expect()
+		burst.Expect() // for those of the other groups, which come at about this time
+	}
+	_ = t.call(id, target, args, new(raft.AppendEntriesResponse), burst)
 }
 
 // servesBy tells the transport how to ask whether a node is in the group.
@@ -110,26 +123,20 @@ func (t *transport) Close() error {
 // transport is closed.
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
+	if isHeartbeat(args) {
+		return t.heartbeat(id, target, args, resp)
+	}
 	for {
-		if isHeartbeat(args) {
-			if err := t.beat.await(t.stream.closed); err != nil {
-				return err
-			}
-			if stalled, _ := t.stall(); stalled {
-				return errStalled
-			}
-		} else if err := t.hold(args.Term); err != nil {
+		if err := t.hold(args.Term); err != nil {
 			return err
 		}
 		t.notices.sent(id, target, args)
-		sent := time.Now()
 		err := t.NetworkTransport.AppendEntries(id, target, args, resp)
 		if err == nil {
-			t.acks.note(id, args, resp, sent)
 			t.reached(id, args, resp)
 		}
 		var unreachable *dialError
-		if !errors.As(err, &unreachable) || isHeartbeat(args) {
+		if !errors.As(err, &unreachable) {
 			return err
 		}
 		if !t.leads(args.Term) {
@@ -146,9 +153,32 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	}
 }
 
+// heartbeat sends a heartbeat at the next beat, together with those of the other groups.
+func (t *transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest,
+	resp *raft.AppendEntriesResponse) error {
+	var burst *clock.Burst
+	if t.trunks != nil {
+		burst = &t.trunks.beats
+		burst.Expect()
+	}
+	err := t.beat.await(t.stream.closed)
+	if stalled, _ := t.stall(); err == nil && stalled {
+		err = errStalled
+	}
+	if err != nil {
+		burst.Arrive(nil)
+		return err
+	}
+	sent := time.Now()
+	if err = t.call(id, target, args, resp, burst); err == nil {
+		t.acks.note(id, args, resp, sent)
+	}
+	return err
+}
+
 // reached notes how much of the log a follower has.
 func (t *transport) reached(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) {
-	if !resp.Success || isHeartbeat(args) {
+	if !resp.Success {
 		return
 	}
 	t.acks.stored(id, args)
