@@ -51,6 +51,7 @@ type Options struct {
 // Router reaches the leaders of this region's shards. It is safe for concurrent use.
 type Router struct {
 	o       Options
+	lanes   lanes
 	layout  atomic.Pointer[Layout]
 	wanted  atomic.Pointer[func(id keyspace.ShardID, generation crdt.GenerationID, w Wanted)]
 	leaders []atomic.Pointer[group.Member] // who led a shard that is not here, when it was last called
@@ -143,13 +144,10 @@ func (r *Router) ProposeEncoded(ctx context.Context, id keyspace.ShardID, raw []
 			res, err = here.ProposeEncoded(ctx, raw)
 			return doubt.Note(err)
 		}
-		answer, err := regionv1.NewShardServiceClient(there).Propose(ctx, &regionv1.ProposeRequest{
-			Deployment: r.o.Deployment, Shard: uint32(id), Command: raw,
-		})
-		if err != nil {
-			return doubt.Note(err)
+		result, err := r.proposeAt(ctx, there, uint32(id), raw, &doubt)
+		if err == nil {
+			res, err = DecodeResult(result)
 		}
-		res, err = DecodeResult(answer.GetResult())
 		return err
 	})
 	return res, doubt.Settle(err)

@@ -102,6 +102,8 @@ type Server struct {
 	bounds    *bounds
 	isUnary   map[string]bool // by method
 	feeds     feeds
+	stopped   chan struct{} // closed by Stop
+	stop      sync.Once
 	wholes    chan struct{} // held by watchers that read all rows
 }
 
@@ -123,7 +125,7 @@ func Listen(what, address string) (net.Listener, error) {
 // New returns a Server that is not serving yet.
 func New(o Options) *Server {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
-	s := &Server{o: o, metrics: newCallMetrics(o.Registerer), wholes: make(chan struct{}, maxWholes)}
+	s := &Server{o: o, metrics: newCallMetrics(o.Registerer), wholes: make(chan struct{}, maxWholes), stopped: make(chan struct{})}
 	s.Workflows = &workflow.Runner{Config: o.Config, Router: o.Router, Coordinator: o.Coordinator, Calls: s, Logger: o.Logger}
 	s.health = healthService{health.NewServer(), func() bool { return s.NotReady() == "" }}
 	s.bounds = newBounds(o.Limits, o.Bounds)
@@ -210,6 +212,7 @@ func (s *Server) Drain() {
 // Stop accepts no more calls, and cancels those that have not ended after within. It may be called twice.
 func (s *Server) Stop(within time.Duration) {
 	s.Drain()
+	s.stop.Do(func() { close(s.stopped) })
 	var stopping sync.WaitGroup
 	for _, g := range [...]*grpc.Server{s.grpc, s.clients} {
 		if g != nil {

@@ -737,6 +737,222 @@ func (x *ProposeResponse) GetResult() *Result {
 	return nil
 }
 
+type ProposeManyRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Deployment    string                 `protobuf:"bytes,1,opt,name=deployment,proto3" json:"deployment,omitempty"`
+	Proposals     []*Proposal            `protobuf:"bytes,2,rep,name=proposals,proto3" json:"proposals,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProposeManyRequest) Reset() {
+	*x = ProposeManyRequest{}
+	mi := &file_watershed_region_v1_region_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProposeManyRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProposeManyRequest) ProtoMessage() {}
+
+func (x *ProposeManyRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_region_v1_region_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProposeManyRequest.ProtoReflect.Descriptor instead.
+func (*ProposeManyRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *ProposeManyRequest) GetDeployment() string {
+	if x != nil {
+		return x.Deployment
+	}
+	return ""
+}
+
+func (x *ProposeManyRequest) GetProposals() []*Proposal {
+	if x != nil {
+		return x.Proposals
+	}
+	return nil
+}
+
+type Proposal struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Shard         uint32                 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
+	Command       []byte                 `protobuf:"bytes,3,opt,name=command,proto3" json:"command,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Proposal) Reset() {
+	*x = Proposal{}
+	mi := &file_watershed_region_v1_region_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Proposal) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Proposal) ProtoMessage() {}
+
+func (x *Proposal) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_region_v1_region_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Proposal.ProtoReflect.Descriptor instead.
+func (*Proposal) Descriptor() ([]byte, []int) {
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *Proposal) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *Proposal) GetShard() uint32 {
+	if x != nil {
+		return x.Shard
+	}
+	return 0
+}
+
+func (x *Proposal) GetCommand() []byte {
+	if x != nil {
+		return x.Command
+	}
+	return nil
+}
+
+type ProposeManyResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Answers       []*ProposalAnswer      `protobuf:"bytes,1,rep,name=answers,proto3" json:"answers,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProposeManyResponse) Reset() {
+	*x = ProposeManyResponse{}
+	mi := &file_watershed_region_v1_region_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProposeManyResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProposeManyResponse) ProtoMessage() {}
+
+func (x *ProposeManyResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_region_v1_region_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProposeManyResponse.ProtoReflect.Descriptor instead.
+func (*ProposeManyResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *ProposeManyResponse) GetAnswers() []*ProposalAnswer {
+	if x != nil {
+		return x.Answers
+	}
+	return nil
+}
+
+type ProposalAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Result        *Result                `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"`
+	Status        []byte                 `protobuf:"bytes,3,opt,name=status,proto3" json:"status,omitempty"` // without a result: the google.rpc.Status that Propose would fail with
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProposalAnswer) Reset() {
+	*x = ProposalAnswer{}
+	mi := &file_watershed_region_v1_region_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProposalAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProposalAnswer) ProtoMessage() {}
+
+func (x *ProposalAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_region_v1_region_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProposalAnswer.ProtoReflect.Descriptor instead.
+func (*ProposalAnswer) Descriptor() ([]byte, []int) {
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *ProposalAnswer) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *ProposalAnswer) GetResult() *Result {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
+func (x *ProposalAnswer) GetStatus() []byte {
+	if x != nil {
+		return x.Status
+	}
+	return nil
+}
+
 // Result is the result of applying a command.
 type Result struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -754,7 +970,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[10]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -766,7 +982,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[10]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -779,7 +995,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{10}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Result) GetIndex() uint64 {
@@ -849,7 +1065,7 @@ type ReadRequest struct {
 
 func (x *ReadRequest) Reset() {
 	*x = ReadRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[11]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -861,7 +1077,7 @@ func (x *ReadRequest) String() string {
 func (*ReadRequest) ProtoMessage() {}
 
 func (x *ReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[11]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -874,7 +1090,7 @@ func (x *ReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRequest.ProtoReflect.Descriptor instead.
 func (*ReadRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{11}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ReadRequest) GetDeployment() string {
@@ -911,7 +1127,7 @@ type ReadResponse struct {
 
 func (x *ReadResponse) Reset() {
 	*x = ReadResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[12]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -923,7 +1139,7 @@ func (x *ReadResponse) String() string {
 func (*ReadResponse) ProtoMessage() {}
 
 func (x *ReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[12]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -936,7 +1152,7 @@ func (x *ReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResponse.ProtoReflect.Descriptor instead.
 func (*ReadResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{12}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ReadResponse) GetState() *v1.ShardState {
@@ -982,7 +1198,7 @@ type ReadTableRequest struct {
 
 func (x *ReadTableRequest) Reset() {
 	*x = ReadTableRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[13]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -994,7 +1210,7 @@ func (x *ReadTableRequest) String() string {
 func (*ReadTableRequest) ProtoMessage() {}
 
 func (x *ReadTableRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[13]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1007,7 +1223,7 @@ func (x *ReadTableRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadTableRequest.ProtoReflect.Descriptor instead.
 func (*ReadTableRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{13}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ReadTableRequest) GetDeployment() string {
@@ -1071,7 +1287,7 @@ type ReadTableResponse struct {
 
 func (x *ReadTableResponse) Reset() {
 	*x = ReadTableResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[14]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1083,7 +1299,7 @@ func (x *ReadTableResponse) String() string {
 func (*ReadTableResponse) ProtoMessage() {}
 
 func (x *ReadTableResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[14]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1096,7 +1312,7 @@ func (x *ReadTableResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadTableResponse.ProtoReflect.Descriptor instead.
 func (*ReadTableResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{14}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ReadTableResponse) GetValues() []*v1.TableValue {
@@ -1138,7 +1354,7 @@ type StandRequest struct {
 
 func (x *StandRequest) Reset() {
 	*x = StandRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[15]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1150,7 +1366,7 @@ func (x *StandRequest) String() string {
 func (*StandRequest) ProtoMessage() {}
 
 func (x *StandRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[15]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1163,7 +1379,7 @@ func (x *StandRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StandRequest.ProtoReflect.Descriptor instead.
 func (*StandRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{15}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *StandRequest) GetDeployment() string {
@@ -1198,7 +1414,7 @@ type StandResponse struct {
 
 func (x *StandResponse) Reset() {
 	*x = StandResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[16]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1210,7 +1426,7 @@ func (x *StandResponse) String() string {
 func (*StandResponse) ProtoMessage() {}
 
 func (x *StandResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[16]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1223,7 +1439,7 @@ func (x *StandResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StandResponse.ProtoReflect.Descriptor instead.
 func (*StandResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{16}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *StandResponse) GetState() *v1.ShardState {
@@ -1256,7 +1472,7 @@ type ObserveRequest struct {
 
 func (x *ObserveRequest) Reset() {
 	*x = ObserveRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[17]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1268,7 +1484,7 @@ func (x *ObserveRequest) String() string {
 func (*ObserveRequest) ProtoMessage() {}
 
 func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[17]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1281,7 +1497,7 @@ func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObserveRequest.ProtoReflect.Descriptor instead.
 func (*ObserveRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{17}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ObserveRequest) GetDeployment() string {
@@ -1300,7 +1516,7 @@ type ObserveResponse struct {
 
 func (x *ObserveResponse) Reset() {
 	*x = ObserveResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[18]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1312,7 +1528,7 @@ func (x *ObserveResponse) String() string {
 func (*ObserveResponse) ProtoMessage() {}
 
 func (x *ObserveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[18]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1325,7 +1541,7 @@ func (x *ObserveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObserveResponse.ProtoReflect.Descriptor instead.
 func (*ObserveResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{18}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ObserveResponse) GetGroups() []*GroupView {
@@ -1351,7 +1567,7 @@ type GroupView struct {
 
 func (x *GroupView) Reset() {
 	*x = GroupView{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[19]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1363,7 +1579,7 @@ func (x *GroupView) String() string {
 func (*GroupView) ProtoMessage() {}
 
 func (x *GroupView) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[19]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1376,7 +1592,7 @@ func (x *GroupView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupView.ProtoReflect.Descriptor instead.
 func (*GroupView) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{19}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GroupView) GetShard() uint32 {
@@ -1438,7 +1654,7 @@ type Seat struct {
 
 func (x *Seat) Reset() {
 	*x = Seat{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[20]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1450,7 +1666,7 @@ func (x *Seat) String() string {
 func (*Seat) ProtoMessage() {}
 
 func (x *Seat) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[20]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1463,7 +1679,7 @@ func (x *Seat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seat.ProtoReflect.Descriptor instead.
 func (*Seat) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{20}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Seat) GetNode() string {
@@ -1494,7 +1710,7 @@ type AlterRequest struct {
 
 func (x *AlterRequest) Reset() {
 	*x = AlterRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[21]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1506,7 +1722,7 @@ func (x *AlterRequest) String() string {
 func (*AlterRequest) ProtoMessage() {}
 
 func (x *AlterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[21]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1519,7 +1735,7 @@ func (x *AlterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterRequest.ProtoReflect.Descriptor instead.
 func (*AlterRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{21}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *AlterRequest) GetDeployment() string {
@@ -1572,7 +1788,7 @@ type AlterResponse struct {
 
 func (x *AlterResponse) Reset() {
 	*x = AlterResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[22]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1584,7 +1800,7 @@ func (x *AlterResponse) String() string {
 func (*AlterResponse) ProtoMessage() {}
 
 func (x *AlterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[22]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1597,7 +1813,7 @@ func (x *AlterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterResponse.ProtoReflect.Descriptor instead.
 func (*AlterResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{22}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{26}
 }
 
 type PlacementRequest struct {
@@ -1612,7 +1828,7 @@ type PlacementRequest struct {
 
 func (x *PlacementRequest) Reset() {
 	*x = PlacementRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[23]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1624,7 +1840,7 @@ func (x *PlacementRequest) String() string {
 func (*PlacementRequest) ProtoMessage() {}
 
 func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[23]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1637,7 +1853,7 @@ func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementRequest.ProtoReflect.Descriptor instead.
 func (*PlacementRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{23}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *PlacementRequest) GetDeployment() string {
@@ -1681,7 +1897,7 @@ type PlacementResponse struct {
 
 func (x *PlacementResponse) Reset() {
 	*x = PlacementResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[24]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1693,7 +1909,7 @@ func (x *PlacementResponse) String() string {
 func (*PlacementResponse) ProtoMessage() {}
 
 func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[24]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1706,7 +1922,7 @@ func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementResponse.ProtoReflect.Descriptor instead.
 func (*PlacementResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{24}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *PlacementResponse) GetTable() []byte {
@@ -1758,7 +1974,7 @@ type WorkerReport struct {
 
 func (x *WorkerReport) Reset() {
 	*x = WorkerReport{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[25]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1770,7 +1986,7 @@ func (x *WorkerReport) String() string {
 func (*WorkerReport) ProtoMessage() {}
 
 func (x *WorkerReport) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[25]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1783,7 +1999,7 @@ func (x *WorkerReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerReport.ProtoReflect.Descriptor instead.
 func (*WorkerReport) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{25}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *WorkerReport) GetDeployment() string {
@@ -1839,7 +2055,7 @@ type WorkerFunction struct {
 
 func (x *WorkerFunction) Reset() {
 	*x = WorkerFunction{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1851,7 +2067,7 @@ func (x *WorkerFunction) String() string {
 func (*WorkerFunction) ProtoMessage() {}
 
 func (x *WorkerFunction) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1864,7 +2080,7 @@ func (x *WorkerFunction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerFunction.ProtoReflect.Descriptor instead.
 func (*WorkerFunction) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{26}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *WorkerFunction) GetSignature() string {
@@ -1901,7 +2117,7 @@ type SourceReport struct {
 
 func (x *SourceReport) Reset() {
 	*x = SourceReport{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1913,7 +2129,7 @@ func (x *SourceReport) String() string {
 func (*SourceReport) ProtoMessage() {}
 
 func (x *SourceReport) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1926,7 +2142,7 @@ func (x *SourceReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceReport.ProtoReflect.Descriptor instead.
 func (*SourceReport) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{27}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SourceReport) GetGeneration() []byte {
@@ -2024,7 +2240,7 @@ type Assignment struct {
 
 func (x *Assignment) Reset() {
 	*x = Assignment{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2036,7 +2252,7 @@ func (x *Assignment) String() string {
 func (*Assignment) ProtoMessage() {}
 
 func (x *Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2049,7 +2265,7 @@ func (x *Assignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
 func (*Assignment) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{28}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Assignment) GetRevision() uint64 {
@@ -2086,7 +2302,7 @@ type JobAssignment struct {
 
 func (x *JobAssignment) Reset() {
 	*x = JobAssignment{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2098,7 +2314,7 @@ func (x *JobAssignment) String() string {
 func (*JobAssignment) ProtoMessage() {}
 
 func (x *JobAssignment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2111,7 +2327,7 @@ func (x *JobAssignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobAssignment.ProtoReflect.Descriptor instead.
 func (*JobAssignment) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{29}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *JobAssignment) GetGeneration() []byte {
@@ -2159,7 +2375,7 @@ type PinnedVersion struct {
 
 func (x *PinnedVersion) Reset() {
 	*x = PinnedVersion{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2171,7 +2387,7 @@ func (x *PinnedVersion) String() string {
 func (*PinnedVersion) ProtoMessage() {}
 
 func (x *PinnedVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2184,7 +2400,7 @@ func (x *PinnedVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinnedVersion.ProtoReflect.Descriptor instead.
 func (*PinnedVersion) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{30}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *PinnedVersion) GetName() string {
@@ -2216,7 +2432,7 @@ type AssignedSource struct {
 
 func (x *AssignedSource) Reset() {
 	*x = AssignedSource{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2228,7 +2444,7 @@ func (x *AssignedSource) String() string {
 func (*AssignedSource) ProtoMessage() {}
 
 func (x *AssignedSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2241,7 +2457,7 @@ func (x *AssignedSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignedSource.ProtoReflect.Descriptor instead.
 func (*AssignedSource) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{31}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AssignedSource) GetSource() []byte {
@@ -2306,7 +2522,7 @@ type Upstream struct {
 
 func (x *Upstream) Reset() {
 	*x = Upstream{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2318,7 +2534,7 @@ func (x *Upstream) String() string {
 func (*Upstream) ProtoMessage() {}
 
 func (x *Upstream) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2331,7 +2547,7 @@ func (x *Upstream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Upstream.ProtoReflect.Descriptor instead.
 func (*Upstream) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{32}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Upstream) GetPipe() string {
@@ -2376,7 +2592,7 @@ type UploadRequest struct {
 
 func (x *UploadRequest) Reset() {
 	*x = UploadRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2388,7 +2604,7 @@ func (x *UploadRequest) String() string {
 func (*UploadRequest) ProtoMessage() {}
 
 func (x *UploadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2401,7 +2617,7 @@ func (x *UploadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadRequest.ProtoReflect.Descriptor instead.
 func (*UploadRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{33}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *UploadRequest) GetDeployment() string {
@@ -2460,7 +2676,7 @@ type UploadResponse struct {
 
 func (x *UploadResponse) Reset() {
 	*x = UploadResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2472,7 +2688,7 @@ func (x *UploadResponse) String() string {
 func (*UploadResponse) ProtoMessage() {}
 
 func (x *UploadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2485,7 +2701,7 @@ func (x *UploadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadResponse.ProtoReflect.Descriptor instead.
 func (*UploadResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{34}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *UploadResponse) GetOutcome() UploadOutcome {
@@ -2540,7 +2756,7 @@ type VouchRequest struct {
 
 func (x *VouchRequest) Reset() {
 	*x = VouchRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2552,7 +2768,7 @@ func (x *VouchRequest) String() string {
 func (*VouchRequest) ProtoMessage() {}
 
 func (x *VouchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2565,7 +2781,7 @@ func (x *VouchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VouchRequest.ProtoReflect.Descriptor instead.
 func (*VouchRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{35}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *VouchRequest) GetDeployment() string {
@@ -2591,7 +2807,7 @@ type VouchResponse struct {
 
 func (x *VouchResponse) Reset() {
 	*x = VouchResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2603,7 +2819,7 @@ func (x *VouchResponse) String() string {
 func (*VouchResponse) ProtoMessage() {}
 
 func (x *VouchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2616,7 +2832,7 @@ func (x *VouchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VouchResponse.ProtoReflect.Descriptor instead.
 func (*VouchResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{36}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *VouchResponse) GetKnown() bool {
@@ -2688,7 +2904,22 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x18\n" +
 	"\acommand\x18\x03 \x01(\fR\acommand\"L\n" +
 	"\x0fProposeResponse\x123\n" +
-	"\x06result\x18\x02 \x01(\v2\x1b.watershed.region.v1.ResultR\x06resultJ\x04\b\x01\x10\x02\"\xd0\x01\n" +
+	"\x06result\x18\x02 \x01(\v2\x1b.watershed.region.v1.ResultR\x06resultJ\x04\b\x01\x10\x02\"q\n" +
+	"\x12ProposeManyRequest\x12\x1e\n" +
+	"\n" +
+	"deployment\x18\x01 \x01(\tR\n" +
+	"deployment\x12;\n" +
+	"\tproposals\x18\x02 \x03(\v2\x1d.watershed.region.v1.ProposalR\tproposals\"J\n" +
+	"\bProposal\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
+	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x18\n" +
+	"\acommand\x18\x03 \x01(\fR\acommand\"T\n" +
+	"\x13ProposeManyResponse\x12=\n" +
+	"\aanswers\x18\x01 \x03(\v2#.watershed.region.v1.ProposalAnswerR\aanswers\"m\n" +
+	"\x0eProposalAnswer\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x123\n" +
+	"\x06result\x18\x02 \x01(\v2\x1b.watershed.region.v1.ResultR\x06result\x12\x16\n" +
+	"\x06status\x18\x03 \x01(\fR\x06status\"\xd0\x01\n" +
 	"\x06Result\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\aoutcome\x18\x02 \x01(\rR\aoutcome\x12\x16\n" +
@@ -2877,11 +3108,12 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x13UPLOAD_OUTCOME_DONE\x10\x01\x12\x1a\n" +
 	"\x16UPLOAD_OUTCOME_DEPOSED\x10\x02\x12\x19\n" +
 	"\x15UPLOAD_OUTCOME_BEHIND\x10\x03\x12\x19\n" +
-	"\x15UPLOAD_OUTCOME_FAILED\x10\x042\xa7\a\n" +
+	"\x15UPLOAD_OUTCOME_FAILED\x10\x042\x8d\b\n" +
 	"\fShardService\x12Q\n" +
 	"\x06Points\x12\".watershed.region.v1.PointsRequest\x1a#.watershed.region.v1.PointsResponse\x12T\n" +
 	"\aAdvance\x12#.watershed.region.v1.AdvanceRequest\x1a$.watershed.region.v1.AdvanceResponse\x12T\n" +
-	"\aPropose\x12#.watershed.region.v1.ProposeRequest\x1a$.watershed.region.v1.ProposeResponse\x12M\n" +
+	"\aPropose\x12#.watershed.region.v1.ProposeRequest\x1a$.watershed.region.v1.ProposeResponse\x12d\n" +
+	"\vProposeMany\x12'.watershed.region.v1.ProposeManyRequest\x1a(.watershed.region.v1.ProposeManyResponse(\x010\x01\x12M\n" +
 	"\x04Read\x12 .watershed.region.v1.ReadRequest\x1a!.watershed.region.v1.ReadResponse0\x01\x12Z\n" +
 	"\tReadTable\x12%.watershed.region.v1.ReadTableRequest\x1a&.watershed.region.v1.ReadTableResponse\x12N\n" +
 	"\x05Chain\x12!.watershed.region.v1.ChainRequest\x1a\".watershed.region.v1.ChainResponse\x12N\n" +
@@ -2909,7 +3141,7 @@ func file_watershed_region_v1_region_proto_rawDescGZIP() []byte {
 }
 
 var file_watershed_region_v1_region_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_watershed_region_v1_region_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_watershed_region_v1_region_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_watershed_region_v1_region_proto_goTypes = []any{
 	(Outcome)(0),                // 0: watershed.region.v1.Outcome
 	(UploadOutcome)(0),          // 1: watershed.region.v1.UploadOutcome
@@ -2923,90 +3155,99 @@ var file_watershed_region_v1_region_proto_goTypes = []any{
 	(*AdvanceResponse)(nil),     // 9: watershed.region.v1.AdvanceResponse
 	(*ProposeRequest)(nil),      // 10: watershed.region.v1.ProposeRequest
 	(*ProposeResponse)(nil),     // 11: watershed.region.v1.ProposeResponse
-	(*Result)(nil),              // 12: watershed.region.v1.Result
-	(*ReadRequest)(nil),         // 13: watershed.region.v1.ReadRequest
-	(*ReadResponse)(nil),        // 14: watershed.region.v1.ReadResponse
-	(*ReadTableRequest)(nil),    // 15: watershed.region.v1.ReadTableRequest
-	(*ReadTableResponse)(nil),   // 16: watershed.region.v1.ReadTableResponse
-	(*StandRequest)(nil),        // 17: watershed.region.v1.StandRequest
-	(*StandResponse)(nil),       // 18: watershed.region.v1.StandResponse
-	(*ObserveRequest)(nil),      // 19: watershed.region.v1.ObserveRequest
-	(*ObserveResponse)(nil),     // 20: watershed.region.v1.ObserveResponse
-	(*GroupView)(nil),           // 21: watershed.region.v1.GroupView
-	(*Seat)(nil),                // 22: watershed.region.v1.Seat
-	(*AlterRequest)(nil),        // 23: watershed.region.v1.AlterRequest
-	(*AlterResponse)(nil),       // 24: watershed.region.v1.AlterResponse
-	(*PlacementRequest)(nil),    // 25: watershed.region.v1.PlacementRequest
-	(*PlacementResponse)(nil),   // 26: watershed.region.v1.PlacementResponse
-	(*WorkerReport)(nil),        // 27: watershed.region.v1.WorkerReport
-	(*WorkerFunction)(nil),      // 28: watershed.region.v1.WorkerFunction
-	(*SourceReport)(nil),        // 29: watershed.region.v1.SourceReport
-	(*Assignment)(nil),          // 30: watershed.region.v1.Assignment
-	(*JobAssignment)(nil),       // 31: watershed.region.v1.JobAssignment
-	(*PinnedVersion)(nil),       // 32: watershed.region.v1.PinnedVersion
-	(*AssignedSource)(nil),      // 33: watershed.region.v1.AssignedSource
-	(*Upstream)(nil),            // 34: watershed.region.v1.Upstream
-	(*UploadRequest)(nil),       // 35: watershed.region.v1.UploadRequest
-	(*UploadResponse)(nil),      // 36: watershed.region.v1.UploadResponse
-	(*VouchRequest)(nil),        // 37: watershed.region.v1.VouchRequest
-	(*VouchResponse)(nil),       // 38: watershed.region.v1.VouchResponse
-	(*v1.ScanRequest)(nil),      // 39: watershed.v1.ScanRequest
-	(*v1.ShardState)(nil),       // 40: watershed.v1.ShardState
-	(*v1.Row)(nil),              // 41: watershed.v1.Row
-	(*v1.TableValue)(nil),       // 42: watershed.v1.TableValue
-	(*v1.GetValueResponse)(nil), // 43: watershed.v1.GetValueResponse
+	(*ProposeManyRequest)(nil),  // 12: watershed.region.v1.ProposeManyRequest
+	(*Proposal)(nil),            // 13: watershed.region.v1.Proposal
+	(*ProposeManyResponse)(nil), // 14: watershed.region.v1.ProposeManyResponse
+	(*ProposalAnswer)(nil),      // 15: watershed.region.v1.ProposalAnswer
+	(*Result)(nil),              // 16: watershed.region.v1.Result
+	(*ReadRequest)(nil),         // 17: watershed.region.v1.ReadRequest
+	(*ReadResponse)(nil),        // 18: watershed.region.v1.ReadResponse
+	(*ReadTableRequest)(nil),    // 19: watershed.region.v1.ReadTableRequest
+	(*ReadTableResponse)(nil),   // 20: watershed.region.v1.ReadTableResponse
+	(*StandRequest)(nil),        // 21: watershed.region.v1.StandRequest
+	(*StandResponse)(nil),       // 22: watershed.region.v1.StandResponse
+	(*ObserveRequest)(nil),      // 23: watershed.region.v1.ObserveRequest
+	(*ObserveResponse)(nil),     // 24: watershed.region.v1.ObserveResponse
+	(*GroupView)(nil),           // 25: watershed.region.v1.GroupView
+	(*Seat)(nil),                // 26: watershed.region.v1.Seat
+	(*AlterRequest)(nil),        // 27: watershed.region.v1.AlterRequest
+	(*AlterResponse)(nil),       // 28: watershed.region.v1.AlterResponse
+	(*PlacementRequest)(nil),    // 29: watershed.region.v1.PlacementRequest
+	(*PlacementResponse)(nil),   // 30: watershed.region.v1.PlacementResponse
+	(*WorkerReport)(nil),        // 31: watershed.region.v1.WorkerReport
+	(*WorkerFunction)(nil),      // 32: watershed.region.v1.WorkerFunction
+	(*SourceReport)(nil),        // 33: watershed.region.v1.SourceReport
+	(*Assignment)(nil),          // 34: watershed.region.v1.Assignment
+	(*JobAssignment)(nil),       // 35: watershed.region.v1.JobAssignment
+	(*PinnedVersion)(nil),       // 36: watershed.region.v1.PinnedVersion
+	(*AssignedSource)(nil),      // 37: watershed.region.v1.AssignedSource
+	(*Upstream)(nil),            // 38: watershed.region.v1.Upstream
+	(*UploadRequest)(nil),       // 39: watershed.region.v1.UploadRequest
+	(*UploadResponse)(nil),      // 40: watershed.region.v1.UploadResponse
+	(*VouchRequest)(nil),        // 41: watershed.region.v1.VouchRequest
+	(*VouchResponse)(nil),       // 42: watershed.region.v1.VouchResponse
+	(*v1.ScanRequest)(nil),      // 43: watershed.v1.ScanRequest
+	(*v1.ShardState)(nil),       // 44: watershed.v1.ShardState
+	(*v1.Row)(nil),              // 45: watershed.v1.Row
+	(*v1.TableValue)(nil),       // 46: watershed.v1.TableValue
+	(*v1.GetValueResponse)(nil), // 47: watershed.v1.GetValueResponse
 }
 var file_watershed_region_v1_region_proto_depIdxs = []int32{
 	0,  // 0: watershed.region.v1.AdvanceResponse.outcome:type_name -> watershed.region.v1.Outcome
-	12, // 1: watershed.region.v1.ProposeResponse.result:type_name -> watershed.region.v1.Result
-	39, // 2: watershed.region.v1.ReadRequest.scan:type_name -> watershed.v1.ScanRequest
-	40, // 3: watershed.region.v1.ReadResponse.state:type_name -> watershed.v1.ShardState
-	41, // 4: watershed.region.v1.ReadResponse.rows:type_name -> watershed.v1.Row
-	42, // 5: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
-	43, // 6: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
-	40, // 7: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
-	21, // 8: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
-	22, // 9: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
-	29, // 10: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
-	28, // 11: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
-	31, // 12: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
-	33, // 13: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
-	32, // 14: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
-	34, // 15: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
-	1,  // 16: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
-	6,  // 17: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
-	8,  // 18: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
-	10, // 19: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
-	13, // 20: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
-	15, // 21: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
-	2,  // 22: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
-	17, // 23: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
-	19, // 24: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
-	23, // 25: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
-	4,  // 26: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
-	25, // 27: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
-	27, // 28: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
-	35, // 29: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
-	37, // 30: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
-	7,  // 31: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
-	9,  // 32: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
-	11, // 33: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
-	14, // 34: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
-	16, // 35: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
-	3,  // 36: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
-	18, // 37: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
-	20, // 38: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
-	24, // 39: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
-	5,  // 40: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
-	26, // 41: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
-	30, // 42: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
-	36, // 43: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
-	38, // 44: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
-	31, // [31:45] is the sub-list for method output_type
-	17, // [17:31] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	16, // 1: watershed.region.v1.ProposeResponse.result:type_name -> watershed.region.v1.Result
+	13, // 2: watershed.region.v1.ProposeManyRequest.proposals:type_name -> watershed.region.v1.Proposal
+	15, // 3: watershed.region.v1.ProposeManyResponse.answers:type_name -> watershed.region.v1.ProposalAnswer
+	16, // 4: watershed.region.v1.ProposalAnswer.result:type_name -> watershed.region.v1.Result
+	43, // 5: watershed.region.v1.ReadRequest.scan:type_name -> watershed.v1.ScanRequest
+	44, // 6: watershed.region.v1.ReadResponse.state:type_name -> watershed.v1.ShardState
+	45, // 7: watershed.region.v1.ReadResponse.rows:type_name -> watershed.v1.Row
+	46, // 8: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
+	47, // 9: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
+	44, // 10: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
+	25, // 11: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
+	26, // 12: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
+	33, // 13: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
+	32, // 14: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
+	35, // 15: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
+	37, // 16: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
+	36, // 17: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
+	38, // 18: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
+	1,  // 19: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
+	6,  // 20: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
+	8,  // 21: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
+	10, // 22: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
+	12, // 23: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
+	17, // 24: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
+	19, // 25: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
+	2,  // 26: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
+	21, // 27: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
+	23, // 28: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
+	27, // 29: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
+	4,  // 30: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
+	29, // 31: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
+	31, // 32: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
+	39, // 33: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
+	41, // 34: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
+	7,  // 35: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
+	9,  // 36: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
+	11, // 37: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
+	14, // 38: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
+	18, // 39: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
+	20, // 40: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
+	3,  // 41: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
+	22, // 42: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
+	24, // 43: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
+	28, // 44: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
+	5,  // 45: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
+	30, // 46: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
+	34, // 47: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
+	40, // 48: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
+	42, // 49: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
+	35, // [35:50] is the sub-list for method output_type
+	20, // [20:35] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_watershed_region_v1_region_proto_init() }
@@ -3015,15 +3256,15 @@ func file_watershed_region_v1_region_proto_init() {
 		return
 	}
 	file_watershed_region_v1_region_proto_msgTypes[5].OneofWrappers = []any{}
-	file_watershed_region_v1_region_proto_msgTypes[13].OneofWrappers = []any{}
-	file_watershed_region_v1_region_proto_msgTypes[27].OneofWrappers = []any{}
+	file_watershed_region_v1_region_proto_msgTypes[17].OneofWrappers = []any{}
+	file_watershed_region_v1_region_proto_msgTypes[31].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_region_v1_region_proto_rawDesc), len(file_watershed_region_v1_region_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   37,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -21,17 +21,18 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	ShardService_Points_FullMethodName    = "/watershed.region.v1.ShardService/Points"
-	ShardService_Advance_FullMethodName   = "/watershed.region.v1.ShardService/Advance"
-	ShardService_Propose_FullMethodName   = "/watershed.region.v1.ShardService/Propose"
-	ShardService_Read_FullMethodName      = "/watershed.region.v1.ShardService/Read"
-	ShardService_ReadTable_FullMethodName = "/watershed.region.v1.ShardService/ReadTable"
-	ShardService_Chain_FullMethodName     = "/watershed.region.v1.ShardService/Chain"
-	ShardService_Stand_FullMethodName     = "/watershed.region.v1.ShardService/Stand"
-	ShardService_Observe_FullMethodName   = "/watershed.region.v1.ShardService/Observe"
-	ShardService_Alter_FullMethodName     = "/watershed.region.v1.ShardService/Alter"
-	ShardService_Want_FullMethodName      = "/watershed.region.v1.ShardService/Want"
-	ShardService_Placement_FullMethodName = "/watershed.region.v1.ShardService/Placement"
+	ShardService_Points_FullMethodName      = "/watershed.region.v1.ShardService/Points"
+	ShardService_Advance_FullMethodName     = "/watershed.region.v1.ShardService/Advance"
+	ShardService_Propose_FullMethodName     = "/watershed.region.v1.ShardService/Propose"
+	ShardService_ProposeMany_FullMethodName = "/watershed.region.v1.ShardService/ProposeMany"
+	ShardService_Read_FullMethodName        = "/watershed.region.v1.ShardService/Read"
+	ShardService_ReadTable_FullMethodName   = "/watershed.region.v1.ShardService/ReadTable"
+	ShardService_Chain_FullMethodName       = "/watershed.region.v1.ShardService/Chain"
+	ShardService_Stand_FullMethodName       = "/watershed.region.v1.ShardService/Stand"
+	ShardService_Observe_FullMethodName     = "/watershed.region.v1.ShardService/Observe"
+	ShardService_Alter_FullMethodName       = "/watershed.region.v1.ShardService/Alter"
+	ShardService_Want_FullMethodName        = "/watershed.region.v1.ShardService/Want"
+	ShardService_Placement_FullMethodName   = "/watershed.region.v1.ShardService/Placement"
 )
 
 // ShardServiceClient is the client API for ShardService service.
@@ -47,6 +48,9 @@ type ShardServiceClient interface {
 	Advance(ctx context.Context, in *AdvanceRequest, opts ...grpc.CallOption) (*AdvanceResponse, error)
 	// Propose takes an encoded shard command from a node of the same region.
 	Propose(ctx context.Context, in *ProposeRequest, opts ...grpc.CallOption) (*ProposeResponse, error)
+	// ProposeMany is Propose for the small commands that a node sends all the time. Each is answered by itself, in any order. A
+	// caller that closes its side gets no more answers.
+	ProposeMany(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ProposeManyRequest, ProposeManyResponse], error)
 	// Read answers a linearizable scan of shards that this node leads. The caller is the node that merges the shards'
 	// answers. Any node that holds the shard answers a scan with local consistency.
 	Read(ctx context.Context, in *ReadRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ReadResponse], error)
@@ -106,9 +110,22 @@ func (c *shardServiceClient) Propose(ctx context.Context, in *ProposeRequest, op
 	return out, nil
 }
 
+func (c *shardServiceClient) ProposeMany(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ProposeManyRequest, ProposeManyResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &ShardService_ServiceDesc.Streams[0], ShardService_ProposeMany_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[ProposeManyRequest, ProposeManyResponse]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type ShardService_ProposeManyClient = grpc.BidiStreamingClient[ProposeManyRequest, ProposeManyResponse]
+
 func (c *shardServiceClient) Read(ctx context.Context, in *ReadRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ReadResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &ShardService_ServiceDesc.Streams[0], ShardService_Read_FullMethodName, cOpts...)
+	stream, err := c.cc.NewStream(ctx, &ShardService_ServiceDesc.Streams[1], ShardService_Read_FullMethodName, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -208,6 +225,9 @@ type ShardServiceServer interface {
 	Advance(context.Context, *AdvanceRequest) (*AdvanceResponse, error)
 	// Propose takes an encoded shard command from a node of the same region.
 	Propose(context.Context, *ProposeRequest) (*ProposeResponse, error)
+	// ProposeMany is Propose for the small commands that a node sends all the time. Each is answered by itself, in any order. A
+	// caller that closes its side gets no more answers.
+	ProposeMany(grpc.BidiStreamingServer[ProposeManyRequest, ProposeManyResponse]) error
 	// Read answers a linearizable scan of shards that this node leads. The caller is the node that merges the shards'
 	// answers. Any node that holds the shard answers a scan with local consistency.
 	Read(*ReadRequest, grpc.ServerStreamingServer[ReadResponse]) error
@@ -245,6 +265,9 @@ func (UnimplementedShardServiceServer) Advance(context.Context, *AdvanceRequest)
 }
 func (UnimplementedShardServiceServer) Propose(context.Context, *ProposeRequest) (*ProposeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Propose not implemented")
+}
+func (UnimplementedShardServiceServer) ProposeMany(grpc.BidiStreamingServer[ProposeManyRequest, ProposeManyResponse]) error {
+	return status.Error(codes.Unimplemented, "method ProposeMany not implemented")
 }
 func (UnimplementedShardServiceServer) Read(*ReadRequest, grpc.ServerStreamingServer[ReadResponse]) error {
 	return status.Error(codes.Unimplemented, "method Read not implemented")
@@ -344,6 +367,13 @@ func _ShardService_Propose_Handler(srv interface{}, ctx context.Context, dec fun
 	}
 	return interceptor(ctx, in, info, handler)
 }
+
+func _ShardService_ProposeMany_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(ShardServiceServer).ProposeMany(&grpc.GenericServerStream[ProposeManyRequest, ProposeManyResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type ShardService_ProposeManyServer = grpc.BidiStreamingServer[ProposeManyRequest, ProposeManyResponse]
 
 func _ShardService_Read_Handler(srv interface{}, stream grpc.ServerStream) error {
 	m := new(ReadRequest)
@@ -531,6 +561,12 @@ var ShardService_ServiceDesc = grpc.ServiceDesc{
 		},
 	},
 	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "ProposeMany",
+			Handler:       _ShardService_ProposeMany_Handler,
+			ServerStreams: true,
+			ClientStreams: true,
+		},
 		{
 			StreamName:    "Read",
 			Handler:       _ShardService_Read_Handler,

@@ -1,0 +1,176 @@
+package router
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	spb "google.golang.org/genproto/googleapis/rpc/status"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
+	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
+)
+
+const (
+	// maxLaneCommand bounds a command in a lane, and maxLaneMessage the commands of one message. A larger command would keep
+	// those of other shards waiting.
+	maxLaneCommand, maxLaneMessage = 32 << 10, 64
+	// olderPause is how long a node of an older build, which has no lanes, is not asked for one again.
+	olderPause = time.Minute
+)
+
+// errLaneEnded says that a lane has ended without an answer. The command may have arrived.
+var errLaneEnded = errors.New("the stream of proposals has ended")
+
+// lanes are a router's streams of proposals, one to each node. The commands of a clock.Burst travel in one message, which costs
+// far less than a call for each.
+type lanes struct {
+	mu sync.Mutex
+	to map[*grpc.ClientConn]*lane // nil for a node of an older build
+}
+
+// lane is one stream. It ends with its connection at the latest.
+type lane struct {
+	due   chan struct{} // signalled when what is queued is to be sent
+	ended chan struct{}
+
+	mu struct {
+		sync.Mutex
+		last    uint64
+		queued  []*regionv1.Proposal
+		waiting map[uint64]chan *regionv1.ProposalAnswer // by id
+	}
+}
+
+// of returns the lane on a connection, or nil if the node has none.
+func (ls *lanes) of(conn *grpc.ClientConn, deployment string) *lane {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	if l, ok := ls.to[conn]; ok {
+		return l
+	}
+	l := &lane{due: make(chan struct{}, 1), ended: make(chan struct{})}
+	l.mu.waiting = map[uint64]chan *regionv1.ProposalAnswer{}
+	if ls.to == nil {
+		ls.to = map[*grpc.ClientConn]*lane{}
+	}
+	ls.to[conn] = l
+	forget := func() {
+		ls.mu.Lock()
+		defer ls.mu.Unlock()
+		delete(ls.to, conn)
+	}
+	go func() {
+		defer close(l.ended)
+		if status.Code(l.run(conn, deployment)) != codes.Unimplemented {
+			forget()
+			return
+		}
+		ls.mu.Lock()
+		defer ls.mu.Unlock()
+		ls.to[conn] = nil
+		time.AfterFunc(olderPause, forget)
+	}()
+	return l
+}
+
+// run opens the stream, and hands over answers until it ends.
+func (l *lane) run(conn *grpc.ClientConn, deployment string) error {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	stream, err := regionv1.NewShardServiceClient(conn).ProposeMany(ctx)
+	if err != nil {
+		return err
+	}
+	go l.write(ctx, stream, deployment)
+	for {
+		m, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		l.mu.Lock()
+		for _, a := range m.GetAnswers() {
+			if to := l.mu.waiting[a.GetId()]; to != nil {
+				to <- a
+				delete(l.mu.waiting, a.GetId())
+			}
+		}
+		l.mu.Unlock()
+	}
+}
+
+// write sends what is queued until the stream ends. Recv reports why it has.
+func (l *lane) write(ctx context.Context, stream regionv1.ShardService_ProposeManyClient, deployment string) {
+	for {
+		select {
+		case <-l.due:
+		case <-ctx.Done():
+			return
+		}
+		l.mu.Lock()
+		queued := l.mu.queued
+		l.mu.queued = nil
+		l.mu.Unlock()
+		for some := range slices.Chunk(queued, maxLaneMessage) {
+			if stream.Send(&regionv1.ProposeManyRequest{Deployment: deployment, Proposals: some}) != nil {
+				return
+			}
+		}
+	}
+}
+
+// propose sends a command with the others of its burst. Its errors are those of a call of Propose, and errLaneEnded.
+func (l *lane) propose(ctx context.Context, shard uint32, command []byte) (*regionv1.Result, error) {
+	answer := make(chan *regionv1.ProposalAnswer, 1)
+	l.mu.Lock()
+	l.mu.last++
+	p := &regionv1.Proposal{Id: l.mu.last, Shard: shard, Command: command}
+	l.mu.queued, l.mu.waiting[p.Id] = append(l.mu.queued, p), answer
+	l.mu.Unlock()
+	clock.BurstOf(ctx).Arrive(func() { clock.Wake(l.due) })
+	select {
+	case a := <-answer:
+		if a.GetResult() != nil {
+			return a.GetResult(), nil
+		}
+		failed := new(spb.Status)
+		if proto.Unmarshal(a.GetStatus(), failed) != nil || failed.GetCode() == int32(codes.OK) {
+			return nil, status.Error(codes.Internal, "the answer to a proposal has neither a result nor an error")
+		}
+		return nil, status.ErrorProto(failed)
+	case <-l.ended:
+		return nil, errLaneEnded
+	case <-ctx.Done():
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		delete(l.mu.waiting, p.Id)
+		l.mu.queued = slices.DeleteFunc(l.mu.queued, func(q *regionv1.Proposal) bool { return q == p })
+		return nil, status.FromContextError(ctx.Err()).Err()
+	}
+}
+
+// proposeAt proposes a command at another node: in its lane if the command is small and part of a burst, else in a call of its own.
+func (r *Router) proposeAt(ctx context.Context, there *grpc.ClientConn, shard uint32, command []byte, doubt *Doubt) (*regionv1.Result, error) {
+	var l *lane
+	burst := clock.BurstOf(ctx)
+	if burst != nil && len(command) <= maxLaneCommand {
+		l = r.lanes.of(there, r.o.Deployment)
+	}
+	if l == nil {
+		burst.Arrive(nil)
+	} else if result, err := l.propose(ctx, shard, command); !errors.Is(err, errLaneEnded) {
+		return result, doubt.Note(err)
+	} else {
+		doubt.may = true // a call says best what is wrong with the node
+	}
+	answer, err := regionv1.NewShardServiceClient(there).Propose(ctx, &regionv1.ProposeRequest{
+		Deployment: r.o.Deployment, Shard: shard, Command: command,
+	})
+	return answer.GetResult(), doubt.Note(err)
+}

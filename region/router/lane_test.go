@@ -1,0 +1,58 @@
+package router
+
+import (
+	"context"
+	"net"
+	"sync/atomic"
+	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
+	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
+)
+
+// laneless is a node whose streams of proposals end with a code. Older builds end them with Unimplemented.
+type laneless struct {
+	regionv1.UnimplementedShardServiceServer
+	code    codes.Code
+	streams atomic.Int32
+}
+
+func (n *laneless) ProposeMany(regionv1.ShardService_ProposeManyServer) error {
+	n.streams.Add(1)
+	return status.Error(n.code, "no stream")
+}
+
+func (n *laneless) Propose(_ context.Context, in *regionv1.ProposeRequest) (*regionv1.ProposeResponse, error) {
+	return &regionv1.ProposeResponse{Result: &regionv1.Result{Index: uint64(in.GetShard())}}, nil
+}
+
+func TestACallStandsInForALane(t *testing.T) {
+	for code, streams := range map[codes.Code]int32{codes.Unimplemented: 1, codes.InvalidArgument: 3} {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		node, server, conns := &laneless{code: code}, grpc.NewServer(), NewConns()
+		regionv1.RegisterShardServiceServer(server, node)
+		go server.Serve(l)
+		t.Cleanup(func() { conns.Close(); server.Stop() })
+		conn, err := conns.To(l.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := new(Router)
+		for shard := range uint32(3) {
+			result, err := r.proposeAt(clock.WithBurst(t.Context(), clock.NewBurst(1)), conn, shard, nil, new(Doubt))
+			if err != nil || result.GetIndex() != uint64(shard) {
+				t.Errorf("%v: shard %d answers %v, %v", code, shard, result, err)
+			}
+		}
+		if got := node.streams.Load(); got != streams {
+			t.Errorf("%v: %d streams were opened, want %d", code, got, streams)
+		}
+	}
+}
