@@ -3,6 +3,7 @@ package keyspace
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
 )
@@ -17,6 +18,9 @@ type Writes struct {
 
 	ops []write
 }
+
+// Grow makes room for n more writes.
+func (w *Writes) Grow(n int) { w.ops = slices.Grow(w.ops, n) }
 
 type writeKind uint8
 

@@ -100,6 +100,7 @@ func apply(cfg *Config, st *State, stored rows, index uint64, raw []byte, c Comm
 	next.generations = maps.Clone(st.generations)
 	a := &applier{cfg: cfg, rows: stored, st: &next, index: index, res: Result{Index: index},
 		edited: map[crdt.GenerationID]*Generation{}, touched: map[touchedOrigin]*originState{}}
+	a.Sets = make([]Set, 0, 8) // most commands are small Advances: growing their buffers step by step is much of their cost
 	if st.Index == 0 {
 		a.Set(identityKey(), cfg.identity())
 		a.Set(ownedlog.Key(), next.own.Append(nil))
@@ -113,7 +114,7 @@ func apply(cfg *Config, st *State, stored rows, index uint64, raw []byte, c Comm
 	h := xxh3.New()
 	_, _ = h.Write(st.Chain[:])
 	_, _ = h.Write(raw)
-	_, _ = h.Write(a.appendTo([]byte{byte(a.res.Code)}))
+	_, _ = h.Write(a.appendTo(append(make([]byte, 0, 1024), byte(a.res.Code))))
 	next.Chain = h.Sum128().Bytes()
 	return a.st, a.Writes, a.res, a.change
 }
@@ -214,7 +215,7 @@ func (a *applier) finish() {
 		if a.edited[g.ID] == nil {
 			continue
 		}
-		a.Set(headKey(g.ID), g.appendHead(nil))
+		a.Set(headKey(g.ID), g.appendHead(make([]byte, 0, 160)))
 		for _, region := range g.Origins() {
 			if origin := a.touched[touchedOrigin{g.ID, region}]; origin != nil {
 				a.Set(originKey(g.ID, region), origin.appendHead(nil))
@@ -231,7 +232,7 @@ func (a *applier) finish() {
 
 // moved writes a source's record.
 func (a *applier) moved(g *Generation, st SourceState) {
-	a.Set(sourceKey(g.ID, st.Source), st.append(nil))
+	a.Set(sourceKey(g.ID, st.Source), st.append(make([]byte, 0, 160)))
 }
 
 // keep writes a mark among the last KeptMarks of its source.

@@ -315,6 +315,7 @@ func (c *chains) at(index uint64) (crdt.Hash, bool) {
 
 // into passes the writes on in the order in which they take effect.
 func (w *Writes) into(k *keyspace.Writes) {
+	k.Grow(len(w.Drops) + len(w.Clears) + len(w.Adds) + len(w.Sets))
 	for _, d := range w.Drops {
 		c := keyspace.Copy{Generation: d.Generation, Origin: d.Origin, Number: d.Copy}
 		switch {
