@@ -70,6 +70,15 @@ func (r *runner) wanted() <-chan struct{} {
 // closes reports whether a plan has windows that were not sent before, and not only rows that have changed.
 func closes(g *shard.Generation, plan *outbox.Plan) bool { return plan.To > begin(g, plan.Partial) }
 
+// doneIn returns how long a batch that the sink has waits before it is recorded as done. Other shards are still sending the same
+// window, and their rows need the processors more. The next batch would not begin sooner anyway.
+func (r *runner) doneIn(now time.Time) time.Duration {
+	if r.cut || r.cursor.Bounded {
+		return 0
+	}
+	return r.closed.Add(gather / 2).Sub(now)
+}
+
 // gathering returns how long a plan is yet to wait for more. A window that closes does not wait because changes were just sent.
 func (r *runner) gathering(g *shard.Generation, plan *outbox.Plan, now time.Time) time.Duration {
 	switch p, paced := r.outlet.(emit.Paced); {

@@ -75,6 +75,11 @@ func (r *runner) slots(g *shard.Generation) int {
 	return batchSlots
 }
 
+// divisible reports whether a plan has more than one window.
+func divisible(g *shard.Generation, plan *outbox.Plan) bool {
+	return g.Job.Window.Kind != keyspace.Global && g.Job.Window.NextEnd(begin(g, plan.Partial)) < plan.To
+}
+
 // cut removes windows from the end of a plan until about slots slots, or a single window, are left.
 func cut(snap *shard.Snapshot, g *shard.Generation, plan *outbox.Plan, slots int) error {
 	w, span := g.Job.Window, job.Span{From: begin(g, plan.Partial), To: plan.To, Horizon: g.Horizon}
@@ -82,7 +87,7 @@ func cut(snap *shard.Snapshot, g *shard.Generation, plan *outbox.Plan, slots int
 	if w.Kind == keyspace.Session {
 		from, to = g.Job.EndTimes(span)
 	}
-	if from > to || w.Kind == keyspace.Global || w.NextEnd(span.From) >= plan.To {
+	if from > to || !divisible(g, plan) {
 		return nil
 	}
 	for _, region := range g.Origins() {

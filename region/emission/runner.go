@@ -262,6 +262,7 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.Generation,
 	case r.old():
 		return r.write(ctx, r.cursor)
 	case r.written(g):
+		clock.Sleep(ctx, r.doneIn(time.Now()))
 		return r.close(ctx)
 	}
 	if plan == nil {
@@ -284,7 +285,7 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.Generation,
 		r.closed = r.planned
 	}
 	to := plan.To
-	err := r.plan(ctx, plan)
+	err := r.plan(ctx, g, plan)
 	r.cut = plan.To < to
 	return err
 }

@@ -29,8 +29,10 @@ func (r *runner) reading(do func(snap *shard.Snapshot, g *shard.Generation) erro
 }
 
 // plan proposes a plan, cut to what fits into one transaction.
-func (r *runner) plan(ctx context.Context, plan *outbox.Plan) error {
-	err := r.reading(func(snap *shard.Snapshot, g *shard.Generation) error { return cut(snap, g, plan, r.slots(g)) })
+func (r *runner) plan(ctx context.Context, g *shard.Generation, plan *outbox.Plan) (err error) {
+	if divisible(g, plan) {
+		err = r.reading(func(snap *shard.Snapshot, g *shard.Generation) error { return cut(snap, g, plan, r.slots(g)) })
+	}
 	if err == nil {
 		err = r.propose(ctx, plan)
 	}
