@@ -1,11 +1,12 @@
 package main
 
 import (
+	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -193,6 +194,7 @@ func (l *live) produce(ctx context.Context, p int32, value []byte, ts int64) {
 // probe produces an event of a key of its own, and notes how long it took until it was there.
 func (l *live) probe(ctx context.Context, n int) {
 	key := "probe-" + strconv.Itoa(n)
+	time.Sleep(rand.N(probeEvery)) // else all probes would meet the workers' flushes at the same phase
 	start := time.Now()
 	l.produce(ctx, int32(n%partitions), single(key, start), start.UnixMilli())
 	l.note(&l.seen, start, l.await(ctx, key, probeSlack))
@@ -286,16 +288,18 @@ func (l *live) consume(ctx context.Context) {
 	for ctx.Err() == nil {
 		fetched := k.PollFetches(ctx)
 		now := time.Now()
-		l.mu.Lock()
+		rows := map[string]int{} // by the end of their window. Decoding whole rows would take a core from the nodes.
 		fetched.EachRecord(func(r *kgo.Record) {
-			var row struct {
-				End time.Time `json:"window_end"`
-			}
-			if json.Unmarshal(r.Value, &row) == nil {
-				end := row.End.UnixMilli()
-				l.arrivals[end] = append(l.arrivals[end], now)
-			}
+			_, rest, _ := bytes.Cut(r.Value, []byte(`"window_end":"`))
+			end, _, _ := bytes.Cut(rest, []byte(`"`))
+			rows[string(end)]++
 		})
+		l.mu.Lock()
+		for text, n := range rows {
+			if end, err := time.Parse(time.RFC3339, text); err == nil {
+				l.arrivals[end.UnixMilli()] = append(l.arrivals[end.UnixMilli()], slices.Repeat([]time.Time{now}, n)...)
+			}
+		}
 		l.mu.Unlock()
 	}
 }
