@@ -136,7 +136,7 @@ kafka:
 # The worker, which reads sources and feeds the shards.
 #worker:
 #  memory: 256MiB              # limit for its memory; near it, the worker fetches less. 16MiB or more. Default: 256MiB
-#  flush_interval: 40ms        # how long records gather before they go to the shards; longer if flushes take long, shorter if they close a window. Default: 40ms
+#  flush_interval: 20ms        # how long records gather before they go to the shards; longer if flushes take long, shorter if they close a window. Default: 20ms
                               # While logs have more records, they gather for up to a second, whatever this setting says. Records that
                               # a read is waiting for, because it names them in `seen`, are flushed at once.
 #  empty_interval: 1s          # how often a shard hears of progress in a source that did not touch its keys. Default: 1s

@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/keyspace/stack"
 	"github.com/watershed-db/watershed/processor"
 )
 
@@ -24,8 +25,6 @@ const (
 	retryPause = 50 * time.Millisecond
 	// maxTry is the longest that one try may take.
 	maxTry = 10 * time.Second
-	// turnShards is how many shards share a turn, and turnEvery is the time between two turns.
-	turnShards, turnEvery = 2, 10 * time.Millisecond
 )
 
 // reply is a shard's answer to an Advance.
@@ -46,19 +45,25 @@ func (t *task) flushDue(ctx context.Context, group *errgroup.Group) {
 		t.judge(now)
 	}
 	t.lose(now)
+	if now.Before(t.yields) {
+		t.flush.Reset(t.yields.Sub(now))
+		return
+	}
+	t.yields = time.Time{}
 	if t.rest == nil && t.ending == nil && !t.full() && t.retraces() {
 		return // the next records come before the timer would
 	}
 	next := time.Duration(-1)
+	var ready []*target
 	for _, to := range t.targets {
 		if to.flying || !t.feed.Moved(to.shard) || t.wakes(ctx, group, to) {
 			continue
 		}
 		var due time.Duration
-		if g := t.gathering(to); to.urgent || t.feed.BatchLen(to.shard) > 0 {
-			due = g.due()
+		if to.urgent || t.feed.BatchLen(to.shard) > 0 {
+			due = t.gathering(to).due()
 		} else {
-			due = untilSlot(to.flushed, t.f.w.config.EmptyInterval, g.turn)
+			due = untilSlot(to.flushed, t.f.w.config.EmptyInterval)
 		}
 		if left := due - now.Sub(to.flushed); left > 0 && !t.waitedFor(to) {
 			if next < 0 || left < next {
@@ -66,7 +71,13 @@ func (t *task) flushDue(ctx context.Context, group *errgroup.Group) {
 			}
 			continue
 		}
-		t.send(ctx, group, to, now)
+		ready = append(ready, to)
+	}
+	if len(ready) > 0 {
+		together := clock.WithBurst(ctx, clock.NewBurst(len(ready)))
+		for _, to := range ready {
+			t.send(together, group, to, now)
+		}
 	}
 	if next >= 0 {
 		t.flush.Reset(next)
@@ -78,16 +89,10 @@ func (t *task) flushed() bool {
 	return !slices.ContainsFunc(t.targets, func(to *target) bool { return to.flying || t.feed.Moved(to.shard) })
 }
 
-// turn returns a shard's place in the flush interval. All workers flush a shard at the same moments, so that their Advances
-// enter its log together. The shards of a turn share fsyncs, packets and wake-ups. Other shards have later turns: if a region
-// flushed all shards at once, reads would wait for a processor.
-func turn(interval time.Duration, shard int) time.Duration {
-	return turnEvery * time.Duration(shard/turnShards%max(int(interval/turnEvery), 1))
-}
-
-// untilSlot returns the wait from after until the next slot: slots are the multiples of period, shifted by offset, which is less.
-func untilSlot(after time.Time, period, offset time.Duration) time.Duration {
-	return period - (time.Duration(after.UnixNano())-offset)%period
+// untilSlot returns the wait from after until the next multiple of period. So all workers flush all shards at the same moments, and
+// their Advances share fsyncs, packets and wake-ups.
+func untilSlot(after time.Time, period time.Duration) time.Duration {
+	return period - time.Duration(after.UnixNano())%period
 }
 
 // pace returns how long a shard's records gather: the interval, or about twice the time of the last flush if flushes take
@@ -114,14 +119,17 @@ func (t *task) send(ctx context.Context, group *errgroup.Group, to *target, now 
 	size := t.feed.BatchSize(to.shard)
 	a := t.feed.Flush(to.shard)
 	if a == nil {
+		clock.BurstOf(ctx).Arrive(nil)
 		return
 	}
+	to.closing = to.closes && t.gathering(to).live
 	to.flying, to.urgent, to.closes, to.flushed, to.bytes = true, false, false, now, int64(size)
 	t.sent(to)
 	aside := t.side.flush(ctx, group)
 	trying, giveUp := context.WithCancel(ctx)
 	to.giveUp = giveUp
 	group.Go(func() error {
+		stack.Grow()
 		defer giveUp()
 		select {
 		case <-aside:
@@ -175,6 +183,7 @@ func (t *task) replied(r reply) error {
 	to := t.targets[r.shard]
 	to.flying, to.bytes = false, 0
 	to.note(time.Since(to.flushed))
+	t.yield(to, time.Now())
 	t.hold()
 	switch {
 	case errors.Is(r.err, ErrTooLarge) && t.f.shrink():

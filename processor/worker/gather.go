@@ -19,7 +19,6 @@ const gatherFor = time.Second
 type gathering struct {
 	interval time.Duration // see Config.FlushInterval
 	took     time.Duration // how long flushes take
-	turn     time.Duration // the shard's place in the interval
 	flushed  time.Time
 	live     bool // the batch may hold records of a log that was read to its end
 	closes   bool // see task.closeWindow
@@ -44,18 +43,17 @@ func (g gathering) due() time.Duration {
 		return 0
 	}
 	wait := pace(g.interval, g.took)
-	soon := untilSlot(g.flushed, wait, g.turn)
+	soon := untilSlot(g.flushed, wait)
 	if (g.live && !mutant.On("gathers-at-the-end")) || g.tight() {
 		return soon
 	}
-	return max(soon, untilSlot(g.flushed, max(gatherFor, wait), g.turn))
+	return max(soon, untilSlot(g.flushed, max(gatherFor, wait)))
 }
 
 // gathering returns the state of a shard's batch.
 func (t *task) gathering(to *target) gathering {
-	interval := t.f.w.config.FlushInterval
 	return gathering{
-		interval: interval, took: to.lately(), turn: turn(interval, to.shard), flushed: to.flushed,
+		interval: t.f.w.config.FlushInterval, took: to.lately(), flushed: to.flushed,
 		live: t.ending != nil || !t.reached.Before(to.flushed), closes: to.closes, room: t.room(to),
 	}
 }
@@ -67,9 +65,30 @@ func (t *task) closeWindow(s *source, now time.Time) {
 		slices.ContainsFunc(t.sources, func(o *source) bool { return o.watch < s.watch && o.state != idle }) {
 		return
 	}
-	t.closed = now
+	t.closed, t.apart = now, now.Sub(t.closed)
 	for _, to := range t.targets {
 		to.closes = true
+	}
+}
+
+// Bounds on how long a task yields: a time, and its share of the time between two windows.
+const maxYield, yieldShare = 60 * time.Millisecond, 20
+
+// yieldFor returns how long a task yields after it has closed a window in took, apart from the one before. The rows need about five
+// more such round trips. So a region with processors to spare, where those are short, hardly waits.
+func yieldFor(took, apart time.Duration) time.Duration {
+	return min(5*took, maxYield, apart/yieldShare)
+}
+
+// yield makes the task pause when the last shard has answered the flush that closes a window. The window's rows are being sent
+// now, and small fetches and flushes would take the processors from them. A caller that waits for a record ends the pause.
+func (t *task) yield(to *target, now time.Time) {
+	closing := to.closing
+	to.closing = false
+	if closing && t.ending == nil && !slices.ContainsFunc(t.targets, func(o *target) bool {
+		return o.closing || o.closes && !t.feed.Parked(o.shard) || len(o.wanted) > 0
+	}) {
+		t.yields = now.Add(yieldFor(now.Sub(t.closed), t.apart))
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/watershed-db/watershed/crdt"
 )
 
 // gatherer simulates a worker that reads logs into the batches of shards, and flushes them when they are due.
@@ -30,7 +32,7 @@ type played struct {
 
 // gathered is a shard and its batch.
 type gathered struct {
-	turn, takes   time.Duration
+	takes         time.Duration
 	flushed, took time.Duration
 	until         time.Duration // an Advance is in progress
 	flying, size  int
@@ -87,9 +89,9 @@ func (g *gatherer) flush(s *gathered) {
 	if s.size == 0 || s.until > 0 {
 		return
 	}
-	x := gathering{interval: g.interval, took: s.took, turn: s.turn, flushed: time.Unix(1000, 0).Add(s.flushed), live: s.live >= 0,
+	x := gathering{interval: g.interval, took: s.took, flushed: time.Unix(1000, 0).Add(s.flushed), live: s.live >= 0,
 		room: g.room(s)}
-	today := max(untilSlot(x.flushed, pace(x.interval, x.took), x.turn), s.live-s.flushed) // what is owed to a log's end
+	today := max(untilSlot(x.flushed, pace(x.interval, x.took)), s.live-s.flushed) // what is owed to a log's end
 	due := x.due()
 	switch {
 	case x.live && due > today:
@@ -121,9 +123,9 @@ func TestGathering(t *testing.T) {
 				g.largest = max(g.largest, n)
 			}
 		}
-		for i := range rapid.IntRange(1, 4).Draw(t, "shards") {
+		for range rapid.IntRange(1, 4).Draw(t, "shards") {
 			takes := rapid.SampledFrom([]time.Duration{ms, ms, 20 * ms, 900 * ms}).Draw(t, "takes")
-			g.shards = append(g.shards, &gathered{turn: turn(g.interval, i), takes: takes, oldest: -1, live: -1})
+			g.shards = append(g.shards, &gathered{takes: takes, oldest: -1, live: -1})
 		}
 		for _, start := range []time.Duration{0, time.Hour} {
 			for g.now = start; g.now < start+3*time.Second; g.now += 2 * ms {
@@ -148,8 +150,8 @@ func TestGathering(t *testing.T) {
 func TestABacklogGathers(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := &gatherer{t: t, interval: 40 * time.Millisecond, memory: 256 << 20, logs: []*played{{backlog: 1 << 30, sizes: []int{100}}, {}}}
-		for i := range 4 {
-			g.shards = append(g.shards, &gathered{turn: turn(g.interval, i), takes: time.Millisecond, oldest: -1, live: -1})
+		for range 4 {
+			g.shards = append(g.shards, &gathered{takes: time.Millisecond, oldest: -1, live: -1})
 		}
 		for ; g.now < 5*time.Second; g.now += 10 * time.Millisecond {
 			g.read(g.logs[0])
@@ -161,4 +163,27 @@ func TestABacklogGathers(t *testing.T) {
 			t.Fatalf("4 shards were flushed %d times in 5 seconds", g.flushes)
 		}
 	})
+}
+
+// TestATaskYieldsToTheRowsOfAWindow: it pauses when the last shard has answered, the longer the slower that was.
+func TestATaskYieldsToTheRowsOfAWindow(t *testing.T) {
+	const ms = time.Millisecond
+	for _, c := range []struct {
+		took, apart, want time.Duration
+		wanted            map[crdt.Source]int64
+	}{
+		{took: ms, apart: time.Minute, want: 5 * ms},
+		{took: time.Second, apart: time.Minute, want: maxYield},
+		{took: 10 * ms, apart: 100 * ms, want: 5 * ms},
+		{took: 10 * ms, apart: time.Minute, wanted: map[crdt.Source]int64{{}: 1}},
+	} {
+		k := &task{closed: time.Unix(1000, 0), apart: c.apart, targets: []*target{{closing: true}, {closing: true, wanted: c.wanted}}}
+		now := k.closed.Add(c.took)
+		if k.yield(k.targets[0], now); !k.yields.IsZero() {
+			t.Errorf("%+v: it yields before all shards have answered", c)
+		}
+		if k.yield(k.targets[1], now); max(k.yields.Sub(now), 0) != c.want {
+			t.Errorf("%+v: it yields for %v", c, k.yields.Sub(now))
+		}
+	}
 }

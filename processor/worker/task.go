@@ -40,14 +40,16 @@ type task struct {
 	waiting []crdt.Source // left out for now: another region is ahead in them
 	targets []*target     // by shard
 	side    side
-	batch   int       // bytes that a shard's batch may grow to
-	rest    *fetched  // the rest of a poll that filled a batch; nil for none
-	held    int64     // bytes that this task holds of the worker's memory
-	ending  error     // if not nil, nothing more is read, and the task ends with it when the shards have taken what was read
-	broken  []halted  // logs that can't be read on: their sources stop when the task ends so
-	judged  time.Time // when idle sources were last looked for
-	reached time.Time // when a poll last reached the end of its log
-	closed  time.Time // when shards were last flushed because a window closed
+	batch   int           // bytes that a shard's batch may grow to
+	rest    *fetched      // the rest of a poll that filled a batch; nil for none
+	held    int64         // bytes that this task holds of the worker's memory
+	ending  error         // if not nil, nothing more is read, and the task ends with it when the shards have taken what was read
+	broken  []halted      // logs that can't be read on: their sources stop when the task ends so
+	judged  time.Time     // when idle sources were last looked for
+	reached time.Time     // when a poll last reached the end of its log
+	closed  time.Time     // when shards were last flushed because a window closed
+	apart   time.Duration // between the last two of those times
+	yields  time.Time     // until when it neither reads nor flushes; see yield
 
 	readers map[int]Reader // by input
 	askers  map[int]*asker // by input; nil for one without a function
@@ -93,6 +95,7 @@ type target struct {
 	giveUp  func()                // cancels the Advance, so that the shard is left behind
 	urgent  bool                  // the next flush has to tell the shard of progress
 	closes  bool                  // the next flush closes a window
+	closing bool                  // the Advance in progress does
 	bytes   int64
 	flags   map[crdt.Source]crdt.Mark // idle flags that the shard may hold
 	toldAt  time.Time                 // when it was last told of all idle sources
@@ -172,7 +175,7 @@ func (t *task) loop(ctx context.Context, group *errgroup.Group, changed <-chan s
 	}
 	for {
 		in := t.fetched
-		if t.full() || t.rest != nil {
+		if t.full() || t.rest != nil || !t.yields.IsZero() {
 			in = nil
 		}
 		var written <-chan struct{}
@@ -231,7 +234,7 @@ func (t *task) loop(ctx context.Context, group *errgroup.Group, changed <-chan s
 // end makes the task stop reading, and end with err when the shards have taken what was read: it costs less to wait for
 // them than to read all of that again.
 func (t *task) end(err error) {
-	t.ending = err
+	t.ending, t.yields = err, time.Time{}
 	t.hurry()
 }
 

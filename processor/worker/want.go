@@ -2,6 +2,7 @@ package worker
 
 import (
 	"maps"
+	"time"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace/mutant"
@@ -35,6 +36,7 @@ func (w *Worker) Want(shard int, generation crdt.GenerationID, below map[crdt.So
 // want records what a caller is waiting for.
 func (t *task) want(x wanted) {
 	to := t.targets[x.shard]
+	t.yields = time.Time{}
 	for s, offset := range x.below {
 		if _, ok := t.feed.Point(s); ok {
 			to.wanted[s] = max(to.wanted[s], offset)

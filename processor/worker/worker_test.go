@@ -683,23 +683,13 @@ func TestOneSlowFlush(t *testing.T) {
 	}
 }
 
-// TestFlushesOfAShardMeet: two workers that flushed at different times flush a shard next at the same moment, and two shards
-// share a moment.
-func TestFlushesOfAShardMeet(t *testing.T) {
+// TestFlushesMeet: two workers that flushed at different times flush next at the same moment.
+func TestFlushesMeet(t *testing.T) {
 	const ms = time.Millisecond
-	start, moments := time.Unix(1000, 0), map[time.Duration]bool{}
-	for shard := range 8 {
-		at := turn(40*ms, shard)
-		next := func(flushed time.Duration) time.Duration { return flushed + untilSlot(start.Add(flushed), 40*ms, at) }
-		if early, late := next(at), next(at+39*ms); early != late || early != at+40*ms {
-			t.Errorf("shard %d is flushed after %v and after %v, want %v", shard, early, late, at+40*ms)
-		}
-		moments[at] = true
+	next := func(flushed time.Duration) time.Duration {
+		return flushed + untilSlot(time.Unix(1000, 0).Add(flushed), 40*ms)
 	}
-	if len(moments) != 4 {
-		t.Errorf("8 shards are flushed at %d different moments", len(moments))
-	}
-	if got := turn(ms, 7); got != 0 {
-		t.Errorf("with flushes every ms a shard waits for its turn %v", got)
+	if early, late := next(0), next(39*ms); early != 40*ms || late != 40*ms {
+		t.Errorf("they flush after %v and after %v", early, late)
 	}
 }
