@@ -26,8 +26,7 @@ type checkpoints struct {
 // measureCheckpoint measures what checkpoints cost and how soon a region is back from one: beside loading all of it again.
 func measureCheckpoint(ctx context.Context, args []string) error {
 	f := flags("checkpoint")
-	watershed := f.String("watershed", "", "the binary of watershed")
-	jobs := f.String("jobs", "bench/jobs", "the folder of the job files")
+	watershed, jobs := pathFlags(f)
 	events := f.Int64("events", 2_000_000, "events before the first measurement")
 	keys := f.Int("keys", 1_000_000, "keys")
 	pad := f.Int("pad", 0, "bytes that each event adds to the state, besides what it counts")
@@ -156,12 +155,12 @@ func (c *checkpoints) restore(ctx context.Context, watershed, dir string) error 
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		return err
 	}
-	began := time.Now()
-	if out, err := exec.CommandContext(ctx, watershed, "checkpoint", "restore", "latest", "--config", config).CombinedOutput(); err != nil {
-		return fmt.Errorf("restore: %w: %s", err, out)
+	restored, err := measure(ctx, true, watershed, "checkpoint", "restore", "latest", "--config", config)
+	if err != nil {
+		return err
 	}
-	fmt.Printf("| `checkpoint restore latest` on one empty node | %.2f | | |\n", time.Since(began).Seconds())
-	began = time.Now()
+	fmt.Printf("| `checkpoint restore latest` on one empty node | %.2f | | |\n", restored.wall.Seconds())
+	began := time.Now()
 	node := exec.CommandContext(ctx, watershed, "node", "--config", config)
 	if err := node.Start(); err != nil {
 		return err
@@ -170,7 +169,7 @@ func (c *checkpoints) restore(ctx context.Context, watershed, dir string) error 
 		_ = node.Process.Kill() // it is not needed any more
 		_ = node.Wait()
 	}()
-	err := await(ctx, startWithin, func() (bool, error) {
+	err = await(ctx, startWithin, func() (bool, error) {
 		_, err := fetch(ctx, "http://"+ports[2]+"/readyz")
 		return err == nil, nil
 	})

@@ -44,8 +44,7 @@ type contender struct {
 // table: CPU time counts all threads, start of the process included.
 func compareRuns(ctx context.Context, args []string) error {
 	f := flags("run")
-	watershed := f.String("watershed", "", "the binary of watershed")
-	jobs := f.String("jobs", "bench/jobs", "the folder of the job files")
+	watershed, jobs := pathFlags(f)
 	rounds := f.Int("rounds", 5, "how often each runs, in turn")
 	wiki := f.String("wiki", "", "wiki-edits.jsonl.gz; left out if empty")
 	wikiPlain := f.String("wiki-plain", "", "the same, unpacked; left out if empty")

@@ -162,12 +162,8 @@ func (d *deployment) signal(node int, sig syscall.Signal) (pid int, err error) {
 func (d *deployment) restart(ctx context.Context, node, pid int) (time.Duration, error) {
 	for syscall.Kill(pid, 0) == nil && clock.Sleep(ctx, 10*time.Millisecond) { // a node that is stopped takes its time
 	}
-	start := time.Now()
-	name := fmt.Sprintf("%s-%d", region, node+1)
-	if out, err := exec.CommandContext(ctx, d.watershed, "dev", "restart", name, "--data", d.dir).CombinedOutput(); err != nil {
-		return 0, fmt.Errorf("restart %s: %w: %s", name, err, out)
-	}
-	return time.Since(start), nil
+	u, err := measure(ctx, true, d.watershed, "dev", "restart", fmt.Sprintf("%s-%d", region, node+1), "--data", d.dir)
+	return u.wall, err
 }
 
 // stop ends the deployment and removes its folder.

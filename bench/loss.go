@@ -19,8 +19,7 @@ import (
 // shard takes writes and answers again, until updates of every partition reach every shard again, and until the node is back.
 func measureLoss(ctx context.Context, args []string) error {
 	f := flags("loss")
-	watershed := f.String("watershed", "", "the binary of watershed")
-	jobs := f.String("jobs", "bench/jobs", "the folder of the job files")
+	watershed, jobs := pathFlags(f)
 	kills := f.Int("kills", 6, "how many nodes are killed, in turn, while nothing but writes is measured")
 	probes := f.Int("probes", 6, "how many more are killed while reads and updates are waited for, which is a load of its own")
 	fault := f.String("fault", "kill", "kill (SIGKILL), pause (SIGSTOP) or stop (SIGTERM): what happens to a node")

@@ -54,3 +54,8 @@ func main() {
 
 // flags returns a flag set that exits with its own message.
 func flags(name string) *flag.FlagSet { return flag.NewFlagSet("bench "+name, flag.ExitOnError) }
+
+// pathFlags defines the flags that name the binary to measure and the folder of the job files.
+func pathFlags(f *flag.FlagSet) (watershed, jobs *string) {
+	return f.String("watershed", "", "the binary of watershed"), f.String("jobs", "bench/jobs", "the folder of the job files")
+}

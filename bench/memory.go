@@ -16,14 +16,13 @@ import (
 // measureMemory gives a region many keys in one window, reads all of them back, and prints the most memory that each node has taken.
 func measureMemory(ctx context.Context, args []string) error {
 	f := flags("memory")
-	watershed := f.String("watershed", "", "the binary of watershed")
-	jobs := f.String("jobs", "bench/jobs", "the folder of the job files")
+	watershed, jobs := pathFlags(f)
 	keys := f.Int64("keys", 10_000_000, "keys, each with one event")
 	limit := f.String("memory", "256MiB", "the limit of each node")
 	count := f.Int("nodes", nodes, "nodes")
 	_ = f.Parse(args) // exits by itself
-	if *watershed == "" || *keys < partitions {
-		return errors.New("--watershed is needed, and a key for each partition")
+	if *keys < partitions {
+		return errors.New("a key for each partition is needed")
 	}
 	d, err := deployOn(ctx, *watershed, *count, usualShards, "--memory", *limit)
 	if err != nil {

@@ -18,8 +18,7 @@ import (
 // measureReads measures how long reads of single keys take, linearizable and local, under a steady load of updates.
 func measureReads(ctx context.Context, args []string) error {
 	f := flags("reads")
-	watershed := f.String("watershed", "", "the binary of watershed")
-	jobs := f.String("jobs", "bench/jobs", "the folder of the job files")
+	watershed, jobs := pathFlags(f)
 	rate := f.Float64("rate", 5_000, "events a second of 10,000 keys meanwhile")
 	readers := f.Int("readers", 4, "reads under way at a time")
 	perSecond := f.Float64("reads", 200, "reads a second of each kind")

@@ -17,8 +17,7 @@ import (
 // idle processor time, what it folds from Kafka through three replicas, and what it answers under half of that.
 func measureRegion(ctx context.Context, args []string) error {
 	f := flags("region")
-	watershed := f.String("watershed", "", "the binary of watershed")
-	jobs := f.String("jobs", "bench/jobs", "the folder of the job files")
+	watershed, jobs := pathFlags(f)
 	events := f.Int64("events", 2_000_000, "events of the throughput measurement")
 	shards := f.Int("shards", usualShards, "shards of the throughput measurement")
 	keys := f.Int("keys", 10_000, "keys")

@@ -29,8 +29,7 @@ func newLaden(keys, pad int) laden {
 // measureRestart measures how soon a node that was killed serves again with a state of some size.
 func measureRestart(ctx context.Context, args []string) (err error) {
 	f := flags("restart")
-	watershed := f.String("watershed", "", "the binary of watershed")
-	jobs := f.String("jobs", "bench/jobs", "the folder of the job files")
+	watershed, jobs := pathFlags(f)
 	events := f.Int64("events", 100_000, "events")
 	keys := f.Int("keys", 100_000, "keys")
 	pad := f.Int("pad", 800, "bytes that each event adds to the state, besides what it counts")

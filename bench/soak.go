@@ -26,8 +26,7 @@ type track struct{ at, values []float64 } // seconds since the start
 // logs, caches and marks have filled, and says whether it is flat.
 func measureSoak(ctx context.Context, args []string) error {
 	f := flags("soak")
-	watershed := f.String("watershed", "", "the binary of watershed")
-	jobs := f.String("jobs", "bench/jobs", "the folder of the job files")
+	watershed, jobs := pathFlags(f)
 	minutes := f.Int("minutes", 30, "for how long")
 	rate := f.Float64("rate", 2_000, "events a second of 10,000 keys")
 	every := f.Duration("every", 5*time.Second, "between two samples")

@@ -22,8 +22,7 @@ const callers = 16
 // measureTLS measures the processor time of three nodes with required TLS beside plain text, in turns.
 func measureTLS(ctx context.Context, args []string) error {
 	f := flags("tls")
-	watershed := f.String("watershed", "", "the binary of watershed")
-	jobs := f.String("jobs", "bench/jobs", "the folder of the job files")
+	watershed, jobs := pathFlags(f)
 	events := f.Int64("events", 1_000_000, "records from Kafka")
 	calls := f.Int("calls", 10_000, "writes, and as many reads")
 	rounds := f.Int("rounds", 3, "measurements of each, with a new deployment each")

@@ -28,8 +28,7 @@ const watchersPerConn = 900
 // a process of the lowest priority: elsewhere it would be another machine.
 func measureWatchers(ctx context.Context, args []string) error {
 	f := flags("watchers")
-	watershed := f.String("watershed", "", "the binary of watershed")
-	jobs := f.String("jobs", "bench/jobs", "the folder of the job files")
+	watershed, jobs := pathFlags(f)
 	rate := f.Float64("rate", 1_000, "events a second of 10,000 keys")
 	take := f.Duration("take", 20*time.Second, "for each number of watchers")
 	_ = f.Parse(args) // exits by itself

@@ -18,3 +18,12 @@ func ShardOfHash(hash uint64, shards int) ShardID {
 	hi, _ := bits.Mul64(hash, uint64(shards))
 	return ShardID(hi)
 }
+
+// Shards returns the ids of that many shards, in order.
+func Shards(n int) []ShardID {
+	ids := make([]ShardID, n)
+	for i := range ids {
+		ids[i] = ShardID(i)
+	}
+	return ids
+}

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/zone"
@@ -44,10 +45,7 @@ func newDecoder(in *job.Input, layout decode.Layout) (decode.Decoder, error) {
 		}
 		return decode.NewCSV(layout.Columns, names)
 	}
-	paths := make([][]string, len(in.Fields))
-	for i, f := range in.Fields {
-		paths[i] = strings.Split(f.Name, ".")
-	}
+	paths := lists.Map(in.Fields, func(f job.Field) []string { return strings.Split(f.Name, ".") })
 	return decode.NewJSON(paths)
 }
 
@@ -59,9 +57,7 @@ func DeclaredLayout(in *job.Input) decode.Layout {
 	o := &in.CSV
 	l := decode.Layout{Dialect: decode.Dialect{Separator: o.Separator, Notation: o.Notation(), Nulls: o.Nulls, Escape: o.Escape,
 		Loose: o.Loose, Encoding: o.Encoding}}
-	for _, c := range in.Columns {
-		l.Columns = append(l.Columns, decode.Column{Name: c.Name, Type: columnTypes[c.Type]})
-	}
+	l.Columns = lists.Map(in.Columns, func(c job.Column) decode.Column { return decode.Column{Name: c.Name, Type: columnTypes[c.Type]} })
 	return l
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/checkpoint"
 	"github.com/watershed-db/watershed/region/checkpoint/objects"
@@ -47,12 +48,8 @@ func openStore(c config.Checkpoints) (objects.Store, objects.Location, error) {
 func scopeOf(c config.Config) checkpoint.Scope {
 	self, _ := c.Member(c.Region)
 	s := checkpoint.Scope{Deployment: c.Deployment, Region: c.Region, Member: self.Member, Shards: c.Shards, Node: c.Node}
-	for _, r := range c.RegionIDs() {
-		s.Regions = append(s.Regions, string(r))
-	}
-	for _, n := range c.Nodes {
-		s.Nodes = append(s.Nodes, n.ID)
-	}
+	s.Regions = lists.Strings(c.RegionIDs())
+	s.Nodes = lists.Map(c.Nodes, func(n config.Node) string { return n.ID })
 	return s
 }
 

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/watershed-db/watershed/keyspace/durable"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/region/config"
 )
 
@@ -65,9 +66,7 @@ type member struct {
 
 func identityOf(c config.Config) identity {
 	id := identity{Version: FolderVersion, Deployment: c.Deployment, Shards: c.Shards, Region: c.Region, Node: c.Node}
-	for _, r := range c.Regions {
-		id.Regions = append(id.Regions, member{r.Name, r.Member})
-	}
+	id.Regions = lists.Map(c.Regions, func(r config.Region) member { return member{r.Name, r.Member} })
 	slices.SortFunc(id.Regions, func(a, b member) int { return strings.Compare(a.Name, b.Name) })
 	return id
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/group"
@@ -95,10 +96,7 @@ func (n *Node) keep(ctx context.Context) error {
 
 // learn records which node is where.
 func (n *Node) learn(t *placement.Table) {
-	var members []group.Member
-	for _, x := range t.Present() {
-		members = append(members, group.Member{ID: x.ID, Address: x.Raft})
-	}
+	members := lists.Map(t.Present(), func(x placement.Node) group.Member { return group.Member{ID: x.ID, Address: x.Raft} })
 	n.host.Learn(members, carrier.Removed(t))
 	n.env.Router.Learn(carrier.LayoutOf(t))
 }

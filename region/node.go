@@ -19,6 +19,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/access"
@@ -191,10 +192,7 @@ func Open(o Options) (node *Node, err error) {
 // openHost starts the Raft host.
 func (n *Node) openHost() (err error) {
 	c := n.o.Config
-	var members []group.Member
-	for _, m := range c.Known() {
-		members = append(members, group.Member{ID: m.ID, Address: m.Raft})
-	}
+	members := lists.Map(c.Known(), func(m config.Node) group.Member { return group.Member{ID: m.ID, Address: m.Raft} })
 	n.host, err = group.Open(group.Config{
 		Dir: filepath.Join(c.Data, raftFolder), Deployment: c.Deployment, Region: c.Region, NodeID: c.Node, Members: members,
 		Listen: c.Listen.Raft, Listener: n.o.Listeners.Raft, Logger: n.o.Logger, Fatal: n.o.Fatal,
@@ -229,11 +227,7 @@ func (n *Node) checkPins() error {
 
 // nodeIDs lists the region's nodes.
 func (n *Node) nodeIDs() []string {
-	var out []string
-	for _, x := range n.env.Router.Nodes() {
-		out = append(out, x.ID)
-	}
-	return out
+	return lists.Map(n.env.Router.Nodes(), func(x router.Node) string { return x.ID })
 }
 
 // wire connects router, coordinator and services to the replicas.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/checkpoint"
@@ -216,9 +217,7 @@ func fetch(ctx context.Context, c config.Config, which string, logger hclog.Logg
 		return err
 	}
 	mark.Cut = plan.Cut.ID
-	for _, p := range plan.Cut.Parts {
-		mark.Indexes = append(mark.Indexes, p.Index)
-	}
+	mark.Indexes = lists.Map(plan.Cut.Parts, func(p checkpoint.Part) uint64 { return p.Index })
 	return folderError(c.Data, mark.write(c.Data))
 }
 

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // MaxErrors bounds how many errors of a file are reported at once.
@@ -34,10 +36,7 @@ type ErrorList []Error
 
 // Error returns the errors, one a line.
 func (l ErrorList) Error() string {
-	lines := make([]string, len(l))
-	for i, e := range l {
-		lines[i] = e.Error()
-	}
+	lines := lists.Map(l, Error.Error)
 	return strings.Join(lines, "\n")
 }
 

@@ -60,7 +60,7 @@ func newSavepointCreate() *cobra.Command {
 
 // makesCheckpoint makes cmd make a checkpoint, which is a savepoint if an argument names it.
 func makesCheckpoint(cmd *cobra.Command) *cobra.Command {
-	return new(connection).calls(cmd, checkpointWithin, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
+	return calls(cmd, checkpointWithin, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
 		made, err := c.Checkpoint(ctx, strings.Join(args, ""))
 		if err != nil {
 			return fmt.Errorf("checkpoint: %w", err)
@@ -80,14 +80,13 @@ func newSavepointList() *cobra.Command {
 }
 
 func listCheckpoints(short, parent string, omit func(*watershedv1.Checkpoint) bool) *cobra.Command {
-	var o connection
 	cmd := &cobra.Command{
 		Use:     "list",
 		Short:   short,
 		Long:    short + ", from the object store of the answering node's region.",
 		Example: "  watershed " + parent + " list --endpoint 127.0.0.1:7001",
 	}
-	return o.calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
+	return calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
 		answer, err := c.Checkpoints(ctx)
 		if err != nil {
 			return fmt.Errorf("checkpoints: %w", err)
@@ -98,7 +97,6 @@ func listCheckpoints(short, parent string, omit func(*watershedv1.Checkpoint) bo
 }
 
 func newSavepointDelete() *cobra.Command {
-	var o connection
 	cmd := &cobra.Command{
 		Use:     "delete NAME",
 		Short:   "Delete a savepoint",
@@ -106,7 +104,7 @@ func newSavepointDelete() *cobra.Command {
 		Example: "  watershed savepoint delete before-upgrade --endpoint 127.0.0.1:7001",
 		Args:    exactArgs(1),
 	}
-	return o.calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, _ output.Format, args []string) error {
+	return calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, _ output.Format, args []string) error {
 		if err := c.DeleteSavepoint(ctx, args[0]); err != nil {
 			return fmt.Errorf("savepoint: %w", err)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/proto/client"
 )
 
@@ -44,18 +45,13 @@ func newCompletion() *cobra.Command {
 	}
 }
 
-// completeTables completes the first argument with the names of tables, if a node answers at once.
-func completeTables(o *connection) cobra.CompletionFunc {
-	return completeNames(o, (*client.Client).ListTables)
-}
+// completeTables and completeJobs complete the first argument with the name of a table or a job.
+var completeTables, completeJobs = completeNames((*client.Client).ListTables), completeNames((*client.Client).ListJobs)
 
-// completeJobs completes the first argument with the names of jobs in the same way.
-func completeJobs(o *connection) cobra.CompletionFunc {
-	return completeNames(o, (*client.Client).ListJobs)
-}
-
-func completeNames[T interface{ GetName() string }](o *connection, list func(*client.Client, context.Context) ([]T, error)) cobra.CompletionFunc {
+func completeNames[T interface{ GetName() string }](list func(*client.Client, context.Context) ([]T, error)) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		var o connection
+		o.endpoints, _ = cmd.Flags().GetStringArray("endpoint")
 		if len(args) > 0 || len(o.addresses()) == 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
@@ -68,10 +64,6 @@ func completeNames[T interface{ GetName() string }](o *connection, list func(*cl
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		names := make([]cobra.Completion, len(found))
-		for i, x := range found {
-			names[i] = x.GetName()
-		}
-		return names, cobra.ShellCompDirectiveNoFileComp
+		return lists.Map(found, T.GetName), cobra.ShellCompDirectiveNoFileComp
 	}
 }

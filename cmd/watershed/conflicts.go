@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -82,7 +83,6 @@ func (c conflictJSON) cells() []any {
 }
 
 func newConflictsList() *cobra.Command {
-	var o connection
 	var settled bool
 	cmd := &cobra.Command{
 		Use:     "list",
@@ -90,7 +90,7 @@ func newConflictsList() *cobra.Command {
 		Example: "  watershed conflicts list --settled --endpoint 127.0.0.1:7001",
 	}
 	cmd.Flags().BoolVar(&settled, "settled", false, "also list discarded entries")
-	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
+	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
 		answer, err := c.Conflicts(ctx, &watershedv1.ConflictsRequest{Settled: settled})
 		if err != nil {
 			return fmt.Errorf("conflicts list: %w", err)
@@ -109,10 +109,7 @@ func newConflictsList() *cobra.Command {
 }
 
 func printConflicts(w io.Writer, f output.Format, answer *watershedv1.ConflictsResponse) error {
-	list := []conflictJSON{}
-	for _, c := range answer.GetConflicts() {
-		list = append(list, newConflictJSON(c))
-	}
+	list := append([]conflictJSON{}, lists.Map(answer.GetConflicts(), newConflictJSON)...)
 	if f == output.JSON {
 		return output.Object(w, f, struct {
 			Conflicts []conflictJSON `json:"conflicts"`
@@ -137,14 +134,13 @@ func lostValue(b []byte) any {
 }
 
 func newConflictsShow() *cobra.Command {
-	var o connection
 	cmd := &cobra.Command{
 		Use:     "show ID",
 		Short:   "Show a lost write, and what it replaced",
 		Example: "  watershed conflicts show 3-2@1-17 --endpoint 127.0.0.1:7001",
 		Args:    exactArgs(1),
 	}
-	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
+	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
 		answer, err := c.Conflicts(ctx, &watershedv1.ConflictsRequest{Id: args[0], Settled: true})
 		if err != nil {
 			return fmt.Errorf("conflicts show: %w", err)
@@ -168,7 +164,6 @@ func newConflictsShow() *cobra.Command {
 }
 
 func newConflictsReplay() *cobra.Command {
-	var o connection
 	var anyway bool
 	cmd := &cobra.Command{
 		Use:   "replay ID",
@@ -179,7 +174,7 @@ func newConflictsReplay() *cobra.Command {
 		Args:    exactArgs(1),
 	}
 	cmd.Flags().BoolVar(&anyway, "anyway", false, "replay even if the row has changed since")
-	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, _ output.Format, args []string) error {
+	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, _ output.Format, args []string) error {
 		answer, err := c.ReplayConflict(ctx, args[0], anyway)
 		if err != nil {
 			return fmt.Errorf("conflicts replay: %w", err)
@@ -192,7 +187,6 @@ func newConflictsReplay() *cobra.Command {
 }
 
 func newConflictsDiscard() *cobra.Command {
-	var o connection
 	var reason string
 	cmd := &cobra.Command{
 		Use:     "discard ID --reason TEXT",
@@ -207,7 +201,7 @@ func newConflictsDiscard() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&reason, "reason", "", "the reason, which is kept in the ledger")
-	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, _ output.Format, args []string) error {
+	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, _ output.Format, args []string) error {
 		answer, err := c.DiscardConflict(ctx, args[0], reason)
 		if err != nil {
 			return fmt.Errorf("conflicts discard: %w", err)

@@ -99,9 +99,7 @@ func (c *connection) with(cmd *cobra.Command, f func(context.Context, *client.Cl
 // calls makes cmd a command that calls a deployment through run, with within as the default of --timeout. A command without
 // Args takes no arguments, and arguments are not completed as file names. Its PreRunE makes the checks that need no
 // deployment.
-func (c *connection) calls(cmd *cobra.Command, within time.Duration,
-	run func(ctx context.Context, c *client.Client, f output.Format, args []string) error,
-) *cobra.Command {
+func (c *connection) calls(cmd *cobra.Command, within time.Duration, run call) *cobra.Command {
 	if cmd.Args == nil {
 		cmd.Args = exactArgs(0)
 	}
@@ -133,3 +131,11 @@ func warn(cmd *cobra.Command, about string, warnings []string) {
 		fmt.Fprintf(cmd.ErrOrStderr(), "watershed: warning: %s: %s\n", about, output.Printable(w))
 	}
 }
+
+// calls is connection.calls for a command that does not look at the connection's flags itself.
+func calls(cmd *cobra.Command, within time.Duration, run call) *cobra.Command {
+	return new(connection).calls(cmd, within, run)
+}
+
+// call is what a command does with its client.
+type call func(ctx context.Context, c *client.Client, f output.Format, args []string) error

@@ -18,7 +18,7 @@ var errDemo = errors.New("the demo found something wrong")
 
 func newDemo() *cobra.Command {
 	var o demo.Options
-	var format string
+	var format printing
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Show that two regions agree to the bit through crashes and network cuts",
@@ -35,9 +35,9 @@ func newDemo() *cobra.Command {
 			if o.Rate < 100 || o.Rate > 100_000 {
 				return usagef("--rate %d: want 100 to 100000", o.Rate)
 			}
-			f, err := output.ParseFormat(format, cmd.OutOrStdout())
+			f, err := format.format(cmd)
 			if err != nil {
-				return usageError{err}
+				return err
 			}
 			return runDemo(cmd.Context(), o, f, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
@@ -45,7 +45,7 @@ func newDemo() *cobra.Command {
 	f := cmd.Flags()
 	f.DurationVar(&o.Duration, "duration", time.Minute, "how long the traffic runs before the check")
 	f.IntVar(&o.Rate, "rate", 1000, "events per second, over both regions")
-	f.StringVar(&format, "output", "", "table, json or jsonl (default: a table on a terminal, else jsonl)")
+	f.StringVar(&format.output, "output", "", "table, json or jsonl (default: a table on a terminal, else jsonl)")
 	return cmd
 }
 

@@ -202,7 +202,6 @@ func reasons(ctx context.Context, t *watershedv1.TopologyResponse, region, job s
 }
 
 func newExplain() *cobra.Command {
-	var o connection
 	cmd := &cobra.Command{
 		Use:   "explain JOB",
 		Short: "Say why windows of a job are still open",
@@ -211,9 +210,9 @@ func newExplain() *cobra.Command {
 			"is its latest event minus the job's out_of_orderness.",
 		Example:           "  watershed explain surge --endpoint 127.0.0.1:7001",
 		Args:              exactArgs(1),
-		ValidArgsFunction: completeJobs(&o),
+		ValidArgsFunction: completeJobs,
 	}
-	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
+	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
 		answer, err := c.ShowJob(ctx, args[0])
 		if err != nil {
 			return fmt.Errorf("explain %s: %w", args[0], err)

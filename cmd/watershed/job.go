@@ -215,19 +215,14 @@ type application struct {
 var appliedText = map[bool]string{true: "applied", false: "unchanged"}
 
 func newJobApply() *cobra.Command {
-	return ofJobs.applies(&cobra.Command{
+	return appliesFiles(&cobra.Command{
 		Use:   "apply FILE...",
 		Short: "Start jobs in every region",
 		Long: "Apply job files. When the command returns, each job runs in every region that can be reached. The other regions\n" +
 			"are listed, and learn of it later. Applying the same file again changes nothing. A file that changes what a\n" +
 			"running job means is refused. If any file has a problem, none is applied.",
 		Example: "  watershed job apply surge.yaml --endpoint 127.0.0.1:7001",
-	})
-}
-
-// applies makes cmd apply files of jobs or pipes.
-func (k registered) applies(cmd *cobra.Command) *cobra.Command {
-	return appliesFiles(cmd, k.noun, k.applyAll)
+	}, "job", ofJobs.applyAll)
 }
 
 // appliesFiles makes cmd read the files that its arguments name, and pass them to apply.
@@ -287,20 +282,19 @@ func (k registered) printApplications(cmd *cobra.Command, f output.Format, done 
 }
 
 func newJobDelete() *cobra.Command {
-	var o connection
-	return ofJobs.deletes(&o, &cobra.Command{
+	return ofJobs.deletes(&cobra.Command{
 		Use:               "delete NAME",
 		Short:             "End a job and drop its state in every region",
 		Long:              "End a job and drop its state in every region. Regions that can't be reached are listed, and follow later.",
 		Example:           "  watershed job delete surge --endpoint 127.0.0.1:7001",
 		Args:              exactArgs(1),
-		ValidArgsFunction: completeJobs(&o),
+		ValidArgsFunction: completeJobs,
 	})
 }
 
 // deletes makes cmd delete what its argument names.
-func (k registered) deletes(o *connection, cmd *cobra.Command) *cobra.Command {
-	return o.calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
+func (k registered) deletes(cmd *cobra.Command) *cobra.Command {
+	return calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
 		answer, err := k.remove(c, ctx, args[0])
 		if err != nil {
 			return fmt.Errorf("delete %s: %w", args[0], err)

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -165,22 +166,18 @@ func (j shownJSON) expired() []string {
 }
 
 func newJobList() *cobra.Command {
-	var o connection
 	cmd := &cobra.Command{
 		Use:     "list",
 		Short:   "List the jobs",
 		Long:    "List the jobs by name, and how far the answering region has come with them.",
 		Example: "  watershed job list --endpoint 127.0.0.1:7001",
 	}
-	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
+	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
 		jobs, err := c.ListJobs(ctx)
 		if err != nil {
 			return fmt.Errorf("list jobs: %w", err)
 		}
-		list := make([]jobJSON, len(jobs))
-		for i, j := range jobs {
-			list[i] = newJobJSON(j)
-		}
+		list := lists.Map(jobs, newJobJSON)
 		if f == output.Table {
 			return jobTable(cmd, list)
 		}
@@ -191,12 +188,7 @@ func newJobList() *cobra.Command {
 func jobTable(cmd *cobra.Command, list []jobJSON) error {
 	t := output.NewTable(cmd.OutOrStdout(), "JOB", "STATE", "SOURCES", "STOPPED", "BEHIND", "GENERATION")
 	for _, j := range list {
-		stopped := 0
-		for _, s := range j.Sources {
-			if s.Stopped != "" {
-				stopped++
-			}
-		}
+		stopped := lists.Count(j.Sources, func(s sourceJSON) bool { return s.Stopped != "" })
 
 		t.Add(j.Job, j.State, len(j.Sources), stopped, j.behind(), j.Generation)
 		warn(cmd, j.Job, slices.Concat(j.Warnings, j.invalid(), j.in1970()))
@@ -205,7 +197,6 @@ func jobTable(cmd *cobra.Command, list []jobJSON) error {
 }
 
 func newJobShow() *cobra.Command {
-	var o connection
 	cmd := &cobra.Command{
 		Use:   "show NAME",
 		Short: "Show a job: its sources, counts, shards and file",
@@ -213,9 +204,9 @@ func newJobShow() *cobra.Command {
 			"state of each shard. With --output json or jsonl, also its file.",
 		Example:           "  watershed job show surge --endpoint 127.0.0.1:7001",
 		Args:              exactArgs(1),
-		ValidArgsFunction: completeJobs(&o),
+		ValidArgsFunction: completeJobs,
 	}
-	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
+	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
 		answer, err := c.ShowJob(ctx, args[0])
 		if err != nil {
 			return fmt.Errorf("show %s: %w", args[0], err)

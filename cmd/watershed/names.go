@@ -32,8 +32,7 @@ func awaitNames(ctx context.Context, listen config.Listen, within time.Duration,
 			continue
 		}
 		for told := false; ; told = true {
-			var unknown *net.DNSError
-			if _, err := lookup(ctx, host); !errors.As(err, &unknown) || ctx.Err() != nil {
+			if _, err := lookup(ctx, host); !errors.As(err, new(*net.DNSError)) || ctx.Err() != nil {
 				break
 			}
 			if !told {

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/parts"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/region"
 	"github.com/watershed-db/watershed/region/config"
 )
@@ -106,10 +107,7 @@ func end(logger hclog.Logger, err error) {
 		defer close(said)
 		logger.Error("the node cannot go on", "error", err)
 	}()
-	select {
-	case <-said:
-	case <-time.After(lastWords):
-	}
+	clock.SleepUnless(said, lastWords)
 	os.Exit(statusFailure)
 }
 

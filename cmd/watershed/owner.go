@@ -113,7 +113,6 @@ func newOwnershipJSON(shard uint32, v *watershedv1.ShardOwnership) ownershipJSON
 }
 
 func newOwnerShow() *cobra.Command {
-	var o connection
 	var s shardChoice
 	cmd := &cobra.Command{
 		Use:     "show",
@@ -121,7 +120,7 @@ func newOwnerShow() *cobra.Command {
 		Example: "  watershed owner show --shard 0 --endpoint 127.0.0.1:7001",
 	}
 	s.flags(cmd, "")
-	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
+	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
 		shards, err := s.list(ctx, c, true)
 		if err != nil {
 			return fmt.Errorf("owner show: %w", err)
@@ -324,7 +323,7 @@ func (s *shardChoice) movesTo(cmd *cobra.Command, to *string, run func(context.C
 		}
 		return nil
 	}
-	new(connection).calls(cmd, 30*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
+	calls(cmd, 30*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
 		shards, err := s.list(ctx, c, false)
 		if err != nil {
 			return err

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -16,7 +17,6 @@ import (
 var ofPipes = registered{"pipe", job.ParsePipe, (*client.Client).ValidatePipe, (*client.Client).ApplyPipe, (*client.Client).DeletePipe}
 
 func newPipe() *cobra.Command {
-	var o connection
 	return group(&cobra.Command{
 		Use:   "pipe",
 		Short: "Check, apply, list, show and delete pipes",
@@ -29,20 +29,20 @@ func newPipe() *cobra.Command {
 		Long: "Check pipe files, and print each problem with file, line and column. With an endpoint, the node there checks the\n" +
 			"files, and also looks at the topics and the function.",
 		Example: "  watershed pipe validate scores.yaml",
-	}), ofPipes.applies(&cobra.Command{
+	}), appliesFiles(&cobra.Command{
 		Use:   "apply FILE...",
 		Short: "Start or change pipes in every region",
 		Long: "Apply pipe files. Each region runs the pipe over its own topics. A running pipe takes a changed file, such as one\n" +
 			"with a new version of its function, and goes on where it is; only its topics and format can't change.",
 		Example: "  watershed pipe apply scores.yaml --endpoint 127.0.0.1:7001",
-	}), newPipeList(), newPipeShow(), ofPipes.deletes(&o, &cobra.Command{
+	}, "pipe", ofPipes.applyAll), newPipeList(), newPipeShow(), ofPipes.deletes(&cobra.Command{
 		Use:   "delete NAME",
 		Short: "End a pipe in every region",
 		Long: "End a pipe in every region. What it has written stays. A pipe that is applied again after that is a new one: it\n" +
 			"begins at the start of its topic, and writes everything again.",
 		Example:           "  watershed pipe delete scores --endpoint 127.0.0.1:7001",
 		Args:              exactArgs(1),
-		ValidArgsFunction: completeNames(&o, (*client.Client).ListPipes),
+		ValidArgsFunction: completeNames((*client.Client).ListPipes),
 	}))
 }
 
@@ -102,33 +102,24 @@ func newPipeJSON(j *watershedv1.Job) pipeJSON {
 }
 
 func newPipeList() *cobra.Command {
-	var o connection
 	cmd := &cobra.Command{
 		Use:     "list",
 		Short:   "List the pipes",
 		Long:    "List the pipes by name, and how far the answering region has come with them.",
 		Example: "  watershed pipe list --endpoint 127.0.0.1:7001",
 	}
-	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
+	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
 		pipes, err := c.ListPipes(ctx)
 		if err != nil {
 			return fmt.Errorf("list pipes: %w", err)
 		}
-		list := make([]pipeJSON, len(pipes))
-		for i, p := range pipes {
-			list[i] = newPipeJSON(p)
-		}
+		list := lists.Map(pipes, newPipeJSON)
 		if f != output.Table {
 			return output.Objects(cmd.OutOrStdout(), f, list)
 		}
 		t := output.NewTable(cmd.OutOrStdout(), "PIPE", "FROM", "TO", "FUNCTION", "VERSION", "SOURCES", "HELD", "BEHIND")
 		for i, p := range list {
-			held := 0
-			for _, s := range p.Sources {
-				if s.Why != "" {
-					held++
-				}
-			}
+			held := lists.Count(p.Sources, func(s pipeSourceJSON) bool { return s.Why != "" })
 
 			t.Add(p.Pipe, p.From, p.To, p.Function, p.Version, len(p.Sources), held, newJobJSON(pipes[i]).behind())
 			warn(cmd, p.Pipe, p.Warnings)
@@ -138,7 +129,6 @@ func newPipeList() *cobra.Command {
 }
 
 func newPipeShow() *cobra.Command {
-	var o connection
 	cmd := &cobra.Command{
 		Use:   "show NAME",
 		Short: "Show a pipe: its sources, counts and file",
@@ -146,9 +136,9 @@ func newPipeShow() *cobra.Command {
 			"knows the last of these for its own sources only. With --output json or jsonl, also the pipe's file.",
 		Example:           "  watershed pipe show scores --endpoint 127.0.0.1:7001",
 		Args:              exactArgs(1),
-		ValidArgsFunction: completeNames(&o, (*client.Client).ListPipes),
+		ValidArgsFunction: completeNames((*client.Client).ListPipes),
 	}
-	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
+	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
 		answer, err := c.ShowPipe(ctx, args[0])
 		if err != nil {
 			return fmt.Errorf("show %s: %w", args[0], err)

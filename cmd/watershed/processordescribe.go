@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/processor/remote"
 	"github.com/watershed-db/watershed/processor/sheet"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
@@ -32,10 +33,7 @@ func newProcessorDescribe() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			var members []string
-			for _, f := range d.Functions {
-				members = append(members, processMember(d.Name, f))
-			}
+			members := lists.Map(d.Functions, func(f *processorv1.Function) string { return processMember(d.Name, f) })
 			for _, f := range d.Folds {
 				members = append(members, foldMembers(d.Name, f))
 			}

@@ -39,7 +39,7 @@ func newQuery() *cobra.Command {
 			"  watershed query surge --key cell=dr5reg --from 2026-01-01T00:00:00Z --to 2026-01-02T00:00:00Z\n" +
 			"  watershed query surge --top 3 --by requests --output json",
 		Args:              exactArgs(1),
-		ValidArgsFunction: completeJobs(&o.connection),
+		ValidArgsFunction: completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request, err := o.request(args[0])
 			if err != nil {

@@ -34,11 +34,10 @@ type membershipJSON struct {
 }
 
 func newRegionList() *cobra.Command {
-	var o connection
 	cmd := &cobra.Command{
 		Use: "list", Short: "List the regions of the deployment", Example: "  watershed region list --endpoint 127.0.0.1:7001",
 	}
-	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
+	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
 		t, err := c.Topology(ctx)
 		if err != nil {
 			return fmt.Errorf("region list: %w", err)
@@ -61,7 +60,6 @@ func printRegions(w io.Writer, f output.Format, list []membershipJSON) error {
 }
 
 func newRegionAdd() *cobra.Command {
-	var o connection
 	cmd := &cobra.Command{
 		Use: "add REGION", Short: "Admit a region that is in the nodes' configuration files",
 		Long: "Admit a region. It must be in the configuration files of all nodes first, with `added: true` (docs/regions.md).\n" +
@@ -70,7 +68,7 @@ func newRegionAdd() *cobra.Command {
 		Example: "  watershed region add ap-south --endpoint 127.0.0.1:7001",
 		Args:    exactArgs(1),
 	}
-	return o.calls(cmd, 30*time.Second, func(ctx context.Context, c *client.Client, _ output.Format, args []string) error {
+	return calls(cmd, 30*time.Second, func(ctx context.Context, c *client.Client, _ output.Format, args []string) error {
 		missing, err := c.AddRegion(ctx, args[0])
 		if err != nil {
 			return fmt.Errorf("region add: %w", err)
@@ -89,7 +87,6 @@ func tellMissing(w io.Writer, missing []string) error {
 }
 
 func newRegionCheck() *cobra.Command {
-	var o connection
 	cmd := &cobra.Command{
 		Use: "check REGION", Short: "Say what would be lost if a region were removed",
 		Long: "Print a line for each thing that only this region has, or may have. The exit status is 0 if there are none, and\n" +
@@ -97,7 +94,7 @@ func newRegionCheck() *cobra.Command {
 		Example: "  watershed region check eu-west --endpoint 127.0.0.1:7001",
 		Args:    exactArgs(1),
 	}
-	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
+	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
 		lost, err := c.CheckRegion(ctx, args[0])
 		if err != nil {
 			return fmt.Errorf("region check: %w", err)
@@ -123,7 +120,6 @@ func printLost(w io.Writer, f output.Format, region string, lost []string) error
 }
 
 func newRegionRemove() *cobra.Command {
-	var o connection
 	var force bool
 	cmd := &cobra.Command{
 		Use: "remove REGION", Short: "Remove a region for good, without losing data",
@@ -135,7 +131,7 @@ func newRegionRemove() *cobra.Command {
 		Args:    exactArgs(1),
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "give up what only this region has")
-	return o.calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
+	return calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
 		out, err := c.RemoveRegion(ctx, args[0], force)
 		if err != nil {
 			return fmt.Errorf("region remove: %w", err)

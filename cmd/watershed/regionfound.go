@@ -12,7 +12,6 @@ import (
 )
 
 func newRegionFound() *cobra.Command {
-	var o connection
 	var without []string
 	cmd := &cobra.Command{
 		Use: "found", Short: "Found a new region whose nodes have join: auto",
@@ -23,7 +22,7 @@ func newRegionFound() *cobra.Command {
 		Example: "  watershed region found --endpoint 127.0.0.1:7401",
 	}
 	cmd.Flags().StringArrayVar(&without, "without", nil, "a region that need not answer, because it has never run; repeatable")
-	return o.calls(cmd, 2*time.Minute, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
+	return calls(cmd, 2*time.Minute, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
 		out, err := c.FoundRegion(ctx, without...)
 		if err != nil {
 			return fmt.Errorf("region found: %w", err)

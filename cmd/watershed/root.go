@@ -82,9 +82,8 @@ func execute(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if missing := cmd.ValidateRequiredFlags(); missing != nil { // cobra's own error has no type
 		err = usageError{fmt.Errorf("%s: %w", cmd.CommandPath(), missing)}
 	}
-	var usage usageError
 	switch {
-	case errors.As(err, &usage):
+	case errors.As(err, new(usageError)):
 		fmt.Fprintf(stderr, "watershed: %s; usage: %s (see --help)\n", oneLine(err), cmd.UseLine())
 		return statusUsage
 	case errors.Is(err, context.Canceled) && ctx.Err() != nil:

@@ -171,10 +171,8 @@ func (o *runOptions) config() (bounded.Config, error) {
 	if err != nil {
 		return cfg, err
 	}
-	if cfg.Job, err = job.Parse(o.job, text); err != nil {
-		return cfg, err
-	}
-	return cfg, nil
+	cfg.Job, err = job.Parse(o.job, text)
+	return cfg, err
 }
 
 // readFile reads the file of a job, with the schemas that it names, or of a table. It stops reading a file as soon as it is

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/parts"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/bounded"
 	"github.com/watershed-db/watershed/processor/catalog"
@@ -83,10 +84,7 @@ func (o *registryFlags) catalogs(regions []string) (parts.Catalogs, error) {
 }
 
 func regionsOf(inputs []bounded.Input) (regions []string) {
-	for _, in := range inputs {
-		regions = append(regions, string(in.Region))
-	}
-	return regions
+	return lists.Map(inputs, func(in bounded.Input) string { return string(in.Region) })
 }
 
 // withRegistryAdvice adds the flag that helps a run which has failed for lack of a schema.

@@ -8,17 +8,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/proto/client"
 )
 
 func newShard() *cobra.Command {
-	cmd := group(&cobra.Command{
+	return group(&cobra.Command{
 		Use:     "shard",
 		Short:   "Rebuild a node's damaged replicas",
 		Example: "  watershed shard rebuild --node eu-1 --endpoint 127.0.0.1:7001",
-	})
-	cmd.AddCommand(newShardRebuild())
-	return cmd
+	}, newShardRebuild())
 }
 
 func newShardRebuild() *cobra.Command {
@@ -41,10 +40,7 @@ func newShardRebuild() *cobra.Command {
 			if whole && len(shards) == 0 {
 				return usagef("--whole needs --shard: it also drops replicas that are not known to be damaged")
 			}
-			var list []uint32
-			for _, s := range shards {
-				list = append(list, uint32(s))
-			}
+			list := lists.Map(shards, func(s uint) uint32 { return uint32(s) })
 			return o.with(cmd, func(ctx context.Context, c *client.Client, f output.Format) error {
 				rebuilt, err := c.Rebuild(ctx, node, list, whole)
 				if err != nil {

@@ -65,7 +65,6 @@ func advice(reason string) string {
 }
 
 func newSourceShow() *cobra.Command {
-	var o connection
 	cmd := &cobra.Command{
 		Use:   "show [SOURCE]",
 		Short: "Show how far every region has read the sources",
@@ -75,7 +74,7 @@ func newSourceShow() *cobra.Command {
 		Example: "  watershed source show us-east/rides/3 --endpoint 127.0.0.1:7001",
 		Args:    cobra.MaximumNArgs(1),
 	}
-	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
+	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
 		regions, err := c.Sources(ctx)
 		if err != nil {
 			return fmt.Errorf("source show: %w", err)
@@ -141,7 +140,6 @@ type sealedJSON struct {
 }
 
 func newSourceSeal() *cobra.Command {
-	var o connection
 	var from int64
 	var in watershedv1.SealSourceRequest
 	cmd := &cobra.Command{
@@ -159,7 +157,7 @@ func newSourceSeal() *cobra.Command {
 	cmd.Flags().Int64Var(&from, "from", 0, "offset of the first record to process, if the log still holds records that were processed")
 	cmd.Flags().BoolVar(&in.LeaveCopies, "leave-copies", false, "do not first read records that only other regions' copies of the log hold")
 	cmd.Flags().BoolVar(&in.Lost, "lost", false, "seal without the log's region if it does not answer; its log continues when it is back")
-	return o.calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
+	return calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
 		if in.Source = args[0]; cmd.Flags().Changed("from") {
 			in.From = &from
 		}

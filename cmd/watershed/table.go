@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/strict"
@@ -118,37 +119,32 @@ func printTableApplications(cmd *cobra.Command, f output.Format, done []tableApp
 }
 
 func newTableList() *cobra.Command {
-	var o connection
 	cmd := &cobra.Command{
 		Use:     "list",
 		Short:   "List the tables",
 		Long:    "List the tables by name, as the answering region knows them.",
 		Example: "  watershed table list --endpoint 127.0.0.1:7001",
 	}
-	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
+	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
 		tables, err := c.ListTables(ctx)
 		if err != nil {
 			return fmt.Errorf("list tables: %w", err)
 		}
-		list := make([]tableJSON, len(tables))
-		for i, t := range tables {
-			list[i] = newTableJSON(t)
-		}
+		list := lists.Map(tables, newTableJSON)
 		return output.List(cmd.OutOrStdout(), f, list, tableHeader, tableJSON.cells)
 	})
 }
 
 func newTableShow() *cobra.Command {
-	var o connection
 	cmd := &cobra.Command{
 		Use:               "show NAME",
 		Short:             "Show a table",
 		Long:              "Show a table: its type, its settings and its id. With --output json or jsonl, also its file.",
 		Example:           "  watershed table show drivers --endpoint 127.0.0.1:7001",
 		Args:              exactArgs(1),
-		ValidArgsFunction: completeTables(&o),
+		ValidArgsFunction: completeTables,
 	}
-	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
+	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
 		answer, err := c.ShowTable(ctx, args[0])
 		if err != nil {
 			return fmt.Errorf("show %s: %w", args[0], err)
@@ -162,7 +158,6 @@ func newTableShow() *cobra.Command {
 }
 
 func newTableDrop() *cobra.Command {
-	var o connection
 	cmd := &cobra.Command{
 		Use:   "drop NAME",
 		Short: "Drop a table and all its values in every region",
@@ -170,9 +165,9 @@ func newTableDrop() *cobra.Command {
 			"later.",
 		Example:           "  watershed table drop drivers --endpoint 127.0.0.1:7001",
 		Args:              exactArgs(1),
-		ValidArgsFunction: completeTables(&o),
+		ValidArgsFunction: completeTables,
 	}
-	return o.calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
+	return calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
 		answer, err := c.DropTable(ctx, args[0])
 		if err != nil {
 			return fmt.Errorf("drop %s: %w", args[0], err)

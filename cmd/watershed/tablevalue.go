@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/output"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -31,7 +33,6 @@ type tableWrite struct {
 }
 
 func (w tableWrite) command() *cobra.Command {
-	var o connection
 	cmd := &cobra.Command{
 		Use: w.use, Short: w.short, Example: "  watershed table " + w.example + " --endpoint 127.0.0.1:7001",
 		Long: w.long + "\n\nThe write counts once, however often it has to be tried. If its outcome is still unknown at the timeout,\n" +
@@ -42,9 +43,9 @@ func (w tableWrite) command() *cobra.Command {
 			}
 			return nil
 		},
-		ValidArgsFunction: completeTables(&o),
+		ValidArgsFunction: completeTables,
 	}
-	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, _ output.Format, args []string) error {
+	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, _ output.Format, args []string) error {
 		if err := w.run(ctx, c.Table(args[0]), args[1], args[2:]); err != nil {
 			return fmt.Errorf("%s %s %s: %w", cmd.Name(), args[0], args[1], err)
 		}
@@ -75,10 +76,7 @@ func newTableIncr(sign int64) *cobra.Command {
 		return t.Increment(ctx, key, sign*by)
 	}
 	w.done = func(key string, args []string) string {
-		by := "1"
-		if len(args) > 0 {
-			by = args[0]
-		}
+		by := cmp.Or(strings.Join(args, ""), "1")
 		if sign < 0 {
 			return by + " taken from " + key
 		}
@@ -220,9 +218,7 @@ func newValueJSON(v *watershedv1.TableValue) (out valueJSON, err error) {
 	case *watershedv1.TableValue_Count:
 		out.Count, err = output.Value(kind.Count)
 	case *watershedv1.TableValue_Elements:
-		for _, e := range kind.Elements.GetElements() {
-			out.Elements = append(out.Elements, string(e))
-		}
+		out.Elements = lists.Map(kind.Elements.GetElements(), func(e []byte) string { return string(e) })
 	}
 	if x := v.GetVersion(); x != nil {
 		out.Version, out.Epoch = versionText(x), x.GetEpoch()
@@ -265,7 +261,7 @@ func newTableGet() *cobra.Command {
 			"status is 1.",
 		Example:           "  watershed table get visits home --endpoint 127.0.0.1:7001",
 		Args:              exactArgs(2),
-		ValidArgsFunction: completeTables(&o),
+		ValidArgsFunction: completeTables,
 	}
 	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
 		v, err := c.Table(args[0]).Get(ctx, args[1])
@@ -298,7 +294,7 @@ func newTableScan() *cobra.Command {
 			"during the scan: each was current at some moment of it.",
 		Example:           "  watershed table scan visits --from h --limit 100 --endpoint 127.0.0.1:7001",
 		Args:              exactArgs(1),
-		ValidArgsFunction: completeTables(&o),
+		ValidArgsFunction: completeTables,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if limit < 0 {
 				return usagef("--limit %d: want more than 0", limit)

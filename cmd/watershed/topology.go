@@ -16,7 +16,6 @@ import (
 )
 
 func newTopology() *cobra.Command {
-	var o connection
 	cmd := &cobra.Command{
 		Use:   "topology",
 		Short: "Print regions, nodes, shards, leaders, owners, epochs and lag",
@@ -24,7 +23,7 @@ func newTopology() *cobra.Command {
 			"region's copy of each shard its leader, owner and epoch, and how far it is behind the other regions.",
 		Example: "  watershed topology --endpoint 127.0.0.1:7001",
 	}
-	return o.calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
+	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
 		t, err := c.Topology(ctx)
 		if err != nil {
 			return fmt.Errorf("topology: %w", err)

@@ -25,7 +25,7 @@ func newWatch() *cobra.Command {
 		Example: "  watershed watch surge --endpoint 127.0.0.1:7001\n" +
 			"  watershed watch surge --key cell=dr5reg --output jsonl",
 		Args:              exactArgs(1),
-		ValidArgsFunction: completeJobs(&o),
+		ValidArgsFunction: completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s, err := selection(args[0], keys)
 			if err != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
@@ -23,11 +24,7 @@ func (e element) Compare(f element) int { return strings.Compare(string(e), stri
 
 // Elements returns the elements in order.
 func (s *Set) Elements() []string {
-	var in []string
-	for _, p := range s.elements {
-		in = append(in, string(p.key))
-	}
-	return in
+	return lists.Map(s.elements, func(p pair[element, []ID]) string { return string(p.key) })
 }
 
 // Inserts returns the inserts that hold an element in the set, ascending: what an operation says it has observed. Empty

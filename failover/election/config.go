@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // Role is what a member does.
@@ -59,12 +61,7 @@ func NewConfig(roles ...Role) Config {
 
 // Find returns a member of the configuration.
 func (c Config) Find(id MemberID) (Member, bool) {
-	for _, m := range c.Members {
-		if m.ID == id {
-			return m, true
-		}
-	}
-	return Member{}, false
+	return lists.Find(c.Members, func(m Member) bool { return m.ID == id })
 }
 
 // Member returns a region's member in the current configuration, the latest if there are several.
@@ -124,13 +121,7 @@ func (c Config) removed(id MemberID) bool {
 
 // rank is how many copies come before a member, without the missing owner. The member with the lowest rank asks first.
 func (c Config) rank(id, owner MemberID) int {
-	n := 0
-	for _, m := range c.Members {
-		if m.copies() && m.ID < id && m.ID != owner {
-			n++
-		}
-	}
-	return n
+	return lists.Count(c.Members, func(m Member) bool { return m.copies() && m.ID < id && m.ID != owner })
 }
 
 // with returns the next configuration, with one member changed or added.
@@ -149,11 +140,7 @@ func (c Config) with(m Member) Config {
 // without returns the next configuration, with some members left out.
 func (c Config) without(ids ...MemberID) Config {
 	next := Config{Number: c.Number + 1, Highest: c.Highest, Gone: c.Gone, Fork: c.Fork}
-	for _, m := range c.Members {
-		if !slices.Contains(ids, m.ID) {
-			next.Members = append(next.Members, m)
-		}
-	}
+	next.Members = lists.Filter(c.Members, func(m Member) bool { return !slices.Contains(ids, m.ID) })
 	return next
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
@@ -154,12 +155,7 @@ func (x *step) remove(id MemberID) error {
 
 // carries reports whether a majority of a configuration's voters was heard from lately.
 func (x *step) carries(c Config) bool {
-	n := 0
-	for _, m := range c.Members {
-		if m.votes() && x.lives(m.ID) {
-			n++
-		}
-	}
+	n := lists.Count(c.Members, func(m Member) bool { return m.votes() && x.lives(m.ID) })
 	return n >= c.Majority()
 }
 
@@ -167,12 +163,7 @@ func (x *step) carries(c Config) bool {
 // would agree to a new configuration. Having been a member when the leader began is not enough: a lost member would block
 // the change forever.
 func (x *step) agrees(c Config) bool {
-	n := 0
-	for _, m := range c.Members {
-		if m.votes() && x.lives(m.ID) && x.match(m.ID) > 0 {
-			n++
-		}
-	}
+	n := lists.Count(c.Members, func(m Member) bool { return m.votes() && x.lives(m.ID) && x.match(m.ID) > 0 })
 	return n >= c.Majority()
 }
 

@@ -3,6 +3,7 @@ package election
 import (
 	"slices"
 
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
@@ -326,12 +327,7 @@ func (x *step) agreed(i int) bool {
 
 // heldBy reports whether a majority of a configuration's voters hold the log up to a control entry.
 func (x *step) heldBy(c Config, p Position) bool {
-	n := 0
-	for _, m := range c.Members {
-		if m.votes() && x.match(m.ID) >= p {
-			n++
-		}
-	}
+	n := lists.Count(c.Members, func(m Member) bool { return m.votes() && x.match(m.ID) >= p })
 	return n >= c.Majority()
 }
 

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 // Process is a program that a test has started.
@@ -40,14 +42,7 @@ func Start(cmd *exec.Cmd) (*Process, error) {
 func (p *Process) Done() <-chan struct{} { return p.done }
 
 // Ended reports whether the process has ended.
-func (p *Process) Ended() bool {
-	select {
-	case <-p.done:
-		return true
-	default:
-		return false
-	}
-}
+func (p *Process) Ended() bool { return clock.Closed(p.done) }
 
 // Err waits for the process and returns how it ended, as exec.Cmd.Wait does.
 func (p *Process) Err() error {

@@ -26,6 +26,7 @@ var may = map[string][]string{
 	"keyspace":          {"crdt"},
 	"keyspace/clock":    {},
 	"keyspace/durable":  {},
+	"keyspace/lists":    {},
 	"keyspace/prefetch": {},
 	"keyspace/mutant":   {},
 	"keyspace/stack":    {},
@@ -126,7 +127,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"keyspace/clock", "keyspace/durable", "keyspace/mutant", "keyspace/prefetch", "keyspace/stack"}
+var everywhere = []string{"keyspace/clock", "keyspace/durable", "keyspace/lists", "keyspace/mutant", "keyspace/prefetch", "keyspace/stack"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}

@@ -20,6 +20,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/child"
 	"github.com/watershed-db/watershed/jepsen/port"
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // BinEnv names the folder with the programs initdb and postgres, if they are not in Debian's place or on the PATH.
@@ -227,10 +228,7 @@ func (s *Server) Query(t testing.TB, sql string) string {
 	}
 	var lines []string
 	for _, row := range results[len(results)-1].Rows {
-		cells := make([]string, len(row))
-		for i, cell := range row {
-			cells[i] = string(cell)
-		}
+		cells := lists.Map(row, func(cell []byte) string { return string(cell) })
 		lines = append(lines, strings.Join(cells, "|"))
 	}
 	return strings.Join(lines, "\n")

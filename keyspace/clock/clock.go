@@ -54,6 +54,36 @@ func await(ctx context.Context, tick *time.Ticker) bool {
 	return ctx.Err() == nil
 }
 
+// Closed reports whether a channel that is only ever closed has been. It does not wait.
+func Closed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// Await waits until it receives from c, or returns the cause for which ctx has ended.
+func Await[T any](ctx context.Context, c <-chan T) error {
+	select {
+	case <-c:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// SleepUnless waits for d, and returns false when stop is closed first.
+func SleepUnless(stop <-chan struct{}, d time.Duration) bool {
+	select {
+	case <-stop:
+		return false
+	case <-time.After(d):
+		return true
+	}
+}
+
 // Wake puts a value into a channel with room for one, unless it holds one already.
 func Wake(c chan<- struct{}) {
 	select {

@@ -4,12 +4,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // Mirrors are the mirrors of one process. They export its metrics and serve its health page.
@@ -75,11 +77,7 @@ func truth(b bool) float64 {
 }
 
 func (m Mirrors) status() []Status {
-	var out []Status
-	for _, x := range m {
-		out = append(out, x.Status()...)
-	}
-	return out
+	return slices.Concat(lists.Map(m, (*Mirror).Status)...)
 }
 
 // ServeHTTP writes the state of every partition, one JSON object per line, and the regions that could not be reached yet. The

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/file"
 	"github.com/watershed-db/watershed/processor"
@@ -244,10 +245,7 @@ func (r *Run) readPart(ctx context.Context, p *part) (err error) {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	var inputs []*job.Input
-	for _, s := range p.sources {
-		inputs = append(inputs, &r.cfg.Job.Inputs[s.Input])
-	}
+	inputs := lists.Map(p.sources, func(s crdt.Source) *job.Input { return &r.cfg.Job.Inputs[s.Input] })
 	f, err := r.cfg.Open(p.Input, inputs)
 	if err != nil {
 		return err

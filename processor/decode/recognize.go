@@ -13,6 +13,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // Shape is what Recognize detects in a CSV file from the columns that a job reads: the header line and the separator.
@@ -230,10 +231,7 @@ func (c *candidate) declared(columns []Column) error {
 }
 
 func listed(columns []Column) string {
-	var names []string
-	for _, c := range columns[:min(len(columns), 20)] {
-		names = append(names, fmt.Sprintf("%.60q", c.Name))
-	}
+	names := lists.Map(columns[:min(len(columns), 20)], func(c Column) string { return fmt.Sprintf("%.60q", c.Name) })
 	if len(columns) > 20 {
 		names = append(names, "...")
 	}

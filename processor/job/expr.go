@@ -14,9 +14,11 @@ import (
 	"github.com/expr-lang/expr/conf"
 	"github.com/expr-lang/expr/file"
 	exprparser "github.com/expr-lang/expr/parser"
-	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/strict"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
+	"github.com/watershed-db/watershed/strict"
 )
 
 // ErrEval is wrapped by every error of Program.Eval.
@@ -384,10 +386,7 @@ func (c *compiler) field(n ast.Node, path []string) node {
 }
 
 func fieldNode(slot int, path []string, t typeSet) node {
-	quoted := make([]string, len(path))
-	for i, name := range path {
-		quoted[i] = strconv.Quote(name)
-	}
+	quoted := lists.Map(path, strconv.Quote)
 	return node{typ: t, canon: "$[" + strings.Join(quoted, "][") + "]"}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/strict"
 )
 
@@ -223,10 +224,7 @@ func (f *Fold) Values(e *crdt.Event, row []crdt.Value) error {
 }
 
 func (f *Fold) items(meaning, inPlace func(name, format string, args ...any)) {
-	var gives []string
-	for _, g := range f.Gives {
-		gives = append(gives, fmt.Sprintf("%q %s", g.Name, g.Type))
-	}
+	gives := lists.Map(f.Gives, func(g Column) string { return fmt.Sprintf("%q %s", g.Name, g.Type) })
 	meaning("fold.call", "%s", f.Call())
 	meaning("fold.version", "%d", f.Version)
 	meaning("fold.gives", "%s", strings.Join(gives, ", "))

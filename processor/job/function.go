@@ -11,6 +11,7 @@ import (
 	"github.com/expr-lang/expr/ast"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/strict"
 )
 
@@ -101,10 +102,7 @@ func (c *compiler) coalesce(n *ast.CallNode) node {
 	c.uses[coalesceName] = true
 	c.s.optional++
 	defer func() { c.s.optional-- }()
-	parts := make([]node, len(n.Arguments))
-	for i, a := range n.Arguments {
-		parts[i] = c.node(a)
-	}
+	parts := lists.Map(n.Arguments, c.node)
 	return coalesce(parts)
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/strict"
 )
 
@@ -166,9 +167,7 @@ type Emit struct {
 // Schema returns what the job's cells hold.
 func (j *Job) Schema() *crdt.Schema {
 	s := &crdt.Schema{Spans: j.Window.Kind == keyspace.Session}
-	for _, a := range j.Aggregates {
-		s.Ops = append(s.Ops, a.Op)
-	}
+	s.Ops = lists.Map(j.Aggregates, func(a Aggregate) crdt.Op { return a.Op })
 	return s
 }
 

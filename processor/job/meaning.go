@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // item is one thing that a job file says, in a form that does not depend on how it is written.
@@ -76,10 +78,7 @@ func (j *Job) items() []item {
 func (in *Input) items(prefix string, keys []string, meaning, inPlace func(name, format string, args ...any)) {
 	meaning(prefix+"topic", "%s", in.Topic)
 	meaning(prefix+"format", "%s", in.Format)
-	var columns []string
-	for _, c := range in.Columns {
-		columns = append(columns, fmt.Sprintf("%q %s", c.Name, c.Type))
-	}
+	columns := lists.Map(in.Columns, func(c Column) string { return fmt.Sprintf("%q %s", c.Name, c.Type) })
 	meaning(prefix+"columns", "%s", strings.Join(columns, ", "))
 	in.CSV.items(prefix, meaning)
 	in.recordItems(prefix, meaning)

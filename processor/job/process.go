@@ -6,10 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"go.yaml.in/yaml/v3"
+
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/strict"
-	"go.yaml.in/yaml/v3"
 )
 
 // MaxProcessFields bounds the arguments of a user's function, and the fields that it gives.
@@ -42,10 +44,7 @@ func (p *Process) Call() string { return p.Processor + "." + p.Function }
 
 // Signature returns all that a processor must agree with to have the function: names, version, and the fields with their types.
 func (p *Process) Signature() string {
-	takes := make([]Column, len(p.Takes))
-	for i, t := range p.Takes {
-		takes[i] = t.Column
-	}
+	takes := lists.Map(p.Takes, func(t Taken) Column { return t.Column })
 	return fmt.Sprint(p.Call(), " ", p.Version, " ", takes, " ", p.Gives)
 }
 

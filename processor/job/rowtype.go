@@ -4,6 +4,7 @@ import (
 	"github.com/expr-lang/expr/ast"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // RowType is what the job file determines about the values in a column of rows. Every column may also hold null.
@@ -47,10 +48,7 @@ func (j *Job) ValueColumns() []RowColumn {
 	if j.Fold != nil {
 		return j.Fold.columnsOfRows()
 	}
-	var columns []RowColumn
-	for _, a := range j.Aggregates {
-		columns = append(columns, RowColumn{a.Name, a.rowType()})
-	}
+	columns := lists.Map(j.Aggregates, func(a Aggregate) RowColumn { return RowColumn{a.Name, a.rowType()} })
 	for _, d := range j.Derived {
 		columns = append(columns, RowColumn{d.Name, d.Program.gives})
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // Sink is where rows go: an item of emit.sinks. Each kind is a type of its own, whose exported fields hold all that the file says.
@@ -65,10 +67,7 @@ func OutletOf(s Sink) string {
 
 // Outlets returns the names of the job's outlets, sorted.
 func (e Emit) Outlets() []string {
-	names := make([]string, len(e.Sinks))
-	for i, s := range e.Sinks {
-		names[i] = OutletOf(s)
-	}
+	names := lists.Map(e.Sinks, OutletOf)
 	slices.Sort(names)
 	return slices.Compact(names)
 }

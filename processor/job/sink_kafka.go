@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // KafkaKind is the Kind of a KafkaSink, and the name of the outlet that all of them share.
@@ -25,10 +27,7 @@ func (s KafkaSink) Target() string { return s.Topic }
 
 // Topics returns the topics of the Kafka sinks, in the order of the file.
 func (e Emit) Topics() (topics []string) {
-	for _, s := range e.SinksOf(KafkaKind) {
-		topics = append(topics, s.Target())
-	}
-	return topics
+	return lists.Map(e.SinksOf(KafkaKind), Sink.Target)
 }
 
 // HasSchema reports whether rows are Avro or Protobuf, in Confluent's wire format.

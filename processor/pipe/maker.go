@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
@@ -63,9 +64,7 @@ func NewMaker(j *job.Job, source crdt.Source) (*Maker, error) {
 	}
 	m := &Maker{job: j, input: in, source: source, decoder: decoder}
 	m.takes, _ = processor.SheetFields(in.Process)
-	for _, g := range in.Process.Gives {
-		m.gives = append(m.gives, appendName(nil, g.Name))
-	}
+	m.gives = lists.Map(in.Process.Gives, func(g job.Column) []byte { return appendName(nil, g.Name) })
 	return m, nil
 }
 

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // Bounds of a schema together with everything that it refers to.
@@ -161,10 +163,7 @@ func (t *Type) String() string {
 	case t.Logical != "":
 		return string(t.Logical)
 	case t.Kind == Union:
-		var names []string
-		for _, b := range t.Branches {
-			names = append(names, b.String())
-		}
+		names := lists.Map(t.Branches, (*Type).String)
 		return strings.Join(names, " or ")
 	}
 	return kindNames[t.Kind]

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/placement"
 	"github.com/watershed-db/watershed/region/router"
@@ -251,9 +252,7 @@ func Removed(t *placement.Table) []string {
 // LayoutOf returns the router's view of a table.
 func LayoutOf(t *placement.Table) router.Layout {
 	l := router.Layout{Holders: make([][]string, len(t.Shards))}
-	for _, n := range t.Present() {
-		l.Nodes = append(l.Nodes, router.Node{ID: n.ID, GRPC: n.GRPC, Raft: n.Raft})
-	}
+	l.Nodes = lists.Map(t.Present(), func(n placement.Node) router.Node { return router.Node{ID: n.ID, GRPC: n.GRPC, Raft: n.Raft} })
 	for i, voters := range t.Shards {
 		l.Holders[i] = slices.Clone(voters)
 	}

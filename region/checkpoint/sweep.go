@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/region/checkpoint/objects"
 )
 
@@ -105,10 +106,7 @@ func (k *Keeper) sweepCuts(ctx context.Context) (stays []kept, now time.Time, er
 	}
 	gone := k.o.Policy.expired(now, points)
 	gone = slices.DeleteFunc(gone, func(c kept) bool { return pinned[c.key] })
-	var keys []string
-	for _, c := range gone {
-		keys = append(keys, c.key)
-	}
+	keys := lists.Map(gone, func(c kept) string { return c.key })
 	if err := k.remove(ctx, "checkpoint", keys); err != nil {
 		return nil, now, err
 	}
@@ -251,10 +249,7 @@ func (k *Keeper) tablesOf(ctx context.Context, key string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	sums := make([]string, len(m.Files))
-	for i, f := range m.Files {
-		sums[i] = f.SHA256
-	}
+	sums := lists.Map(m.Files, func(f File) string { return f.SHA256 })
 	k.tables[key] = sums
 	return sums, nil
 }

@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/region/checkpoint/objects"
 )
 
@@ -267,12 +268,7 @@ func (u *Uploader) look(ctx context.Context, s *uploading, shard int) error {
 
 // whole reports whether all tables of a manifest are there, as far as is known.
 func (s *uploading) whole(m *Manifest) bool {
-	for _, f := range m.Files {
-		if !s.there[f.SHA256] {
-			return false
-		}
-	}
-	return true
+	return lists.All(m.Files, func(f File) bool { return s.there[f.SHA256] })
 }
 
 // keep forgets all tables except those of a manifest: any other may be removed.

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/region/checkpoint/objects"
 )
 
@@ -38,10 +40,7 @@ func (k *checker) refuse(broken bool, path, expected, format string, args ...any
 
 // Validate returns every rule that c breaks, after defaults.
 func (c Config) Validate() error {
-	var errs []error
-	for _, p := range c.Defaults().problems() {
-		errs = append(errs, fmt.Errorf("%s %s; expected %s", p.path, p.what, p.expected))
-	}
+	errs := lists.Map(c.Defaults().problems(), func(p problem) error { return fmt.Errorf("%s %s; expected %s", p.path, p.what, p.expected) })
 	return errors.Join(errs...)
 }
 
@@ -50,14 +49,12 @@ func (c Config) problems() []problem {
 	k := &checker{}
 	k.name("deployment", c.Deployment)
 	k.refuse(c.Data == "", "data", "a folder", "is empty")
-	k.refuse(c.Shards < 1 || c.Shards > MaxShards, "shards", fmt.Sprintf("1 to %d", MaxShards), "is %d", c.Shards)
+	between(k, "shards", c.Shards, 1, MaxShards)
 	k.regions(c)
 	k.nodes(c)
-	for _, l := range [...]struct{ path, address string }{
-		{"listen.raft", c.Listen.Raft}, {"listen.grpc", c.Listen.GRPC}, {"listen.http", c.Listen.HTTP},
-	} {
-		k.refuse(l.address != "" && !isAddress(l.address), l.path, "HOST:PORT", "is %q", l.address)
-	}
+	k.optionalAddress("listen.raft", c.Listen.Raft)
+	k.optionalAddress("listen.grpc", c.Listen.GRPC)
+	k.optionalAddress("listen.http", c.Listen.HTTP)
 	if !c.Witness() {
 		k.kafka("kafka", c.Kafka)
 	}
@@ -96,9 +93,7 @@ func (k *checker) regions(c Config) {
 			k.refuse(r.Name == c.Owner, "owner", "a region that holds data", "is %q, a witness", r.Name)
 		}
 		k.refuse(r.Added && r.Name == c.Owner, at+".added", "false: owner is a region that founded the deployment", "is true")
-		for j, a := range r.GRPC {
-			k.refuse(!isAddress(a), fmt.Sprintf("%s.grpc[%d]", at, j), "HOST:PORT", "is %q", a)
-		}
+		k.addresses(at+".grpc", r.GRPC)
 	}
 	k.refuse(witnesses > 0 && len(c.Regions) < 3, "regions", "two regions that hold data beside a witness", "has %d entries", len(c.Regions))
 	k.refuse(c.Witness() && c.Checkpoints.URL != "", "checkpoints.url", "nothing in a witness region", "is given")
@@ -130,9 +125,7 @@ func (k *checker) nodes(c Config) {
 
 func (k *checker) kafka(path string, c Kafka) {
 	k.refuse(len(c.Brokers) == 0, path+".brokers", "at least one HOST:PORT", "is empty")
-	for i, b := range c.Brokers {
-		k.refuse(!isAddress(b), fmt.Sprintf("%s.brokers[%d]", path, i), "HOST:PORT", "is %q", b)
-	}
+	k.addresses(path+".brokers", c.Brokers)
 	if c.TLS != nil {
 		k.refuse((c.TLS.Cert == "") != (c.TLS.Key == ""), path+".tls", "cert and key, both or neither", "has one of cert and key")
 	}
@@ -173,41 +166,30 @@ func (k *checker) login(path string, s *SASL, encrypted bool) {
 }
 
 func (k *checker) tuning(c Config) {
-	for _, d := range [...]struct {
-		path     string
-		value    Duration
-		low, top time.Duration
-	}{
-		{"worker.flush_interval", c.Worker.FlushInterval, time.Millisecond, 10 * time.Second},
-		{"worker.empty_interval", c.Worker.EmptyInterval, 10 * time.Millisecond, time.Minute},
-		{"raft.heartbeat", c.Raft.Heartbeat, 10 * time.Millisecond, time.Minute},
-		{"raft.election", c.Raft.Election, 10 * time.Millisecond, time.Minute},
-		{"raft.lease", c.Raft.Lease, 5 * time.Millisecond, time.Minute},
-		{"raft.commit", c.Raft.Commit, 5 * time.Millisecond, time.Minute},
-		{"raft.propose", c.Raft.Propose, 100 * time.Millisecond, time.Minute},
-		{"peers.unreachable_after", c.Peers.UnreachableAfter, 100 * time.Millisecond, time.Hour},
-		{"peers.takeover_after", c.Peers.TakeoverAfter, 100 * time.Millisecond, 24 * time.Hour},
-		{"ownership.lease", c.Ownership.Lease, 100 * time.Millisecond, 2 * time.Minute},
-		{"ownership.margin", c.Ownership.Margin, time.Millisecond, time.Minute},
-		{"ownership.claim_after", c.Ownership.ClaimAfter, 100 * time.Millisecond, 10 * time.Minute},
-		{"ownership.tick", c.Ownership.Tick, 10 * time.Millisecond, time.Minute},
-		{"checkpoints.interval", c.Checkpoints.Interval, 100 * time.Millisecond, 24 * time.Hour},
-		{"checkpoints.max_age", c.Checkpoints.MaxAge, time.Minute, 10 * 366 * 24 * time.Hour},
-	} {
-		unset := d.value == 0 && strings.HasPrefix(d.path, "raft.")
-		k.refuse(!unset && (d.value.D() < d.low || d.value.D() > d.top), d.path, fmt.Sprintf("%s to %s", d.low, d.top),
-			"is %s", d.value)
+	duration := func(path string, d Duration, low, top time.Duration) {
+		if d != 0 || !strings.HasPrefix(path, "raft.") { // Raft has defaults of its own
+			between(k, path, d.D(), low, top)
+		}
 	}
-	for _, s := range [...]struct {
-		path     string
-		value    Size
-		low, top Size
-	}{
-		{"worker.memory", c.Worker.Memory, 16 << 20, 1 << 40}, {"store.cache", c.Store.Cache, 1 << 20, 1 << 40},
-		{"store.table", c.Store.Table, 64 << 10, 1 << 30}, {"raft.log_bytes", c.Raft.LogBytes, MinLogBytes, 1 << 40},
-	} {
-		k.refuse(s.value < s.low || s.value > s.top, s.path, fmt.Sprintf("%s to %s", s.low, s.top), "is %s", s.value)
-	}
+	duration("worker.flush_interval", c.Worker.FlushInterval, time.Millisecond, 10*time.Second)
+	duration("worker.empty_interval", c.Worker.EmptyInterval, 10*time.Millisecond, time.Minute)
+	duration("raft.heartbeat", c.Raft.Heartbeat, 10*time.Millisecond, time.Minute)
+	duration("raft.election", c.Raft.Election, 10*time.Millisecond, time.Minute)
+	duration("raft.lease", c.Raft.Lease, 5*time.Millisecond, time.Minute)
+	duration("raft.commit", c.Raft.Commit, 5*time.Millisecond, time.Minute)
+	duration("raft.propose", c.Raft.Propose, 100*time.Millisecond, time.Minute)
+	duration("peers.unreachable_after", c.Peers.UnreachableAfter, 100*time.Millisecond, time.Hour)
+	duration("peers.takeover_after", c.Peers.TakeoverAfter, 100*time.Millisecond, 24*time.Hour)
+	duration("ownership.lease", c.Ownership.Lease, 100*time.Millisecond, 2*time.Minute)
+	duration("ownership.margin", c.Ownership.Margin, time.Millisecond, time.Minute)
+	duration("ownership.claim_after", c.Ownership.ClaimAfter, 100*time.Millisecond, 10*time.Minute)
+	duration("ownership.tick", c.Ownership.Tick, 10*time.Millisecond, time.Minute)
+	duration("checkpoints.interval", c.Checkpoints.Interval, 100*time.Millisecond, 24*time.Hour)
+	duration("checkpoints.max_age", c.Checkpoints.MaxAge, time.Minute, 10*366*24*time.Hour)
+	between(k, "worker.memory", c.Worker.Memory, 16<<20, 1<<40)
+	between(k, "store.cache", c.Store.Cache, 1<<20, 1<<40)
+	between(k, "store.table", c.Store.Table, 64<<10, 1<<30)
+	between(k, "raft.log_bytes", c.Raft.LogBytes, MinLogBytes, 1<<40)
 	o := c.Ownership
 	k.refuse(o.Margin > o.Lease/2, "ownership.margin", "half of ownership.lease or less", "is %s", o.Margin)
 	k.refuse(o.ClaimAfter < o.Lease, "ownership.claim_after", "ownership.lease or more", "is %s", o.ClaimAfter)
@@ -250,7 +232,7 @@ func (k *checker) checkpoints(c Checkpoints) {
 		k.refuse(err != nil, "checkpoints.url", "s3://BUCKET/PREFIX?endpoint=http://HOST:PORT&region=NAME, without credentials",
 			"is not the place of checkpoints: %v", err)
 	}
-	k.refuse(c.Keep < 1 || c.Keep > maxKept, "checkpoints.keep", fmt.Sprintf("1 to %d", maxKept), "is %d", c.Keep)
+	between(k, "checkpoints.keep", c.Keep, 1, maxKept)
 	k.refuse(c.Rate != 0 && c.Rate < 64<<10, "checkpoints.rate", "64KiB or more a second, or 0B for no bound", "is %s", c.Rate)
 	k.refuse(c.Restore != "" && c.URL == "", "checkpoints.restore", "checkpoints.url as well", "is given without it")
 }
@@ -264,26 +246,34 @@ func isAddress(s string) bool {
 }
 
 func (k *checker) limits(l Limits, minFree Size) {
-	for _, x := range [...]struct {
-		name string
-		n    int
-	}{
-		{"grpc_connections", l.GRPC}, {"http_connections", l.HTTP}, {"calls", l.Calls}, {"scans", l.Scans},
-		{"watchers", l.Watchers}, {"jobs", l.Jobs},
-	} {
-		k.refuse(x.n < 1 || x.n > 1<<20, "limits."+x.name, "1 to 1048576", "is %d", x.n)
-	}
-	for _, x := range [...]struct {
-		field string
-		value Size
-	}{{"limits.backlog", l.Backlog}, {"limits.peer_queue", l.PeerQueue}} { // at least the maximum size of a command
-		k.refuse(x.value < 16<<20 || x.value > 1<<30, x.field, "16MiB to 1GiB", "is %v", x.value)
-	}
-	k.refuse(l.UnderWay < 1<<20 || l.UnderWay > 1<<30, "limits.proposals", "1MiB to 1GiB", "is %v", l.UnderWay)
-	k.refuse(minFree < 0 || minFree > 1<<50, "store.min_free", "0B to 1048576GiB", "is %v", minFree)
+	between(k, "limits.grpc_connections", l.GRPC, 1, 1<<20)
+	between(k, "limits.http_connections", l.HTTP, 1, 1<<20)
+	between(k, "limits.calls", l.Calls, 1, 1<<20)
+	between(k, "limits.scans", l.Scans, 1, 1<<20)
+	between(k, "limits.watchers", l.Watchers, 1, 1<<20)
+	between(k, "limits.jobs", l.Jobs, 1, 1<<20)
+	between(k, "limits.backlog", l.Backlog, 16<<20, 1<<30) // this and the next hold at least the largest command
+	between(k, "limits.peer_queue", l.PeerQueue, 16<<20, 1<<30)
+	between(k, "limits.proposals", l.UnderWay, 1<<20, 1<<30)
+	between(k, "store.min_free", minFree, 0, 1<<50)
 }
 
 // isName reports whether s has 1 to most letters, digits, dots, dashes and underscores.
 func isName(s string, most int) bool { return len(s) <= most && nameLetters.MatchString(s) }
 
 var nameLetters = regexp.MustCompile(`^[a-zA-Z0-9._-]+$`)
+
+// between refuses a value outside low to top, both included.
+func between[T cmp.Ordered](k *checker, path string, value, low, top T) {
+	k.refuse(value < low || value > top, path, fmt.Sprintf("%v to %v", low, top), "is %v", value)
+}
+
+func (k *checker) optionalAddress(path, address string) {
+	k.refuse(address != "" && !isAddress(address), path, "HOST:PORT", "is %q", address)
+}
+
+func (k *checker) addresses(path string, list []string) {
+	for i, address := range list {
+		k.refuse(!isAddress(address), fmt.Sprintf("%s[%d]", path, i), "HOST:PORT", "is %q", address)
+	}
+}

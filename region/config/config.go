@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // Config is a node's configuration. Parse fills in the defaults that deploy/node.yaml names.
@@ -235,12 +236,10 @@ func (c Config) Defaults() Config {
 	or(&c.Log.Level, "info")
 	or(&c.Log.Format, "text")
 	or(&c.Kafka.ClientID, "watershed")
-	if fallback := 3; c.Replication == 0 {
-		if len(c.Nodes) < fallback {
-			fallback = 1
-		}
-		c.Replication = fallback
+	if len(c.Nodes) < 3 {
+		or(&c.Replication, 1)
 	}
+	or(&c.Replication, 3)
 	if c.Owner == "" && len(c.Regions) > 0 {
 		c.Owner = c.Regions[0].Name
 	}
@@ -256,25 +255,16 @@ func or[T comparable](field *T, fallback T) { *field = cmp.Or(*field, fallback) 
 
 // Self returns the entry of this node.
 func (c Config) Self() (Node, bool) {
-	for _, n := range c.Nodes {
-		if n.ID == c.Node {
-			return n, true
-		}
-	}
-	if c.Advertise != nil {
+	n, listed := lists.Find(c.Nodes, func(n Node) bool { return n.ID == c.Node })
+	if !listed && c.Advertise != nil {
 		return c.Advertise.of(c.Node), true
 	}
-	return Node{}, false
+	return n, listed
 }
 
 // Member returns a region of the deployment by its name.
 func (c Config) Member(name string) (Region, bool) {
-	for _, r := range c.Regions {
-		if r.Name == name {
-			return r, true
-		}
-	}
-	return Region{}, false
+	return lists.Find(c.Regions, func(r Region) bool { return r.Name == name })
 }
 
 // Others lists all regions except the local one, in the order of the file.

@@ -116,13 +116,11 @@ func (m Mirror) problems() []problem {
 	for i, topic := range m.Topics {
 		k.topic(fmt.Sprintf("topics[%d]", i), topic)
 	}
-	for i, a := range m.Endpoints {
-		k.refuse(!isAddress(a), fmt.Sprintf("endpoints[%d]", i), "HOST:PORT", "is %q", a)
-	}
-	k.refuse(m.Replication < 0 || m.Replication > 100, "replication", "0 to 100", "is %d", m.Replication)
-	k.refuse(m.Interval.D() < time.Millisecond || m.Interval.D() > time.Minute, "interval", "1ms to 1m0s", "is %s", m.Interval)
-	k.refuse(m.Heartbeat.D() < 10*time.Millisecond || m.Heartbeat.D() > time.Minute, "heartbeat", "10ms to 1m0s", "is %s", m.Heartbeat)
-	k.refuse(m.HTTP != "" && !isAddress(m.HTTP), "http", "HOST:PORT", "is %q", m.HTTP)
+	k.addresses("endpoints", m.Endpoints)
+	between(k, "replication", m.Replication, 0, 100)
+	between(k, "interval", m.Interval.D(), time.Millisecond, time.Minute)
+	between(k, "heartbeat", m.Heartbeat.D(), 10*time.Millisecond, time.Minute)
+	k.optionalAddress("http", m.HTTP)
 	k.security(m.TLS, m.Access)
 	k.log(m.Log)
 	return k.list

@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/verdict"
@@ -253,9 +254,7 @@ func Lacking(reg *registry.Registry, state *shard.State, self crdt.RegionID) []s
 		}
 		if lacksSources(g, decided, self) {
 			add := &shard.AddSources{Generation: e.Generation, Origin: self}
-			for _, d := range decided {
-				add.Sources = append(add.Sources, d.SourcePoint)
-			}
+			add.Sources = lists.Map(decided, func(d registry.Decided) crdt.SourcePoint { return d.SourcePoint })
 			todo = append(todo, add)
 		}
 	}
@@ -277,9 +276,7 @@ func Everything(reg *registry.Registry, self crdt.RegionID) []shard.Command {
 			&shard.UpdateGeneration{ID: e.Generation, File: e.File, Meaning: e.Meaning})
 		if decided := reg.Decided(e.Generation); len(decided) > 0 {
 			add := &shard.AddSources{Generation: e.Generation, Origin: self}
-			for _, d := range decided {
-				add.Sources = append(add.Sources, d.SourcePoint)
-			}
+			add.Sources = lists.Map(decided, func(d registry.Decided) crdt.SourcePoint { return d.SourcePoint })
 			todo = append(todo, add)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/log"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/registry"
@@ -231,12 +232,8 @@ func (c *Coordinator) take(t Task, s SourceStatus) bool {
 
 // stopped returns why a source is stopped, or "" if it is not.
 func stopped(reg *registry.Registry, t Task) string {
-	for _, s := range reg.Stopped(t.Generation) {
-		if s.Source == t.Source {
-			return s.Reason
-		}
-	}
-	return ""
+	s, _ := lists.Find(reg.Stopped(t.Generation), func(s registry.Stopped) bool { return s.Source == t.Source })
+	return s.Reason
 }
 
 // resume restarts a source that was stopped because of its log, after its worker has found that the log fits again. (A
@@ -368,9 +365,7 @@ func (c *Coordinator) assignment(name string, s *session) (*regionv1.Assignment,
 				if i, ok := slices.BinarySearchFunc(read, registry.LogOf(sp.Source), compareReading); ok {
 					s.ReadFrom, s.ReadTo = read[i].from, read[i].to
 				}
-				for _, u := range c.mu.upstream[Task{e.Generation, sp.Source}] {
-					s.Upstream = append(s.Upstream, u.proto())
-				}
+				s.Upstream = lists.Map(c.mu.upstream[Task{e.Generation, sp.Source}], upstream.proto)
 				part.Sources = append(part.Sources, s)
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/region/secure"
 )
 
@@ -204,10 +205,5 @@ func (c Config) Validate() error {
 }
 
 func (c Config) member(id string) (Member, bool) {
-	for _, m := range c.Members {
-		if m.ID == id {
-			return m, true
-		}
-	}
-	return Member{}, false
+	return lists.Find(c.Members, func(m Member) bool { return m.ID == id })
 }

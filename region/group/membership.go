@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
@@ -29,12 +30,7 @@ type Membership struct {
 
 // Seat returns a member's seat.
 func (m Membership) Seat(id string) (Seat, bool) {
-	for _, s := range m.Seats {
-		if s.ID == id {
-			return s, true
-		}
-	}
-	return Seat{}, false
+	return lists.Find(m.Seats, func(s Seat) bool { return s.ID == id })
 }
 
 // Alter is one change of a group's configuration.
@@ -209,11 +205,7 @@ func (g *Group) voters() []Member {
 
 // Voters returns the ids of the group's voters as this node knows them.
 func (g *Group) Voters() []string {
-	var out []string
-	for _, m := range g.voters() {
-		out = append(out, m.ID)
-	}
-	return out
+	return lists.Map(g.voters(), func(m Member) string { return m.ID })
 }
 
 // votes reports whether this node is one of the voters.
@@ -223,10 +215,5 @@ func (g *Group) votes() bool {
 
 // isMember reports whether a node is in the group, committed or not.
 func (g *Group) isMember(id raft.ServerID) bool {
-	for _, s := range g.raft.GetConfiguration().Configuration().Servers {
-		if s.ID == id {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(g.raft.GetConfiguration().Configuration().Servers, func(s raft.Server) bool { return s.ID == id })
 }

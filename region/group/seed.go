@@ -10,6 +10,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
+
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // seedTerm is the term of a state that no leader of this group has produced.
@@ -92,11 +94,7 @@ func (h *Host) seedSnapshot(snapshots *snapshotStore, dir string, index uint64, 
 
 // seats returns all members as voters.
 func (c *Config) seats() []Seat {
-	seats := make([]Seat, 0, len(c.Members))
-	for _, m := range c.Members {
-		seats = append(seats, Seat{m, true})
-	}
-	return seats
+	return lists.Map(c.Members, func(m Member) Seat { return Seat{m, true} })
 }
 
 // configurationOf returns seats in Raft's form.

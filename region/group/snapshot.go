@@ -14,6 +14,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
+
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // Folders of a group, next to each other on one file system.
@@ -81,12 +83,7 @@ func (s *snapshotStore) ids() ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list snapshots: %w", err)
 	}
-	var ids []string
-	for _, name := range names {
-		if !strings.HasPrefix(name, unfinished) {
-			ids = append(ids, name)
-		}
-	}
+	ids := lists.Filter(names, func(name string) bool { return !strings.HasPrefix(name, unfinished) })
 	slices.Sort(ids)
 	slices.Reverse(ids)
 	return ids, nil

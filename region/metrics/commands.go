@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"maps"
 	"sync"
 	"time"
 
@@ -80,10 +81,6 @@ func (c *Commands) of(live func() map[crdt.GenerationID]string) map[string]taken
 		}
 		out[name] = sum
 	}
-	for id := range c.jobs {
-		if _, ok := names[id]; !ok {
-			delete(c.jobs, id)
-		}
-	}
+	maps.DeleteFunc(c.jobs, func(id crdt.GenerationID, _ taken) bool { return names[id] == "" })
 	return out
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -37,12 +38,7 @@ type Member struct {
 
 // member returns a region of the deployment.
 func (id *Identity) member(region crdt.RegionID) (Member, bool) {
-	for _, m := range id.Members {
-		if m.Region == region {
-			return m, true
-		}
-	}
-	return Member{}, false
+	return lists.Find(id.Members, func(m Member) bool { return m.Region == region })
 }
 
 // Replica is what peers need of a shard's replica on this node; *replica.Replica is one.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/limit"
@@ -64,9 +65,7 @@ func headOf(c shard.Command) (head, bool) {
 	switch c := c.(type) {
 	case *shard.Advance:
 		h := head{generation: c.Generation, origin: c.Origin}
-		for _, x := range c.Ranges {
-			h.to = append(h.to, crdt.SourcePoint{Source: x.Source, Point: x.To})
-		}
+		h.to = lists.Map(c.Ranges, func(x crdt.Range) crdt.SourcePoint { return crdt.SourcePoint{Source: x.Source, Point: x.To} })
 		return h, true
 	case *shard.AddSources:
 		return head{generation: c.Generation, origin: c.Origin, to: c.Sources, sources: true}, true

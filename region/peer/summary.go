@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -45,11 +46,7 @@ func summaryOf(st *shard.State, g *shard.Generation, self crdt.RegionID) *Summar
 	if st.Owns() && st.Emits(g) {
 		s.Sent = g.Sent()
 	}
-	for _, region := range g.Origins() {
-		if g.Declared(region) {
-			s.Declared = append(s.Declared, region)
-		}
-	}
+	s.Declared = lists.Filter(g.Origins(), g.Declared)
 	for _, st := range g.SourceStates(self) {
 		if st.Idle {
 			s.Idle = append(s.Idle, st.Source)
@@ -93,12 +90,8 @@ func (s *Summary) encode(moved crdt.Frontier) *peerv1.Standing {
 	if s.Shown != crdt.MinTime {
 		m.Shown = &s.Shown
 	}
-	for _, region := range s.Declared {
-		m.Declared = append(m.Declared, string(region))
-	}
-	for _, src := range s.Idle {
-		m.Idle = append(m.Idle, crdt.AppendSource(nil, src))
-	}
+	m.Declared = lists.Strings(s.Declared)
+	m.Idle = lists.Map(s.Idle, func(src crdt.Source) []byte { return crdt.AppendSource(nil, src) })
 	return m
 }
 

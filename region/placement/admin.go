@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 var (
@@ -122,9 +124,6 @@ func shards(list []int) string {
 		return "no shard"
 	}
 	slices.Sort(list)
-	names := make([]string, len(list))
-	for i, s := range list {
-		names[i] = strconv.Itoa(s)
-	}
+	names := lists.Map(list, strconv.Itoa)
 	return "shard " + strings.Join(names, ", ")
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // ErrTooFew says that fewer nodes are left than a shard has replicas.
@@ -60,12 +62,7 @@ func (l *layout) share(zones map[string]bool) int {
 	for most := 1; ; most++ {
 		room := 0
 		for z := range zones {
-			of := 0
-			for _, n := range l.nodes {
-				if l.zone(n) == z {
-					of++
-				}
-			}
+			of := lists.Count(l.nodes, func(n Node) bool { return l.zone(n) == z })
 			room += min(of, most)
 		}
 		if room >= l.t.Replication {

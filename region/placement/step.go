@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // Op is a change of one group.
@@ -38,22 +40,11 @@ type GroupState struct {
 }
 
 func (g *GroupState) member(id string) (Member, bool) {
-	for _, m := range g.Members {
-		if m.ID == id {
-			return m, true
-		}
-	}
-	return Member{}, false
+	return lists.Find(g.Members, func(m Member) bool { return m.ID == id })
 }
 
 func (g *GroupState) voters() int {
-	n := 0
-	for _, m := range g.Members {
-		if m.Voter {
-			n++
-		}
-	}
-	return n
+	return lists.Count(g.Members, func(m Member) bool { return m.Voter })
 }
 
 // Observed is the region's observed state.

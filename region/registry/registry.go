@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
@@ -210,11 +211,7 @@ func (r *Registry) After(position uint64) []Entry {
 
 // Jobs lists the live jobs by name, each as its last entry left it.
 func (r *Registry) Jobs() []Entry {
-	list := make([]Entry, 0, len(r.live))
-	for _, name := range slices.Sorted(maps.Keys(r.live)) {
-		list = append(list, r.live[name])
-	}
-	return list
+	return lists.Map(slices.Sorted(maps.Keys(r.live)), func(name string) Entry { return r.live[name] })
 }
 
 // Live returns how many jobs are live.
@@ -327,11 +324,7 @@ func (e *Entry) TableID() table.ID { return table.ID(e.Generation) }
 
 // Tables lists the live tables by name, each as it was added.
 func (r *Registry) Tables() []Entry {
-	list := make([]Entry, 0, len(r.tables))
-	for _, name := range slices.Sorted(maps.Keys(r.tables)) {
-		list = append(list, r.tables[name])
-	}
-	return list
+	return lists.Map(slices.Sorted(maps.Keys(r.tables)), func(name string) Entry { return r.tables[name] })
 }
 
 // Table returns a live table.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // A log that is no longer the one that was read before is sealed: the registry says up to where its old incarnation counts, and
@@ -126,10 +127,7 @@ func (r *Registry) Current(source crdt.Source) uint32 {
 
 // Seals lists the seals in order of log.
 func (r *Registry) Seals() (list []Seal) {
-	for _, log := range slices.SortedFunc(maps.Keys(r.seals), crdt.CompareSources) {
-		list = append(list, *r.seals[log])
-	}
-	return list
+	return lists.Map(slices.SortedFunc(maps.Keys(r.seals), crdt.CompareSources), func(log crdt.Source) Seal { return *r.seals[log] })
 }
 
 // SealAt returns the id of the last entry about a seal.

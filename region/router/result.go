@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/tables"
@@ -16,12 +17,8 @@ func EncodeResult(r shard.Result) *regionv1.Result {
 		Index: r.Index, Outcome: uint32(r.Code), Reason: r.Reason, Copy: r.Copy, Generation: r.Generation[:],
 		Refusal: uint32(r.Refusal),
 	}
-	for _, sp := range r.Points {
-		out.Points = append(out.Points, crdt.AppendPoint(crdt.AppendSource(nil, sp.Source), sp.Point))
-	}
-	for _, s := range r.Sources {
-		out.Sources = append(out.Sources, crdt.AppendSource(nil, s))
-	}
+	out.Points = lists.Map(r.Points, func(sp crdt.SourcePoint) []byte { return crdt.AppendPoint(crdt.AppendSource(nil, sp.Source), sp.Point) })
+	out.Sources = lists.Map(r.Sources, func(s crdt.Source) []byte { return crdt.AppendSource(nil, s) })
 	return out
 }
 

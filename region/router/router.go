@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/replica"
@@ -83,12 +84,8 @@ func (r *Router) State(id keyspace.ShardID) *shard.State {
 
 // Address returns where a node of the region serves gRPC, "" for an unknown one.
 func (r *Router) Address(node string) string {
-	for _, n := range r.Nodes() {
-		if n.ID == node {
-			return n.GRPC
-		}
-	}
-	return ""
+	n, _ := lists.Find(r.Nodes(), func(n Node) bool { return n.ID == node })
+	return n.GRPC
 }
 
 func (r *Router) member(address string) group.Member {

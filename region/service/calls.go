@@ -13,7 +13,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/router"
 )
 
@@ -122,10 +124,7 @@ func (s *Server) checkHolds(method string) error {
 		watershedv1.TableService_ServiceDesc.ServiceName,
 	} {
 		if strings.HasPrefix(method, "/"+about+"/") {
-			var names []string
-			for _, r := range s.Workflows.Holders() {
-				names = append(names, r.Name)
-			}
+			names := lists.Map(s.Workflows.Holders(), func(r config.Region) string { return r.Name })
 			return status.Errorf(codes.FailedPrecondition, "region %s is a witness and holds no data: ask a node of %s", s.o.Region,
 				strings.Join(names, " or "))
 		}

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/watershed-db/watershed/keyspace/lists"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/checkpoint"
@@ -74,12 +75,8 @@ func (s clusterService) Checkpoints(ctx context.Context, _ *watershedv1.Checkpoi
 		return nil, checkpointStatus(err)
 	}
 	out := &watershedv1.CheckpointsResponse{Place: c.Place}
-	for _, cut := range cuts {
-		out.Checkpoints = append(out.Checkpoints, toCheckpoint(cut))
-	}
-	for _, p := range problems {
-		out.Problems = append(out.Problems, p.Error())
-	}
+	out.Checkpoints = lists.Map(cuts, toCheckpoint)
+	out.Problems = lists.Map(problems, error.Error)
 	return out, nil
 }
 
@@ -100,9 +97,7 @@ func toCheckpoint(c *checkpoint.Cut) *watershedv1.Checkpoint {
 	out := &watershedv1.Checkpoint{
 		Id: c.ID, Savepoint: c.Name, Region: c.Region, Member: uint32(c.Member), TimeMs: c.At.UnixMilli(), Bytes: c.Bytes(),
 	}
-	for _, p := range c.Parts {
-		out.Indexes = append(out.Indexes, p.Index)
-	}
+	out.Indexes = lists.Map(c.Parts, func(p checkpoint.Part) uint64 { return p.Index })
 	return out
 }
 

@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/replica"
@@ -27,14 +28,6 @@ func toValue(v crdt.Value) *watershedv1.Value {
 	default:
 		return &watershedv1.Value{Kind: &watershedv1.Value_Text{Text: v.Text()}}
 	}
-}
-
-func toValues(vs []crdt.Value) []*watershedv1.Value {
-	out := make([]*watershedv1.Value, len(vs))
-	for i, v := range vs {
-		out[i] = toValue(v)
-	}
-	return out
 }
 
 // fromValue converts a client's value that can be part of a key.
@@ -69,7 +62,7 @@ func rankOf(v *watershedv1.Value) (crdt.Value, bool) {
 
 func toRow(r *job.Row, id uint32) *watershedv1.Row {
 	out := &watershedv1.Row{
-		Key: toValues(r.KeyValues), Values: toValues(r.Values), Revision: r.Revision, Complete: r.Complete, Shard: id,
+		Key: lists.Map(r.KeyValues, toValue), Values: lists.Map(r.Values, toValue), Revision: r.Revision, Complete: r.Complete, Shard: id,
 	}
 	if !r.Global() {
 		start, end := r.Start, r.End
@@ -99,20 +92,14 @@ func toShardState(r *replica.Replica, region string, st *shard.State, g *shard.G
 		Generation: g.ID[:], StalenessMs: r.Staleness().Milliseconds(), Expired: g.Expired, Fold: toFoldState(r, g),
 	}
 	points := g.Points()
-	for _, s := range points.Sources() {
-		out.Points = append(out.Points, toPoint(s, points[s]))
-	}
-	for _, x := range st.Unreachable {
-		out.Missing = append(out.Missing, string(x))
-	}
+	out.Points = lists.Map(points.Sources(), func(s crdt.Source) *watershedv1.SourcePoint { return toPoint(s, points[s]) })
+	out.Missing = lists.Strings(st.Unreachable)
 	return out
 }
 
 func toColumns(j *job.Job) *watershedv1.Columns {
 	out := &watershedv1.Columns{Key: j.KeyNames}
-	for _, a := range j.Aggregates {
-		out.Values = append(out.Values, a.Name)
-	}
+	out.Values = lists.Map(j.Aggregates, func(a job.Aggregate) string { return a.Name })
 	for _, d := range j.Derived {
 		out.Values = append(out.Values, d.Name)
 	}

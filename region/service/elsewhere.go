@@ -17,6 +17,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/coordinator"
@@ -63,21 +64,13 @@ const askAtOnce = 16
 // elsewhere asks the leaders of shards without a replica here for their state. Shards whose leaders do not answer are missing
 // from out. all reports whether all answered.
 func (s *Server) elsewhere(ctx context.Context, id crdt.GenerationID) (out map[keyspace.ShardID]*regionv1.StandResponse, all bool) {
-	var missing []keyspace.ShardID
-	for i := range s.o.Router.Shards() {
-		if shardID := keyspace.ShardID(i); s.o.Router.Replica(shardID) == nil {
-			missing = append(missing, shardID)
-		}
-	}
+	missing := lists.Filter(keyspace.Shards(s.o.Router.Shards()), func(id keyspace.ShardID) bool { return s.o.Router.Replica(id) == nil })
 	return s.atLeaders(ctx, id, missing)
 }
 
 // waits lists the shards whose leaders do not send rows of a generation, each with the reason.
 func (s *Server) waits(ctx context.Context, id crdt.GenerationID) (list []string) {
-	all := make([]keyspace.ShardID, s.o.Router.Shards())
-	for i := range all {
-		all[i] = keyspace.ShardID(i)
-	}
+	all := keyspace.Shards(s.o.Router.Shards())
 	answers, _ := s.atLeaders(ctx, id, all)
 	for _, shardID := range all {
 		if why := answers[shardID].GetWaits(); why != "" {

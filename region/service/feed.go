@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/replica"
@@ -150,9 +151,7 @@ type changes struct {
 // shown returns the rows as they are sent. Nobody may modify them.
 func (t *changes) shown() []*watershedv1.Row {
 	t.converting.Do(func() {
-		for _, r := range t.rows {
-			t.as = append(t.as, toRow(r, t.state.GetShard()))
-		}
+		t.as = lists.Map(t.rows, func(r *job.Row) *watershedv1.Row { return toRow(r, t.state.GetShard()) })
 	})
 	return t.as
 }

@@ -9,8 +9,10 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/workflow"
 )
 
@@ -21,7 +23,7 @@ const cantCall = " can't call "
 // coordinator, which knows what the others have.
 func (s jobService) lacking(ctx context.Context, name string, j *job.Job) (problems []string) {
 	problems = s.lackingHere(ctx, j)
-	if j.Fold != nil || !slices.ContainsFunc(problems, func(p string) bool { return strings.Contains(p, cantCall) }) {
+	if j.Fold != nil || !slices.ContainsFunc(problems, saysCantCall) {
 		return problems // a fold runs wherever a shard is led
 	}
 	_ = s.atCoordinator(ctx, func(ctx context.Context, there watershedv1.JobServiceClient) error { // without its answer, this node's is used
@@ -29,9 +31,9 @@ func (s jobService) lacking(ctx context.Context, name string, j *job.Job) (probl
 			return nil
 		}
 		answer, err := there.Validate(ctx, &watershedv1.ValidateJobRequest{FileName: name, File: j.File})
-		lacks := slices.ContainsFunc(answer.GetWarnings(), func(w string) bool { return strings.Contains(w, cantCall) })
+		lacks := slices.ContainsFunc(answer.GetWarnings(), saysCantCall)
 		if err == nil && len(answer.GetProblems()) == 0 && !lacks {
-			problems = slices.DeleteFunc(problems, func(p string) bool { return strings.Contains(p, cantCall) })
+			problems = slices.DeleteFunc(problems, saysCantCall)
 		}
 		return err
 	})
@@ -78,28 +80,21 @@ func (s jobService) lackingElsewhere(ctx context.Context, name string, j *job.Jo
 	if s.callsAlready(j) || j.Fold == nil && !slices.ContainsFunc(j.Inputs, func(in job.Input) bool { return in.Process != nil }) {
 		return nil
 	}
-	var others []string
-	for _, r := range s.o.Others() {
-		if !r.Witness {
-			others = append(others, r.Name)
-		}
-	}
+	others := lists.Filter(s.o.Others(), func(r config.Region) bool { return !r.Witness })
 	in := &watershedv1.ValidateJobRequest{FileName: name, File: j.File}
-	for i, answer := range workflow.Each(others, workflow.All, func(region string) (out *watershedv1.ValidateJobResponse, err error) {
-		err = s.AtRegion(ctx, region, func(ctx context.Context, there grpc.ClientConnInterface) error {
+	for i, answer := range workflow.Each(others, workflow.All, func(region config.Region) (out *watershedv1.ValidateJobResponse, err error) {
+		err = s.AtRegion(ctx, region.Name, func(ctx context.Context, there grpc.ClientConnInterface) error {
 			out, err = s.client(there).Validate(ctx, in)
 			return err
 		})
 		return out, err
 	}) {
 		if answer.Err != nil {
-			problems = append(problems, fmt.Sprintf("region %s does not say whether it can call the job's functions: %v", others[i], answer.Err))
+			problems = append(problems, fmt.Sprintf("region %s does not say whether it can call the job's functions: %v", others[i].Name, answer.Err))
 		}
-		for _, p := range answer.Value.GetProblems() {
-			if strings.Contains(p, cantCall) {
-				problems = append(problems, p)
-			}
-		}
+		problems = append(problems, lists.Filter(answer.Value.GetProblems(), saysCantCall)...)
 	}
 	return problems
 }
+
+func saysCantCall(problem string) bool { return strings.Contains(problem, cantCall) }

@@ -6,6 +6,8 @@ import (
 
 	"google.golang.org/grpc/health"
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 // healthService reports by gRPC what the page /readyz says.
@@ -39,16 +41,9 @@ func (h healthService) look() {
 }
 
 // keep updates the status until done is closed.
-func (h healthService) keep(done <-chan struct{}) {
-	tick := time.NewTicker(watchedEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-done:
-			return
-		case <-tick.C:
-			h.look()
-		}
+func (h healthService) keep(ctx context.Context) {
+	for range clock.Ticks(ctx, watchedEvery) {
+		h.look()
 	}
 }
 

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -36,9 +37,7 @@ const forwarded = "watershed-forwarded"
 
 // check parses a job file and asks the log about its topics.
 func (s jobService) check(ctx context.Context, name string, file []byte) (j *job.Job, problems, warnings []string) {
-	if name == "" {
-		name = s.kind() + ".yaml"
-	}
+	name = cmp.Or(name, s.kind()+".yaml")
 	j, err := s.parse(name, file)
 	if err == nil {
 		err = j.RequireTopics(name)
@@ -134,11 +133,8 @@ func (s jobService) Apply(ctx context.Context, in *watershedv1.ApplyJobRequest) 
 // refused says why a changed file was refused for a live job.
 func (s *Server) refused(j *job.Job, result shard.Result) error {
 	live, ok := s.o.Router.Replica(0).State().Registry().Job(j.Name)
-	if !ok || live.Generation != result.Generation {
-		return status.Errorf(codes.FailedPrecondition, "job %s: %s", j.Name, result.Reason)
-	}
 	old, err := job.ParsePinned(j.Name, live.File, live.Pinned)
-	if err != nil {
+	if !ok || live.Generation != result.Generation || err != nil {
 		return status.Errorf(codes.FailedPrecondition, "job %s: %s", j.Name, result.Reason)
 	}
 	meaning, _ := old.Diff(j)

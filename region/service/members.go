@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/carrier"
@@ -167,10 +168,7 @@ func (s *Server) nodes() ([]*watershedv1.Node, *watershedv1.Placement) {
 		}
 		return out, nil
 	}
-	for _, n := range table.Present() {
-		out = append(out, toNode(n))
-	}
-	return out, toPlacement(table)
+	return lists.Map(table.Present(), toNode), toPlacement(table)
 }
 
 // damaged lists this node's damaged replicas.
@@ -193,9 +191,7 @@ func (s clusterService) Rebuild(ctx context.Context, in *watershedv1.RebuildRequ
 		return nil, status.Errorf(codes.InvalidArgument, "%d shards of %d", len(shards), s.o.Router.Shards())
 	}
 	if len(shards) == 0 {
-		for _, d := range s.damaged() {
-			shards = append(shards, d.GetShard())
-		}
+		shards = lists.Map(s.damaged(), (*watershedv1.Damage).GetShard)
 	}
 	for _, id := range shards {
 		r := s.o.Router.Replica(keyspace.ShardID(id))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -66,11 +67,7 @@ func (s *Server) merge(ctx context.Context, q *query, each func(sortedRow) error
 	if err := reads.Wait(); err != nil {
 		return nil, err
 	}
-	states := make([]*watershedv1.ShardState, len(cursors))
-	for i, c := range cursors {
-		states[i] = c.state
-	}
-	return states, ctx.Err()
+	return lists.Map(cursors, func(c *cursor) *watershedv1.ShardState { return c.state }), ctx.Err()
 }
 
 // readOne is merge for a single shard.

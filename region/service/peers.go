@@ -8,7 +8,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
@@ -39,10 +41,7 @@ func (s peerService) Summary(ctx context.Context, in *peerv1.SummaryRequest) (*p
 		out.RegistryEpoch = registry.After(out.Registry - 1)[0].Epoch
 	}
 	for _, e := range registry.Jobs() {
-		everywhere := true
-		for _, st := range states {
-			everywhere = everywhere && (st == nil || st.Generation(e.Generation) != nil)
-		}
+		everywhere := lists.All(states, func(st *shard.State) bool { return st == nil || st.Generation(e.Generation) != nil })
 		if everywhere && out.Registry >= e.Position {
 			out.Jobs = append(out.Jobs, e.Generation[:])
 		}
@@ -61,9 +60,7 @@ func (s peerService) Nodes(ctx context.Context, in *peerv1.NodesRequest) (*peerv
 		out.Revision = revision
 	}
 	nodes, _ := s.nodes()
-	for _, n := range nodes {
-		out.Grpc = append(out.Grpc, n.GetGrpc())
-	}
+	out.Grpc = lists.Map(nodes, (*watershedv1.Node).GetGrpc)
 	return out, nil
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -141,10 +142,8 @@ func await(ctx context.Context, r *replica.Replica, within time.Duration, wanted
 		if wanted(r.State()) {
 			return nil
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := clock.Await(ctx, changed); err != nil {
+			return err
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/shard"
@@ -110,16 +111,10 @@ func (s *selection) enumerate() [][]byte {
 
 // shards lists the shards that may have matching rows.
 func (s *selection) shards(of int) []keyspace.ShardID {
-	var out []keyspace.ShardID
 	if s.keys == nil {
-		for i := range of {
-			out = append(out, keyspace.ShardID(i))
-		}
-		return out
+		return keyspace.Shards(of)
 	}
-	for _, k := range s.keys {
-		out = append(out, keyspace.ShardOf(k, of))
-	}
+	out := lists.Map(s.keys, func(k []byte) keyspace.ShardID { return keyspace.ShardOf(k, of) })
 	slices.Sort(out)
 	return slices.Compact(out)
 }

@@ -184,9 +184,9 @@ func (s *Server) Methods() []string { return slices.Sorted(maps.Keys(s.isUnary))
 
 // Serve answers calls on l until Stop, and closes l. With TLS, l is the listener of access.Guard.GRPC.
 func (s *Server) Serve(l net.Listener) error {
-	done := make(chan struct{})
-	defer close(done)
-	go s.health.keep(done)
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	go s.health.keep(ctx)
 	var serving errgroup.Group
 	if s.clients != nil {
 		serving.Go(func() error { return s.serve(s.clients, l.(*secure.Listener).Apart()) })

@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/router"
@@ -61,12 +62,8 @@ func (s shardService) Points(ctx context.Context, in *regionv1.PointsRequest) (*
 		return nil, err
 	}
 	out := &regionv1.PointsResponse{Frontier: crdt.AppendFrontier(nil, at.Points), Known: at.Known, AppliedIndex: at.Index}
-	for _, source := range at.Ahead {
-		out.Ahead = append(out.Ahead, crdt.AppendSource(nil, source))
-	}
-	for _, source := range at.Idle {
-		out.Idle = append(out.Idle, crdt.AppendSource(nil, source))
-	}
+	out.Ahead = lists.Map(at.Ahead, func(source crdt.Source) []byte { return crdt.AppendSource(nil, source) })
+	out.Idle = lists.Map(at.Idle, func(source crdt.Source) []byte { return crdt.AppendSource(nil, source) })
 	if at.Known {
 		out.HorizonMs = &at.Horizon
 	}
@@ -96,19 +93,8 @@ func (s shardService) Advance(ctx context.Context, in *regionv1.AdvanceRequest) 
 	if err != nil {
 		return nil, err
 	}
-	out := &regionv1.AdvanceResponse{}
-	switch result.Code {
-	case shard.Applied:
-		out.Outcome = regionv1.Outcome_OUTCOME_APPLIED
-	case shard.Duplicate:
-		out.Outcome = regionv1.Outcome_OUTCOME_DUPLICATE
-	case shard.Refused:
-		out.Outcome = regionv1.Outcome_OUTCOME_REFUSED
-	case shard.Mismatch:
-		out.Outcome = regionv1.Outcome_OUTCOME_MISMATCH
-	case shard.Unknown:
-		out.Outcome = regionv1.Outcome_OUTCOME_UNKNOWN_GENERATION
-	default:
+	out := &regionv1.AdvanceResponse{Outcome: advanceOutcomes[result.Code]}
+	if out.Outcome == regionv1.Outcome_OUTCOME_UNSPECIFIED {
 		return nil, status.Errorf(codes.InvalidArgument, "%v: %s", result.Code, result.Reason)
 	}
 	present := crdt.Frontier{}
@@ -189,11 +175,7 @@ func (s coordinatorService) Work(stream regionv1.CoordinatorService_WorkServer) 
 
 // states lists the states of this node's replicas by shard, nil for shards without one.
 func (s *Server) states() []*shard.State {
-	out := make([]*shard.State, s.o.Router.Shards())
-	for i := range out {
-		out[i] = s.o.Router.State(keyspace.ShardID(i))
-	}
-	return out
+	return lists.Map(keyspace.Shards(s.o.Router.Shards()), s.o.Router.State)
 }
 
 // leastPoints returns, for every source of a generation, its lowest point in any shard.
@@ -213,4 +195,13 @@ func leastPoints(states []*shard.State, id crdt.GenerationID) []shard.SourceStat
 		}
 	}
 	return slices.SortedFunc(maps.Values(least), func(a, b shard.SourceState) int { return crdt.CompareSources(a.Source, b.Source) })
+}
+
+// advanceOutcomes has the protocol's name for each code that a well-formed Advance can get.
+var advanceOutcomes = map[shard.Code]regionv1.Outcome{
+	shard.Applied:   regionv1.Outcome_OUTCOME_APPLIED,
+	shard.Duplicate: regionv1.Outcome_OUTCOME_DUPLICATE,
+	shard.Refused:   regionv1.Outcome_OUTCOME_REFUSED,
+	shard.Mismatch:  regionv1.Outcome_OUTCOME_MISMATCH,
+	shard.Unknown:   regionv1.Outcome_OUTCOME_UNKNOWN_GENERATION,
 }

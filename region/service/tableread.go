@@ -14,6 +14,7 @@ import (
 
 	crdttable "github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/keyspace/table"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -168,9 +169,7 @@ func (s *Server) readKey(r *replica.Replica, snap *shard.Snapshot, id table.ID, 
 		}
 	case *crdttable.Set:
 		if in.Element != nil {
-			for _, o := range v.Inserts(in.GetElement()) {
-				answer.Observed = append(answer.Observed, fromID(o))
-			}
+			answer.Observed = lists.Map(v.Inserts(in.GetElement()), fromID)
 		}
 	}
 	return &regionv1.ReadTableResponse{Answer: answer}, nil
@@ -194,9 +193,7 @@ func toTableValue(key []byte, v crdttable.Value) (*watershedv1.TableValue, error
 		out.Kind = &watershedv1.TableValue_Bytes{Bytes: b}
 	case interface{ Elements() []string }:
 		elements := &watershedv1.Elements{}
-		for _, e := range v.Elements() {
-			elements.Elements = append(elements.Elements, []byte(e))
-		}
+		elements.Elements = lists.Map(v.Elements(), func(e string) []byte { return []byte(e) })
 		if len(elements.GetElements()) == 0 {
 			return nil, nil
 		}

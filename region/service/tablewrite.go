@@ -41,9 +41,7 @@ func (s stateService) OpenSession(ctx context.Context, in *watershedv1.OpenSessi
 		return nil, err
 	}
 	var nonce [8]byte
-	if _, err := rand.Read(nonce[:]); err != nil {
-		return nil, fmt.Errorf("open a session: %w", err)
-	}
+	rand.Read(nonce[:]) // never fails
 	id := e.TableID()
 	return &watershedv1.OpenSessionResponse{
 		Session: &watershedv1.WriteSession{BornMs: time.Now().UnixMilli(), Nonce: binary.LittleEndian.Uint64(nonce[:])},

@@ -65,10 +65,8 @@ func (s stateService) Watch(in *watershedv1.WatchRequest, stream watershedv1.Sta
 	}
 	shards.Go(func() error {
 		for range waiting {
-			select {
-			case <-begun:
-			case <-ctx.Done():
-				return ctx.Err()
+			if err := clock.Await(ctx, begun); err != nil {
+				return err
 			}
 		}
 		return h.send(toColumns(q.sel.job))
@@ -171,7 +169,7 @@ func (w *watch) told(t *changes) {
 	} else {
 		w.mu.queue = append(w.mu.queue, t)
 	}
-	w.rouse()
+	clock.Wake(w.wake)
 }
 
 // rescanAll makes the next flush read all rows, because changes were missed.
@@ -179,7 +177,7 @@ func (w *watch) rescanAll() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.mu.all, w.mu.queue, w.mu.rows = true, nil, 0
-	w.rouse()
+	clock.Wake(w.wake)
 }
 
 // fail ends the watch.
@@ -187,10 +185,6 @@ func (w *watch) fail(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.mu.err = err
-	w.rouse()
-}
-
-func (w *watch) rouse() {
 	clock.Wake(w.wake)
 }
 

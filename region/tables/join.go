@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/region/registry"
 )
@@ -192,10 +193,7 @@ func (s *Step) Merge(c *Merge) {
 		s.Refuse("copy %d is not merged up to there", c.Copy)
 		return
 	}
-	values := make([]table.Value, len(c.Keys))
-	for i, row := range c.Keys {
-		values[i] = s.merged(x, row)
-	}
+	values := lists.Map(c.Keys, func(row []byte) table.Value { return s.merged(x, row) })
 	next := *x
 	next.Merged = append(bytes.Clone(c.To), 0)
 	from := nameOf(kindBeside, c.From)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/region/registry"
@@ -32,9 +33,7 @@ type Tell struct {
 // NewTell returns the command that tells shards about tables.
 func NewTell(r *registry.Registry) *Tell {
 	c := &Tell{At: r.TableAt()}
-	for _, e := range r.Tables() {
-		c.Live = append(c.Live, Live{e.TableID(), e.Table})
-	}
+	c.Live = lists.Map(r.Tables(), func(e registry.Entry) Live { return Live{e.TableID(), e.Table} })
 	slices.SortFunc(c.Live, compareLive)
 	return c
 }

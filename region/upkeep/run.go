@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/registry"
@@ -149,9 +150,5 @@ func once(ctx context.Context, o Options, d *Decider, logger hclog.Logger) error
 }
 
 func names(list []crdt.RegionID) []string {
-	out := make([]string, 0, len(list))
-	for _, region := range list {
-		out = append(out, string(region))
-	}
-	return out
+	return lists.Strings(list)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/region/registry"
 )
@@ -123,10 +124,5 @@ func of(list []registry.Verdict, id crdt.GenerationID, s crdt.Source) []registry
 
 // passedBelow counts the records of a source below an offset that are skipped.
 func passedBelow(list []registry.Verdict, id crdt.GenerationID, s crdt.Source, offset int64) (n uint32) {
-	for _, v := range of(list, id, s) {
-		if v.Finding == registry.Passed && v.Offset < offset {
-			n++
-		}
-	}
-	return n
+	return uint32(lists.Count(of(list, id, s), func(v registry.Verdict) bool { return v.Finding == registry.Passed && v.Offset < offset }))
 }

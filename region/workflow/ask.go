@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/router"
@@ -113,3 +114,8 @@ func ownerOf(err error) string { return router.Detail(err).GetOwner() }
 
 // notOwner reports whether an error is that of a region that doesn't own the shard, whether it knows who does or not.
 func notOwner(err error) bool { return router.Detail(err).GetReason() == router.ReasonNotOwner }
+
+// values returns the values of answers, without their errors.
+func values[T any](answers []Answer[T]) []T {
+	return lists.Map(answers, func(a Answer[T]) T { return a.Value })
+}

@@ -165,10 +165,7 @@ func (w *Runner) awaitBegun(ctx context.Context) []*watershedv1.Region {
 	late := time.Now().Add(begunWithin)
 	for {
 		regions := w.Calls.AllRegions(ctx)
-		if begun(regions) || time.Now().After(late) {
-			return regions
-		}
-		if !clock.Sleep(ctx, lookSoon) {
+		if begun(regions) || time.Now().After(late) || !clock.Sleep(ctx, lookSoon) {
 			return regions
 		}
 	}

@@ -203,9 +203,7 @@ func (w *Runner) ReplayConflict(ctx context.Context, in *watershedv1.ReplayConfl
 		return nil, err
 	}
 	var nonce [8]byte
-	if _, err := rand.Read(nonce[:]); err != nil {
-		return nil, fmt.Errorf("open a session: %w", err)
-	}
+	rand.Read(nonce[:]) // never fails
 	op.Replays, op.Time = op.Names(), time.Now().UnixMilli()
 	op.ID = ownedtable.ID{Session: ownedtable.Session{Born: op.Time, Nonce: binary.LittleEndian.Uint64(nonce[:])}, Sequence: 1}
 	if in.GetAnyway() {

@@ -16,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/owner"
@@ -148,9 +149,7 @@ func (w *Runner) force(ctx context.Context, here Owner, in *watershedv1.ForceReq
 	out := &watershedv1.ForceResponse{
 		Unknown: cost.Unknown, Last: uint64(cost.Last.Position), Confirmed: uint64(cost.Confirmed), WaitMs: cost.Wait.Milliseconds(),
 	}
-	for _, r := range cost.Remove {
-		out.Without = append(out.Without, string(r))
-	}
+	out.Without = lists.Strings(cost.Remove)
 	for !in.GetDry() {
 		if v := here.View(); v.Serves {
 			out.Epoch = uint64(v.Epoch)
@@ -180,11 +179,7 @@ func (w *Runner) Ownership(ctx context.Context, in *watershedv1.OwnershipRequest
 		}
 		return &watershedv1.ShardOwnership{Region: r.Name, Note: "cannot be reached: " + status.Convert(err).Message()}, nil
 	})
-	out := &watershedv1.OwnershipResponse{}
-	for _, a := range answers {
-		out.Regions = append(out.Regions, a.Value)
-	}
-	return out, nil
+	return &watershedv1.OwnershipResponse{Regions: values(answers)}, nil
 }
 
 // ownView tells how this region's leader of a shard sees it.
@@ -205,9 +200,7 @@ func (w *Runner) view(_ context.Context, here Owner, _ *watershedv1.OwnershipReq
 	if v.Removed {
 		out.Standing = registry.Removed.String()
 	}
-	for _, region := range v.Lacking {
-		out.Lacking = append(out.Lacking, string(region))
-	}
+	out.Lacking = lists.Strings(v.Lacking)
 	for _, m := range v.Config.Members {
 		out.Members = append(out.Members, &watershedv1.OwnershipMember{Member: uint32(m.ID), Region: m.Region,
 			Witness: m.Role == election.Witness, Joining: m.Joining, Behind: m.Behind})

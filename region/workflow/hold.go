@@ -97,7 +97,7 @@ func (w *Runner) HoldLog(ctx context.Context, log crdt.Source, in *peerv1.HoldLo
 // point.
 func (w *Runner) stopShards(ctx context.Context, stop shard.Command, stands func(keyspace.ShardID) ([]registry.Stand, error)) (*peerv1.HoldLogResponse, error) {
 	out := &peerv1.HoldLogResponse{}
-	for _, a := range Each(w.shardIDs(), holdAtOnce, func(id keyspace.ShardID) ([]registry.Stand, error) {
+	for _, a := range Each(keyspace.Shards(w.Shards), holdAtOnce, func(id keyspace.ShardID) ([]registry.Stand, error) {
 		result, err := w.Router.Propose(ctx, id, stop)
 		if err != nil {
 			return nil, err

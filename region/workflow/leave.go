@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
@@ -42,14 +43,14 @@ func (w *Runner) CheckRegion(ctx context.Context, in *watershedv1.CheckRegionReq
 
 // leaver returns the region of that name, if this node may remove it.
 func (w *Runner) leaver(name string) (config.Region, error) {
-	i := slices.IndexFunc(w.Present(), func(r config.Region) bool { return r.Name == name })
+	r, ok := lists.Find(w.Present(), func(r config.Region) bool { return r.Name == name })
 	switch {
-	case i < 0:
+	case !ok:
 		return config.Region{}, status.Errorf(codes.NotFound, "there is no region %.64q", name)
 	case name == w.Region || w.Witness():
 		return config.Region{}, status.Errorf(codes.FailedPrecondition, "ask a node of a region that stays and holds data")
 	}
-	return w.Present()[i], nil
+	return r, nil
 }
 
 // RemoveRegion implements the service. First the region stops taking anything new. Then the others catch up with it, it is

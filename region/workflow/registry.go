@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
@@ -175,12 +176,8 @@ func (w *Runner) Delete(ctx context.Context, command shard.Command, op registry.
 		return false, nil, status.Errorf(codes.Internal, "the registry says %v: %s", result.Code, result.Reason)
 	}
 	_, missing = w.Spread(ctx, func(r *registry.Registry) uint64 {
-		for _, e := range r.After(0) {
-			if e.Op == op && e.Generation == result.Generation {
-				return e.Position
-			}
-		}
-		return 0
+		e, _ := lists.Find(r.After(0), func(e registry.Entry) bool { return e.Op == op && e.Generation == result.Generation })
+		return e.Position
 	})
 	return true, missing, nil
 }

@@ -86,14 +86,6 @@ func (w *Runner) Holders() []config.Region {
 	return slices.DeleteFunc(w.Present(), func(r config.Region) bool { return r.Witness })
 }
 
-// shardIDs lists all shards.
-func (w *Runner) shardIDs() (ids []keyspace.ShardID) {
-	for i := range w.Shards {
-		ids = append(ids, keyspace.ShardID(i))
-	}
-	return ids
-}
-
 // HelloOf returns what a node of a region says of itself.
 func HelloOf(c config.Config, of string) *peerv1.Hello {
 	r, _ := c.Member(of)

@@ -13,6 +13,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // Options says how an S3 is used. Zero fields take the defaults that their comments name.
@@ -252,9 +254,7 @@ func (s *S3) deleteSome(ctx context.Context, keys []string) error {
 	ctx, cancel := s.within(ctx)
 	defer cancel()
 	which := &types.Delete{Quiet: aws.Bool(true)}
-	for _, k := range keys {
-		which.Objects = append(which.Objects, types.ObjectIdentifier{Key: aws.String(s.o.key(k))})
-	}
+	which.Objects = lists.Map(keys, func(k string) types.ObjectIdentifier { return types.ObjectIdentifier{Key: aws.String(s.o.key(k))} })
 	out, err := s.client.DeleteObjects(ctx, &s3.DeleteObjectsInput{Bucket: aws.String(s.o.Bucket), Delete: which}, withMD5)
 	if err != nil {
 		return s.fail("remove", keys[0], err)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -133,12 +134,7 @@ func (w *World) AwaitAlike(j *Job, names ...string) string {
 	var last string
 	ok := func() bool {
 		last = w.Region(names[0]).Dump(j)
-		for _, name := range names[1:] {
-			if w.Region(name).Dump(j) != last {
-				return false
-			}
-		}
-		return true
+		return lists.All(names[1:], func(name string) bool { return w.Region(name).Dump(j) == last })
 	}
 	w.Await("the same state in all regions", ok)
 	return last

@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/player"
 	"github.com/watershed-db/watershed/failover/drill"
 	"github.com/watershed-db/watershed/failover/workload"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/proto/client"
 )
 
@@ -188,10 +189,7 @@ func (r *run) flow(ctx context.Context, flows time.Duration, logger hclog.Logger
 	watchers.Go(func() {
 		defer stop()
 		r.play(flowing, flows)
-		select {
-		case <-over:
-		case <-flowing.Done():
-		}
+		_ = clock.Await(flowing, over) // either ends the traffic
 	})
 	return r.traffic.run(flowing, r.brokers, logger)
 }

@@ -58,9 +58,9 @@ func (p *path) send(m marker) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	m.number = 1
-	for i := len(p.pending) - 1; i >= 0; i-- {
-		if p.pending[i].end == m.end {
-			m.number = p.pending[i].number + 1
+	for _, before := range slices.Backward(p.pending) {
+		if before.end == m.end {
+			m.number = before.number + 1
 			break
 		}
 	}

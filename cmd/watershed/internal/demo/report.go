@@ -66,6 +66,9 @@ const (
 	sinkWithin  = 40 * time.Second
 )
 
+// sideTopics are the job's side outputs.
+var sideTopics = [outcomes]string{late: "surge-late", implausible: "surge-implausible", invalid: "surge-invalid"}
+
 func (v *Report) problem(format string, args ...any) {
 	v.Problems = append(v.Problems, fmt.Sprintf(format, args...))
 }
@@ -93,9 +96,7 @@ func (r *run) judge(ctx context.Context, closed int64) (*Report, error) {
 	if err := r.checkSink(ctx, v, got[r.regions[0]]); err != nil {
 		return nil, err
 	}
-	if err := r.checkAsides(ctx, v); err != nil {
-		return nil, err
-	}
+	r.checkAsides(ctx, v)
 	r.latencies(v)
 	v.OK = len(v.Problems) == 0
 	return v, nil
@@ -200,7 +201,7 @@ func (r *run) checkSink(ctx context.Context, v *Report, want map[rowID]string) e
 }
 
 // checkAsides checks the number of records in each region's side outputs.
-func (r *run) checkAsides(ctx context.Context, v *Report) error {
+func (r *run) checkAsides(ctx context.Context, v *Report) {
 	ctx, cancel := context.WithTimeout(ctx, sinkWithin)
 	defer cancel()
 	for _, region := range r.regions {
@@ -212,21 +213,17 @@ func (r *run) checkAsides(ctx context.Context, v *Report) error {
 				}
 			}
 		}
-		for _, side := range []struct {
-			topic string
-			what  modelOutcome
-		}{{"surge-late", late}, {"surge-implausible", implausible}, {"surge-invalid", invalid}} {
-			n := 0
-			err := workload.Await(ctx, "read "+side.topic, func() (ok bool, err error) {
-				n, err = asides(ctx, r.brokers[region], side.topic)
-				return uint64(n) == sent[side.what], err
+		for what := late; what <= invalid; what++ {
+			topic, n := sideTopics[what], 0
+			err := workload.Await(ctx, "read "+topic, func() (ok bool, err error) {
+				n, err = asides(ctx, r.brokers[region], topic)
+				return uint64(n) == sent[what], err
 			})
 			if err != nil {
-				v.problem("%s holds %d records in %s, not %d: %v", side.topic, n, region, sent[side.what], err)
+				v.problem("%s holds %d records in %s, not %d: %v", topic, n, region, sent[what], err)
 			}
 		}
 	}
-	return nil
 }
 
 // latencies combines the measurements of the probes.

@@ -23,10 +23,11 @@ type sinkLog struct {
 type sinkRow struct {
 	generation string
 	epoch      uint64
-	revision   uint64
-	complete   bool
-	retracted  bool
 	text       string
+
+	Revision  uint64 `json:"revision"`
+	Complete  bool   `json:"complete"`
+	Retracted bool   `json:"retracted"`
 }
 
 // rank compares two versions of a row by generation, epoch, revision and complete.
@@ -37,8 +38,8 @@ func (r sinkRow) rank(o sinkRow) int {
 		}
 		return 0
 	}
-	return cmp.Or(cmp.Compare(r.generation, o.generation), cmp.Compare(r.epoch, o.epoch), cmp.Compare(r.revision, o.revision),
-		cmp.Compare(complete(r.complete), complete(o.complete)))
+	return cmp.Or(cmp.Compare(r.generation, o.generation), cmp.Compare(r.epoch, o.epoch), cmp.Compare(r.Revision, o.Revision),
+		cmp.Compare(complete(r.Complete), complete(o.Complete)))
 }
 
 func newSinkLog() *sinkLog { return &sinkLog{rows: map[rowID]sinkRow{}} }
@@ -51,15 +52,9 @@ func (l *sinkLog) take(rec *kgo.Record) error {
 		return err
 	}
 	row := sinkRow{text: string(rec.Value)}
-	var tail struct {
-		Revision  uint64 `json:"revision"`
-		Complete  bool   `json:"complete"`
-		Retracted bool   `json:"retracted"`
-	}
-	if err := json.Unmarshal(rec.Value, &tail); err != nil {
+	if err := json.Unmarshal(rec.Value, &row); err != nil {
 		return fmt.Errorf("row %s: %w", rec.Value, err)
 	}
-	row.revision, row.complete, row.retracted = tail.Revision, tail.Complete, tail.Retracted
 	for _, h := range rec.Headers {
 		switch h.Key {
 		case "generation":
@@ -80,7 +75,7 @@ func (l *sinkLog) take(rec *kgo.Record) error {
 func (l *sinkLog) final() map[rowID]string {
 	out := make(map[rowID]string, len(l.rows))
 	for id, r := range l.rows {
-		if !r.retracted {
+		if !r.Retracted {
 			out[id] = r.text
 		}
 	}
@@ -116,21 +111,19 @@ func readTopic(ctx context.Context, brokers []string, topic string, next map[int
 		if err := fetched.Err0(); err != nil {
 			return fmt.Errorf("read %s: %w", topic, err)
 		}
-		var first error
-		fetched.EachRecord(func(rec *kgo.Record) {
+		for rec := range fetched.RecordsAll() {
 			end, _ := ends.Lookup(topic, rec.Partition)
-			if first != nil || rec.Offset >= end.Offset {
-				return
+			if rec.Offset >= end.Offset {
+				continue
 			}
 			if !rec.Attrs.IsControl() {
-				first = take(rec)
+				if err := take(rec); err != nil {
+					return fmt.Errorf("read %s: %w", topic, err)
+				}
 			}
 			if next[rec.Partition] = rec.Offset + 1; rec.Offset+1 == end.Offset {
 				behind--
 			}
-		})
-		if first != nil {
-			return fmt.Errorf("read %s: %w", topic, first)
 		}
 	}
 	return nil

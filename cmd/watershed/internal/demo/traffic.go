@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/failover/workload"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/log/kafka"
 )
 
@@ -54,12 +55,8 @@ func newTraffic(regions []string, partitions int32, rate int, seed uint64) *traf
 
 // markers returns the source that writes a region's markers.
 func (t *traffic) markers(region string) *source {
-	for _, s := range t.sources {
-		if s.region == region && s.topic == requestsTopic {
-			return s
-		}
-	}
-	return nil
+	s, _ := lists.Find(t.sources, func(s *source) bool { return s.region == region && s.topic == requestsTopic })
+	return s
 }
 
 // run writes until ctx ends, then closes all windows and returns the time up to which they are closed. brokers lists each

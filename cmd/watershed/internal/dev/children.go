@@ -155,7 +155,7 @@ func (d *Deployment) ended(p *process) {
 	d.mu.Lock()
 	stopping, complete := d.mu.stopping, d.mu.complete
 	d.mu.Unlock()
-	if stopping || !complete || p.expected() {
+	if stopping || !complete || p.stopped.Load() {
 		return // the one who waits for it reports it
 	}
 	d.event("%s (pid %d) has died: %s; watershed dev restart %s --data %s brings it back", p.name, p.pid(), p.fate(),

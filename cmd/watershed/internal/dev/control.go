@@ -88,10 +88,6 @@ func controlMux(d *Deployment) http.Handler {
 
 // Do makes the dev that runs on a folder carry out an order; see Deployment.Do.
 func Do(ctx context.Context, dir, order string, to ...string) error {
-	return call(ctx, dir, order, url.Values{"to": to})
-}
-
-func call(ctx context.Context, dir, order string, args url.Values) error {
 	text, err := os.ReadFile(controlName(dir))
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%s: %w", dir, ErrNotRunning)
@@ -103,7 +99,7 @@ func call(ctx context.Context, dir, order string, args url.Values) error {
 	if err := json.Unmarshal(text, &file); err != nil {
 		return fmt.Errorf("reach the running dev: %s: %w", controlName(dir), err)
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+file.Address+"/"+order+"?"+args.Encode(), nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+file.Address+"/"+order+"?"+url.Values{"to": to}.Encode(), nil)
 	if err != nil {
 		return fmt.Errorf("reach the running dev: %w", err)
 	}

@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/region/secure"
 )
 
@@ -93,14 +95,10 @@ func (d *Deployment) start(ctx context.Context) (err error) {
 	if err := d.openLinks(); err != nil {
 		return err
 	}
-	if err := d.eachRegion(ctx, d.startKafka); err != nil {
-		return err
-	}
-	if err := d.eachRegion(ctx, d.startNodes); err != nil {
-		return err
-	}
-	if err := d.eachRegion(ctx, d.awaitFormat); err != nil {
-		return err
+	for _, stage := range [...]func(context.Context, *regionLayout) error{d.startKafka, d.startNodes, d.awaitFormat} {
+		if err := d.eachRegion(ctx, stage); err != nil {
+			return err
+		}
 	}
 	for _, f := range d.jobs {
 		if err := d.applyJob(ctx, f); err != nil {
@@ -138,13 +136,8 @@ func (d *Deployment) checkPorts() error {
 			}
 		}
 		for _, n := range r.Nodes {
-			for _, p := range []struct {
-				what string
-				port int
-			}{{"Raft", n.Raft}, {"gRPC", n.GRPC}, {"HTTP", n.HTTP}} {
-				if err := checkFree(p.what+" of "+n.ID, p.port); err != nil {
-					return err
-				}
+			if err := cmp.Or(checkFree("Raft of "+n.ID, n.Raft), checkFree("gRPC of "+n.ID, n.GRPC), checkFree("HTTP of "+n.ID, n.HTTP)); err != nil {
+				return err
 			}
 		}
 	}
@@ -255,11 +248,7 @@ func (d *Deployment) Nodes(region string) []string {
 	if r == nil {
 		return nil
 	}
-	var out []string
-	for _, n := range r.Nodes {
-		out = append(out, n.ID)
-	}
-	return out
+	return lists.Map(r.Nodes, func(n nodeLayout) string { return n.ID })
 }
 
 // Data returns the absolute path of the deployment's folder.

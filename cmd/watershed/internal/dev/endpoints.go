@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -54,9 +55,7 @@ func RegionOf(dir, name string) (RegionEndpoints, error) {
 	if err != nil {
 		return RegionEndpoints{}, err
 	}
-	if name == "" {
-		name = l.Regions[0].Name
-	}
+	name = cmp.Or(name, l.Regions[0].Name)
 	r, known := e.Regions[name]
 	if !known {
 		return r, fmt.Errorf("there is no region %s in %s; its regions are %s", name, dir, strings.Join(l.names(), ", "))

@@ -103,10 +103,7 @@ func (d *Deployment) makeTopics(ctx context.Context, r *regionLayout) error {
 func (d *Deployment) makeTopic(ctx context.Context, client *kafka.Client, name string) error {
 	for {
 		_, err := client.CreateTopic(ctx, name, d.options.Partitions, 0, topicConfig)
-		if !errors.Is(err, kerr.InvalidReplicationFactor) {
-			return err
-		}
-		if !clock.Sleep(ctx, retryPause) {
+		if !errors.Is(err, kerr.InvalidReplicationFactor) || !clock.Sleep(ctx, retryPause) {
 			return err
 		}
 	}

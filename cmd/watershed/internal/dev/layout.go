@@ -10,6 +10,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // layoutVersion is the version of the layout file.
@@ -55,9 +59,7 @@ func NodeID(region string, i int) string { return fmt.Sprintf("%s-%d", region, i
 // newLayout chooses all ports. The witness region, if there is one, comes last and has one node.
 func newLayout(regions []string, witness string, nodes, shards int) (*layout, error) {
 	l := &layout{Version: layoutVersion, Shards: shards}
-	for _, name := range regions {
-		l.Regions = append(l.Regions, regionLayout{Name: name, Nodes: make([]nodeLayout, nodes)})
-	}
+	l.Regions = lists.Map(regions, func(name string) regionLayout { return regionLayout{Name: name, Nodes: make([]nodeLayout, nodes)} })
 	if witness != "" {
 		l.Regions = append(l.Regions, regionLayout{Name: witness, Nodes: make([]nodeLayout, 1), Witness: true})
 	}
@@ -194,11 +196,7 @@ func (l *layout) ports() []int {
 }
 
 func (l *layout) names() []string {
-	var out []string
-	for _, r := range l.Regions {
-		out = append(out, r.Name)
-	}
-	return out
+	return lists.Map(l.Regions, func(r regionLayout) string { return r.Name })
 }
 
 // holders returns the names of the regions that hold data.
@@ -208,12 +206,8 @@ func (l *layout) holders() []string {
 
 // witness returns the name of the witness region, or "" if there is none.
 func (l *layout) witness() string {
-	for _, r := range l.Regions {
-		if r.Witness {
-			return r.Name
-		}
-	}
-	return ""
+	r, _ := lists.Find(l.Regions, func(r regionLayout) bool { return r.Witness })
+	return r.Name
 }
 
 // writeJSON replaces a file atomically: readers see either the old or the new content.
@@ -231,4 +225,16 @@ func writeWhole(name string, text []byte, mode fs.FileMode) error {
 		return err
 	}
 	return os.Rename(next, name)
+}
+
+// writeYAML writes a configuration file, and makes its folder.
+func writeYAML(name string, v any) error {
+	text, err := yaml.Marshal(v)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+		return err
+	}
+	return writeWhole(name, text, 0o644)
 }

@@ -2,12 +2,10 @@ package dev
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"time"
 
-	"go.yaml.in/yaml/v3"
-
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/secure"
 )
@@ -42,23 +40,14 @@ func (d *Deployment) runMirror(pair [2]*regionLayout) error {
 		Origins:   []config.Origin{{Region: from.Name, Kafka: config.Kafka{Brokers: d.brokers(from)}}},
 		Heartbeat: mirrorHeartbeat, HTTP: local(0),
 	}
-	for _, n := range to.Nodes {
-		c.Endpoints = append(c.Endpoints, local(n.GRPC))
-	}
+	c.Endpoints = lists.Map(to.Nodes, func(n nodeLayout) string { return local(n.GRPC) })
 	dir := filepath.Join(d.options.Data, to.Name, name)
 	var err error
 	if c.TLS, c.Access, err = d.certify(dir, secure.Name{Region: secure.NoRegion, Role: secure.Reader, Name: name}); err != nil {
 		return fmt.Errorf("configure %s: %w", name, err)
 	}
-	text, err := yaml.Marshal(c)
-	if err != nil {
-		return fmt.Errorf("configure %s: %w", name, err)
-	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("configure %s: %w", name, err)
-	}
 	file := filepath.Join(dir, "mirror.yaml")
-	if err := writeWhole(file, text, 0o644); err != nil {
+	if err := writeYAML(file, c); err != nil {
 		return fmt.Errorf("configure %s: %w", name, err)
 	}
 	_, err = d.launch(name, filepath.Join(dir, "mirror.log"), "mirror", "--config", file)

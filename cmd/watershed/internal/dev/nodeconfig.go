@@ -6,8 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"go.yaml.in/yaml/v3"
-
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/secure"
 )
@@ -63,23 +62,13 @@ func (d *Deployment) nodeConfig(r *regionLayout, n nodeLayout) config.Config {
 
 // linkTo lists the addresses where nodes of one region dial those of another. It returns nil within a region.
 func (d *Deployment) linkTo(from, to string) []string {
-	var out []string
-	for _, l := range d.layout.Links {
-		if l.From == from && l.To == to {
-			for _, p := range l.Ports {
-				out = append(out, local(p))
-			}
-		}
-	}
-	return out
+	link, _ := lists.Find(d.layout.Links, func(l linkLayout) bool { return l.From == from && l.To == to })
+	return lists.Map(link.Ports, local)
 }
 
 // writeConfig writes a node's configuration and returns the name of the file.
 func (d *Deployment) writeConfig(r *regionLayout, n nodeLayout) (string, error) {
 	dir := d.nodeDir(r.Name, n.ID)
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", fmt.Errorf("configure %s: %w", n.ID, err)
-	}
 	c := d.nodeConfig(r, n)
 	var err error
 	if c.TLS, c.Access, err = d.certify(dir, secure.Name{Region: r.Name, Role: secure.Node, Name: n.ID}); err != nil {
@@ -95,12 +84,8 @@ func (d *Deployment) writeConfig(r *regionLayout, n nodeLayout) (string, error) 
 			}
 		}
 	}
-	text, err := yaml.Marshal(c)
-	if err != nil {
-		return "", fmt.Errorf("configure %s: %w", n.ID, err)
-	}
 	name := filepath.Join(dir, "node.yaml")
-	if err := writeWhole(name, text, 0o644); err != nil {
+	if err := writeYAML(name, c); err != nil {
 		return "", fmt.Errorf("configure %s: %w", n.ID, err)
 	}
 	return name, nil

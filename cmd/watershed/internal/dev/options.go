@@ -83,9 +83,7 @@ func (o Options) withDefaults() (Options, error) {
 	o.LogBytes = cmp.Or(o.LogBytes, DefaultLogBytes)
 	o.ReadyWithin = cmp.Or(o.ReadyWithin, time.Minute)
 	o.StopWithin = cmp.Or(o.StopWithin, 10*time.Second)
-	if o.Events == nil {
-		o.Events = io.Discard
-	}
+	o.Events = cmp.Or(o.Events, io.Discard)
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	return o, o.validate()
 }

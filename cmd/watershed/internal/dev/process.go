@@ -2,7 +2,6 @@ package dev
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -11,8 +10,11 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 // spawner starts child processes from a single thread that lives until close. The system treats the end of the thread that
@@ -53,9 +55,8 @@ type process struct {
 	cmd     *exec.Cmd
 	log     string // the file with its output
 	done    chan struct{}
-	err     error // how it ended; valid when done is closed
-	mu      sync.Mutex
-	stopped bool // it was asked to end
+	err     error       // how it ended; valid when done is closed
+	stopped atomic.Bool // it was asked to end
 }
 
 // launch starts a child process that appends its output to a log file. It calls ended from another goroutine when the process
@@ -89,21 +90,7 @@ func launch(s *spawner, name, logFile string, argv []string, ended func(*process
 
 func (p *process) pid() int { return p.cmd.Process.Pid }
 
-func (p *process) alive() bool {
-	select {
-	case <-p.done:
-		return false
-	default:
-		return true
-	}
-}
-
-// expected reports whether the process was asked to end.
-func (p *process) expected() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.stopped
-}
+func (p *process) alive() bool { return !clock.Closed(p.done) }
 
 func (p *process) signal(sig syscall.Signal) {
 	_ = p.cmd.Process.Signal(sig) // the process may have ended
@@ -111,9 +98,7 @@ func (p *process) signal(sig syscall.Signal) {
 
 // stop asks the process to end, and kills it if it has not ended after within. It can be called twice.
 func (p *process) stop(within time.Duration) {
-	p.mu.Lock()
-	p.stopped = true
-	p.mu.Unlock()
+	p.stopped.Store(true)
 	p.signal(syscall.SIGTERM)
 	p.signal(syscall.SIGCONT) // a paused process does not react to other signals
 	select {
@@ -126,12 +111,8 @@ func (p *process) stop(within time.Duration) {
 
 // fate says how the process ended.
 func (p *process) fate() string {
-	var exit *exec.ExitError
-	switch {
-	case p.err == nil:
+	if p.err == nil {
 		return "exit status 0"
-	case errors.As(p.err, &exit):
-		return exit.Error()
 	}
 	return p.err.Error()
 }
@@ -144,12 +125,7 @@ func (p *process) lastWords() string {
 		return ""
 	}
 	defer f.Close()
-	if end, err := f.Seek(0, io.SeekEnd); err == nil {
-		_, err = f.Seek(max(0, end-tail), io.SeekStart)
-		if err != nil {
-			return ""
-		}
-	}
+	_, _ = f.Seek(-tail, io.SeekEnd) // a shorter file stays at its start
 	text, err := io.ReadAll(io.LimitReader(f, tail))
 	if err != nil {
 		return ""

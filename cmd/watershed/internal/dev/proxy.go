@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"errors"
 	"io"
 	"net"
 	"sync"
@@ -35,13 +36,10 @@ func newProxy(listener net.Listener, target string, late time.Duration) *proxy {
 func (p *proxy) accept() {
 	for {
 		in, err := p.listener.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
 		if err != nil {
-			p.mu.Lock()
-			closed := p.mu.closed
-			p.mu.Unlock()
-			if closed {
-				return
-			}
 			time.Sleep(10 * time.Millisecond) // perhaps out of file descriptors: others will be closed
 			continue
 		}

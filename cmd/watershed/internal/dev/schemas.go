@@ -9,12 +9,7 @@ import (
 
 // shareRegistries gives each schema registry its regions, and checks that the jobs have those they need.
 func (d *Deployment) shareRegistries() (err error) {
-	var regions []string
-	for _, r := range d.layout.Regions {
-		if !r.Witness {
-			regions = append(regions, r.Name)
-		}
-	}
+	regions := d.layout.holders()
 	if d.options.SchemaRegistries, err = config.ShareSchemaRegistry(d.options.SchemaRegistries, regions); err != nil {
 		return fmt.Errorf("%w: %w", ErrOptions, err)
 	}

@@ -39,7 +39,7 @@ func NewReflects(shards []*watershedv1.ShardState) Reflects {
 			Frontiers: f, Watermark: TimeOrNull(s.GetWatermarkMs()), Staleness: s.GetStalenessMs(),
 		}
 		if i == 0 {
-			r.Frontiers = f.clone()
+			r.Frontiers = frontiers(s.GetPoints()) // not f, since lower changes it
 		} else {
 			r.Frontiers.lower(f)
 		}
@@ -81,14 +81,6 @@ func frontiers(points []*watershedv1.SourcePoint) Frontiers {
 		case p.GetIncarnation() == latest[name]:
 			region[name.topic] = min(at, p.GetOffset())
 		}
-	}
-	return out
-}
-
-func (f Frontiers) clone() Frontiers {
-	out := Frontiers{}
-	for region, offsets := range f {
-		out[region] = maps.Clone(offsets)
 	}
 	return out
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -17,10 +18,7 @@ type Rows struct {
 // NewRows returns a printer of rows with the given members.
 func NewRows(c *watershedv1.Columns) *Rows {
 	label := func(names []string) (out [][]byte) {
-		for _, n := range names {
-			out = append(out, append(crdt.AppendQuoted(nil, n), ':'))
-		}
-		return out
+		return lists.Map(names, func(n string) []byte { return append(crdt.AppendQuoted(nil, n), ':') })
 	}
 	return &Rows{columns: c, keys: label(c.GetKey()), values: label(c.GetValues())}
 }
@@ -47,18 +45,14 @@ func (r *Rows) AppendJSON(b []byte, row *watershedv1.Row, shard bool) ([]byte, e
 	b = append(b, `,"key":{`...)
 	b, err := appendMembers(b, r.keys, row.GetKey())
 	b = append(b, '}')
+	if err == nil && len(r.values) > 0 && !row.GetRetracted() {
+		b, err = appendMembers(append(b, ','), r.values, row.GetValues())
+	}
+	b = strconv.AppendUint(append(b, `,"revision":`...), row.GetRevision(), 10)
 	if row.GetRetracted() {
-		b = append(b, `,"revision":`...)
-		b = strconv.AppendUint(b, row.GetRevision(), 10)
 		b = append(b, `,"retracted":true`...)
 	} else {
-		if err == nil && len(r.values) > 0 {
-			b, err = appendMembers(append(b, ','), r.values, row.GetValues())
-		}
-		b = append(b, `,"revision":`...)
-		b = strconv.AppendUint(b, row.GetRevision(), 10)
-		b = append(b, `,"complete":`...)
-		b = strconv.AppendBool(b, row.GetComplete())
+		b = strconv.AppendBool(append(b, `,"complete":`...), row.GetComplete())
 	}
 	if shard {
 		b = append(b, `,"shard":`...)

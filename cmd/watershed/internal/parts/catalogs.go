@@ -2,6 +2,7 @@ package parts
 
 import (
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/catalog"
@@ -17,9 +18,7 @@ func NewCatalogs(list []config.SchemaRegistry, own string) (Catalogs, error) {
 	for _, r := range list {
 		settings := catalog.Config{URL: r.URL, User: r.User, Password: kafka.Secret(r.Password), Token: kafka.Secret(r.Token),
 			TLS: KafkaConfig(config.Kafka{TLS: r.TLS}).TLS}
-		for _, id := range r.InvalidIDs {
-			settings.InvalidIDs = append(settings.InvalidIDs, int32(id))
-		}
+		settings.InvalidIDs = lists.Map(r.InvalidIDs, func(id int) int32 { return int32(id) })
 		c, err := catalog.New(settings)
 		if err != nil {
 			return all, err

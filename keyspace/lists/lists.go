@@ -1,0 +1,50 @@
+// Package lists has the loops over slices that package slices lacks. No function changes its argument. They call a function for
+// each element, so code that runs for each record keeps its own loops.
+package lists
+
+import "slices"
+
+// Map returns what f makes of each element, in order, or nil for an empty list.
+func Map[E, T any](list []E, f func(E) T) []T {
+	out := slices.Grow([]T(nil), len(list))
+	for _, e := range list {
+		out = append(out, f(e))
+	}
+	return out
+}
+
+// Filter returns the elements that match, in order, or nil if there are none.
+func Filter[E any](list []E, match func(E) bool) (out []E) {
+	for _, e := range list {
+		if match(e) {
+			out = append(out, e)
+		}
+	}
+	return out
+}
+
+// Find returns the first element that matches, or the zero value and false.
+func Find[E any](list []E, match func(E) bool) (found E, ok bool) {
+	if i := slices.IndexFunc(list, match); i >= 0 {
+		return list[i], true
+	}
+	return found, false
+}
+
+// Count returns the number of elements that match.
+func Count[E any](list []E, match func(E) bool) (n int) {
+	for _, e := range list {
+		if match(e) {
+			n++
+		}
+	}
+	return n
+}
+
+// All reports whether every element matches. It is true of an empty list.
+func All[E any](list []E, match func(E) bool) bool {
+	return !slices.ContainsFunc(list, func(e E) bool { return !match(e) })
+}
+
+// Strings converts a list of names, such as those of regions, to strings.
+func Strings[S ~string](list []S) []string { return Map(list, func(s S) string { return string(s) }) }

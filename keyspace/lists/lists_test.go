@@ -1,0 +1,32 @@
+package lists
+
+import (
+	"slices"
+	"strconv"
+	"testing"
+)
+
+func odd(n int) bool { return n%2 == 1 }
+
+func TestLoops(t *testing.T) {
+	list := []int{2, 3, 4, 5}
+	if got := Map(list, strconv.Itoa); !slices.Equal(got, []string{"2", "3", "4", "5"}) {
+		t.Errorf("Map: %q", got)
+	}
+	if got := Filter(list, odd); !slices.Equal(got, []int{3, 5}) || !All(got, odd) {
+		t.Errorf("Filter: %v", got)
+	}
+	if got, ok := Find(list, odd); got != 3 || !ok {
+		t.Errorf("Find: %d, %t", got, ok)
+	}
+	if Count(list, odd) != 2 || All(list, odd) || !slices.Equal(list, []int{2, 3, 4, 5}) {
+		t.Errorf("Count: %d, All: %t, and the list is %v", Count(list, odd), All(list, odd), list)
+	}
+}
+
+func TestEmptyLists(t *testing.T) {
+	none := []int{}
+	if _, ok := Find(none, odd); ok || Map(none, odd) != nil || Filter(none, odd) != nil || !All(none, odd) {
+		t.Error("an empty list has an element, gives a result that is not nil, or fails All")
+	}
+}
