@@ -110,10 +110,7 @@ func newLoaded(ctx context.Context, watershed, file string, rate float64, shards
 	if err != nil {
 		return nil, err
 	}
-	loading, stop := context.WithCancel(ctx)
-	var loader sync.WaitGroup
-	loader.Go(func() { l.load(loading, newRides(3, 10_000, false)) })
-	l.unload = func() { stop(); loader.Wait() }
+	l.unload = clock.Beside(ctx, func(ctx context.Context) { l.load(ctx, newRides(3, 10_000, false)) })
 	return l, nil
 }
 

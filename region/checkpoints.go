@@ -71,10 +71,7 @@ func (n *Node) keepCheckpoints() (*service.Checkpoints, error) {
 	}
 	metrics, scope := checkpoint.NewMetrics(), scopeOf(c)
 	logger := n.o.Logger.Named("checkpoint")
-	sources := make([]checkpoint.Source, c.Shards)
-	for i := range sources {
-		sources[i] = source{n.local, keyspace.ShardID(i)}
-	}
+	sources := lists.Map(keyspace.Shards(c.Shards), func(id keyspace.ShardID) checkpoint.Source { return source{n.local, id} })
 	uploader, err := checkpoint.NewUploader(checkpoint.UploaderOptions{
 		Scope: scope, Store: store, Sources: sources, Dir: filepath.Join(c.Data, uploadFolder), Lineage: lineage, Metrics: metrics,
 	})

@@ -186,11 +186,16 @@ func (id *identity) becomes(want identity, added func(region string) bool) bool 
 }
 
 func writeIdentity(dir string, id identity) error {
-	b, err := json.MarshalIndent(id, "", "  ")
+	return writeJSON(dir, identityTemp, identityFile, id)
+}
+
+// writeJSON is writeWhole for a value, as indented JSON.
+func writeJSON(dir, tempName, name string, v any) error {
+	b, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
 		return err
 	}
-	return writeWhole(dir, identityTemp, identityFile, append(b, '\n'))
+	return writeWhole(dir, tempName, name, append(b, '\n'))
 }
 
 // writeWhole writes a file durably and atomically.

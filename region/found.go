@@ -1,13 +1,13 @@
 package region
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -16,10 +16,13 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
+	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/checkpoint"
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/placement"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/workflow"
 )
 
 // With `join: auto` empty nodes can't tell a new region from one that has lost all its disks. So they tell each other that they are
@@ -62,25 +65,20 @@ func (n *Node) found(ctx context.Context, without []string) (already bool, err e
 // them has a placement table. If none has, it fails unless all of them answer and are empty.
 func (n *Node) askFounders(ctx context.Context, permit bool) (founded bool, err error) {
 	c := n.o.Config
-	var mu sync.Mutex
-	var asking sync.WaitGroup
-	var silent, holding []string
-	for _, x := range c.Nodes {
-		asking.Go(func() {
-			said, err := carrier.Founder(ctx, n.env.Conns, c.Deployment, x.GRPC, permit)
-			mu.Lock()
-			defer mu.Unlock()
-			switch {
-			case err != nil:
-				silent = append(silent, x.ID)
-			case said.Table:
-				founded = true
-			case !said.Blank:
-				holding = append(holding, x.ID)
-			}
-		})
+	ask := func(x config.Node) (placement.Heard, error) {
+		return carrier.Founder(ctx, n.env.Conns, c.Deployment, x.GRPC, permit)
 	}
-	asking.Wait()
+	var silent, holding []string
+	for i, a := range workflow.Each(c.Nodes, workflow.All, ask) {
+		switch {
+		case a.Err != nil:
+			silent = append(silent, c.Nodes[i].ID)
+		case a.Value.Table:
+			founded = true
+		case !a.Value.Blank:
+			holding = append(holding, c.Nodes[i].ID)
+		}
+	}
 	slices.Sort(silent)
 	slices.Sort(holding)
 	switch {
@@ -158,22 +156,12 @@ func checkRestore(ctx context.Context, c config.Config) error {
 // askRegion asks all known nodes of another region whether that is founded, and whether it has seen this one founded. It fails if
 // none answers.
 func (n *Node) askRegion(ctx context.Context, r config.Region) (founded, met bool, err error) {
-	var mu sync.Mutex
-	var asking sync.WaitGroup
-	answered := false
-	for _, address := range n.peers.directory.Addresses(crdt.RegionID(r.Name)) {
-		asking.Go(func() {
-			answer, failed := (&learner{peers: n.peers}).nodes(ctx, crdt.RegionID(r.Name), address)
-			mu.Lock()
-			defer mu.Unlock()
-			if failed != nil {
-				err = failed
-				return
-			}
-			answered, founded, met = true, founded || answer.GetRevision() > 0, met || answer.GetMet()
-		})
+	answered, region := false, crdt.RegionID(r.Name)
+	ask := func(address string) (*peerv1.NodesResponse, error) { return n.peers.nodes(ctx, region, address) }
+	for _, a := range workflow.Each(n.peers.directory.Addresses(region), workflow.All, ask) {
+		answered, err = answered || a.Err == nil, cmp.Or(a.Err, err)
+		founded, met = founded || a.Value.GetRevision() > 0, met || a.Value.GetMet()
 	}
-	asking.Wait()
 	if answered {
 		err = nil
 	}

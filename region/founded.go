@@ -76,17 +76,8 @@ func readFounded(b []byte) (*founded, error) {
 	return f, nil
 }
 
-func (f *founded) encode() ([]byte, error) {
-	b, err := json.MarshalIndent(f, "", "  ")
-	return append(b, '\n'), err
-}
-
 func (f *founded) write(dir string) error {
-	b, err := f.encode()
-	if err != nil {
-		return err
-	}
-	return folderError(dir, writeWhole(dir, foundedTemp, foundedFile, b))
+	return folderError(dir, writeJSON(dir, foundedTemp, foundedFile, f))
 }
 
 // of returns a configuration with the owner and the regions that the shards began with.
@@ -111,11 +102,8 @@ func (f *founded) before(g *founded) bool {
 
 // tellFounded is what this node tells one that comes in.
 func (n *Node) tellFounded() []byte {
-	b, err := n.founded.Load().encode()
-	if err != nil {
-		return nil
-	}
-	return b
+	b, _ := json.MarshalIndent(n.founded.Load(), "", "  ") // strings and numbers can't fail
+	return append(b, '\n')
 }
 
 // learnFounded asks the region's other nodes what the shards began with, and reports whether one knew. Older builds don't

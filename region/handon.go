@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 const (
@@ -56,10 +57,7 @@ func handOn[S stepper](all []S, ended <-chan struct{}, within time.Duration) {
 			handing.Go(r.StepDown)
 		}
 	}
-	select {
-	case <-ended:
-	case <-late.Done():
-	}
+	_ = clock.Await(late, ended) // shard 0 is handed on in time, whether the parts have ended or not
 	for _, r := range all {
 		if r.Shard() == 0 {
 			r.StepDown()

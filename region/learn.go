@@ -110,8 +110,8 @@ func (l *learner) ask(ctx context.Context, region crdt.RegionID, round int) {
 }
 
 // nodes asks one node of a region for the addresses of all its nodes.
-func (l *learner) nodes(ctx context.Context, region crdt.RegionID, address string) (*peerv1.NodesResponse, error) {
-	answer, err := askNodes(ctx, l.id.Hello(0), address, l.env.Guard.DialOptions(string(region)))
+func (p *peers) nodes(ctx context.Context, region crdt.RegionID, address string) (*peerv1.NodesResponse, error) {
+	answer, err := askNodes(ctx, p.id.Hello(0), address, p.env.Guard.DialOptions(string(region)))
 	if err == nil && answer.GetRegion() != string(region) {
 		return nil, fmt.Errorf("a node of region %.64q answers", answer.GetRegion())
 	}
@@ -138,8 +138,7 @@ func (p *peers) clusters(ctx context.Context) map[crdt.RegionID]string {
 	for _, region := range p.directory.Regions() {
 		asking.Go(func() {
 			for _, address := range p.directory.Addresses(region) {
-				answer, err := askNodes(ctx, p.id.Hello(0), address, p.env.Guard.DialOptions(string(region)))
-				if err == nil && answer.GetRegion() == string(region) {
+				if answer, err := p.nodes(ctx, region, address); err == nil {
 					mu.Lock()
 					defer mu.Unlock()
 					out[region] = answer.GetKafka()
@@ -186,11 +185,7 @@ func (l *learner) save() {
 	}) {
 		return
 	}
-	b, err := json.MarshalIndent(addressBook{AddressesVersion, now}, "", "  ")
-	if err == nil {
-		err = writeWhole(l.env.Config.Data, addressesTemp, addressesFile, append(b, '\n'))
-	}
-	if err != nil {
+	if err := writeJSON(l.env.Config.Data, addressesTemp, addressesFile, addressBook{AddressesVersion, now}); err != nil {
 		l.logger.Warn("could not save the addresses of other regions", "error", err)
 		return
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -36,6 +37,7 @@ import (
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/placement"
 	"github.com/watershed-db/watershed/region/probe"
+	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/service"
 	"github.com/watershed-db/watershed/region/trace"
@@ -315,11 +317,7 @@ func (n *Node) Run(ctx context.Context) error {
 		n.peers.learn(ctx, cmp.Or(n.o.LearnEvery, learnEvery))
 		return nil
 	})
-	scrubbed := make(chan struct{})
-	go func() {
-		defer close(scrubbed)
-		n.scrubber.run(ctx, n.env)
-	}()
+	stopScrubbing := clock.Beside(ctx, func(ctx context.Context) { n.scrubber.run(ctx, n.env) })
 	running.Go(func() error { return n.pages.Serve(n.http) })
 	running.Go(func() error { return n.watchDisk(ctx) })
 	running.Go(func() error { return n.exportTraces(ctx) })
@@ -361,7 +359,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.o.Logger.Info("stopping: the node hands on its leaderships and sources")
 	n.server.Drain()
 	n.stepDown(&parts)
-	<-scrubbed
+	stopScrubbing()
 	closed := n.Close()
 	err := errors.Join(running.Wait(), closed)
 	n.o.Logger.Info("stopped", "took", time.Since(stopping).Round(time.Millisecond).String())
@@ -379,14 +377,7 @@ func (n *Node) closeReplicas() error {
 	if n.local == nil {
 		return nil
 	}
-	replicas := n.local.All()
-	stopped := make([]error, len(replicas))
-	var stopping sync.WaitGroup
-	for i, r := range replicas {
-		stopping.Go(func() { stopped[i] = r.Close() })
-	}
-	stopping.Wait()
-	return errors.Join(stopped...)
+	return errors.Join(lists.Concurrently(n.local.All(), (*replica.Replica).Close)...)
 }
 
 // Close ends everything that Open began. It may be called twice. A node that Run closes needs no Close.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -127,10 +128,7 @@ func (p *peers) lag(id keyspace.ShardID) []*watershedv1.PeerLag {
 	if here == nil || s == nil || !here.IsLeader() {
 		return nil
 	}
-	unreachable := map[crdt.RegionID]bool{}
-	for _, x := range here.State().Unreachable {
-		unreachable[x] = true
-	}
+	unreachable := here.State().Unreachable
 	var out []*watershedv1.PeerLag
 	for _, v := range s.Peers() {
 		level := int64(-1)
@@ -138,7 +136,7 @@ func (p *peers) lag(id keyspace.ShardID) []*watershedv1.PeerLag {
 			level = time.Since(v.Level).Milliseconds()
 		}
 		out = append(out, &watershedv1.PeerLag{
-			Region: string(v.Region), Reachable: !unreachable[v.Region], SilentMs: time.Since(v.Heard).Milliseconds(),
+			Region: string(v.Region), Reachable: !slices.Contains(unreachable, v.Region), SilentMs: time.Since(v.Heard).Milliseconds(),
 			RecordsBehind: v.Behind, TablesBehind: v.Tables, LevelMs: level,
 		})
 	}

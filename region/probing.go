@@ -2,8 +2,8 @@ package region
 
 import (
 	"context"
-	"sync"
 
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/region/probe"
 )
 
@@ -25,13 +25,7 @@ func (n *Node) openProbe() (err error) {
 	}
 	n.metrics.Now.MustRegister(n.prober)
 	n.metrics.Old.MustRegister(n.prober.Old())
-	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	running.Go(func() { n.prober.Run(ctx) })
-	n.probing = func() {
-		cancel()
-		running.Wait()
-	}
+	n.probing = clock.Beside(context.Background(), n.prober.Run)
 	return nil
 }
 

@@ -270,13 +270,7 @@ func readRestore(dir string) (*restoring, error) {
 	return r, nil
 }
 
-func (r restoring) write(dir string) error {
-	b, err := json.MarshalIndent(r, "", "  ")
-	if err != nil {
-		return err
-	}
-	return writeWhole(dir, restoreTemp, restoreFile, append(b, '\n'))
-}
+func (r restoring) write(dir string) error { return writeJSON(dir, restoreTemp, restoreFile, r) }
 
 // seed gives the shards the checkpoints that Restore has fetched. No group runs yet.
 func (n *Node) seed() error {

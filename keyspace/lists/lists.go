@@ -2,7 +2,10 @@
 // each element, so code that runs for each record keeps its own loops.
 package lists
 
-import "slices"
+import (
+	"slices"
+	"sync"
+)
 
 // Map returns what f makes of each element, in order, or nil for an empty list.
 func Map[E, T any](list []E, f func(E) T) []T {
@@ -48,3 +51,14 @@ func All[E any](list []E, match func(E) bool) bool {
 
 // Strings converts a list of names, such as those of regions, to strings.
 func Strings[S ~string](list []S) []string { return Map(list, func(s S) string { return string(s) }) }
+
+// Concurrently is Map with a goroutine for each element. It returns when all have.
+func Concurrently[E, T any](list []E, f func(E) T) []T {
+	out := make([]T, len(list))
+	var running sync.WaitGroup
+	for i, e := range list {
+		running.Go(func() { out[i] = f(e) })
+	}
+	running.Wait()
+	return out
+}

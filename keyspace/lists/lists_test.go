@@ -16,6 +16,9 @@ func TestLoops(t *testing.T) {
 	if got := Filter(list, odd); !slices.Equal(got, []int{3, 5}) || !All(got, odd) {
 		t.Errorf("Filter: %v", got)
 	}
+	if got := Concurrently(list, strconv.Itoa); !slices.Equal(got, Strings(Map(list, strconv.Itoa))) {
+		t.Errorf("Concurrently: %q", got)
+	}
 	if got, ok := Find(list, odd); got != 3 || !ok {
 		t.Errorf("Find: %d, %t", got, ok)
 	}

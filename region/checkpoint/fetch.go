@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -229,10 +230,7 @@ func offer(ctx context.Context, store objects.Store, torn *Cut, damaged string) 
 	slices.SortFunc(cuts, func(a, b *Cut) int { return b.At.Compare(a.At) })
 	for _, c := range cuts {
 		if (c.ID < torn.ID || c.ID == torn.ID && c.Name != torn.Name) && len(c.Parts) == len(torn.Parts) && whole(ctx, store, c, damaged) == nil {
-			name := strconv.FormatUint(c.ID, 10)
-			if c.Name != "" {
-				name = c.Name
-			}
+			name := cmp.Or(c.Name, strconv.FormatUint(c.ID, 10))
 			return fmt.Errorf("the one before it that looks whole is %s, of %s", name, c.At.Format("2006-01-02 15:04:05"))
 		}
 	}

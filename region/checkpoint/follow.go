@@ -50,30 +50,18 @@ func (f *Follower) Step(ctx context.Context) (*Cut, error) {
 	if id == f.last {
 		return cut, nil
 	}
-	var found found
-	if err := fetchCut(ctx, f.store, cut, f.dir, f.logger, found.in(f.have)); err != nil {
+	var mu sync.Mutex
+	found := map[string]File{}
+	there := func(path string, file File) bool {
+		mu.Lock()
+		found[path] = file // or will be there when the step succeeds
+		mu.Unlock()
+		return f.have[path] == file || isThere(path, file)
+	}
+	if err := fetchCut(ctx, f.store, cut, f.dir, f.logger, there); err != nil {
 		f.have = map[string]File{} // some of the files may be overwritten
 		return nil, err
 	}
-	f.have, f.last = found.files(), id
+	f.have, f.last = found, id
 	return cut, nil
 }
-
-// found collects the files of one step. It is safe for concurrent use.
-type found struct {
-	mu  sync.Mutex
-	all map[string]File
-}
-
-// in returns a function that reports whether a file is there. Files in have are not read again.
-func (x *found) in(have map[string]File) func(path string, f File) bool {
-	x.all = map[string]File{}
-	return func(path string, f File) bool {
-		x.mu.Lock()
-		x.all[path] = f // or will be there when the step succeeds
-		x.mu.Unlock()
-		return have[path] == f || isThere(path, f)
-	}
-}
-
-func (x *found) files() map[string]File { return x.all }

@@ -96,10 +96,11 @@ func NewKeeper(o KeeperOptions) *Keeper {
 	if o.Present == nil {
 		o.Present = func() []string { return o.Scope.Nodes }
 	}
-	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
-	if o.Metrics == nil {
-		o.Metrics = NewMetrics()
+	if o.Holders == nil {
+		o.Holders = func(int) []string { return o.Scope.Nodes }
 	}
+	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
+	o.Metrics = cmp.Or(o.Metrics, NewMetrics())
 	o.Metrics.interval.Set(o.Interval.Seconds())
 	return &Keeper{o: o, place: place(o.Region)}
 }
@@ -294,7 +295,7 @@ func (k *Keeper) assign(now time.Time) *uploaders {
 	changed := len(next.Shards) != k.o.Shards
 	next.Shards = append(next.Shards, make([]uploader, max(k.o.Shards-len(next.Shards), 0))...)[:k.o.Shards]
 	for i := range next.Shards {
-		nodes := slices.Sorted(slices.Values(k.holders(i)))
+		nodes := slices.Sorted(slices.Values(k.o.Holders(i)))
 		u := &next.Shards[i]
 		since, away := k.away[i]
 		at := slices.Index(nodes, u.Node)
@@ -316,14 +317,6 @@ func (k *Keeper) assign(now time.Time) *uploaders {
 		return nil
 	}
 	return next
-}
-
-// holders lists the nodes that hold a shard.
-func (k *Keeper) holders(shard int) []string {
-	if k.o.Holders == nil {
-		return k.o.Scope.Nodes
-	}
-	return k.o.Holders(shard)
 }
 
 // upload has every shard uploaded, shard 0 after all others, and returns the parts by shard and the errors. If now is true,

@@ -108,8 +108,6 @@ func (m *Metrics) reused(shard int, n int64) {
 	m.bytes.WithLabelValues(strconv.Itoa(shard), "reused").Add(float64(n))
 }
 
-func (m *Metrics) uploaded(_ int, took time.Duration, err error) { m.done("upload", took, err) }
-
 func (m *Metrics) done(what string, took time.Duration, err error) {
 	if err != nil {
 		m.failures.WithLabelValues(what).Inc()

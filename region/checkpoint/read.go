@@ -21,28 +21,25 @@ func newest(ctx context.Context, store objects.Store, prefix string) (number uin
 
 // readManifest returns a manifest and its checksum.
 func readManifest(ctx context.Context, store objects.Store, key string) (*Manifest, string, error) {
-	body, _, err := store.Get(ctx, key, maxManifest)
-	if err != nil {
-		return nil, "", err
-	}
-	m, err := decodeManifest(body)
-	if err != nil {
-		return nil, "", fmt.Errorf("%s %w", key, err)
-	}
-	return m, sumOf(body), nil
+	return read(ctx, store, key, maxManifest, decodeManifest)
 }
 
 // readCut returns a cut and its checksum.
 func readCut(ctx context.Context, store objects.Store, key string) (*Cut, string, error) {
-	body, _, err := store.Get(ctx, key, maxSmall)
+	return read(ctx, store, key, maxSmall, decodeCut)
+}
+
+// read returns an object of at most so many bytes, decoded, and its checksum.
+func read[T any](ctx context.Context, store objects.Store, key string, most int, decode func([]byte) (*T, error)) (*T, string, error) {
+	body, _, err := store.Get(ctx, key, most)
 	if err != nil {
 		return nil, "", err
 	}
-	c, err := decodeCut(body)
+	v, err := decode(body)
 	if err != nil {
 		return nil, "", fmt.Errorf("%s %w", key, err)
 	}
-	return c, sumOf(body), nil
+	return v, sumOf(body), nil
 }
 
 // List returns a region's checkpoints, oldest first, and then its savepoints by name. Objects that can't be read are left out

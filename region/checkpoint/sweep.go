@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -80,11 +81,7 @@ func (k *Keeper) sweep(ctx context.Context) (err error) {
 			return fmt.Errorf("shard %d: %w", shard, err)
 		}
 	}
-	for key := range k.tables {
-		if !used[key] {
-			delete(k.tables, key)
-		}
-	}
+	maps.DeleteFunc(k.tables, func(key string, _ []string) bool { return !used[key] })
 	n, err := k.o.Store.Abandon(ctx, string(k.place)+"/", now.Add(-k.o.Grace))
 	k.o.Metrics.removed.WithLabelValues("unfinished").Add(float64(n))
 	return err

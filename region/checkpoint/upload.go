@@ -103,9 +103,7 @@ func NewUploader(o UploaderOptions) (*Uploader, error) {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if o.Metrics == nil {
-		o.Metrics = NewMetrics()
-	}
+	o.Metrics = cmp.Or(o.Metrics, NewMetrics())
 	if err := os.RemoveAll(o.Dir); err != nil {
 		return nil, fmt.Errorf("clear %s: %w", o.Dir, err)
 	}
@@ -139,7 +137,7 @@ func (u *Uploader) Upload(ctx context.Context, o Order) (Part, error) {
 	defer s.mu.Unlock()
 	began := u.o.Now()
 	part, err := u.upload(ctx, s, o)
-	u.o.Metrics.uploaded(o.Shard, u.o.Now().Sub(began), err)
+	u.o.Metrics.done("upload", u.o.Now().Sub(began), err)
 	if err != nil {
 		s.base, s.there = nil, nil // the failure may come from outdated memory
 		return Part{}, fmt.Errorf("checkpoint of shard %d: %w", o.Shard, err)

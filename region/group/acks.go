@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 // acks remembers, for each follower, when the last heartbeat that it acknowledged was sent, and at which term. Raft's own
@@ -16,7 +18,7 @@ type acks struct {
 		term  uint64
 		sent  map[raft.ServerID]time.Time
 		has   map[raft.ServerID]uint64 // index up to which a follower's log is this node's
-		moved chan struct{}            // closed when the above change; nil while nobody waits
+		moved clock.Signal             // when the above change
 	}
 }
 
@@ -29,7 +31,7 @@ func (a *acks) note(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raf
 	defer a.mu.Unlock()
 	if a.turnLocked(args.Term) {
 		a.mu.sent[id] = sent
-		a.movedLocked()
+		a.mu.moved.Send()
 	}
 }
 
@@ -39,7 +41,7 @@ func (a *acks) stored(id raft.ServerID, args *raft.AppendEntriesRequest) {
 	defer a.mu.Unlock()
 	if index := args.PrevLogEntry + uint64(len(args.Entries)); a.turnLocked(args.Term) && index > a.mu.has[id] {
 		a.mu.has[id] = index
-		a.movedLocked()
+		a.mu.moved.Send()
 	}
 }
 
@@ -51,22 +53,12 @@ func (a *acks) turnLocked(term uint64) bool {
 	return term == a.mu.term
 }
 
-func (a *acks) movedLocked() {
-	if a.mu.moved != nil {
-		close(a.mu.moved)
-		a.mu.moved = nil
-	}
-}
-
 // holds returns the index up to which a follower is known to hold this node's log, at the last term that it led, and a channel
 // that is closed when there may be more.
 func (a *acks) holds(id raft.ServerID) (index uint64, moved <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.mu.moved == nil {
-		a.mu.moved = make(chan struct{})
-	}
-	return a.mu.has[id], a.mu.moved
+	return a.mu.has[id], a.mu.moved.Next()
 }
 
 // since returns which followers have acknowledged a heartbeat of a term that was sent after a time, and a channel that is
@@ -80,8 +72,5 @@ func (a *acks) since(term uint64, after time.Time) (followers map[raft.ServerID]
 			followers[id] = sent.After(after)
 		}
 	}
-	if a.mu.moved == nil {
-		a.mu.moved = make(chan struct{})
-	}
-	return followers, a.mu.moved
+	return followers, a.mu.moved.Next()
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
@@ -75,10 +76,8 @@ func (a *ages) run() {
 		if time.Since(a.began) > 2*meetWithin {
 			pause = meetCalmly
 		}
-		select {
-		case <-a.closed:
+		if !clock.SleepUnless(a.closed, pause) {
 			return
-		case <-time.After(pause):
 		}
 	}
 }
@@ -88,8 +87,7 @@ func (a *ages) ask(id string) {
 	to := make(chan termAnswer, 1)
 	a.terms.ask(raft.ServerID(id), nodeWide, to)
 	answer := <-to
-	var refused refusal
-	older := errors.As(answer.err, &refused) && admission(refused) == refusedShard
+	older := errors.Is(answer.err, refusal(refusedShard))
 	later := errors.Is(answer.err, errNotAsked) || answer.err == nil && answer.term == notCounted
 	old := answer.err == nil && !later && answer.term > 0 && a.cfg.Behind(id, answer.term) && !mutant.On("old-copy-votes")
 	if old {

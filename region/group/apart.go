@@ -17,8 +17,7 @@ import (
 
 // Await is Join for a node that may have been a member before. If it holds nothing of the group, it stays apart until Admit or Begin.
 func (h *Host) Await(shard uint32, machine Machine) (*Group, error) {
-	g, err := h.newGroup(shard, machine, nil, true)
-	return g, h.startError(shard, err)
+	return h.start(shard, machine, nil, true)
 }
 
 // setApart keeps the group apart if it holds nothing. For a replica that is being rebuilt see rebuild.go.

@@ -111,17 +111,12 @@ func (p *packer) Read(dst []byte) (int, error) {
 		p.buffered = p.buffered[n:]
 		return n, nil
 	}
-	if int64(len(dst)) > p.left {
-		dst = dst[:p.left]
-	}
+	dst = dst[:min(int64(len(dst)), p.left)]
 	var n int
 	if len(dst) > 0 {
 		var err error
 		if n, err = p.file.Read(dst); err != nil {
-			if err == io.EOF {
-				err = io.ErrUnexpectedEOF
-			}
-			return n, fmt.Errorf("archive %s: %w", p.name, err)
+			return n, fmt.Errorf("archive %s: %w", p.name, noEOF(err))
 		}
 	}
 	p.checksum.Write(dst[:n])

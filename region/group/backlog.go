@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/region/limit"
 )
@@ -22,7 +23,7 @@ type Backlog struct {
 		committed int    // how many of them, from the first on
 		bytes     int64  // of those
 		refused   uint64
-		moved     chan struct{} // closed when bytes get fewer; nil while nobody waits
+		moved     clock.Signal // when bytes get fewer
 	}
 }
 
@@ -75,9 +76,8 @@ func (b *Backlog) applied(index uint64) {
 		b.mu.spans = b.mu.spans[1:]
 		b.mu.committed--
 	}
-	if b.mu.bytes < was && b.mu.moved != nil {
-		close(b.mu.moved)
-		b.mu.moved = nil
+	if b.mu.bytes < was {
+		b.mu.moved.Send()
 	}
 }
 
@@ -104,10 +104,7 @@ func (b *Backlog) await(ended <-chan struct{}) {
 			b.mu.Unlock()
 			return
 		}
-		if b.mu.moved == nil {
-			b.mu.moved = make(chan struct{})
-		}
-		moved := b.mu.moved
+		moved := b.mu.moved.Next()
 		b.mu.Unlock()
 		select {
 		case <-moved:

@@ -3,6 +3,8 @@ package group
 import (
 	"sync"
 	"time"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 // calls counts Raft calls in progress. Raft never answers calls that are still queued when it shuts down, so a group first
@@ -44,10 +46,5 @@ func (c *calls) close(bound time.Duration) {
 		close(c.idle)
 	}
 	c.mu.Unlock()
-	limit := time.NewTimer(bound)
-	defer limit.Stop()
-	select {
-	case <-c.idle:
-	case <-limit.C:
-	}
+	clock.SleepUnless(c.idle, bound)
 }

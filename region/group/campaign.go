@@ -46,10 +46,9 @@ const aloneEvery = 50 * time.Millisecond
 func (g *Group) watchAlone() {
 	ended := make(chan struct{}, 1)
 	g.OnLeader(func(l Leadership) {
-		if l.Leader {
-			return
+		if !l.Leader {
+			clock.Wake(ended)
 		}
-		clock.Wake(ended)
 	})
 	for {
 		for g.raft.State() != raft.Leader && g.alone() {
@@ -155,8 +154,7 @@ func (g *Group) gone(peer string) bool {
 		conn.Close()
 		return false
 	}
-	var refused refusal
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.As(err, &refused) && admission(refused) == refusedShard
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, refusal(refusedShard))
 }
 
 // rank is this node's place in the order in which the survivors of peer campaign. It differs from shard to shard, so that
@@ -180,14 +178,7 @@ func rankOf(voters []Member, node, peer string, shard uint32) int {
 }
 
 // pause waits, and says whether the group still runs.
-func (g *Group) pause(d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-g.stopped:
-		return false
-	}
-}
+func (g *Group) pause(d time.Duration) bool { return clock.SleepUnless(g.stopped, d) }
 
 // Campaign makes this node ask for votes at once, if it does not lead and its disk answers. It sends itself the message by which
 // leadership is handed over. So the others vote although they have a leader; their terms and logs can still refuse. This ends an election
@@ -207,13 +198,8 @@ func (g *Group) Campaign() {
 	default:
 		return
 	}
-	self := raft.ServerID(g.host.cfg.NodeID)
-	address := raft.ServerAddress(g.transport.stream.address)
-	args := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{
-		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(self), Addr: []byte(address),
-	}}
 	if err == nil {
-		err = g.transport.campaign(self, address, args)
+		err = g.transport.campaign(raft.ServerID(g.host.cfg.NodeID), raft.ServerAddress(g.transport.stream.address), g.campaignRequest())
 	}
 	if err != nil {
 		g.logger.Warn("campaigning at once failed", "error", err)
@@ -233,4 +219,11 @@ func (g *Group) stepBack() error {
 		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, Addr: []byte(nobody)}, Term: g.raft.CurrentTerm() + 1,
 	}
 	return g.transport.RequestVote(self, raft.ServerAddress(g.transport.stream.address), args, new(raft.RequestVoteResponse))
+}
+
+// campaignRequest returns the request by which this node tells a member, or itself, to ask for votes at once.
+func (g *Group) campaignRequest() *raft.TimeoutNowRequest {
+	return &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{
+		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(g.host.cfg.NodeID), Addr: []byte(g.transport.stream.address),
+	}}
 }

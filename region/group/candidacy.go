@@ -1,6 +1,7 @@
 package group
 
 import (
+	"slices"
 	"strconv"
 	"sync"
 
@@ -32,19 +33,8 @@ func (g *Group) Candidacy() Candidacy {
 	if last, _ := g.log.LastIndex(); last < s.LastIndex { // Raft says it nowhere else
 		s.LastTerm, _ = strconv.ParseUint(g.raft.Stats()["last_snapshot_term"], 10, 64)
 	}
-	future := g.raft.GetConfiguration() // answers from memory
-	if future.Error() != nil {
-		return s
-	}
-	for _, server := range future.Configuration().Servers {
-		if server.Suffrage != raft.Voter {
-			continue
-		}
-		s.Voters++
-		if server.ID == raft.ServerID(g.host.cfg.NodeID) {
-			s.Votes = !g.host.Old()
-		}
-	}
+	voters := g.Voters()
+	s.Voters, s.Votes = len(voters), slices.Contains(voters, g.host.cfg.NodeID) && !g.host.Old()
 	s.Asks = role == raft.Candidate && g.transport.ballot.open(s.Term, s.Voters)
 	return s
 }

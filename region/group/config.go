@@ -113,41 +113,28 @@ type Config struct {
 func (c Config) withDefaults() Config {
 	c.Members = slices.Clone(c.Members)
 	c.Logger = cmp.Or(c.Logger, hclog.NewNullLogger())
-	orDuration(&c.HeartbeatTimeout, 3*time.Second)
-	orDuration(&c.ElectionTimeout, c.HeartbeatTimeout)
-	orDuration(&c.LeaderLeaseTimeout, c.HeartbeatTimeout/2)
-	orDuration(&c.CommitTimeout, time.Second)
-	orDuration(&c.TransportTimeout, 5*time.Second)
-	orDuration(&c.ProposeTimeout, 10*time.Second)
-	orDuration(&c.StoreTimeout, 10*time.Second)
-	orDuration(&c.StallTimeout, min(c.StoreTimeout, time.Second))
-	orUint(&c.SnapshotEntries, 4<<10)
-	orUint(&c.SnapshotBytes, 64<<20)
-	orUint(&c.TrailingEntries, 16<<10)
-	orUint(&c.TrailingBytes, 64<<20)
-	orUint(&c.HoldBytes, 512<<20)
-	c.MaxCommand = cmp.Or(c.MaxCommand, 16<<20)
-	c.MaxUnderWay = cmp.Or(c.MaxUnderWay, 64<<20)
-	c.MaxBacklog = cmp.Or(c.MaxBacklog, 64<<20)
-	if c.Listen == "" {
-		if self, ok := c.member(c.NodeID); ok {
-			c.Listen = self.Address
-		}
-	}
+	or(&c.HeartbeatTimeout, 3*time.Second)
+	or(&c.ElectionTimeout, c.HeartbeatTimeout)
+	or(&c.LeaderLeaseTimeout, c.HeartbeatTimeout/2)
+	or(&c.CommitTimeout, time.Second)
+	or(&c.TransportTimeout, 5*time.Second)
+	or(&c.ProposeTimeout, 10*time.Second)
+	or(&c.StoreTimeout, 10*time.Second)
+	or(&c.StallTimeout, min(c.StoreTimeout, time.Second))
+	or(&c.SnapshotEntries, 4<<10)
+	or(&c.SnapshotBytes, 64<<20)
+	or(&c.TrailingEntries, 16<<10)
+	or(&c.TrailingBytes, 64<<20)
+	or(&c.HoldBytes, 512<<20)
+	or(&c.MaxCommand, 16<<20)
+	or(&c.MaxUnderWay, 64<<20)
+	or(&c.MaxBacklog, 64<<20)
+	self, _ := c.member(c.NodeID)
+	or(&c.Listen, self.Address)
 	return c
 }
 
-func orDuration(field *time.Duration, fallback time.Duration) {
-	if *field == 0 {
-		*field = fallback
-	}
-}
-
-func orUint(field *uint64, fallback uint64) {
-	if *field == 0 {
-		*field = fallback
-	}
-}
+func or[T comparable](field *T, fallback T) { *field = cmp.Or(*field, fallback) }
 
 // Validate reports every rule the configuration breaks, after defaults are filled in.
 func (c Config) Validate() error {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
@@ -68,8 +69,5 @@ func markDamage(dir string, err error) {
 			_ = syncDir(vfs.Default, dir) // nobody is left to be told
 		}
 	}()
-	select {
-	case <-done:
-	case <-time.After(damagedWithin):
-	}
+	clock.SleepUnless(done, damagedWithin)
 }

@@ -69,25 +69,21 @@ func (h *Host) Start(shard uint32, machine Machine) (*Group, error) {
 
 // Found is Start for a group with other first members. All members must be given the same ones.
 func (h *Host) Found(shard uint32, machine Machine, first []Seat) (*Group, error) {
-	return h.start(shard, machine, first)
+	return h.start(shard, machine, first, false)
 }
 
 // Join is Start for a group that others have founded. If it has never run here, it does nothing until its leader adds this node.
 func (h *Host) Join(shard uint32, machine Machine) (*Group, error) {
-	return h.start(shard, machine, nil)
+	return h.start(shard, machine, nil, false)
 }
 
-func (h *Host) start(shard uint32, machine Machine, first []Seat) (*Group, error) {
-	g, err := h.newGroup(shard, machine, first, false)
-	return g, h.startError(shard, err)
-}
-
-func (h *Host) startError(shard uint32, err error) error {
-	if err == nil {
-		return nil
+func (h *Host) start(shard uint32, machine Machine, first []Seat, awaits bool) (*Group, error) {
+	g, err := h.newGroup(shard, machine, first, awaits)
+	if err != nil {
+		markDamage(h.cfg.Dir, err)
+		return nil, fmt.Errorf("start group of shard %d: %w", shard, err)
 	}
-	markDamage(h.cfg.Dir, err)
-	return fmt.Errorf("start group of shard %d: %w", shard, err)
+	return g, nil
 }
 
 func (h *Host) newGroup(shard uint32, machine Machine, first []Seat, awaits bool) (*Group, error) {
@@ -336,9 +332,7 @@ func (g *Group) takeSnapshots() {
 				break
 			}
 			g.logger.Warn("snapshot failed", "error", err)
-			select {
-			case <-time.After(pause):
-			case <-g.stopped:
+			if !g.pause(pause) {
 				return
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/stack"
 )
 
@@ -26,15 +27,13 @@ type guard struct {
 
 	mu struct {
 		sync.Mutex
-		failed  error         // the first failure; never cleared
-		changed chan struct{} // closed, and made again, when late leaves 0 or comes back to it
+		failed  error        // the first failure; never cleared
+		changed clock.Signal // when late leaves 0 or comes back to it
 	}
 }
 
 func newGuard(soft, hard time.Duration, fatal func(error)) *guard {
-	g := &guard{soft: soft, hard: hard, fatal: fatal, broken: make(chan struct{})}
-	g.mu.changed = make(chan struct{})
-	return g
+	return &guard{soft: soft, hard: hard, fatal: fatal, broken: make(chan struct{})}
 }
 
 // err returns the failure that has poisoned the stores, or nil.
@@ -69,7 +68,7 @@ func (g *guard) stalled() bool { return g.late.Load() > 0 }
 func (g *guard) stall() (stalled bool, changed <-chan struct{}) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.stalled(), g.mu.changed
+	return g.stalled(), g.mu.changed.Next()
 }
 
 // count adds to the calls that are late.
@@ -78,8 +77,7 @@ func (g *guard) count(by int64) {
 	defer g.mu.Unlock()
 	now := g.late.Add(by)
 	if (now == 0) != (now-by == 0) {
-		close(g.mu.changed)
-		g.mu.changed = make(chan struct{})
+		g.mu.changed.Send()
 	}
 }
 
@@ -175,8 +173,7 @@ func (g *guard) do(what string, write func() error) error {
 // database stays locked, and the process must end. Any other panic continues.
 func failureOf(panicked any) error {
 	failed, ok := panicked.(error)
-	var bug runtime.Error
-	if panicked != nil && (!ok || errors.As(failed, &bug)) {
+	if panicked != nil && (!ok || errors.As(failed, new(runtime.Error))) {
 		panic(panicked)
 	}
 	return failed

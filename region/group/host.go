@@ -3,12 +3,16 @@ package group
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // Host is what a node's groups share: the lock on its folder, the listener, the log and the stable store.
@@ -187,17 +191,9 @@ func (h *Host) close(transfer bool) error {
 		return nil
 	}
 	h.mu.closed = true
-	groups := make([]*Group, 0, len(h.mu.groups))
-	for _, g := range h.mu.groups {
-		groups = append(groups, g)
-	}
+	groups := slices.Collect(maps.Values(h.mu.groups))
 	h.mu.Unlock()
-	errs := make([]error, len(groups))
-	var stopping sync.WaitGroup
-	for i, g := range groups {
-		stopping.Go(func() { errs[i] = g.halt(transfer) })
-	}
-	stopping.Wait()
+	errs := lists.Concurrently(groups, func(g *Group) error { return g.halt(transfer) })
 	errs = append(errs, h.terms.close(), h.trunks.close())
 	h.ages.close()
 	return errors.Join(errors.Join(errs...), h.listener.close(), h.closeStores())

@@ -25,7 +25,7 @@ type leaderships struct {
 		sync.Mutex
 		now         Leadership
 		subscribers []*subscriber
-		known       chan struct{} // closed when another leader is known, or none any more; nil while nobody waits
+		known       clock.Signal // when another leader is known, or none any more
 	}
 }
 
@@ -65,20 +65,14 @@ func (l *leaderships) set(now Leadership) {
 func (l *leaderships) known() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.mu.known == nil {
-		l.mu.known = make(chan struct{})
-	}
-	return l.mu.known
+	return l.mu.known.Next()
 }
 
 // learned closes what known returned.
 func (l *leaderships) learned() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.mu.known != nil {
-		close(l.mu.known)
-		l.mu.known = nil
-	}
+	l.mu.known.Send()
 }
 
 // tell brings all subscribers up to date.

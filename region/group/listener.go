@@ -3,6 +3,7 @@ package group
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -100,10 +101,8 @@ func (m *listener) run() {
 		conn, err := m.net.Accept()
 		if err != nil {
 			<-m.slots
-			select {
-			case <-m.closed:
+			if !clock.SleepUnless(m.closed, 50*time.Millisecond) { // out of descriptors, say
 				return
-			case <-time.After(50 * time.Millisecond): // out of descriptors, say
 			}
 			if m.repeats.Due("accept") {
 				m.logger.Warn("accepting a connection failed", "error", err)
@@ -242,10 +241,7 @@ func (m *listener) unregister(s *stream) {
 // hangUp ends the connections that removed nodes have dialled.
 func (m *listener) hangUp(removed []string) {
 	m.mu.Lock()
-	streams := make([]*stream, 0, len(m.mu.streams))
-	for _, s := range m.mu.streams {
-		streams = append(streams, s)
-	}
+	streams := slices.Collect(maps.Values(m.mu.streams))
 	m.mu.Unlock()
 	for _, s := range streams {
 		s.mu.Lock()
@@ -261,10 +257,7 @@ func (m *listener) hangUp(removed []string) {
 // connections counts those that others have dialled, and returns how many there may be.
 func (m *listener) connections() (n, most int64) {
 	m.mu.Lock()
-	streams := make([]*stream, 0, len(m.mu.streams))
-	for _, s := range m.mu.streams {
-		streams = append(streams, s)
-	}
+	streams := slices.Collect(maps.Values(m.mu.streams))
 	n, most = int64(len(m.mu.pending)), maxPrefaces+maxTaken*int64(len(streams))
 	m.mu.Unlock()
 	for _, s := range streams {

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/watershed-db/watershed/keyspace/durable"
 )
 
 // lockFolder makes dir and locks it for this process. The lock is released when the returned file is closed or the process
@@ -16,12 +18,8 @@ func lockFolder(dir string) (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, folderError(dir, err)
 	}
-	file, err := os.OpenFile(filepath.Join(dir, "LOCK"), os.O_RDWR|os.O_CREATE, 0o644)
+	file, err := durable.Lock(filepath.Join(dir, "LOCK"), 0o644)
 	if err != nil {
-		return nil, folderError(dir, err)
-	}
-	if err := unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		file.Close()
 		return nil, folderError(dir, err)
 	}
 	return file, nil

@@ -47,7 +47,7 @@ type LogStoreConfig struct {
 // OpenLogStore opens or creates the log store in dir.
 func OpenLogStore(dir string, cfg LogStoreConfig) (*LogStore, error) {
 	cfg.Logger = cmp.Or(cfg.Logger, hclog.NewNullLogger())
-	orDuration(&cfg.Timeout, 10*time.Second)
+	or(&cfg.Timeout, 10*time.Second)
 	return openLogStore(dir, cfg.FS, 0, cfg.Logger, newGuard(cfg.Timeout, cfg.Timeout, cfg.Fatal))
 }
 

@@ -82,10 +82,9 @@ func (f *fsm) Apply(entry *raft.Log) any {
 
 func (f *fsm) count(size int) {
 	entries, bytes := f.entries.Add(1), f.bytes.Add(uint64(size))
-	if entries < f.limitEntries && bytes < f.limitBytes {
-		return
+	if entries >= f.limitEntries || bytes >= f.limitBytes {
+		clock.Wake(f.due)
 	}
-	clock.Wake(f.due)
 }
 
 // Snapshot takes a checkpoint of the machine. It blocks Apply, so it does nothing more.

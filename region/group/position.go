@@ -3,6 +3,8 @@ package group
 import (
 	"context"
 	"sync"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 // position is how far a machine has applied the log. It may be used by any goroutine.
@@ -10,7 +12,7 @@ type position struct {
 	mu struct {
 		sync.Mutex
 		index uint64
-		moved chan struct{} // closed when index rises; nil while nobody waits
+		moved clock.Signal // when index rises
 	}
 }
 
@@ -24,13 +26,9 @@ func (p *position) get() uint64 {
 func (p *position) advance(index uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if index <= p.mu.index {
-		return
-	}
-	p.mu.index = index
-	if p.mu.moved != nil {
-		close(p.mu.moved)
-		p.mu.moved = nil
+	if index > p.mu.index {
+		p.mu.index = index
+		p.mu.moved.Send()
 	}
 }
 
@@ -42,10 +40,7 @@ func (p *position) wait(ctx context.Context, index uint64, stopped <-chan struct
 			p.mu.Unlock()
 			return nil
 		}
-		if p.mu.moved == nil {
-			p.mu.moved = make(chan struct{})
-		}
-		moved := p.mu.moved
+		moved := p.mu.moved.Next()
 		p.mu.Unlock()
 		select {
 		case <-moved:

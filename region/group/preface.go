@@ -61,26 +61,19 @@ const (
 
 // String says why in a few words.
 func (v admission) String() string {
-	switch v {
-	case accepted:
-		return "accepted"
-	case refusedVersion:
-		return "another protocol version"
-	case refusedFrame:
-		return "not a valid first frame"
-	case refusedDeployment:
-		return "another deployment"
-	case refusedRegion:
-		return "another region"
-	case refusedShard:
-		return "shard is not served here"
-	case refusedNode:
-		return "the node was removed from the region"
-	case refusedCertificate:
-		return "the certificate is of another node"
-	default:
+	if v > refusedCertificate {
 		return fmt.Sprintf("admission %d", byte(v))
 	}
+	return [...]string{
+		accepted:           "accepted",
+		refusedVersion:     "another protocol version",
+		refusedFrame:       "not a valid first frame",
+		refusedDeployment:  "another deployment",
+		refusedRegion:      "another region",
+		refusedShard:       "shard is not served here",
+		refusedNode:        "the node was removed from the region",
+		refusedCertificate: "the certificate is of another node",
+	}[v]
 }
 
 var (

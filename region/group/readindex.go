@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
@@ -212,15 +213,7 @@ func (g *Group) verified(ctx context.Context, term uint64, began time.Time) erro
 // followed reports whether a majority, this node among them, has taken a heartbeat of a term that was sent after a time.
 func (g *Group) followed(term uint64, after time.Time) (bool, <-chan struct{}) {
 	followers, moved := g.transport.acks.since(term, after)
-	votes, voters := 0, 0
-	for _, s := range g.raft.GetConfiguration().Configuration().Servers {
-		if s.Suffrage != raft.Voter {
-			continue
-		}
-		voters++
-		if followers[s.ID] || s.ID == raft.ServerID(g.host.cfg.NodeID) {
-			votes++
-		}
-	}
-	return votes > voters/2, moved
+	voters := g.Voters()
+	votes := lists.Count(voters, func(id string) bool { return followers[raft.ServerID(id)] || id == g.host.cfg.NodeID })
+	return votes > len(voters)/2, moved
 }

@@ -36,17 +36,11 @@ func (g *Group) watchDisk() {
 // handOn makes another member campaign at once. Raft's own transfer would wait for its main loop, which may be what hangs.
 // If that member's log lacks too much to win, the others campaign after a heartbeat timeout.
 func (g *Group) handOn() {
-	self := raft.ServerID(g.host.cfg.NodeID)
-	args := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{
-		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(self), Addr: []byte(g.transport.stream.address),
-	}}
+	args := g.campaignRequest()
 	members := g.voters()
 	for i := range members {
 		m := members[(int(g.shard)+i)%len(members)]
-		if m.ID == string(self) {
-			continue
-		}
-		if g.timeoutNow(m, args) {
+		if m.ID != g.host.cfg.NodeID && g.timeoutNow(m, args) {
 			g.heir.Store(&m)
 			return
 		}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 // maxDial bounds how long it may take to connect. A peer is in the same region.
@@ -89,13 +91,11 @@ func (s *stream) open() error {
 	if err := s.listener.register(s); err != nil {
 		return err
 	}
-	select {
-	case <-s.closed:
+	if clock.Closed(s.closed) {
 		s.listener.unregister(s)
 		return net.ErrClosed
-	default:
-		return nil
 	}
+	return nil
 }
 
 // streamConn tells its stream when it is closed.

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 // The files of a snapshot travel beside Raft, on a connection of their own. Then Raft's own message installs the snapshot and names the
@@ -125,8 +127,7 @@ func (t *transport) install(id raft.ServerID, target raft.ServerAddress, args *r
 	}
 	needs := func() { t.holds.need(id, args.LastLogIndex) }
 	err = t.sendTables(id, target, args.Term, manifest, s, needs)
-	var refused refusal
-	if errors.As(err, &refused) && admission(refused) == refusedFrame { // it knows no such connections
+	if errors.Is(err, refusal(refusedFrame)) { // it knows no such connections
 		end, err := t.turn(needs)
 		if err != nil {
 			return err
@@ -188,10 +189,8 @@ func (t *transport) sendTables(id raft.ServerID, target raft.ServerAddress, term
 		if member := t.member.Load(); member != nil && !(*member)(id) {
 			return err
 		}
-		select {
-		case <-t.stream.closed:
-			return raft.ErrTransportShutdown
-		case <-time.After(sendAgain):
+		if err := t.wait(sendAgain); err != nil {
+			return err
 		}
 	}
 }
@@ -287,15 +286,10 @@ func (t *transport) sendFile(conn net.Conn, term uint64, s *snapshotReader, f sn
 }
 
 func (t *transport) wait(d time.Duration) error {
-	if d <= 0 {
-		return nil
-	}
-	select {
-	case <-time.After(d):
-		return nil
-	case <-t.stream.closed:
+	if d > 0 && !clock.SleepUnless(t.stream.closed, d) {
 		return raft.ErrTransportShutdown
 	}
+	return nil
 }
 
 // readNeed reads the offset from which a file is needed.

@@ -135,8 +135,7 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		if err == nil {
 			t.reached(id, args, resp)
 		}
-		var unreachable *dialError
-		if !errors.As(err, &unreachable) {
+		if !errors.As(err, new(*dialError)) {
 			return err
 		}
 		if !t.leads(args.Term) {
@@ -145,10 +144,8 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		if member := t.member.Load(); member != nil && !(*member)(id) { // it is to come back no more
 			return err
 		}
-		select {
-		case <-t.stream.closed:
-			return raft.ErrTransportShutdown
-		case <-time.After(redial):
+		if err := t.wait(redial); err != nil {
+			return err
 		}
 	}
 }
@@ -232,8 +229,7 @@ func (t *transport) retry(call func() error) error {
 	start := time.Now()
 	for attempt := 0; ; attempt++ {
 		err := call()
-		var unreachable *dialError
-		if err == nil || attempt >= pooledConns || errors.As(err, &unreachable) || time.Since(start) > t.patience {
+		if err == nil || attempt >= pooledConns || errors.As(err, new(*dialError)) || time.Since(start) > t.patience {
 			return err
 		}
 	}

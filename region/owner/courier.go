@@ -64,10 +64,7 @@ func (l *courier) put(shard uint32, m election.Message, entries [][]byte) {
 		l.putLease(election.ShardID(shard), m)
 	} else {
 		x := &peerv1.OwnMessage{Shard: shard, Message: m.AppendTo(nil), Entries: entries}
-		size := len(x.Message) + 16
-		for _, e := range entries {
-			size += len(e)
-		}
+		size := queuedSize(x)
 		// Messages without entries are exempt from the byte limit: votes and acknowledgements are what frees space.
 		if len(l.mu.messages) >= maxCourierMessages || len(entries) > 0 && l.mu.bytes+size > maxCourierBytes {
 			l.dropped.Add(1)
@@ -107,11 +104,7 @@ func (l *courier) take() *peerv1.OwnRequest {
 	l.mu.leases = nil
 	size, n := 0, 0
 	for n < len(l.mu.messages) && size < requestBytes {
-		x := l.mu.messages[n]
-		size += len(x.Message) + 16
-		for _, e := range x.Entries {
-			size += len(e)
-		}
+		size += queuedSize(l.mu.messages[n])
 		n++
 	}
 	out.Messages = append(out.Messages, l.mu.messages[:n]...)
@@ -134,9 +127,7 @@ func (l *courier) run(ctx context.Context) {
 	for next := 0; ctx.Err() == nil; next++ {
 		addresses := l.addresses()
 		if len(addresses) == 0 {
-			if !clock.Sleep(ctx, courierPause) {
-				return
-			}
+			clock.Sleep(ctx, courierPause)
 			continue
 		}
 		address := addresses[next%len(addresses)]
@@ -201,12 +192,7 @@ func (l *courier) stream(ctx context.Context, address string) error {
 		}
 	})
 	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-l.wake:
-		}
-		if !l.urgent() && !clock.Sleep(ctx, linger) {
+		if clock.Await(ctx, l.wake) != nil || !l.urgent() && !clock.Sleep(ctx, linger) {
 			return context.Cause(ctx)
 		}
 		for x := l.take(); x != nil; x = l.take() {
@@ -218,4 +204,13 @@ func (l *courier) stream(ctx context.Context, address string) error {
 			}
 		}
 	}
+}
+
+func queuedSize(x *peerv1.OwnMessage) int { return len(x.Message) + 16 + sizeOf(x.Entries) }
+
+func sizeOf(entries [][]byte) (bytes int) {
+	for _, e := range entries {
+		bytes += len(e)
+	}
+	return bytes
 }

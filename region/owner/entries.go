@@ -1,27 +1,18 @@
 package owner
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 )
 
 // messageBytes is about how much payload one message carries.
 const messageBytes = 1 << 20
 
 // sendEntries sends entries with their payload, in as many messages as that takes: each part is a valid message of its own.
-func (l *leading) sendEntries(to crdt.RegionID, m election.Message) (err error) {
-	snap, err := l.o.Replica.Snapshot()
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, snap.Close()) }()
-	r, err := snap.Owned()
-	if err != nil {
-		return err
-	}
+func (l *leading) sendEntries(to crdt.RegionID, m election.Message, r *ownedtable.Reader) error {
 	whole := m.Write
 	for from := whole.Prev; from.Position < whole.Last; {
 		first := from.Position + 1

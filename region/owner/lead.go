@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/region/ownedlog"
 	"github.com/watershed-db/watershed/region/shard"
@@ -139,10 +140,7 @@ func (l *leading) signal() {
 func (l *leading) offer(x incoming) {
 	l.in.Lock()
 	defer l.in.Unlock()
-	size := 0
-	for _, e := range x.entries {
-		size += len(e)
-	}
+	size := sizeOf(x.entries)
 	if l.in.ended || len(l.in.inbox) >= maxInbox || size > 0 && l.in.size+size > maxInboxBytes {
 		l.stats.dropped.Add(1)
 		return
@@ -314,16 +312,12 @@ func (l *leading) send(m election.Message) {
 	if m.Kind == election.Ask { // counted from a little earlier, so that those of shards that ticked late go in one message too
 		m.Stamp -= m.Stamp % l.o.Tick
 	}
-	if m.Kind != election.Entries {
-		l.o.Regions.Send(to, l.id, m, nil)
-		return
-	}
 	member, _ := l.state.Record.Config().Find(m.To)
-	if member.Role == election.Witness || ownedlog.Payloads(m.Write) == 0 {
+	if m.Kind != election.Entries || member.Role == election.Witness || ownedlog.Payloads(m.Write) == 0 {
 		l.o.Regions.Send(to, l.id, m, nil)
 		return
 	}
-	if err := l.sendEntries(to, m); err != nil {
+	if err := l.readOwned(func(_ *shard.Snapshot, r *ownedtable.Reader) error { return l.sendEntries(to, m, r) }); err != nil {
 		l.logger.Warn("entries for another region can't be read", "region", to, "error", err)
 	}
 }
@@ -359,12 +353,7 @@ func (l *leading) toProve(list []election.Message) {
 
 // prove sends the messages that wait for proof of leadership, with one proof for all of them.
 func (l *leading) prove() {
-	for {
-		select {
-		case <-l.ctx.Done():
-			return
-		case <-l.proofs:
-		}
+	for clock.Await(l.ctx, l.proofs) == nil {
 		l.in.Lock()
 		list := l.in.proofs
 		l.in.proofs = nil

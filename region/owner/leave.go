@@ -1,6 +1,7 @@
 package owner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,10 +32,7 @@ func (l *leading) leaveOut(ctx context.Context, o *order) error {
 		return nil
 	}
 	out, _, err := l.stepFor(ctx, election.Remove{Member: m.ID}, l.o.Clock.Now(), nil)
-	why := errors.Join(err, out.Refused)
-	if why == nil {
-		why = election.ErrBusy
-	}
+	why := cmp.Or(errors.Join(err, out.Refused), election.ErrBusy)
 	o.finish(election.Note{}, fmt.Errorf("shard %d: %w", l.id, why))
 	return err
 }

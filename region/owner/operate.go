@@ -9,6 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
@@ -66,12 +67,10 @@ func (s *Shard) give(ctx context.Context, o *order) error {
 		o.finish(election.Note{}, s.notLeader())
 		return o.err
 	}
-	select {
-	case <-o.done:
-		return o.err
-	case <-ctx.Done():
-		return context.Cause(ctx)
+	if err := clock.Await(ctx, o.done); err != nil {
+		return err
 	}
+	return o.err
 }
 
 // order queues an order. It returns false if the order would never run.
@@ -143,11 +142,7 @@ func (l *leading) obey(ctx context.Context, o *order) error {
 	}
 	if out.Refused != nil {
 		l.flipping = nil
-		err := fmt.Errorf("shard %d: %w", l.id, out.Refused)
-		if _, ok := errors.AsType[*election.NotOwnerError](out.Refused); ok {
-			err = l.notOwner()
-		}
-		o.finish(election.Note{}, err)
+		o.finish(election.Note{}, l.orderRefused(out.Refused))
 	}
 	return nil
 }
@@ -230,21 +225,23 @@ func (l *leading) takeIn(ctx context.Context, o *order) error {
 		return nil
 	}
 	out, _, err := l.stepFor(ctx, e, l.o.Clock.Now(), nil)
-	if err == nil && out.Refused != nil {
-		err := fmt.Errorf("shard %d: %w", l.id, out.Refused)
-		if _, ok := errors.AsType[*election.NotOwnerError](out.Refused); ok {
-			err = l.notOwner()
-		}
+	switch {
+	case err != nil:
 		o.finish(election.Note{}, err)
-		return nil
+	case out.Refused != nil:
+		o.finish(election.Note{}, l.orderRefused(out.Refused))
+	default: // it asks again, until what was written is confirmed
+		o.finish(election.Note{}, fmt.Errorf("shard %d: %w", l.id, election.ErrBusy))
 	}
-	if err == nil { // it asks again, until what was written is confirmed
-		err2 := fmt.Errorf("shard %d: %w", l.id, election.ErrBusy)
-		o.finish(election.Note{}, err2)
-		return nil
-	}
-	o.finish(election.Note{}, err)
 	return err
+}
+
+// orderRefused returns the error for an order that the election has refused.
+func (l *leading) orderRefused(why error) error {
+	if _, ok := errors.AsType[*election.NotOwnerError](why); ok {
+		return l.notOwner()
+	}
+	return fmt.Errorf("shard %d: %w", l.id, why)
 }
 
 // stood records which of a newcomer's entries were in the log when it first asked to join.
@@ -256,10 +253,7 @@ type stood struct {
 // recall returns which of a newcomer's entries survive. It decides at the first request, because the log may be truncated
 // once the region's old member is left out.
 func (l *leading) recall(a *addition) election.Position {
-	if len(a.held) == 0 {
-		return 0
-	}
-	if mutant.On("coming-back-is-a-loss") {
+	if len(a.held) == 0 || mutant.On("coming-back-is-a-loss") {
 		return 0
 	}
 	was := l.stood[a.region]

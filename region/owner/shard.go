@@ -122,8 +122,8 @@ type Shard struct {
 	anew   atomic.Bool // whether an owner that is alone was told that its disks may be an old copy, since this node was started
 
 	mu    sync.Mutex
-	now   *leading      // nil while this node does not lead
-	begun chan struct{} // closed when now is set, and when this node does not lead any more; made again then
+	now   *leading     // nil while this node does not lead
+	begun clock.Signal // when now is set, and when this node does not lead any more
 	wake  chan struct{}
 }
 
@@ -132,7 +132,7 @@ func New(o Options) *Shard {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	o.Tail = cmp.Or(o.Tail, defaultTail)
 	id := o.Replica.Config().Shard
-	return &Shard{o: o, id: id, logger: o.Logger.With("shard", id), begun: make(chan struct{}), wake: make(chan struct{}, 1)}
+	return &Shard{o: o, id: id, logger: o.Logger.With("shard", id), wake: make(chan struct{}, 1)}
 }
 
 const (
@@ -153,9 +153,7 @@ func (s *Shard) Run(ctx context.Context) {
 			return
 		}
 		s.logger.Debug("begins anew", "error", err)
-		if !clock.Sleep(ctx, retry) {
-			return
-		}
+		clock.Sleep(ctx, retry)
 	}
 }
 
@@ -211,8 +209,7 @@ func (s *Shard) begin(l *leading) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.now = l
-	close(s.begun)
-	s.begun = make(chan struct{})
+	s.begun.Send()
 }
 
 // beginWithin is how long a write waits for a node that leads the shard's group but not yet its owned log, because it is
@@ -224,7 +221,7 @@ func (s *Shard) awaitLeading(ctx context.Context) *leading {
 	var late <-chan time.Time
 	for {
 		s.mu.Lock()
-		l, begun := s.now, s.begun
+		l, begun := s.now, s.begun.Next()
 		s.mu.Unlock()
 		if l != nil || !s.o.Replica.Status().Leads() {
 			return l

@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
+	"github.com/watershed-db/watershed/region/shard"
 )
 
 // defaultTail is the default of Options.Tail.
@@ -65,29 +66,32 @@ func (l *leading) weigh(now time.Duration) {
 
 // Sizes returns what this node's copy of the owned log and its ledger keep.
 func (s *Shard) Sizes() (sizes ownedtable.Sizes, err error) {
-	snap, err := s.o.Replica.Snapshot()
-	if err != nil {
-		return sizes, err
-	}
-	defer func() { err = errors.Join(err, snap.Close()) }()
-	r, err := snap.Owned()
-	if err != nil {
-		return sizes, err
-	}
-	return r.Sizes(snap.Ownership().Record.Confirmed)
+	err = s.readOwned(func(snap *shard.Snapshot, r *ownedtable.Reader) (err error) {
+		sizes, err = r.Sizes(snap.Ownership().Record.Confirmed)
+		return err
+	})
+	return sizes, err
 }
 
 // Turns lists the last entries of the owned log by which an owner began or members changed, with what this node's replica held
 // there.
 func (s *Shard) Turns() (turns []ownedtable.Turn, err error) {
+	err = s.readOwned(func(_ *shard.Snapshot, r *ownedtable.Reader) (err error) {
+		turns, err = r.Turns()
+		return err
+	})
+	return turns, err
+}
+
+// readOwned calls read with a snapshot of the shard and a reader of its owned tables.
+func (s *Shard) readOwned(read func(*shard.Snapshot, *ownedtable.Reader) error) error {
 	snap, err := s.o.Replica.Snapshot()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	defer func() { err = errors.Join(err, snap.Close()) }()
 	r, err := snap.Owned()
-	if err != nil {
-		return nil, err
+	if err == nil {
+		err = read(snap, r)
 	}
-	return r.Turns()
+	return errors.Join(err, snap.Close())
 }

@@ -18,37 +18,30 @@ const stateBytes = 1 << 20
 
 // ErrNoState means that the state at the requested entry id is not available: the log has another history, or no longer reaches
 // back that far.
-var ErrNoState = errors.New("no state at that mark is known")
+var ErrNoState = errors.New("no state at that entry is known")
 
 // State hands out the state of the shard's owned tables at an entry id, with the digest of the whole beside each chunk. It reads
 // what this node's replica holds.
-func (s *Shard) State(ctx context.Context, at election.EntryID, send func(digest ownedtable.Digest, rows []byte) error) (err error) {
-	snap, err := s.o.Replica.Snapshot()
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, snap.Close()) }()
-	r, err := snap.Owned()
-	if err != nil {
-		return err
-	}
-	if !snap.Ownership().Record.Holds(at) || at.Position < r.Begins() {
-		return fmt.Errorf("shard %d: %w: %v", s.id, ErrNoState, at)
-	}
-	x, err := r.Export(at.Position)
-	if err != nil {
-		return err
-	}
-	for ctx.Err() == nil {
-		rows, err := x.Next(stateBytes)
-		if err != nil || rows == nil {
+func (s *Shard) State(ctx context.Context, at election.EntryID, send func(digest ownedtable.Digest, rows []byte) error) error {
+	return s.readOwned(func(snap *shard.Snapshot, r *ownedtable.Reader) error {
+		if !snap.Ownership().Record.Holds(at) || at.Position < r.Begins() {
+			return fmt.Errorf("shard %d: %w: %v", s.id, ErrNoState, at)
+		}
+		x, err := r.Export(at.Position)
+		if err != nil {
 			return err
 		}
-		if err := send(x.Digest(), rows); err != nil {
-			return err
+		for ctx.Err() == nil {
+			rows, err := x.Next(stateBytes)
+			if err != nil || rows == nil {
+				return err
+			}
+			if err := send(x.Digest(), rows); err != nil {
+				return err
+			}
 		}
-	}
-	return context.Cause(ctx)
+		return context.Cause(ctx)
+	})
 }
 
 // held reports whether the state that a message announces is already here, or is not needed. Otherwise it starts fetching
@@ -78,16 +71,11 @@ func (l *leading) held(x incoming) (bool, error) {
 }
 
 func (l *leading) staged(at election.EntryID) (ok bool, err error) {
-	snap, err := l.o.Replica.Snapshot()
-	if err != nil {
-		return false, err
-	}
-	defer func() { err = errors.Join(err, snap.Close()) }()
-	r, err := snap.Owned()
-	if err != nil {
-		return false, err
-	}
-	return r.Staged(at), nil
+	err = l.readOwned(func(_ *shard.Snapshot, r *ownedtable.Reader) error {
+		ok = r.Staged(at)
+		return nil
+	})
+	return ok, err
 }
 
 // fetch downloads a state into a second copy.

@@ -1,6 +1,7 @@
 package owner
 
 import (
+	"maps"
 	"sync"
 	"time"
 )
@@ -41,11 +42,7 @@ func (w *Wall) Hear(node string, wall time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := w.clock.Now()
-	for n, t := range w.heard {
-		if now-t.at > heardFor {
-			delete(w.heard, n)
-		}
-	}
+	maps.DeleteFunc(w.heard, func(_ string, t told) bool { return now-t.at > heardFor })
 	if _, known := w.heard[node]; known || len(w.heard) < maxHeard {
 		w.heard[node] = told{wall, now}
 	}

@@ -165,9 +165,8 @@ func (l *leading) propose(ctx context.Context) error {
 
 // refusal returns the error for a write that was not accepted.
 func (l *leading) refusal(err error) error {
-	var other *election.NotOwnerError
 	switch {
-	case errors.As(err, &other):
+	case errors.As(err, new(*election.NotOwnerError)):
 		if mutant.On("redirect-as-success") {
 			return nil
 		}

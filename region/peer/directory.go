@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 const (
@@ -57,21 +58,10 @@ func (d *Directory) Addresses(region crdt.RegionID) []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var out []string
-	add := func(a string) {
-		if !slices.Contains(out, a) {
+	for _, a := range slices.Concat([]string{e.first}, lists.Filter(e.told, func(a string) bool { return e.proven[a] }), e.seeds) {
+		if a != "" && !slices.Contains(out, a) {
 			out = append(out, a)
 		}
-	}
-	if e.first != "" {
-		add(e.first)
-	}
-	for _, a := range e.told {
-		if e.proven[a] {
-			add(a)
-		}
-	}
-	for _, a := range e.seeds {
-		add(a)
 	}
 	return out
 }
@@ -89,12 +79,7 @@ func (d *Directory) toldAnd(region crdt.RegionID, proven bool) (out []string) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, a := range e.told {
-		if e.proven[a] == proven {
-			out = append(out, a)
-		}
-	}
-	return out
+	return lists.Filter(e.told, func(a string) bool { return e.proven[a] == proven })
 }
 
 // Tell records up to MaxLearned addresses that a region's node announced, and returns those that should no longer be

@@ -77,7 +77,7 @@ func (f *feed) run(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-f.server.quit:
-			return status.Error(codes.Unavailable, "the node is stopping")
+			return errStopping
 		}
 	}
 }
@@ -95,7 +95,7 @@ func (f *feed) listen() error {
 			return fmt.Errorf("%w: a credit of %d bytes on top of %d", ErrProtocol, m.Credit, f.credit)
 		}
 		f.credit += int64(m.Credit)
-		if err := errors.Join(f.out.book.take(m.Standings, 0), f.out.book.takeMarks(m.Marks, 0, tableHead{})); err != nil {
+		if err := errors.Join(f.out.book.take(m.Standings, 0), f.out.book.takeTips(m.Marks, 0, tableHead{})); err != nil {
 			return err
 		}
 	}

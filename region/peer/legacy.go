@@ -82,9 +82,7 @@ func (p *puller) inheritFrom(ctx context.Context, conn *link) error {
 	}
 	// The peer delays what it has from other regions for a while.
 	for came := time.Now(); time.Since(came) < 2*(p.timing.Forward+p.timing.Heartbeat); {
-		silence := time.AfterFunc(p.timing.Silence, cancel)
-		m, err := stream.Recv()
-		silence.Stop()
+		m, err := receiveWithin(stream, cancel, p.timing.Silence)
 		if err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -103,11 +104,7 @@ type Timing struct {
 }
 
 func (t Timing) withDefaults() Timing {
-	or := func(d *time.Duration, fallback time.Duration) {
-		if *d == 0 {
-			*d = fallback
-		}
-	}
+	or := func(d *time.Duration, fallback time.Duration) { *d = cmp.Or(*d, fallback) }
 	or(&t.Heartbeat, 200*time.Millisecond)
 	or(&t.Summaries, 100*time.Millisecond)
 	or(&t.Silence, 1500*time.Millisecond)

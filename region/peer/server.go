@@ -76,13 +76,11 @@ func (s *Server) Wait() { s.streams.Wait() }
 func (s *Server) enter() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	select {
-	case <-s.quit:
-		return status.Error(codes.Unavailable, "the node is stopping")
-	default:
-		s.streams.Add(1)
-		return nil
+	if clock.Closed(s.quit) {
+		return errStopping
 	}
+	s.streams.Add(1)
+	return nil
 }
 
 // Check refuses a caller that does not belong to this deployment; the other methods of the service use it too.
@@ -225,7 +223,7 @@ func (in *intake) first(ctx context.Context, quit chan struct{}) (*peerv1.PullRe
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	case <-quit:
-		return nil, status.Error(codes.Unavailable, "the node is stopping")
+		return nil, errStopping
 	}
 	clock.Wake(in.wake) // the wait above may have taken the signal of a later message too
 	in.mu.Lock()
@@ -235,3 +233,5 @@ func (in *intake) first(ctx context.Context, quit chan struct{}) (*peerv1.PullRe
 	}
 	return in.list[0], nil
 }
+
+var errStopping = status.Error(codes.Unavailable, "the node is stopping")

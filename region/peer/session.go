@@ -126,19 +126,13 @@ func (s *session) say(m *peerv1.PullRequest) error {
 // keepSaying sends keepalives while the working goroutine is busy, because a peer that hears nothing ends the stream. The
 // working goroutine must call stop before it sends anything itself.
 func (s *session) keepSaying(ctx context.Context) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var saying sync.WaitGroup
-	saying.Go(func() {
+	return clock.Beside(ctx, func(ctx context.Context) {
 		for clock.Sleep(ctx, sayEvery) {
 			if s.say(&peerv1.PullRequest{}) != nil {
 				return // what ended the stream is what receiving finds
 			}
 		}
 	})
-	return func() {
-		cancel()
-		saying.Wait()
-	}
 }
 
 // receive reads the peer's messages until the stream ends. It never waits for them to be processed: credit bounds the
@@ -176,7 +170,7 @@ func (s *session) takeSummaries(m *peerv1.PullResponse) error {
 	if err := s.book.take(m.Standings, m.StandingsIndex); err != nil {
 		return err
 	}
-	if err := s.book.takeMarks(m.Marks, m.MarksIndex, tableHead{table.Actor(m.Actor), m.Floor, m.Swept}); err != nil {
+	if err := s.book.takeTips(m.Marks, m.MarksIndex, tableHead{table.Actor(m.Actor), m.Floor, m.Swept}); err != nil {
 		return err
 	}
 	if len(m.Standings) > 0 || m.Marks != nil {

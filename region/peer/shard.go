@@ -37,12 +37,7 @@ func New(o Options) *Shard {
 			s.pullers = append(s.pullers, newPuller(s, m))
 		}
 	}
-	slices.SortFunc(s.pullers, func(a, b *puller) int {
-		if a.peer.Region < b.peer.Region {
-			return -1
-		}
-		return 1
-	})
+	slices.SortFunc(s.pullers, func(a, b *puller) int { return cmp.Compare(a.peer.Region, b.peer.Region) })
 	return s
 }
 

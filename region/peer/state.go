@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/router"
@@ -69,10 +70,7 @@ func stateHead(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID, 
 	head *peerv1.StateHead, open []way, err error,
 ) {
 	head = &peerv1.StateHead{Horizon: g.Horizon, AppliedIndex: snap.Index, Declared: g.Declared(region)}
-	frontier := crdt.Frontier{}
-	for _, st := range g.SourceStates(region) {
-		frontier[st.Source] = st.Point
-	}
+	frontier := g.OriginPoints(region)
 	head.Frontier = crdt.AppendFrontier(nil, frontier)
 	for _, src := range have.Sources() {
 		p, own := have[src], frontier[src]
@@ -103,11 +101,9 @@ func (s *Server) cells(snap *shard.Snapshot, g *shard.Generation, region crdt.Re
 		chunk.Deltas, size = chunk.Deltas[:0], 0
 	}
 	err := snap.Slots(g, region, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
-		select {
-		case <-s.quit:
-			failed = status.Error(codes.Unavailable, "the node is stopping")
+		if clock.Closed(s.quit) {
+			failed = errStopping
 			return false
-		default:
 		}
 		slot.Key = append([]byte(nil), slot.Key...)
 		chunk.Deltas = append(chunk.Deltas, crdt.Delta{Slot: slot, Cell: append([]byte(nil), cell...)})

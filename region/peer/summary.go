@@ -161,8 +161,8 @@ func newBook() *book {
 	return &book{told: map[crdt.GenerationID]*Summary{}, changed: map[originKey]uint64{}}
 }
 
-// takeMarks records a peer's report on tables; nil means nothing new. It fails with ErrProtocol.
-func (b *book) takeMarks(encoded []byte, index uint64, head tableHead) error {
+// takeTips records a peer's report on tables; nil means nothing new. It fails with ErrProtocol.
+func (b *book) takeTips(encoded []byte, index uint64, head tableHead) error {
 	if len(encoded) == 0 {
 		return nil
 	}

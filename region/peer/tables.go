@@ -7,10 +7,9 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
@@ -173,12 +172,10 @@ func (s *Server) tables(sh *Shard, stream grpc.ServerStreamingServer[peerv1.Tabl
 		return err
 	}
 	send := func(c *tables.Chunk) error {
-		select {
-		case <-s.quit:
-			return status.Error(codes.Unavailable, "the node is stopping")
-		default:
-			return stream.Send(&peerv1.TablesChunk{Chunk: shard.Encode(c)})
+		if clock.Closed(s.quit) {
+			return errStopping
 		}
+		return stream.Send(&peerv1.TablesChunk{Chunk: shard.Encode(c)})
 	}
 	if err := snap.Tables().Rows(chunkBytes, func(part []tables.Row) error { return send(&tables.Chunk{Rows: part}) }); err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/durable"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/registry"
@@ -201,12 +202,7 @@ func (r *Replica) out(l *life, d *Damage) {
 	}
 	r.renewing.Lock()
 	defer r.renewing.Unlock()
-	select {
-	case <-r.quit: // Close does it
-		return
-	default:
-	}
-	if l.ended.Load() {
+	if clock.Closed(r.quit) || l.ended.Load() { // Close stops it, or it is stopped
 		return
 	}
 	if err := l.stop(); err != nil {

@@ -36,7 +36,7 @@ func (r *Replica) Lead(task func(ctx context.Context)) {
 func (r *Replica) nextReign(last *reign) (*reign, bool) {
 	for {
 		r.mu.Lock()
-		now, changed := r.mu.reign, r.mu.changed
+		now, changed := r.mu.reign, r.mu.changed.Next()
 		r.mu.Unlock()
 		if now != nil && now != last {
 			return now, true
@@ -77,6 +77,5 @@ func (r *Replica) lead(l group.Leadership) {
 		ctx, cancel := context.WithCancel(context.Background())
 		r.mu.reign = &reign{ctx, cancel}
 	}
-	close(r.mu.changed)
-	r.mu.changed = make(chan struct{})
+	r.mu.changed.Send()
 }

@@ -126,10 +126,8 @@ func (r *Replica) BeginAs(c shard.Config) error {
 // renewLocked ends a life of the replica and begins the next one, with drop in between. It returns the damage that had
 // taken the replica out.
 func (r *Replica) renewLocked(why string, drop func() error) (was *Damage, err error) {
-	select {
-	case <-r.quit:
+	if clock.Closed(r.quit) {
 		return nil, group.ErrStopped
-	default:
 	}
 	old := r.life.Load()
 	by := &Damage{Version: damageVersion, Time: time.Now().UTC(), File: r.o.Dir, What: why}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -73,9 +74,8 @@ type Replica struct {
 
 	mu struct {
 		sync.Mutex
-		reign *reign // of this node, nil while another one leads
-		// changed is closed when reign changes.
-		changed chan struct{}
+		reign   *reign       // of this node, nil while another one leads
+		changed clock.Signal // when reign changes
 	}
 }
 
@@ -91,7 +91,6 @@ func Open(o Options) (*Replica, error) {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	r := &Replica{o: o, id: o.Shard.Shard, hasRoom: o.Room, logger: o.Logger.With("shard", o.Shard.Shard), quit: make(chan struct{}),
 		entries: semaphore.NewWeighted(entriesAtOnce)}
-	r.mu.changed = make(chan struct{})
 	r.log = o.Host.Log()
 	if err := o.Host.ResumeRebuild(uint32(r.id), r.drop); err != nil {
 		return nil, fmt.Errorf("open shard %d: %w", r.id, err)
@@ -311,14 +310,6 @@ func (r *Replica) WaitApplied(ctx context.Context, index uint64) error {
 		return err
 	}
 	return r.whole()
-}
-
-// ReadLog returns the encoded command at index, if it has been applied here and the log still holds it.
-func (r *Replica) ReadLog(index uint64) (command []byte, ok bool, err error) {
-	if err := r.whole(); err != nil {
-		return nil, false, err
-	}
-	return r.life.Load().group.ReadLog(index)
 }
 
 // Unapplied calls each with the encoded commands in this node's log that it has not applied; see group.Group.

@@ -81,15 +81,11 @@ func (fs *feeds) join(s *Server, w *watch) (leave func()) {
 			fs.of = map[feedKey]*feed{}
 		}
 		fs.of[k] = f
-		ctx, stop := context.WithCancel(context.Background())
 		deaf := f.replica.Observe(f.observe)
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
+		f.stop = clock.Beside(context.Background(), func(ctx context.Context) {
 			defer deaf()
 			f.run(ctx)
-		}()
-		f.stop = func() { stop(); <-done }
+		})
 	}
 	f.add(w)
 	return func() {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -170,11 +169,8 @@ func (s *Server) reflects(ctx context.Context, r *replica.Replica, id crdt.Gener
 	for _, p := range seen {
 		w[fromSource(p)] = p.GetOffset()
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	var telling sync.WaitGroup
-	telling.Go(func() { s.o.Router.Want(ctx, r.Shard(), id, w) })
-	defer telling.Wait()
-	defer cancel()
+	stop := clock.Beside(ctx, func(ctx context.Context) { s.o.Router.Want(ctx, r.Shard(), id, w) })
+	defer stop()
 	if err := await(ctx, r, seenWithin, reached); err != nil {
 		return status.Errorf(codes.Unavailable, "shard %d has not reached the points that the client has seen", r.Shard())
 	}

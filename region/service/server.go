@@ -23,6 +23,7 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/processor/job"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
@@ -184,9 +185,8 @@ func (s *Server) Methods() []string { return slices.Sorted(maps.Keys(s.isUnary))
 
 // Serve answers calls on l until Stop, and closes l. With TLS, l is the listener of access.Guard.GRPC.
 func (s *Server) Serve(l net.Listener) error {
-	ctx, stop := context.WithCancel(context.Background())
+	stop := clock.Beside(context.Background(), s.health.keep)
 	defer stop()
-	go s.health.keep(ctx)
 	var serving errgroup.Group
 	if s.clients != nil {
 		serving.Go(func() error { return s.serve(s.clients, l.(*secure.Listener).Apart()) })

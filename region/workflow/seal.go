@@ -195,7 +195,7 @@ func (w *Runner) seal(ctx context.Context, log crdt.Source, in *watershedv1.Seal
 // promised reports whether this region has promised to take no more of a log. Where the registry has no seal of the log,
 // somebody began one and did not finish it. Only a seal ends the promise, even if the log runs again.
 func (w *Runner) promised(log crdt.Source) bool {
-	return slices.ContainsFunc(w.shardIDs(), func(id keyspace.ShardID) bool {
+	return slices.ContainsFunc(keyspace.Shards(w.Shards), func(id keyspace.ShardID) bool {
 		st := w.Router.State(id)
 		return st != nil && st.Seals().Held(log)
 	})

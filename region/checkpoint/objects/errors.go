@@ -48,9 +48,8 @@ func cause(err error) error {
 
 // kindOf classifies the library's error; nil if it is none of this package's.
 func kindOf(err error) (hint string, kind error) {
-	var api smithy.APIError
 	code := ""
-	if errors.As(err, &api) {
+	if api, ok := errors.AsType[smithy.APIError](err); ok {
 		code = api.ErrorCode()
 	}
 	status := 0
@@ -94,9 +93,8 @@ func kindOf(err error) (hint string, kind error) {
 
 // lacksCredentials reports whether a request failed before it was signed. The library has no type for that.
 func lacksCredentials(err error) bool {
-	var operation *smithy.OperationError
-	var sent *awshttp.ResponseError
-	if !errors.As(err, &operation) || errors.As(err, &sent) {
+	operation, ok := errors.AsType[*smithy.OperationError](err)
+	if !ok || errors.As(err, new(*awshttp.ResponseError)) {
 		return false
 	}
 	text := operation.Err.Error()

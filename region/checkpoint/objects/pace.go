@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 // pace spreads bytes over time. A body waits before it is sent, so a body is a burst.
@@ -16,21 +18,10 @@ type pace struct {
 
 // wait returns when n bytes may be sent, or when ctx ends.
 func (p *pace) wait(ctx context.Context, n int) error {
-	if p.rate <= 0 {
-		return ctx.Err()
+	if p.rate > 0 {
+		clock.Sleep(ctx, p.reserve(time.Now(), n))
 	}
-	pause := p.reserve(time.Now(), n)
-	if pause <= 0 {
-		return ctx.Err()
-	}
-	timer := time.NewTimer(pause)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return ctx.Err()
 }
 
 // reserve books n bytes and returns how long they have to wait from now on.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -57,9 +58,6 @@ type S3 struct {
 }
 
 var _ Store = (*S3)(nil)
-
-// Location returns where the store is.
-func (s *S3) Location() Location { return s.o.Location }
 
 // Close implements Store.
 func (s *S3) Close() {
@@ -240,12 +238,10 @@ const maxDeleted = 1000
 
 // Delete implements Store.
 func (s *S3) Delete(ctx context.Context, keys []string) error {
-	for len(keys) > 0 {
-		n := min(len(keys), maxDeleted)
-		if err := s.deleteSome(ctx, keys[:n]); err != nil {
+	for some := range slices.Chunk(keys, maxDeleted) {
+		if err := s.deleteSome(ctx, some); err != nil {
 			return err
 		}
-		keys = keys[n:]
 	}
 	return nil
 }
