@@ -32,6 +32,14 @@ type Advance struct {
 	Origin     RegionID
 	Ranges     []Range
 	Deltas     []Delta
+	// Expiry may be nil. It is not part of the encoding, and stays in the region whose worker made the Advance.
+	Expiry *Expiry
+}
+
+// Expiry says which of an Advance's records its worker found expired.
+type Expiry struct {
+	Horizon int64    // those in slots up to this time
+	Records []uint64 // how many, by range; empty for none
 }
 
 // Install replaces one origin of a shard with the staged copy, which is at or above all points of the current one.

@@ -37,7 +37,8 @@ type Feed struct {
 	origin     crdt.RegionID
 	batches    []*Batch // by shard
 	parked     []bool   // by shard: left behind, nothing is folded for it
-	horizons   []int64  // by shard, as last heard of
+	expiries   []expiry // by shard
+	expired    Expired  // of the last record that was
 	sources    []*fed   // in CompareSources order
 	bytes      int      // of all batches, as of the last record
 	waiting    waiting
@@ -45,13 +46,14 @@ type Feed struct {
 }
 
 type fed struct {
-	source crdt.Source
-	layout decode.Layout
-	op     *Operator
-	shards []shardPoints // by shard
-	high   int64         // the greatest offset of a `taken`: from there on no shard needs a look
-	scout  *Scout        // for ReadAll
-	looked Looked
+	source  crdt.Source
+	layout  decode.Layout
+	op      *Operator
+	shards  []shardPoints // by shard
+	expired []uint64      // by shard: records in its batch
+	high    int64         // the greatest offset of a `taken`: from there on no shard needs a look
+	scout   *Scout        // for ReadAll
+	looked  Looked
 }
 
 // shardPoints are the two points that a feed keeps of a source and a shard.
@@ -80,12 +82,9 @@ func NewFeed(j *job.Job, generation crdt.GenerationID, origin crdt.RegionID, sha
 		b.spare = cells
 		f.batches = append(f.batches, b)
 	}
-	f.parked, f.horizons = make([]bool, shards), slices.Repeat([]int64{crdt.MinTime}, shards)
+	f.parked, f.expiries = make([]bool, shards), slices.Repeat([]expiry{{crdt.MinTime, crdt.MaxTime, crdt.MaxTime}}, shards)
 	return f
 }
-
-// Expire notes a shard's horizon: see Decision.Expired. It never goes back.
-func (f *Feed) Expire(shard int, horizon int64) { f.horizons[shard] = max(f.horizons[shard], horizon) }
 
 // Add adds a source at the shards' points (one per shard), and returns the lowest, from which the log must be read. layout
 // is as for NewOperator.
@@ -100,7 +99,7 @@ func (f *Feed) Add(source crdt.Source, layout decode.Layout, points []crdt.Point
 	if found {
 		return crdt.Point{}, fmt.Errorf("source %s is fed already", source)
 	}
-	s := &fed{source: source, layout: layout}
+	s := &fed{source: source, layout: layout, expired: make([]uint64, len(points))}
 	for _, p := range points {
 		s.shards = append(s.shards, shardPoints{p, p})
 	}
@@ -163,6 +162,10 @@ func (f *Feed) empty(shard int) {
 	f.foldWaiting()
 	f.bytes -= f.batches[shard].bytes
 	f.batches[shard].Reset()
+	f.expiries[shard].batch = crdt.MaxTime
+	for _, s := range f.sources {
+		s.expired[shard] = 0
+	}
 }
 
 // Parked reports whether a shard is left behind.
@@ -222,19 +225,20 @@ func (r Reader) take(offset int64, l *look) (Decision, error) {
 		return v, nil
 	}
 	if l.made == nil {
-		v.Expired = r.fold(offset)
+		v.Expired = r.fold(offset, true)
 		return v, nil
 	}
+	r.feed.expired.Shards = r.feed.expired.Shards[:0]
 	for i, row := range l.made.rows {
 		s.op.slot.Key, s.op.args, s.op.number = row.key, row.args, i
-		v.Expired = r.fold(offset) || v.Expired
+		v.Expired = r.fold(offset, i == 0) || v.Expired
 	}
 	return v, nil
 }
 
 // fold leaves what the operator holds waiting for the batch of its key's shard, unless that has it already. It reports whether the shard's horizon
-// has passed it.
-func (r Reader) fold(offset int64) (expired bool) {
+// has passed it. first says that it is the record's first row.
+func (r Reader) fold(offset int64, first bool) (expired bool) {
 	s, f := r.fed, r.feed
 	hash := xxh3.Hash(s.op.slot.Key)
 	shard := keyspace.ShardOfHash(hash, len(f.batches))
@@ -245,7 +249,13 @@ func (r Reader) fold(offset int64) (expired bool) {
 	c.batch = f.batches[shard]
 	s.op.contribute(c, hash)
 	f.bytes += f.waiting.push()
-	return s.op.slot.Time <= f.horizons[shard]
+	e := &f.expiries[shard]
+	if s.op.slot.Time <= e.horizon {
+		f.expire(s, int(shard), first)
+		return true
+	}
+	e.batch = min(e.batch, s.op.slot.Time)
+	return false
 }
 
 // settle judges a record, and checks the step over it where a shard's point may lie within.
@@ -347,7 +357,7 @@ func (f *Feed) Flush(shard int) *crdt.Advance {
 	}
 	f.foldWaiting()
 	f.bytes -= f.batches[shard].bytes
-	a.Deltas = f.batches[shard].Drain()
+	a.Deltas, a.Expiry = f.batches[shard].Drain(), f.flushExpiry(shard, a.Ranges)
 	return a
 }
 

@@ -59,7 +59,7 @@ type sourceJSON struct {
 	Late        uint64  `json:"late"`
 	Implausible uint64  `json:"implausible"`
 	Invalid     uint64  `json:"invalid"`
-	Expired     uint64  `json:"expired"` // counted records whose windows were gone, as far as its current worker has seen
+	Expired     uint64  `json:"expired"` // counted records whose windows were gone, of those that the answering region has read
 }
 
 func generationText(id []byte) string { return hex.EncodeToString(id) }
@@ -162,7 +162,7 @@ func (j shownJSON) expired() []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("%d records are expired: they are counted, but came when retention had removed their windows here. If the job has "+
-		"side_outputs.late, they are there, except those that expired on their way to a shard", j.Expired)}
+		"side_outputs.late, the regions that found them expired when they read them have written them there", j.Expired)}
 }
 
 func newJobList() *cobra.Command {

@@ -80,21 +80,21 @@ func TestRollingUpgrade(t *testing.T) {
 		r.ready(i)
 		traffic(when)
 	}
-	page := readProcedure(t, "upgrade.md", "The way", map[string]string{"E": r.nodes[0].grpc, "N": "6"})
+	page := readProcedure(t, "upgrade.md", "The way", map[string]string{"E": r.nodes[0].grpc, "N": "7"})
 
 	traffic("the old build")
 	change(0, next, "one node of the next build")
-	if inForce, knows := upgradeSays(r); inForce != 5 || fmt.Sprint(knows) != "[6 5 5]" {
+	if inForce, knows := upgradeSays(r); inForce != 6 || fmt.Sprint(knows) != "[7 6 6]" {
 		t.Fatalf("in force %d, known %v", inForce, knows)
 	}
 	page.must("watershed upgrade --endpoint")
-	page.run("watershed upgrade --to").refused(t, 1, "knows formats up to 5, not 6")
+	page.run("watershed upgrade --to").refused(t, 1, "knows formats up to 6, not 7")
 	change(1, next, "two nodes of the next build")
 	change(2, next, "all of the next build")
 	change(1, old, "one taken back")
 	change(1, next, "all of the next build again")
 	page.must("watershed upgrade --to")
-	if inForce, knows := upgradeSays(r); inForce != 6 || fmt.Sprint(knows) != "[6 6 6]" {
+	if inForce, knows := upgradeSays(r); inForce != 7 || fmt.Sprint(knows) != "[7 7 7]" {
 		t.Fatalf("in force %d, known %v", inForce, knows)
 	}
 	traffic("raised")
@@ -103,7 +103,7 @@ func TestRollingUpgrade(t *testing.T) {
 	traffic("one node down")
 	r.start(2, old)
 	err = wait(r.nodes[2].process)
-	if said := r.nodes[2].output.String(); err == nil || !strings.Contains(said, "has format 6, this build knows formats up to 5") {
+	if said := r.nodes[2].output.String(); err == nil || !strings.Contains(said, "has format 7, this build knows formats up to 6") {
 		t.Fatalf("the old build on a raised folder: %v:\n%s", err, said)
 	}
 	r.start(2, next)

@@ -25,11 +25,11 @@ func (t *task) begin(ctx context.Context, list []Source) error {
 	}
 	list, t.waiting = t.f.standDown(time.Now(), list, stands)
 	for shard := range t.targets {
-		t.targets[shard] = &target{shard: shard, flushed: time.Now(), flags: make(map[crdt.Source]crdt.Mark), wanted: make(map[crdt.Source]int64)}
+		t.targets[shard] = &target{shard: shard, horizon: crdt.MinTime, flushed: time.Now(), flags: make(map[crdt.Source]crdt.Mark), wanted: make(map[crdt.Source]int64)}
 		if stands[shard] == nil {
 			t.feed.Park(shard)
 		} else {
-			t.feed.Expire(shard, stands[shard].Horizon)
+			t.targets[shard].horizon = stands[shard].Horizon
 		}
 	}
 	now := time.Now()

@@ -69,6 +69,7 @@ type stood struct {
 }
 
 // expiry counts a source's records that were counted when their windows were gone. A record that is read again counts once.
+// It serves regions whose format is too old for the shards to keep the count.
 type expiry struct {
 	records uint64
 	next    int64 // offset after the last one

@@ -24,12 +24,13 @@ func bareFeeder(t *testing.T) *feeder {
 func TestSideOutputsThatFallBehindHoldUpReading(t *testing.T) {
 	f := bareFeeder(t)
 	task := newTask(f, -1)
+	task.side.start(f)
 	record := log.Record{Value: make([]byte, 1<<20)}
 	for range maxBatch >> 20 {
 		if task.full() {
 			t.Fatalf("full with %d bytes aside", task.side.bytes.Load())
 		}
-		task.side.add(f.job, crdt.Source{Topic: "events"}, &record, processor.Decision{Outcome: crdt.Invalid})
+		task.side.add(task.feed, crdt.Source{Topic: "events"}, &record, processor.Decision{Outcome: crdt.Invalid})
 	}
 	if !task.full() {
 		t.Fatalf("not full with %d bytes aside", task.side.bytes.Load())

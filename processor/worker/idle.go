@@ -87,20 +87,24 @@ func (t *task) askHorizons(ctx context.Context) map[int]int64 {
 	return out
 }
 
-// expire loads the horizons of the shards that this node has a copy of, before records are judged. A record whose window
-// expires on the way to the shard is counted as expired, and does not go to a side output.
-func (t *task) expire() {
-	for shard := range t.targets {
-		if h, here := t.f.w.region.Horizon(shard, t.f.id); here {
-			t.feed.Expire(shard, h)
+// expire gives the feed the shards' horizons, before records are judged or sent. It returns errAgain if records have expired in a batch. Those
+// that expire later make the shard refuse their Advance.
+func (t *task) expire() error {
+	for _, to := range t.targets {
+		if h, here := t.f.w.region.Horizon(to.shard, t.f.id); here {
+			to.horizon = max(to.horizon, h)
+		}
+		if !t.feed.Expire(to.shard, to.horizon, to.flying) {
+			return errAgain
 		}
 	}
+	return nil
 }
 
 // ended takes the logs' ends and the shards' horizons.
 func (t *task) ended(e ends) {
 	for shard, h := range e.horizons {
-		t.feed.Expire(shard, h)
+		t.targets[shard].horizon = max(t.targets[shard].horizon, h)
 	}
 	for _, s := range t.sources {
 		end, ok := e.of[partition(s.ID)]

@@ -3,13 +3,13 @@ package worker
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"sync"
 	"sync/atomic"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/processor"
 )
 
 // maxOutlets bounds the outlets for side outputs that a worker keeps open. Further sources open one for each write.
@@ -18,13 +18,19 @@ const maxOutlets = 32
 // sideRecord is a record for a side output.
 type sideRecord struct {
 	kafka.Message
-	source crdt.Source
-	offset int64 // in the source
+	stream  sideStream
+	offset  int64 // in the source
+	expired processor.Expired
+}
+
+// sideStream is the records that share a transactional id and a cursor.
+type sideStream struct {
+	source  crdt.Source
+	expired bool
 }
 
 // outlets write records to side outputs, each record once, however often its source is read again and by whichever worker of
-// the region. A source's records go out in order, in transactions with a cursor: the offset below which all of them are
-// written.
+// the region. A stream's records go out in order, in transactions with a cursor.
 type outlets struct {
 	w    *Worker
 	open atomic.Int64 // number of open outlets
@@ -32,21 +38,25 @@ type outlets struct {
 	of   map[string]*outlet // by transactional id
 }
 
-// outlet writes one source's records to its side outputs.
+// outlet writes one stream's records to their side outputs.
 type outlet struct {
-	work work
-	mu   sync.Mutex
-	left bool              // another outlet has replaced this one
-	t    *kafka.Transactor // nil until it is opened
-	next int64             // all records below it were written when t was opened or last wrote
+	work   work
+	mu     sync.Mutex
+	left   bool              // another outlet has replaced this one
+	t      *kafka.Transactor // nil until it is opened
+	cursor sideCursor        // as t has read or last committed it
 }
 
 func newOutlets(w *Worker) *outlets { return &outlets{w: w, of: make(map[string]*outlet)} }
 
-// write writes records of one source, in order of their offsets, and skips those that are written already.
+// write writes records of one stream, in order of their offsets, and skips those that are written already.
 func (a *outlets) write(ctx context.Context, generation crdt.GenerationID, suffix string, list []sideRecord) error {
-	id := fmt.Sprintf("%s-%x%s-%d-%s", a.w.config.Group, generation[:], suffix, list[0].source.Input, list[0].source)
-	o := a.lock(id, work{generation, list[0].source.Region})
+	source := list[0].stream.source
+	id := fmt.Sprintf("%s-%x%s-%d-%s", a.w.config.Group, generation[:], suffix, source.Input, source)
+	if list[0].stream.expired {
+		id += "-expired"
+	}
+	o := a.lock(id, work{generation, source.Region})
 	defer o.mu.Unlock()
 	err := a.writeTo(ctx, o, id, list)
 	if err != nil || a.open.Load() > maxOutlets {
@@ -80,14 +90,15 @@ func (a *outlets) writeTo(ctx context.Context, o *outlet, id string, list []side
 		}
 		o.t = t
 		a.open.Add(1)
-		if o.next, err = written(ctx, t); err != nil {
+		if o.cursor, err = written(ctx, t, list[0].stream); err != nil {
 			return err
 		}
 	}
 	var messages []kafka.Message
-	for _, m := range list {
-		if m.offset >= o.next || mutant.On("aside-twice") {
+	for i := range list {
+		if m := &list[i]; !o.cursor.has(m) || mutant.On("aside-twice") {
 			messages = append(messages, m.Message)
+			o.cursor.add(m) // after an error the cursor is read again
 		}
 	}
 	if len(messages) == 0 {
@@ -96,27 +107,26 @@ func (a *outlets) writeTo(ctx context.Context, o *outlet, id string, list []side
 	if err := o.t.Produce(ctx, messages); err != nil {
 		return err
 	}
-	next := list[len(list)-1].offset + 1
-	if err := o.t.Commit(ctx, messages[0].Topic, strconv.FormatInt(next, 10)); err != nil {
+	if err := o.t.Commit(ctx, messages[0].Topic, o.cursor.encode()); err != nil {
 		return err
 	}
-	o.next = next
 	a.w.metrics.aside.Add(float64(len(messages)))
 	return nil
 }
 
-// written returns the offset below which all records are written: the highest of the cursors, one of which lies beside each
-// topic.
-func written(ctx context.Context, t *kafka.Transactor) (next int64, err error) {
+// written returns which records of a stream are written, by all of its cursors: one may lie beside each topic.
+func written(ctx context.Context, t *kafka.Transactor, of sideStream) (sideCursor, error) {
+	var all sideCursor = new(offsetCursor)
+	if of.expired {
+		all = expiredCursor{}
+	}
 	cursors, err := t.Cursors(ctx)
 	for topic, c := range cursors {
-		n, err := strconv.ParseInt(c, 10, 64)
-		if err != nil {
-			return 0, fmt.Errorf("cursor beside topic %s: %w", topic, err)
+		if err := all.merge(c); err != nil {
+			return nil, fmt.Errorf("cursor beside topic %s: %w", topic, err)
 		}
-		next = max(next, n)
 	}
-	return next, err
+	return all, err
 }
 
 func (a *outlets) shut(o *outlet) {

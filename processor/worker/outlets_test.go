@@ -41,7 +41,7 @@ func TestTwoDeploymentsPutAside(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer w.outlets.close()
-			m := sideRecord{kafka.Message{Topic: "broken", Value: []byte(suffix)}, b.sources[0].ID, round}
+			m := sideRecord{Message: kafka.Message{Topic: "broken", Value: []byte(suffix)}, stream: sideStream{source: b.sources[0].ID}, offset: round}
 			if err := w.outlets.write(t.Context(), generation, suffix, []sideRecord{m}); err != nil {
 				t.Fatal(err)
 			}

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -59,7 +60,8 @@ func why(in *job.Input, v processor.Decision) string {
 }
 
 // add keeps a copy of a record that is in no row, if the job has a side output for it.
-func (s *side) add(j *job.Job, src crdt.Source, rec *log.Record, v processor.Decision) {
+func (s *side) add(feed *processor.Feed, src crdt.Source, rec *log.Record, v processor.Decision) {
+	j := s.f.job
 	topic := j.SideOutputs.Of(v.Outcome)
 	if v.Expired {
 		topic = j.SideOutputs.Late
@@ -83,7 +85,12 @@ func (s *side) add(j *job.Job, src crdt.Source, rec *log.Record, v processor.Dec
 	if rec.Timestamp != log.NoTimestamp {
 		m.Timestamp = rec.Timestamp
 	}
-	s.pending = append(s.pending, sideRecord{m, src, rec.Offset})
+	r := sideRecord{Message: m, stream: sideStream{src, v.Expired}, offset: rec.Offset}
+	if v.Expired {
+		r.expired = feed.Expired()
+		r.expired.Shards = slices.Clone(r.expired.Shards)
+	}
+	s.pending = append(s.pending, r)
 	s.gathered += sizeOf(&m)
 	s.bytes.Add(sizeOf(&m))
 }
@@ -131,11 +138,11 @@ func (s *side) flush(ctx context.Context, group *errgroup.Group) <-chan struct{}
 	return done
 }
 
-// write retries until all records are written, source by source. It returns false if ctx ends first.
+// write retries until all records are written, stream by stream. It returns false if ctx ends first.
 func (s *side) write(ctx context.Context, list []sideRecord) bool {
-	of := make(map[crdt.Source][]sideRecord)
+	of := make(map[sideStream][]sideRecord)
 	for _, m := range list {
-		of[m.source] = append(of[m.source], m)
+		of[m.stream] = append(of[m.stream], m)
 	}
 	var all sync.WaitGroup
 	for _, list := range of {

@@ -87,6 +87,7 @@ type source struct {
 // target is what the task knows of a shard that it feeds.
 type target struct {
 	shard   int
+	horizon int64 // as last heard of
 	flushed time.Time
 	took    time.Duration         // of the last flush
 	before  time.Duration         // of the one before
@@ -216,6 +217,9 @@ func (t *task) loop(ctx context.Context, group *errgroup.Group, changed <-chan s
 			t.settle(ctx, group)
 		}
 		if err == nil {
+			err = t.expire()
+		}
+		if err == nil {
 			err = t.take()
 		}
 		if err == nil {
@@ -269,7 +273,6 @@ func (t *task) take() error {
 		every = 1
 	}
 	f, now, n := t.rest, time.Now(), 0
-	t.expire()
 	for ; len(f.batches) > 0; f.batches = f.batches[1:] {
 		b := &f.batches[0]
 		s := t.inputs[key{f.input, b.Partition}]
@@ -323,7 +326,7 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 		if v.Expired {
 			t.f.expire(s.ID, r.Offset)
 		}
-		t.side.add(t.f.job, s.ID, r, v)
+		t.side.add(t.feed, s.ID, r, v)
 	}
 	if tracer := t.f.w.config.Tracer; tracer != nil {
 		done = tracer.Reading(t.f.id, t.f.job.Name, s.ID, records, done)

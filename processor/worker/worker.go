@@ -32,7 +32,7 @@ type Reply uint8
 // The replies.
 const (
 	Accepted Reply = iota + 1 // applied, or a duplicate
-	Refused                   // it does not fit: the shard's points have moved, or the shard does not know the generation
+	Refused                   // it does not fit: the shard's points have moved, its horizon has passed records, or it does not know the generation
 	Misfit                    // the shard holds another history of a source
 )
 

@@ -46,6 +46,9 @@ type fakeShard struct {
 	count   map[string]uint64
 	idle    map[crdt.Source]crdt.Mark
 	horizon int64
+	rises   int64    // if not 0, the horizon rises to it when the next Advance arrives
+	dropped []string // the keys of slots that came below the horizon
+	expired int      // records, as Advances have counted them
 }
 
 type fakeRegion struct {
@@ -122,6 +125,9 @@ func (r *fakeRegion) Advance(ctx context.Context, shard int, a *crdt.Advance) (R
 		return 0, nil, fmt.Errorf("%w: %d deltas", ErrTooLarge, len(a.Deltas))
 	}
 	s := r.shards[shard]
+	if s.rises != 0 {
+		s.horizon = s.rises
+	}
 	lost := r.random.Float64() < r.refuse
 	if lost && r.random.IntN(2) == 0 {
 		return 0, nil, errors.New("lost on the way")
@@ -134,11 +140,14 @@ func (r *fakeRegion) Advance(ctx context.Context, shard int, a *crdt.Advance) (R
 		return Accepted, nil, nil
 	}
 	for _, x := range a.Ranges {
-		if s.points[x.Source].Mark() != x.From {
+		if s.points[x.Source].Mark() != x.From || s.expiredOnItsWay(a) {
 			return Refused, nil, nil
 		}
 	}
-	for _, x := range a.Ranges {
+	for i, x := range a.Ranges {
+		if a.Expiry != nil && a.Expiry.Records != nil {
+			s.expired += int(a.Expiry.Records[i])
+		}
 		s.points[x.Source] = x.To
 		delete(s.idle, x.Source)
 	}
@@ -149,6 +158,9 @@ func (r *fakeRegion) Advance(ctx context.Context, shard int, a *crdt.Advance) (R
 			return 0, nil, err
 		}
 		s.count[string(d.Slot.Key)] += c.Records
+		if d.Slot.Time <= s.horizon {
+			s.dropped = append(s.dropped, string(d.Slot.Key))
+		}
 	}
 	if lost {
 		return 0, nil, errors.New("answer lost")
@@ -196,6 +208,7 @@ type bench struct {
 	copies  Log     // of other regions' logs
 	fed     *feeder // see feed
 	file    string
+	pinned  bool // the job has the newest built-ins
 	// Of the worker's configuration.
 	catalogs            processor.Catalogs
 	flush, empty, again time.Duration
@@ -281,7 +294,7 @@ func (b *bench) start() {
 		}
 	}
 	var pins []job.Pinned
-	if b.functions != nil || b.catalogs != nil {
+	if b.pinned || b.functions != nil || b.catalogs != nil {
 		pins = job.Announced()
 	}
 	b.region.take <- []Assigned{{Generation: generation, Origin: b.sources[0].ID.Region, File: []byte(b.file), Pinned: pins, Sources: b.sources}}
@@ -504,7 +517,7 @@ func TestWhatIsAsideIsWrittenOnce(t *testing.T) {
 		t.Helper()
 		var list []sideRecord
 		for i := from; i < to; i++ {
-			list = append(list, sideRecord{kafka.Message{Topic: "broken", Value: []byte{byte(i)}}, b.sources[0].ID, i})
+			list = append(list, sideRecord{Message: kafka.Message{Topic: "broken", Value: []byte{byte(i)}}, stream: sideStream{source: b.sources[0].ID}, offset: i})
 		}
 		if err := w.outlets.write(t.Context(), generation, "", list); err != nil {
 			t.Fatal(err)
@@ -522,7 +535,7 @@ func TestWhatIsAsideIsWrittenOnce(t *testing.T) {
 	write(workers[0], 0, 3)
 	write(workers[0], 2, 4)
 	write(workers[1], 0, 5)
-	if err := workers[0].outlets.write(t.Context(), generation, "", []sideRecord{{kafka.Message{Topic: "broken"}, b.sources[0].ID, 9}}); err == nil {
+	if err := workers[0].outlets.write(t.Context(), generation, "", []sideRecord{{Message: kafka.Message{Topic: "broken"}, stream: sideStream{source: b.sources[0].ID}, offset: 9}}); err == nil {
 		t.Error("a worker that was taken over from has written")
 	}
 	write(workers[0], 3, 6)

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/group"
@@ -67,6 +68,20 @@ func TestThroughAThirdRegion(t *testing.T) {
 				t.Errorf("region %s took state from %s where the log had all", r.Name, v.Region)
 			}
 		}
+	}
+}
+
+// An Advance's Expiry stays in its region: the other one may have an older format, and has a horizon of its own.
+func TestAnExpiryStaysInItsRegion(t *testing.T) {
+	w := peertest.New(t, peertest.Options{}, "a", "b")
+	j := begin(t, w)
+	a := peertest.Source("a", 0)
+	step := j.Step(a, "x", 0, 5, "k")
+	step.Expiry = &crdt.Expiry{Horizon: crdt.MinTime}
+	w.Region("a").Must(&shard.Raise{Format: shard.ExpiryFormat}, step)
+	w.Region("b").AwaitOffset(j, a, 5)
+	if v := w.Region("b").Shard.Peers()[0]; v.Joined > 0 {
+		t.Error("region b took state where the log had all")
 	}
 }
 

@@ -308,7 +308,7 @@ func (o *schedule) batch(credit int64) (list []*peerv1.Entry, cost int64, err er
 		if raw == nil {
 			continue
 		}
-		if mutant.On("forward-cut") {
+		if raw = shard.ForPeers(raw); mutant.On("forward-cut") {
 			raw = o.cut(raw)
 		}
 		list = append(list, &peerv1.Entry{Index: r.Index, Command: raw})

@@ -162,6 +162,8 @@ type Progress struct {
 	Idle []crdt.Source
 	// Horizon is the generation's; crdt.MinTime if it is not known.
 	Horizon int64
+	// Format is in force in the shard; 0 if its leader does not say.
+	Format uint32
 }
 
 // Points returns a shard's points of a generation. It reflects every command acknowledged before the call.
@@ -186,7 +188,7 @@ func (r *Router) Points(ctx context.Context, id keyspace.ShardID, generation crd
 }
 
 func toProgress(answer *regionv1.PointsResponse) (at Progress, err error) {
-	at = Progress{Index: answer.GetAppliedIndex(), Known: answer.GetKnown(), Horizon: crdt.MinTime}
+	at = Progress{Index: answer.GetAppliedIndex(), Known: answer.GetKnown(), Format: answer.GetFormat(), Horizon: crdt.MinTime}
 	if answer.HorizonMs != nil {
 		at.Horizon = answer.GetHorizonMs()
 	}
@@ -217,7 +219,7 @@ func (r *Router) Stand(ctx context.Context, here *replica.Replica, generation cr
 		return at, err
 	}
 	state := here.State()
-	at.Index, at.Horizon = state.Index, crdt.MinTime
+	at.Index, at.Format, at.Horizon = state.Index, state.Format, crdt.MinTime
 	if g := state.Generation(generation); g != nil {
 		at.Known, at.Points, at.Idle, at.Horizon = true, g.Points(), g.Idle(), g.Horizon
 	}

@@ -54,8 +54,32 @@ func (s *Server) stand(r *replica.Replica, id crdt.GenerationID) *regionv1.Stand
 	}
 	if g := st.Generation(id); g != nil {
 		out.State = toShardState(r, s.o.Region, st, g)
+		for _, p := range out.State.GetPoints() {
+			at, _ := g.SourceState(fromSource(p))
+			out.Expired = append(out.Expired, at.Expired)
+		}
 	}
 	return out
+}
+
+// expiredOf adds up each source's expired records over the replicas here and the shards elsewhere.
+func expiredOf(id crdt.GenerationID, states []*shard.State, stands map[keyspace.ShardID]*regionv1.StandResponse) map[crdt.Source]uint64 {
+	sums := map[crdt.Source]uint64{}
+	for i, st := range states {
+		if there := stands[keyspace.ShardID(i)]; there != nil {
+			points := there.GetState().GetPoints()
+			for k := range min(len(points), len(there.GetExpired())) {
+				sums[fromSource(points[k])] += there.GetExpired()[k]
+			}
+		} else if st != nil && st.Generation(id) != nil {
+			for _, region := range st.Generation(id).Origins() {
+				for _, at := range st.Generation(id).SourceStates(region) {
+					sums[at.Source] += at.Expired
+				}
+			}
+		}
+	}
+	return sums
 }
 
 // askAtOnce is how many shards one call asks at the same time, since each may have to wait for a leader.

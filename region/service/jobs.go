@@ -261,7 +261,7 @@ func (s *Server) describe(e registry.Entry, states []*shard.State, stands map[ke
 	if g := states[0].Generation(e.Generation); g != nil {
 		out.Warnings = append(out.Warnings, g.Job.Warnings()...)
 	}
-	stopped := states[0].Registry().Stopped(e.Generation)
+	stopped, expired := states[0].Registry().Stopped(e.Generation), expiredOf(e.Generation, states, stands)
 	for _, at := range leastPoints(states, e.Generation) {
 		src := &watershedv1.JobSource{Point: toPoint(at.Source, at.Point), LogEnd: -1, Idle: at.Idle}
 		for _, x := range stands {
@@ -274,8 +274,11 @@ func (s *Server) describe(e registry.Entry, states []*shard.State, stands map[ke
 		work := s.o.Coordinator.Status(coordinator.Task{Generation: e.Generation, Source: at.Source})
 		src.Worker, src.LogEnd, src.Waits, src.Stopped, src.Copied = work.Worker, work.LogEnd, work.Waits, work.Stopped, work.Copied
 		src.Troubled = !work.Reads && work.Waits != ""
-		src.Expired, src.Idle = work.Expired, src.Idle || out.Pipe && work.Idle // the shards keep no idle flags of a pipe
-		if src.Read = src.Point.GetOffset(); src.Read >= work.Offset {          // transaction markers may follow the last record read
+		if src.Expired = expired[at.Source]; states[0].Format < shard.ExpiryFormat {
+			src.Expired = work.Expired
+		}
+		src.Idle = src.Idle || out.Pipe && work.Idle                   // the shards keep no idle flags of a pipe
+		if src.Read = src.Point.GetOffset(); src.Read >= work.Offset { // transaction markers may follow the last record read
 			src.Read = max(src.Read, work.Read)
 		}
 		for _, x := range stopped {

@@ -61,7 +61,7 @@ func (s shardService) Points(ctx context.Context, in *regionv1.PointsRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	out := &regionv1.PointsResponse{Frontier: crdt.AppendFrontier(nil, at.Points), Known: at.Known, AppliedIndex: at.Index}
+	out := &regionv1.PointsResponse{Frontier: crdt.AppendFrontier(nil, at.Points), Known: at.Known, AppliedIndex: at.Index, Format: at.Format}
 	out.Ahead = lists.Map(at.Ahead, func(source crdt.Source) []byte { return crdt.AppendSource(nil, source) })
 	out.Idle = lists.Map(at.Idle, func(source crdt.Source) []byte { return crdt.AppendSource(nil, source) })
 	if at.Known {

@@ -94,6 +94,10 @@ func (a *applier) advance(c *Advance) {
 		outcome = Refused
 		a.end(Refused, "%s", why)
 	}
+	if outcome == Applied && expiredOnItsWay(g, c) {
+		outcome = Refused
+		a.end(Refused, "some of its records have expired on their way")
+	}
 	switch outcome {
 	case Mismatch:
 		a.res.Sources = mismatched
@@ -117,6 +121,7 @@ func (a *applier) advance(c *Advance) {
 			}
 			a.move(g, x.Source, x.To)
 		}
+		a.countExpired(g, c)
 		a.tick(g)
 		a.forPeers(PeerAdvance)
 	}
@@ -126,9 +131,6 @@ func (a *applier) advance(c *Advance) {
 func (a *applier) add(g *Generation, c *Advance) {
 	keep := c.Deltas // in the order of their times
 	for len(keep) > 0 && keep[0].Slot.Time <= g.Horizon && !mutant.On("horizon-ignored") {
-		expired := records(keep[0].Cell)
-		g.Expired += expired
-		a.res.Expired += expired
 		keep = keep[1:]
 	}
 	if len(keep) == 0 {

@@ -87,15 +87,6 @@ func (c *AddSources) ReadBody(r *registry.Reader) {
 	c.Generation, c.Origin, c.Sources = r.Take16(), r.Region(), r.SourcePoints()
 }
 
-func (c *Advance) AppendBody(b []byte) []byte { return c.AppendTo(b) }
-
-func (c *Advance) ReadBody(r *registry.Reader) {
-	a, err := crdt.DecodeAdvance(r.Rest())
-	if r.Check(err); err == nil {
-		c.Advance = *a
-	}
-}
-
 func (c *Horizon) AppendBody(b []byte) []byte {
 	return appendVarint(append(b, c.Generation[:]...), c.H)
 }

@@ -104,6 +104,33 @@ func TestEveryCommandComesBack(t *testing.T) {
 	}
 }
 
+// An Advance with an Expiry needs its format, and other regions get the Advance of the first format.
+func TestAnAdvanceWithAnExpiry(t *testing.T) {
+	plain := examples(t)[KindAdvance-KindAddGeneration].(*Advance)
+	c := *plain
+	for _, c.Expiry = range []*crdt.Expiry{{Horizon: crdt.MinTime}, {Horizon: 10, Records: []uint64{300}}} {
+		raw := Encode(&c)
+		if got, err := Decode(raw); err != nil || !reflect.DeepEqual(got, &c) {
+			t.Errorf("%+v came back as %+v, %v", c, got, err)
+		}
+		if !bytes.Equal(ForPeers(raw), Encode(plain)) || !bytes.Equal(ForPeers(Encode(plain)), Encode(plain)) {
+			t.Errorf("other regions get %x, want %x", ForPeers(raw), Encode(plain))
+		}
+		if _, err := Decode(AdvanceCommand(raw[commandHead:])); !errors.Is(err, ErrCommand) {
+			t.Errorf("as a command of the first format: %v", err)
+		}
+	}
+	for format, refused := range map[uint32]bool{ExpiryFormat - 1: true, ExpiryFormat: false} {
+		if err := new(Config).Validate(&State{Format: format}, &c); errors.Is(err, ErrInvalid) != refused {
+			t.Errorf("in format %d: %v", format, err)
+		}
+	}
+	c.Expiry.Records = []uint64{1, 2}
+	if _, err := Decode(Encode(&c)); !errors.Is(err, ErrCommand) {
+		t.Errorf("more counts than sources: %v", err)
+	}
+}
+
 func TestDecodeRefuses(t *testing.T) {
 	id := registry.GenerationOf(1, 1)
 	s := sourceOf("a", 0)

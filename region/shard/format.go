@@ -16,10 +16,13 @@ import (
 // versions of built-ins that every node knows.
 
 // newest is the format that this code introduces. docs/upgrade.md says what each format holds.
-const newest = 5
+const newest = 6
 
 // commandFormat is the first format that has a command: its kind, and what its body holds.
 func commandFormat(c Command) byte {
+	if x, ok := c.(*Advance); ok && x.Expiry != nil {
+		return ExpiryFormat
+	}
 	if x, ok := c.(interface{ Drawn() bool }); ok && x.Drawn() {
 		return max(rules[kind(c)].format, tables.DrawnFormat)
 	}

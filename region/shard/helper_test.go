@@ -174,6 +174,9 @@ func dumpOrigin(tb testing.TB, b *strings.Builder, s *Snapshot, g *Generation, r
 		if st.Idle {
 			b.WriteString(" idle")
 		}
+		if st.Expired > 0 {
+			fmt.Fprintf(b, " expired %d", st.Expired)
+		}
 		b.WriteByte('\n')
 	}
 	err := s.Slots(g, region, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {

@@ -150,7 +150,10 @@ func (st SourceState) append(b []byte) []byte {
 	if st.First != nil {
 		b = registry.AppendPoint(b, *st.First)
 	}
-	return appendUvarint(wire.AppendBool(b, st.Idle), st.Kept)
+	if b = appendUvarint(wire.AppendBool(b, st.Idle), st.Kept); st.Expired > 0 {
+		b = appendUvarint(b, st.Expired)
+	}
+	return b
 }
 
 func (st *SourceState) read(r *registry.Reader) {
@@ -160,5 +163,7 @@ func (st *SourceState) read(r *registry.Reader) {
 		p := r.Point()
 		st.First = &p
 	}
-	st.Idle, st.Kept = r.Bool(), r.Uvarint()
+	if st.Idle, st.Kept = r.Bool(), r.Uvarint(); r.Err == nil && len(r.B) > 0 {
+		st.Expired = r.Uvarint()
+	}
 }

@@ -115,6 +115,12 @@ func (sc *scenario) advance(a *args) Command {
 		c.Ranges = append(c.Ranges, crdt.Range{Source: s, From: a.position(s, from).Mark(), To: a.position(s, to)})
 	}
 	c.Deltas = a.deltas(sc.jobFor(c.Generation), a.named["slots"])
+	if judged, ok := a.named["judged"]; ok {
+		c.Expiry = &crdt.Expiry{Horizon: a.int(judged)}
+		for n := range strings.FieldsFuncSeq(a.named["expired"], func(r rune) bool { return r == ',' }) {
+			c.Expiry.Records = append(c.Expiry.Records, uint64(a.int(n)))
+		}
+	}
 	return c
 }
 

@@ -79,6 +79,8 @@ type SourceState struct {
 	First  *crdt.Point // where it began; nil if the source came by a state join and nobody has said yet
 	Idle   bool        // flagged idle at Point
 	Kept   uint64      // how many marks of it were ever kept; the last KeptMarks of them are in the store
+	// Expired counts the expired records that this region's workers have read of it, since ExpiryFormat.
+	Expired uint64
 }
 
 // Unread reports whether the source is still at its first point.

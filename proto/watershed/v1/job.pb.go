@@ -364,7 +364,7 @@ type JobSource struct {
 	Copied        bool                   `protobuf:"varint,6,opt,name=copied,proto3" json:"copied,omitempty"`      // another region's source, read here on its behalf from the copy of its log
 	Read          int64                  `protobuf:"varint,8,opt,name=read,proto3" json:"read,omitempty"`          // how far the log was consumed, including transaction markers; 0: no further than the point
 	Waits         string                 `protobuf:"bytes,9,opt,name=waits,proto3" json:"waits,omitempty"`         // why it holds the watermark back although it may have no records; "" if it is idle, or if that is not known here
-	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`   // counted records whose windows retention had already removed, as seen by its current worker
+	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`   // counted records whose windows retention had already removed, of those that this region has read
 	Troubled      bool                   `protobuf:"varint,11,opt,name=troubled,proto3" json:"troubled,omitempty"` // it is not being read, and waits says why
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

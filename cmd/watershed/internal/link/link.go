@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -46,6 +47,8 @@ type Link struct {
 	Logger     hclog.Logger
 	// Functions returns the builds of the user functions that the worker can call, by signature. It may be nil.
 	Functions func() map[string]string
+
+	takesExpiry sync.Map // holds the shards whose leaders have said that their format has crdt.Expiry
 }
 
 var _ worker.Region = (*Link)(nil)
@@ -53,6 +56,9 @@ var _ worker.Region = (*Link)(nil)
 // Points returns a shard's points in a generation.
 func (l *Link) Points(ctx context.Context, id int, g crdt.GenerationID) (worker.Progress, error) {
 	at, err := l.Router.Points(ctx, keyspace.ShardID(id), g)
+	if at.Format >= shard.ExpiryFormat {
+		l.takesExpiry.Store(id, true)
+	}
 	return worker.Progress{Points: at.Points, Known: at.Known, Ahead: at.Ahead, Idle: at.Idle, Horizon: at.Horizon}, err
 }
 
@@ -66,7 +72,18 @@ func (l *Link) Horizon(id int, g crdt.GenerationID) (int64, bool) {
 
 // Advance makes a shard apply a.
 func (l *Link) Advance(ctx context.Context, id int, a *crdt.Advance) (worker.Reply, []crdt.Source, error) {
-	res, err := l.Router.Propose(ctx, keyspace.ShardID(id), &shard.Advance{Advance: *a})
+	c := &shard.Advance{Advance: *a}
+	if _, takes := l.takesExpiry.Load(id); !takes {
+		if st := l.Router.State(keyspace.ShardID(id)); st == nil || st.Format < shard.ExpiryFormat {
+			c.Expiry = nil
+		}
+	}
+	res, err := l.Router.Propose(ctx, keyspace.ShardID(id), c)
+	if c.Expiry != nil && errors.Is(err, shard.ErrInvalid) { // a new leader may not have applied the raise yet; it has when it tells its points
+		if _, err = l.Router.Points(ctx, keyspace.ShardID(id), a.Generation); err == nil {
+			res, err = l.Router.Propose(ctx, keyspace.ShardID(id), c)
+		}
+	}
 	switch {
 	case errors.Is(err, group.ErrTooLarge):
 		return 0, nil, fmt.Errorf("%w: %w", worker.ErrTooLarge, err)

@@ -101,3 +101,6 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 	})
 	return w.Run(ctx)
 }
+
+// Formats returns the versions of what the parts store, by name.
+func Formats() map[string]int { return map[string]int{"expired cursor": worker.ExpiredCursorVersion} }

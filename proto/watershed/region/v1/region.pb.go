@@ -429,6 +429,7 @@ type PointsResponse struct {
 	Ahead         [][]byte               `protobuf:"bytes,4,rep,name=ahead,proto3" json:"ahead,omitempty"`                                   // crdt.AppendSource: sources in which another region may be ahead; the difference is to come from that region
 	Idle          [][]byte               `protobuf:"bytes,5,rep,name=idle,proto3" json:"idle,omitempty"`                                     // crdt.AppendSource: sources flagged idle at the shard's points
 	HorizonMs     *int64                 `protobuf:"zigzag64,6,opt,name=horizon_ms,json=horizonMs,proto3,oneof" json:"horizon_ms,omitempty"` // of the generation
+	Format        uint32                 `protobuf:"varint,7,opt,name=format,proto3" json:"format,omitempty"`                                // in force in the shard; 0 from older builds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -501,6 +502,13 @@ func (x *PointsResponse) GetIdle() [][]byte {
 func (x *PointsResponse) GetHorizonMs() int64 {
 	if x != nil && x.HorizonMs != nil {
 		return *x.HorizonMs
+	}
+	return 0
+}
+
+func (x *PointsResponse) GetFormat() uint32 {
+	if x != nil {
+		return x.Format
 	}
 	return 0
 }
@@ -1405,9 +1413,10 @@ func (x *StandRequest) GetGeneration() []byte {
 
 type StandResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	State         *v1.ShardState         `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`        // unset if the shard does not know the generation
-	Registry      uint64                 `protobuf:"varint,2,opt,name=registry,proto3" json:"registry,omitempty"` // position up to which the shard has applied the registry; 0 if it lags behind
-	Waits         string                 `protobuf:"bytes,3,opt,name=waits,proto3" json:"waits,omitempty"`        // why the generation's rows are not being sent; "" if they are
+	State         *v1.ShardState         `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`             // unset if the shard does not know the generation
+	Registry      uint64                 `protobuf:"varint,2,opt,name=registry,proto3" json:"registry,omitempty"`      // position up to which the shard has applied the registry; 0 if it lags behind
+	Waits         string                 `protobuf:"bytes,3,opt,name=waits,proto3" json:"waits,omitempty"`             // why the generation's rows are not being sent; "" if they are
+	Expired       []uint64               `protobuf:"varint,4,rep,packed,name=expired,proto3" json:"expired,omitempty"` // for each of state.points: the source's expired records in this shard
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1461,6 +1470,13 @@ func (x *StandResponse) GetWaits() string {
 		return x.Waits
 	}
 	return ""
+}
+
+func (x *StandResponse) GetExpired() []uint64 {
+	if x != nil {
+		return x.Expired
+	}
+	return nil
 }
 
 type ObserveRequest struct {
@@ -2874,7 +2890,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x03 \x01(\fR\n" +
-	"generation\"\xc4\x01\n" +
+	"generation\"\xdc\x01\n" +
 	"\x0ePointsResponse\x12\x1a\n" +
 	"\bfrontier\x18\x01 \x01(\fR\bfrontier\x12\x14\n" +
 	"\x05known\x18\x02 \x01(\bR\x05known\x12#\n" +
@@ -2882,7 +2898,8 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x05ahead\x18\x04 \x03(\fR\x05ahead\x12\x12\n" +
 	"\x04idle\x18\x05 \x03(\fR\x04idle\x12\"\n" +
 	"\n" +
-	"horizon_ms\x18\x06 \x01(\x12H\x00R\thorizonMs\x88\x01\x01B\r\n" +
+	"horizon_ms\x18\x06 \x01(\x12H\x00R\thorizonMs\x88\x01\x01\x12\x16\n" +
+	"\x06format\x18\a \x01(\rR\x06formatB\r\n" +
 	"\v_horizon_ms\"`\n" +
 	"\x0eAdvanceRequest\x12\x1e\n" +
 	"\n" +
@@ -2967,11 +2984,12 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x03 \x01(\fR\n" +
-	"generation\"q\n" +
+	"generation\"\x8b\x01\n" +
 	"\rStandResponse\x12.\n" +
 	"\x05state\x18\x01 \x01(\v2\x18.watershed.v1.ShardStateR\x05state\x12\x1a\n" +
 	"\bregistry\x18\x02 \x01(\x04R\bregistry\x12\x14\n" +
-	"\x05waits\x18\x03 \x01(\tR\x05waits\"0\n" +
+	"\x05waits\x18\x03 \x01(\tR\x05waits\x12\x18\n" +
+	"\aexpired\x18\x04 \x03(\x04R\aexpired\"0\n" +
 	"\x0eObserveRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +

@@ -1,0 +1,92 @@
+package shard
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/region/registry"
+)
+
+// ExpiryFormat is the first format in which an Advance may have a crdt.Expiry.
+const ExpiryFormat = 6
+
+// expiryMark begins the body of an Advance with an Expiry. No crdt encoding begins with it.
+const expiryMark = 0
+
+func (c *Advance) AppendBody(b []byte) []byte {
+	if e := c.Expiry; e != nil {
+		b = wire.AppendList(appendVarint(append(b, expiryMark), e.Horizon), e.Records, func(n uint64, b []byte) []byte { return appendUvarint(b, n) })
+	}
+	return c.AppendTo(b)
+}
+
+func (c *Advance) ReadBody(r *registry.Reader) {
+	e := readExpiry(r)
+	a, err := crdt.DecodeAdvance(r.Rest())
+	if r.Check(err); err != nil {
+		return
+	}
+	if e != nil && len(e.Records) > 0 && len(e.Records) != len(a.Ranges) {
+		r.Fail("expired records of %d sources in an Advance of %d", len(e.Records), len(a.Ranges))
+	}
+	c.Advance, c.Expiry = *a, e
+}
+
+func readExpiry(r *registry.Reader) *crdt.Expiry {
+	if len(r.B) == 0 || r.B[0] != expiryMark {
+		return nil
+	}
+	r.Byte()
+	e := &crdt.Expiry{Horizon: r.Varint()}
+	for n := r.Count(registry.MaxSources); n > 0 && r.Err == nil; n-- {
+		e.Records = append(e.Records, r.Uvarint())
+	}
+	return e
+}
+
+// ForPeers returns a command of the log as other regions get it. An Advance loses its Expiry, because they have horizons of their own.
+func ForPeers(command []byte) []byte {
+	if KindOf(command) != KindAdvance || mutant.On("expiry-forwarded") {
+		return command
+	}
+	r := readerOf(command[commandHead:])
+	if readExpiry(r) == nil {
+		return command
+	}
+	return AdvanceCommand(r.Rest())
+}
+
+// expiredOnItsWay reports whether the horizon has passed a slot that the Advance's worker took for open. The worker has neither counted those
+// records as expired nor written them to a side output.
+func expiredOnItsWay(g *Generation, c *Advance) bool {
+	if c.Expiry == nil || c.Expiry.Horizon >= g.Horizon || mutant.On("dropped-on-its-way") {
+		return false
+	}
+	i, _ := slices.BinarySearchFunc(c.Deltas, c.Expiry.Horizon+1, func(d crdt.Delta, t int64) int { return cmp.Compare(d.Slot.Time, t) })
+	return i < len(c.Deltas) && c.Deltas[i].Slot.Time <= g.Horizon
+}
+
+// countExpired counts the expired records of an Advance that has moved its sources.
+func (a *applier) countExpired(g *Generation, c *Advance) {
+	if c.Expiry == nil { // only the cells tell, and they know no sources
+		for i := 0; i < len(c.Deltas) && c.Deltas[i].Slot.Time <= g.Horizon; i++ {
+			a.res.Expired += records(c.Deltas[i].Cell)
+		}
+		g.Expired += a.res.Expired
+		return
+	}
+	for i, n := range c.Expiry.Records {
+		if n == 0 {
+			continue
+		}
+		st, _ := g.SourceState(c.Ranges[i].Source)
+		st.Expired += n
+		a.origin(g, st.Source.Region).put(st)
+		a.moved(g, st)
+		a.res.Expired += n
+		g.Expired += n
+	}
+}
