@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path"
@@ -219,13 +218,16 @@ func (d *dying) do(write func() error) error {
 	return err
 }
 
-func (d *dying) Replace(ctx context.Context, key string, body []byte, old objects.Tag) (tag objects.Tag, err error) {
-	err = d.do(func() (err error) { tag, err = d.store.Replace(ctx, key, body, old); return err })
+func (d *dying) Replace(ctx context.Context, key string, body []byte, old objects.Tag, ready func() error) (tag objects.Tag, err error) {
+	if err := ready(); err != nil {
+		return "", err
+	}
+	err = d.do(func() (err error) { tag, err = d.store.Replace(ctx, key, body, old, always); return err })
 	return tag, err
 }
 
-func (d *dying) Upload(ctx context.Context, key string, body io.ReaderAt, size int64) error {
-	return d.do(func() error { return d.store.Upload(ctx, key, body, size) })
+func (d *dying) Upload(ctx context.Context, key string, body func() ([]byte, error)) error {
+	return d.do(func() error { return d.store.Upload(ctx, key, body) })
 }
 
 func (d *dying) Move(ctx context.Context, from, to string) error {
@@ -266,12 +268,32 @@ func TestADeathAtEveryWrite(t *testing.T) {
 	}
 }
 
+// full is a store that has no room for staged files.
+type full struct{ store }
+
+func (full) Upload(context.Context, string, func() ([]byte, error)) error { return errDead }
+
+// A folder writes the next head while the batch is staged. It must not take effect before.
+func TestAHeadWaitsForItsFiles(t *testing.T) {
+	l, spec := at(t, t.TempDir()), emittest.Spec(t, counts, sink(""))
+	o := newOutlet(full{folder(l.url)}, spec, l.rejects)
+	l.must(errors.Join(o.open(t.Context()), o.Write(t.Context(), []job.Row{count(0, 1)})))
+	if err := o.Commit(t.Context(), "1"); !errors.Is(err, errDead) {
+		t.Errorf("a commit without its files: %v", err)
+	}
+	next := newOutlet(folder(l.url), spec, l.rejects)
+	l.must(next.open(t.Context()))
+	if cursors, _ := next.Cursors(t.Context()); len(cursors) > 0 {
+		t.Errorf("the cursor is %q", cursors)
+	}
+}
+
 // A node that no longer leads opens an outlet, and is slow. It must not remove what the leader stages in the meantime.
 func TestASlowOpenRemovesNothingOfALaterOutlet(t *testing.T) {
 	l, spec := at(t, t.TempDir()), emittest.Spec(t, counts, sink(""))
 	slow, later := &dying{store: folder(l.url), left: 100}, newOutlet(folder(l.url), spec, l.rejects)
 	slow.before = func() { // its removal of what was left
-		l.must(errors.Join(later.open(t.Context()), later.Write(t.Context(), []job.Row{count(0, 1)}), later.stage(t.Context(), false)))
+		l.must(errors.Join(later.open(t.Context()), later.Write(t.Context(), []job.Row{count(0, 1)}), later.stage(t.Context(), false)()))
 	}
 	l.must(newOutlet(slow, spec, l.rejects).open(t.Context()))
 	l.must(later.Commit(t.Context(), "1"))

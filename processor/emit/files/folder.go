@@ -1,7 +1,6 @@
 package files
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/durable"
+	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/region/checkpoint/objects"
 )
 
@@ -79,13 +79,8 @@ func (f folder) Get(_ context.Context, key string, max int) ([]byte, objects.Tag
 	return body, tagOf(body), err
 }
 
-// Create implements store.
-func (f folder) Create(ctx context.Context, key string, body []byte) (objects.Tag, error) {
-	return f.Replace(ctx, key, body, "")
-}
-
-// Replace implements store. The empty tag stands for no file.
-func (f folder) Replace(ctx context.Context, key string, body []byte, old objects.Tag) (objects.Tag, error) {
+// Replace implements store.
+func (f folder) Replace(ctx context.Context, key string, body []byte, old objects.Tag, ready func() error) (objects.Tag, error) {
 	path := f.path(key)
 	if err := f.ensure(filepath.Dir(path)); err != nil {
 		return "", err
@@ -104,7 +99,10 @@ func (f folder) Replace(ctx context.Context, key string, body []byte, old object
 	}
 	file, err := os.Create(path + ".new")
 	if err == nil {
-		err = fill(file, bytes.NewReader(body))
+		err = fill(file, body)
+	}
+	if err == nil && !mutant.On("head-before-its-files") {
+		err = ready()
 	}
 	if err != nil {
 		return "", err
@@ -135,8 +133,8 @@ func lockFile(ctx context.Context, path string) (*os.File, error) {
 }
 
 // fill writes, syncs and closes a new file. If that fails, it removes the file.
-func fill(file *os.File, content io.Reader) error {
-	_, err := io.Copy(file, content)
+func fill(file *os.File, content []byte) error {
+	_, err := file.Write(content)
 	if err == nil {
 		err = file.Sync()
 	}
@@ -147,18 +145,25 @@ func fill(file *os.File, content io.Reader) error {
 }
 
 // Upload implements store. Unlike in a bucket, a partial file can be seen, so use it only for staged files.
-func (f folder) Upload(_ context.Context, key string, body io.ReaderAt, size int64) error {
+func (f folder) Upload(_ context.Context, key string, body func() ([]byte, error)) error {
 	path := f.path(key)
 	if err := f.ensure(filepath.Dir(path)); err != nil {
 		return err
 	}
-	file, err := os.Create(path)
-	if err != nil {
+	var file *os.File
+	var g errgroup.Group // the file is created, and its name synced, while its content is made
+	g.Go(func() (err error) {
+		if file, err = os.Create(path); err != nil {
+			return err
+		}
+		return durable.SyncFolder(filepath.Dir(path))
+	})
+	content, err := body()
+	if err = errors.Join(err, g.Wait()); err != nil {
+		_ = file.Close() // it is empty, or nil
 		return err
 	}
-	var g errgroup.Group // name and content are synced side by side
-	g.Go(func() error { return durable.SyncFolder(filepath.Dir(path)) })
-	return errors.Join(fill(file, io.NewSectionReader(body, 0, size)), g.Wait())
+	return fill(file, content)
 }
 
 // Move implements store.

@@ -110,8 +110,8 @@ func (o *outlet) finish(ctx context.Context) error {
 const maxConflicts = 16
 
 // update replaces the head with the result of change. change gets a head whose moves are finished, and is called again if
-// another outlet has replaced that one.
-func (o *outlet) update(ctx context.Context, change func(*head) error) error {
+// another outlet has replaced that one. The new head takes effect only after ready has returned nil.
+func (o *outlet) update(ctx context.Context, ready func() error, change func(*head) error) error {
 	for range maxConflicts {
 		next := head{Version: headVersion, Epoch: o.head.Epoch, Regions: map[string]writer{}}
 		maps.Copy(next.Regions, o.head.Regions)
@@ -122,12 +122,7 @@ func (o *outlet) update(ctx context.Context, change func(*head) error) error {
 		if err != nil {
 			return err
 		}
-		var tag objects.Tag
-		if o.tag == "" {
-			tag, err = o.store.Create(ctx, o.headKey(), body)
-		} else {
-			tag, err = o.store.Replace(ctx, o.headKey(), body, o.tag)
-		}
+		tag, err := o.store.Replace(ctx, o.headKey(), body, o.tag, ready)
 		if err == nil {
 			o.head, o.tag = next, tag
 			return o.finish(ctx)

@@ -75,7 +75,7 @@ func (l *layout) agree(ctx context.Context, s store, key string) error {
 		if body, err = json.Marshal(l.schema); err != nil {
 			return err
 		}
-		if _, err = s.Create(ctx, key, body); errors.Is(err, objects.ErrExists) {
+		if _, err = s.Replace(ctx, key, body, "", always); errors.Is(err, objects.ErrExists) {
 			body, _, err = s.Get(ctx, key, maxHead)
 		}
 	}

@@ -6,9 +6,9 @@
 package files
 
 import (
+	"bytes"
 	"context"
 	"errors"
-	"io"
 	"path/filepath"
 	"sync"
 
@@ -17,16 +17,43 @@ import (
 	"github.com/watershed-db/watershed/region/checkpoint/objects"
 )
 
-// store is what an outlet needs from a target. The methods are those of objects.S3, with its errors.
+// store is what an outlet needs from a target. The methods are those of objects.S3, with its errors. Replace and Upload wait for
+// something through a function, so that a folder can create and sync files meanwhile.
 type store interface {
 	Get(ctx context.Context, key string, max int) ([]byte, objects.Tag, error)
-	Create(ctx context.Context, key string, body []byte) (objects.Tag, error)
-	Replace(ctx context.Context, key string, body []byte, tag objects.Tag) (objects.Tag, error)
-	Upload(ctx context.Context, key string, body io.ReaderAt, size int64) error
+	// Replace takes effect only after ready has returned nil. The empty tag stands for no object.
+	Replace(ctx context.Context, key string, body []byte, tag objects.Tag, ready func() error) (objects.Tag, error)
+	Upload(ctx context.Context, key string, body func() ([]byte, error)) error
 	Move(ctx context.Context, from, to string) error
 	// List is called only with prefixes that end with a slash, and whose keys have no further slash.
 	List(ctx context.Context, prefix string, each func(objects.Info) bool) error
 	Delete(ctx context.Context, keys []string) error
+}
+
+// always is the ready function of a Replace that waits for nothing.
+func always() error { return nil }
+
+// inBucket is a store in a bucket.
+type inBucket struct{ *objects.S3 }
+
+// Replace implements store.
+func (b inBucket) Replace(ctx context.Context, key string, body []byte, tag objects.Tag, ready func() error) (objects.Tag, error) {
+	if err := ready(); err != nil {
+		return "", err
+	}
+	if tag == "" {
+		return b.Create(ctx, key, body)
+	}
+	return b.S3.Replace(ctx, key, body, tag)
+}
+
+// Upload implements store.
+func (b inBucket) Upload(ctx context.Context, key string, body func() ([]byte, error)) error {
+	content, err := body()
+	if err != nil {
+		return err
+	}
+	return b.S3.Upload(ctx, key, bytes.NewReader(content), int64(len(content)))
 }
 
 // Opener opens the outlets of a node. It is safe for concurrent use.
@@ -102,7 +129,7 @@ func (o *Opener) store(ctx context.Context, sink job.FilesSink) (store, error) {
 		}
 		o.buckets[url] = bucket
 	}
-	return o.buckets[url], nil
+	return inBucket{o.buckets[url]}, nil
 }
 
 // Close closes idle connections.

@@ -1,16 +1,15 @@
 package files
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -127,7 +126,7 @@ func (o *outlet) open(ctx context.Context) error {
 	if err := o.load(ctx); err != nil {
 		return err
 	}
-	err = o.update(ctx, func(h *head) error {
+	err = o.update(ctx, always, func(h *head) error {
 		h.Regions[o.spec.Region] = writer{Token: o.token, Cursor: h.Regions[o.spec.Region].Cursor}
 		return o.heed(h)
 	})
@@ -182,7 +181,7 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 			file.rows, o.gathered = file.rows+1, o.gathered+size
 		}
 		if o.gathered >= maxGathered {
-			if err := o.stage(ctx, false); err != nil {
+			if err := o.stage(ctx, false)(); err != nil {
 				return err
 			}
 			file = nil
@@ -219,49 +218,67 @@ func (o *outlet) name(folder, extension string) move {
 	return m
 }
 
-func (o *outlet) upload(ctx context.Context, m move, body []byte) error {
-	return o.store.Upload(ctx, o.key(m.From), bytes.NewReader(body), int64(len(body)))
+// upload is a file to be staged.
+type upload struct {
+	move
+	body func() ([]byte, error)
 }
 
-// stage writes the gathered rows to staged files, and with the last ones of a batch its manifest.
-func (o *outlet) stage(ctx context.Context, last bool) error {
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(atOnce)
+// uploads names the files of the gathered rows, and with the last ones of a batch its manifest. The files are encoded when their bodies are
+// asked for, one at a time.
+func (o *outlet) uploads(last bool) (list []upload) {
+	var encoding sync.Mutex
 	for _, hour := range slices.Sorted(maps.Keys(o.hours)) {
-		file := o.hours[hour]
+		file, i := o.hours[hour], len(o.files)
 		if file.rows == 0 {
 			continue
 		}
-		body, err := file.encode()
-		if err != nil {
-			return errors.Join(err, g.Wait())
-		}
 		m := o.name(partition(hour), "."+o.layout.Format)
-		o.files = append(o.files, listed{m.To, file.rows, len(body)})
-		g.Go(func() error { return o.upload(ctx, m, body) })
+		o.files = append(o.files, listed{Path: m.To, Rows: file.rows})
+		list = append(list, upload{m, sync.OnceValues(func() ([]byte, error) {
+			encoding.Lock()
+			defer encoding.Unlock()
+			body, err := file.encode()
+			o.files[i].Bytes = len(body)
+			return body, err
+		})})
 	}
 	if aside := o.aside; len(aside) > 0 {
-		m := o.name(rejectedFolder, ".jsonl")
-		g.Go(func() error { return o.upload(ctx, m, aside) })
+		list = append(list, upload{o.name(rejectedFolder, ".jsonl"), func() ([]byte, error) { return aside, nil }})
 	}
 	o.hours, o.aside, o.gathered = nil, nil, 0
-	if last && len(o.files) > 0 {
-		body, err := json.Marshal(manifest{headVersion, o.spec.Job.Name, o.spec.Life(), o.spec.Region, o.spec.Shard, o.spec.Epoch, o.files})
-		if err != nil {
-			return errors.Join(err, g.Wait())
-		}
-		m := o.name("_manifests", ".json")
-		g.Go(func() error { return o.upload(ctx, m, append(body, '\n')) })
+	if before := list; last && len(o.files) > 0 {
+		list = append(list, upload{o.name("_manifests", ".json"), func() ([]byte, error) { return o.manifest(before) }})
 	}
-	return g.Wait()
+	return list
+}
+
+// manifest returns the batch's manifest, once the sizes of its last files are known.
+func (o *outlet) manifest(last []upload) ([]byte, error) {
+	for _, u := range last {
+		if _, err := u.body(); err != nil {
+			return nil, err
+		}
+	}
+	body, err := json.Marshal(manifest{headVersion, o.spec.Job.Name, o.spec.Life(), o.spec.Region, o.spec.Shard, o.spec.Epoch, o.files})
+	return append(body, '\n'), err
+}
+
+// stage begins to write the uploads to staged files. The caller must call staged, which waits for them, before it changes the batch.
+func (o *outlet) stage(ctx context.Context, last bool) (staged func() error) {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(atOnce)
+	for _, u := range o.uploads(last) {
+		g.Go(func() error { return o.store.Upload(ctx, o.key(u.From), u.body) })
+	}
+	return sync.OnceValue(g.Wait)
 }
 
 // Commit implements emit.Outlet.
 func (o *outlet) Commit(ctx context.Context, cursor string) error {
-	if err := o.stage(ctx, true); err != nil {
-		return err
-	}
-	err := o.update(ctx, func(h *head) error {
+	staged := o.stage(ctx, true)
+	defer staged() // if the head is refused first
+	err := o.update(ctx, staged, func(h *head) error {
 		if err := o.heed(h); err != nil {
 			return err
 		}

@@ -18,10 +18,12 @@ import (
 type table struct {
 	layout *layout
 	ranks  []rank
-	cells  [][]cell // by column of the job
-	text   []byte   // what cells point into
+	cells  [][]cell   // by column of the job; as long as ranks can get
+	types  []cellType // likewise
+	text   []byte     // what cells point into
 
-	perRow int // bytes that a row took in the last file
+	start, end int64 // of the last row, in ms
+	perRow     int   // bytes that a row took in the last file
 }
 
 // rank has the columns of a row that are not the job's.
@@ -38,6 +40,19 @@ type cell struct {
 	set  bool
 }
 
+// cellType is a column's type.
+type cellType uint8
+
+const (
+	jsonCell cellType = iota
+	textCell
+	boolCell
+	intCell
+	floatCell
+)
+
+var cellTypes = map[string]cellType{"text": textCell, "bool": boolCell, "int": intCell, "float": floatCell}
+
 const rankBytes, cellBytes = 32, 16
 
 // maxPerRow bounds the space reserved for a row before it is encoded.
@@ -49,65 +64,80 @@ var spare = sync.Pool{New: func() any { return new(table) }}
 func newTable(l *layout) *table {
 	t := spare.Get().(*table)
 	if len(t.cells) != len(l.Columns) {
-		*t = table{cells: make([][]cell, len(l.Columns))}
+		*t = table{cells: make([][]cell, len(l.Columns)), types: make([]cellType, len(l.Columns))}
+	}
+	for i, c := range l.Columns {
+		t.types[i] = cellTypes[c.Type]
 	}
 	t.layout, t.ranks, t.text = l, t.ranks[:0], t.text[:0]
 	return t
 }
 
 func (t *table) add(row *job.Row) (int, error) {
-	before := len(t.text)
-	if n := len(t.ranks); n == cap(t.ranks) { // append alone grows long slices by a quarter, and copies them five times over
+	n, before := len(t.ranks), len(t.text)
+	if n == cap(t.ranks) { // append alone grows long slices by a quarter, and copies them five times over
 		t.ranks = slices.Grow(t.ranks, max(2*n, 64))
 		for i := range t.cells {
-			t.cells[i] = slices.Grow(t.cells[i], max(2*n, 64))
+			t.cells[i] = append(t.cells[i], make([]cell, cap(t.ranks)-n)...)
 		}
 	}
-	for i, c := range t.layout.Columns {
-		v := crdt.Null()
+	var null crdt.Value
+	for i, to := range t.types {
+		v := &null
 		if keys := len(row.KeyValues); i < keys {
-			v = row.KeyValues[i]
+			v = &row.KeyValues[i]
 		} else if !row.Hidden {
-			v = row.Values[i-keys]
+			v = &row.Values[i-keys]
 		}
-		converted, ok := t.convert(c.Type, v)
-		if !ok {
+		c := &t.cells[i][n]
+		switch kind := v.Kind(); {
+		case to == intCell && kind == crdt.KindInt:
+			*c = cell{bits: uint64(v.Int()), set: true}
+		case to == floatCell && kind == crdt.KindFloat:
+			*c = cell{bits: math.Float64bits(v.Float()), set: true}
+		case !t.convert(c, to, v):
 			t.text = t.text[:before]
-			return 0, fmt.Errorf("column %s is of type %s, which can't hold %.60s exactly; declare another one in types", c.Name, c.Type, v.AppendJSON(nil))
+			return 0, fmt.Errorf("column %s is of type %s, which can't hold %.60s exactly; declare another one in types",
+				t.layout.Columns[i].Name, t.layout.Columns[i].Type, v.AppendJSON(nil))
 		}
-		t.cells[i] = append(t.cells[i][:len(t.ranks)], converted) // in place of a rejected row's
 	}
-	start, end := row.Bounds()
-	t.ranks = append(t.ranks, rank{start.UnixMicro(), end.UnixMicro(), row.Revision, row.Global(), row.Complete && !row.Hidden, row.Hidden})
+	t.ranks = t.ranks[:n+1]
+	r := &t.ranks[n]
+	if n > 0 && row.Start == t.start && row.End == t.end {
+		r.start, r.end = t.ranks[n-1].start, t.ranks[n-1].end
+	} else {
+		start, end := row.Bounds()
+		r.start, r.end, t.start, t.end = start.UnixMicro(), end.UnixMicro(), row.Start, row.End
+	}
+	r.revision, r.global, r.complete, r.retracted = row.Revision, row.Global(), row.Complete && !row.Hidden, row.Hidden
 	return rankBytes + cellBytes*len(t.cells) + len(t.text) - before, nil
 }
 
-// convert returns a value in a column's type, unless that would change it.
-func (t *table) convert(to string, v crdt.Value) (c cell, ok bool) {
+// convert sets a cell to a value in a column's type. It reports false if that would change the value.
+func (t *table) convert(c *cell, to cellType, v *crdt.Value) bool {
 	kind, at := v.Kind(), len(t.text)
+	c.set = kind != crdt.KindNull
 	switch {
-	case kind == crdt.KindNull:
-		return cell{}, true
-	case to == "bool":
-		c.bits, ok = uint64(bit(v.Bool())), kind == crdt.KindBool
-	case to == "int":
-		v = v.Canonical() // turns a whole float into an integer
-		c.bits, ok = uint64(v.Int()), v.Kind() == crdt.KindInt
-	case to == "float" && kind == crdt.KindInt:
+	case !c.set:
+		return true
+	case to == boolCell:
+		c.bits = uint64(bit(v.Bool()))
+		return kind == crdt.KindBool
+	case to == intCell:
+		whole := v.Canonical() // turns a whole float into an integer
+		c.bits = uint64(whole.Int())
+		return whole.Kind() == crdt.KindInt
+	case to == floatCell: // add has taken floats
 		f := float64(v.Int())
-		c.bits, ok = math.Float64bits(f), f < 1<<63 && int64(f) == v.Int()
-	case to == "float":
-		c.bits, ok = math.Float64bits(v.Float()), kind == crdt.KindFloat
+		c.bits = math.Float64bits(f)
+		return kind == crdt.KindInt && f < 1<<63 && int64(f) == v.Int()
+	case to == textCell && (kind == crdt.KindText || kind == crdt.KindRaw):
+		t.text = append(t.text, v.Text()...)
 	default:
-		if to == "text" && (kind == crdt.KindText || kind == crdt.KindRaw) {
-			t.text = append(t.text, v.Text()...)
-		} else {
-			t.text = v.AppendJSON(t.text)
-		}
-		c.bits, c.size, ok = uint64(at), uint32(len(t.text)-at), true
+		t.text = v.AppendJSON(t.text)
 	}
-	c.set = true
-	return c, ok
+	c.bits, c.size = uint64(at), uint32(len(t.text)-at)
+	return true
 }
 
 // field is a column of the file. fill sets values to the column's values from a given row on. It is one loop per column,
@@ -235,6 +265,9 @@ func schemaOf(fields []field) *parquet.Schema {
 	return parquet.NewSchema("row", root)
 }
 
+// pageBytes is the size of a page before compression. The library allocates that much for each column of each file.
+const pageBytes = 64 << 10
+
 // columnsAtOnce bounds the columns of a file that are encoded at the same time.
 const columnsAtOnce = 4
 
@@ -259,7 +292,8 @@ func (t *table) encode() ([]byte, error) {
 	out := bytes.NewBuffer(make([]byte, 0, len(t.ranks)*t.perRow))
 	fields := t.fields()
 	// A writer is never reused: Reset loses the paths of its columns.
-	w := parquet.NewWriter(out, schemaOf(fields), parquet.Compression(&parquet.Snappy), parquet.DataPageVersion(1), parquet.WriteBufferSize(0))
+	w := parquet.NewWriter(out, schemaOf(fields), parquet.Compression(&parquet.Snappy), parquet.DataPageVersion(1), parquet.WriteBufferSize(0),
+		parquet.PageBufferSize(pageBytes), parquet.DataPageStatistics(false)) // the column index has each page's bounds
 	var g errgroup.Group
 	g.SetLimit(columnsAtOnce)
 	for i, to := range w.ColumnWriters() {

@@ -47,7 +47,7 @@ func TestOtherProgramsReadEveryType(t *testing.T) {
 		spec := emittest.Spec(t, members, "{files: {target: lake, path: "+format+", format: "+format+"}}")
 		l.must(emittest.Send(t, l.opener(), spec, "1", rows...))
 		o := newOutlet(folder(l.url), spec, l.rejects) // leaves staged files behind
-		l.must(cmp.Or(o.open(t.Context()), o.Write(t.Context(), rows), o.stage(t.Context(), false)))
+		l.must(cmp.Or(o.open(t.Context()), o.Write(t.Context(), rows), o.stage(t.Context(), false)()))
 	}
 	python(t, l.url, `
 import duckdb, pyarrow.parquet
