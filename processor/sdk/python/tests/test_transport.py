@@ -1,5 +1,6 @@
 """Callers that `watershed processor test` does not play: one with a small window, and one that breaks the protocol."""
 
+import os
 import socket
 import threading
 from collections.abc import Iterator
@@ -18,11 +19,19 @@ def refuse(_: bytes) -> bytes:
     raise Status(Code.INVALID_ARGUMENT, "Zürich\n100%")
 
 
+def fork(_: bytes) -> bytes:
+    child = os.fork()
+    if child == 0:
+        return b"child"
+    os.waitpid(child, 0)
+    return b"parent"
+
+
 @pytest.fixture
 def peer(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[socket.socket]:
     monkeypatch.chdir(tmp_path)  # a socket's path is short
     transport.listen("s").close()  # leaves the file of a process that was killed
-    methods: dict[str, transport.Method] = {"/many": lambda data: data * 100_000, "/refuse": refuse}
+    methods: dict[str, transport.Method] = {"/many": lambda data: data * 100_000, "/refuse": refuse, "/fork": fork}
     threading.Thread(target=transport.run, args=(transport.listen("s"), methods), daemon=True).start()
     with socket.socket(socket.AF_UNIX) as connected:
         connected.settimeout(60)
@@ -85,3 +94,8 @@ def test_a_broken_connection_harms_no_other(peer: socket.socket) -> None:
         while other.recv(4096):
             pass
     assert call(peer, "/many", framed(b""))[0] == framed(b"")
+
+
+@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+def test_a_forked_child_does_not_answer(peer: socket.socket) -> None:
+    assert call(peer, "/fork", framed(b""))[0] == framed(b"parent")

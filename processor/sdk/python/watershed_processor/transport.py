@@ -81,6 +81,7 @@ class Connection:
     def __init__(self, peer: socket.socket, methods: Mapping[str, Method]) -> None:
         self.peer = peer
         self.methods = methods
+        self.pid = os.getpid()
         self.calls: dict[int, Call] = {}
         self.http = H2Connection(H2Configuration(client_side=False, header_encoding="latin-1"))
         self.http.local_settings = Settings(client=False, initial_values={SettingCodes.INITIAL_WINDOW_SIZE: WINDOW})
@@ -166,6 +167,8 @@ class Connection:
         self.acknowledge(self.calls.pop(call.stream))
 
     def write(self) -> None:
+        if os.getpid() != self.pid:  # a function has forked: the child's answer would pass for that of the next batch
+            os._exit(0)
         if data := self.http.data_to_send():
             self.peer.sendall(data)
 
