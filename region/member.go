@@ -50,8 +50,6 @@ type departure struct {
 func (n *Node) keep(ctx context.Context) error {
 	m := &membership{Node: n, gone: map[int]departure{}, dropping: make([]atomic.Bool, n.o.Config.Shards)}
 	expelled := n.expelled
-	anyway := time.NewTicker(lookAnyway)
-	defer anyway.Stop()
 	for {
 		changed := n.local.Get(0).Changed()
 		table, revision, err := n.carrier.Table()
@@ -84,7 +82,7 @@ func (n *Node) keep(ctx context.Context) error {
 			if err := n.removedBy(placement.Newer(n.askTable(ctx), table)); err != nil {
 				return err
 			}
-		case <-anyway.C:
+		case <-clock.At(lookAnyway):
 			continue
 		case <-changed:
 		}

@@ -26,6 +26,9 @@ func Next(every time.Duration) time.Duration {
 	return every - time.Duration(time.Now().UnixNano())%every
 }
 
+// At returns a channel that is signalled at the next multiple of every; see Next.
+func At(every time.Duration) <-chan time.Time { return time.After(Next(every)) }
+
 // Ticks yields the time once in every interval, until ctx ends. Ticks that pass while the loop's body runs count as one.
 func Ticks(ctx context.Context, every time.Duration) iter.Seq[time.Time] {
 	return func(yield func(time.Time) bool) {

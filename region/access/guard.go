@@ -93,7 +93,7 @@ func Open(o Options) (g *Guard, err error) {
 func (g *Guard) Close() { g.close() }
 
 func (g *Guard) follow(ctx context.Context) {
-	for range clock.Ticks(ctx, lookEvery) {
+	for clock.Sleep(ctx, clock.Next(lookEvery)) {
 		g.id.Look(g.lookAtTokens())
 		g.judgeStreams()
 		if g.Mode().TakesPlain() && g.files.Due("mode") {

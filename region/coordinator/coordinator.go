@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -140,16 +141,15 @@ func (c *Coordinator) Run(ctx context.Context) {
 	defer tasks.Wait()
 	tasks.Go(func() { c.assignLoop(ctx) })
 	tasks.Go(func() { c.watchClusters(ctx) })
-	tick := time.NewTicker(c.o.Tick)
-	defer tick.Stop()
 	for {
 		changed, reg := c.o.Changed(), c.registry()
 		c.settle(ctx)
+		tick := clock.At(c.o.Tick)
 		for waiting := true; waiting; {
 			select {
 			case <-ctx.Done():
 				return
-			case <-tick.C:
+			case <-tick:
 				waiting = false
 			case <-changed:
 				changed = c.o.Changed()

@@ -261,7 +261,7 @@ func (c *Coordinator) stop(ctx context.Context, t Task, reason string) {
 
 // assignLoop updates the assignment whenever the registry or the workers change.
 func (c *Coordinator) assignLoop(ctx context.Context) {
-	for range clock.Rounds(ctx, min(c.o.Grace/4, 100*time.Millisecond)) {
+	for more := true; more; more = clock.Sleep(ctx, clock.Next(min(c.o.Grace/4, 100*time.Millisecond))) {
 		c.assign()
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 const (
 	// lookEvery is how often a Disk is checked.
-	lookEvery = 250 * time.Millisecond
+	lookEvery = 200 * time.Millisecond
 	// diskWait is the retry delay given to callers that are refused for lack of space.
 	diskWait = 2 * time.Second
 	// defaultFloor and defaultPart bound the space that is kept free by default: whichever is less.
@@ -54,7 +54,7 @@ func NewDisk(path string, floor uint64, stat func(string) (Space, error), logger
 
 // Run checks the disk until ctx ends. While a check hangs, the previous result applies.
 func (d *Disk) Run(ctx context.Context) {
-	for range clock.Ticks(ctx, lookEvery) {
+	for clock.Sleep(ctx, clock.Next(lookEvery)) {
 		if s, err := d.stat(d.path); err == nil {
 			d.note(s)
 		}

@@ -22,9 +22,15 @@ const (
 
 // NewClock returns the machine's clock. It is distrusted for a while when it and the wall clock have drifted apart by more
 // than bound within a second or so: after a machine was stopped and moved, or when someone sets the time.
-func NewClock(bound time.Duration) Clock { return &systemClock{judge: judge{bound: bound}} }
+func NewClock(bound time.Duration) Clock {
+	now, wall, _ := readBoth()
+	return &systemClock{judge: judge{bound: bound}, shift: (time.Duration(wall) - now) % time.Second}
+}
 
 type systemClock struct {
+	// shift makes its seconds begin with the wall clock's, so that ticks share a wake-up with the node's other timers.
+	shift time.Duration
+
 	mu    sync.Mutex
 	judge judge
 }
@@ -35,7 +41,7 @@ func (c *systemClock) Now() time.Duration {
 	defer c.mu.Unlock()
 	now, wall, spread := readBoth()
 	c.judge.look(now, wall, spread)
-	return now
+	return now + c.shift
 }
 
 // readBoth reads both clocks, and returns how far apart the readings may be: the process may be held up between them.

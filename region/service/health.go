@@ -42,7 +42,7 @@ func (h healthService) look() {
 
 // keep updates the status until done is closed.
 func (h healthService) keep(ctx context.Context) {
-	for range clock.Ticks(ctx, watchedEvery) {
+	for clock.Sleep(ctx, clock.Next(watchedEvery)) {
 		h.look()
 	}
 }

@@ -187,15 +187,13 @@ func (l *Link) session(ctx context.Context, address string, report func() []work
 	}
 	assignments, failed := make(chan *regionv1.Assignment), make(chan error, 1)
 	go receive(streaming, stream, assignments, failed)
-	tick := time.NewTicker(reportEvery)
-	defer tick.Stop()
 	var revision uint64
 	for {
 		if err := stream.Send(l.encode(revision, report())); err != nil {
 			return errors.Join(err, ended(assignments, failed))
 		}
 		select {
-		case <-tick.C:
+		case <-clock.At(reportEvery):
 		case <-ctx.Done(): // the coordinator learns that this worker ends, and closes the session when others have its sources
 			return errors.Join(stream.CloseSend(), ended(assignments, failed))
 		case err := <-failed:
