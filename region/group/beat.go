@@ -29,13 +29,13 @@ func newBeat(cfg *Config) *beat {
 	return b
 }
 
-// await waits for the next moment for heartbeats. It returns at once if someone is waiting for the answers, and with an
+// await waits for the next moment for heartbeats, or the next of every nth. It returns at once if someone is waiting for the answers, and with an
 // error when closed is closed.
-func (b *beat) await(closed <-chan struct{}) error {
+func (b *beat) await(closed <-chan struct{}, n int) error {
 	b.mu.Lock()
 	hurry := b.mu.hurry
 	b.mu.Unlock()
-	next := time.NewTimer(clock.Next(b.every))
+	next := time.NewTimer(clock.Next(time.Duration(n) * b.every))
 	defer next.Stop()
 	select {
 	case <-next.C:
@@ -44,6 +44,13 @@ func (b *beat) await(closed <-chan struct{}) error {
 		return raft.ErrTransportShutdown
 	}
 	return nil
+}
+
+// hurried reports whether someone is waiting for the answers to heartbeats.
+func (b *beat) hurried() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.mu.hurried > 0
 }
 
 // now makes heartbeats go out at once until done is called.
@@ -58,6 +65,33 @@ func (b *beat) now() (done func()) {
 		defer b.mu.Unlock()
 		if b.mu.hurried--; b.mu.hurried == 0 {
 			b.mu.hurry = make(chan struct{})
+		}
+	}
+}
+
+// heartbeat sends a heartbeat at the next beat. Raft would then wait for a random time, and those timers are a third of an idle node's
+// wake-ups. So while a follower has a pipeline and answers, this call goes on sending at every second beat, and Raft gets the answers
+// through the pipeline.
+func (t *transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest,
+	resp *raft.AppendEntriesResponse) error {
+	for n := 1; ; n = 2 {
+		if err := t.beat.await(t.stream.closed, n); err != nil {
+			return err
+		}
+		if stalled, _ := t.stall(); stalled {
+			return errStalled
+		}
+		if n > 1 && !t.leads(args.Term) {
+			return nil // Raft no longer looks at the answer
+		}
+		sent := time.Now()
+		if err := t.call(id, target, args, resp); err != nil {
+			return err
+		}
+		t.acks.note(id, args, resp, sent)
+		answer := *resp
+		if p := t.pipelineTo(id, target, args.Term); p == nil || !resp.Success || t.beat.hurried() || !p.answered(&trunkFuture{sent, args, &answer, nil}) {
+			return nil
 		}
 	}
 }

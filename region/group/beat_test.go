@@ -18,7 +18,7 @@ func TestHeartbeatsGoOutTogether(t *testing.T) {
 	next := began.Truncate(every).Add(every)
 	for i := range 10 {
 		waiting.Go(func() {
-			if err := groups[i%2].await(nil); err != nil || time.Now().Before(next) {
+			if err := groups[i%2].await(nil, 1); err != nil || time.Now().Before(next) {
 				t.Errorf("a heartbeat goes out %v before the others: %v", time.Until(next), err)
 			}
 		})
@@ -29,19 +29,19 @@ func TestHeartbeatsGoOutTogether(t *testing.T) {
 func TestHeartbeatsThatAreWaitedFor(t *testing.T) {
 	b := newBeat(&Config{HeartbeatTimeout: 100 * patience, LeaderLeaseTimeout: 50 * patience})
 	gone := make(chan error)
-	go func() { gone <- b.await(nil) }()
+	go func() { gone <- b.await(nil, 1) }()
 	first, second := b.now(), b.now()
 	if err := <-gone; err != nil {
 		t.Fatal(err)
 	}
 	first()
-	if err := b.await(nil); err != nil {
+	if err := b.await(nil, 1); err != nil {
 		t.Fatal(err)
 	}
 	second()
 	closed := make(chan struct{})
 	close(closed)
-	if err := b.await(closed); !errors.Is(err, raft.ErrTransportShutdown) {
+	if err := b.await(closed, 1); !errors.Is(err, raft.ErrTransportShutdown) {
 		t.Fatalf("it does not wait: %v", err)
 	}
 }
@@ -50,8 +50,37 @@ func TestHeartbeatsThatAreWaitedFor(t *testing.T) {
 func TestBeatKeepsTheLease(t *testing.T) {
 	for _, lease := range []time.Duration{750 * time.Millisecond, 1500 * time.Millisecond, 3 * time.Second} {
 		cfg := Config{HeartbeatTimeout: 3 * time.Second, LeaderLeaseTimeout: lease}
-		if b := newBeat(&cfg); cfg.HeartbeatTimeout/5+b.every >= lease {
+		if b := newBeat(&cfg); max(cfg.HeartbeatTimeout/5, b.every)+b.every >= lease {
 			t.Errorf("a lease of %v ends between two heartbeats, up to %v apart", lease, cfg.HeartbeatTimeout/5+b.every)
 		}
+	}
+}
+
+// While a follower has a pipeline, one call sends its heartbeats, and Raft gets each answer. The call ends with the pipeline.
+func TestHeartbeatsGoOnBesideAPipeline(t *testing.T) {
+	x := newTrunked(t)
+	_, calls := x.follower(1)
+	leader := x.transport(x.a, 1)
+	leader.leadBy(func() (term, commit uint64) { return 1, 0 })
+	p := x.pipeline(leader)
+	must(p.AppendEntries(entryAt(2, 10), new(raft.AppendEntriesResponse)))
+	_, _ = <-calls, <-p.Consumer()
+	ended := make(chan error, 1)
+	go func() {
+		ended <- leader.AppendEntries("b", x.address, &raft.AppendEntriesRequest{Term: 1}, new(raft.AppendEntriesResponse))
+	}()
+	for n := range 3 {
+		select {
+		case f := <-p.Consumer():
+			if !f.Response().Success || len(calls) <= n {
+				t.Fatalf("answer %d is %+v, and the follower had %d heartbeats", n, f.Response(), len(calls))
+			}
+		case err := <-ended:
+			t.Fatalf("the call has ended: %v", err)
+		}
+	}
+	p.Close()
+	if err := <-ended; err != nil {
+		t.Error(err)
 	}
 }

@@ -28,6 +28,16 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	return p, nil
 }
 
+// pipelineTo returns the open pipeline to a follower that has sent at a term, or nil.
+func (t *transport) pipelineTo(id raft.ServerID, target raft.ServerAddress, term uint64) *pipeline {
+	for key := range t.pipelines.Range {
+		if p := key.(*pipeline); p.id == id && p.target == target && p.term.Load() == term {
+			return p
+		}
+	}
+	return nil
+}
+
 // pipeline sends entries to a follower without waiting for the answers. Raft stops reading answers at the first one that is
 // not a success, and closes the pipeline when its sender returns. But the sender waits until an earlier answer was read.
 // With the few requests that may be in progress it would wait forever: the follower would get nothing more, and the group
@@ -44,6 +54,7 @@ type pipeline struct {
 	closed    chan struct{}
 	closeErr  error
 	said      said                        // what AppendEntries sent last; only that uses it
+	term      atomic.Uint64               // of its messages; 0 before the first
 	onTrunk   chan struct{}               // holds a value while a message is on the trunk
 	onOwn     atomic.Int32                // messages on the pipeline's own connection
 	burst     atomic.Pointer[clock.Burst] // that the next message is expected in
@@ -62,6 +73,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	if err := p.transport.hold(args.Term); err != nil {
 		return nil, err
 	}
+	p.term.Store(args.Term)
 	now := said{args.PrevLogEntry + uint64(len(args.Entries)), args.LeaderCommitIndex, p.transport.ended()}
 	if mutant.On("told-once-for-all") {
 		now.ended = 0

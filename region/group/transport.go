@@ -8,8 +8,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-
-	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 const (
@@ -93,16 +91,9 @@ func (t *transport) leads(term uint64) bool {
 
 // sendNotice sends a follower just the commit index. If that fails, Raft's next message covers it.
 func (t *transport) sendNotice(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest) {
-	if stalled, _ := t.stall(); stalled {
-		return
+	if stalled, _ := t.stall(); !stalled {
+		_ = t.call(id, target, args, new(raft.AppendEntriesResponse))
 	}
-	var burst *clock.Burst
-	if t.trunks != nil {
-		burst = &t.trunks.notices
-		burst.Expect()
-		burst.Expect() // for those of the other groups, which come at about this time
-	}
-	_ = t.call(id, target, args, new(raft.AppendEntriesResponse), burst)
 }
 
 // servesBy tells the transport how to ask whether a node is in the group.
@@ -148,29 +139,6 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 			return err
 		}
 	}
-}
-
-// heartbeat sends a heartbeat at the next beat, together with those of the other groups.
-func (t *transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest,
-	resp *raft.AppendEntriesResponse) error {
-	var burst *clock.Burst
-	if t.trunks != nil {
-		burst = &t.trunks.beats
-		burst.Expect()
-	}
-	err := t.beat.await(t.stream.closed)
-	if stalled, _ := t.stall(); err == nil && stalled {
-		err = errStalled
-	}
-	if err != nil {
-		burst.Arrive(nil)
-		return err
-	}
-	sent := time.Now()
-	if err = t.call(id, target, args, resp, burst); err == nil {
-		t.acks.note(id, args, resp, sent)
-	}
-	return err
 }
 
 // reached notes how much of the log a follower has.

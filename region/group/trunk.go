@@ -34,8 +34,7 @@ var errNoAnswer = errors.New("the group does not answer on that node")
 type trunks struct {
 	stream  *stream
 	timeout time.Duration // of a call
-	beats   clock.Burst   // heartbeats that wait for the next beat
-	notices clock.Burst   // never complete, so that notices wait a moment for each other
+	soon    clock.Burst   // never complete, so that messages without entries wait a moment for each other
 	ended   atomic.Uint64 // dialled trunks that have ended
 	running sync.WaitGroup
 

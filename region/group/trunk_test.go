@@ -119,7 +119,7 @@ func TestARestartIsSeenThroughATrunk(t *testing.T) {
 	for range 2 {
 		follower, _ := x.follower(1)
 		for range 2 {
-			if err := leader.call("b", x.address, &raft.AppendEntriesRequest{Term: 1}, new(raft.AppendEntriesResponse), nil); err != nil {
+			if err := leader.call("b", x.address, &raft.AppendEntriesRequest{Term: 1}, new(raft.AppendEntriesResponse)); err != nil {
 				t.Fatal(err)
 			}
 			seen = append(seen, leader.ended())

@@ -24,16 +24,16 @@ func (t *transport) trunkFor(id raft.ServerID, target raft.ServerAddress, args *
 
 // call sends a message without entries and waits for the answer. It takes the trunk, and the group's own connection if that
 // fails: the error then says why the follower can't be reached.
-func (t *transport) call(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
-	burst *clock.Burst) error {
+func (t *transport) call(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	k := t.trunkFor(id, target, args)
 	if k == nil {
-		burst.Arrive(nil)
 		return t.NetworkTransport.AppendEntries(id, target, args, resp)
 	}
 	var answer trunkAnswer
 	done := make(chan error, 1)
-	k.send(t.stream.shard, args, burst, func(a trunkAnswer, err error) {
+	t.trunks.soon.Expect()
+	t.trunks.soon.Expect() // for the other groups, whose heartbeats or notices come at about this time
+	k.send(t.stream.shard, args, &t.trunks.soon, func(a trunkAnswer, err error) {
 		answer = a
 		done <- err
 	})
