@@ -13,6 +13,9 @@ const burstWithin = time.Millisecond
 // part and arrives, and the step is taken when the last one has. A wrong count costs a millisecond or a second step, and nothing
 // else. The zero Burst and a nil one expect nobody.
 type Burst struct {
+	// Urgent says that its steps should not wait for other bursts. Set it before the first use.
+	Urgent bool
+
 	mu    sync.Mutex
 	left  int
 	steps []func()

@@ -74,7 +74,9 @@ func (t *task) flushDue(ctx context.Context, group *errgroup.Group) {
 		ready = append(ready, to)
 	}
 	if len(ready) > 0 {
-		together := clock.WithBurst(ctx, clock.NewBurst(len(ready)))
+		burst := clock.NewBurst(len(ready))
+		burst.Urgent = slices.ContainsFunc(ready, func(to *target) bool { return to.closes || t.waitedFor(to) })
+		together := clock.WithBurst(ctx, burst)
 		for _, to := range ready {
 			t.send(together, group, to, now)
 		}

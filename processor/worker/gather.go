@@ -4,11 +4,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
 // gatherFor is the longest time that a shard's records gather while their logs have more.
 const gatherFor = time.Second
+
+// nearWithin is how long before its end, by the watermark, a window is about to close.
+const nearWithin = 20 * time.Millisecond
 
 // gathering is what decides when a shard's batch is flushed. Times count from the shard's last flush.
 //
@@ -22,6 +26,7 @@ type gathering struct {
 	flushed  time.Time
 	live     bool // the batch may hold records of a log that was read to its end
 	closes   bool // see task.closeWindow
+	nears    bool // a window is about to close
 	room
 }
 
@@ -44,6 +49,9 @@ func (g gathering) due() time.Duration {
 	}
 	wait := pace(g.interval, g.took)
 	soon := untilSlot(g.flushed, wait)
+	if g.nears && g.live && !g.tight() { // a flush now would still be in progress then, and the window would wait for it
+		return soon + nearWithin
+	}
 	if (g.live && !mutant.On("gathers-at-the-end")) || g.tight() {
 		return soon
 	}
@@ -54,7 +62,7 @@ func (g gathering) due() time.Duration {
 func (t *task) gathering(to *target) gathering {
 	return gathering{
 		interval: t.f.w.config.FlushInterval, took: to.lately(), flushed: to.flushed,
-		live: t.ending != nil || !t.reached.Before(to.flushed), closes: to.closes, room: t.room(to),
+		live: t.ending != nil || !t.reached.Before(to.flushed), closes: to.closes, nears: t.nears, room: t.room(to),
 	}
 }
 
@@ -69,6 +77,17 @@ func (t *task) closeWindow(s *source, now time.Time) {
 	for _, to := range t.targets {
 		to.closes = true
 	}
+}
+
+// nearsEnd reports whether the task's sources that hold a window open are all about to pass its end, and its rows are to be sent.
+func (t *task) nearsEnd() bool {
+	least, soon := int64(crdt.MaxTime), int64(crdt.MaxTime)
+	for _, s := range t.sources {
+		if s.state != idle {
+			least, soon = min(least, s.watch), min(soon, s.soon)
+		}
+	}
+	return len(t.f.job.Emit.Sinks) > 0 && soon > least
 }
 
 // Bounds on how long a task yields: a time, and its share of the time between two windows.

@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/job"
 )
 
 // gatherer simulates a worker that reads logs into the batches of shards, and flushes them when they are due.
@@ -185,5 +186,23 @@ func TestATaskYieldsToTheRowsOfAWindow(t *testing.T) {
 		if k.yield(k.targets[1], now); max(k.yields.Sub(now), 0) != c.want {
 			t.Errorf("%+v: it yields for %v", c, k.yields.Sub(now))
 		}
+	}
+}
+
+// TestAFlushWaitsForAWindowThatIsAboutToClose: it waits only if no source is further from the end, and only for a moment.
+func TestAFlushWaitsForAWindowThatIsAboutToClose(t *testing.T) {
+	k := &task{f: &feeder{job: &job.Job{Emit: job.Emit{Sinks: []job.Sink{job.KafkaSink{}}}}}}
+	near, passed, far, silent := &source{watch: 0, soon: 5}, &source{watch: 5, soon: 5}, &source{}, &source{state: idle}
+	for i, c := range []struct {
+		sources []*source
+		want    bool
+	}{{[]*source{near, passed, silent}, true}, {[]*source{near, far}, false}, {[]*source{passed}, false}, {[]*source{silent}, false}} {
+		if k.sources = c.sources; k.nearsEnd() != c.want {
+			t.Errorf("case %d: a window is about to close: %v", i, !c.want)
+		}
+	}
+	g := gathering{interval: time.Second, flushed: time.Unix(1000, 0), live: true, nears: true, room: room{most: maxBatch, memory: maxBatch}}
+	if due := g.due(); due != time.Second+nearWithin {
+		t.Errorf("the flush is due after %v", due)
 	}
 }

@@ -49,6 +49,7 @@ type task struct {
 	reached time.Time     // when a poll last reached the end of its log
 	closed  time.Time     // when shards were last flushed because a window closed
 	apart   time.Duration // between the last two of those times
+	nears   bool          // see nearsEnd
 	yields  time.Time     // until when it neither reads nor flushes; see yield
 
 	readers map[int]Reader // by input
@@ -80,6 +81,7 @@ type source struct {
 	shut     string     // why its log can't be opened
 	trouble  string     // why its log could not be read on, until records come again
 	watch    int64      // the last window end that its watermark had passed when a flush was last considered
+	soon     int64      // the same, of a watermark that is nearWithin later
 	silence
 	state rest // as of task.judged
 }
@@ -361,6 +363,11 @@ func (t *task) moved(s *source, now time.Time) {
 		s.watch = w
 		t.hurry()
 		t.closeWindow(s, now)
+	}
+	ahead := nearWithin.Milliseconds()
+	if soon := t.f.job.Window.LastEnd(min(p.Watermark, crdt.MaxTime-ahead) + ahead); soon != s.soon || t.nears {
+		s.soon = soon
+		t.nears = t.nearsEnd()
 	}
 }
 

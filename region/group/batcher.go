@@ -11,14 +11,14 @@ import (
 
 const (
 	// batchWithin is the longest that the first command of a batch waits for the others.
-	batchWithin = 2 * time.Millisecond
+	batchWithin = 3 * time.Millisecond
 	// batchSpan is how far apart senders may be that are expected together the next time.
 	batchSpan = 2 * batchWithin
 )
 
 // batcher collects the commands that reach a node's groups at about the same time: one fsync and one message to each follower
 // serve all of them. It waits for as many senders as came together the last time, so a sender that comes alone waits for nobody.
-// The commands of one clock.Burst have one sender.
+// The commands of one clock.Burst have one sender. An urgent one comes out of turn, so it neither waits nor counts.
 type batcher struct {
 	mu       sync.Mutex
 	began    time.Time      // when the first sender of the current batch came
@@ -37,6 +37,9 @@ type waiter struct {
 
 // come counts a sender whose commands are all waiting, and reports whether it is the last one that is expected.
 func (b *batcher) come(sender *clock.Burst, now time.Time) bool {
+	if sender != nil && sender.Urgent {
+		return true
+	}
 	if now.Sub(b.began) >= batchSpan {
 		b.began, b.expected, b.senders = now, len(b.senders), nil
 	}

@@ -22,6 +22,7 @@ func TestAsManyAreWaitedForAsCameLast(t *testing.T) {
 	}{
 		{0, nil, true}, {1, nil, true}, {2, nil, true}, // nobody is expected yet
 		{40 * ms, burst, false}, {40 * ms, burst, false}, {40 * ms, nil, false}, {41 * ms, nil, true},
+		{60 * ms, &clock.Burst{Urgent: true}, true},
 		{80 * ms, nil, false}, {80*ms + batchWithin, nil, true}, // a late one waits for nobody, and still counts
 		{120 * ms, nil, false}, // the other one doesn't come any more
 		{160 * ms, nil, true},

@@ -44,6 +44,7 @@ type lane struct {
 		sync.Mutex
 		last    uint64
 		queued  []*regionv1.Proposal
+		urgent  bool                                     // one of them is
 		waiting map[uint64]chan *regionv1.ProposalAnswer // by id
 	}
 }
@@ -114,11 +115,11 @@ func (l *lane) write(ctx context.Context, stream regionv1.ShardService_ProposeMa
 			return
 		}
 		l.mu.Lock()
-		queued := l.mu.queued
-		l.mu.queued = nil
+		queued, urgent := l.mu.queued, l.mu.urgent
+		l.mu.queued, l.mu.urgent = nil, false
 		l.mu.Unlock()
 		for some := range slices.Chunk(queued, maxLaneMessage) {
-			if stream.Send(&regionv1.ProposeManyRequest{Deployment: deployment, Proposals: some}) != nil {
+			if stream.Send(&regionv1.ProposeManyRequest{Deployment: deployment, Proposals: some, Urgent: urgent}) != nil {
 				return
 			}
 		}
@@ -126,14 +127,15 @@ func (l *lane) write(ctx context.Context, stream regionv1.ShardService_ProposeMa
 }
 
 // propose sends a command with the others of its burst. Its errors are those of a call of Propose, and errLaneEnded.
-func (l *lane) propose(ctx context.Context, shard uint32, command []byte) (*regionv1.Result, error) {
+func (l *lane) propose(ctx context.Context, burst *clock.Burst, shard uint32, command []byte) (*regionv1.Result, error) {
 	answer := make(chan *regionv1.ProposalAnswer, 1)
 	l.mu.Lock()
 	l.mu.last++
 	p := &regionv1.Proposal{Id: l.mu.last, Shard: shard, Command: command}
 	l.mu.queued, l.mu.waiting[p.Id] = append(l.mu.queued, p), answer
+	l.mu.urgent = l.mu.urgent || burst.Urgent
 	l.mu.Unlock()
-	clock.BurstOf(ctx).Arrive(func() { clock.Wake(l.due) })
+	burst.Arrive(func() { clock.Wake(l.due) })
 	select {
 	case a := <-answer:
 		if a.GetResult() != nil {
@@ -164,7 +166,7 @@ func (r *Router) proposeAt(ctx context.Context, there *grpc.ClientConn, shard ui
 	}
 	if l == nil {
 		burst.Arrive(nil)
-	} else if result, err := l.propose(ctx, shard, command); !errors.Is(err, errLaneEnded) {
+	} else if result, err := l.propose(ctx, burst, shard, command); !errors.Is(err, errLaneEnded) {
 		return result, doubt.Note(err)
 	} else {
 		doubt.may = true // a call says best what is wrong with the node

@@ -68,7 +68,9 @@ func (p *proposals) read() error {
 			return err
 		}
 		n := len(m.GetProposals())
-		ctx, answered := clock.WithBurst(p.stream.Context(), clock.NewBurst(n)), clock.NewBurst(n)
+		proposed, answered := clock.NewBurst(n), clock.NewBurst(n)
+		proposed.Urgent = m.GetUrgent()
+		ctx := clock.WithBurst(p.stream.Context(), proposed)
 		for _, one := range m.GetProposals() {
 			if err := bound.Take(1); err != nil {
 				p.answer(one, nil, p.service.o.Router.Status(err), answered)

@@ -749,6 +749,7 @@ type ProposeManyRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Deployment    string                 `protobuf:"bytes,1,opt,name=deployment,proto3" json:"deployment,omitempty"`
 	Proposals     []*Proposal            `protobuf:"bytes,2,rep,name=proposals,proto3" json:"proposals,omitempty"`
+	Urgent        bool                   `protobuf:"varint,3,opt,name=urgent,proto3" json:"urgent,omitempty"` // the leaders do not wait for the commands of other nodes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -795,6 +796,13 @@ func (x *ProposeManyRequest) GetProposals() []*Proposal {
 		return x.Proposals
 	}
 	return nil
+}
+
+func (x *ProposeManyRequest) GetUrgent() bool {
+	if x != nil {
+		return x.Urgent
+	}
+	return false
 }
 
 type Proposal struct {
@@ -2921,12 +2929,13 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x18\n" +
 	"\acommand\x18\x03 \x01(\fR\acommand\"L\n" +
 	"\x0fProposeResponse\x123\n" +
-	"\x06result\x18\x02 \x01(\v2\x1b.watershed.region.v1.ResultR\x06resultJ\x04\b\x01\x10\x02\"q\n" +
+	"\x06result\x18\x02 \x01(\v2\x1b.watershed.region.v1.ResultR\x06resultJ\x04\b\x01\x10\x02\"\x89\x01\n" +
 	"\x12ProposeManyRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
 	"deployment\x12;\n" +
-	"\tproposals\x18\x02 \x03(\v2\x1d.watershed.region.v1.ProposalR\tproposals\"J\n" +
+	"\tproposals\x18\x02 \x03(\v2\x1d.watershed.region.v1.ProposalR\tproposals\x12\x16\n" +
+	"\x06urgent\x18\x03 \x01(\bR\x06urgent\"J\n" +
 	"\bProposal\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x18\n" +
