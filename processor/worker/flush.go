@@ -97,11 +97,11 @@ func untilSlot(after time.Time, period time.Duration) time.Duration {
 	return period - time.Duration(after.UnixNano())%period
 }
 
-// pace returns how long a shard's records gather: the interval, or about twice the time of the last flush if flushes take
+// pace returns how long a shard's records gather: the interval, or about three times the time of the last flush if flushes take
 // long, up to four intervals. A region that is short of processors or disks so gets fewer and larger Advances, which cost it
 // less. The result is a whole number of intervals, so that all workers still flush a shard at the same moments.
 func pace(interval, took time.Duration) time.Duration {
-	return interval * min(max((2*took+interval/2)/interval, 1), 4)
+	return interval * min(max((3*took+interval/2)/interval, 1), 4)
 }
 
 // note records how long a flush took.

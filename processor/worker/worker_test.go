@@ -675,7 +675,7 @@ func TestWhatNoShardTakesStopsItsSources(t *testing.T) {
 // intervals.
 func TestFlushesGetFewerWhereTheyTakeLong(t *testing.T) {
 	const ms = time.Millisecond
-	for _, c := range []struct{ took, want time.Duration }{{0, 40 * ms}, {20 * ms, 40 * ms}, {50 * ms, 120 * ms}, {time.Hour, 160 * ms}} {
+	for _, c := range []struct{ took, want time.Duration }{{0, 40 * ms}, {19 * ms, 40 * ms}, {40 * ms, 120 * ms}, {time.Hour, 160 * ms}} {
 		if got := pace(40*ms, c.took); got != c.want {
 			t.Errorf("after a flush of %v the next gathers for %v, want %v", c.took, got, c.want)
 		}
@@ -687,7 +687,7 @@ func TestOneSlowFlush(t *testing.T) {
 	const ms = time.Millisecond
 	var l target
 	for i, c := range []struct{ took, want time.Duration }{
-		{5 * ms, 40 * ms}, {60 * ms, 40 * ms}, {5 * ms, 40 * ms}, {60 * ms, 40 * ms}, {50 * ms, 120 * ms}, {60 * ms, 120 * ms}, {5 * ms, 40 * ms},
+		{5 * ms, 40 * ms}, {60 * ms, 40 * ms}, {5 * ms, 40 * ms}, {60 * ms, 40 * ms}, {40 * ms, 120 * ms}, {60 * ms, 120 * ms}, {5 * ms, 40 * ms},
 	} {
 		l.note(c.took)
 		if got := pace(40*ms, l.lately()); got != c.want {

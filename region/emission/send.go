@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -34,12 +35,20 @@ func (r *runner) plan(ctx context.Context, g *shard.Generation, plan *outbox.Pla
 		err = r.reading(func(snap *shard.Snapshot, g *shard.Generation) error { return cut(snap, g, plan, r.slots(g)) })
 	}
 	if err == nil {
-		err = r.propose(ctx, plan)
+		err = r.propose(together(ctx), plan)
 	}
 	if err != nil {
 		return fmt.Errorf("plan %d: %w", plan.N, err)
 	}
 	return nil
+}
+
+// together makes a command wait a millisecond for those of the node's other shards, which close the same window. They then share
+// an fsync and their messages.
+func together(ctx context.Context) context.Context {
+	burst := clock.NewBurst(2) // how many there are is not known, so it never completes
+	burst.Urgent = true
+	return clock.WithBurst(ctx, burst)
 }
 
 // begin returns the window end above which a plan sends whole windows.
@@ -106,7 +115,7 @@ func (r *runner) close(ctx context.Context) error {
 		return err
 	})
 	if err == nil && done != nil {
-		err = r.propose(ctx, done)
+		err = r.propose(together(ctx), done)
 	}
 	if err != nil {
 		return fmt.Errorf("close plan %d: %w", r.cursor.N, err)

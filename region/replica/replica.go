@@ -240,7 +240,7 @@ func (r *Replica) propose(ctx context.Context, c shard.Command, raw []byte) (sha
 	}
 	defer done()
 	propose := l.group.Propose
-	if _, ok := c.(*shard.Advance); ok { // workers flush at the same moments
+	if _, ok := c.(*shard.Advance); ok || clock.BurstOf(ctx) != nil { // workers flush at the same moments
 		propose = l.group.ProposeBatched
 	}
 	began := time.Now()
