@@ -24,8 +24,7 @@ func ParseDuration(s string) (int64, error) {
 		if err != nil {
 			return 0, fmt.Errorf("%q is no whole number of days", Shorten(before))
 		}
-		days, rest = int64(n), after
-		rest = cmp.Or(rest, "0")
+		days, rest = int64(n), cmp.Or(after, "0")
 	}
 	d, err := time.ParseDuration(rest)
 	if err != nil {

@@ -36,8 +36,7 @@ type ErrorList []Error
 
 // Error returns the errors, one a line.
 func (l ErrorList) Error() string {
-	lines := lists.Map(l, Error.Error)
-	return strings.Join(lines, "\n")
+	return strings.Join(lists.Map(l, Error.Error), "\n")
 }
 
 // Sorted returns l in the order of the file, without repetitions, cut to MaxErrors.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -184,11 +185,7 @@ func (r *Reader) Fields(n *yaml.Node, what string, known ...string) map[string]P
 	list := strings.Join(known, ", ")
 	out := make(map[string]Pair)
 	for _, p := range r.Pairs(n, what, "a mapping with "+list) {
-		ok := false
-		for _, k := range known {
-			ok = ok || k == p.Key.Value
-		}
-		if !ok {
+		if !slices.Contains(known, p.Key.Value) {
 			r.Fail(p.Key, "one of "+list, "unknown field %q in %s%s", p.Key.Value, what, DidYouMean(p.Key.Value, known))
 			continue
 		}
@@ -232,13 +229,8 @@ func (r *Reader) Text(n *yaml.Node, what, expected string) (string, bool) {
 func (r *Reader) Choice(n *yaml.Node, what string, allowed ...string) (string, bool) {
 	expected := strings.Join(allowed, " | ")
 	s, ok := r.Text(n, what, expected)
-	if !ok {
-		return "", false
-	}
-	for _, a := range allowed {
-		if a == s {
-			return s, true
-		}
+	if !ok || slices.Contains(allowed, s) {
+		return s, ok
 	}
 	r.Fail(n, expected, "%s is %q%s", what, Shorten(s), DidYouMean(s, allowed))
 	return "", false

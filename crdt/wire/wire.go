@@ -16,6 +16,14 @@ func AppendBytes[T ~[]byte | ~string](b []byte, part T) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(part))), part...)
 }
 
+// AppendNumbers appends each number as a uvarint.
+func AppendNumbers[T ~uint16 | ~uint64](b []byte, list ...T) []byte {
+	for _, n := range list {
+		b = binary.AppendUvarint(b, uint64(n))
+	}
+	return b
+}
+
 // AppendBool appends a byte, 1 for true.
 func AppendBool(b []byte, v bool) []byte {
 	if v {

@@ -66,16 +66,11 @@ type Total struct {
 
 // Sum counts the writes of a writer by the totals of all regions: the worst of them says what is wrong.
 func (c *Count) Sum(acks []Ack, totals []Total) {
-	sure, maybe := 0, 0
+	before := *c
 	for _, o := range acks {
 		c.note(o)
-		switch o {
-		case Acknowledged:
-			sure++
-		case Unknown:
-			maybe++
-		}
 	}
+	sure, maybe := c.Acknowledged-before.Acknowledged, c.Unknown-before.Unknown
 	lost, doubled := 0, 0
 	for _, t := range totals {
 		if t.Distinct < 0 {

@@ -2,6 +2,7 @@ package drill
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -50,13 +51,7 @@ var verbs = []string{string(Flip), string(Force), string(Kill), string(Pause), s
 var handy = []string{string(Kill), string(Pause), string(Resume), string(Restart), string(Cut), string(Heal)}
 
 // Manual reports whether a verb acts on processes or links, which no API can do.
-func (v Verb) Manual() bool {
-	switch v {
-	case Kill, Pause, Resume, Restart, Cut, Heal:
-		return true
-	}
-	return false
-}
+func (v Verb) Manual() bool { return slices.Contains(handy, string(v)) }
 
 // disturbs reports whether it is of interest how long writes wait after a step.
 func (v Verb) disturbs() bool { return v != Wait && v != Begin }

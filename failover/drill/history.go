@@ -22,13 +22,9 @@ func (s *Series) Add(at time.Duration) {
 	for at/s.Width >= maxCounts {
 		s.double()
 	}
-	for i := int(max(at, 0) / s.Width); ; {
-		if i < len(s.Counts) {
-			s.Counts[i]++
-			return
-		}
-		s.Counts = append(s.Counts, 0)
-	}
+	i := int(max(at, 0) / s.Width)
+	s.Counts = append(s.Counts, make([]int, max(0, i+1-len(s.Counts)))...)
+	s.Counts[i]++
 }
 
 func (s *Series) double() {

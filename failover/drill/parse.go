@@ -117,9 +117,7 @@ func (p *parser) deployment(n *yaml.Node) {
 	if w := m["witness"]; w.Given() {
 		d.Witness = p.name(w.Value, "deployment.witness")
 	}
-	if f := m["delay"]; f.Given() {
-		d.Delay = p.duration(f.Value, "deployment.delay")
-	}
+	d.Delay = p.duration(m["delay"].Value, "deployment.delay", 0)
 	d.Nodes = p.whole(m["nodes"], "deployment.nodes", 1, 5, 0)
 	d.Shards = p.whole(m["shards"], "deployment.shards", 1, 1024, 0)
 }
@@ -132,8 +130,11 @@ func (p *parser) whole(f strict.Pair, what string, least, most int64, missing in
 	return int(n)
 }
 
-// duration reads a duration of a drill.
-func (p *parser) duration(n *yaml.Node, what string) time.Duration {
+// duration reads a duration of a drill, or returns missing if n is nil.
+func (p *parser) duration(n *yaml.Node, what string, missing time.Duration) time.Duration {
+	if n == nil {
+		return missing
+	}
 	ms, ok := p.Duration(n, what, 0)
 	if d := time.Duration(min(ms, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond; !ok || d <= most {
 		return d
@@ -146,15 +147,11 @@ func (p *parser) expect(n *yaml.Node) {
 	e := &p.out.Expect
 	m := p.Fields(n, "expect", "recover", "lost", "doubled", "divergence", "complete")
 	if r := m["recover"]; r.Given() {
-		d := p.duration(r.Value, "expect.recover")
-		e.Recover = &d
+		e.Recover = new(p.duration(r.Value, "expect.recover", 0))
 	}
-	if c := m["complete"]; c.Given() {
-		e.Complete = p.duration(c.Value, "expect.complete")
-	}
+	e.Complete = p.duration(m["complete"].Value, "expect.complete", defaultComplete)
 	if d := m["divergence"]; d.Given() {
-		n := p.whole(d, "expect.divergence", 0, math.MaxInt32, 0)
-		e.Divergence = &n
+		e.Divergence = new(p.whole(d, "expect.divergence", 0, math.MaxInt32, 0))
 	}
 	e.Lost = p.whole(m["lost"], "expect.lost", 0, math.MaxInt32, 0)
 	e.Doubled = p.whole(m["doubled"], "expect.doubled", 0, math.MaxInt32, 0)
@@ -230,9 +227,7 @@ func (p *parser) step(n *yaml.Node, m map[string]strict.Pair) (Step, bool) {
 		p.Fail(n, "one of "+strings.Join(verbs, ", "), "a step does nothing")
 		return s, false
 	}
-	if at := m["at"]; at.Given() {
-		s.At = p.duration(at.Value, "at")
-	}
+	s.At = p.duration(m["at"].Value, "at", 0)
 	switch s.Verb {
 	case Flip, Force:
 		p.owner(&s, is.Value)
@@ -254,9 +249,7 @@ func (p *parser) owner(s *Step, n *yaml.Node) {
 	if n.Kind == yaml.MappingNode {
 		m := p.Fields(n, what, "to", "shard", "within")
 		s.Shard = p.whole(m["shard"], what+".shard", 0, 1023, AllShards)
-		if w := m["within"]; w.Given() {
-			s.Within = p.duration(w.Value, what+".within")
-		}
+		s.Within = p.duration(m["within"].Value, what+".within", defaultWithin)
 		var ok bool
 		if to, ok = p.Need(n, m, what, "to", "the region that is to own"); !ok {
 			return
@@ -300,7 +293,7 @@ func (p *parser) link(s *Step, n *yaml.Node) {
 // wait reads a duration, or {until: CONDITION, by: REGION, within: 30s}.
 func (p *parser) wait(s *Step, n *yaml.Node) {
 	if n.Kind != yaml.MappingNode {
-		s.For = p.duration(n, "wait")
+		s.For = p.duration(n, "wait", 0)
 		return
 	}
 	m := p.Fields(n, "wait", "until", "by", "within")
@@ -311,9 +304,7 @@ func (p *parser) wait(s *Step, n *yaml.Node) {
 			p.Fail(u, "a load before it", "nothing is written yet")
 		}
 	}
-	if w := m["within"]; w.Given() {
-		s.Within = p.duration(w.Value, "wait.within")
-	}
+	s.Within = p.duration(m["within"].Value, "wait.within", defaultWithin)
 	if b := m["by"]; b.Given() {
 		if s.By, _ = p.Text(b.Value, "wait.by", "a region"); s.Until != Owned && s.Until != "" {
 			p.Fail(b.Key, "by with until: owned only", "wait.by has no meaning with until: %s", s.Until)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/strict"
 )
 
@@ -27,11 +28,7 @@ type Region struct {
 
 // Region returns a region by name.
 func (p Place) Region(name string) (Region, bool) {
-	i := slices.IndexFunc(p.Regions, func(r Region) bool { return r.Name == name })
-	if i < 0 {
-		return Region{}, false
-	}
-	return p.Regions[i], true
+	return lists.Find(p.Regions, func(r Region) bool { return r.Name == name })
 }
 
 // Nodes returns the nodes that a name stands for: those of a region, or itself; none where nothing is called so.
@@ -39,22 +36,16 @@ func (p Place) Nodes(name string) []string {
 	if r, ok := p.Region(name); ok {
 		return r.Nodes
 	}
-	for _, r := range p.Regions {
-		if slices.Contains(r.Nodes, name) {
-			return []string{name}
-		}
+	if _, nodes := p.names(); slices.Contains(nodes, name) {
+		return []string{name}
 	}
 	return nil
 }
 
 // Data lists the regions that hold data.
 func (p Place) Data() (names []string) {
-	for _, r := range p.Regions {
-		if r.Name != p.Witness {
-			names = append(names, r.Name)
-		}
-	}
-	return names
+	names, _ = p.names()
+	return lists.Filter(names, func(name string) bool { return name != p.Witness })
 }
 
 func (p Place) names() (regions, nodes []string) {

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // Findings are what the end of a drill has shown.
@@ -82,10 +84,7 @@ func (d *Drill) Judge(started time.Time, h *History, f Findings) *Report {
 	if loaded {
 		r.Checks = d.Expect.checks(h, f)
 	}
-	r.OK = len(r.Problems) == 0
-	for _, c := range r.Checks {
-		r.OK = r.OK && c.OK
-	}
+	r.OK = len(r.Problems) == 0 && lists.All(r.Checks, func(c Check) bool { return c.OK })
 	return r
 }
 

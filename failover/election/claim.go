@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
@@ -63,12 +64,8 @@ func (x *step) canvass(as Phase, e Epoch, voted MemberID) {
 
 // count proceeds once a majority of the voters has voted for this member.
 func (x *step) count() {
-	c, votes := x.config(), 1
-	for _, p := range x.peers {
-		if p.voted && c.votes(p.id) {
-			votes++
-		}
-	}
+	c := x.config()
+	votes := 1 + lists.Count(x.peers, func(p peer) bool { return p.voted && c.votes(p.id) })
 	switch {
 	case votes < c.Majority():
 	case x.phase == Asking:

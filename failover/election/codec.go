@@ -1,9 +1,11 @@
 package election
 
+import "github.com/watershed-db/watershed/crdt/wire"
+
 // AppendTo appends the record's bytes: part of the state, and of every snapshot, of the region's Raft group.
 func (r Record) AppendTo(b []byte) []byte {
-	b = appendNumbers(append(b, Version), uint64(r.Self), uint64(r.Promised))
-	return appendControls(appendNumbers(b, r.Base, r.Last, r.Confirmed), r.Control)
+	b = wire.AppendNumbers(append(b, Version), uint64(r.Self), uint64(r.Promised))
+	return appendControls(wire.AppendNumbers(b, r.Base, r.Last, r.Confirmed), r.Control)
 }
 
 // DecodeRecord decodes a record.
@@ -11,10 +13,10 @@ func DecodeRecord(b []byte) (Record, error) {
 	d := open(b)
 	r := Record{Self: d.member(), Promised: d.epoch(), Base: d.position(), Last: d.position(), Confirmed: d.position()}
 	r.Control = d.controls(0, r.Last)
-	if d.Err == nil && (r.Base > r.Last || r.Confirmed > r.Last || (len(r.Control) == 0) != (r.Last == 0)) {
+	if r.Base > r.Last || r.Confirmed > r.Last || (len(r.Control) == 0) != (r.Last == 0) {
 		d.Fail("a log from %d to %d, confirmed to %d, with %d control entries", r.Base, r.Last, r.Confirmed, len(r.Control))
 	}
-	if d.Err == nil && len(r.Control) > 0 && r.Control[0].EntryID.Position > r.Base {
+	if len(r.Control) > 0 && r.Control[0].EntryID.Position > r.Base {
 		d.Fail("the epoch at %d is missing", r.Base)
 	}
 	if err := d.Done(); err != nil {
@@ -28,11 +30,11 @@ func (c Command) Encode() []byte {
 	b := append([]byte{Version}, byte(c.Kind))
 	switch c.Kind {
 	case Promise:
-		b = appendNumbers(b, c.Epoch)
+		b = wire.AppendNumbers(b, c.Epoch)
 	case Append:
 		b = appendWrite(b, c.Write)
 	case Install:
-		b = appendControls(AppendEntryID(appendNumbers(b, c.Epoch), c.EntryID), []Control{c.Control})
+		b = appendControls(AppendEntryID(wire.AppendNumbers(b, c.Epoch), c.EntryID), []Control{c.Control})
 	}
 	return b
 }
@@ -74,17 +76,17 @@ const flagOK = 1
 // AppendTo appends the message's bytes.
 func (m Message) AppendTo(b []byte) []byte {
 	b = append(b, Version, byte(m.Kind), bit(m.OK, flagOK))
-	b = appendNumbers(appendNumbers(b, m.From, m.To), m.Epoch, m.Promised, m.Released)
-	b = AppendEntryID(appendNumbers(b, m.Number), m.EntryID)
+	b = wire.AppendNumbers(wire.AppendNumbers(b, m.From, m.To), m.Epoch, m.Promised, m.Released)
+	b = AppendEntryID(wire.AppendNumbers(b, m.Number), m.EntryID)
 	switch m.Kind {
 	case Entries:
-		b = appendNumbers(appendWrite(b, m.Write), uint64(m.Stamp), m.Led)
+		b = wire.AppendNumbers(appendWrite(b, m.Write), uint64(m.Stamp), m.Led)
 	case Ack:
-		b = appendNumbers(b, uint64(m.Write.Confirmed), uint64(m.Stamp), m.Led)
+		b = wire.AppendNumbers(b, uint64(m.Write.Confirmed), uint64(m.Stamp), m.Led)
 	case StateAt:
 		b = appendControls(b, m.Write.Control)
 	case Ask, Grant:
-		b = appendNumbers(b, uint64(m.Stamp), uint64(m.Term), m.Led)
+		b = wire.AppendNumbers(b, uint64(m.Stamp), uint64(m.Term), m.Led)
 	}
 	return b
 }

@@ -88,21 +88,18 @@ func (c Config) copies(id MemberID) bool {
 
 // count returns how many members are voters and how many are copies.
 func (c Config) count() (voters, copies int) {
-	for _, m := range c.Members {
-		if m.votes() {
-			voters++
-		}
-		if m.copies() {
-			copies++
-		}
-	}
-	return voters, copies
+	return lists.Count(c.Members, Member.votes), lists.Count(c.Members, Member.copies)
 }
 
 // Majority is how many voters must agree to an epoch, a lease or a control entry.
 func (c Config) Majority() int {
 	voters, _ := c.count()
 	return voters/2 + 1
+}
+
+// most reports whether something holds for a majority of the voters.
+func (c Config) most(holds func(MemberID) bool) bool {
+	return lists.Count(c.Members, func(m Member) bool { return m.votes() && holds(m.ID) }) >= c.Majority()
 }
 
 // Need is how many copies must hold an entry before it counts as confirmed: more than half, and enough that one of them is

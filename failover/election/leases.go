@@ -1,6 +1,10 @@
 package election
 
-import "time"
+import (
+	"time"
+
+	"github.com/watershed-db/watershed/crdt/wire"
+)
 
 // MaxLeases bounds the shards of one Leases.
 const MaxLeases = 4096
@@ -49,10 +53,10 @@ func (l *Leases) Message(i int) (ShardID, Message) {
 // AppendTo appends the bytes: about ten for each shard.
 func (l *Leases) AppendTo(b []byte) []byte {
 	b = append(b, Version, byte(l.Kind))
-	b = appendNumbers(b, uint64(l.Stamp), uint64(l.Term), uint64(len(l.Shards)))
+	b = wire.AppendNumbers(b, uint64(l.Stamp), uint64(l.Term), uint64(len(l.Shards)))
 	for _, s := range l.Shards {
-		b = append(appendNumbers(b, uint64(s.Shard), uint64(s.From), uint64(s.To)), bit(s.OK, flagOK))
-		b = appendNumbers(b, uint64(s.Epoch), uint64(s.Promised), s.Number, s.Led)
+		b = wire.AppendBool(wire.AppendNumbers(b, uint64(s.Shard), uint64(s.From), uint64(s.To)), s.OK)
+		b = wire.AppendNumbers(b, uint64(s.Epoch), uint64(s.Promised), s.Number, s.Led)
 	}
 	return b
 }
@@ -61,20 +65,13 @@ func (l *Leases) AppendTo(b []byte) []byte {
 func DecodeLeases(b []byte) (Leases, error) {
 	d := open(b)
 	l := Leases{Kind: Kind(d.Byte()), Stamp: d.duration(1<<63 - 1), Term: d.duration(MaxLease)}
-	n := d.UvarintTo(MaxLeases)
+	n := d.Count(MaxLeases)
 	if l.Kind != Ask && l.Kind != Grant {
 		d.Fail("leases of kind %d", l.Kind)
 	}
-	if n > uint64(len(d.B)) {
-		d.Fail("cut short")
-	}
-	for i := uint64(0); i < n && d.Err == nil; i++ {
+	for i := 0; i < n && d.Err == nil; i++ {
 		s := ShardLease{Shard: ShardID(d.UvarintTo(1<<32 - 1)), From: d.member(), To: d.member()}
-		flags := d.Byte()
-		if flags > flagOK {
-			d.Fail("bad flags of a lease")
-		}
-		s.OK = flags == flagOK
+		s.OK = d.Bool()
 		s.Epoch, s.Promised, s.Number, s.Led = d.epoch(), d.epoch(), d.UvarintTo(1<<63-1), d.UvarintTo(1<<64-1)
 		l.Shards = append(l.Shards, s)
 	}

@@ -155,16 +155,14 @@ func (x *step) remove(id MemberID) error {
 
 // carries reports whether a majority of a configuration's voters was heard from lately.
 func (x *step) carries(c Config) bool {
-	n := lists.Count(c.Members, func(m Member) bool { return m.votes() && x.lives(m.ID) })
-	return n >= c.Majority()
+	return c.most(x.lives)
 }
 
 // agrees reports whether a majority of a configuration's voters has lately acknowledged something to this leader, and so
 // would agree to a new configuration. Having been a member when the leader began is not enough: a lost member would block
 // the change forever.
 func (x *step) agrees(c Config) bool {
-	n := lists.Count(c.Members, func(m Member) bool { return m.votes() && x.lives(m.ID) && x.match(m.ID) > 0 })
-	return n >= c.Majority()
+	return c.most(func(id MemberID) bool { return x.lives(id) && x.match(id) > 0 })
 }
 
 // forceLeap is how many epochs a force skips. When two sides have diverged the higher epoch wins, and that must not be the
@@ -251,18 +249,7 @@ func (s *State) Cost(ids []MemberID, now time.Duration) (Cost, error) {
 		return Cost{}, ErrOwnerLives
 	}
 	c := s.Record.Config()
-	copies, voters := 0, 0
-	for _, m := range c.Members {
-		if !slices.Contains(ids, m.ID) {
-			continue
-		}
-		if m.copies() {
-			copies++
-		}
-		if m.votes() {
-			voters++
-		}
-	}
+	voters, copies := Config{Members: lists.Filter(c.Members, func(m Member) bool { return slices.Contains(ids, m.ID) })}.count()
 	self, _ := c.Find(s.Record.Self)
 	// Another member may have owned the shard under an epoch unknown here, such as a region that left this one out.
 	passed := s.Record.Promised > s.Record.LastID().Epoch && !mutant.On("left-out-and-sure")

@@ -1,6 +1,7 @@
 package election
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/watershed-db/watershed/keyspace/mutant"
@@ -100,9 +101,9 @@ func (r Record) Config() Config {
 
 // controlAt returns the last control entry at or below a position.
 func (r Record) controlAt(p Position) (Control, bool) {
-	for i := len(r.Control) - 1; i >= 0; i-- {
-		if r.Control[i].EntryID.Position <= p {
-			return r.Control[i], true
+	for _, c := range slices.Backward(r.Control) {
+		if c.EntryID.Position <= p {
+			return c, true
 		}
 	}
 	return Control{}, false
@@ -268,15 +269,7 @@ func (w Write) behind(m EntryID) Write {
 	return w
 }
 
-func byPosition(c Control, p Position) int {
-	switch {
-	case c.EntryID.Position < p:
-		return -1
-	case c.EntryID.Position > p:
-		return 1
-	}
-	return 0
-}
+func byPosition(c Control, p Position) int { return cmp.Compare(c.EntryID.Position, p) }
 
 // drop forgets the log up to a position that nobody needs any more.
 func (r *Record) drop(floor Position) {

@@ -3,7 +3,6 @@ package election
 import (
 	"slices"
 
-	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
@@ -327,8 +326,7 @@ func (x *step) agreed(i int) bool {
 
 // heldBy reports whether a majority of a configuration's voters hold the log up to a control entry.
 func (x *step) heldBy(c Config, p Position) bool {
-	n := lists.Count(c.Members, func(m Member) bool { return m.votes() && x.match(m.ID) >= p })
-	return n >= c.Majority()
+	return c.most(func(id MemberID) bool { return x.match(id) >= p })
 }
 
 // copied returns the position up to which enough copies of a configuration hold the log.

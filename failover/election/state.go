@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
@@ -146,12 +147,10 @@ func (s *State) leaver() (Member, bool) {
 	if s.forced != nil || n < 2 || s.Record.Control[n-1].Config.Forced || s.Record.Control[n-1].EntryID.Position <= s.Confirmed() {
 		return Member{}, false
 	}
-	for _, m := range s.Record.Control[n-2].Config.Members {
-		if _, stays := s.Record.Control[n-1].Config.Find(m.ID); !stays {
-			return m, true
-		}
-	}
-	return Member{}, false
+	return lists.Find(s.Record.Control[n-2].Config.Members, func(m Member) bool {
+		_, stays := s.Record.Control[n-1].Config.Find(m.ID)
+		return !stays
+	})
 }
 
 // member returns a member, also one that is being left out.
@@ -250,10 +249,8 @@ func (s *State) Confirmed() Position { return max(s.confirmed, s.Record.Confirme
 
 // confirmedConfig returns the configuration of the last control entry that is confirmed, as far as this member knows.
 func (s *State) confirmedConfig() Config {
-	if c, ok := s.Record.controlAt(s.Confirmed()); ok {
-		return c.Config
-	}
-	return Config{}
+	c, _ := s.Record.controlAt(s.Confirmed())
+	return c.Config
 }
 
 // Keep returns the state with another number of entries to be kept for members that lack them, in place of Settings.Span:

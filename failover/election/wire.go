@@ -1,7 +1,6 @@
 package election
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"time"
@@ -19,32 +18,24 @@ var ErrEncoding = wire.ErrEncoding
 // ErrVersion says that bytes are of a version that this build does not read.
 var ErrVersion = errors.New("encoding of another version")
 
-func appendNumbers[T ~uint16 | ~uint64](b []byte, list ...T) []byte {
-	for _, n := range list {
-		b = binary.AppendUvarint(b, uint64(n))
-	}
-	return b
-}
-
 // AppendEntryID appends the encoding of an entry id.
 func AppendEntryID(b []byte, m EntryID) []byte {
-	return appendNumbers(appendNumbers(b, m.Epoch), m.Position)
+	return wire.AppendNumbers(wire.AppendNumbers(b, m.Epoch), m.Position)
 }
 
 // The flags of a Config and of its members; the low bits of a member's hold its role.
 const (
-	flagForced  = 1
 	flagJoining = 1 << 4
 	flagBehind  = 1 << 5
 )
 
 func appendConfig(b []byte, c Config) []byte {
-	b = append(appendNumbers(b, c.Number, uint64(c.Highest)), bit(c.Forced, flagForced), byte(len(c.Members)))
+	b = append(wire.AppendBool(wire.AppendNumbers(b, c.Number, uint64(c.Highest)), c.Forced), byte(len(c.Members)))
 	for _, m := range c.Members {
-		b = append(appendNumbers(b, m.ID), byte(m.Role)|bit(m.Joining, flagJoining)|bit(m.Behind, flagBehind))
+		b = append(wire.AppendNumbers(b, m.ID), byte(m.Role)|bit(m.Joining, flagJoining)|bit(m.Behind, flagBehind))
 		b = wire.AppendBytes(b, m.Region)
 	}
-	return appendNumbers(appendNumbers(append(b, byte(len(c.Gone))), c.Gone...), c.Fork)
+	return wire.AppendNumbers(wire.AppendNumbers(append(b, byte(len(c.Gone))), c.Gone...), c.Fork)
 }
 
 func bit(on bool, mask byte) byte {
@@ -59,8 +50,8 @@ func appendControls(b []byte, list []Control) []byte {
 }
 
 func appendWrite(b []byte, w Write) []byte {
-	b = appendControls(AppendEntryID(appendNumbers(b, w.Epoch), w.Prev), w.Control)
-	return appendNumbers(b, w.Last, w.Confirmed, w.Floor)
+	b = appendControls(AppendEntryID(wire.AppendNumbers(b, w.Epoch), w.Prev), w.Control)
+	return wire.AppendNumbers(b, w.Last, w.Confirmed, w.Floor)
 }
 
 // reader decodes this package's encodings.
@@ -86,12 +77,7 @@ func (r *reader) duration(limit time.Duration) time.Duration {
 }
 
 func (r *reader) config() Config {
-	c := Config{Number: r.UvarintTo(1<<63 - 1), Highest: r.member()}
-	flags := r.Byte()
-	if flags > flagForced {
-		r.Fail("bad flags of a configuration")
-	}
-	c.Forced = flags == flagForced
+	c := Config{Number: r.UvarintTo(1<<63 - 1), Highest: r.member(), Forced: r.Bool()}
 	n := int(r.Byte())
 	if n > MaxMembers {
 		r.Fail("%d members", n)
@@ -120,13 +106,9 @@ func (r *reader) config() Config {
 
 // controls reads ascending control entries between two positions.
 func (r *reader) controls(after, upto Position) []Control {
-	n := r.UvarintTo(2 * MaxControl) // an owner may add to a claimant's
-	if n > uint64(len(r.B)) {
-		r.Fail("cut short")
-		return nil
-	}
+	n := r.Count(2 * MaxControl) // an owner may add to a claimant's
 	var list []Control
-	for i := uint64(0); i < n && r.Err == nil; i++ {
+	for i := 0; i < n && r.Err == nil; i++ {
 		c := Control{EntryID: r.entryID(), Config: r.config()}
 		if c.EntryID.Position <= after || c.EntryID.Position > upto || i > 0 && c.EntryID.Epoch < list[i-1].EntryID.Epoch {
 			r.Fail("control entries out of order")
@@ -141,9 +123,7 @@ func (r *reader) write() Write {
 	w := Write{Epoch: r.epoch(), Prev: r.entryID()}
 	w.Control = r.controls(w.Prev.Position, 1<<63-1)
 	w.Last, w.Confirmed, w.Floor = r.position(), r.position(), r.position()
-	if err := w.check(); err != nil && r.Err == nil {
-		r.Fail("%v", err)
-	}
+	r.Check(w.check())
 	return w
 }
 

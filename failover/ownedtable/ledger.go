@@ -109,7 +109,7 @@ func (l *Log) ledger(c conflict, id ID) {
 	l.local.ids++
 	l.local.kept++
 	l.local.unsettled++
-	n := appendNumbers(nil, l.local.ids)
+	n := wire.AppendNumbers(nil, l.local.ids)
 	l.set(ledgerKey(l.local.ids), c.encode())
 	l.set(entryIDKey(c.entryID), n)
 	if c.aside == 0 {

@@ -159,7 +159,7 @@ type local struct {
 const founded = 1
 
 func (l local) encode() []byte {
-	b := appendNumbers([]byte{Version}, uint64(l.copy), uint64(l.next), uint64(l.last), uint64(l.dropped), l.bytes, l.gone,
+	b := wire.AppendNumbers([]byte{Version}, uint64(l.copy), uint64(l.next), uint64(l.last), uint64(l.dropped), l.bytes, l.gone,
 		l.turns, l.ids, l.kept, l.unsettled)
 	return l.staged.append(b)
 }
@@ -196,7 +196,7 @@ func (e logged) encode() []byte {
 	if e.control {
 		f = flagControl
 	}
-	return append(appendNumbers([]byte{Version, f}, uint64(e.epoch), e.size), e.payload...)
+	return append(wire.AppendNumbers([]byte{Version, f}, uint64(e.epoch), e.size), e.payload...)
 }
 
 func decodeLogged(b []byte) (logged, error) {
@@ -234,7 +234,7 @@ func (i image) encode() []byte {
 	if i.applied {
 		f = flagApplied
 	}
-	b := appendNumbers([]byte{Version, f}, uint64(len(i.changes)))
+	b := wire.AppendNumbers([]byte{Version, f}, uint64(len(i.changes)))
 	for _, c := range i.changes {
 		if c.value == nil {
 			b = append(wire.AppendBytes(b, c.key), 0)

@@ -116,7 +116,7 @@ func (o *Op) Append(b []byte) []byte {
 		return o.appendStep(b)
 	}
 	if o.Kind == Sweep {
-		b = appendNumbers(b, uint64(o.Closed), uint64(len(o.Sessions)))
+		b = wire.AppendNumbers(b, uint64(o.Closed), uint64(len(o.Sessions)))
 		for _, s := range o.Sessions {
 			b = appendSession(b, s)
 		}

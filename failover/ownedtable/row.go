@@ -163,7 +163,7 @@ type Head struct {
 }
 
 func (h Head) encode() []byte {
-	b := appendNumbers([]byte{Version}, uint64(h.Time), uint64(h.Closed), h.Rows, h.Bytes, h.Sessions)
+	b := wire.AppendNumbers([]byte{Version}, uint64(h.Time), uint64(h.Closed), h.Rows, h.Bytes, h.Sessions)
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, h.sum[0]), h.sum[1])
 }
 

@@ -107,7 +107,7 @@ func (l *Log) record(id ID, r Result) {
 	if id.Sequence <= last {
 		return
 	}
-	l.change(sessionKey(id.Session), appendNumbers([]byte{Version}, id.Sequence))
+	l.change(sessionKey(id.Session), wire.AppendNumbers([]byte{Version}, id.Sequence))
 	for s := last - min(last, Window-1); s <= last && s+Window <= id.Sequence; s++ {
 		l.change(resultKey(ID{Session: id.Session, Sequence: s}), nil)
 	}

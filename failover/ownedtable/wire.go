@@ -1,8 +1,6 @@
 package ownedtable
 
 import (
-	"encoding/binary"
-
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/failover/election"
 )
@@ -10,13 +8,6 @@ import (
 // Version is the first byte of all of this package's encodings. Numbers are varints in their shortest form, and every value
 // has exactly one encoding.
 const Version = 1
-
-func appendNumbers(b []byte, list ...uint64) []byte {
-	for _, n := range list {
-		b = binary.AppendUvarint(b, n)
-	}
-	return b
-}
 
 // reader decodes this package's encodings.
 type reader struct{ wire.Reader }

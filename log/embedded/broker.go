@@ -50,8 +50,7 @@ type Broker struct {
 
 // Start starts a broker. It returns once it listens.
 func Start(config Config) (*Broker, error) {
-	logger := config.Logger
-	logger = cmp.Or(logger, hclog.NewNullLogger())
+	logger := cmp.Or(config.Logger, hclog.NewNullLogger())
 	ports := config.Ports
 	if len(ports) == 0 {
 		ports = []int{0}

@@ -89,7 +89,7 @@ type Reader struct {
 	path    string
 	options Options
 	src     io.Reader
-	closers []io.Closer
+	closers closers
 
 	buf  []byte
 	r, w int   // the unread bytes are buf[r:w]
@@ -148,9 +148,7 @@ func newReader(path string, f io.ReadCloser, options Options) (*Reader, error) {
 		r.closers = append(r.closers, unpacker)
 	}
 	if r.src, err = toUTF8(src, options.Encoding); err != nil {
-		if unpacker != nil {
-			_ = unpacker.Close() // the first error counts
-		}
+		_ = r.closers.Close() // the first error counts
 		return nil, &Error{Path: path, Line: 1, Err: err}
 	}
 	if path != Stdin {
@@ -470,14 +468,9 @@ func (r *Reader) fill() {
 
 // Close implements log.Reader. It does not close standard input.
 func (r *Reader) Close() error {
-	var errs []error
-	for _, c := range r.closers {
-		errs = append(errs, c.Close())
-	}
-	r.closers = nil
 	if r.err == nil {
 		r.err = os.ErrClosed
 	}
 	r.r, r.w = 0, 0
-	return errors.Join(errs...)
+	return r.closers.Close()
 }

@@ -1,6 +1,9 @@
 package file
 
-import "bytes"
+import (
+	"bytes"
+	"cmp"
+)
 
 // Framing says how a CSV file is split into records.
 type Framing struct {
@@ -60,12 +63,7 @@ func (f *Framing) opens(win []byte, q int) bool {
 	return q < 0 || win[q] == f.separator()
 }
 
-func (f *Framing) separator() byte {
-	if f.Separator == 0 {
-		return ','
-	}
-	return f.Separator
-}
+func (f *Framing) separator() byte { return cmp.Or(f.Separator, ',') }
 
 // quotedField steps behind the quote that closes the field, and returns false if win does not reach behind it.
 func (s *scan) quotedField(win []byte, f *Framing) bool {

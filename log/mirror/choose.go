@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/watershed-db/watershed/keyspace/clock"
@@ -44,11 +45,7 @@ func (c *copier) choose(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for s := range c.stopped {
-		if s.at != config.From.Region {
-			delete(c.stopped, s)
-		}
-	}
+	maps.DeleteFunc(c.stopped, func(s stop, _ bool) bool { return s.at != config.From.Region })
 	c.feed = &originFeed{config: config, client: client, topic: c.topic}
 	return nil
 }
@@ -139,15 +136,12 @@ func lacks(own map[int32]Reach, i int32, theirs Reach) int64 {
 // stops watching.
 func (c *copier) untilBack(ctx context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	over := make(chan struct{})
-	go func() {
-		defer close(over)
+	stop := clock.Beside(ctx, func(ctx context.Context) {
 		for clock.Sleep(ctx, c.m.config.Heartbeat) {
 			if c.m.ask(ctx, c.topic) == nil {
 				cancel(errElsewhere)
-				return
 			}
 		}
-	}()
-	return ctx, func() { cancel(nil); <-over }
+	})
+	return ctx, func() { stop(); cancel(nil) }
 }

@@ -143,14 +143,11 @@ func (c Copies) begin(ctx context.Context, p log.Partition) (r Reach, start int6
 func (c Copies) span(ctx context.Context, p log.Partition) (log.Span, error) {
 	at := c.of(p)
 	spans, err := c.client.Spans(ctx, at.Topic)
-	switch {
-	case errors.Is(err, log.ErrUnknownTopic):
-		return log.Span{}, fmt.Errorf("%w of %s/%s", ErrNoCopy, c.region, p)
-	case err != nil:
+	if err != nil && !errors.Is(err, log.ErrUnknownTopic) {
 		return log.Span{}, fmt.Errorf("copy of %s/%s: %w", c.region, p, err)
 	}
 	span, ok := spans[at]
-	if !ok {
+	if !ok || err != nil {
 		return log.Span{}, fmt.Errorf("%w of %s/%s", ErrNoCopy, c.region, p)
 	}
 	return span, nil

@@ -53,17 +53,7 @@ func (o Origin) String() string { return fmt.Sprintf("%s/%s", o.Region, o.Partit
 
 // Append appends the text of an OriginHeader.
 func (o Origin) Append(b []byte) []byte {
-	b = strconv.AppendUint(b, FormatVersion, 10)
-	b = append(b, ' ')
-	b = append(b, o.Region...)
-	b = append(b, '/')
-	b = append(b, o.Topic...)
-	b = append(b, '/')
-	b = strconv.AppendInt(b, int64(o.Index), 10)
-	b = append(b, ' ')
-	b = hex.AppendEncode(b, o.TopicID[:])
-	b = append(b, ' ')
-	return strconv.AppendUint(b, uint64(o.Life), 10)
+	return fmt.Appendf(b, "%d %s/%s/%d %x %d", FormatVersion, string(o.Region), o.Topic, o.Index, o.TopicID[:], o.Life)
 }
 
 // ParseOrigin parses an OriginHeader.

@@ -45,14 +45,9 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	for _, d := range []struct {
-		field    *time.Duration
-		fallback time.Duration
-	}{{&c.Interval, 100 * time.Millisecond}, {&c.Heartbeat, 3 * time.Second}, {&c.Refresh, 10 * time.Second}} {
-		if *d.field <= 0 {
-			*d.field = d.fallback
-		}
-	}
+	c.Interval = cmp.Or(max(c.Interval, 0), 100*time.Millisecond)
+	c.Heartbeat = cmp.Or(max(c.Heartbeat, 0), 3*time.Second)
+	c.Refresh = cmp.Or(max(c.Refresh, 0), 10*time.Second)
 	return c
 }
 

@@ -2,13 +2,16 @@ package job
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/expr-lang/expr/ast"
-	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/strict"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
+	"github.com/watershed-db/watershed/strict"
 )
 
 // aggregator describes an aggregate of the job file: how many arguments it takes, and whether it is implemented yet.
@@ -36,16 +39,7 @@ var aggregators = map[string]aggregator{
 	"collect":         {2, 2, true, "collect(x, n)"},
 }
 
-var aggregatorNames = func() []string {
-	var names []string
-	for name, a := range aggregators {
-		if !a.later {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names
-}()
+var aggregatorNames = lists.Filter(slices.Sorted(maps.Keys(aggregators)), func(name string) bool { return !aggregators[name].later })
 
 func isAggregate(name string) bool {
 	_, ok := aggregators[name]

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -32,12 +33,7 @@ func (o *CSVOptions) Equal(other *CSVOptions) bool { return reflect.DeepEqual(o,
 // Notation returns how the source writes numbers.
 func (o *CSVOptions) Notation() crdt.Notation { return crdt.NewNotation(o.decimal(), o.Thousands) }
 
-func (o *CSVOptions) decimal() byte {
-	if o.Decimal == 0 {
-		return '.'
-	}
-	return o.Decimal
-}
+func (o *CSVOptions) decimal() byte { return cmp.Or(o.Decimal, '.') }
 
 const (
 	maxNulls = 100
@@ -90,10 +86,7 @@ func (p *parser) csv(m map[string]strict.Pair, what string, in *Input) {
 		n, _ := p.Whole(s.Value, what+".skip (lines before the header)", 0, maxSkip)
 		o.Skip = int(n)
 	}
-	if q := cm["quotes"]; q.Given() {
-		s, _ := p.Choice(q.Value, what+".quotes", "strict", "loose")
-		o.Loose = s == "loose"
-	}
+	o.Loose = p.choice(cm["quotes"], what+".quotes", "strict", "loose") == "loose"
 }
 
 // character reads a member that is one ASCII character.

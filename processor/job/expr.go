@@ -3,6 +3,7 @@ package job
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -189,10 +190,7 @@ func (c *compiler) program(tree ast.Node, source string, want typeSet) (*Program
 	if want == boolType {
 		prog.eval = c.truth(node{eval: prog.eval}).eval
 	}
-	for u := range c.uses {
-		prog.uses = append(prog.uses, u)
-	}
-	slices.Sort(prog.uses)
+	prog.uses = slices.Sorted(maps.Keys(c.uses))
 	return prog, out.typ
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/strict"
 )
 
@@ -60,27 +59,13 @@ func (p *parser) fold(m map[string]strict.Pair) {
 			delete(m, name)
 		}
 	}
-	if r := m["retention"]; r.Given() {
-		j.Retention, _ = p.Duration(r.Value, "retention", FoldSlot)
-	}
+	p.duration(&j.Retention, m["retention"], "retention", FoldSlot)
 	n := m["fold"].Value
 	fields := p.Fields(n, "fold", "call", "version", "gives", "every", "forget_after")
 	if n.Kind != yaml.MappingNode {
 		return
 	}
-	const expected = "processor.function, such as cards.watch"
-	if c, ok := p.Need(n, fields, "fold", "call", expected); ok {
-		if text, ok := p.Text(c, "fold.call", expected); ok {
-			f.Processor, f.Function, ok = strings.Cut(text, ".")
-			if !ok || !processorName.MatchString(f.Processor) || !argumentName.MatchString(f.Function) {
-				p.Fail(c, expected, "fold.call is %q", strict.Shorten(text))
-			}
-		}
-	}
-	if v, ok := p.Need(n, fields, "fold", "version", "1 to 65535, as the function declares it"); ok {
-		version, _ := p.Whole(v, "fold.version", 1, 65535)
-		f.Version = uint16(version)
-	}
+	f.Processor, f.Function, f.Version = p.call(n, fields, "fold", "processor.function, such as cards.watch")
 	if g, ok := p.Need(n, fields, "fold", "gives", givesExpected); ok {
 		for _, c := range p.typed(g, "fold.gives", givesExpected) {
 			if slices.Contains(foldRowMembers, c.Name) {
@@ -89,12 +74,8 @@ func (p *parser) fold(m map[string]strict.Pair) {
 			f.Gives = append(f.Gives, c.Column)
 		}
 	}
-	if d := fields["every"]; d.Given() {
-		f.Every, _ = p.Duration(d.Value, "fold.every", 10)
-	}
-	if d := fields["forget_after"]; d.Given() {
-		f.ForgetAfter, _ = p.Duration(d.Value, "fold.forget_after", 1)
-	}
+	p.duration(&f.Every, fields["every"], "fold.every", 10)
+	p.duration(&f.ForgetAfter, fields["forget_after"], "fold.forget_after", 1)
 }
 
 // foldEmit checks the emit of a job with a fold, which has been read.
@@ -224,10 +205,9 @@ func (f *Fold) Values(e *crdt.Event, row []crdt.Value) error {
 }
 
 func (f *Fold) items(meaning, inPlace func(name, format string, args ...any)) {
-	gives := lists.Map(f.Gives, func(g Column) string { return fmt.Sprintf("%q %s", g.Name, g.Type) })
 	meaning("fold.call", "%s", f.Call())
 	meaning("fold.version", "%d", f.Version)
-	meaning("fold.gives", "%s", strings.Join(gives, ", "))
+	meaning("fold.gives", "%s", describeColumns(f.Gives))
 	meaning("fold.forget_after", "%d", f.ForgetAfter)
 	inPlace("fold.every", "%d", f.Every)
 }

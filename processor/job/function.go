@@ -2,6 +2,7 @@ package job
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -56,14 +57,7 @@ var functions = map[string]function{
 
 const coalesceName, coalesceVersion = "coalesce", 1
 
-var functionNames = func() []string {
-	names := []string{coalesceName}
-	for name := range functions {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
-}()
+var functionNames = slices.Sorted(slices.Values(append(slices.Collect(maps.Keys(functions)), coalesceName)))
 
 func (c *compiler) call(n *ast.CallNode) node {
 	id, ok := n.Callee.(*ast.IdentifierNode)
@@ -85,9 +79,7 @@ func (c *compiler) call(n *ast.CallNode) node {
 		c.fail(n, expected, "unknown function %q%s", strict.Shorten(id.Value), hint)
 		return c.broken()
 	}
-	most := f.most
-	most = cmp.Or(most, maxArguments)
-	if len(n.Arguments) < f.least || len(n.Arguments) > most {
+	if len(n.Arguments) < f.least || len(n.Arguments) > cmp.Or(f.most, maxArguments) {
 		c.fail(n, f.usage, "%s with %d arguments", id.Value, len(n.Arguments))
 		return c.broken()
 	}
@@ -102,8 +94,7 @@ func (c *compiler) coalesce(n *ast.CallNode) node {
 	c.uses[coalesceName] = true
 	c.s.optional++
 	defer func() { c.s.optional-- }()
-	parts := lists.Map(n.Arguments, c.node)
-	return coalesce(parts)
+	return coalesce(lists.Map(n.Arguments, c.node))
 }
 
 // function compiles a call of a built-in whose name and number of arguments are right.

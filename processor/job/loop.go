@@ -23,13 +23,7 @@ func (j *Job) counts(in *Input) bool {
 	if in.Format != JSON || in.Where != nil || j.Fold != nil {
 		return false
 	}
-	members := []string{"window_start", "window_end"}
-	for _, a := range j.Aggregates {
-		members = append(members, a.Name)
-	}
-	for _, d := range j.Derived {
-		members = append(members, d.Name)
-	}
+	members := append(j.valueNames(), "window_start", "window_end")
 	for _, name := range j.KeyNames {
 		members = append(members, "key."+name)
 	}

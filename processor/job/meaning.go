@@ -78,8 +78,7 @@ func (j *Job) items() []item {
 func (in *Input) items(prefix string, keys []string, meaning, inPlace func(name, format string, args ...any)) {
 	meaning(prefix+"topic", "%s", in.Topic)
 	meaning(prefix+"format", "%s", in.Format)
-	columns := lists.Map(in.Columns, func(c Column) string { return fmt.Sprintf("%q %s", c.Name, c.Type) })
-	meaning(prefix+"columns", "%s", strings.Join(columns, ", "))
+	meaning(prefix+"columns", "%s", describeColumns(in.Columns))
 	in.CSV.items(prefix, meaning)
 	in.recordItems(prefix, meaning)
 	time := ""
@@ -147,4 +146,9 @@ func (j *Job) Diff(other *Job) (meaning, emission []string) {
 	differ(mine, theirs)
 	differ(theirs, mine)
 	return meaning, emission
+}
+
+// describeColumns returns the canonical form of a list of columns.
+func describeColumns(columns []Column) string {
+	return strings.Join(lists.Map(columns, func(c Column) string { return fmt.Sprintf("%q %s", c.Name, c.Type) }), ", ")
 }

@@ -2,9 +2,12 @@ package job
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/watershed-db/watershed/strict"
 )
 
 // sqlisms lists operators that people bring from other languages, with their equivalents here.
@@ -73,15 +76,7 @@ type span struct{ line, first, last int }
 
 // withoutCuts drops the errors reported for the remainder of values that YAML has cut short.
 func (p *parser) withoutCuts() {
-	kept := p.Errs[:0]
-	for _, e := range p.Errs {
-		inside := false
-		for _, c := range p.cut {
-			inside = inside || e.Line == c.line && e.Column > c.first && e.Column <= c.last+1
-		}
-		if !inside {
-			kept = append(kept, e)
-		}
-	}
-	p.Errs = kept
+	p.Errs = slices.DeleteFunc(p.Errs, func(e strict.Error) bool {
+		return slices.ContainsFunc(p.cut, func(c span) bool { return e.Line == c.line && e.Column > c.first && e.Column <= c.last+1 })
+	})
 }

@@ -91,8 +91,7 @@ func (c *compiler) binary(n *ast.BinaryNode) node {
 		c.want(n.Right, b, boolType, "the right of "+n.Operator)
 		a, b = c.truth(a), c.truth(b)
 		out.typ = boolType | nulls
-		op := map[string]string{"and": "&&", "or": "||"}[n.Operator]
-		op = cmp.Or(op, n.Operator)
+		op := cmp.Or(map[string]string{"and": "&&", "or": "||"}[n.Operator], n.Operator)
 		out.canon = "(" + op + " " + a.canon + " " + b.canon + ")"
 		out.eval = logic(a.eval, b.eval, op == "||", c.fault(n, "%s of what is neither true nor false", op))
 	case "==", "!=":

@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
+
+	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/strict"
-	"go.yaml.in/yaml/v3"
 )
 
 // Defaults, in milliseconds.
@@ -86,14 +88,7 @@ func (p *parser) root(root *yaml.Node) {
 		return
 	}
 	p.names = make(map[string]taken)
-	const nameExpected = "a name of lower-case letters, digits and dashes, at most 63"
-	if n, ok := p.Need(root, m, "the job", "name", nameExpected); ok {
-		if s, ok := p.Text(n, "name", nameExpected); ok {
-			if p.job.Name = s; !jobName.MatchString(s) {
-				p.Fail(n, nameExpected, "name is %q", strict.Shorten(s))
-			}
-		}
-	}
+	p.name(root, m, "the job")
 	p.start = m["start"]
 	p.checkStart(p.start)
 	if m["fold"].Given() {
@@ -190,11 +185,9 @@ func (p *parser) claim(n *yaml.Node, what, name string, pattern *regexp.Regexp) 
 			"duplicate name %q of the %s, taken by the %s at line %d", name, what, t.what, t.line)
 		return false
 	}
-	for _, reserved := range []string{"window_start", "window_end", "key", "revision", "complete", "retracted"} {
-		if what != "key" && name == reserved {
-			p.Fail(n, "another name", "the %s is named %q, as a member of every row is", what, name)
-			return false
-		}
+	if what != "key" && slices.Contains(rowMembers, name) {
+		p.Fail(n, "another name", "the %s is named %q, as a member of every row is", what, name)
+		return false
 	}
 	p.names[name] = taken{what, n.Line}
 	return true
@@ -263,10 +256,7 @@ func (p *parser) untypedResult(a Aggregate) *crdt.Notation {
 func (p *parser) emit(n *yaml.Node) {
 	m := p.Fields(n, "emit", "from", "unreachable", "sinks")
 	e := &p.job.Emit
-	if f := m["from"]; f.Given() {
-		s, _ := p.Choice(f.Value, "emit.from", "owner", "every-region")
-		e.EveryRegion = s == "every-region"
-	}
+	e.EveryRegion = p.choice(m["from"], "emit.from", "owner", "every-region") == "every-region"
 	if u := m["unreachable"]; u.Given() {
 		if u.Value.Kind == yaml.MappingNode {
 			um := p.Fields(u.Value, "emit.unreachable", "partial")
@@ -286,14 +276,4 @@ func (p *parser) emit(n *yaml.Node) {
 			p.sink(item, fmt.Sprintf("emit.sinks[%d]", i))
 		}
 	}
-}
-
-func (p *parser) topic(n *yaml.Node, what string) (string, bool) {
-	const expected = "a topic of letters, digits, dots, underscores and dashes, at most 249"
-	s, ok := p.Text(n, what, expected)
-	if ok && (!topicName.MatchString(s) || s == "." || s == "..") {
-		p.Fail(n, expected, "%s is %q", what, strict.Shorten(s))
-		return "", false
-	}
-	return s, ok
 }

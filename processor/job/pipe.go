@@ -87,12 +87,7 @@ func (p *parser) pipe(root *yaml.Node) {
 	}
 	j := p.job
 	j.Pipe, j.Window.Kind, j.Retention, j.MaxSession = new(Pipe), keyspace.Global, defaultRetention, defaultRetention
-	const nameExpected = "a name of lower-case letters, digits and dashes, at most 63"
-	if n, ok := p.Need(root, m, "the pipe", "name", nameExpected); ok {
-		if j.Name, ok = p.Text(n, "name", nameExpected); ok && !jobName.MatchString(j.Name) {
-			p.Fail(n, nameExpected, "name is %q", strict.Shorten(j.Name))
-		}
-	}
+	p.name(root, m, "the pipe")
 	in := Input{MaxFuture: NoMaxFuture, MaxPast: NoMaxFuture, IdleAfter: defaultIdleAfter}
 	s := &scope{what: "the record", record: true, nested: true, slots: make(map[string]int)}
 	if n, ok := p.Need(root, m, "the pipe", "from", "such as {topic: payments, format: json}"); ok {
@@ -113,10 +108,7 @@ func (p *parser) pipe(root *yaml.Node) {
 			j.SideOutputs.Invalid = p.pipeOutput(x.Value, "side_outputs.invalid", in.Topic, j.Pipe.To)
 		}
 	}
-	if l := m["lost_cursor"]; l.Given() {
-		choice, _ := p.Choice(l.Value, "lost_cursor", "wait", "resume")
-		j.Pipe.Resume = choice == "resume"
-	}
+	j.Pipe.Resume = p.choice(m["lost_cursor"], "lost_cursor", "wait", "resume") == "resume"
 	in.Fields = s.fields
 	for i := range in.Fields {
 		in.Fields[i].Number = s.numbers[i]
@@ -131,9 +123,7 @@ func (p *parser) from(n *yaml.Node, in *Input, unknown *scope) *scope {
 		return unknown
 	}
 	in.at = position{n.Line, n.Column}
-	if t, ok := p.Need(n, m, "from", "topic", "a topic"); ok {
-		in.Topic, _ = p.topic(t, "from.topic")
-	}
+	in.Topic = p.topic(n, m, "from")
 	if f := m["format"]; f.Given() {
 		if _, ok := p.Choice(f.Value, "from.format", "json", "csv"); !ok {
 			return unknown
@@ -141,9 +131,7 @@ func (p *parser) from(n *yaml.Node, in *Input, unknown *scope) *scope {
 	}
 	s := p.recordScope(n, m, "from", in)
 	p.unwrap(m, "from", in, s)
-	if d := m["idle_after"]; d.Given() {
-		in.IdleAfter, _ = p.Duration(d.Value, "from.idle_after", 1)
-	}
+	p.duration(&in.IdleAfter, m["idle_after"], "from.idle_after", 1)
 	if w := m["where"]; w.Given() {
 		in.Where, _ = p.decision(w.Value, "from.where", s, boolType)
 	}
@@ -152,13 +140,10 @@ func (p *parser) from(n *yaml.Node, in *Input, unknown *scope) *scope {
 
 // pipeOutput reads a topic that a pipe writes. It must be none of the others that the pipe names.
 func (p *parser) pipeOutput(n *yaml.Node, what string, others ...string) string {
-	t, ok := p.Need(n, p.Fields(n, what, "topic"), what, "topic", "a topic")
-	if !ok {
-		return ""
-	}
-	topic, ok := p.topic(t, what+".topic")
-	if ok && slices.Contains(others, topic) {
-		p.Fail(t, "a topic of its own", "%s.topic is %s, which the pipe reads or writes already", what, topic)
+	m := p.Fields(n, what, "topic")
+	topic := p.topic(n, m, what)
+	if topic != "" && slices.Contains(others, topic) {
+		p.Fail(m["topic"].Value, "a topic of its own", "%s.topic is %s, which the pipe reads or writes already", what, topic)
 	}
 	return topic
 }

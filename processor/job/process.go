@@ -72,18 +72,7 @@ func (p *parser) process(m strict.Pair, what string, s *scope, in *Input) *scope
 	}
 	f := &Process{Recorded: p.job.Pipe != nil}
 	in.Process = f
-	if c, ok := p.Need(n, fields, what, "call", callExpected); ok {
-		if text, ok := p.Text(c, what+".call", callExpected); ok {
-			f.Processor, f.Function, ok = strings.Cut(text, ".")
-			if !ok || !processorName.MatchString(f.Processor) || !argumentName.MatchString(f.Function) {
-				p.Fail(c, callExpected, "%s.call is %q", what, strict.Shorten(text))
-			}
-		}
-	}
-	if v, ok := p.Need(n, fields, what, "version", "1 to 65535, as the function declares it"); ok {
-		version, _ := p.Whole(v, what+".version", 1, 65535)
-		f.Version = uint16(version)
-	}
+	f.Processor, f.Function, f.Version = p.call(n, fields, what, callExpected)
 	if t, ok := p.Need(n, fields, what, "takes", takesExpected); ok {
 		f.Takes = p.takes(t, fields["with"], what, s)
 	}
@@ -247,15 +236,9 @@ func (s *scope) close(f *Process) {
 }
 
 func (f *Process) items(prefix string, meaning func(name, format string, args ...any)) {
-	var takes, gives []string
-	for _, t := range f.Takes {
-		takes = append(takes, fmt.Sprintf("%q %s %s", t.Name, t.Type, t.Program.canon))
-	}
-	for _, g := range f.Gives {
-		gives = append(gives, fmt.Sprintf("%q %s", g.Name, g.Type))
-	}
+	takes := lists.Map(f.Takes, func(t Taken) string { return fmt.Sprintf("%q %s %s", t.Name, t.Type, t.Program.canon) })
 	meaning(prefix+"process.call", "%s", f.Call())
 	meaning(prefix+"process.version", "%d", f.Version)
 	meaning(prefix+"process.takes", "%s", strings.Join(takes, ", "))
-	meaning(prefix+"process.gives", "%s", strings.Join(gives, ", "))
+	meaning(prefix+"process.gives", "%s", describeColumns(f.Gives))
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // labels are the names of a row's members as JSON, each with its colon.
@@ -12,15 +13,7 @@ type labels struct{ keys, values [][]byte }
 
 func (j *Job) makeLabels() {
 	label := func(name string) []byte { return append(crdt.AppendQuoted(nil, name), ':') }
-	for _, name := range j.KeyNames {
-		j.labels.keys = append(j.labels.keys, label(name))
-	}
-	for _, a := range j.Aggregates {
-		j.labels.values = append(j.labels.values, label(a.Name))
-	}
-	for _, d := range j.Derived {
-		j.labels.values = append(j.labels.values, label(d.Name))
-	}
+	j.labels = labels{lists.Map(j.KeyNames, label), lists.Map(j.valueNames(), label)}
 }
 
 // AppendRow appends r as one JSON object: its window, key, aggregates and derived values, and where asked for, its
@@ -152,4 +145,12 @@ func appendTime(b []byte, ms int64) []byte {
 		layout = "2006-01-02T15:04:05.000Z"
 	}
 	return time.UnixMilli(ms).UTC().AppendFormat(b, layout)
+}
+
+// rowMembers are the members that a row has besides its values.
+var rowMembers = []string{"window_start", "window_end", "key", "revision", "complete", "retracted"}
+
+// valueNames returns the names of a row's values: the aggregates, then the derived values.
+func (j *Job) valueNames() []string {
+	return append(lists.Map(j.Aggregates, func(a Aggregate) string { return a.Name }), lists.Map(j.Derived, func(d Derived) string { return d.Name })...)
 }

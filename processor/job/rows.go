@@ -2,6 +2,7 @@ package job
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -124,16 +125,10 @@ func (j *Job) Rows(span Span, s Stream, emit func(*Row) error) error {
 }
 
 func compareSlots(a, b crdt.Slot) int {
-	switch {
-	case a.Time != b.Time:
-		if a.Time < b.Time {
-			return -1
-		}
-		return 1
-	case !bytes.Equal(a.Key, b.Key):
-		return bytes.Compare(a.Key, b.Key)
+	if a.Time != b.Time {
+		return cmp.Compare(a.Time, b.Time)
 	}
-	return int(a.Class) - int(b.Class)
+	return cmp.Or(bytes.Compare(a.Key, b.Key), int(a.Class)-int(b.Class))
 }
 
 // builder assembles the slots of one kind of window.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/strict"
 )
 
@@ -27,16 +28,9 @@ func (t typeSet) String() string {
 	if t|nullType == anyType {
 		return "anything"
 	}
-	var names []string
-	for _, n := range []struct {
-		t    typeSet
-		name string
-	}{{boolType, "true or false"}, {numberType, "a number"}, {textType, "a text"}} {
-		if t&n.t != 0 {
-			names = append(names, n.name)
-		}
-	}
-	return strings.Join(names, " or ")
+	names := map[typeSet]string{boolType: "true or false", numberType: "a number", textType: "a text"}
+	has := lists.Filter([]typeSet{boolType, numberType, textType}, func(one typeSet) bool { return t&one != 0 })
+	return strings.Join(lists.Map(has, func(one typeSet) string { return names[one] }), " or ")
 }
 
 // fits reports whether a value of type t may be of a type in want. Null fits everywhere.

@@ -54,9 +54,7 @@ func (p *parser) sideOutputs(n *yaml.Node) {
 	m := p.Fields(n, "side_outputs", "filtered", "late", "implausible", "invalid")
 	for _, o := range asides {
 		if s, what := m[o.String()], "side_outputs."+o.String(); s.Given() {
-			if topic, ok := p.Need(s.Value, p.Fields(s.Value, what, "topic"), what, "topic", "a topic"); ok {
-				*p.job.SideOutputs.field(o), _ = p.topic(topic, what+".topic")
-			}
+			*p.job.SideOutputs.field(o) = p.topic(s.Value, p.Fields(s.Value, what, "topic"), what)
 		}
 	}
 }

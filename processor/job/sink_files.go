@@ -39,7 +39,7 @@ const maxEvery = 3_600_000
 
 func (p *parser) filesSink(n *yaml.Node, what string) Sink {
 	m := p.Fields(n, what, "target", "path", "format", "every", "types")
-	s := FilesSink{Path: p.job.Name, Parquet: true, Every: 10_000}
+	s := FilesSink{Path: p.job.Name, Every: 10_000}
 	store, named := p.targetName(n, m, what)
 	if f := m["path"]; f.Given() {
 		const expected = "up to four names of letters, digits, dots, dashes and underscores that begin with a letter or digit, such as rides/surge"
@@ -48,10 +48,7 @@ func (p *parser) filesSink(n *yaml.Node, what string) Sink {
 			p.Fail(f.Value, expected, "%s.path is %q", what, strict.Shorten(s.Path))
 		}
 	}
-	if f := m["format"]; f.Given() {
-		format, _ := p.Choice(f.Value, what+".format", "parquet", "jsonl")
-		s.Parquet = format != "jsonl"
-	}
+	s.Parquet = p.choice(m["format"], what+".format", "parquet", "jsonl") != "jsonl"
 	if f := m["every"]; f.Given() {
 		if s.Every, _ = p.Duration(f.Value, what+".every", 100); s.Every > maxEvery {
 			p.Fail(f.Value, "at most 1h", "%s.every is %s", what, strict.FormatDuration(s.Every))

@@ -38,27 +38,13 @@ const kafkaFormatPin = SinkPin + "kafka.format"
 
 func (p *parser) kafkaSink(n *yaml.Node, what string) Sink {
 	m := p.Fields(n, what, "topic", "format")
-	var s KafkaSink
-	topic, ok := p.Need(n, m, what, "topic", "a topic")
-	if ok {
-		s.Topic, ok = p.topic(topic, what+".topic")
-	}
-	if f := m["format"]; f.Given() {
-		name, _ := p.Choice(f.Value, what+".format", "json", "avro", "protobuf")
-		s.Format = Format(max(0, slices.Index(formatNames, name)))
-	}
+	s := KafkaSink{Topic: p.topic(n, m, what)}
+	s.Format = Format(slices.Index(formatNames, p.choice(m["format"], what+".format", "json", "avro", "protobuf")))
 	if f := m["format"]; s.HasSchema() {
 		p.checkSchemaNames(f.Value, p.job.KeyNames)
-		names := []string{"window_start", "window_end", "key", "revision", "complete", "retracted"}
-		for _, a := range p.job.Aggregates {
-			names = append(names, a.Name)
-		}
-		for _, d := range p.job.Derived {
-			names = append(names, d.Name)
-		}
-		p.checkSchemaNames(f.Value, names)
+		p.checkSchemaNames(f.Value, slices.Concat(rowMembers, p.job.valueNames()))
 	}
-	if !ok {
+	if s.Topic == "" {
 		return nil
 	}
 	return s

@@ -51,10 +51,7 @@ func (p *parser) postgresSink(n *yaml.Node, what string) Sink {
 	default:
 		s.Database, ok = p.targetName(n, m, what)
 	}
-	if f := m["mode"]; f.Given() {
-		mode, _ := p.Choice(f.Value, what+".mode", "upsert", "append")
-		s.Append = mode == "append"
-	}
+	s.Append = p.choice(m["mode"], what+".mode", "upsert", "append") == "append"
 	const expected = "TABLE or SCHEMA.TABLE, each of at most 63 bytes"
 	table, given := p.Need(n, m, what, "table", expected)
 	if !given {

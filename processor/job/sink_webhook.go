@@ -46,11 +46,9 @@ func (p *parser) webhookSink(n *yaml.Node, what string) Sink {
 	if f := m["dead_letters"]; f.Given() {
 		what += ".dead_letters"
 		dm := p.Fields(f.Value, what, "topic", "attempts")
-		if topic, ok := p.Need(f.Value, dm, what, "topic", "a topic"); ok {
-			s.DeadLetters, ok = p.topic(topic, what+".topic")
-			if ok && slices.ContainsFunc(p.job.Inputs, func(in Input) bool { return in.Topic == s.DeadLetters }) {
-				p.Fail(topic, "another topic", "%s.topic is %s, which is a source of the job", what, s.DeadLetters)
-			}
+		s.DeadLetters = p.topic(f.Value, dm, what)
+		if s.DeadLetters != "" && slices.ContainsFunc(p.job.Inputs, func(in Input) bool { return in.Topic == s.DeadLetters }) {
+			p.Fail(dm["topic"].Value, "another topic", "%s.topic is %s, which is a source of the job", what, s.DeadLetters)
 		}
 		attempts := int64(10)
 		if a := dm["attempts"]; a.Given() {
@@ -67,7 +65,5 @@ func (p *parser) webhookSink(n *yaml.Node, what string) Sink {
 // hasValue reports whether the job's rows have a value of a name.
 func (p *parser) hasValue(name string) bool {
 	j := p.job
-	return slices.ContainsFunc(j.Aggregates, func(a Aggregate) bool { return a.Name == name }) ||
-		slices.ContainsFunc(j.Derived, func(d Derived) bool { return d.Name == name }) ||
-		j.Fold != nil && slices.ContainsFunc(j.Fold.Gives, func(c Column) bool { return c.Name == name })
+	return slices.Contains(j.valueNames(), name) || j.Fold != nil && slices.ContainsFunc(j.Fold.Gives, func(c Column) bool { return c.Name == name })
 }

@@ -43,21 +43,15 @@ func (p *parser) source(n *yaml.Node, index int) {
 		return
 	}
 	in := Input{Index: index, MaxFuture: defaultMaxFuture, MaxPast: NoMaxFuture, IdleAfter: defaultIdleAfter, at: position{n.Line, n.Column}}
-	if t, ok := p.Need(n, m, what, "topic", "a topic"); ok {
-		in.Topic, _ = p.topic(t, what+".topic")
-	}
+	in.Topic = p.topic(n, m, what)
 	s := p.recordScope(n, m, what, &in)
 	p.unwrap(m, what, &in, s)
 	if t, ok := p.Need(n, m, what, "time", timeExpected); ok {
 		in.Time = p.time(t, what+".time", s)
 		p.checkUnit(t, what+".time", &in, s)
 	}
-	if d := m["out_of_orderness"]; d.Given() {
-		in.Bound, _ = p.Duration(d.Value, what+".out_of_orderness", 0)
-	}
-	if d := m["idle_after"]; d.Given() {
-		in.IdleAfter, _ = p.Duration(d.Value, what+".idle_after", 1)
-	}
+	p.duration(&in.Bound, m["out_of_orderness"], what+".out_of_orderness", 0)
+	p.duration(&in.IdleAfter, m["idle_after"], what+".idle_after", 1)
 	if d := m["max_future"]; d.Given() {
 		if d.Value.Kind == yaml.ScalarNode && d.Value.Value == "none" {
 			in.MaxFuture = NoMaxFuture
@@ -65,9 +59,7 @@ func (p *parser) source(n *yaml.Node, index int) {
 			in.MaxFuture, _ = p.Duration(d.Value, what+".max_future (none switches it off)", 0)
 		}
 	}
-	if d := m["max_past"]; d.Given() {
-		in.MaxPast, _ = p.Duration(d.Value, what+".max_past", 1)
-	}
+	p.duration(&in.MaxPast, m["max_past"], what+".max_past", 1)
 	p.checkStart(m["start"])
 	if w := m["where"]; w.Given() {
 		in.Where, _ = p.decision(w.Value, what+".where", s, boolType)
@@ -138,14 +130,7 @@ func (p *parser) recordScope(n *yaml.Node, m map[string]strict.Pair, what string
 	return s
 }
 
-func typeNamed(name string) Type {
-	for i, t := range typeNames {
-		if t == name {
-			return Type(i)
-		}
-	}
-	return Untyped
-}
+func typeNamed(name string) Type { return Type(max(0, slices.Index(typeNames, name))) }
 
 const keyExpected = `a list of fields such as [channel], or names and expressions such as {cell: "geohash(lat, lon, 6)"}`
 
@@ -238,11 +223,9 @@ func (p *parser) field(n *yaml.Node, name string, s *scope) *Program {
 	if s.nested {
 		path = strings.Split(name, ".")
 	}
-	for _, part := range path {
-		if part == "" || len(name) > maxFieldName {
-			p.Fail(n, "the name of a field", "%q names no field", strict.Shorten(name))
-			return nil
-		}
+	if slices.Contains(path, "") || len(name) > maxFieldName {
+		p.Fail(n, "the name of a field", "%q names no field", strict.Shorten(name))
+		return nil
 	}
 	slot, typ, problem := s.field(path)
 	if problem != "" {

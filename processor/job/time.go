@@ -76,9 +76,7 @@ func (p *parser) time(n *yaml.Node, what string, s *scope) Time {
 
 func (p *parser) timeForm(m map[string]strict.Pair, what string, t *Time) {
 	unit, layout, zone := m["unit"], m["layout"], m["zone"]
-	if unit.Given() {
-		t.Unit, _ = p.Choice(unit.Value, what+".unit", "ms", "s", "us", "ns")
-	}
+	t.Unit = p.choice(unit, what+".unit", "ms", "s", "us", "ns")
 	if layout.Given() {
 		if unit.Given() {
 			p.Fail(layout.Key, "unit or layout", "%s has both unit and layout", what)

@@ -40,9 +40,7 @@ func (j *Job) emissionPins(used map[string]uint16) {
 
 // trigger reads every and count of a global window.
 func (p *parser) trigger(every, count strict.Pair) {
-	if every.Given() {
-		p.job.Trigger.Every, _ = p.Duration(every.Value, "window.every", 1)
-	}
+	p.duration(&p.job.Trigger.Every, every, "window.every", 1)
 	if !count.Given() {
 		return
 	}

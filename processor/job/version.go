@@ -1,10 +1,11 @@
 package job
 
 import (
+	"maps"
 	"slices"
-	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/processor/zone"
 )
@@ -57,20 +58,10 @@ func (v versions) pins() map[string]uint16 {
 	if v.time > 1 {
 		all["zones"] = zone.Version
 	}
-	if v.past > 0 {
-		all["max_past"] = v.past
-	}
-	if v.fold > 0 {
-		all["fold"] = v.fold
-	}
-	if v.process > 0 {
-		all["process"] = v.process
-	}
-	if v.window > 0 {
-		all["window"] = v.window
-	}
-	if v.pipe > 0 {
-		all["pipe"] = v.pipe
+	for name, version := range v.features() {
+		if *version > 0 {
+			all[name] = *version
+		}
 	}
 	v.records.addTo(all)
 	for _, name := range functionNames {
@@ -106,16 +97,10 @@ func versionsOf(pins []Pinned) versions {
 			v.csv = p.Version
 		case "aggregate.min", "aggregate.max":
 			v.extremes = p.Version
-		case "max_past":
-			v.past = p.Version
-		case "window":
-			v.window = p.Version
-		case "pipe":
-			v.pipe = p.Version
-		case "fold":
-			v.fold = p.Version
-		case "process":
-			v.process = p.Version
+		default:
+			if version := v.features()[p.Name]; version != nil {
+				*version = p.Version
+			}
 		}
 	}
 	return v
@@ -191,12 +176,7 @@ func (j *Job) Builtins() []Pinned {
 }
 
 func sortedPins(versions map[string]uint16) []Pinned {
-	out := make([]Pinned, 0, len(versions))
-	for name, v := range versions {
-		out = append(out, Pinned{name, v})
-	}
-	slices.SortFunc(out, func(a, b Pinned) int { return strings.Compare(a.Name, b.Name) })
-	return out
+	return lists.Map(slices.Sorted(maps.Keys(versions)), func(name string) Pinned { return Pinned{name, versions[name]} })
 }
 
 func functionVersion(name string) uint16 {
@@ -211,4 +191,9 @@ func aggregateName(op crdt.Op) string {
 		return "count()"
 	}
 	return op.String()
+}
+
+// features returns, by pin, the versions that are 0 where a job may not use the feature.
+func (v *versions) features() map[string]*uint16 {
+	return map[string]*uint16{"max_past": &v.past, "fold": &v.fold, "process": &v.process, "window": &v.window, "pipe": &v.pipe}
 }

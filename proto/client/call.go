@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -78,10 +79,7 @@ func (c *Client) each(ctx context.Context, try func(ctx context.Context, part ti
 	backoff := clock.Backoff{First: c.o.minPause, Last: c.o.maxPause}
 	var last error
 	for ctx.Err() == nil {
-		address := s.hint
-		if address == "" {
-			address = c.endpoints[s.turn]
-		}
+		address := cmp.Or(s.hint, c.endpoints[s.turn])
 		err := inWords(c.at(address, func(cc *grpc.ClientConn) error { return try(ctx, c.part(ctx, s.tries), cc) }))
 		s.tries++
 		switch {

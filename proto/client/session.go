@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 
@@ -132,11 +133,7 @@ func (s *Session) least(job string) []*watershedv1.SourcePoint {
 			}
 		}
 	}
-	out := make([]*watershedv1.SourcePoint, 0, len(low))
-	for _, p := range low {
-		out = append(out, p)
-	}
-	slices.SortFunc(out, func(a, b *watershedv1.SourcePoint) int {
+	out := slices.SortedFunc(maps.Values(low), func(a, b *watershedv1.SourcePoint) int {
 		x, y := idOf(a), idOf(b)
 		return cmp.Or(cmp.Compare(x.input, y.input), cmp.Compare(x.region, y.region), cmp.Compare(x.topic, y.topic),
 			cmp.Compare(x.partition, y.partition), cmp.Compare(x.incarnation, y.incarnation))

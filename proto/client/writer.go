@@ -14,6 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -70,7 +71,7 @@ type sequenceKey struct {
 type sequence struct {
 	last    uint64          // number that was given
 	pending map[uint64]bool // in progress
-	fewer   chan struct{}   // closed when one of them is done
+	fewer   clock.Signal    // sent when one of them is done
 }
 
 // open asks a node for a session and for what there is to know of a table.
@@ -146,7 +147,7 @@ func (s *writeSession) next(ctx context.Context, k sequenceKey) (uint64, error) 
 		s.mu.Lock()
 		l := s.sequences[k]
 		if l == nil {
-			l = &sequence{pending: map[uint64]bool{}, fewer: make(chan struct{})}
+			l = &sequence{pending: map[uint64]bool{}}
 			s.sequences[k] = l
 		}
 		oldest := l.last + 1
@@ -163,11 +164,9 @@ func (s *writeSession) next(ctx context.Context, k sequenceKey) (uint64, error) 
 			}
 			return number, nil
 		}
-		fewer := l.fewer
+		fewer := l.fewer.Next()
 		s.mu.Unlock()
-		select {
-		case <-fewer:
-		case <-ctx.Done():
+		if clock.Await(ctx, fewer) != nil {
 			return 0, ctx.Err()
 		}
 	}
@@ -178,8 +177,7 @@ func (s *writeSession) done(k sequenceKey, n uint64) {
 	defer s.mu.Unlock()
 	l := s.sequences[k]
 	delete(l.pending, n)
-	close(l.fewer)
-	l.fewer = make(chan struct{})
+	l.fewer.Send()
 }
 
 // stamp returns a time above one that was read, by the region's clock at the session's birth and the time since.

@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/region/foldlog"
@@ -173,23 +176,12 @@ func (f *Folding) Hold(ctx context.Context) (release func(), err error) {
 
 // keep carries out a hold until it is released.
 func (h *hold) keep(ctx context.Context, running map[crdt.GenerationID]*runner) {
-	errs := make(chan error, len(running))
-	for _, r := range running {
-		go func() { errs <- r.finish(h.ctx) }()
-	}
-	var all error
-	for range running {
-		all = errors.Join(all, <-errs)
-	}
-	h.still <- all
+	h.still <- errors.Join(lists.Concurrently(slices.Collect(maps.Values(running)), func(r *runner) error { return r.finish(h.ctx) })...)
 	for id, r := range running {
 		r.stop()
 		delete(running, id)
 	}
-	select {
-	case <-h.over:
-	case <-ctx.Done():
-	}
+	clock.Await(ctx, h.over)
 }
 
 // reading calls do with a snapshot of the shard.

@@ -40,23 +40,23 @@ type runner struct {
 	epoch  election.Epoch
 	logger hclog.Logger
 
-	cancel    context.CancelFunc // ends all tasks
-	quiet     context.CancelFunc // ends all but the senders
-	tasks     sync.WaitGroup
-	senders   []*sender
-	finishing chan struct{} // closed when senders must stop as soon as they know what their sinks have
+	cancel     context.CancelFunc // ends all tasks
+	quiet      context.CancelFunc // ends all but the senders
+	tasks      sync.WaitGroup
+	senders    []*sender
+	complaints clock.Seldom
+	finishing  chan struct{} // closed when senders must stop as soon as they know what their sinks have
 
 	mu struct {
 		sync.Mutex
-		sent       map[string]foldlog.Position // by outlet, of those that were asked
-		waits      map[string]string           // by task
-		complained map[string]time.Time
+		sent  map[string]foldlog.Position // by outlet, of those that were asked
+		waits map[string]string           // by task
 	}
 }
 
 func (f *Folding) start(ctx context.Context, g *shard.Generation, epoch election.Epoch) *runner {
 	r := &runner{Folding: f, id: g.ID, job: g.Job, epoch: epoch, logger: f.c.Logger.With("job", g.Name), finishing: make(chan struct{})}
-	r.mu.sent, r.mu.waits, r.mu.complained = map[string]foldlog.Position{}, map[string]string{}, map[string]time.Time{}
+	r.mu.sent, r.mu.waits, r.complaints.Every = map[string]foldlog.Position{}, map[string]string{}, complainEvery
 	f.c.Metrics.begin(g.Job.Name)
 	ctx, r.cancel = context.WithCancel(ctx)
 	working, quiet := context.WithCancel(ctx)
@@ -107,12 +107,10 @@ func (r *runner) finish(ctx context.Context) error {
 	close(r.finishing)
 	var failed error
 	for _, s := range r.senders {
-		select {
-		case <-s.ended:
-			failed = errors.Join(failed, s.unsure)
-		case <-ctx.Done():
-			return fmt.Errorf("job %s: %s: %w", r.job.Name, s.name, ctx.Err())
+		if err := clock.Await(ctx, s.ended); err != nil {
+			return fmt.Errorf("job %s: %s: %w", r.job.Name, s.name, err)
 		}
+		failed = errors.Join(failed, s.unsure)
 	}
 	if mutant.On("fold-flips-without-a-record") {
 		return nil
@@ -140,22 +138,11 @@ func (r *runner) note(task string, err error) {
 	}
 }
 
-// seldom reports whether something may be logged now: once a minute.
-func (r *runner) seldom(what string) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if time.Since(r.mu.complained[what]) < complainEvery {
-		return false
-	}
-	r.mu.complained[what] = time.Now()
-	return true
-}
-
 // failed records why a task waits, and returns its next pause. It logs only failures that persist, since many are
 // transient.
 func (r *runner) failed(task string, err error, pause time.Duration) time.Duration {
 	r.note(task, err)
-	if pause == maxPause && r.seldom(task) {
+	if pause == maxPause && r.complaints.Due(task) {
 		r.logger.Warn("a fold waits, and tries again", "for", task, "error", err)
 	}
 	if errors.Is(err, errSoon) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -85,9 +86,7 @@ func (s *sender) rest(ctx context.Context, pause time.Duration, wake <-chan stru
 	if y, ok := s.outlet.(emit.Yielder); ok {
 		wanted = y.Wanted()
 	}
-	select {
-	case <-s.finishing:
-	default:
+	if !clock.Closed(s.finishing) {
 		select {
 		case <-s.finishing:
 		case <-ctx.Done():

@@ -342,7 +342,7 @@ func (s *stepper) count(work []*fold.Work) (rows int) {
 			continue
 		}
 		s.c.Metrics.refused.WithLabelValues(s.job.Name).Add(float64(len(w.Refusals)))
-		if s.seldom("refusals") {
+		if s.complaints.Due("refusals") {
 			s.logger.Warn("the fold raised an error and continues; at most one error is logged each minute", "for", w.Refusals[0].String())
 		}
 	}

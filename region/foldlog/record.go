@@ -67,16 +67,9 @@ func dueTime(key []byte) int64 { return int64(binary.BigEndian.Uint64(key)&(1<<5
 // rows that report refusals.
 type Position struct{ Chunks, Rows, Bytes uint64 }
 
-func (p Position) append(b []byte) []byte { return appendNumbers(b, p.Chunks, p.Rows, p.Bytes) }
+func (p Position) append(b []byte) []byte { return wire.AppendNumbers(b, p.Chunks, p.Rows, p.Bytes) }
 
 func readPosition(r *wire.Reader) Position { return Position{r.Uvarint(), r.Uvarint(), r.Uvarint()} }
-
-func appendNumbers(b []byte, list ...uint64) []byte {
-	for _, n := range list {
-		b = binary.AppendUvarint(b, n)
-	}
-	return b
-}
 
 // Head is a fold's progress. Every entry of a step expects the head that it was made from, and writes the next one.
 type Head struct {
@@ -102,7 +95,7 @@ func (h *Head) encode() []byte {
 	if h.Open != nil {
 		b = wire.AppendBytes(appendProgress(b, *h.Open), h.Next)
 	}
-	return wire.AppendBytes(appendNumbers(h.Written.append(b), uint64(h.Numbered), h.Keys, h.Events, h.Refused), h.LastRefusal)
+	return wire.AppendBytes(wire.AppendNumbers(h.Written.append(b), uint64(h.Numbered), h.Keys, h.Events, h.Refused), h.LastRefusal)
 }
 
 func (h *Head) read(r *wire.Reader) {

@@ -1,6 +1,7 @@
 package secure
 
 import (
+	"cmp"
 	"container/list"
 	"crypto/tls"
 	"crypto/x509"
@@ -10,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 const (
@@ -95,10 +98,8 @@ func (l *Listener) run() {
 	for {
 		raw, err := l.raw.Accept()
 		if err != nil {
-			select {
-			case <-l.closed:
+			if !clock.SleepUnless(l.closed, acceptPause) {
 				return
-			case <-time.After(acceptPause):
 			}
 			if l.id.refusals.Due("accept") {
 				l.id.o.Logger.Warn("accepting a connection failed", "port", l.port.Name, "error", err)
@@ -207,9 +208,7 @@ func (l *Listener) admit(p Peer) error {
 
 // refuse counts and logs a connection that is refused or has failed.
 func (l *Listener) refuse(c *conn, err error) {
-	if err == nil {
-		err = c.peer.Refused
-	}
+	err = cmp.Or(err, c.peer.Refused)
 	var failed *net.OpError
 	if errors.As(err, &failed) && failed.Op == "remote error" {
 		err = errors.New("the other end refuses this one's certificate, or its TLS: " + failed.Err.Error())

@@ -117,15 +117,7 @@ func isTrust(s string) bool {
 }
 
 func isPart(s string) bool {
-	if s == "" || s == "." || s == ".." {
-		return false
-	}
-	for _, r := range s {
-		if !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' || r == '_' || r == '.') {
-			return false
-		}
-	}
-	return true
+	return s != "" && s != "." && s != ".." && strings.Trim(s, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_") == ""
 }
 
 // Is returns an error that names the first part in which n differs from want. An empty part of want is not compared, nor is
@@ -166,9 +158,7 @@ func (s Names) Of(uris []*url.URL) (Name, error) {
 	uri := uris[0].String()
 	for _, r := range s.Rules {
 		if r.URI == uri {
-			n := Name{Trust: uris[0].Host, Deployment: s.Deployment, Region: r.Region, Role: r.Role, Name: r.Name}
-			n.Region = cmp.Or(n.Region, NoRegion)
-			return n, nil
+			return Name{Trust: uris[0].Host, Deployment: s.Deployment, Region: cmp.Or(r.Region, NoRegion), Role: r.Role, Name: r.Name}, nil
 		}
 	}
 	n, err := ParseName(uri)

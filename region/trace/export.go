@@ -79,20 +79,13 @@ func (e *exporter) add(s *tracepb.Span) {
 
 // Run exports spans until ctx ends, and then for a moment those that are left.
 func (e *exporter) Run(ctx context.Context) {
-	tick := time.NewTicker(exportEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-			e.flush(ctx)
-		case <-ctx.Done():
-			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastWithin)
-			defer cancel()
-			e.flush(last)
-			e.collector.client.CloseIdleConnections()
-			return
-		}
+	for range clock.Ticks(ctx, exportEvery) {
+		e.flush(ctx)
 	}
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastWithin)
+	defer cancel()
+	e.flush(last)
+	e.collector.client.CloseIdleConnections()
 }
 
 // flush exports what is queued, up to the first request that is not full.
