@@ -17,11 +17,19 @@ func AppendBytes[T ~[]byte | ~string](b []byte, part T) []byte {
 }
 
 // AppendNumbers appends each number as a uvarint.
-func AppendNumbers[T ~uint16 | ~uint64](b []byte, list ...T) []byte {
+func AppendNumbers[T ~uint16 | ~uint32 | ~uint64 | ~int | ~int64](b []byte, list ...T) []byte {
 	for _, n := range list {
 		b = binary.AppendUvarint(b, uint64(n))
 	}
 	return b
+}
+
+// Flag returns mask if on is true, and 0 otherwise: a part of a byte of flags.
+func Flag(on bool, mask byte) byte {
+	if on {
+		return mask
+	}
+	return 0
 }
 
 // AppendBool appends a byte, 1 for true.

@@ -75,7 +75,7 @@ const flagOK = 1
 
 // AppendTo appends the message's bytes.
 func (m Message) AppendTo(b []byte) []byte {
-	b = append(b, Version, byte(m.Kind), bit(m.OK, flagOK))
+	b = append(b, Version, byte(m.Kind), wire.Flag(m.OK, flagOK))
 	b = wire.AppendNumbers(wire.AppendNumbers(b, m.From, m.To), m.Epoch, m.Promised, m.Released)
 	b = AppendEntryID(wire.AppendNumbers(b, m.Number), m.EntryID)
 	switch m.Kind {

@@ -32,17 +32,10 @@ const (
 func appendConfig(b []byte, c Config) []byte {
 	b = append(wire.AppendBool(wire.AppendNumbers(b, c.Number, uint64(c.Highest)), c.Forced), byte(len(c.Members)))
 	for _, m := range c.Members {
-		b = append(wire.AppendNumbers(b, m.ID), byte(m.Role)|bit(m.Joining, flagJoining)|bit(m.Behind, flagBehind))
+		b = append(wire.AppendNumbers(b, m.ID), byte(m.Role)|wire.Flag(m.Joining, flagJoining)|wire.Flag(m.Behind, flagBehind))
 		b = wire.AppendBytes(b, m.Region)
 	}
 	return wire.AppendNumbers(wire.AppendNumbers(append(b, byte(len(c.Gone))), c.Gone...), c.Fork)
-}
-
-func bit(on bool, mask byte) byte {
-	if on {
-		return mask
-	}
-	return 0
 }
 
 func appendControls(b []byte, list []Control) []byte {

@@ -1,8 +1,11 @@
 package ownedtable
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/watershed-db/watershed/failover/election"
@@ -35,10 +38,7 @@ func (r *Reader) Export(at election.Position) (*Export, error) {
 			x.was[i.changes[n].key] = i.changes[n].value
 		}
 	}
-	for k := range x.was {
-		x.keys = append(x.keys, k)
-	}
-	slices.Sort(x.keys)
+	x.keys = slices.Sorted(maps.Keys(x.was))
 	return x, nil
 }
 
@@ -135,7 +135,7 @@ func (r *Reader) Sweep(now, closed int64) (op Op, more bool, err error) {
 			return false
 		}
 		row := key[copySize+9:]
-		id := RowID{TableID(row[:16]), clone(row[16:])}
+		id := RowID{TableID(row[:16]), bytes.Clone(row[16:])}
 		b, e := r.get(rowKey(id.Table, id.Key))
 		if e != nil {
 			bad = e
@@ -145,7 +145,7 @@ func (r *Reader) Sweep(now, closed int64) (op Op, more bool, err error) {
 		op.Expired = append(op.Expired, id)
 		return true
 	})
-	if e := firstOf(bad, err); e != nil {
+	if e := cmp.Or(bad, err); e != nil {
 		return Op{}, false, fmt.Errorf("look for expired rows: %w", e)
 	}
 	last := binary.BigEndian.AppendUint64([]byte(prefix+string(keySession)), uint64(op.Closed))
@@ -161,7 +161,7 @@ func (r *Reader) Sweep(now, closed int64) (op Op, more bool, err error) {
 		op.Sessions = append(op.Sessions, parseSession(key[copySize+1:]))
 		return true
 	})
-	if e := firstOf(bad, err); e != nil {
+	if e := cmp.Or(bad, err); e != nil {
 		return Op{}, false, fmt.Errorf("look for ended sessions: %w", e)
 	}
 	return op, more, nil
@@ -194,7 +194,7 @@ func (r *Reader) TableRows(t TableID) ([]RowID, error) {
 	size, keys := 0, 0
 	err := r.rows.Scan([]byte(prefix), successor(prefix), func(key, value []byte) bool {
 		if !deletedRow(value) {
-			list = append(list, RowID{t, clone(key[len(prefix):])})
+			list = append(list, RowID{t, bytes.Clone(key[len(prefix):])})
 			size, keys = size+len(value), keys+len(key)
 		}
 		return len(list) < sweepRows && size < sweepBytes && keys < sweepKeys

@@ -58,8 +58,8 @@ func (c conflict) encode() []byte {
 func decodeConflict(b []byte) (conflict, error) {
 	d := open(b)
 	c := conflict{flags: d.flags(flagBefore | flagDoubt | flagSettled | flagAside)}
-	c.entryID, c.by, c.aside = d.entryID(), d.epoch(), uint32(d.UvarintTo(1<<32-1))
-	c.reason, c.payload = string(d.Bytes(MaxReason)), d.Bytes(MaxEntry)
+	c.entryID, c.by, c.aside = d.entryID(), d.epoch(), d.Uint32()
+	c.reason, c.payload = d.Text(MaxReason), d.Bytes(MaxEntry)
 	c.before = d.Bytes(MaxValue + 64)
 	if d.Err == nil && (c.flags&flagAside != 0) != (c.aside != 0) {
 		d.Fail("flags %#x with copy %d", c.flags, c.aside)
@@ -125,9 +125,7 @@ func (l *Log) find(index string) (n uint64, c conflict, ok bool) {
 	}
 	n, _ = binary.Uvarint(b)
 	c, err := decodeConflict(l.get(ledgerKey(n)))
-	if err != nil {
-		l.fail(err)
-	}
+	l.fail(err)
 	return n, c, l.err == nil
 }
 

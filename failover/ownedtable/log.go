@@ -1,10 +1,13 @@
 package ownedtable
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/failover/election"
@@ -50,11 +53,9 @@ type change struct {
 // Open begins a command.
 func Open(rows Getter) *Log {
 	l := &Log{rows: rows, own: map[string][]byte{}}
-	var err error
-	if l.local, err = decodeLocal(l.get(string(keyLocal))); err != nil {
-		l.fail(err)
-	}
-	l.wasLocal = l.local
+	local, err := decodeLocal(l.get(string(keyLocal)))
+	l.fail(err)
+	l.local, l.wasLocal = local, local
 	l.reload()
 	return l
 }
@@ -62,17 +63,12 @@ func Open(rows Getter) *Log {
 // reload reads the head of the state in force.
 func (l *Log) reload() {
 	h, err := decodeHead(l.get(l.state(string(keyHead))))
-	if err != nil {
-		l.fail(err)
-	}
+	l.fail(err)
 	l.head = h
 }
 
-func (l *Log) fail(err error) {
-	if l.err == nil {
-		l.err = err
-	}
-}
+// fail keeps the first error, which Close returns. It ignores nil.
+func (l *Log) fail(err error) { l.err = cmp.Or(l.err, err) }
 
 func (l *Log) broken(format string, args ...any) {
 	l.fail(fmt.Errorf("%w: %s", ErrState, fmt.Sprintf(format, args...)))
@@ -89,8 +85,7 @@ func (l *Log) Close(w Writes) error {
 	for _, prefix := range l.cleared {
 		w.Clear([]byte(prefix), successor(prefix))
 	}
-	keys := slices.Sorted(maps.Keys(l.own))
-	for _, k := range keys {
+	for _, k := range slices.Sorted(maps.Keys(l.own)) {
 		w.Set([]byte(k), l.own[k])
 	}
 	return nil
@@ -104,7 +99,7 @@ func (l *Log) get(key string) []byte {
 	if v, ok := l.own[key]; ok {
 		return v
 	}
-	if l.err != nil || slices.ContainsFunc(l.cleared, func(p string) bool { return len(key) >= len(p) && key[:len(p)] == p }) {
+	if l.err != nil || slices.ContainsFunc(l.cleared, func(p string) bool { return strings.HasPrefix(key, p) }) {
 		return nil
 	}
 	v, err := l.rows.Get([]byte(key))
@@ -118,11 +113,7 @@ func (l *Log) set(key string, value []byte) { l.own[key] = value }
 
 // clear removes all keys that begin with a prefix.
 func (l *Log) clear(prefix string) {
-	for k := range l.own {
-		if len(k) >= len(prefix) && k[:len(prefix)] == prefix {
-			delete(l.own, k)
-		}
-	}
+	maps.DeleteFunc(l.own, func(k string, _ []byte) bool { return strings.HasPrefix(k, prefix) })
 	l.cleared = append(l.cleared, prefix)
 }
 
@@ -134,7 +125,7 @@ func (l *Log) change(key string, value []byte) {
 		return
 	}
 	if key[0] != keyRow || !mutant.On("before-image-missing") || len(l.before) > 0 {
-		l.before = append(l.before, change{key, clone(old)})
+		l.before = append(l.before, change{key, bytes.Clone(old)})
 	}
 	l.head.count(key, old, -1)
 	l.head.count(key, value, 1)
@@ -169,7 +160,7 @@ func decodeLocal(b []byte) (local, error) {
 		return local{copy: 1, next: 1, last: founded, dropped: founded}, nil
 	}
 	d := open(b)
-	l := local{copy: uint32(d.UvarintTo(1<<32 - 1)), next: uint32(d.UvarintTo(1<<32 - 1)), last: d.position(), dropped: d.position(),
+	l := local{copy: d.Uint32(), next: d.Uint32(), last: d.position(), dropped: d.position(),
 		bytes: d.Uvarint(), gone: d.Uvarint(), turns: d.Uvarint(), ids: d.Uvarint(), kept: d.Uvarint(), unsettled: d.Uvarint()}
 	l.staged.read(d)
 	if d.Err == nil && (l.dropped > l.last || l.gone > l.bytes || l.unsettled > l.kept || l.kept > l.ids || l.copy > l.next || l.copy == 0) {
@@ -192,17 +183,13 @@ type logged struct {
 const flagControl = 1
 
 func (e logged) encode() []byte {
-	f := byte(0)
-	if e.control {
-		f = flagControl
-	}
-	return append(wire.AppendNumbers([]byte{Version, f}, uint64(e.epoch), e.size), e.payload...)
+	return append(wire.AppendNumbers([]byte{Version, wire.Flag(e.control, flagControl)}, uint64(e.epoch), e.size), e.payload...)
 }
 
 func decodeLogged(b []byte) (logged, error) {
 	d := open(b)
 	e := logged{control: d.flags(flagControl) != 0, epoch: d.epoch(), size: d.Uvarint()}
-	e.payload = d.Take(len(d.B))
+	e.payload = d.Rest()
 	if d.Err != nil {
 		return logged{}, fmt.Errorf("entry of the owned log: %w", d.Err)
 	}
@@ -217,9 +204,7 @@ func (l *Log) entry(p election.Position) logged {
 		return logged{}
 	}
 	e, err := decodeLogged(b)
-	if err != nil {
-		l.fail(err)
-	}
+	l.fail(err)
 	return e
 }
 
@@ -230,17 +215,11 @@ type image struct {
 }
 
 func (i image) encode() []byte {
-	f := byte(0)
-	if i.applied {
-		f = flagApplied
-	}
-	b := wire.AppendNumbers([]byte{Version, f}, uint64(len(i.changes)))
+	b := wire.AppendNumbers([]byte{Version, wire.Flag(i.applied, flagApplied)}, uint64(len(i.changes)))
 	for _, c := range i.changes {
-		if c.value == nil {
-			b = append(wire.AppendBytes(b, c.key), 0)
-			continue
+		if b = wire.AppendBool(wire.AppendBytes(b, c.key), c.value != nil); c.value != nil {
+			b = wire.AppendBytes(b, c.value)
 		}
-		b = wire.AppendBytes(append(wire.AppendBytes(b, c.key), 1), c.value)
 	}
 	return b
 }
@@ -257,7 +236,7 @@ func decodeImage(b []byte) (image, error) {
 	d := open(b)
 	i := image{applied: d.flags(flagApplied) != 0}
 	for n := d.Count(maxImage); n > 0 && d.Err == nil; n-- {
-		c := change{key: string(d.Bytes(maxState))}
+		c := change{key: d.Text(maxState)}
 		if d.flags(1) != 0 {
 			c.value = d.Take(d.Count(1 << 30))
 		}
@@ -274,8 +253,6 @@ func decodeImage(b []byte) (image, error) {
 
 func (l *Log) image(p election.Position) image {
 	i, err := decodeImage(l.get(beforeKey(p)))
-	if err != nil {
-		l.fail(err)
-	}
+	l.fail(err)
 	return i
 }

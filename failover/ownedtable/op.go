@@ -116,10 +116,7 @@ func (o *Op) Append(b []byte) []byte {
 		return o.appendStep(b)
 	}
 	if o.Kind == Sweep {
-		b = wire.AppendNumbers(b, uint64(o.Closed), uint64(len(o.Sessions)))
-		for _, s := range o.Sessions {
-			b = appendSession(b, s)
-		}
+		b = wire.AppendList(wire.AppendNumbers(b, o.Closed), o.Sessions, func(s Session, b []byte) []byte { return appendSession(b, s) })
 		return appendRowIDs(appendRowIDs(b, o.Expired), o.Dropped)
 	}
 	b = appendID(appendID(b, o.ID), o.Replays)
@@ -187,10 +184,7 @@ func appendID(b []byte, i ID) []byte {
 	return binary.AppendUvarint(appendSession(b, i.Session), i.Sequence)
 }
 
-func (r *reader) id() ID {
-	s := r.session()
-	return ID{Session: s, Sequence: r.UvarintTo(1<<63 - 1)}
-}
+func (r *reader) id() ID { return ID{Session: r.session(), Sequence: r.UvarintTo(1<<63 - 1)} }
 
 func appendRowIDs(b []byte, list []RowID) []byte {
 	return wire.AppendList(b, list, func(x RowID, b []byte) []byte { return wire.AppendBytes(append(b, x.Table[:]...), x.Key) })
@@ -238,13 +232,7 @@ const (
 
 // Append appends the result's bytes.
 func (r Result) Append(b []byte) []byte {
-	f := byte(0)
-	if r.Stands {
-		f |= flagStands
-	}
-	if r.Again {
-		f |= flagAgain
-	}
+	f := wire.Flag(r.Stands, flagStands) | wire.Flag(r.Again, flagAgain)
 	b = election.AppendEntryID(append(b, Version, byte(r.Code), f), r.At)
 	if r.Stands {
 		b = election.AppendEntryID(b, r.Version)

@@ -1,10 +1,13 @@
 package ownedtable
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // Rows reads stored values at one moment.
@@ -105,7 +108,7 @@ func (r *Reader) image(p election.Position) (image, error) {
 
 // Payloads returns the payload of the entries from one position on, up to another or until they have so many bytes, but at
 // least one; nil for control entries. Nil with no error says that the log is not kept so far back.
-func (r *Reader) Payloads(from, to election.Position, bytes int) ([][]byte, error) {
+func (r *Reader) Payloads(from, to election.Position, size int) ([][]byte, error) {
 	if from <= r.local.dropped || to > r.local.last {
 		return nil, nil
 	}
@@ -115,14 +118,13 @@ func (r *Reader) Payloads(from, to election.Position, bytes int) ([][]byte, erro
 		if err != nil {
 			return nil, err
 		}
-		if bytes -= len(e.payload); bytes < 0 && len(list) > 0 {
+		if size -= len(e.payload); size < 0 && len(list) > 0 {
 			break
 		}
 		if e.control {
-			list = append(list, nil)
-		} else {
-			list = append(list, clone(e.payload))
+			e.payload = nil
 		}
+		list = append(list, bytes.Clone(e.payload))
 	}
 	return list, nil
 }
@@ -162,9 +164,6 @@ func (r *Reader) At(at election.Position) (*View, error) {
 	return &View{r, at, h}, nil
 }
 
-// Position returns where the view was taken.
-func (v *View) Position() election.Position { return v.at }
-
 // Head returns the state's totals.
 func (v *View) Head() Head { return v.head }
 
@@ -187,23 +186,18 @@ func (v *View) resolve(key string, b []byte) (Row, bool, error) {
 		}
 		p := row.Version.Position
 		if p <= v.at {
-			row.Value = clone(row.Value)
+			row.Value = bytes.Clone(row.Value)
 			return row, row.live(v.head.Time), nil
 		}
 		i, err := v.r.image(p)
 		if err != nil {
 			return Row{}, false, err
 		}
-		found := false
-		for _, c := range i.changes {
-			if c.key == key {
-				b, found = c.value, true
-				break
-			}
-		}
+		c, found := lists.Find(i.changes, func(c change) bool { return c.key == key })
 		if !found {
 			return Row{}, false, fmt.Errorf("%w: entry %d has no before-image of %q", ErrState, p, key)
 		}
+		b = c.value
 	}
 	return Row{}, false, nil
 }
@@ -222,7 +216,7 @@ func (v *View) Scan(t TableID, from []byte, limit int, each func(key []byte, r R
 			return false
 		}
 		limit--
-		row, live, e := v.resolve(k, clone(value))
+		row, live, e := v.resolve(k, bytes.Clone(value))
 		if e != nil {
 			failed = e
 			return false
@@ -234,16 +228,9 @@ func (v *View) Scan(t TableID, from []byte, limit int, each func(key []byte, r R
 		return true
 	})
 	if err != nil || failed != nil {
-		return nil, fmt.Errorf("scan table: %w", firstOf(failed, err))
+		return nil, fmt.Errorf("scan table: %w", cmp.Or(failed, err))
 	}
 	return next, nil
-}
-
-func firstOf(a, b error) error {
-	if a != nil {
-		return a
-	}
-	return b
 }
 
 // ResultOf returns the result of a client's operation in the held state, and whether it is known.
@@ -290,13 +277,13 @@ func (r *Reader) Conflicts(behind uint64, limit int) (list []Conflict, next uint
 			return false
 		}
 		var x Conflict
-		if x, bad = openConflict(clone(value)); bad != nil {
+		if x, bad = openConflict(bytes.Clone(value)); bad != nil {
 			return false
 		}
 		list = append(list, x)
 		return true
 	})
-	if e := firstOf(bad, err); e != nil {
+	if e := cmp.Or(bad, err); e != nil {
 		return nil, 0, fmt.Errorf("read ledger: %w", e)
 	}
 	return list, next, nil
@@ -312,7 +299,7 @@ func (r *Reader) Conflict(entryID election.EntryID) (Conflict, bool, error) {
 	if b, err = r.rows.Get([]byte(ledgerKey(n))); err != nil {
 		return Conflict{}, false, fmt.Errorf("read ledger: %w", err)
 	}
-	x, err := openConflict(clone(b))
+	x, err := openConflict(bytes.Clone(b))
 	return x, err == nil, err
 }
 

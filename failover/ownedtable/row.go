@@ -1,7 +1,6 @@
 package ownedtable
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 
@@ -113,17 +112,10 @@ const (
 )
 
 func (r Row) encode() []byte {
-	b := make([]byte, 0, 24+len(r.Value))
-	switch {
-	case r.deleted:
-		b = append(b, Version, flagDeleted)
-	case r.Expires > 0:
-		b = append(b, Version, flagExpires)
-	default:
-		b = append(b, Version, 0)
-	}
+	expires := r.Expires > 0 && !r.deleted
+	b := append(make([]byte, 0, 24+len(r.Value)), Version, wire.Flag(r.deleted, flagDeleted)|wire.Flag(expires, flagExpires))
 	b = election.AppendEntryID(b, r.Version)
-	if r.Expires > 0 && !r.deleted {
+	if expires {
 		b = binary.AppendUvarint(b, uint64(r.Expires))
 	}
 	return append(b, r.Value...)
@@ -139,7 +131,7 @@ func decodeRow(b []byte) (Row, error) {
 			d.Fail("row that expires at %d", r.Expires)
 		}
 	}
-	r.Value = d.Take(len(d.B))
+	r.Value = d.Rest()
 	if d.Err == nil && (len(r.Value) > MaxValue || r.deleted && len(r.Value) > 0) {
 		d.Fail("row with a value of %d bytes", len(r.Value))
 	}
@@ -203,5 +195,3 @@ func (h *Head) count(key string, value []byte, sign int64) {
 	h.sum[0] += uint64(sign) * x.Hi
 	h.sum[1] += uint64(sign) * x.Lo
 }
-
-func clone(b []byte) []byte { return bytes.Clone(b) }

@@ -25,21 +25,14 @@ func (s staged) append(b []byte) []byte {
 	}
 	b = append(election.AppendEntryID(b, s.entryID), s.digest[:]...)
 	b = binary.AppendUvarint(b, uint64(s.chunks))
-	whole := byte(0)
-	if s.whole {
-		whole = 1
-	}
-	return wire.AppendBytes(append(b, whole), s.head.encode())
+	return wire.AppendBytes(wire.AppendBool(b, s.whole), s.head.encode())
 }
 
 func (s *staged) read(d *reader) {
-	if s.copy = uint32(d.UvarintTo(1<<32 - 1)); s.copy == 0 {
+	if s.copy = d.Uint32(); s.copy == 0 {
 		return
 	}
-	s.entryID = d.entryID()
-	copy(s.digest[:], d.Take(len(s.digest)))
-	s.chunks = uint32(d.UvarintTo(1<<32 - 1))
-	s.whole = d.flags(1) != 0
+	s.entryID, s.digest, s.chunks, s.whole = d.entryID(), d.Take16(), d.Uint32(), d.Bool()
 	var err error
 	if b := d.Bytes(1 << 8); b == nil {
 		d.Fail("no head")
@@ -146,13 +139,11 @@ func decodeChunk(b []byte) ([]change, error) {
 	d := open(b)
 	var list []change
 	for len(d.B) > 0 && d.Err == nil {
-		c := change{key: string(d.Bytes(maxState)), value: d.Bytes(maxStored)}
+		c := change{key: d.Text(maxState), value: d.Bytes(maxStored)}
 		if d.Err != nil {
 			break
 		}
-		if err := checkPair(c.key, c.value); err != nil {
-			d.Fail("%v", err)
-		}
+		d.Check(checkPair(c.key, c.value))
 		list = append(list, c)
 	}
 	if err := d.Done(); err != nil {
@@ -169,7 +160,7 @@ func checkPair(key string, value []byte) (err error) {
 	case key[0] == keyRow:
 		var r Row
 		if r, err = decodeRow(value); err == nil && (r.deleted || len(key) < 1+len(TableID{})) {
-			err = fmt.Errorf("row %q is none", key)
+			err = fmt.Errorf("%q is not a valid row", key)
 		}
 		return err
 	case size[key[0]] != len(key):

@@ -85,9 +85,7 @@ func (l *Log) do(op Op, at election.EntryID) Result {
 func (l *Log) admit(id ID) (Code, *Result) {
 	if b := l.get(l.state(resultKey(id))); b != nil && !mutant.On("retry-doubled") {
 		r, err := DecodeResult(b)
-		if err != nil {
-			l.fail(err)
-		}
+		l.fail(err)
 		return 0, &r
 	}
 	last, _ := l.session(id.Session)
@@ -116,9 +114,7 @@ func (l *Log) record(id ID, r Result) {
 // session returns the greatest sequence taken of a session.
 func (l *Log) session(s Session) (last uint64, known bool) {
 	last, known, err := decodeSession(l.get(l.state(sessionKey(s))))
-	if err != nil {
-		l.fail(err)
-	}
+	l.fail(err)
 	return last, known
 }
 
@@ -138,9 +134,7 @@ func (l *Log) row(key string) (r Row, stored bool) {
 		return Row{}, false
 	}
 	r, err := decodeRow(b)
-	if err != nil {
-		l.fail(err)
-	}
+	l.fail(err)
 	return r, true
 }
 

@@ -44,11 +44,7 @@ func (r *reader) position() election.Position { return election.Position(r.Uvari
 func (r *reader) epoch() election.Epoch { return election.Epoch(r.UvarintTo(1<<63 - 1)) }
 
 func (r *reader) entryID() election.EntryID {
-	e := r.epoch()
-	return election.EntryID{Epoch: e, Position: r.position()}
+	return election.EntryID{Epoch: r.epoch(), Position: r.position()}
 }
 
-func (r *reader) session() Session {
-	born := r.millis()
-	return Session{Born: born, Nonce: r.Fixed64()}
-}
+func (r *reader) session() Session { return Session{Born: r.millis(), Nonce: r.Fixed64()} }

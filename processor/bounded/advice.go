@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -136,10 +137,7 @@ func (a *account) timeAdvice(reason, value string) string {
 // covered reports whether a layout differs only in leading zeros from one that fits.
 func covered(fits []string, layout string) bool {
 	plain := strings.NewReplacer("02", "2", "01", "1")
-	for _, f := range fits {
-		if strings.HasPrefix(plain.Replace(f), plain.Replace(fmt.Sprintf("layout: %q", layout))) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(fits, func(f string) bool {
+		return strings.HasPrefix(plain.Replace(f), plain.Replace(fmt.Sprintf("layout: %q", layout)))
+	})
 }

@@ -3,6 +3,7 @@ package bounded
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -92,10 +93,8 @@ func plan(j *job.Job, inputs []Input) ([]part, error) {
 		partitions[t]++
 		parts = append(parts, p)
 	}
-	for i, ok := range fed {
-		if !ok {
-			return nil, fmt.Errorf("%w: the source over topic %q has no input", ErrInputs, j.Inputs[i].Topic)
-		}
+	if i := slices.Index(fed, false); i >= 0 {
+		return nil, fmt.Errorf("%w: the source over topic %q has no input", ErrInputs, j.Inputs[i].Topic)
 	}
 	return parts, nil
 }

@@ -192,44 +192,34 @@ func (r *Run) Read(ctx context.Context) (Stats, error) {
 
 // LeftOut returns which events are missing from the rows, and why. Call it after Read.
 func (r *Run) LeftOut() []LeftOut {
-	var all []*LeftOut
-	for i := range r.parts {
-		for _, a := range r.parts[i].accounts {
-			all = append(all, a.finish()...)
-		}
-	}
-	return merge(all)
+	return merge(slices.Concat(lists.Map(r.accounts(), (*account).finish)...))
 }
 
 // Warnings returns what looks wrong though the events were taken. Call it after Read.
 func (r *Run) Warnings() []string {
 	seen := make(map[uint16][]bool) // by input: the fields found in any of its files
-	for i := range r.parts {
-		for _, a := range r.parts[i].accounts {
-			all := seen[uint16(a.input.Index)]
-			if all == nil {
-				all = make([]bool, len(a.sight.Fields))
-				seen[uint16(a.input.Index)] = all
-			}
-			for f, has := range a.sight.Fields {
-				all[f] = all[f] || has
-			}
+	for _, a := range r.accounts() {
+		all := seen[uint16(a.input.Index)]
+		if all == nil {
+			all = make([]bool, len(a.sight.Fields))
+			seen[uint16(a.input.Index)] = all
+		}
+		for f, has := range a.sight.Fields {
+			all[f] = all[f] || has
 		}
 	}
 	var out []string
 	about := make(map[string]bool) // what warnings say before their first colon: one example of each is enough
-	for i := range r.parts {
-		for _, a := range r.parts[i].accounts {
-			all, first := seen[uint16(a.input.Index)]
-			copy(a.sight.Fields, all)
-			for _, w := range a.warnings(first) {
-				if what, _, _ := strings.Cut(w, ": "); !about[what] {
-					about[what] = true
-					out = append(out, w)
-				}
+	for _, a := range r.accounts() {
+		all, first := seen[uint16(a.input.Index)]
+		copy(a.sight.Fields, all)
+		for _, w := range a.warnings(first) {
+			if what, _, _ := strings.Cut(w, ": "); !about[what] {
+				about[what] = true
+				out = append(out, w)
 			}
-			delete(seen, uint16(a.input.Index))
 		}
+		delete(seen, uint16(a.input.Index))
 	}
 	return out
 }
@@ -364,4 +354,9 @@ func (t *taker) finish(sources []crdt.Source) error {
 		}
 	}
 	return nil
+}
+
+// accounts returns the accounts of all files, in the order of the inputs.
+func (r *Run) accounts() []*account {
+	return slices.Concat(lists.Map(r.parts, func(p part) []*account { return p.accounts })...)
 }

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/watershed-db/watershed/keyspace/lists"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
@@ -33,10 +34,7 @@ func (t *trial) ask(ctx context.Context, f *processorv1.Function, batches ...[]r
 	if err != nil {
 		return nil, err
 	}
-	requests := make([]*processorv1.MapRequest, len(batches))
-	for i, batch := range batches {
-		requests[i] = request(f, batch)
-	}
+	requests := lists.Map(batches, func(batch []record) *processorv1.MapRequest { return request(f, batch) })
 	responses, err := p.exchange(ctx, requests...)
 	if err != nil {
 		return nil, err
@@ -105,22 +103,14 @@ func oneByOne(ctx context.Context, t *trial, f *processorv1.Function) (string, e
 	}
 	for i := range all {
 		if !alone[i].same(together[i]) {
-			return "", fmt.Errorf("%s gave %v in a batch and %v alone: a function must depend on nothing but its record", words(all[i]), together[i], alone[i])
+			return "", fmt.Errorf("%s gave %v in a batch and %v alone: a function must depend on nothing but its record", brief(all[i]), together[i], alone[i])
 		}
 	}
 	return "", nil
 }
 
-func words(r record) string {
-	out := answer{count: 1}
-	for i, value := range r {
-		if i > 0 {
-			out.rows += ", "
-		}
-		out.rows += word(value)
-	}
-	return "(" + out.String() + ")"
-}
+// brief prints a record, cut to a length that fits into a message.
+func brief(r record) string { return answer{rows: words(r), count: 1}.String() }
 
 func largeBatches(ctx context.Context, t *trial, f *processorv1.Function) (string, error) {
 	first, second := records(f, 8_000)[:4_000], records(f, 8_000)[4_000:]

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/watershed-db/watershed/keyspace/clock"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
@@ -133,7 +134,7 @@ func (t *trial) describe(ctx context.Context) (string, error) {
 		}
 		seen[f.Name] = true
 		for _, field := range append(f.Takes[:len(f.Takes):len(f.Takes)], f.Gives...) {
-			if _, known := lists[field.Type]; !known || field.Name == "" {
+			if _, known := types[field.Type]; !known || field.Name == "" {
 				return "", fmt.Errorf("%s has the field %q of type %v", f.Name, field.Name, field.Type)
 			}
 		}
@@ -147,10 +148,8 @@ func (t *trial) endOfInput(ctx context.Context) (string, error) {
 		return "", err
 	}
 	p.input.Close()
-	select {
-	case <-p.ended:
-		return "", nil
-	case <-ctx.Done():
+	if clock.Await(ctx, p.ended) != nil {
 		return "", errors.New("it keeps running after the node that started it is gone")
 	}
+	return "", nil
 }

@@ -50,7 +50,7 @@ func (t *trial) expect(ctx context.Context, name string, batch []record, want fu
 	}
 	for i, r := range batch {
 		if !want(i, r, got[i]) {
-			return fmt.Errorf("%s gave %v", words(r), got[i])
+			return fmt.Errorf("%s gave %v", brief(r), got[i])
 		}
 	}
 	return nil
@@ -62,13 +62,7 @@ func echo(ctx context.Context, t *trial) error {
 		return err
 	}
 	return t.expect(ctx, "echo", records(f, 1_000), func(_ int, r record, got answer) bool {
-		var b strings.Builder
-		columns := make([][]any, len(r))
-		for i := range r {
-			columns[i] = []any{r[i]}
-		}
-		show(&b, columns, 0)
-		return got.rows == b.String()
+		return got.rows == words(r)
 	})
 }
 

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/watershed-db/watershed/keyspace/clock"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
@@ -87,23 +88,13 @@ func (p *process) describe(ctx context.Context) (*processorv1.DescribeResponse, 
 func (p *process) alive(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
-		select {
-		case <-p.ended:
-			cancel()
-		case <-ctx.Done():
-		}
+		_ = clock.Await(ctx, p.ended) // either way the context ends
+		cancel()
 	}()
 	return ctx, cancel
 }
 
-func (p *process) over() bool {
-	select {
-	case <-p.ended:
-		return true
-	default:
-		return false
-	}
-}
+func (p *process) over() bool { return clock.Closed(p.ended) }
 
 // kill kills the process and its descendants.
 func (p *process) kill() {
@@ -149,23 +140,21 @@ func (p *process) exchange(ctx context.Context, requests ...*processorv1.MapRequ
 func (p *process) printed() string {
 	p.output.mu.Lock()
 	defer p.output.mu.Unlock()
-	return string(bytes.ToValidUTF8(p.output.mu.last, []byte("?")))
+	return string(bytes.ToValidUTF8(p.output.last, []byte("?")))
 }
 
 // tail keeps the end of what is written to it.
 type tail struct {
-	mu struct {
-		sync.Mutex
-		last []byte
-	}
+	mu   sync.Mutex
+	last []byte
 }
 
 func (t *tail) Write(b []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.mu.last = append(t.mu.last, b...)
-	if over := len(t.mu.last) - maxOutput; over > 0 {
-		t.mu.last = append(t.mu.last[:0], t.mu.last[over:]...)
+	t.last = append(t.last, b...)
+	if over := len(t.last) - maxOutput; over > 0 {
+		t.last = append(t.last[:0], t.last[over:]...)
 	}
 	return len(b), nil
 }

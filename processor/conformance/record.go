@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/watershed-db/watershed/keyspace/lists"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
@@ -21,7 +22,7 @@ type list struct {
 	all    func(*processorv1.Column) []any
 }
 
-var lists = map[processorv1.Type]list{
+var types = map[processorv1.Type]list{
 	processorv1.Type_TYPE_TEXT: typed(func(c *processorv1.Column) *[]string { return &c.Texts },
 		"city", "", "Zürich 東京 🚕", "a\x00b", "12.50", " '\"\\\n", strings.Repeat("long ", 200)),
 	processorv1.Type_TYPE_INT: typed(func(c *processorv1.Column) *[]int64 { return &c.Ints },
@@ -33,23 +34,15 @@ var lists = map[processorv1.Type]list{
 }
 
 func typed[T any](of func(*processorv1.Column) *[]T, values ...T) list {
-	l := list{
+	boxed := func(v T) any { return v }
+	return list{
+		values: lists.Map(values, boxed),
 		add: func(c *processorv1.Column, value any) {
 			v, _ := value.(T) // a null's place holds the zero value
 			*of(c) = append(*of(c), v)
 		},
-		all: func(c *processorv1.Column) []any {
-			var out []any
-			for _, v := range *of(c) {
-				out = append(out, v)
-			}
-			return out
-		},
+		all: func(c *processorv1.Column) []any { return lists.Map(*of(c), boxed) },
 	}
-	for _, v := range values {
-		l.values = append(l.values, v)
-	}
-	return l
 }
 
 // records makes the given number of records with edge-case values: the first is ordinary, the second all null. They are the
@@ -60,7 +53,7 @@ func records(f *processorv1.Function, count int) []record {
 	for i := range out {
 		out[i] = make(record, len(f.Takes))
 		for j, field := range f.Takes {
-			values := lists[field.Type].values
+			values := types[field.Type].values
 			switch pick := random.IntN(len(values) + 1); {
 			case i == 0:
 				out[i][j] = values[0]
@@ -78,7 +71,7 @@ func request(f *processorv1.Function, batch []record) *processorv1.MapRequest {
 	for i, field := range f.Takes {
 		column := &processorv1.Column{}
 		for row, values := range batch {
-			lists[field.Type].add(column, values[i])
+			types[field.Type].add(column, values[i])
 			if values[i] == nil {
 				column.Nulls = append(column.Nulls, uint32(row))
 			}
@@ -127,7 +120,7 @@ func answers(f *processorv1.Function, request *processorv1.MapRequest, response 
 	}
 	columns := make([][]any, len(f.Gives))
 	for i, field := range f.Gives {
-		columns[i] = lists[field.Type].all(response.Gives[i])
+		columns[i] = types[field.Type].all(response.Gives[i])
 		if len(columns[i]) != total {
 			return nil, fmt.Errorf("gave %d values of %s, and %d rows", len(columns[i]), field.Name, total)
 		}
@@ -143,7 +136,7 @@ func answers(f *processorv1.Function, request *processorv1.MapRequest, response 
 	for i, n := range counts {
 		var b strings.Builder
 		for range n {
-			show(&b, columns, row)
+			b.WriteString(words(lists.Map(columns, func(c []any) any { return c[row] })))
 			row++
 		}
 		out[i] = answer{rows: b.String(), count: int(n)}
@@ -151,7 +144,7 @@ func answers(f *processorv1.Function, request *processorv1.MapRequest, response 
 	for i, refusal := range response.Refusals {
 		at := int(refusal.Record)
 		if at >= len(out) || i > 0 && refusal.Record <= response.Refusals[i-1].Record || out[at].count > 0 {
-			return nil, fmt.Errorf("refused record %d, which is none, is out of order or gave rows", at)
+			return nil, fmt.Errorf("refused record %d, which does not exist, is out of order or gave rows", at)
 		}
 		out[at].reason = refusal.Reason
 		if out[at].reason == "" {
@@ -161,17 +154,8 @@ func answers(f *processorv1.Function, request *processorv1.MapRequest, response 
 	return out, nil
 }
 
-// show writes one row.
-func show(b *strings.Builder, columns [][]any, row int) {
-	b.WriteByte('(')
-	for i := range columns {
-		if i > 0 {
-			b.WriteString(", ")
-		}
-		b.WriteString(word(columns[i][row]))
-	}
-	b.WriteByte(')')
-}
+// words prints a record or a row.
+func words(r record) string { return "(" + strings.Join(lists.Map(r, word), ", ") + ")" }
 
 func word(value any) string {
 	switch v := value.(type) {

@@ -163,8 +163,7 @@ func (t *Type) String() string {
 	case t.Logical != "":
 		return string(t.Logical)
 	case t.Kind == Union:
-		names := lists.Map(t.Branches, (*Type).String)
-		return strings.Join(names, " or ")
+		return strings.Join(lists.Map(t.Branches, (*Type).String), " or ")
 	}
 	return kindNames[t.Kind]
 }

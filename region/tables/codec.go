@@ -28,19 +28,14 @@ func (o *Op) append(b []byte) []byte {
 
 func (o *Op) read(r *registry.Reader) {
 	o.Table, o.Type, o.Key = r.Take16(), readType(r), readRowKey(r)
-	b := r.Bytes(maxOp)
-	if r.Err == nil {
-		var err error
-		o.Op, err = table.DecodeOp(b)
-		r.Check(err)
-	}
+	op, err := table.DecodeOp(r.Bytes(maxOp))
+	r.Check(err)
+	o.Op = op
 }
 
 func (c *Write) AppendBody(b []byte) []byte {
 	b = (&Op{c.Table, c.Type, c.Key, c.Op}).append(binary.AppendUvarint(b, uint64(c.Actor)))
-	l := &c.Limits
-	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(c.Now)), uint64(l.MaxAhead))
-	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(l.Open)), uint64(l.Gaps))
+	return wire.AppendNumbers(wire.AppendNumbers(b, c.Now, c.Limits.MaxAhead), c.Limits.Open, c.Limits.Gaps)
 }
 
 func (c *Write) ReadBody(r *registry.Reader) {
@@ -104,11 +99,9 @@ func (c *Stage) AppendBody(b []byte) []byte { return b }
 func (c *Stage) ReadBody(*registry.Reader) {}
 
 func (c *Chunk) AppendBody(b []byte) []byte {
-	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(c.Copy)), uint64(c.Number))
-	b = binary.AppendUvarint(b, uint64(len(c.Rows)))
-	for _, row := range c.Rows {
-		b = wire.AppendBytes(wire.AppendBytes(b, row.Row), row.Value)
-	}
+	b = wire.AppendList(wire.AppendNumbers(b, c.Copy, c.Number), c.Rows, func(row Row, b []byte) []byte {
+		return wire.AppendBytes(wire.AppendBytes(b, row.Row), row.Value)
+	})
 	if b = wire.AppendBool(b, c.Sessions != nil); c.Sessions != nil {
 		b = append(b, c.Sessions...)
 	}
@@ -145,9 +138,7 @@ func readRowName(r *registry.Reader) []byte {
 	case len(b) < 16:
 		r.Fail("the name of a row has %d bytes", len(b))
 	default:
-		if err := checkRowKey(b[16:]); err != nil {
-			r.Fail("%v", err)
-		}
+		r.Check(checkRowKey(b[16:]))
 	}
 	return b
 }
@@ -210,11 +201,7 @@ func ReadTip(r *registry.Reader) (table.Actor, table.Tip) {
 const maxTips = 1 << 21
 
 func readTips(r *registry.Reader) table.Tips {
-	b := r.Bytes(maxTips)
-	if r.Err != nil {
-		return nil
-	}
-	m, err := table.DecodeTips(b)
+	m, err := table.DecodeTips(r.Bytes(maxTips))
 	r.Check(err)
 	return m
 }
@@ -230,11 +217,7 @@ func readType(r *registry.Reader) table.Type {
 // readRowKey reads the encoded key of a row: one value.
 func readRowKey(r *registry.Reader) []byte {
 	b := r.Bytes(keyspace.MaxUserKey)
-	if r.Err == nil {
-		if err := checkRowKey(b); err != nil {
-			r.Fail("%v", err)
-		}
-	}
+	r.Check(checkRowKey(b))
 	return b
 }
 

@@ -2,6 +2,7 @@ package tables
 
 import (
 	"bytes"
+	"maps"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt/wire"
@@ -77,10 +78,7 @@ func (t *Told) Dropped(id tabledef.ID) bool {
 
 // Live lists the live tables, ascending by id.
 func (t *Told) Live() []Live {
-	list := make([]Live, 0, len(t.live))
-	for id, d := range t.live {
-		list = append(list, Live{id, d})
-	}
+	list := lists.Map(slices.Collect(maps.Keys(t.live)), func(id tabledef.ID) Live { return Live{id, t.live[id]} })
 	slices.SortFunc(list, compareLive)
 	return list
 }

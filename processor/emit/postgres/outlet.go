@@ -193,8 +193,7 @@ func (o *outlet) failed(ctx context.Context, err error) error {
 	defer o.pool.dropReadOnly(err)
 	ctx, cancel := context.WithTimeout(ctx, briefly)
 	defer cancel()
-	var newer *emit.EpochError
-	if lost := o.check(ctx, o.pool, ""); errors.Is(lost, emit.ErrFenced) || errors.As(lost, &newer) {
+	if lost := o.check(ctx, o.pool, ""); errors.Is(lost, emit.ErrFenced) || errors.As(lost, new(*emit.EpochError)) {
 		return lost
 	}
 	return explain(err)

@@ -7,6 +7,7 @@ package webhook
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"sync"
 	"time"
@@ -93,11 +94,7 @@ func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 func (o *Opener) take(name string) *progress {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for other, p := range o.left {
-		if time.Since(p.leftAt) > forgetAfter {
-			delete(o.left, other)
-		}
-	}
+	maps.DeleteFunc(o.left, func(_ string, p *progress) bool { return time.Since(p.leftAt) > forgetAfter })
 	p := o.left[name]
 	if delete(o.left, name); p == nil {
 		p = newProgress()
