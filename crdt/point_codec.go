@@ -73,6 +73,16 @@ func CutSource(b []byte) (s Source, rest []byte, err error) {
 	return s, r.B, nil
 }
 
+// DecodeSource decodes a source that fills b. It fails with ErrEncoding.
+func DecodeSource(b []byte) (Source, error) {
+	r := open(b)
+	s := r.source()
+	if err := r.Done(); err != nil {
+		return Source{}, fmt.Errorf("source: %w", err)
+	}
+	return s, nil
+}
+
 func (r *reader) source() (s Source) {
 	input, region, topic, partition, incarnation := r.sourceParts()
 	return Source{input, RegionID(region), string(topic), partition, incarnation}

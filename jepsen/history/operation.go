@@ -1,7 +1,6 @@
 package history
 
 import (
-	"bufio"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -55,19 +54,15 @@ func (o Operation) String() string {
 }
 
 // Write writes a history to a file.
-func Write(path string, ops []Operation) (err error) {
-	f, err := os.Create(path)
-	if err != nil {
+func Write(path string, ops []Operation) error {
+	var b []byte
+	for _, o := range ops {
+		b = fmt.Appendln(b, o)
+	}
+	if err := os.WriteFile(path, b, 0o666); err != nil {
 		return fmt.Errorf("write history: %w", err)
 	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	w := bufio.NewWriter(f)
-	for _, o := range ops {
-		if _, err := fmt.Fprintln(w, o); err != nil {
-			return fmt.Errorf("write history: %w", err)
-		}
-	}
-	return w.Flush()
+	return nil
 }
 
 // Read reads a history from a file.

@@ -8,9 +8,11 @@ package oracle
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"sort"
 )
 
@@ -166,19 +168,8 @@ type event struct {
 // before is the total order of records that first and last use.
 func (e *event) before(f *event) bool {
 	a, b := e.source, f.source
-	switch {
-	case e.time != f.time:
-		return e.time < f.time
-	case a.Topic != b.Topic:
-		return a.Topic < b.Topic
-	case a.Region != b.Region:
-		return a.Region < b.Region
-	case a.Partition != b.Partition:
-		return a.Partition < b.Partition
-	case e.offset != f.offset:
-		return e.offset < f.offset
-	}
-	return a.Input < b.Input
+	return cmp.Or(cmp.Compare(e.time, f.time), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Region, b.Region),
+		cmp.Compare(a.Partition, b.Partition), cmp.Compare(e.offset, f.offset), cmp.Compare(a.Input, b.Input)) < 0
 }
 
 // read judges the records of one source in the order of its log.
@@ -315,20 +306,8 @@ func (j *job) buckets(events []*event) []*bucket {
 			}
 		}
 	}
-	sort.Slice(all, func(a, b int) bool {
-		x, y := all[a], all[b]
-		if x.span.end != y.span.end {
-			return x.span.end < y.span.end
-		}
-		if x.span.start != y.span.start {
-			return x.span.start < y.span.start
-		}
-		for i := range x.key {
-			if c := x.key[i].compare(y.key[i]); c != 0 {
-				return c < 0
-			}
-		}
-		return false
+	slices.SortFunc(all, func(x, y *bucket) int {
+		return cmp.Or(cmp.Compare(x.span.end, y.span.end), cmp.Compare(x.span.start, y.span.start), slices.CompareFunc(x.key, y.key, Value.compare))
 	})
 	for _, b := range all {
 		sort.Slice(b.events, func(x, y int) bool { return b.events[x].before(b.events[y]) })

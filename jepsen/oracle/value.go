@@ -133,13 +133,7 @@ func (v Value) compare(w Value) int {
 	}
 	switch v.Kind {
 	case Bool:
-		switch {
-		case v.Bool == w.Bool:
-			return 0
-		case v.Bool:
-			return 1
-		}
-		return -1
+		return strings.Compare(strconv.FormatBool(v.Bool), strconv.FormatBool(w.Bool))
 	case Number:
 		return v.rat().Cmp(w.rat())
 	case Text:

@@ -199,12 +199,9 @@ func (c *Carrier) look(ctx context.Context) (time.Duration, error) {
 		return busy, err
 	}
 	pause := calm
-	for _, n := range table.Nodes {
-		if n.State == placement.Joining || n.State == placement.Draining && n.Leave {
-			pause = busy
-		}
-	}
-	if table.Done < table.Plan {
+	if table.Done < table.Plan || slices.ContainsFunc(table.Nodes, func(n placement.Node) bool {
+		return n.State == placement.Joining || n.State == placement.Draining && n.Leave
+	}) {
 		pause = busy
 	}
 	now := c.Observe(ctx, table)
@@ -251,10 +248,6 @@ func Removed(t *placement.Table) []string {
 
 // LayoutOf returns the router's view of a table.
 func LayoutOf(t *placement.Table) router.Layout {
-	l := router.Layout{Holders: make([][]string, len(t.Shards))}
-	l.Nodes = lists.Map(t.Present(), func(n placement.Node) router.Node { return router.Node{ID: n.ID, GRPC: n.GRPC, Raft: n.Raft} })
-	for i, voters := range t.Shards {
-		l.Holders[i] = slices.Clone(voters)
-	}
-	return l
+	nodes := lists.Map(t.Present(), func(n placement.Node) router.Node { return router.Node{ID: n.ID, GRPC: n.GRPC, Raft: n.Raft} })
+	return router.Layout{Nodes: nodes, Holders: lists.Map(t.Shards, slices.Clone)}
 }

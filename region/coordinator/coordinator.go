@@ -83,14 +83,8 @@ type Coordinator struct {
 
 // New returns a Coordinator that does nothing until Run or Work is called.
 func New(o Options) *Coordinator {
-	for _, d := range [...]struct {
-		field    *time.Duration
-		fallback time.Duration
-	}{{&o.Tick, time.Second}, {&o.Look, 5 * time.Second}, {&o.Grace, time.Second}, {&o.Lease, 10 * time.Second}, {&o.TakeoverAfter, 30 * time.Second}} {
-		if *d.field == 0 {
-			*d.field = d.fallback
-		}
-	}
+	o.Tick, o.Look, o.Grace = cmp.Or(o.Tick, time.Second), cmp.Or(o.Look, 5*time.Second), cmp.Or(o.Grace, time.Second)
+	o.Lease, o.TakeoverAfter = cmp.Or(o.Lease, 10*time.Second), cmp.Or(o.TakeoverAfter, 30*time.Second)
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	if o.Clusters == nil {
 		o.Clusters = func(context.Context) map[crdt.RegionID]string { return nil }
@@ -246,16 +240,12 @@ func Lacking(reg *registry.Registry, state *shard.State, self crdt.RegionID) []s
 		decided := reg.Decided(e.Generation)
 		switch {
 		case g == nil:
-			todo = append(todo, &shard.AddGeneration{
-				ID: e.Generation, Name: e.Name, File: e.File, Meaning: e.Meaning, Pinned: e.Pinned,
-			})
+			todo = append(todo, addGeneration(e))
 		case !slices.Equal(g.Job.File, e.File):
 			todo = append(todo, &shard.UpdateGeneration{ID: e.Generation, File: e.File, Meaning: e.Meaning})
 		}
 		if lacksSources(g, decided, self) {
-			add := &shard.AddSources{Generation: e.Generation, Origin: self}
-			add.Sources = lists.Map(decided, func(d registry.Decided) crdt.SourcePoint { return d.SourcePoint })
-			todo = append(todo, add)
+			todo = append(todo, addSources(e.Generation, self, decided))
 		}
 	}
 	return append(todo, state.Untold(reg)...)
@@ -271,13 +261,9 @@ func Everything(reg *registry.Registry, self crdt.RegionID) []shard.Command {
 		}
 	}
 	for _, e := range reg.Jobs() {
-		todo = append(todo,
-			&shard.AddGeneration{ID: e.Generation, Name: e.Name, File: e.File, Meaning: e.Meaning, Pinned: e.Pinned},
-			&shard.UpdateGeneration{ID: e.Generation, File: e.File, Meaning: e.Meaning})
+		todo = append(todo, addGeneration(e), &shard.UpdateGeneration{ID: e.Generation, File: e.File, Meaning: e.Meaning})
 		if decided := reg.Decided(e.Generation); len(decided) > 0 {
-			add := &shard.AddSources{Generation: e.Generation, Origin: self}
-			add.Sources = lists.Map(decided, func(d registry.Decided) crdt.SourcePoint { return d.SourcePoint })
-			todo = append(todo, add)
+			todo = append(todo, addSources(e.Generation, self, decided))
 		}
 	}
 	return append(todo, shard.TellAll(reg)...)
@@ -296,21 +282,24 @@ func lacksSources(g *shard.Generation, decided []registry.Decided, self crdt.Reg
 // Settled returns the registry's position if the states of all the region's shards are up to date with it, and 0 otherwise. A
 // region tells this to others that wait for its jobs. Shards without a state are skipped.
 func Settled(reg *registry.Registry, states []*shard.State) uint64 {
-	for _, state := range states {
-		if state == nil {
-			continue
-		}
-		if len(state.Untold(reg)) > 0 {
-			return 0
-		}
-		if slices.ContainsFunc(state.Generations(), func(g *shard.Generation) bool { return reg.Gone(g.ID, g.Name) }) {
-			return 0
-		}
-		for _, live := range reg.Jobs() {
-			if g := state.Generation(live.Generation); g == nil || !slices.Equal(g.Job.File, live.File) {
-				return 0
-			}
-		}
+	behind := func(state *shard.State) bool {
+		return state != nil && (len(state.Untold(reg)) > 0 ||
+			slices.ContainsFunc(state.Generations(), func(g *shard.Generation) bool { return reg.Gone(g.ID, g.Name) }) ||
+			slices.ContainsFunc(reg.Jobs(), func(live registry.Entry) bool {
+				g := state.Generation(live.Generation)
+				return g == nil || !slices.Equal(g.Job.File, live.File)
+			}))
+	}
+	if slices.ContainsFunc(states, behind) {
+		return 0
 	}
 	return reg.Position()
+}
+
+func addGeneration(e registry.Entry) shard.Command {
+	return &shard.AddGeneration{ID: e.Generation, Name: e.Name, File: e.File, Meaning: e.Meaning, Pinned: e.Pinned}
+}
+
+func addSources(id crdt.GenerationID, origin crdt.RegionID, decided []registry.Decided) shard.Command {
+	return &shard.AddSources{Generation: id, Origin: origin, Sources: lists.Map(decided, func(d registry.Decided) crdt.SourcePoint { return d.SourcePoint })}
 }

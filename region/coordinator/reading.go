@@ -91,12 +91,7 @@ func (c *Coordinator) keepReadings(ctx context.Context, reg *registry.Registry) 
 	if time.Since(c.wrote) < readingsEvery {
 		return
 	}
-	read := map[crdt.Source]bool{}
-	for _, e := range reg.Jobs() {
-		for _, d := range liveSources(reg, e.Generation) {
-			read[registry.LogOf(d.Source)] = true
-		}
-	}
+	read := liveLogs(reg)
 	state := c.o.Shards.State(0)
 	known := readings(state)
 	c.mu.Lock()
@@ -127,15 +122,9 @@ func (r Reach) Read(offset int64) int64 {
 func (c *Coordinator) Reaches(ctx context.Context) map[crdt.Source]Reach {
 	ctx, cancel := context.WithTimeout(ctx, lookWithin)
 	defer cancel()
-	reg := c.registry()
-	read := map[string]map[crdt.Source]bool{} // logs by topic
-	for _, e := range reg.Jobs() {
-		for _, d := range liveSources(reg, e.Generation) {
-			if read[d.Source.Topic] == nil {
-				read[d.Source.Topic] = map[crdt.Source]bool{}
-			}
-			read[d.Source.Topic][registry.LogOf(d.Source)] = true
-		}
+	read := map[string][]crdt.Source{} // logs by topic
+	for log := range liveLogs(c.registry()) {
+		read[log.Topic] = append(read[log.Topic], log)
 	}
 	blank := readings(c.o.Shards.State(0))
 	var mu sync.Mutex
@@ -150,7 +139,7 @@ func (c *Coordinator) Reaches(ctx context.Context) map[crdt.Source]Reach {
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			for log := range logs {
+			for _, log := range logs {
 				span, ok := spans[Partition{topic, log.Partition}]
 				if !ok {
 					continue
@@ -166,4 +155,15 @@ func (c *Coordinator) Reaches(ctx context.Context) map[crdt.Source]Reach {
 	}
 	_ = asking.Wait() // the goroutines return nil
 	return out
+}
+
+// liveLogs returns the logs that any job reads and that are not sealed.
+func liveLogs(reg *registry.Registry) map[crdt.Source]bool {
+	logs := map[crdt.Source]bool{}
+	for _, e := range reg.Jobs() {
+		for _, d := range liveSources(reg, e.Generation) {
+			logs[registry.LogOf(d.Source)] = true
+		}
+	}
+	return logs
 }

@@ -158,10 +158,7 @@ func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, id 
 		for p := range t.Partitions {
 			s := crdt.Source{Input: uint16(in.Index), Region: c.o.Region, Topic: in.Topic, Partition: p}
 			s.Incarnation = reg.Current(s)
-			_, done := slices.BinarySearchFunc(decided, s, func(d registry.Decided, s crdt.Source) int {
-				return crdt.CompareSources(d.Source, s)
-			})
-			if !done && !t.Compacted {
+			if !isDecided(decided, s) && !t.Compacted {
 				missing = append(missing, s)
 				names[in.Topic] = true
 			}
@@ -266,4 +263,10 @@ func (c *Coordinator) Check(ctx context.Context, j *job.Job) (warnings []string,
 		c.o.Logger.Debug("it is not known what MirrorMaker 2 copies here", "error", err) // its names for the region's topics are still checked
 	}
 	return slices.Concat(problems(j, known, nil, c.o.Region), copied(j, all, maker, c.o.Region, c.o.Members), warnings), nil
+}
+
+// isDecided reports whether a list, in the order of its sources, has the first point of s.
+func isDecided(list []registry.Decided, s crdt.Source) bool {
+	_, found := slices.BinarySearchFunc(list, s, func(d registry.Decided, s crdt.Source) int { return crdt.CompareSources(d.Source, s) })
+	return found
 }

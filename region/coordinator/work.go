@@ -170,8 +170,8 @@ func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.Worke
 	}
 	c.mu.Unlock()
 	for _, sr := range r.GetSources() {
-		source, rest, err := crdt.CutSource(sr.GetSource())
-		if err != nil || len(rest) > 0 || len(sr.GetGeneration()) != len(crdt.GenerationID{}) {
+		source, err := crdt.DecodeSource(sr.GetSource())
+		if err != nil || len(sr.GetGeneration()) != len(crdt.GenerationID{}) {
 			return status.Error(codes.InvalidArgument, "a malformed source in the report")
 		}
 		task := Task{crdt.GenerationID(sr.GetGeneration()), source}
@@ -213,10 +213,7 @@ func (c *Coordinator) take(t Task, s SourceStatus) bool {
 		c.mu.reported[t] = s
 		return true
 	}
-	_, known := slices.BinarySearchFunc(c.registry().Decided(t.Generation), t.Source, func(d registry.Decided, s crdt.Source) int {
-		return crdt.CompareSources(d.Source, s)
-	})
-	if !known {
+	if !isDecided(c.registry().Decided(t.Generation), t.Source) {
 		return false
 	}
 	c.mu.Lock()

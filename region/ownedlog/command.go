@@ -66,13 +66,9 @@ func (c *Change) AppendBody(b []byte) []byte {
 
 func (c *Change) ReadBody(r *registry.Reader) {
 	c.Revision = r.Uvarint()
-	raw := r.Bytes(maxCommand)
-	if r.Err == nil {
-		command, err := election.DecodeCommand(raw)
-		if r.Check(err); err == nil {
-			c.Command = command
-		}
-	}
+	command, err := election.DecodeCommand(r.Bytes(maxCommand))
+	r.Check(err)
+	c.Command = command
 	n, size := r.Count(MaxBytes), 0
 	if r.Err == nil && n > 0 && (c.Command.Kind != election.Append || uint64(n) != Payloads(c.Command.Write)) {
 		r.Fail("%d payloads for %v", n, c.Command)
@@ -135,6 +131,5 @@ func (c *Discard) ReadBody(r *registry.Reader) {
 }
 
 func readEntryID(r *registry.Reader) election.EntryID {
-	e := election.Epoch(r.Uvarint())
-	return election.EntryID{Epoch: e, Position: election.Position(r.Uvarint())}
+	return election.EntryID{Epoch: election.Epoch(r.Uvarint()), Position: election.Position(r.Uvarint())}
 }

@@ -61,12 +61,8 @@ func (o State) Append(b []byte) []byte {
 func (o *State) Read(r *registry.Reader) {
 	r.RecordVersion()
 	o.Incarnation, o.Revision = readMember(r), r.Uvarint()
-	raw := bytes.Clone(r.Rest())
-	if r.Err != nil {
-		return
-	}
-	rec, err := election.DecodeRecord(raw)
-	if r.Check(err); err == nil {
+	rec, err := election.DecodeRecord(bytes.Clone(r.Rest()))
+	if r.Check(err); r.Err == nil {
 		o.Record = rec
 	}
 }

@@ -32,8 +32,8 @@ func (j *joining) check(have crdt.Frontier) (err error) {
 		return fmt.Errorf("%w: %w", ErrProtocol, err)
 	}
 	if n := len(j.head.Unconfirmed); n > 0 {
-		src, rest, err := crdt.CutSource(j.head.Unconfirmed[0])
-		if err != nil || len(rest) > 0 {
+		src, err := crdt.DecodeSource(j.head.Unconfirmed[0])
+		if err != nil {
 			return fmt.Errorf("%w: an unconfirmed source can't be decoded", ErrProtocol)
 		}
 		return fmt.Errorf("%w: %v at offset %d (%d sources)", errUnconfirmed, src, have[src].Offset, n)

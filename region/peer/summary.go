@@ -125,8 +125,8 @@ func decodeSummary(m *peerv1.Standing) (*Summary, error) {
 	}
 	slices.Sort(s.Declared)
 	for _, b := range m.Idle {
-		src, rest, err := crdt.CutSource(b)
-		if err != nil || len(rest) > 0 {
+		src, err := crdt.DecodeSource(b)
+		if err != nil {
 			return nil, fmt.Errorf("%w: an idle source can't be decoded", ErrProtocol)
 		}
 		s.Idle = append(s.Idle, src)

@@ -90,19 +90,14 @@ func (t *Table) Remove(id string, o Observed) (*Table, error) {
 	if len(needed) > 0 {
 		return nil, fmt.Errorf("node %s can't be removed, %s: %w", id, shards(needed), ErrMajority)
 	}
-	if c := t.Clone(); n.State == Draining || n.State == Joining {
-		i, _ := c.find(id)
-		c.Nodes[i].State, c.Nodes[i].Leave = Draining, true
+	c := t.Clone()
+	if n.State == Draining || n.State == Joining {
 		c.Plan++
-		c.Reason = fmt.Sprintf("node %s is removed", id)
-		return c, nil
-	}
-	c, err := t.Drain(id)
-	if err != nil {
+	} else if c, err = t.Drain(id); err != nil {
 		return nil, err
 	}
 	i, _ := c.find(id)
-	c.Nodes[i].Leave = true
+	c.Nodes[i].State, c.Nodes[i].Leave = Draining, true
 	c.Reason = fmt.Sprintf("node %s is removed", id)
 	return c, nil
 }

@@ -87,12 +87,9 @@ func (t *Table) Next(o Observed, limit int) []Step {
 
 // behind reports whether a node is being brought up to date with a shard, which costs as much as any step.
 func (t *Table) behind(shard int, o Observed) bool {
-	for _, m := range o.Groups[shard].Members {
-		if !m.Voter && !m.Caught && o.Up[m.ID] && slices.Contains(t.Shards[shard], m.ID) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(o.Groups[shard].Members, func(m Member) bool {
+		return !m.Voter && !m.Caught && o.Up[m.ID] && slices.Contains(t.Shards[shard], m.ID)
+	})
 }
 
 func (t *Table) next(shard int, o Observed) (Step, bool) {
@@ -208,17 +205,8 @@ func (t *Table) successor(shard int, g *GroupState, o Observed) string {
 
 // safeWithout reports whether a group keeps a majority of voters that are up when one voter leaves it.
 func safeWithout(g *GroupState, id string, up map[string]bool) bool {
-	voters, alive := 0, 0
-	for _, m := range g.Members {
-		if !m.Voter || m.ID == id {
-			continue
-		}
-		voters++
-		if up[m.ID] {
-			alive++
-		}
-	}
-	return voters > 0 && alive > voters/2
+	voters := lists.Filter(g.Members, func(m Member) bool { return m.Voter && m.ID != id })
+	return lists.Count(voters, func(m Member) bool { return up[m.ID] }) > len(voters)/2
 }
 
 // settled reports whether a shard's group is as the table says, its leader among it.

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/watershed-db/watershed/keyspace/lists"
 )
 
 // Version is the version of an encoded Table.
@@ -134,9 +136,7 @@ func (t *Table) check() error {
 }
 
 func (n Node) check() error {
-	switch n.State {
-	case Joining, Active, Draining, Removed:
-	default:
+	if !slices.Contains([]State{Joining, Active, Draining, Removed}, n.State) {
 		return fmt.Errorf("node %q is %q", n.ID, n.State)
 	}
 	if n.ID == "" || len(n.ID) > maxName || len(n.Zone) > maxName {
@@ -164,7 +164,7 @@ func Found(nodes []Node, shards, replication int) (*Table, error) {
 		n.State, n.Leave = Active, false
 		t.Nodes = append(t.Nodes, n)
 	}
-	slices.SortFunc(t.Nodes, func(a, b Node) int { return cmp.Compare(a.ID, b.ID) })
+	t.order()
 	if err := t.assign(); err != nil {
 		return nil, err
 	}
@@ -175,10 +175,7 @@ func Found(nodes []Node, shards, replication int) (*Table, error) {
 func (t *Table) Clone() *Table {
 	c := *t
 	c.Nodes = slices.Clone(t.Nodes)
-	c.Shards = make([][]string, len(t.Shards))
-	for i, voters := range t.Shards {
-		c.Shards[i] = slices.Clone(voters)
-	}
+	c.Shards = lists.Map(t.Shards, slices.Clone)
 	return &c
 }
 

@@ -1,6 +1,11 @@
 package placement
 
-import "github.com/watershed-db/watershed/keyspace/mutant"
+import (
+	"slices"
+
+	"github.com/watershed-db/watershed/keyspace/lists"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+)
 
 // Heard is what a node that holds nothing has heard of another one of its configuration, ever since it started.
 type Heard struct {
@@ -22,17 +27,10 @@ const (
 // them have seen all others without data. So a node that finds a table took no part in the founding, or has forgotten it.
 // And a silent node is waited for, however long that takes: it may hold what the others have lost.
 func Enter(others []Heard) Way {
-	blank, tables := 0, false
-	for _, h := range others {
-		if h.Blank {
-			blank++
-		}
-		tables = tables || h.Table
-	}
-	switch {
+	switch blank := lists.Count(others, func(h Heard) bool { return h.Blank }); {
 	case blank == len(others), mutant.On("founded-by-a-majority") && blank >= (len(others)+1)/2:
 		return Founds
-	case tables:
+	case slices.ContainsFunc(others, func(h Heard) bool { return h.Table }):
 		return Returns
 	}
 	return Waits

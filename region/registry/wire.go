@@ -80,11 +80,7 @@ func AppendPoint(b []byte, p crdt.Point) []byte { return wire.AppendBytes(b, crd
 
 // Point decodes what AppendPoint wrote.
 func (r *Reader) Point() crdt.Point {
-	b := r.Bytes(maxPoint)
-	if r.Err != nil {
-		return crdt.Point{}
-	}
-	p, err := crdt.DecodePoint(b)
+	p, err := crdt.DecodePoint(r.Bytes(maxPoint))
 	r.Check(err)
 	return p
 }

@@ -33,11 +33,10 @@ func DecodeResult(m *regionv1.Result) (shard.Result, error) {
 		return shard.Result{}, fmt.Errorf("decode result: refusal %d is unknown", m.GetRefusal())
 	}
 	r.Refusal = tables.Refusal(m.GetRefusal())
-	if g := m.GetGeneration(); len(g) == len(r.Generation) {
-		r.Generation = crdt.GenerationID(g)
-	} else {
+	if g := m.GetGeneration(); len(g) != len(r.Generation) {
 		return shard.Result{}, fmt.Errorf("decode result: a generation of %d bytes", len(g))
 	}
+	r.Generation = crdt.GenerationID(m.GetGeneration())
 	for _, b := range m.GetPoints() {
 		s, rest, err := crdt.CutSource(b)
 		if err != nil {
@@ -49,15 +48,9 @@ func DecodeResult(m *regionv1.Result) (shard.Result, error) {
 		}
 		r.Points = append(r.Points, crdt.SourcePoint{Source: s, Point: p})
 	}
-	for _, b := range m.GetSources() {
-		s, rest, err := crdt.CutSource(b)
-		if err == nil && len(rest) > 0 {
-			err = fmt.Errorf("%d bytes left over", len(rest))
-		}
-		if err != nil {
-			return shard.Result{}, fmt.Errorf("decode result: %w", err)
-		}
-		r.Sources = append(r.Sources, s)
+	var err error
+	if r.Sources, err = toSources(m.GetSources()); err != nil {
+		return shard.Result{}, fmt.Errorf("decode result: %w", err)
 	}
 	return r, nil
 }

@@ -89,12 +89,8 @@ func (r *Router) Address(node string) string {
 }
 
 func (r *Router) member(address string) group.Member {
-	for _, n := range r.Nodes() {
-		if n.GRPC == address {
-			return group.Member{ID: n.ID}
-		}
-	}
-	return group.Member{}
+	n, _ := lists.Find(r.Nodes(), func(n Node) bool { return n.GRPC == address })
+	return group.Member{ID: n.ID}
 }
 
 // Leader returns the node that leads a shard as far as this one knows; not ok while none is known.
@@ -204,8 +200,8 @@ func toProgress(answer *regionv1.PointsResponse) (at Progress, err error) {
 
 func toSources(list [][]byte) (out []crdt.Source, err error) {
 	for _, b := range list {
-		source, rest, err := crdt.CutSource(b)
-		if err != nil || len(rest) > 0 {
+		source, err := crdt.DecodeSource(b)
+		if err != nil {
 			return nil, errors.New("not a valid source")
 		}
 		out = append(out, source)

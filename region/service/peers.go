@@ -86,8 +86,8 @@ func (s peerService) HoldLog(ctx context.Context, in *peerv1.HoldLogRequest) (*p
 	if err := s.o.Peers.Check(in.GetHello()); err != nil {
 		return nil, err
 	}
-	log, rest, err := crdt.CutSource(in.GetLog())
-	if err != nil || len(rest) > 0 || log.Input != 0 {
+	log, err := crdt.DecodeSource(in.GetLog())
+	if err != nil || log.Input != 0 {
 		return nil, status.Error(codes.InvalidArgument, "the request's log can't be decoded")
 	}
 	return s.Workflows.HoldLog(ctx, log, in)

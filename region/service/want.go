@@ -26,8 +26,8 @@ func (s shardService) Want(_ context.Context, in *regionv1.WantRequest) (*region
 	}
 	w := router.Wanted{}
 	for i, raw := range in.GetSources() {
-		source, rest, err := crdt.CutSource(raw)
-		if err != nil || len(rest) > 0 {
+		source, err := crdt.DecodeSource(raw)
+		if err != nil {
 			return nil, status.Errorf(codes.InvalidArgument, "wanted source %d is malformed", i)
 		}
 		w[source] = in.GetOffsets()[i]

@@ -62,16 +62,9 @@ func Run(ctx context.Context, o Options) {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	logger := o.Logger.With("shard", o.Replica.Config().Shard)
 	d := &Decider{UnreachableAfter: o.UnreachableAfter, CheckEvery: o.CheckEvery}
-	timer := time.NewTimer(0)
-	defer timer.Stop()
 	away := o.Steady != nil && o.Steady() < steadyFor
 	last := time.Now().Round(0) // by the wall clock: the runtime's own one stands still while the machine sleeps
-	for {
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			return
-		}
+	for pause := time.Duration(0); clock.Sleep(ctx, pause); pause = clock.Next(o.Every) {
 		now := time.Now().Round(0)
 		away = away || now.Sub(last) > o.UnreachableAfter // the process was paused: nobody heard of this region
 		last = now
@@ -87,7 +80,6 @@ func Run(ctx context.Context, o Options) {
 		if err != nil && ctx.Err() == nil {
 			logger.Debug("upkeep failed", "error", err)
 		}
-		timer.Reset(clock.Next(o.Every))
 	}
 }
 
@@ -140,15 +132,11 @@ func once(ctx context.Context, o Options, d *Decider, logger hclog.Logger) error
 			return err
 		}
 		if r, ok := c.(*shard.Reach); ok {
-			logger.Info("regions that can't be reached", "regions", names(r.Unreachable), "left out by", len(r.Excluded))
+			logger.Info("regions that can't be reached", "regions", lists.Strings(r.Unreachable), "left out by", len(r.Excluded))
 		}
 		if res.Code == shard.Malformed {
 			return fmt.Errorf("%T: %s", c, res.Reason)
 		}
 	}
 	return nil
-}
-
-func names(list []crdt.RegionID) []string {
-	return lists.Strings(list)
 }

@@ -1,6 +1,7 @@
 package upkeep
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/watershed-db/watershed/region/shard"
@@ -105,8 +106,5 @@ func nextMerge(r interface {
 		return nil, err
 	}
 	c, err := snap.Tables().NextMerge(mergeBytes)
-	if cerr := snap.Close(); err == nil {
-		err = cerr
-	}
-	return c, err
+	return c, cmp.Or(err, snap.Close())
 }

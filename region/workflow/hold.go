@@ -36,8 +36,8 @@ func encodeStand(s registry.Stand) *peerv1.SealedAt {
 // decodeStands reads what a region says of where its shards stand.
 func decodeStands(list []*peerv1.SealedAt) (out []registry.Stand, err error) {
 	for _, m := range list {
-		source, rest, err := crdt.CutSource(m.GetSource())
-		if err != nil || len(rest) > 0 || len(m.GetGeneration()) != len(crdt.GenerationID{}) {
+		source, err := crdt.DecodeSource(m.GetSource())
+		if err != nil || len(m.GetGeneration()) != len(crdt.GenerationID{}) {
 			return nil, status.Error(codes.Internal, "a point of no source")
 		}
 		p, err := crdt.DecodePoint(m.GetPoint())

@@ -268,12 +268,9 @@ func decode(a *regionv1.Assignment) ([]worker.Assigned, error) {
 			return nil, errors.New("malformed generation")
 		}
 		for _, s := range j.GetSources() {
-			id, rest, err := crdt.CutSource(s.GetSource())
-			if err == nil && len(rest) != 0 {
-				err = crdt.ErrEncoding
-			}
+			id, err := crdt.DecodeSource(s.GetSource())
 			if err != nil {
-				return nil, fmt.Errorf("source: %w", err)
+				return nil, err
 			}
 			first, err := crdt.DecodePoint(s.GetFirst())
 			if err != nil {

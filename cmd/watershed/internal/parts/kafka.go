@@ -99,14 +99,7 @@ func (k *cluster) Held() []string {
 }
 
 // await returns true when the cluster has accepted this node for the first time, false when ctx has ended.
-func (k *cluster) await(ctx context.Context) bool {
-	select {
-	case <-k.up:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
+func (k *cluster) await(ctx context.Context) bool { return clock.Await(ctx, k.up) == nil }
 
 // Open implements emit.Opener. A node that has just started gets a moment to log in.
 func (k *cluster) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {

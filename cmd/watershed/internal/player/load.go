@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/failover/drill"
 	"github.com/watershed-db/watershed/failover/workload"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/proto/client"
 )
 
@@ -253,9 +254,5 @@ func (l *load) close() error {
 	if l.stream != nil {
 		l.stream.logs.Close()
 	}
-	var all error
-	for _, c := range l.clients {
-		all = errors.Join(all, c.Close())
-	}
-	return all
+	return errors.Join(lists.Map(l.clients, (*client.Client).Close)...)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/failover/drill"
 	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/proto/client"
 )
 
@@ -159,12 +160,10 @@ func (p *Player) client(region string) (*client.Client, error) { return p.target
 
 // up lists the data regions that have a running node.
 func (p *Player) up() (regions []string) {
-	for _, r := range p.target.Place.Data() {
-		if _, err := p.client(r); err == nil {
-			regions = append(regions, r)
-		}
-	}
-	return regions
+	return lists.Filter(p.target.Place.Data(), func(region string) bool {
+		_, err := p.client(region)
+		return err == nil
+	})
 }
 
 // any returns a client for a region that has a running node.

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/watershed-db/watershed/failover/drill"
 	"github.com/watershed-db/watershed/failover/workload"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -56,10 +58,8 @@ func (p *Player) readBack(ctx context.Context, last time.Duration, f *drill.Find
 			return false, err
 		}
 		f.Counts = counts
-		for _, c := range counts {
-			if c.Lost+c.Doubled > 0 {
-				return false, nil
-			}
+		if slices.ContainsFunc(counts, wrong) {
+			return false, nil
 		}
 		f.Complete = p.now() - last
 		return true, nil
@@ -89,12 +89,10 @@ func (l *load) count(ctx context.Context, ledger map[string]bool) (out []drill.C
 			case t.kind == valuesKind:
 				c.Values(w.acks, places(i, len(w.acks), found, ledger))
 			default:
-				totals := make([]drill.Total, len(found))
-				for r := range found {
-					n, _ := strconv.Atoi(found[r][strconv.Itoa(i)]) // a writer that was never counted has no entry
-					totals[r] = drill.Total{All: n, Distinct: -1}
-				}
-				c.Sum(w.acks, totals)
+				c.Sum(w.acks, lists.Map(found, func(rows map[string]string) drill.Total {
+					n, _ := strconv.Atoi(rows[strconv.Itoa(i)]) // a writer that was never counted has no entry
+					return drill.Total{All: n, Distinct: -1}
+				}))
 			}
 		}
 		out = append(out, c)
@@ -106,11 +104,7 @@ func (l *load) count(ctx context.Context, ledger map[string]bool) (out []drill.C
 	c := drill.Count{Kind: eventsKind}
 	for i, w := range l.writers {
 		if w.kind == eventsKind {
-			totals := make([]drill.Total, len(found))
-			for r := range found {
-				totals[r] = found[r][i]
-			}
-			c.Sum(w.acks, totals)
+			c.Sum(w.acks, lists.Map(found, func(totals map[int]drill.Total) drill.Total { return totals[i] }))
 		}
 	}
 	return append(out, c), err
@@ -136,13 +130,8 @@ func everywhere[T any](l *load, read func(*client.Client) (T, error)) (out []T, 
 func places(writer, writes int, found []map[string]string, ledger map[string]bool) []byte {
 	out := make([]byte, writes)
 	for n := range out {
-		key, has := valueKey(writer, n), 0
-		for _, rows := range found {
-			if rows[key] == key {
-				has++
-			}
-		}
-		if has == len(found) {
+		key := valueKey(writer, n)
+		if lists.All(found, func(rows map[string]string) bool { return rows[key] == key }) {
 			out[n] |= drill.Present
 		}
 		if ledger[key] {
@@ -202,11 +191,9 @@ func (l *load) readLedgers(ctx context.Context, table string, keys map[string]bo
 func (l *load) drop(ctx context.Context, counts []drill.Count) {
 	ctx, cancel := context.WithTimeout(ctx, 2*callWithin)
 	defer cancel()
-	for _, c := range counts {
-		if c.Lost+c.Doubled > 0 {
-			l.player.o.Say("keeping %s-* as evidence of what is wrong", l.prefix)
-			return
-		}
+	if slices.ContainsFunc(counts, wrong) {
+		l.player.o.Say("keeping %s-* as evidence of what is wrong", l.prefix)
+		return
 	}
 	c, err := l.player.any()
 	for _, t := range l.tables() {
@@ -221,3 +208,5 @@ func (l *load) drop(ctx context.Context, counts []drill.Count) {
 		l.player.o.Say("%s-* could not be dropped: %v", l.prefix, err)
 	}
 }
+
+func wrong(c drill.Count) bool { return c.Lost+c.Doubled > 0 }

@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/failover/drill"
 	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/proto/client"
 )
 
@@ -63,18 +64,9 @@ func (p *Player) nodes(ctx context.Context, s drill.Step) (nodes []string, rolli
 	if s.Verb == drill.Resume {
 		stopped = p.down(drill.Resume)
 	}
-	var in, out []string
-	for _, n := range all {
-		if slices.Contains(stopped, n) {
-			in = append(in, n)
-		} else {
-			out = append(out, n)
-		}
-	}
-	switch {
-	case s.Verb == drill.Kill || s.Verb == drill.Pause:
-		in = out
-	case s.Verb == drill.Restart && len(in) == 0:
+	running := s.Verb == drill.Kill || s.Verb == drill.Pause // the verb is for nodes that run
+	in := lists.Filter(all, func(n string) bool { return slices.Contains(stopped, n) != running })
+	if s.Verb == drill.Restart && len(in) == 0 {
 		return all, true, nil
 	}
 	if len(in) == 0 {
@@ -147,8 +139,8 @@ func (p *Player) owner(ctx context.Context, s drill.Step, do func(context.Contex
 	shards := []uint32{uint32(max(s.Shard, 0))}
 	if s.Shard == drill.AllShards {
 		shards = shards[:0]
-		for i := range p.target.Place.Shards {
-			shards = append(shards, uint32(i))
+		for i := range uint32(p.target.Place.Shards) {
+			shards = append(shards, i)
 		}
 	}
 	notes := map[string]int{}
