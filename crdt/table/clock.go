@@ -7,7 +7,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// Time is a hybrid logical time: milliseconds, then a counter of 16 bits. The zero Time is none.
+// Time is a hybrid logical time: milliseconds, then a counter of 16 bits. The zero Time means no time.
 type Time uint64
 
 // TimeAt returns the least Time of a millisecond from 0 to 2^48-1.

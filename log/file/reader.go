@@ -48,7 +48,7 @@ const (
 // Options say how a file is read.
 type Options struct {
 	Format Format
-	// RecordTime is the log timestamp of all records; zero is none.
+	// RecordTime is the log timestamp of all records; zero means that they have none.
 	RecordTime time.Time
 	// MaxRecord bounds a record, in bytes; 0 is DefaultMaxRecord. A longer one is returned as Oversized, with its
 	// beginning alone, and takes no more memory than that bound.

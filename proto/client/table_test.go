@@ -264,10 +264,10 @@ func TestWritesUnderWayAreBounded(t *testing.T) {
 		}
 		wide := len(under)
 		mu.Unlock()
-		if most-least >= laneWidth {
+		if most-least >= sequenceWidth {
 			t.Errorf("%d and %d are under way", least, most)
 		}
-		if wide == laneWidth {
+		if wide == sequenceWidth {
 			close(answered)
 		}
 		<-answered
@@ -281,7 +281,7 @@ func TestWritesUnderWayAreBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	var all sync.WaitGroup
-	for range laneWidth {
+	for range sequenceWidth {
 		all.Go(func() {
 			if err := visits.Increment(t.Context(), "home", 1); err != nil {
 				t.Error(err)
@@ -289,7 +289,7 @@ func TestWritesUnderWayAreBounded(t *testing.T) {
 		})
 	}
 	<-answered
-	for range laneWidth {
+	for range sequenceWidth {
 		all.Go(func() {
 			if err := visits.Increment(t.Context(), "home", 1); err != nil {
 				t.Error(err)
@@ -297,7 +297,7 @@ func TestWritesUnderWayAreBounded(t *testing.T) {
 		})
 	}
 	all.Wait()
-	if names := x.names(); len(names) != 2*laneWidth {
+	if names := x.names(); len(names) != 2*sequenceWidth {
 		t.Errorf("%d writes", len(names))
 	}
 }

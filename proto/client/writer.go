@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// laneWidth bounds how far a session's numbers on one shard may run ahead of its oldest operation in progress.
-	laneWidth = 64
+	// sequenceWidth bounds how far a session's numbers on one shard may run ahead of its oldest operation in progress.
+	sequenceWidth = 64
 	// maxKnownTables bounds the tables that a Client remembers; beyond it, it forgets one of the others.
 	maxKnownTables = 256
 	// maxAhead bounds how far a session's clock follows what was read, in ms. The region has a bound of its own.
@@ -154,7 +154,7 @@ func (s *writeSession) next(ctx context.Context, k sequenceKey) (uint64, error) 
 		for n := range l.pending {
 			oldest = min(oldest, n)
 		}
-		if l.last+1-oldest < laneWidth {
+		if l.last+1-oldest < sequenceWidth {
 			l.last++
 			number := l.last
 			l.pending[number] = true

@@ -78,13 +78,14 @@ func (f *Folding) start(ctx context.Context, g *shard.Generation, epoch election
 func (r *runner) abort(ctx context.Context) {
 	for _, name := range r.job.FoldOutlets() {
 		spec := r.sender(name).spec
-		for pause := firstPause; spec.Sinks[0].Kind() == job.KafkaKind; pause = min(2*pause, maxPause) {
+		backoff := clock.Backoff{First: firstPause, Last: maxPause}
+		for spec.Sinks[0].Kind() == job.KafkaKind {
 			outlet, err := r.c.Sinks.Open(ctx, spec)
 			if err == nil {
 				outlet.Close()
 				break
 			}
-			if !clock.Sleep(ctx, pause) {
+			if !backoff.Sleep(ctx) {
 				return
 			}
 		}

@@ -89,9 +89,7 @@ func (h *header) send(columns *watershedv1.Columns) error {
 
 // follow sends a WatchResponse, or an encoded one, after the header.
 func (h *header) follow(ctx context.Context, m any) error {
-	select {
-	case <-h.sent:
-	case <-ctx.Done():
+	if clock.Await(ctx, h.sent) != nil {
 		return ctx.Err()
 	}
 	h.mu.Lock()

@@ -73,8 +73,9 @@ func (c *collector) send(ctx context.Context, spans *tracepb.ResourceSpans) (rej
 	if err != nil {
 		return 0, err
 	}
-	for pause := firstPause; ; pause *= 2 {
-		if rejected, err = c.post(ctx, body); !errors.Is(err, errLater) || !clock.Sleep(ctx, pause) {
+	backoff := clock.Backoff{First: firstPause, Last: exportWithin}
+	for {
+		if rejected, err = c.post(ctx, body); !errors.Is(err, errLater) || !backoff.Sleep(ctx) {
 			return rejected, err
 		}
 	}

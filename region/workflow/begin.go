@@ -183,7 +183,8 @@ const (
 // KeepFormat raises the region's format whenever that needs no operator, until ctx ends or this build knows no newer one.
 // It is a task of shard 0's leader.
 func (w *Runner) KeepFormat(ctx context.Context) {
-	for pause := lookSoon; ; pause = min(2*pause, lookCalmly) {
+	backoff := clock.Backoff{First: lookSoon, Last: lookCalmly}
+	for {
 		done, err := w.keepFormat(ctx)
 		if ctx.Err() != nil || done {
 			return
@@ -195,7 +196,7 @@ func (w *Runner) KeepFormat(ctx context.Context) {
 		if err != nil {
 			w.Logger.Warn("the region's format can't be raised yet; trying again", "error", err)
 		}
-		if !clock.Sleep(ctx, pause) {
+		if !backoff.Sleep(ctx) {
 			return
 		}
 	}

@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	// lanes is how many requests an outlet has in progress. The rows of one key take the same lane, and so keep their order.
-	lanes = 4
+	// senders is how many requests an outlet has in progress. The rows of one key have the same sender, and so keep their order.
+	senders = 4
 	// The pause after a row's failure doubles from firstPause to maxPause.
 	firstPause, maxPause = 250 * time.Millisecond, 30 * time.Second
 	// quietTries is how often a row is tried before its failure is reported.
@@ -45,7 +45,7 @@ func idOf(job string, body []byte) id {
 
 // progress is the progress of the open batch.
 type progress struct {
-	mu        sync.Mutex // held by the lanes
+	mu        sync.Mutex // held by the senders
 	done      map[id]struct{}
 	failures  map[id]int
 	notBefore time.Time // the end of the pause after the last reported failure
@@ -106,18 +106,18 @@ func (o *outlet) Cursors(context.Context) ([]string, error) { return []string{""
 // Write implements emit.Outlet. It returns when each row is delivered or a dead letter, or when one has failed.
 func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 	o.wrote = true
-	var queues [lanes][]*job.Row
+	var queues [senders][]*job.Row
 	for i := range rows {
-		lane := crc32.ChecksumIEEE(rows[i].Key) % lanes
-		queues[lane] = append(queues[lane], &rows[i])
+		sender := crc32.ChecksumIEEE(rows[i].Key) % senders
+		queues[sender] = append(queues[sender], &rows[i])
 	}
 	var wg sync.WaitGroup
-	var errs [lanes]error
+	var errs [senders]error
 	var failed atomic.Bool // requests in progress are not cancelled: they would have to be repeated
-	for lane, queue := range queues {
+	for sender, queue := range queues {
 		wg.Go(func() {
 			for i := 0; i < len(queue) && !failed.Load(); i++ {
-				if errs[lane] = o.deliver(ctx, queue[i]); errs[lane] != nil {
+				if errs[sender] = o.deliver(ctx, queue[i]); errs[sender] != nil {
 					failed.Store(true)
 				}
 			}

@@ -172,7 +172,7 @@ func (l *layout) knows(kafka map[string][]string) error {
 	names := l.holders()
 	for region := range kafka {
 		if !slices.Contains(names, region) {
-			return fmt.Errorf("%w: kafka of %q, which is none of the regions %s", ErrOptions, region, strings.Join(names, ", "))
+			return fmt.Errorf("%w: kafka of %q, which is not one of the regions %s", ErrOptions, region, strings.Join(names, ", "))
 		}
 	}
 	return nil

@@ -140,7 +140,7 @@ func (o Options) validate() error {
 	}
 	for region, brokers := range o.Kafka {
 		if len(o.Regions) > 0 && !slices.Contains(o.Regions, region) {
-			return fmt.Errorf("%w: kafka of %q, which is none of the regions %s", ErrOptions, region, strings.Join(o.Regions, ", "))
+			return fmt.Errorf("%w: kafka of %q, which is not one of the regions %s", ErrOptions, region, strings.Join(o.Regions, ", "))
 		}
 		for _, b := range brokers {
 			if host, port, err := net.SplitHostPort(b); err != nil || host == "" || port == "" {

@@ -1,0 +1,134 @@
+package service
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// minutes is a job with windows of a minute, and a key of two parts.
+var minutes = &job.Job{Name: "rides", KeyNames: []string{"city", "zone"}, Window: keyspace.Window{Kind: keyspace.Tumbling, Size: 60_000}}
+
+func keyPart(name string, v crdt.Value) *watershedv1.KeyFilter {
+	return &watershedv1.KeyFilter{Name: name, Value: toValue(v)}
+}
+
+func mustSelect(t *testing.T, in *watershedv1.Selection) *selection {
+	t.Helper()
+	s, err := newSelection(minutes, in)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func TestWrongSelectionsAreRefused(t *testing.T) {
+	city := keyPart("city", crdt.Text("Basel"))
+	nan := &watershedv1.KeyFilter{Name: "zone", Value: &watershedv1.Value{Kind: &watershedv1.Value_Float{Float: math.NaN()}}}
+	for says, in := range map[string]*watershedv1.Selection{
+		`"town" is not part of the key`: {Key: []*watershedv1.KeyFilter{keyPart("town", crdt.Null())}},
+		"city is given twice":           {Key: []*watershedv1.KeyFilter{city, city}},
+		"NaN is not a valid value":      {Key: []*watershedv1.KeyFilter{nan}},
+		"beyond 64 bits":                {Key: []*watershedv1.KeyFilter{keyPart("zone", crdt.Big("99999999999999999999"))}},
+		"the limit is":                  {Seen: make([]*watershedv1.SourcePoint, maxSeen+1)},
+	} {
+		if _, err := newSelection(minutes, in); status.Code(err) != codes.InvalidArgument || !strings.Contains(err.Error(), says) {
+			t.Errorf("got %v, want InvalidArgument that says %s", err, says)
+		}
+	}
+}
+
+// A command line has only texts, so a text also selects the value that it spells, unless the filter is exact.
+func TestATextSelectsWhatItSpells(t *testing.T) {
+	for text, spelled := range map[string]crdt.Value{"7": crdt.Int(7), "1.5": crdt.Float(1.5), "true": crdt.Bool(true), "null": crdt.Null()} {
+		for _, exact := range []bool{false, true} {
+			zone := keyPart("zone", crdt.Text(text))
+			zone.Exact = exact
+			s := mustSelect(t, &watershedv1.Selection{Key: []*watershedv1.KeyFilter{zone}})
+			wants := func(v crdt.Value) bool {
+				return s.wants(&job.Row{End: 60_000, KeyValues: []crdt.Value{crdt.Text("Basel"), v}})
+			}
+			if !wants(crdt.Text(text)) || wants(spelled) == exact || wants(crdt.Text("other")) {
+				t.Errorf("%q, exact %t: selects the text %t, its value %t, another text %t", text, exact, wants(crdt.Text(text)), wants(spelled), wants(crdt.Text("other")))
+			}
+		}
+	}
+}
+
+func TestOnlyAWholeKeySparesShards(t *testing.T) {
+	const shards = 64
+	city, zone := keyPart("city", crdt.Text("Basel")), keyPart("zone", crdt.Int(7))
+	if got := mustSelect(t, &watershedv1.Selection{Key: []*watershedv1.KeyFilter{city}}).shards(shards); len(got) != shards {
+		t.Errorf("half a key is looked for in %d shards of %d", len(got), shards)
+	}
+	want := []keyspace.ShardID{keyspace.ShardOf(crdt.Int(7).AppendKey(crdt.Text("Basel").AppendKey(nil)), shards)}
+	if got := mustSelect(t, &watershedv1.Selection{Key: []*watershedv1.KeyFilter{zone, city}}).shards(shards); !slices.Equal(got, want) {
+		t.Errorf("a whole key is looked for in shards %v, want %v", got, want)
+	}
+}
+
+// A request bounds the starts of windows, and the store is read by their ends. Both must select the same windows.
+func TestTheSpanHoldsTheWindowsThatStartInTheBounds(t *testing.T) {
+	g := &shard.Generation{Partial: 180_000}
+	for _, c := range []struct {
+		from, to int64
+		closed   bool
+		starts   []int64
+	}{
+		{60_000, 180_000, false, []int64{60_000, 120_000}},
+		{60_001, 180_001, false, []int64{120_000, 180_000}},
+		{60_001, 180_001, true, []int64{120_000}},
+		{-60_000, 1, false, []int64{-60_000, 0}},
+		{1, 60_000, false, nil},
+	} {
+		s := mustSelect(t, &watershedv1.Selection{FromMs: &c.from, ToMs: &c.to, Closed: c.closed})
+		span := s.span(g)
+		var read []int64
+		for start := int64(-180_000); start < 360_000; start += 60_000 {
+			row := &job.Row{Start: start, End: start + 60_000}
+			if row.End <= span.From || row.End > span.To {
+				continue
+			}
+			if read = append(read, start); !s.wants(row) {
+				t.Errorf("%+v: the window at %d is read, and not wanted", c, start)
+			}
+		}
+		if !slices.Equal(read, c.starts) {
+			t.Errorf("%+v: reads the windows at %v", c, read)
+		}
+	}
+}
+
+func TestTopKeepsTheGreatestOfEachWindowInKeyOrder(t *testing.T) {
+	var got []string
+	best := &top{n: 2, out: func(r sortedRow) error {
+		got = append(got, string(r.key))
+		return nil
+	}}
+	for _, r := range []struct {
+		end   int64
+		key   string
+		value crdt.Value
+	}{
+		{1, "a", crdt.Int(5)}, {1, "b", crdt.Null()}, {1, "c", crdt.Float(5)}, {1, "d", crdt.Big("99999999999999999999")},
+		{2, "e", crdt.Null()}, {2, "f", crdt.Null()}, {2, "g", crdt.Int(-1)},
+	} {
+		if err := best.add(sortedRow{end: r.end, key: []byte(r.key), row: &watershedv1.Row{Values: []*watershedv1.Value{toValue(r.value)}}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	// Of equal values the lower key wins, and null ranks below everything.
+	if err := best.flush(); err != nil || !slices.Equal(got, []string{"a", "d", "e", "g"}) {
+		t.Errorf("got %v, %v", got, err)
+	}
+}
