@@ -12,57 +12,57 @@ import (
 
 // duration sets *ms if the member is given.
 func (p *parser) duration(ms *int64, m strict.Pair, what string, least int64) {
-if m.Given() {
-*ms, _ = p.Duration(m.Value, what, least)
-}
+	if m.Given() {
+		*ms, _ = p.Duration(m.Value, what, least)
+	}
 }
 
 // choice returns the member's text, or "" if the member is not given or not among those allowed.
 func (p *parser) choice(m strict.Pair, what string, allowed ...string) (s string) {
-if m.Given() {
-s, _ = p.Choice(m.Value, what, allowed...)
-}
-return s
+	if m.Given() {
+		s, _ = p.Choice(m.Value, what, allowed...)
+	}
+	return s
 }
 
 // name reads the name of a job or a pipe.
 func (p *parser) name(root *yaml.Node, m map[string]strict.Pair, what string) {
-const expected = "a name of lower-case letters, digits and dashes, at most 63"
-if n, ok := p.Need(root, m, what, "name", expected); ok {
-if p.job.Name, ok = p.Text(n, "name", expected); ok && !jobName.MatchString(p.job.Name) {
-p.Fail(n, expected, "name is %q", strict.Shorten(p.job.Name))
-}
-}
+	const expected = "a name of lower-case letters, digits and dashes, at most 63"
+	if n, ok := p.Need(root, m, what, "name", expected); ok {
+		if p.job.Name, ok = p.Text(n, "name", expected); ok && !jobName.MatchString(p.job.Name) {
+			p.Fail(n, expected, "name is %q", strict.Shorten(p.job.Name))
+		}
+	}
 }
 
 // topic reads the member `topic`, which the mapping n must have. It returns "" if the topic is missing or not valid.
 func (p *parser) topic(n *yaml.Node, m map[string]strict.Pair, what string) string {
-const expected = "a topic of letters, digits, dots, underscores and dashes, at most 249"
-t, ok := p.Need(n, m, what, "topic", "a topic")
-if !ok {
-return ""
-}
-s, ok := p.Text(t, what+".topic", expected)
-if ok && (!topicName.MatchString(s) || s == "." || s == "..") {
-p.Fail(t, expected, "%s.topic is %q", what, strict.Shorten(s))
-return ""
-}
-return s
+	const expected = "a topic of letters, digits, dots, underscores and dashes, at most 249"
+	t, ok := p.Need(n, m, what, "topic", "a topic")
+	if !ok {
+		return ""
+	}
+	s, ok := p.Text(t, what+".topic", expected)
+	if ok && (!topicName.MatchString(s) || s == "." || s == "..") {
+		p.Fail(t, expected, "%s.topic is %q", what, strict.Shorten(s))
+		return ""
+	}
+	return s
 }
 
 // call reads the members `call` and `version`, which name the function of a process or a fold.
 func (p *parser) call(n *yaml.Node, m map[string]strict.Pair, what, expected string) (processor, function string, version uint16) {
-if c, ok := p.Need(n, m, what, "call", expected); ok {
-if text, ok := p.Text(c, what+".call", expected); ok {
-processor, function, ok = strings.Cut(text, ".")
-if !ok || !processorName.MatchString(processor) || !argumentName.MatchString(function) {
-p.Fail(c, expected, "%s.call is %q", what, strict.Shorten(text))
-}
-}
-}
-if v, ok := p.Need(n, m, what, "version", "1 to 65535, as the function declares it"); ok {
-whole, _ := p.Whole(v, what+".version", 1, 65535)
-version = uint16(whole)
-}
-return processor, function, version
+	if c, ok := p.Need(n, m, what, "call", expected); ok {
+		if text, ok := p.Text(c, what+".call", expected); ok {
+			processor, function, ok = strings.Cut(text, ".")
+			if !ok || !processorName.MatchString(processor) || !argumentName.MatchString(function) {
+				p.Fail(c, expected, "%s.call is %q", what, strict.Shorten(text))
+			}
+		}
+	}
+	if v, ok := p.Need(n, m, what, "version", "1 to 65535, as the function declares it"); ok {
+		whole, _ := p.Whole(v, what+".version", 1, 65535)
+		version = uint16(whole)
+	}
+	return processor, function, version
 }
