@@ -168,7 +168,7 @@ func stolenTime() time.Duration {
 type caller struct {
 	functions *remote.Processor
 	process   *job.Process
-	takes     []sheet.Field
+	asked     *sheet.Sheet
 	records   [][3]crdt.Value // of a full poll
 }
 
@@ -183,7 +183,8 @@ func serve(command []string, use func(*caller) error) (time.Duration, error) {
 		return 0, err
 	}
 	c := &caller{process: j.Inputs[0].Process, records: make([][3]crdt.Value, sheet.MaxBatch)}
-	c.takes, _ = processor.SheetFields(c.process)
+	takes, _ := processor.SheetFields(c.process)
+	c.asked = sheet.NewFor(takes, len(c.records))
 	for i := range c.records {
 		for k := range c.records[i] {
 			c.records[i][k] = crdt.Float(rand.Float64()*180 - 90)
@@ -199,11 +200,11 @@ func serve(command []string, use func(*caller) error) (time.Duration, error) {
 
 // ask returns when the answer to so many records has come and is checked.
 func (c *caller) ask(ctx context.Context, records int) error {
-	asked := sheet.NewFor(c.takes, records)
+	c.asked.Reset()
 	for i := range records {
-		asked.Append(c.records[i][:])
+		c.asked.Append(c.records[i][:])
 	}
-	_, err := c.functions.Call(ctx, c.process, asked)
+	_, err := c.functions.Call(ctx, c.process, c.asked)
 	return err
 }
 

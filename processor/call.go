@@ -68,6 +68,15 @@ type asked struct {
 	states []decode.State // of these
 }
 
+// reset empties it for the next records. Its memory is used again: each garbage collection holds up a call.
+func (a *asked) reset(takes []sheet.Field, records int) {
+	if a.sheet == nil || !slices.Equal(a.sheet.Fields, takes) {
+		a.sheet = sheet.NewFor(takes, records)
+	}
+	a.sheet.Reset()
+	a.looks, a.values, a.states = a.looks[:0], a.values[:0], a.states[:0]
+}
+
 // SheetFields returns the fields of a function's arguments, and of its output.
 func SheetFields(p *job.Process) (takes, gives []sheet.Field) {
 	for _, t := range p.Takes {
@@ -128,7 +137,7 @@ func (l *Looked) Asked() *sheet.Sheet {
 func (l *Looked) Record(i int) int { return int(l.asked.looks[i]) }
 
 // Answer completes Look's work with the function's answer to the whole of Asked. Every row gets its key and arguments; a
-// row for which that fails makes its record invalid.
+// row for which that fails makes its record invalid. The Scout takes Asked back.
 func (s *Scout) Answer(to *Looked, answer *sheet.Answer) {
 	var scratch []byte
 	kept := len(s.input.Process.Record)
@@ -144,6 +153,7 @@ func (s *Scout) Answer(to *Looked, answer *sheet.Answer) {
 		copy(s.call.row.States[gives:], to.asked.states[i*kept:(i+1)*kept])
 		l.decision.Outcome, l.decision.Reason = s.answer(to, l.made, answer, i)
 	}
+	s.spare, to.asked = to.asked, asked{}
 }
 
 // answer decides about one record.

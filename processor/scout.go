@@ -8,7 +8,6 @@ import (
 	"github.com/watershed-db/watershed/keyspace/prefetch"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
-	"github.com/watershed-db/watershed/processor/sheet"
 )
 
 // Scout looks at records before their Reader takes them, on another goroutine and in any order: most of the work on a
@@ -20,6 +19,7 @@ type Scout struct {
 	looker
 	decimals *decode.Decimals
 	key      []byte
+	spare    asked  // of the last Looked that was answered
 	had      []bool // by field: a record that this Scout looked at had it
 	lacks    int    // how many none had
 }
@@ -74,7 +74,10 @@ func (s *Scout) Look(records []log.Record, to *Looked) {
 	clear(to.args)
 	if s.call != nil {
 		takes, _ := SheetFields(s.input.Process)
-		to.asked = asked{sheet: sheet.NewFor(takes, len(records))}
+		if to.asked.sheet == nil {
+			to.asked, s.spare = s.spare, asked{}
+		}
+		to.asked.reset(takes, len(records))
 	}
 	for i := range records {
 		if i+lookAhead < len(records) {

@@ -88,6 +88,16 @@ func NewFor(fields []Field, rows int) *Sheet {
 	return s
 }
 
+// Reset empties the sheet, and keeps its memory for the next rows.
+func (s *Sheet) Reset() {
+	for i := range s.Columns {
+		c := &s.Columns[i]
+		clear(c.Texts)
+		*c = Column{c.Texts[:0], c.Ints[:0], c.Floats[:0], c.Bools[:0], c.Nulls[:0]}
+	}
+	s.Rows, s.bytes = 0, 0
+}
+
 // Size returns the sheet's approximate size on the wire, in bytes.
 func (s *Sheet) Size() int { return s.bytes }
 

@@ -20,18 +20,21 @@ const maxReason = 200 // bytes of a refusal's reason that are kept
 // batch is retried elsewhere.
 type machineError struct{ error }
 
-// answer calls a function for each record of a batch.
-func answer[In, Out any](takes, gives []field, call func(In, []Out) ([]Out, error), request *processorv1.MapRequest) (*processorv1.MapResponse, error) {
+// answer calls a function for each record of a batch. It overwrites a response and uses its memory again, since each garbage collection holds up a batch.
+func answer[In, Out any](takes, gives []field, call func(In, []Out) ([]Out, error), request *processorv1.MapRequest, response *processorv1.MapResponse) error {
 	if err := fits(takes, request); err != nil {
-		return nil, err
+		return err
 	}
-	response := &processorv1.MapResponse{Count: request.Count, Rows: make([]uint32, request.Count)}
+	for len(response.Gives) < len(gives) {
+		response.Gives = append(response.Gives, &processorv1.Column{})
+	}
+	columns := response.Gives[:len(gives)]
+	for _, c := range columns {
+		c.Texts, c.Ints, c.Floats, c.Bools, c.Blobs, c.Nulls = c.Texts[:0], c.Ints[:0], c.Floats[:0], c.Bools[:0], nil, c.Nulls[:0]
+	}
+	response.Count, response.Gives, response.Refusals = request.Count, columns, nil
+	response.Rows = append(response.Rows[:0], make([]uint32, request.Count)...)
 	nulls := nullsOf(request.Takes)
-	columns := make([]*processorv1.Column, len(gives))
-	for i, f := range gives {
-		columns[i] = columnFor(f.kind, request.Count)
-	}
-	response.Gives = columns
 	var in In
 	fields := reflect.ValueOf(&in).Elem()
 	var rows []Out
@@ -56,25 +59,12 @@ func answer[In, Out any](takes, gives []field, call func(In, []Out) ([]Out, erro
 			response.Rows[record] = uint32(len(rows))
 		case errors.Is(err, Skip):
 		case ofMachine(err):
-			return nil, machineError{err}
+			return machineError{err}
 		default:
 			response.Refusals = append(response.Refusals, &processorv1.Refusal{Record: record, Reason: short(err.Error())})
 		}
 	}
-	return response, nil
-}
-
-// columnFor returns an empty column with room for the given number of rows.
-func columnFor(kind processorv1.Type, rows uint32) *processorv1.Column {
-	switch kind {
-	case processorv1.Type_TYPE_TEXT:
-		return &processorv1.Column{Texts: make([]string, 0, rows)}
-	case processorv1.Type_TYPE_INT:
-		return &processorv1.Column{Ints: make([]int64, 0, rows)}
-	case processorv1.Type_TYPE_FLOAT:
-		return &processorv1.Column{Floats: make([]float64, 0, rows)}
-	}
-	return &processorv1.Column{}
+	return nil
 }
 
 // fits checks that a request has a value of the right type for each field and record.

@@ -33,7 +33,7 @@ type Function struct {
 	maxBatch uint32
 	takes    []field
 	gives    []field
-	answer   func(*processorv1.MapRequest) (*processorv1.MapResponse, error)
+	answer   func(*processorv1.MapRequest, *processorv1.MapResponse) error
 	fold     func(*processorv1.FoldRequest) (*processorv1.FoldResponse, error) // instead of answer
 	mistake  error
 }
@@ -83,8 +83,8 @@ func define[In, Out any](name string, version uint16, call func(In, []Out) ([]Ou
 	if err := errors.Join(wrong[:]...); err != nil {
 		f.mistake = fmt.Errorf("%s: %w", name, err)
 	}
-	f.answer = func(request *processorv1.MapRequest) (*processorv1.MapResponse, error) {
-		return answer(f.takes, f.gives, call, request)
+	f.answer = func(request *processorv1.MapRequest, response *processorv1.MapResponse) error {
+		return answer(f.takes, f.gives, call, request, response)
 	}
 	return f
 }

@@ -137,6 +137,7 @@ func describe(fields []field) []*processorv1.Field {
 }
 
 func (s *server) Map(stream grpc.BidiStreamingServer[processorv1.MapRequest, processorv1.MapResponse]) error {
+	response := &processorv1.MapResponse{} // Send has encoded it when it returns
 	for {
 		request, err := stream.Recv()
 		if err == io.EOF {
@@ -145,8 +146,7 @@ func (s *server) Map(stream grpc.BidiStreamingServer[processorv1.MapRequest, pro
 		if err != nil {
 			return err
 		}
-		response, err := s.answer(request)
-		if err != nil {
+		if err := s.answer(request, response); err != nil {
 			return err
 		}
 		if err := stream.Send(response); err != nil {
@@ -155,27 +155,27 @@ func (s *server) Map(stream grpc.BidiStreamingServer[processorv1.MapRequest, pro
 	}
 }
 
-func (s *server) answer(request *processorv1.MapRequest) (*processorv1.MapResponse, error) {
+func (s *server) answer(request *processorv1.MapRequest, response *processorv1.MapResponse) error {
 	name := s.name + "." + request.Function
 	f, ok := s.functions[request.Function]
 	switch {
 	case !ok || f.answer == nil:
-		return nil, status.Errorf(codes.FailedPrecondition, "%s has no function %s", s.name, request.Function)
+		return status.Errorf(codes.FailedPrecondition, "%s has no function %s", s.name, request.Function)
 	case request.Version != uint32(f.version) && !mutant.On("any-version-answers"):
-		return nil, status.Errorf(codes.FailedPrecondition, "%s has version %d here, and was called as version %d", name, f.version,
+		return status.Errorf(codes.FailedPrecondition, "%s has version %d here, and was called as version %d", name, f.version,
 			request.Version)
 	case len(request.Takes) != len(f.takes):
-		return nil, status.Errorf(codes.FailedPrecondition, "%s takes %d fields, and was called with %d", name, len(f.takes),
+		return status.Errorf(codes.FailedPrecondition, "%s takes %d fields, and was called with %d", name, len(f.takes),
 			len(request.Takes))
 	}
 	s.turn.Lock()
 	defer s.turn.Unlock()
-	response, err := f.answer(request)
+	err := f.answer(request, response)
 	if machine := (machineError{}); errors.As(err, &machine) {
 		tryLater(name, machine.error)
 	}
 	if err != nil {
-		return nil, status.Errorf(codes.InvalidArgument, "%s: %v", name, err)
+		return status.Errorf(codes.InvalidArgument, "%s: %v", name, err)
 	}
-	return response, nil
+	return nil
 }
