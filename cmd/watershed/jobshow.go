@@ -162,7 +162,7 @@ func (j shownJSON) expired() []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("%d records are expired: they are counted, but came when retention had removed their windows here. If the job has "+
-		"side_outputs.late, the regions that found them expired when they read them have written them there", j.Expired)}
+		"side_outputs.late, those that this region has read itself are there", j.Expired)}
 }
 
 func newJobList() *cobra.Command {
