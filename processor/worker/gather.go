@@ -11,8 +11,8 @@ import (
 // gatherFor is the longest time that a shard's records gather while their logs have more.
 const gatherFor = time.Second
 
-// nearWithin is how long before its end, by the watermark, a window is about to close.
-const nearWithin = 20 * time.Millisecond
+// nearWithin is how long before its end, by the watermark, a window is about to close. A flush then waits nearWait longer.
+const nearWithin, nearWait = 20 * time.Millisecond, 40 * time.Millisecond
 
 // gathering is what decides when a shard's batch is flushed. Times count from the shard's last flush.
 //
@@ -50,7 +50,7 @@ func (g gathering) due() time.Duration {
 	wait := pace(g.interval, g.took)
 	soon := untilSlot(g.flushed, wait)
 	if g.nears && g.live && !g.tight() { // a flush now would still be in progress then, and the window would wait for it
-		return soon + nearWithin
+		return soon + nearWait
 	}
 	if (g.live && !mutant.On("gathers-at-the-end")) || g.tight() {
 		return soon

@@ -202,7 +202,7 @@ func TestAFlushWaitsForAWindowThatIsAboutToClose(t *testing.T) {
 		}
 	}
 	g := gathering{interval: time.Second, flushed: time.Unix(1000, 0), live: true, nears: true, room: room{most: maxBatch, memory: maxBatch}}
-	if due := g.due(); due != time.Second+nearWithin {
+	if due := g.due(); due != time.Second+nearWait {
 		t.Errorf("the flush is due after %v", due)
 	}
 }

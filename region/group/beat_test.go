@@ -75,8 +75,8 @@ func TestHeartbeatsGoOnBesideAPipeline(t *testing.T) {
 			if !f.Response().Success || len(calls) <= n {
 				t.Fatalf("answer %d is %+v, and the follower had %d heartbeats", n, f.Response(), len(calls))
 			}
-		case err := <-ended:
-			t.Fatalf("the call has ended: %v", err)
+		case <-time.After(patience):
+			t.Fatalf("Raft has got %d answers", n)
 		}
 	}
 	p.Close()

@@ -81,13 +81,13 @@ type Config struct {
 	// StoreTimeout is how long one may take before the disk counts as hung, which is Fatal (default 10 s).
 	StoreTimeout time.Duration
 
-	// SnapshotEntries and SnapshotBytes say how much may be applied before the next snapshot (defaults 4,096 and 64 MiB).
+	// SnapshotEntries and SnapshotBytes say how much may be applied before the next snapshot (defaults 8,192 and 64 MiB).
 	// Each group varies them by up to a quarter, so that groups are not all due together. They bound what is replayed after
 	// a crash.
 	SnapshotEntries uint64
 	SnapshotBytes   uint64
 	// TrailingEntries and TrailingBytes say how much of the log is kept after a snapshot, whichever is less, for followers
-	// and for peers in other regions (defaults 16,384 and 64 MiB).
+	// and for peers in other regions (defaults 32,768 and 64 MiB).
 	TrailingEntries uint64
 	TrailingBytes   uint64
 	// SnapshotRate bounds the bytes a second of snapshots that the node sends to lagging members; 0 is no bound.
@@ -121,9 +121,9 @@ func (c Config) withDefaults() Config {
 	or(&c.ProposeTimeout, 10*time.Second)
 	or(&c.StoreTimeout, 10*time.Second)
 	or(&c.StallTimeout, min(c.StoreTimeout, time.Second))
-	or(&c.SnapshotEntries, 4<<10)
+	or(&c.SnapshotEntries, 8<<10)
 	or(&c.SnapshotBytes, 64<<20)
-	or(&c.TrailingEntries, 16<<10)
+	or(&c.TrailingEntries, 32<<10)
 	or(&c.TrailingBytes, 64<<20)
 	or(&c.HoldBytes, 512<<20)
 	or(&c.MaxCommand, 16<<20)
