@@ -64,7 +64,7 @@ func (x *Export) Next(bytes int) ([]byte, error) {
 	return b, nil
 }
 
-// fill appends pairs in the order of their keys, and notes where to continue. Of the kinds of keys, sessions, outcomes and
+// fill appends pairs in the order of their keys, and notes where to continue. Of the kinds of keys, sessions, results and
 // rows are those from keySession on, up to the one that is derived.
 func (x *Export) fill(b []byte, bytes int) ([]byte, error) {
 	prefix := copyKey(x.r.local.copy)
@@ -110,7 +110,7 @@ func (x *Export) fill(b []byte, bytes int) ([]byte, error) {
 	return b, nil
 }
 
-// Limits of one sweep: how many rows it may remove, outcomes included, with how many bytes, and those of the keys it names.
+// Limits of one sweep: how many rows it may remove, results included, with how many bytes, and those of the keys it names.
 const (
 	sweepRows  = MaxSweep
 	sweepBytes = 4 << 20

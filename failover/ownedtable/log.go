@@ -226,7 +226,7 @@ func (i image) encode() []byte {
 
 const flagApplied = 1
 
-// maxImage bounds the values that one entry changes: of a sweep, those that it names, and outcomes.
+// maxImage bounds the values that one entry changes: of a sweep, those that it names, and results.
 const maxImage = 1 << 20
 
 func decodeImage(b []byte) (image, error) {

@@ -29,7 +29,7 @@ type Session = table.SessionID
 type ID = table.ID
 
 // Window bounds how far apart the sequences of a session's unanswered operations may be: a client has answers to all up to
-// n before it sends n+Window. So it is enough to keep the outcomes of the last Window sequences. A log may lack any number
+// n before it sends n+Window. So it is enough to keep the results of the last Window sequences. A log may lack any number
 // of operations that only a lost owner had taken.
 const Window = 256
 
@@ -209,7 +209,7 @@ const (
 // String returns the code in a word or two.
 func (v Code) String() string {
 	if v < Applied || v > Malformed {
-		return fmt.Sprintf("outcome %d", uint8(v))
+		return fmt.Sprintf("code %d", uint8(v))
 	}
 	return [...]string{"applied", "compare failed", "forgotten", "expired", "malformed"}[v-Applied]
 }

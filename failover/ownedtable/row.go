@@ -151,7 +151,7 @@ type Head struct {
 	Rows     uint64
 	Bytes    uint64 // keys and stored rows of tables
 	Sessions uint64
-	sum      [2]uint64 // of the hashes of rows, sessions and outcomes
+	sum      [2]uint64 // of the hashes of rows, sessions and results
 }
 
 func (h Head) encode() []byte {

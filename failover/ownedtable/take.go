@@ -62,7 +62,7 @@ func (l *Log) do(op Op, at election.EntryID) Result {
 	id := op.ID
 	if op.Replays.Sequence > 0 {
 		if v, r := l.admit(op.Replays); v == Applied || r != nil && r.Code == Applied {
-			id = op.Replays // use the original id, so that any retry of it finds the outcome
+			id = op.Replays // use the original id, so that any retry of it finds the result
 		}
 	}
 	outcome, first := l.admit(id)
@@ -98,7 +98,7 @@ func (l *Log) admit(id ID) (Code, *Result) {
 	return Applied, nil
 }
 
-// record keeps an operation's outcome for retries, and drops outcomes that nobody can ask for any more.
+// record keeps an operation's result for retries, and drops results that nobody can ask for any more.
 func (l *Log) record(id ID, r Result) {
 	l.change(resultKey(id), r.Append(nil))
 	last, _ := l.session(id.Session)

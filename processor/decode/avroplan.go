@@ -109,7 +109,7 @@ func (all avroPlans) record(p *avroPlan) {
 	}
 }
 
-// resolve returns the reader's type, or the branch of it, that reads a writer's type which is no union. It is nil if there is none.
+// resolve returns the reader's type, or the branch of it, that reads a writer's type that is not a union. It is nil if there is none.
 func resolve(writer, reader *schema.Type) *schema.Type {
 	branches := reader.Branches
 	if reader.Kind != schema.Union {

@@ -16,7 +16,7 @@ const (
 	maxEventTime = 253402300799999 // 9999-12-31T23:59:59.999Z
 )
 
-// ErrTime is returned for a value that is no event time under a format.
+// ErrTime is returned for a value that is not a valid event time in a format.
 var ErrTime = errors.New("not a time of the declared format, in the years 1 to 9999")
 
 // TimeFormat says how a field's value becomes an event time. The zero TimeFormat is RFC 3339. It is immutable and safe

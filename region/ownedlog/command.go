@@ -17,7 +17,7 @@ const (
 )
 
 // Change is one step of the shard's owned log, as failover/election decides it. The proposer names the revision of the
-// record that it has computed the step from; at any other revision the step is refused. So the outcome is what the proposer
+// record that it has computed the step from; at any other revision the step is refused. So the result is what the proposer
 // predicted.
 type Change struct {
 	Revision uint64

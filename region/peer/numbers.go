@@ -94,9 +94,9 @@ func (s *Shard) Forgot(silence time.Duration) error {
 		}
 		p.mu.Unlock()
 		own := table.Tips{}
-		for a, mark := range told {
+		for a, tip := range told {
 			if a.Member() == s.Member() {
-				own[a] = mark
+				own[a] = tip
 			}
 		}
 		n := entriesBehind(s.o.Replica.State().Tables(), own) // read last: what was told may be of this moment

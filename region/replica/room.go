@@ -41,7 +41,7 @@ func (r *Replica) Room() error {
 	return r.hasRoom()
 }
 
-// UnderWay returns the bound on the bytes of commands that were proposed here and have no outcome yet: none where the
+// UnderWay returns the bound on the bytes of commands that were proposed here and have no result yet: none where the
 // replica is out.
 func (r *Replica) UnderWay() *limit.Limit {
 	if g := r.life.Load().group; g != nil {

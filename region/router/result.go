@@ -26,7 +26,7 @@ func EncodeResult(r shard.Result) *regionv1.Result {
 func DecodeResult(m *regionv1.Result) (shard.Result, error) {
 	r := shard.Result{Index: m.GetIndex(), Reason: m.GetReason(), Copy: m.GetCopy()}
 	if o := m.GetOutcome(); o < uint32(shard.Applied) || o > math.MaxUint8 {
-		return shard.Result{}, fmt.Errorf("decode result: outcome %d is unknown", o)
+		return shard.Result{}, fmt.Errorf("decode result: code %d is unknown", o)
 	}
 	r.Code = shard.Code(m.GetOutcome())
 	if m.GetRefusal() > math.MaxUint8 {

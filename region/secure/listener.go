@@ -212,7 +212,7 @@ func (l *Listener) refuse(c *conn, err error) {
 	var failed *net.OpError
 	if errors.As(err, &failed) && failed.Op == "remote error" {
 		err = errors.New("the other end refuses this one's certificate, or its TLS: " + failed.Err.Error())
-	} else if failed != nil || errors.Is(err, errSilent) || errors.Is(err, io.EOF) { // it went away, which is no refusal
+	} else if failed != nil || errors.Is(err, errSilent) || errors.Is(err, io.EOF) { // it went away, which is not a refusal
 		return
 	}
 	if l.id.o.Refused != nil {

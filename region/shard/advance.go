@@ -27,7 +27,7 @@ func atOrBelow(p, q crdt.Point) bool {
 	return p.Offset < q.Offset
 }
 
-// Meets returns the outcome of an Advance at a shard's points, and the sources that mismatch. It tests for a mismatch
+// Meets returns the result code of an Advance at a shard's points, and the sources that mismatch. It tests for a mismatch
 // first, then for a duplicate, then whether every range begins at the shard's point.
 func Meets(own func(crdt.Source) (crdt.Point, bool), ranges []crdt.Range) (Code, []crdt.Source) {
 	var mismatched []crdt.Source

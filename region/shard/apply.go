@@ -119,7 +119,7 @@ func apply(cfg *Config, st *State, stored rows, index uint64, raw []byte, c Comm
 	return a.st, a.Writes, a.res, a.change
 }
 
-// end sets the outcome.
+// end sets the result code.
 func (a *applier) end(o Code, reason string, args ...any) {
 	a.res.Code = o
 	if reason != "" {
@@ -127,7 +127,7 @@ func (a *applier) end(o Code, reason string, args ...any) {
 	}
 }
 
-// Duplicate, Refuse and Malformed set the outcome for the packages that hold parts of the state.
+// Duplicate, Refuse and Malformed set the result code for the packages that hold parts of the state.
 func (a *applier) Duplicate(reason string, args ...any) { a.end(Duplicate, reason, args...) }
 
 func (a *applier) Refuse(reason string, args ...any) { a.end(Refused, reason, args...) }

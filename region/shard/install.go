@@ -75,7 +75,7 @@ func (a *applier) stageAbandon(c *StageAbandon) {
 }
 
 // dominates reports whether an Install's points are at or above every current point of its origin: equal, or higher where
-// the lower mark was found on the same history. Otherwise it returns the Install's outcome.
+// the lower mark was found on the same history. Otherwise it returns the Install's result code.
 func dominates(present []SourceState, c *Install) (Code, []crdt.Source) {
 	var mismatched []crdt.Source
 	above := true

@@ -20,7 +20,7 @@ import (
 // which shares the unchanged parts.
 type State struct {
 	Index       uint64          // of the last command applied
-	Chain       crdt.Hash       // over all commands applied, their outcomes and logical writes
+	Chain       crdt.Hash       // over all commands applied, their result codes and logical writes
 	Format      uint32          // in force, at least 1: commands above it are refused, see Raise
 	Unreachable []crdt.RegionID // as the last Reach said; sorted
 
