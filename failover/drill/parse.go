@@ -1,10 +1,8 @@
 package drill
 
 import (
-	"bytes"
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -30,20 +28,12 @@ const (
 	defaultComplete = time.Minute
 )
 
-var nameForm = regexp.MustCompile(`^[a-z0-9-]{1,63}$`)
-
-const nameExpected = "a name of lower-case letters, digits and dashes, at most 63"
-
 // Parse reads and checks a drill's file. filename is only used to prefix messages. The error is a strict.ErrorList:
 // everything that is wrong, each with its line and column.
 func Parse(filename string, src []byte) (*Drill, error) {
 	p := &parser{Reader: strict.Reader{File: filename}}
-	if len(src) > MaxFileBytes {
-		p.FailAt(1, 1, fmt.Sprintf("at most %d bytes", MaxFileBytes), "the file has %d bytes", len(src))
-		return nil, p.Errs
-	}
 	p.out.Expect.Complete = defaultComplete
-	if root := p.Document(bytes.TrimPrefix(src, []byte("\ufeff")), "drill", "name and steps"); root != nil {
+	if root := p.Root(src, MaxFileBytes, "drill", "name and steps"); root != nil {
 		p.root(root)
 	}
 	if len(p.Errs) > 0 {
@@ -64,8 +54,8 @@ func (p *parser) root(root *yaml.Node) {
 	if root.Kind != yaml.MappingNode {
 		return
 	}
-	if n, ok := p.Need(root, m, "the drill", "name", nameExpected); ok {
-		p.out.Name = p.name(n, "name")
+	if n, ok := p.Need(root, m, "the drill", "name", strict.NameExpected); ok {
+		p.out.Name = p.Name(n, "name")
 	}
 	if d := m["deployment"]; d.Given() {
 		p.deployment(d.Value)
@@ -94,20 +84,12 @@ func (p *parser) root(root *yaml.Node) {
 	}
 }
 
-func (p *parser) name(n *yaml.Node, what string) string {
-	s, ok := p.Text(n, what, nameExpected)
-	if ok && !nameForm.MatchString(s) {
-		p.Fail(n, nameExpected, "%s is %q", what, strict.Shorten(s))
-	}
-	return s
-}
-
 func (p *parser) deployment(n *yaml.Node) {
 	d := &p.out.Deployment
 	m := p.Fields(n, "deployment", "regions", "nodes", "shards", "witness", "delay")
 	if r := m["regions"]; r.Given() {
 		for _, item := range p.Items(r.Value, "deployment.regions", "a list of names") {
-			name := p.name(item, "a region")
+			name := p.Name(item, "a region")
 			if slices.Contains(d.Regions, name) {
 				p.Fail(item, "each region once", "region %q is named twice", name)
 			}
@@ -115,7 +97,7 @@ func (p *parser) deployment(n *yaml.Node) {
 		}
 	}
 	if w := m["witness"]; w.Given() {
-		d.Witness = p.name(w.Value, "deployment.witness")
+		d.Witness = p.Name(w.Value, "deployment.witness")
 	}
 	d.Delay = p.duration(m["delay"].Value, "deployment.delay", 0)
 	d.Nodes = p.whole(m["nodes"], "deployment.nodes", 1, 5, 0)

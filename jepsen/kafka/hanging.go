@@ -36,7 +36,7 @@ func (b *Broker) finish(ctx context.Context, since time.Time) error {
 	}
 	defer cl.Close()
 	adm := kadm.NewClient(cl)
-	for before := map[started]bool{}; ctx.Err() == nil; pause(ctx) {
+	for before := map[started]bool{}; ctx.Err() == nil; clock.Sleep(ctx, 200*time.Millisecond) {
 		open, err := adm.DescribeProducers(ctx, nil)
 		if err != nil {
 			continue
@@ -88,8 +88,4 @@ func (b *Broker) complete(ctx context.Context, adm *kadm.Client, open map[starte
 		}
 	}
 	return out
-}
-
-func pause(ctx context.Context) {
-	clock.Sleep(ctx, 200*time.Millisecond)
 }

@@ -3,11 +3,14 @@ package s3
 import (
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 // Proxy sits in front of a server and injects faults. It is safe for concurrent use.
@@ -69,12 +72,8 @@ func (p *Proxy) serve(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, `<?xml version="1.0"?><Error><Code>SlowDown</Code><Message>Please reduce your request rate.</Message></Error>`)
 		return
 	}
-	if f.Delay != nil {
-		select {
-		case <-time.After(f.Delay(r)):
-		case <-r.Context().Done():
-			return
-		}
+	if f.Delay != nil && !clock.Sleep(r.Context(), f.Delay(r)) {
+		return
 	}
 	if f.Cut != nil && f.Cut(r) {
 		p.counts[2].Add(1)
@@ -89,9 +88,7 @@ func (p *Proxy) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	defer answer.Body.Close()
 	p.counts[0].Add(1)
-	for name, values := range answer.Header {
-		w.Header()[name] = values
-	}
+	maps.Copy(w.Header(), answer.Header)
 	w.WriteHeader(answer.StatusCode)
 	_, _ = io.Copy(w, answer.Body)
 }

@@ -1,9 +1,6 @@
 package table
 
 import (
-	"bytes"
-	"fmt"
-	"regexp"
 	"time"
 
 	"go.yaml.in/yaml/v3"
@@ -18,17 +15,11 @@ const (
 	maxTTL = int64(36500 * 24 * time.Hour / time.Millisecond)
 )
 
-var tableName = regexp.MustCompile(`^[a-z0-9-]{1,63}$`)
-
 // Parse reads and checks a table's file. filename is only used to prefix messages. The error is a strict.ErrorList:
 // everything that is wrong, each with its line and column.
 func Parse(filename string, src []byte) (Def, error) {
 	p := &parser{Reader: strict.Reader{File: filename}, def: Def{MaxBytes: defaultValueBytes}}
-	if len(src) > MaxFileBytes {
-		p.FailAt(1, 1, fmt.Sprintf("at most %d bytes", MaxFileBytes), "the file has %d bytes", len(src))
-		return Def{}, p.Errs
-	}
-	if root := p.Document(bytes.TrimPrefix(src, []byte("\ufeff")), "table", "name and type"); root != nil {
+	if root := p.Root(src, MaxFileBytes, "table", "name and type"); root != nil {
 		p.root(root)
 	}
 	if len(p.Errs) > 0 {
@@ -49,13 +40,8 @@ func (p *parser) root(root *yaml.Node) {
 	if root.Kind != yaml.MappingNode {
 		return
 	}
-	const nameExpected = "a name of lower-case letters, digits and dashes, at most 63"
-	if n, ok := p.Need(root, m, "the table", "name", nameExpected); ok {
-		if s, ok := p.Text(n, "name", nameExpected); ok {
-			if p.def.Name = s; !tableName.MatchString(s) {
-				p.Fail(n, nameExpected, "name is %q", strict.Shorten(s))
-			}
-		}
+	if n, ok := p.Need(root, m, "the table", "name", strict.NameExpected); ok {
+		p.def.Name = p.Name(n, "name")
 	}
 	const typeExpected = "owned, counter, updown, register, set or lww-set"
 	if n, ok := p.Need(root, m, "the table", "type", typeExpected); ok {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/strict"
 )
 
 const (
@@ -94,7 +95,7 @@ type Def struct {
 // Check fails if d could not have come from a valid file.
 func (d Def) Check() error {
 	switch {
-	case !tableName.MatchString(d.Name):
+	case !strict.IsName(d.Name):
 		return fmt.Errorf("a table is named %q", d.Name)
 	case !d.Type.Valid():
 		return fmt.Errorf("table %s: type %d", d.Name, d.Type)

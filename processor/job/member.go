@@ -27,11 +27,8 @@ func (p *parser) choice(m strict.Pair, what string, allowed ...string) (s string
 
 // name reads the name of a job or a pipe.
 func (p *parser) name(root *yaml.Node, m map[string]strict.Pair, what string) {
-	const expected = "a name of lower-case letters, digits and dashes, at most 63"
-	if n, ok := p.Need(root, m, what, "name", expected); ok {
-		if p.job.Name, ok = p.Text(n, "name", expected); ok && !jobName.MatchString(p.job.Name) {
-			p.Fail(n, expected, "name is %q", strict.Shorten(p.job.Name))
-		}
+	if n, ok := p.Need(root, m, what, "name", strict.NameExpected); ok {
+		p.job.Name = p.Name(n, "name")
 	}
 }
 

@@ -1,7 +1,6 @@
 package job
 
 import (
-	"bytes"
 	"fmt"
 	"regexp"
 	"slices"
@@ -22,7 +21,6 @@ const (
 )
 
 var (
-	jobName    = regexp.MustCompile(`^[a-z0-9-]{1,63}$`)
 	topicName  = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
 	memberName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]{0,62}$`)
 )
@@ -43,11 +41,7 @@ const jobMembers = "name, sources and window"
 
 func parseAs(filename string, src []byte, v versions, what, members string, read func(*parser, *yaml.Node)) (*Job, error) {
 	p := &parser{Reader: strict.Reader{File: filename}, job: &Job{File: src, versions: v}}
-	if len(src) > MaxFileBytes {
-		p.FailAt(1, 1, fmt.Sprintf("at most %d bytes", MaxFileBytes), "the file has %d bytes", len(src))
-		return nil, p.Errs
-	}
-	if root := p.Document(bytes.TrimPrefix(src, []byte("\ufeff")), what, members); root != nil {
+	if root := p.Root(src, MaxFileBytes, what, members); root != nil {
 		read(p, root)
 	}
 	if len(p.Errs) > 0 {

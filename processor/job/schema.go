@@ -38,11 +38,8 @@ func (j *Job) NeedsRegistry() bool {
 // Bundle returns a job file with the schema files that it names added under `schemas`, so that it means the same wherever it is read. Its lines
 // keep their numbers. read gets paths with slashes, from the job file's folder. Bundle reports nothing: Parse finds what is wrong or missing.
 func Bundle(src []byte, read func(name string) ([]byte, error)) []byte {
-	if len(src) > MaxFileBytes {
-		return src
-	}
 	p := &parser{job: &Job{File: src, versions: newestVersions}, schemas: schemaFiles{read: read}}
-	root := p.Document(bytes.TrimPrefix(src, []byte("\ufeff")), "job", "")
+	root := p.Root(src, MaxFileBytes, "job", "")
 	if root == nil {
 		return src
 	}
