@@ -90,7 +90,7 @@ func measureProcessors(ctx context.Context, args []string) error {
 		{"Go", []string{*binary}, []string{os.Args[0], "zones", count}},
 	}
 	fmt.Printf("load %s, %d records, %d rounds\n", load(), *records, *rounds)
-	fmt.Println("| | bare loop | over gRPC | of the bare loop | records a batch at half load | delay, p50 ms | p99 ms | time stolen by the host |")
+	fmt.Println("| | bare loop | over gRPC | of the bare loop | half load | records a batch | delay, p50 ms | p99 ms | time stolen by the host |")
 	for _, l := range languages {
 		if *only != "" && *only != l.name {
 			continue
@@ -131,18 +131,22 @@ func (l language) measure(ctx context.Context, records, rounds int, steadily tim
 	if err != nil {
 		return err
 	}
-	half := spreadOf(served).median * 1e6 / 2
-	var batch, p50, p99, stolen []float64
+	var offered, batch, p50, p99, stolen []float64
 	_, err = serve(l.serve, func(c *caller) error {
-		if _, _, err := c.steady(ctx, half, warmUp); err != nil {
-			return err
-		}
-		for range rounds {
-			before := stolenTime()
-			delays, calls, err := c.steady(ctx, half, steadily)
+		for round := -1; round < rounds; round++ { // the first one warms up: the process starts, and Node.js compiles
+			capacity, err := c.capacity(ctx)
 			if err != nil {
 				return err
 			}
+			before := stolenTime()
+			delays, calls, err := c.steady(ctx, capacity/2, steadily)
+			if err != nil {
+				return err
+			}
+			if round < 0 {
+				continue
+			}
+			offered = append(offered, capacity/2e6)
 			batch, stolen = append(batch, float64(sampleEvery*len(delays)/calls)), append(stolen, 100*(stolenTime()-before).Seconds()/steadily.Seconds())
 			p50, p99 = append(p50, workload.Quantile(delays, 0.5)), append(p99, workload.Quantile(delays, 0.99))
 		}
@@ -151,8 +155,8 @@ func (l language) measure(ctx context.Context, records, rounds int, steadily tim
 	if err != nil {
 		return err
 	}
-	fmt.Printf("| %s | %v | %v | %v%% | %.0f | %v | %v | %v%% |\n", l.name, spreadOf(bare), spreadOf(served), spreadOf(share), spreadOf(batch).median,
-		spreadOf(p50), spreadOf(p99), spreadOf(stolen))
+	fmt.Printf("| %s | %v | %v | %v%% | %.2f | %.0f | %v | %v | %v%% |\n", l.name, spreadOf(bare), spreadOf(served), spreadOf(share), spreadOf(offered).median,
+		spreadOf(batch).median, spreadOf(p50), spreadOf(p99), spreadOf(stolen))
 	return nil
 }
 
@@ -218,11 +222,18 @@ func (c *caller) flood(ctx context.Context, records int) error {
 	return nil
 }
 
-const (
-	sampleEvery = 100 // records
-	// warmUp is how long a process works before delays count: it starts, and Node.js compiles.
-	warmUp = 2 * time.Second
-)
+// capacity returns how many records a second are answered in full polls, over half a second.
+func (c *caller) capacity(ctx context.Context) (float64, error) {
+	began, records := time.Now(), 0
+	for ; time.Since(began) < time.Second/2; records += len(c.records) {
+		if err := c.ask(ctx, len(c.records)); err != nil {
+			return 0, err
+		}
+	}
+	return float64(records) / time.Since(began).Seconds(), nil
+}
+
+const sampleEvery = 100 // records
 
 // steady lets records arrive at a rate, whether the function keeps up or not. Each poll has those that have arrived. It returns, sorted, the
 // milliseconds from arrival to answer of a sample of the records, and the number of calls.
