@@ -91,7 +91,7 @@ func (t *task) nearsEnd() bool {
 }
 
 // Bounds on how long a task yields: a time, and its share of the time between two windows.
-const maxYield, yieldShare = 60 * time.Millisecond, 20
+const maxYield, yieldShare = 150 * time.Millisecond, 20
 
 // yieldFor returns how long a task yields after it has closed a window in took, apart from the one before. The rows need about five
 // more such round trips. So a region with processors to spare, where those are short, hardly waits.
