@@ -73,7 +73,10 @@ func (t *task) closeWindow(s *source, now time.Time) {
 		slices.ContainsFunc(t.sources, func(o *source) bool { return o.watch < s.watch && o.state != idle }) {
 		return
 	}
-	t.closed, t.apart = now, now.Sub(t.closed)
+	if !t.closed.IsZero() { // else the task has just begun, perhaps for a lost worker, and must not yield
+		t.apart = now.Sub(t.closed)
+	}
+	t.closed = now
 	for _, to := range t.targets {
 		to.closes = true
 	}
