@@ -169,8 +169,10 @@ func parcelOf(calls ...trunkCall) []byte {
 }
 
 var fullCall = trunkCall{id: 1, shard: 2, args: &raft.AppendEntriesRequest{
-	RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: []byte("a"), Addr: []byte("a:1")}, Leader: []byte("a:2"),
-	Term: 4, PrevLogEntry: 5, PrevLogTerm: 6, LeaderCommitIndex: 7,
+	RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: []byte("a"), Addr: []byte("a:1")},
+	//lint:ignore SA1019 Raft still fills it in
+	Leader: []byte("a:2"),
+	Term:   4, PrevLogEntry: 5, PrevLogTerm: 6, LeaderCommitIndex: 7,
 	Entries: []*raft.Log{{Index: 6, Term: 8, Type: raft.LogBarrier, Data: []byte("d"), Extensions: []byte("e"), AppendedAt: time.Unix(0, 9)}, {Index: 7}},
 }}
 

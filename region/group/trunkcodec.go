@@ -44,7 +44,7 @@ type trunkAnswer struct {
 
 // callSize returns the bytes that a call takes in a parcel.
 func callSize(args *raft.AppendEntriesRequest) int {
-	size := 4 + callHead + 3*4 + len(args.ID) + len(args.Addr) + len(leaderField(args))
+	size := 4 + callHead + 3*4 + len(args.ID) + len(args.Addr) + len(*leaderField(args))
 	for _, e := range args.Entries {
 		size += 4 + logValueSize(e)
 	}
@@ -52,7 +52,7 @@ func callSize(args *raft.AppendEntriesRequest) int {
 }
 
 //lint:ignore SA1019 Raft still fills it in
-func leaderField(args *raft.AppendEntriesRequest) []byte { return args.Leader }
+func leaderField(args *raft.AppendEntriesRequest) *[]byte { return &args.Leader }
 
 func (c trunkCall) appendTo(b []byte) []byte {
 	a := c.args
@@ -63,7 +63,7 @@ func (c trunkCall) appendTo(b []byte) []byte {
 	for _, n := range [...]uint64{a.Term, a.PrevLogEntry, a.PrevLogTerm, a.LeaderCommitIndex} {
 		b = binary.BigEndian.AppendUint64(b, n)
 	}
-	for _, name := range [...][]byte{a.ID, a.Addr, leaderField(a)} {
+	for _, name := range [...][]byte{a.ID, a.Addr, *leaderField(a)} {
 		b = append(binary.BigEndian.AppendUint32(b, uint32(len(name))), name...)
 	}
 	for _, e := range a.Entries {
@@ -124,9 +124,10 @@ func decodeCall(b []byte) (c trunkCall, err error) {
 		}
 	}
 	a := &raft.AppendEntriesRequest{
-		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersion(b[8]), ID: names[0], Addr: names[1]}, Leader: names[2],
-		Term: number(0), PrevLogEntry: number(1), PrevLogTerm: number(2), LeaderCommitIndex: number(3),
+		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersion(b[8]), ID: names[0], Addr: names[1]},
+		Term:      number(0), PrevLogEntry: number(1), PrevLogTerm: number(2), LeaderCommitIndex: number(3),
 	}
+	*leaderField(a) = names[2]
 	for len(rest) > 0 {
 		var value []byte
 		value, rest, _ = cutSized(rest)
