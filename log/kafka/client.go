@@ -57,7 +57,8 @@ func Dial(ctx context.Context, config Config, logger hclog.Logger) (*Client, err
 
 // await pings until a broker answers.
 func (c *Client) await(ctx context.Context) error {
-	for backoff := firstBackoff; ; backoff = min(2*backoff, maxBackoff) {
+	backoff := clock.Backoff{First: firstBackoff, Last: maxBackoff}
+	for {
 		attempt, cancel := context.WithTimeout(ctx, pingTimeout)
 		err := c.cl.Ping(attempt)
 		cancel()
@@ -69,8 +70,8 @@ func (c *Client) await(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return fmt.Errorf("kafka %s: can't be reached: %w (%w)", c.config, err, ctx.Err())
 		}
-		c.logger.Warn("kafka can't be reached; retrying", "brokers", c.config.Brokers, "error", err, "in", backoff)
-		if !clock.Sleep(ctx, backoff) {
+		c.logger.Warn("kafka can't be reached; retrying", "brokers", c.config.Brokers, "error", err, "in", backoff.Pause())
+		if !backoff.Sleep(ctx) {
 			return fmt.Errorf("kafka %s: can't be reached: %w (%w)", c.config, err, ctx.Err())
 		}
 	}

@@ -184,7 +184,7 @@ func (p *Processor) tell(d *processorv1.DescribeResponse, down error) {
 
 // keep keeps one process running.
 func (p *Processor) keep(ctx context.Context) {
-	pause := firstPause
+	backoff := clock.Backoff{First: firstPause, Last: longestPause}
 	for ctx.Err() == nil {
 		began := time.Now()
 		described, err := p.live(ctx)
@@ -200,14 +200,13 @@ func (p *Processor) keep(ctx context.Context) {
 		// A record may have crashed it, and restarting without a pause finds that record sooner. A process that exits by
 		// itself at once counts as a failed start.
 		if described && (!errors.Is(err, errUnasked) || time.Since(began) > briefLife || mutant.On("restarts-without-a-pause")) {
-			pause = firstPause
+			backoff.Reset()
 			continue
 		}
 		p.tell(nil, err)
-		if !clock.Sleep(ctx, pause) {
+		if !backoff.Sleep(ctx) {
 			return
 		}
-		pause = min(2*pause, longestPause)
 	}
 }
 

@@ -114,7 +114,8 @@ func (a *asker) look(ctx context.Context, batches []log.Batch) (*processor.Looke
 	if asked == nil {
 		return looked, nil
 	}
-	for pause := firstPause; ; pause = min(2*pause, maxAskPause) {
+	backoff := clock.Backoff{First: firstPause, Last: maxAskPause}
+	for {
 		began := time.Now()
 		answer, err := a.call(ctx, a.functions, a.process, asked, a.metrics)
 		if err == nil {
@@ -134,7 +135,7 @@ func (a *asker) look(ctx context.Context, batches []log.Batch) (*processor.Looke
 		if was := a.trouble.Swap(&why); was == nil || *was != why {
 			a.logger.Warn("a function does not answer; its sources wait", "error", err)
 		}
-		if !clock.Sleep(ctx, pause) {
+		if !backoff.Sleep(ctx) {
 			return nil, ctx.Err()
 		}
 	}

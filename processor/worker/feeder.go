@@ -212,7 +212,7 @@ const (
 
 // repeat calls once until ctx ends or once returns errDone. While once fails quickly, the pauses between calls grow.
 func (f *feeder) repeat(ctx context.Context, once func() error) {
-	pause, complained := firstPause, time.Time{}
+	backoff, complained := clock.Backoff{First: firstPause, Last: maxPause}, time.Time{}
 	for ctx.Err() == nil {
 		began := time.Now()
 		err := once()
@@ -220,20 +220,19 @@ func (f *feeder) repeat(ctx context.Context, once func() error) {
 		case err == errDone || ctx.Err() != nil:
 			return
 		case time.Since(began) > 2*maxPause:
-			pause = firstPause
+			backoff.Reset()
 		}
 		switch {
 		case err == nil:
-		case pause == maxPause && time.Since(complained) >= complainEvery:
+		case backoff.Pause() == maxPause && time.Since(complained) >= complainEvery:
 			complained = time.Now()
 			f.logger.Warn("the worker can't run the job; retrying", "error", err)
 		default:
-			f.logger.Debug("task begins again", "error", err, "pause", pause)
+			f.logger.Debug("task begins again", "error", err, "pause", backoff.Pause())
 		}
-		if !clock.Sleep(ctx, pause) {
+		if !backoff.Sleep(ctx) {
 			return
 		}
-		pause = min(2*pause, maxPause)
 	}
 }
 

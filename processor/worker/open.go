@@ -79,7 +79,8 @@ func (t *task) positions(s *source) []log.Position {
 // open starts reading a log that fits its source, and stops the source if the log proves to be another one. Until the log says
 // either, open asks again, without holding up other logs.
 func (t *task) open(ctx context.Context, s *source, positions []log.Position) {
-	for pause, complained := firstPause, time.Now(); ; pause = min(2*pause, maxPause) {
+	backoff, complained := clock.Backoff{First: firstPause, Last: maxPause}, time.Now()
+	for {
 		err := t.tryOpen(ctx, s, positions)
 		switch {
 		case ctx.Err() != nil:
@@ -92,7 +93,7 @@ func (t *task) open(ctx context.Context, s *source, positions []log.Position) {
 		default:
 			t.logger.Debug("a source's log can't be read yet", "source", s.ID, "error", err)
 		}
-		if !clock.Sleep(ctx, pause) {
+		if !backoff.Sleep(ctx) {
 			return
 		}
 	}

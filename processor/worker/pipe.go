@@ -65,7 +65,8 @@ func (f *feeder) newPiping(s Source) *piping {
 
 // run works until ctx ends or the log proves to be a different one.
 func (p *piping) run(ctx context.Context) {
-	for pause := firstPause; ; pause = min(2*pause, maxAskPause) {
+	backoff := clock.Backoff{First: firstPause, Last: maxAskPause}
+	for {
 		before := p.point()
 		err := p.work(ctx)
 		if ctx.Err() != nil {
@@ -78,8 +79,9 @@ func (p *piping) run(ctx context.Context) {
 		}
 		p.waitsFor(err)
 		if p.point() != before {
-			pause = firstPause
+			backoff.Reset()
 		}
+		pause := backoff.Next()
 		if errors.Is(err, kafka.ErrFenced) { // two workers that take turns at once would both get nowhere
 			pause = pipePace + rand.N(4*pipePace)
 		}

@@ -55,7 +55,8 @@ func (a *asker) lookUp(ctx context.Context, batches []log.Batch) error {
 func (a *asker) await(ctx context.Context, b log.Batch, i int, err error) error {
 	s := a.schemas
 	defer a.waitsForSchema()()
-	for pause := firstPause; err != nil && ctx.Err() == nil; pause = min(2*pause, maxAskPause) {
+	backoff := clock.Backoff{First: firstPause, Last: maxAskPause}
+	for err != nil && ctx.Err() == nil {
 		why := fmt.Sprintf("record %s/%d@%d waits for %v", b.Topic, b.Index, b.Records[i].Offset, err)
 		if errors.Is(err, processor.ErrNoCatalog) {
 			why += fmt.Sprintf(" for the topics of %s (schema_registries in the node's configuration)", s.origin)
@@ -63,7 +64,7 @@ func (a *asker) await(ctx context.Context, b log.Batch, i int, err error) error 
 		if was := a.trouble.Swap(&why); was == nil || *was != why {
 			a.logger.Warn("a schema is lacking; its sources wait", "why", why)
 		}
-		if clock.Sleep(ctx, pause) {
+		if backoff.Sleep(ctx) {
 			i, err = processor.LookUp(ctx, s.catalog, b.Records)
 		}
 	}

@@ -97,7 +97,7 @@ func (r *runner) stopped() bool {
 }
 
 func (r *runner) run(ctx context.Context) {
-	wait := firstPause
+	backoff := clock.Backoff{First: firstPause, Last: maxPause}
 	for ctx.Err() == nil {
 		changed := r.e.c.Replica.Changed()
 		st := r.e.c.Replica.State()
@@ -136,7 +136,7 @@ func (r *runner) run(ctx context.Context) {
 		if err == nil {
 			if g.Outbox.Open == nil || r.written(g) { // a sink that opens may still refuse the batch
 				r.hold(r.stranger(nil))
-				wait = firstPause
+				backoff.Reset()
 			}
 			continue
 		}
@@ -148,10 +148,9 @@ func (r *runner) run(ctx context.Context) {
 			r.hold(err)
 			r.complain(err)
 		}
-		if !clock.Sleep(ctx, wait) {
+		if !backoff.Sleep(ctx) {
 			return
 		}
-		wait = min(2*wait, maxPause)
 	}
 }
 
@@ -170,13 +169,14 @@ func (r *runner) stranger(err error) error {
 // end releases the outlet of a generation that this region no longer emits. First it makes sure that no other node of the region can
 // write, and finds out whether the last batch was written.
 func (r *runner) end(ctx context.Context, g *shard.Generation) bool {
-	for wait := firstPause; !r.ended && g != nil; wait = min(2*wait, maxPause) {
+	backoff := clock.Backoff{First: firstPause, Last: maxPause}
+	for !r.ended && g != nil {
 		err := r.finish(ctx, g)
 		if err == nil {
 			break
 		}
 		r.complain(err)
-		if !clock.Sleep(ctx, wait) {
+		if !backoff.Sleep(ctx) {
 			return false
 		}
 	}
