@@ -8,7 +8,7 @@ import (
 const NoTimestamp = crdt.MinTime
 
 // Record is one record of one partition. Its bytes (Key, Value, the headers and their values) belong to the reader that
-// returned it and are valid until that reader's next Next, Read or Poll, or its Recycle or Close, whichever comes first.
+// returned it and are valid until that reader's next Next, Read or Poll, or its Close, whichever comes first.
 // Clone a record to keep it longer.
 type Record struct {
 	// Offset is the record's place in its partition. Offsets rise, and may have gaps (transaction markers, aborted
