@@ -69,6 +69,8 @@ func (r *runner) batch(ctx context.Context) error {
 			r.own.end, r.own.at = crdt.MinTime, nil
 		}
 		w := &writer{ctx: ctx, outlet: r.outlet, g: g, epoch: r.cursor.Epoch, there: r.there, settled: g.Settled(r.own.end, r.own.at)}
+		w.gathered = spareRows.Get().(*gathered)
+		defer w.gathered.free()
 		defer r.tell(w, snap.Index, time.Now())
 		w.exposed = r.exposed == g.Outbox.Last
 		next := r.cursor
@@ -181,12 +183,10 @@ type writer struct {
 	// exposed says that readers may have seen an earlier try of this batch, so that what has gone since must be retracted. Those
 	// rows are dirty. blind says that there are more dirty rows than the batch lists: then every hidden row is retracted.
 	exposed, blind bool
-	rows           []job.Row
-	keys           []byte       // what rows point into
-	values         []crdt.Value // the same
-	sent           int
-	lastWindow     int // rows of the last window of the plan that has any
-	lost           lost
+	*gathered
+	sent       int
+	lastWindow int // rows of the last window of the plan that has any
+	lost       lost
 	// writing is the time that the outlet has taken, scanning the time that it took to find the sessions that have ended.
 	writing, scanning time.Duration
 }
@@ -307,18 +307,10 @@ func (w *writer) put(row job.Row, retracted bool) error {
 	if w.there != nil && w.there.has(w.idOf(&row), rankOf(w.epoch, row.Revision, row.Complete || row.Hidden)) {
 		return nil
 	}
-	row.Key, row.KeyValues, row.Values = keep(&w.keys, row.Key), keep(&w.values, row.KeyValues), keep(&w.values, row.Values)
-	if w.rows = append(w.rows, row); len(w.rows) >= batchRows {
+	if w.keep(row); len(w.rows) >= batchRows {
 		return w.write()
 	}
 	return nil
-}
-
-// keep appends a list to a buffer, and returns the copy.
-func keep[T any](buffer *[]T, list []T) []T {
-	*buffer = append(*buffer, list...)
-	end := len(*buffer)
-	return (*buffer)[end-len(list) : end : end]
 }
 
 // write hands what was gathered to the outlet.
@@ -332,6 +324,6 @@ func (w *writer) write() error {
 	}
 	w.writing += time.Since(began)
 	w.sent += len(w.rows)
-	w.rows, w.keys, w.values = w.rows[:0], w.keys[:0], w.values[:0]
+	w.reset()
 	return nil
 }
