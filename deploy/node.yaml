@@ -136,9 +136,8 @@ kafka:
 # The worker, which reads sources and feeds the shards.
 #worker:
 #  memory: 256MiB              # limit for its memory; near it, the worker fetches less. 16MiB or more. Default: 256MiB
-#  flush_interval: 20ms        # how long records gather before they go to the shards; longer if flushes take long, shorter if they close a window. Default: 20ms
-                              # While logs have more records, they gather for up to a second, whatever this setting says. Records that
-                              # a read is waiting for, because it names them in `seen`, are flushed at once.
+#  flush_interval: 40ms        # how long records gather before they go to the shards; longer if flushes take long or logs have more records,
+                              # shorter if they close a window or are being read (docs/jobs.md). Not set: 40ms, or 200ms while nobody would notice
 #  empty_interval: 1s          # how often a shard hears of progress in a source that did not touch its keys. Default: 1s
 
 # Programs with functions that jobs call (`process` in a job's source). Put them on every node of every region, in one build: use

@@ -84,6 +84,16 @@ func (b *Batch) Len() int { return b.slots }
 // Size returns about how many bytes of memory the batch takes.
 func (b *Batch) Size() int { return b.bytes }
 
+// anyKey reports whether the key of any slot matches.
+func (b *Batch) anyKey(matches func(key []byte) bool) bool {
+	for head := 1; head <= len(b.words); head = b.next(head) {
+		if matches(b.key(head)) {
+			return true
+		}
+	}
+	return false
+}
+
 // Fold adds the record that o counted last.
 func (b *Batch) Fold(o *Operator) {
 	var c contribution

@@ -320,6 +320,18 @@ func (f *Feed) Moved(shard int) bool {
 	return false
 }
 
+// Gathered reports whether a shard's batch has a key that matches. The shard has that batch once it has reached the offset of the source.
+func (f *Feed) Gathered(shard int, matches func(key []byte) bool) (source crdt.Source, offset int64, ok bool) {
+	if f.foldWaiting(); f.batches[shard].anyKey(matches) {
+		for _, s := range f.sources {
+			if s.op.point.Offset > s.shards[shard].from.Offset {
+				return s.source, s.op.point.Offset, true
+			}
+		}
+	}
+	return crdt.Source{}, 0, false
+}
+
 // Unsent reports whether any shard's next Advance would move a source.
 func (f *Feed) Unsent(source crdt.Source) bool {
 	i, ok := f.find(source)

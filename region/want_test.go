@@ -1,13 +1,32 @@
 package region
 
 import (
+	"context"
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/router"
 )
+
+// fakeWorker is a router.Worker whose functions may be nil.
+type fakeWorker struct {
+	want      func(crdt.GenerationID, router.Wanted)
+	unflushed func(ctx context.Context, keys [][]byte) router.Wanted
+}
+
+func (w fakeWorker) Want(_ int, generation crdt.GenerationID, below router.Wanted) {
+	if w.want != nil {
+		w.want(generation, below)
+	}
+}
+
+func (w fakeWorker) Unflushed(ctx context.Context, _ int, _ crdt.GenerationID, keys [][]byte) router.Wanted {
+	if w.unflushed == nil {
+		return nil
+	}
+	return w.unflushed(ctx, keys)
+}
 
 // A read that names a record that its shard does not have yet has every node's worker told of it, and returns when it is there.
 func TestAReadHurriesWhatItWaitsFor(t *testing.T) {
@@ -16,11 +35,11 @@ func TestAReadHurriesWhatItWaitsFor(t *testing.T) {
 	source, want := f.source, f.next.Offset+1
 	told := make(chan int, 1000)
 	for i, n := range c.nodes {
-		n.node.env.Router.OnWanted(func(id keyspace.ShardID, generation crdt.GenerationID, w router.Wanted) {
+		n.node.env.Router.SetWorker(fakeWorker{want: func(generation crdt.GenerationID, w router.Wanted) {
 			if generation == f.id && w[source] == want {
 				told <- i
 			}
-		})
+		}})
 	}
 	rows := make(chan int, 1)
 	go func() {

@@ -111,7 +111,7 @@ var may = map[string][]string{
 	"cmd/watershed/internal/player": {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev"},
 	"cmd/watershed/internal/link": {"crdt", "keyspace", "log", "processor/job", "processor/worker", "proto", "region/group", "region/router",
 		"region/shard"},
-	"cmd/watershed/internal/parts": {"processor", "processor/catalog", "crdt", "keyspace", "log", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/worker", "region",
+	"cmd/watershed/internal/parts": {"processor", "processor/catalog", "crdt", "log", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/worker", "region",
 		"region/config", "region/coordinator", "region/router", "cmd/watershed/internal/link"},
 
 	"deploy": {},

@@ -43,12 +43,12 @@ func (t *task) lose(now time.Time) {
 	least := t.f.w.config.ParkAfter
 	if t.only >= 0 {
 		// This task holds up others only by the memory it uses. The shard's next task uses none before the shard answers.
-		if to := t.targets[t.only]; to.flying && now.Sub(to.flushed) >= 10*least && t.f.w.used.Load() >= t.f.w.config.Memory {
+		if to := t.targets[t.only]; to.flying != nil && now.Sub(to.flushed) >= 10*least && t.f.w.used.Load() >= t.f.w.config.Memory {
 			to.giveUp()
 		}
 		return
 	}
-	late := func(to *target) bool { return to.flying && now.Sub(to.flushed) >= least }
+	late := func(to *target) bool { return to.flying != nil && now.Sub(to.flushed) >= least }
 	if !slices.ContainsFunc(t.targets, late) || t.ending == nil && !t.full() {
 		return
 	}
@@ -60,7 +60,7 @@ func (t *task) lose(now time.Time) {
 		for _, o := range t.targets {
 			switch {
 			case o == to || t.feed.Parked(o.shard):
-			case o.flying:
+			case o.flying != nil:
 				others = append(others, max(o.took, now.Sub(o.flushed)))
 			default:
 				others = append(others, o.took)

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -34,6 +35,9 @@ type feeder struct {
 	// rejoined gets a value when the main task has one more shard to feed, and is to begin again for that.
 	rejoined chan struct{}
 	wanted   chan wanted // by the main task
+	reads    chan read   // the same
+	// reached is the main task's, or nil if none runs.
+	reached atomic.Pointer[time.Time]
 
 	mu struct {
 		sync.Mutex
@@ -85,7 +89,7 @@ func (f *feeder) expire(s crdt.Source, offset int64) {
 
 func newFeeder(w *Worker, j *job.Job, a Assigned) *feeder {
 	f := &feeder{w: w, job: j, id: a.Generation, origin: a.Origin, log: w.log(a.Origin), file: a.File, suffix: a.Suffix,
-		logger: w.logger.With("job", j.Name), rejoined: make(chan struct{}, 1), wanted: make(chan wanted, maxWanted)}
+		logger: w.logger.With("job", j.Name), rejoined: make(chan struct{}, 1), wanted: make(chan wanted, maxWanted), reads: make(chan read)}
 	if f.copied() {
 		f.logger = f.logger.With("of", a.Origin)
 	}

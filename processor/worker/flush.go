@@ -53,10 +53,11 @@ func (t *task) flushDue(ctx context.Context, group *errgroup.Group) {
 	if t.rest == nil && t.ending == nil && !t.full() && t.retraces() {
 		return // the next records come before the timer would
 	}
+	t.unseen = t.isUnseen(now)
 	next := time.Duration(-1)
 	var ready []*target
 	for _, to := range t.targets {
-		if to.flying || !t.feed.Moved(to.shard) || t.wakes(ctx, group, to) {
+		if to.flying != nil || !t.feed.Moved(to.shard) || t.wakes(ctx, group, to) {
 			continue
 		}
 		var due time.Duration
@@ -88,7 +89,7 @@ func (t *task) flushDue(ctx context.Context, group *errgroup.Group) {
 
 // flushed reports whether all shards, except those left behind, have taken what was read.
 func (t *task) flushed() bool {
-	return !slices.ContainsFunc(t.targets, func(to *target) bool { return to.flying || t.feed.Moved(to.shard) })
+	return !slices.ContainsFunc(t.targets, func(to *target) bool { return to.flying != nil || t.feed.Moved(to.shard) })
 }
 
 // untilSlot returns the wait from after until the next multiple of period. So all workers flush all shards at the same moments, and
@@ -125,7 +126,7 @@ func (t *task) send(ctx context.Context, group *errgroup.Group, to *target, now 
 		return
 	}
 	to.closing = to.closes && t.gathering(to).live
-	to.flying, to.urgent, to.closes, to.flushed, to.bytes = true, false, false, now, int64(size)
+	to.flying, to.urgent, to.closes, to.flushed, to.bytes = a, false, false, now, int64(size)
 	t.sent(to)
 	aside := t.side.flush(ctx, group)
 	trying, giveUp := context.WithCancel(ctx)
@@ -183,7 +184,7 @@ func sourcesOf(a *crdt.Advance) (out []crdt.Source) {
 // replied handles a shard's answer.
 func (t *task) replied(r reply) error {
 	to := t.targets[r.shard]
-	to.flying, to.bytes = false, 0
+	to.flying, to.bytes = nil, 0
 	to.note(time.Since(to.flushed))
 	t.yield(to, time.Now())
 	t.hold()

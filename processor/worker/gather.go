@@ -4,15 +4,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
 // gatherFor is the longest time that a shard's records gather while their logs have more.
 const gatherFor = time.Second
 
-// nearWithin is how long before its end, by the watermark, a window is about to close. A flush then waits nearWait longer.
-const nearWithin, nearWait = 20 * time.Millisecond, 40 * time.Millisecond
+// unseenFor is how many intervals records gather while nobody would see them sooner.
+const unseenFor = 5
 
 // gathering is what decides when a shard's batch is flushed. Times count from the shard's last flush.
 //
@@ -26,7 +25,7 @@ type gathering struct {
 	flushed  time.Time
 	live     bool // the batch may hold records of a log that was read to its end
 	closes   bool // see task.closeWindow
-	nears    bool // a window is about to close
+	unseen   bool // see task.isUnseen
 	room
 }
 
@@ -49,10 +48,12 @@ func (g gathering) due() time.Duration {
 	}
 	wait := pace(g.interval, g.took)
 	soon := untilSlot(g.flushed, wait)
-	if g.nears && g.live && !g.tight() { // a flush now would still be in progress then, and the window would wait for it
-		return soon + nearWait
-	}
-	if (g.live && !mutant.On("gathers-at-the-end")) || g.tight() {
+	switch {
+	case g.tight():
+		return soon
+	case g.live && g.unseen:
+		return untilSlot(g.flushed, unseenFor*g.interval)
+	case g.live && !mutant.On("gathers-at-the-end"):
 		return soon
 	}
 	return max(soon, untilSlot(g.flushed, max(gatherFor, wait)))
@@ -62,8 +63,15 @@ func (g gathering) due() time.Duration {
 func (t *task) gathering(to *target) gathering {
 	return gathering{
 		interval: t.f.w.config.FlushInterval, took: to.lately(), flushed: to.flushed,
-		live: t.ending != nil || !t.reached.Before(to.flushed), closes: to.closes, nears: t.nears, room: t.room(to),
+		live: t.ending != nil || !t.reached.Before(to.flushed), closes: to.closes, unseen: t.unseen && !to.urgent, room: t.room(to),
 	}
+}
+
+// isUnseen reports whether only reads that call Unflushed look at the task's records, and the task has served those lately. Folds and
+// triggers act on each record.
+func (t *task) isUnseen(now time.Time) bool {
+	j := t.f.job
+	return j.Fold == nil && !j.Trigger.Set() && now.Sub(t.unserved) > unservedFor && !t.f.w.config.Followed()
 }
 
 // closeWindow has all shards flushed at once if s is the last of the task's sources to pass the end of a window, since the window's
@@ -82,17 +90,6 @@ func (t *task) closeWindow(s *source, now time.Time) {
 	}
 }
 
-// nearsEnd reports whether the task's sources that hold a window open are all about to pass its end, and its rows are to be sent.
-func (t *task) nearsEnd() bool {
-	least, soon := int64(crdt.MaxTime), int64(crdt.MaxTime)
-	for _, s := range t.sources {
-		if s.state != idle {
-			least, soon = min(least, s.watch), min(soon, s.soon)
-		}
-	}
-	return len(t.f.job.Emit.Sinks) > 0 && soon > least
-}
-
 // Bounds on how long a task yields: a time, and its share of the time between two windows.
 const maxYield, yieldShare = 150 * time.Millisecond, 20
 
@@ -103,11 +100,11 @@ func yieldFor(took, apart time.Duration) time.Duration {
 }
 
 // yield makes the task pause when the last shard has answered the flush that closes a window. The window's rows are being sent
-// now, and small fetches and flushes would take the processors from them. A caller that waits for a record ends the pause.
+// now, and small fetches and flushes would take the processors from them. A read ends the pause, and while reads keep coming there is none.
 func (t *task) yield(to *target, now time.Time) {
 	closing := to.closing
 	to.closing = false
-	if closing && t.ending == nil && !slices.ContainsFunc(t.targets, func(o *target) bool {
+	if closing && t.ending == nil && now.Sub(t.asked) > time.Second && !slices.ContainsFunc(t.targets, func(o *target) bool {
 		return o.closing || o.closes && !t.feed.Parked(o.shard) || len(o.wanted) > 0
 	}) {
 		t.yields = now.Add(yieldFor(now.Sub(t.closed), t.apart))

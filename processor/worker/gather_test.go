@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -189,20 +190,32 @@ func TestATaskYieldsToTheRowsOfAWindow(t *testing.T) {
 	}
 }
 
-// TestAFlushWaitsForAWindowThatIsAboutToClose: it waits only if no source is further from the end, and only for a moment.
-func TestAFlushWaitsForAWindowThatIsAboutToClose(t *testing.T) {
-	k := &task{f: &feeder{job: &job.Job{Emit: job.Emit{Sinks: []job.Sink{job.KafkaSink{}}}}}}
-	near, passed, far, silent := &source{watch: 0, soon: 5}, &source{watch: 5, soon: 5}, &source{}, &source{state: idle}
-	for i, c := range []struct {
-		sources []*source
-		want    bool
-	}{{[]*source{near, passed, silent}, true}, {[]*source{near, far}, false}, {[]*source{passed}, false}, {[]*source{silent}, false}} {
-		if k.sources = c.sources; k.nearsEnd() != c.want {
-			t.Errorf("case %d: a window is about to close: %v", i, !c.want)
+// TestUnseenRecordsGatherLonger: only while nobody but served reads would see them, and while memory lasts.
+func TestUnseenRecordsGatherLonger(t *testing.T) {
+	now := time.Unix(1000, 0)
+	for name, change := range map[string]func(k *task){
+		"":                 func(*task) {},
+		"a follower":       func(k *task) { k.f.w.config.Followed = func() bool { return true } },
+		"a fold":           func(k *task) { k.f.job.Fold = new(job.Fold) },
+		"a trigger":        func(k *task) { k.f.job.Trigger.Every = 1 },
+		"an unserved read": func(k *task) { k.unserved = now.Add(-time.Second) },
+		"a window's end":   func(k *task) { k.hurry() },
+		"little memory":    func(k *task) { k.f.w.used.Store(maxBatch) },
+	} {
+		w := &Worker{config: Config{FlushInterval: time.Second, Memory: maxBatch, Followed: func() bool { return false }}}
+		j, err := job.Parse("job", []byte(jobFile))
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	g := gathering{interval: time.Second, flushed: time.Unix(1000, 0), live: true, nears: true, room: room{most: maxBatch, memory: maxBatch}}
-	if due := g.due(); due != time.Second+nearWait {
-		t.Errorf("the flush is due after %v", due)
+		k := &task{f: &feeder{w: w, job: j}, feed: processor.NewFeed(j, generation, "a", 1), batch: maxBatch, reached: now, targets: []*target{{flushed: now}}}
+		change(k)
+		k.unseen = k.isUnseen(now)
+		want := time.Second
+		if name == "" {
+			want *= unseenFor
+		}
+		if due := k.gathering(k.targets[0]).due(); due != want {
+			t.Errorf("%q: the flush is due after %v, want %v", name, due, want)
+		}
 	}
 }

@@ -94,7 +94,7 @@ func (t *task) expire() error {
 		if h, here := t.f.w.region.Horizon(to.shard, t.f.id); here {
 			to.horizon = max(to.horizon, h)
 		}
-		if !t.feed.Expire(to.shard, to.horizon, to.flying) {
+		if !t.feed.Expire(to.shard, to.horizon, to.flying != nil) {
 			return errAgain
 		}
 	}
@@ -150,7 +150,7 @@ func (t *task) wakes(ctx context.Context, group *errgroup.Group, to *target) boo
 
 // tellIdle tells a shard which sources are idle, once the shard has reached their points.
 func (t *task) tellIdle(ctx context.Context, group *errgroup.Group, to *target) {
-	if to.telling || to.flying || t.feed.Parked(to.shard) || t.feed.Moved(to.shard) {
+	if to.telling || to.flying != nil || t.feed.Parked(to.shard) || t.feed.Moved(to.shard) {
 		return
 	}
 	again := time.Since(to.toldAt) >= toldFor

@@ -34,23 +34,26 @@ type task struct {
 	only   int // the parked shard that this task catches up; -1 for the main task
 	logger hclog.Logger
 
-	feed    *processor.Feed
-	sources []*source
-	inputs  map[key]*source
-	waiting []crdt.Source // left out for now: another region is ahead in them
-	targets []*target     // by shard
-	side    side
-	batch   int           // bytes that a shard's batch may grow to
-	rest    *fetched      // the rest of a poll that filled a batch; nil for none
-	held    int64         // bytes that this task holds of the worker's memory
-	ending  error         // if not nil, nothing more is read, and the task ends with it when the shards have taken what was read
-	broken  []halted      // logs that can't be read on: their sources stop when the task ends so
-	judged  time.Time     // when idle sources were last looked for
-	reached time.Time     // when a poll last reached the end of its log
-	closed  time.Time     // when shards were last flushed because a window closed
-	apart   time.Duration // between the last two of those times
-	nears   bool          // see nearsEnd
-	yields  time.Time     // until when it neither reads nor flushes; see yield
+	feed     *processor.Feed
+	sources  []*source
+	inputs   map[key]*source
+	waiting  []crdt.Source // left out for now: another region is ahead in them
+	targets  []*target     // by shard
+	side     side
+	batch    int           // bytes that a shard's batch may grow to
+	rest     *fetched      // the rest of a poll that filled a batch; nil for none
+	held     int64         // bytes that this task holds of the worker's memory
+	ending   error         // if not nil, nothing more is read, and the task ends with it when the shards have taken what was read
+	broken   []halted      // logs that can't be read on: their sources stop when the task ends so
+	judged   time.Time     // when idle sources were last looked for
+	reached  time.Time     // when a poll last reached the end of its log
+	closed   time.Time     // when shards were last flushed because a window closed
+	apart    time.Duration // between the last two of those times
+	yields   time.Time     // until when it neither reads nor flushes; see yield
+	spent    time.Time     // until when the flushes for reads have used up their allowance; see affords
+	asked    time.Time     // when a read last asked
+	unserved time.Time     // when a read last had to do without records that a batch may hold
+	unseen   bool          // see isUnseen
 
 	readers map[int]Reader // by input
 	askers  map[int]*asker // by input; nil for one without a function
@@ -81,7 +84,6 @@ type source struct {
 	shut     string     // why its log can't be opened
 	trouble  string     // why its log could not be read on, until records come again
 	watch    int64      // the last window end that its watermark had passed when a flush was last considered
-	soon     int64      // the same, of a watermark that is nearWithin later
 	silence
 	state rest // as of task.judged
 }
@@ -93,7 +95,7 @@ type target struct {
 	flushed time.Time
 	took    time.Duration         // of the last flush
 	before  time.Duration         // of the one before
-	flying  bool                  // an Advance is in progress
+	flying  *crdt.Advance         // the Advance in progress; nil for none
 	wanted  map[crdt.Source]int64 // offsets below which somebody waits for records
 	giveUp  func()                // cancels the Advance, so that the shard is left behind
 	urgent  bool                  // the next flush has to tell the shard of progress
@@ -175,6 +177,8 @@ func (t *task) loop(ctx context.Context, group *errgroup.Group, changed <-chan s
 	defer slow.Stop()
 	if t.only >= 0 {
 		t.settle(ctx, group) // it may have nothing to do
+	} else {
+		defer t.f.reached.Store(nil)
 	}
 	for {
 		in := t.fetched
@@ -184,8 +188,9 @@ func (t *task) loop(ctx context.Context, group *errgroup.Group, changed <-chan s
 		var written <-chan struct{}
 		var rejoined <-chan struct{}
 		var wanted <-chan wanted
+		var reads <-chan read
 		if t.only < 0 {
-			rejoined, wanted = t.f.rejoined, t.f.wanted
+			rejoined, wanted, reads = t.f.rejoined, t.f.wanted, t.f.reads
 		}
 		if size := t.side.bytes.Load(); t.side.gathered >= sideBatch || size > 0 && t.full() {
 			written = t.side.flush(ctx, group)
@@ -202,6 +207,8 @@ func (t *task) loop(ctx context.Context, group *errgroup.Group, changed <-chan s
 			t.end(errAgain)
 		case x := <-wanted:
 			t.want(x)
+		case x := <-reads:
+			x.answer <- t.unflushed(x, time.Now())
 		case err := <-t.failed:
 			return err
 		case o := <-t.opened:
@@ -219,22 +226,28 @@ func (t *task) loop(ctx context.Context, group *errgroup.Group, changed <-chan s
 			t.settle(ctx, group)
 		}
 		if err == nil {
-			err = t.expire()
-		}
-		if err == nil {
-			err = t.take()
-		}
-		if err == nil {
-			err = t.retreat()
-		}
-		if err == nil && t.ending != nil && t.flushed() {
-			err = t.finish()
+			err = t.proceed()
 		}
 		if err != nil {
 			return err
 		}
 		t.flushDue(ctx, group)
 	}
+}
+
+// proceed does what any event may have made possible, except flushing.
+func (t *task) proceed() error {
+	err := t.expire()
+	if err == nil {
+		err = t.take()
+	}
+	if err == nil {
+		err = t.retreat()
+	}
+	if err == nil && t.ending != nil && t.flushed() {
+		err = t.finish()
+	}
+	return err
 }
 
 // end makes the task stop reading, and end with err when the shards have taken what was read: it costs less to wait for
@@ -311,7 +324,7 @@ func (t *task) take() error {
 		s.take(b.Next) // transaction markers may follow its last record
 		s.trouble = ""
 		if b.Next >= b.End {
-			t.reached = now
+			t.reach(now)
 		}
 	}
 	close(f.ack)
@@ -363,11 +376,6 @@ func (t *task) moved(s *source, now time.Time) {
 		s.watch = w
 		t.hurry()
 		t.closeWindow(s, now)
-	}
-	ahead := nearWithin.Milliseconds()
-	if soon := t.f.job.Window.LastEnd(min(p.Watermark, crdt.MaxTime-ahead) + ahead); soon != s.soon || t.nears {
-		s.soon = soon
-		t.nears = t.nearsEnd()
 	}
 }
 

@@ -20,12 +20,7 @@ const maxWanted = 64
 // Want flushes a shard's batch as soon as it holds the records of its sources below some offsets, without waiting for more.
 // It returns at once, and does nothing for sources that another worker reads.
 func (w *Worker) Want(shard int, generation crdt.GenerationID, below map[crdt.Source]int64) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for of, f := range w.mu.feeders {
-		if of.generation != generation {
-			continue
-		}
+	for _, f := range w.feedersOf(generation) {
 		select {
 		case f.wanted <- wanted{shard, below}:
 		default:

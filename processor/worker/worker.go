@@ -135,11 +135,15 @@ type Config struct {
 	Group  string // consumer group for committing the lag, before "-JOB" and Assigned.Suffix; "" commits none
 
 	Memory        int64         // bytes of batches and of Advances in progress, over all jobs (default 256 MiB)
-	FlushInterval time.Duration // how long records may wait for their flush (default 10 ms)
+	FlushInterval time.Duration // how long records may wait for their flush (default 40 ms)
 	EmptyInterval time.Duration // how often a shard hears of progress that touched none of its keys (default 1 s)
 	ParkAfter     time.Duration // how long reading waits, at least, for a shard that takes no writes before it leaves the shard behind (default 2 s)
 	// LookAgainEvery is how often logs that did not fit are checked again (default 30 s).
 	LookAgainEvery time.Duration
+
+	// Followed reports whether somebody sees the shards without calling Unflushed, as watchers and other regions do. While nobody
+	// does, records gather for longer. Default: always.
+	Followed func() bool
 
 	// Functions calls the user functions that jobs name. Without it sources with a function wait.
 	Functions processor.Functions
@@ -164,11 +168,14 @@ func (c Config) withDefaults() Config {
 	for _, d := range []struct {
 		field    *time.Duration
 		fallback time.Duration
-	}{{&c.FlushInterval, 10 * time.Millisecond}, {&c.EmptyInterval, time.Second}, {&c.ParkAfter, 2 * time.Second},
+	}{{&c.FlushInterval, 40 * time.Millisecond}, {&c.EmptyInterval, time.Second}, {&c.ParkAfter, 2 * time.Second},
 		{&c.LookAgainEvery, 30 * time.Second}} {
 		if *d.field <= 0 {
 			*d.field = d.fallback
 		}
+	}
+	if c.Followed == nil {
+		c.Followed = func() bool { return true }
 	}
 	c.Logger = cmp.Or(c.Logger, hclog.NewNullLogger())
 	if c.Metrics == nil {
@@ -272,6 +279,18 @@ func (w *Worker) take(ctx context.Context, all *sync.WaitGroup, as []Assigned) {
 			delete(w.mu.feeders, g)
 		}
 	}
+}
+
+// feedersOf returns a generation's feeders: one for each origin that the worker reads.
+func (w *Worker) feedersOf(generation crdt.GenerationID) (out []*feeder) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for of, f := range w.mu.feeders {
+		if of.generation == generation {
+			out = append(out, f)
+		}
+	}
+	return out
 }
 
 func (w *Worker) report() []Report {

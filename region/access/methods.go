@@ -109,6 +109,7 @@ var Methods = map[string]Row{
 	shard + "Observe":     {Least: secure.Node},
 	shard + "Alter":       {Least: secure.Node},
 	shard + "Want":        {Least: secure.Node},
+	shard + "Unflushed":   {Least: secure.Node},
 	shard + "Placement":   {Least: secure.Node},
 	shard + "ReadTable":   {Least: secure.Node, From: Holder},
 

@@ -167,7 +167,7 @@ func (k *checker) login(path string, s *SASL, encrypted bool) {
 
 func (k *checker) tuning(c Config) {
 	duration := func(path string, d Duration, low, top time.Duration) {
-		if d != 0 || !strings.HasPrefix(path, "raft.") { // Raft has defaults of its own
+		if d != 0 || !strings.HasPrefix(path, "raft.") && path != "worker.flush_interval" { // Raft and the worker have defaults of their own
 			between(k, path, d.D(), low, top)
 		}
 	}

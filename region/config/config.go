@@ -114,7 +114,8 @@ type SASL struct {
 
 // Worker bounds what the node's worker does.
 type Worker struct {
-	Memory        Size     `yaml:"memory,omitempty"`
+	Memory Size `yaml:"memory,omitempty"`
+	// FlushInterval is how long records gather. Zero leaves that to the worker.
 	FlushInterval Duration `yaml:"flush_interval,omitempty"`
 	// EmptyInterval is how often points that moved without a contribution are sent.
 	EmptyInterval Duration `yaml:"empty_interval,omitempty"`
@@ -205,7 +206,6 @@ type Log struct {
 
 // Defaults returns c with the fields that were not given filled in.
 func (c Config) Defaults() Config {
-	or(&c.Worker.FlushInterval, Duration(20*time.Millisecond))
 	or(&c.Worker.EmptyInterval, Duration(time.Second))
 	or(&c.Raft.Commit, Duration(time.Second))
 	or(&c.Raft.Propose, Duration(10*time.Second))

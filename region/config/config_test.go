@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -33,7 +32,7 @@ func TestParseFillsInDefaults(t *testing.T) {
 		t.Fatal(err)
 	}
 	if c.Owner != "a" || c.Listen.GRPC != "127.0.0.1:2" ||
-		c.Worker.Memory != 256<<20 || c.Worker.FlushInterval.D() != 20*time.Millisecond || c.Log.Level != "info" {
+		c.Worker.Memory != 256<<20 || c.Worker.FlushInterval != 0 || c.Log.Level != "info" {
 		t.Fatalf("%+v", c)
 	}
 	if err := c.Validate(); err != nil {

@@ -51,11 +51,13 @@ type Options struct {
 
 // Router reaches the leaders of this region's shards. It is safe for concurrent use.
 type Router struct {
-	o       Options
-	lanes   lanes
-	layout  atomic.Pointer[Layout]
-	wanted  atomic.Pointer[func(id keyspace.ShardID, generation crdt.GenerationID, w Wanted)]
-	leaders []atomic.Pointer[group.Member] // who led a shard that is not here, when it was last called
+	o         Options
+	lanes     lanes
+	layout    atomic.Pointer[Layout]
+	worker    atomic.Pointer[Worker]
+	followers followers
+	askers    askers
+	leaders   []atomic.Pointer[group.Member] // who led a shard that is not here, when it was last called
 }
 
 // New returns a Router.

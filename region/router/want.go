@@ -17,15 +17,21 @@ const wantWithin = 500 * time.Millisecond
 // Wanted are the offsets below which somebody waits for the records of sources.
 type Wanted = map[crdt.Source]int64
 
-// OnWanted sets the function, this node's worker's, that is told which records readers wait for. It must not block.
-func (r *Router) OnWanted(tell func(id keyspace.ShardID, generation crdt.GenerationID, w Wanted)) {
-	r.wanted.Store(&tell)
+// Worker is what reads ask of a node's worker.
+type Worker interface {
+	// Want says that somebody waits until a shard has taken records. It must not block.
+	Want(shard int, generation crdt.GenerationID, below Wanted)
+	// Unflushed flushes the records of the keys that the worker holds, and returns the offsets at which the shard has them.
+	Unflushed(ctx context.Context, shard int, generation crdt.GenerationID, keys [][]byte) Wanted
 }
+
+// SetWorker sets this node's worker.
+func (r *Router) SetWorker(w Worker) { r.worker.Store(&w) }
 
 // Wanted tells this node's worker that somebody waits until a shard has taken records.
 func (r *Router) Wanted(id keyspace.ShardID, generation crdt.GenerationID, w Wanted) {
-	if tell := r.wanted.Load(); tell != nil {
-		(*tell)(id, generation, w)
+	if worker := r.worker.Load(); worker != nil {
+		(*worker).Want(int(id), generation, w)
 	}
 }
 

@@ -84,6 +84,7 @@ func (fs *feeds) join(s *Server, w *watch) (leave func()) {
 		deaf := f.replica.Observe(f.observe)
 		f.stop = clock.Beside(context.Background(), func(ctx context.Context) {
 			defer deaf()
+			defer clock.Beside(ctx, s.follow)()
 			f.run(ctx)
 		})
 	}

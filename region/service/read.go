@@ -150,24 +150,13 @@ func await(ctx context.Context, r *replica.Replica, within time.Duration, wanted
 // reflects waits until a shard has reached the points that a client has seen elsewhere, or knows to be in the logs. Workers
 // flush what they have read up to there at once.
 func (s *Server) reflects(ctx context.Context, r *replica.Replica, id crdt.GenerationID, seen []*watershedv1.SourcePoint) error {
-	reached := func(st *shard.State) bool {
-		g := st.Generation(id)
-		for _, p := range seen {
-			if g == nil {
-				return false
-			}
-			if at, ok := g.SourceState(fromSource(p)); !ok || at.Point.Offset < p.GetOffset() {
-				return false
-			}
-		}
-		return true
-	}
-	if reached(r.State()) {
-		return nil
-	}
 	w := router.Wanted{}
 	for _, p := range seen {
-		w[fromSource(p)] = p.GetOffset()
+		w[fromSource(p)] = max(w[fromSource(p)], p.GetOffset())
+	}
+	reached := reaches(id, w)
+	if reached(r.State()) {
+		return nil
 	}
 	stop := clock.Beside(ctx, func(ctx context.Context) { s.o.Router.Want(ctx, r.Shard(), id, w) })
 	defer stop()
@@ -175,6 +164,22 @@ func (s *Server) reflects(ctx context.Context, r *replica.Replica, id crdt.Gener
 		return status.Errorf(codes.Unavailable, "shard %d has not reached the points that the client has seen", r.Shard())
 	}
 	return nil
+}
+
+// reaches returns the test whether a shard has taken the wanted records of a generation.
+func reaches(id crdt.GenerationID, w router.Wanted) func(*shard.State) bool {
+	return func(st *shard.State) bool {
+		g := st.Generation(id)
+		for source, offset := range w {
+			if g == nil {
+				return false
+			}
+			if at, ok := g.SourceState(source); !ok || at.Point.Offset < offset {
+				return false
+			}
+		}
+		return true
+	}
 }
 
 // readHere passes on a shard's answer from this node's replica. It keeps a snapshot until the last part is taken.
@@ -225,6 +230,7 @@ func (s *Server) readHere(ctx context.Context, r *replica.Replica, q *query, out
 // readShard passes on a shard's answer with the requested consistency, from any node that can give it.
 func (s *Server) readShard(ctx context.Context, id keyspace.ShardID, q *query, out func(part) error) error {
 	if q.sel.local {
+		s.o.Router.Follow()
 		if here := s.o.Router.Replica(id); here != nil {
 			return s.readHere(ctx, here, q, out)
 		}
@@ -255,7 +261,7 @@ func (s *Server) reach(ctx context.Context, id keyspace.ShardID, q *query) (
 	err = s.o.Router.AtLeader(search, id, func(try context.Context, here *replica.Replica, there *grpc.ClientConn) error {
 		stream = nil
 		if here != nil {
-			return here.Linearizable(try)
+			return s.current(try, here, q, func() error { return here.Linearizable(try) })
 		}
 		reading, stop := context.WithCancel(router.Testify(ctx, s.o.Router.Replica(id)))
 		inTime := context.AfterFunc(try, stop)

@@ -145,7 +145,7 @@ func (s shardService) Read(in *regionv1.ReadRequest, stream regionv1.ShardServic
 		return err
 	}
 	if !q.sel.local {
-		if err := r.LinearizableFor(ctx, router.Witness(ctx)); err != nil {
+		if err := s.current(ctx, r, q, func() error { return r.LinearizableFor(ctx, router.Witness(ctx)) }); err != nil {
 			return err
 		}
 	}

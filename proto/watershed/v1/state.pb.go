@@ -24,7 +24,8 @@ const (
 )
 
 // Consistency of a read. LINEARIZABLE reflects every flush that this region acknowledged for the shard before the call;
-// it says nothing of other regions. LOCAL is answered by any replica and says how stale it is.
+// it says nothing of other regions. Workers flush what they hold of its keys first, if they can do so within moments.
+// LOCAL is answered by any replica and says how stale it is.
 type Consistency int32
 
 const (

@@ -11,7 +11,6 @@ import (
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/link"
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/remote"
 	"github.com/watershed-db/watershed/processor/worker"
@@ -87,19 +86,23 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 		}},
 		Kafka: client, Copies: n.kafka.copies(client), Shards: n.config.Shards, Group: fmt.Sprintf("watershed-%s", n.config.Deployment),
 		Memory: int64(n.config.Worker.Memory), FlushInterval: n.config.Worker.FlushInterval.D(),
-		EmptyInterval: n.config.Worker.EmptyInterval.D(),
-		Catalogs:      n.catalogs.Of,
-		Functions:     n.processors, Logger: env.Logger, Metrics: worker.NewMetrics(env.Registerer),
+		EmptyInterval: n.config.Worker.EmptyInterval.D(), Followed: func() bool { return n.followed(env.Router) },
+		Catalogs:  n.catalogs.Of,
+		Functions: n.processors, Logger: env.Logger, Metrics: worker.NewMetrics(env.Registerer),
 	})
 	if err != nil {
 		return err
 	}
 	env.Bounds.Show("worker_memory_bytes", w.Memory, w.Used, nil)
 	env.Registerer.MustRegister(w)
-	env.Router.OnWanted(func(id keyspace.ShardID, generation crdt.GenerationID, below map[crdt.Source]int64) {
-		w.Want(int(id), generation, below)
-	})
+	env.Router.SetWorker(w)
 	return w.Run(ctx)
+}
+
+// followed implements worker.Config.Followed. A flush interval that is set holds always, and other regions follow all the time.
+func (n *Node) followed(r *router.Router) bool {
+	joined := r.State(0).Registry().RegionAt() != crdt.GenerationID{}
+	return n.config.Worker.FlushInterval != 0 || len(n.config.Regions) > 1 || joined || r.Followed()
 }
 
 // Formats returns the versions of what the parts store, by name.

@@ -361,6 +361,110 @@ func (*WantResponse) Descriptor() ([]byte, []int) {
 	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{3}
 }
 
+type UnflushedRequest struct {
+	state         protoimpl.MessageState   `protogen:"open.v1"`
+	Deployment    string                   `protobuf:"bytes,1,opt,name=deployment,proto3" json:"deployment,omitempty"`
+	Reads         []*UnflushedRequest_Read `protobuf:"bytes,2,rep,name=reads,proto3" json:"reads,omitempty"`
+	Followed      bool                     `protobuf:"varint,3,opt,name=followed,proto3" json:"followed,omitempty"` // the sender serves watchers or local reads, which see only what is flushed
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnflushedRequest) Reset() {
+	*x = UnflushedRequest{}
+	mi := &file_watershed_region_v1_region_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnflushedRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnflushedRequest) ProtoMessage() {}
+
+func (x *UnflushedRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_region_v1_region_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnflushedRequest.ProtoReflect.Descriptor instead.
+func (*UnflushedRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *UnflushedRequest) GetDeployment() string {
+	if x != nil {
+		return x.Deployment
+	}
+	return ""
+}
+
+func (x *UnflushedRequest) GetReads() []*UnflushedRequest_Read {
+	if x != nil {
+		return x.Reads
+	}
+	return nil
+}
+
+func (x *UnflushedRequest) GetFollowed() bool {
+	if x != nil {
+		return x.Followed
+	}
+	return false
+}
+
+type UnflushedResponse struct {
+	state         protoimpl.MessageState     `protogen:"open.v1"`
+	Flushes       []*UnflushedResponse_Flush `protobuf:"bytes,1,rep,name=flushes,proto3" json:"flushes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnflushedResponse) Reset() {
+	*x = UnflushedResponse{}
+	mi := &file_watershed_region_v1_region_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnflushedResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnflushedResponse) ProtoMessage() {}
+
+func (x *UnflushedResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_region_v1_region_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnflushedResponse.ProtoReflect.Descriptor instead.
+func (*UnflushedResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *UnflushedResponse) GetFlushes() []*UnflushedResponse_Flush {
+	if x != nil {
+		return x.Flushes
+	}
+	return nil
+}
+
 type PointsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Deployment    string                 `protobuf:"bytes,1,opt,name=deployment,proto3" json:"deployment,omitempty"`
@@ -372,7 +476,7 @@ type PointsRequest struct {
 
 func (x *PointsRequest) Reset() {
 	*x = PointsRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[4]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -384,7 +488,7 @@ func (x *PointsRequest) String() string {
 func (*PointsRequest) ProtoMessage() {}
 
 func (x *PointsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[4]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -397,7 +501,7 @@ func (x *PointsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PointsRequest.ProtoReflect.Descriptor instead.
 func (*PointsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{4}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PointsRequest) GetDeployment() string {
@@ -436,7 +540,7 @@ type PointsResponse struct {
 
 func (x *PointsResponse) Reset() {
 	*x = PointsResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[5]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -448,7 +552,7 @@ func (x *PointsResponse) String() string {
 func (*PointsResponse) ProtoMessage() {}
 
 func (x *PointsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[5]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -461,7 +565,7 @@ func (x *PointsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PointsResponse.ProtoReflect.Descriptor instead.
 func (*PointsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{5}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *PointsResponse) GetFrontier() []byte {
@@ -524,7 +628,7 @@ type AdvanceRequest struct {
 
 func (x *AdvanceRequest) Reset() {
 	*x = AdvanceRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[6]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -536,7 +640,7 @@ func (x *AdvanceRequest) String() string {
 func (*AdvanceRequest) ProtoMessage() {}
 
 func (x *AdvanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[6]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -549,7 +653,7 @@ func (x *AdvanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceRequest.ProtoReflect.Descriptor instead.
 func (*AdvanceRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{6}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *AdvanceRequest) GetDeployment() string {
@@ -585,7 +689,7 @@ type AdvanceResponse struct {
 
 func (x *AdvanceResponse) Reset() {
 	*x = AdvanceResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[7]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -597,7 +701,7 @@ func (x *AdvanceResponse) String() string {
 func (*AdvanceResponse) ProtoMessage() {}
 
 func (x *AdvanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[7]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -610,7 +714,7 @@ func (x *AdvanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceResponse.ProtoReflect.Descriptor instead.
 func (*AdvanceResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{7}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *AdvanceResponse) GetOutcome() Outcome {
@@ -652,7 +756,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[8]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -664,7 +768,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[8]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -677,7 +781,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{8}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ProposeRequest) GetDeployment() string {
@@ -710,7 +814,7 @@ type ProposeResponse struct {
 
 func (x *ProposeResponse) Reset() {
 	*x = ProposeResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[9]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -722,7 +826,7 @@ func (x *ProposeResponse) String() string {
 func (*ProposeResponse) ProtoMessage() {}
 
 func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[9]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -735,7 +839,7 @@ func (x *ProposeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeResponse.ProtoReflect.Descriptor instead.
 func (*ProposeResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{9}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ProposeResponse) GetResult() *Result {
@@ -756,7 +860,7 @@ type ProposeManyRequest struct {
 
 func (x *ProposeManyRequest) Reset() {
 	*x = ProposeManyRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[10]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -768,7 +872,7 @@ func (x *ProposeManyRequest) String() string {
 func (*ProposeManyRequest) ProtoMessage() {}
 
 func (x *ProposeManyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[10]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -781,7 +885,7 @@ func (x *ProposeManyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeManyRequest.ProtoReflect.Descriptor instead.
 func (*ProposeManyRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{10}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ProposeManyRequest) GetDeployment() string {
@@ -816,7 +920,7 @@ type Proposal struct {
 
 func (x *Proposal) Reset() {
 	*x = Proposal{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[11]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -828,7 +932,7 @@ func (x *Proposal) String() string {
 func (*Proposal) ProtoMessage() {}
 
 func (x *Proposal) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[11]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -841,7 +945,7 @@ func (x *Proposal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Proposal.ProtoReflect.Descriptor instead.
 func (*Proposal) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{11}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Proposal) GetId() uint64 {
@@ -874,7 +978,7 @@ type ProposeManyResponse struct {
 
 func (x *ProposeManyResponse) Reset() {
 	*x = ProposeManyResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[12]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -886,7 +990,7 @@ func (x *ProposeManyResponse) String() string {
 func (*ProposeManyResponse) ProtoMessage() {}
 
 func (x *ProposeManyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[12]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -899,7 +1003,7 @@ func (x *ProposeManyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeManyResponse.ProtoReflect.Descriptor instead.
 func (*ProposeManyResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{12}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ProposeManyResponse) GetAnswers() []*ProposalAnswer {
@@ -920,7 +1024,7 @@ type ProposalAnswer struct {
 
 func (x *ProposalAnswer) Reset() {
 	*x = ProposalAnswer{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[13]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -932,7 +1036,7 @@ func (x *ProposalAnswer) String() string {
 func (*ProposalAnswer) ProtoMessage() {}
 
 func (x *ProposalAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[13]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -945,7 +1049,7 @@ func (x *ProposalAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposalAnswer.ProtoReflect.Descriptor instead.
 func (*ProposalAnswer) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{13}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ProposalAnswer) GetId() uint64 {
@@ -986,7 +1090,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[14]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -998,7 +1102,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[14]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1011,7 +1115,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{14}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Result) GetIndex() uint64 {
@@ -1081,7 +1185,7 @@ type ReadRequest struct {
 
 func (x *ReadRequest) Reset() {
 	*x = ReadRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[15]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1093,7 +1197,7 @@ func (x *ReadRequest) String() string {
 func (*ReadRequest) ProtoMessage() {}
 
 func (x *ReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[15]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1106,7 +1210,7 @@ func (x *ReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRequest.ProtoReflect.Descriptor instead.
 func (*ReadRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{15}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ReadRequest) GetDeployment() string {
@@ -1143,7 +1247,7 @@ type ReadResponse struct {
 
 func (x *ReadResponse) Reset() {
 	*x = ReadResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[16]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1155,7 +1259,7 @@ func (x *ReadResponse) String() string {
 func (*ReadResponse) ProtoMessage() {}
 
 func (x *ReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[16]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1168,7 +1272,7 @@ func (x *ReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResponse.ProtoReflect.Descriptor instead.
 func (*ReadResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{16}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ReadResponse) GetState() *v1.ShardState {
@@ -1214,7 +1318,7 @@ type ReadTableRequest struct {
 
 func (x *ReadTableRequest) Reset() {
 	*x = ReadTableRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[17]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1226,7 +1330,7 @@ func (x *ReadTableRequest) String() string {
 func (*ReadTableRequest) ProtoMessage() {}
 
 func (x *ReadTableRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[17]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1239,7 +1343,7 @@ func (x *ReadTableRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadTableRequest.ProtoReflect.Descriptor instead.
 func (*ReadTableRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{17}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ReadTableRequest) GetDeployment() string {
@@ -1303,7 +1407,7 @@ type ReadTableResponse struct {
 
 func (x *ReadTableResponse) Reset() {
 	*x = ReadTableResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[18]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1315,7 +1419,7 @@ func (x *ReadTableResponse) String() string {
 func (*ReadTableResponse) ProtoMessage() {}
 
 func (x *ReadTableResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[18]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1328,7 +1432,7 @@ func (x *ReadTableResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadTableResponse.ProtoReflect.Descriptor instead.
 func (*ReadTableResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{18}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ReadTableResponse) GetValues() []*v1.TableValue {
@@ -1370,7 +1474,7 @@ type StandRequest struct {
 
 func (x *StandRequest) Reset() {
 	*x = StandRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[19]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1382,7 +1486,7 @@ func (x *StandRequest) String() string {
 func (*StandRequest) ProtoMessage() {}
 
 func (x *StandRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[19]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1395,7 +1499,7 @@ func (x *StandRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StandRequest.ProtoReflect.Descriptor instead.
 func (*StandRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{19}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *StandRequest) GetDeployment() string {
@@ -1431,7 +1535,7 @@ type StandResponse struct {
 
 func (x *StandResponse) Reset() {
 	*x = StandResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[20]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1443,7 +1547,7 @@ func (x *StandResponse) String() string {
 func (*StandResponse) ProtoMessage() {}
 
 func (x *StandResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[20]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1456,7 +1560,7 @@ func (x *StandResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StandResponse.ProtoReflect.Descriptor instead.
 func (*StandResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{20}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *StandResponse) GetState() *v1.ShardState {
@@ -1496,7 +1600,7 @@ type ObserveRequest struct {
 
 func (x *ObserveRequest) Reset() {
 	*x = ObserveRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[21]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1508,7 +1612,7 @@ func (x *ObserveRequest) String() string {
 func (*ObserveRequest) ProtoMessage() {}
 
 func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[21]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1521,7 +1625,7 @@ func (x *ObserveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObserveRequest.ProtoReflect.Descriptor instead.
 func (*ObserveRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{21}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ObserveRequest) GetDeployment() string {
@@ -1540,7 +1644,7 @@ type ObserveResponse struct {
 
 func (x *ObserveResponse) Reset() {
 	*x = ObserveResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[22]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1552,7 +1656,7 @@ func (x *ObserveResponse) String() string {
 func (*ObserveResponse) ProtoMessage() {}
 
 func (x *ObserveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[22]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1565,7 +1669,7 @@ func (x *ObserveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObserveResponse.ProtoReflect.Descriptor instead.
 func (*ObserveResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{22}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ObserveResponse) GetGroups() []*GroupView {
@@ -1591,7 +1695,7 @@ type GroupView struct {
 
 func (x *GroupView) Reset() {
 	*x = GroupView{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[23]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1603,7 +1707,7 @@ func (x *GroupView) String() string {
 func (*GroupView) ProtoMessage() {}
 
 func (x *GroupView) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[23]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1616,7 +1720,7 @@ func (x *GroupView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupView.ProtoReflect.Descriptor instead.
 func (*GroupView) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{23}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *GroupView) GetShard() uint32 {
@@ -1678,7 +1782,7 @@ type Seat struct {
 
 func (x *Seat) Reset() {
 	*x = Seat{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[24]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1690,7 +1794,7 @@ func (x *Seat) String() string {
 func (*Seat) ProtoMessage() {}
 
 func (x *Seat) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[24]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1703,7 +1807,7 @@ func (x *Seat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Seat.ProtoReflect.Descriptor instead.
 func (*Seat) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{24}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Seat) GetNode() string {
@@ -1734,7 +1838,7 @@ type AlterRequest struct {
 
 func (x *AlterRequest) Reset() {
 	*x = AlterRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[25]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1746,7 +1850,7 @@ func (x *AlterRequest) String() string {
 func (*AlterRequest) ProtoMessage() {}
 
 func (x *AlterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[25]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1759,7 +1863,7 @@ func (x *AlterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterRequest.ProtoReflect.Descriptor instead.
 func (*AlterRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{25}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *AlterRequest) GetDeployment() string {
@@ -1812,7 +1916,7 @@ type AlterResponse struct {
 
 func (x *AlterResponse) Reset() {
 	*x = AlterResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1824,7 +1928,7 @@ func (x *AlterResponse) String() string {
 func (*AlterResponse) ProtoMessage() {}
 
 func (x *AlterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[26]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1837,7 +1941,7 @@ func (x *AlterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlterResponse.ProtoReflect.Descriptor instead.
 func (*AlterResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{26}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{28}
 }
 
 type PlacementRequest struct {
@@ -1852,7 +1956,7 @@ type PlacementRequest struct {
 
 func (x *PlacementRequest) Reset() {
 	*x = PlacementRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1864,7 +1968,7 @@ func (x *PlacementRequest) String() string {
 func (*PlacementRequest) ProtoMessage() {}
 
 func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[27]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1877,7 +1981,7 @@ func (x *PlacementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementRequest.ProtoReflect.Descriptor instead.
 func (*PlacementRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{27}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *PlacementRequest) GetDeployment() string {
@@ -1921,7 +2025,7 @@ type PlacementResponse struct {
 
 func (x *PlacementResponse) Reset() {
 	*x = PlacementResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1933,7 +2037,7 @@ func (x *PlacementResponse) String() string {
 func (*PlacementResponse) ProtoMessage() {}
 
 func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[28]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1946,7 +2050,7 @@ func (x *PlacementResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlacementResponse.ProtoReflect.Descriptor instead.
 func (*PlacementResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{28}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *PlacementResponse) GetTable() []byte {
@@ -1998,7 +2102,7 @@ type WorkerReport struct {
 
 func (x *WorkerReport) Reset() {
 	*x = WorkerReport{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2010,7 +2114,7 @@ func (x *WorkerReport) String() string {
 func (*WorkerReport) ProtoMessage() {}
 
 func (x *WorkerReport) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[29]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2023,7 +2127,7 @@ func (x *WorkerReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerReport.ProtoReflect.Descriptor instead.
 func (*WorkerReport) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{29}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *WorkerReport) GetDeployment() string {
@@ -2079,7 +2183,7 @@ type WorkerFunction struct {
 
 func (x *WorkerFunction) Reset() {
 	*x = WorkerFunction{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2091,7 +2195,7 @@ func (x *WorkerFunction) String() string {
 func (*WorkerFunction) ProtoMessage() {}
 
 func (x *WorkerFunction) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[30]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2104,7 +2208,7 @@ func (x *WorkerFunction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerFunction.ProtoReflect.Descriptor instead.
 func (*WorkerFunction) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{30}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *WorkerFunction) GetSignature() string {
@@ -2141,7 +2245,7 @@ type SourceReport struct {
 
 func (x *SourceReport) Reset() {
 	*x = SourceReport{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2153,7 +2257,7 @@ func (x *SourceReport) String() string {
 func (*SourceReport) ProtoMessage() {}
 
 func (x *SourceReport) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[31]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2166,7 +2270,7 @@ func (x *SourceReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceReport.ProtoReflect.Descriptor instead.
 func (*SourceReport) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{31}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *SourceReport) GetGeneration() []byte {
@@ -2264,7 +2368,7 @@ type Assignment struct {
 
 func (x *Assignment) Reset() {
 	*x = Assignment{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2276,7 +2380,7 @@ func (x *Assignment) String() string {
 func (*Assignment) ProtoMessage() {}
 
 func (x *Assignment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[32]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2289,7 +2393,7 @@ func (x *Assignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assignment.ProtoReflect.Descriptor instead.
 func (*Assignment) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{32}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Assignment) GetRevision() uint64 {
@@ -2326,7 +2430,7 @@ type JobAssignment struct {
 
 func (x *JobAssignment) Reset() {
 	*x = JobAssignment{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2338,7 +2442,7 @@ func (x *JobAssignment) String() string {
 func (*JobAssignment) ProtoMessage() {}
 
 func (x *JobAssignment) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[33]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2351,7 +2455,7 @@ func (x *JobAssignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobAssignment.ProtoReflect.Descriptor instead.
 func (*JobAssignment) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{33}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *JobAssignment) GetGeneration() []byte {
@@ -2399,7 +2503,7 @@ type PinnedVersion struct {
 
 func (x *PinnedVersion) Reset() {
 	*x = PinnedVersion{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2411,7 +2515,7 @@ func (x *PinnedVersion) String() string {
 func (*PinnedVersion) ProtoMessage() {}
 
 func (x *PinnedVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[34]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2424,7 +2528,7 @@ func (x *PinnedVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinnedVersion.ProtoReflect.Descriptor instead.
 func (*PinnedVersion) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{34}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *PinnedVersion) GetName() string {
@@ -2456,7 +2560,7 @@ type AssignedSource struct {
 
 func (x *AssignedSource) Reset() {
 	*x = AssignedSource{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2468,7 +2572,7 @@ func (x *AssignedSource) String() string {
 func (*AssignedSource) ProtoMessage() {}
 
 func (x *AssignedSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[35]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2481,7 +2585,7 @@ func (x *AssignedSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignedSource.ProtoReflect.Descriptor instead.
 func (*AssignedSource) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{35}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AssignedSource) GetSource() []byte {
@@ -2546,7 +2650,7 @@ type Upstream struct {
 
 func (x *Upstream) Reset() {
 	*x = Upstream{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2558,7 +2662,7 @@ func (x *Upstream) String() string {
 func (*Upstream) ProtoMessage() {}
 
 func (x *Upstream) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[36]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2571,7 +2675,7 @@ func (x *Upstream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Upstream.ProtoReflect.Descriptor instead.
 func (*Upstream) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{36}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Upstream) GetPipe() string {
@@ -2616,7 +2720,7 @@ type UploadRequest struct {
 
 func (x *UploadRequest) Reset() {
 	*x = UploadRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2628,7 +2732,7 @@ func (x *UploadRequest) String() string {
 func (*UploadRequest) ProtoMessage() {}
 
 func (x *UploadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[37]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2641,7 +2745,7 @@ func (x *UploadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadRequest.ProtoReflect.Descriptor instead.
 func (*UploadRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{37}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *UploadRequest) GetDeployment() string {
@@ -2700,7 +2804,7 @@ type UploadResponse struct {
 
 func (x *UploadResponse) Reset() {
 	*x = UploadResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2712,7 +2816,7 @@ func (x *UploadResponse) String() string {
 func (*UploadResponse) ProtoMessage() {}
 
 func (x *UploadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[38]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2725,7 +2829,7 @@ func (x *UploadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UploadResponse.ProtoReflect.Descriptor instead.
 func (*UploadResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{38}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *UploadResponse) GetOutcome() UploadOutcome {
@@ -2780,7 +2884,7 @@ type VouchRequest struct {
 
 func (x *VouchRequest) Reset() {
 	*x = VouchRequest{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2792,7 +2896,7 @@ func (x *VouchRequest) String() string {
 func (*VouchRequest) ProtoMessage() {}
 
 func (x *VouchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[39]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2805,7 +2909,7 @@ func (x *VouchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VouchRequest.ProtoReflect.Descriptor instead.
 func (*VouchRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{39}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *VouchRequest) GetDeployment() string {
@@ -2831,7 +2935,7 @@ type VouchResponse struct {
 
 func (x *VouchResponse) Reset() {
 	*x = VouchResponse{}
-	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2843,7 +2947,7 @@ func (x *VouchResponse) String() string {
 func (*VouchResponse) ProtoMessage() {}
 
 func (x *VouchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_region_v1_region_proto_msgTypes[40]
+	mi := &file_watershed_region_v1_region_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2856,7 +2960,7 @@ func (x *VouchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VouchResponse.ProtoReflect.Descriptor instead.
 func (*VouchResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{40}
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *VouchResponse) GetKnown() bool {
@@ -2864,6 +2968,127 @@ func (x *VouchResponse) GetKnown() bool {
 		return x.Known
 	}
 	return false
+}
+
+type UnflushedRequest_Read struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Shard         uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
+	Generation    []byte                 `protobuf:"bytes,2,opt,name=generation,proto3" json:"generation,omitempty"`
+	Keys          [][]byte               `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"` // encoded and sorted; none stands for all
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnflushedRequest_Read) Reset() {
+	*x = UnflushedRequest_Read{}
+	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnflushedRequest_Read) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnflushedRequest_Read) ProtoMessage() {}
+
+func (x *UnflushedRequest_Read) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_region_v1_region_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnflushedRequest_Read.ProtoReflect.Descriptor instead.
+func (*UnflushedRequest_Read) Descriptor() ([]byte, []int) {
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{4, 0}
+}
+
+func (x *UnflushedRequest_Read) GetShard() uint32 {
+	if x != nil {
+		return x.Shard
+	}
+	return 0
+}
+
+func (x *UnflushedRequest_Read) GetGeneration() []byte {
+	if x != nil {
+		return x.Generation
+	}
+	return nil
+}
+
+func (x *UnflushedRequest_Read) GetKeys() [][]byte {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+// Flush says that a shard has the records of a read once it has reached an offset of a source.
+type UnflushedResponse_Flush struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Read          uint32                 `protobuf:"varint,1,opt,name=read,proto3" json:"read,omitempty"`    // its index in the request
+	Source        []byte                 `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"` // crdt.AppendSource
+	Offset        int64                  `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnflushedResponse_Flush) Reset() {
+	*x = UnflushedResponse_Flush{}
+	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnflushedResponse_Flush) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnflushedResponse_Flush) ProtoMessage() {}
+
+func (x *UnflushedResponse_Flush) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_region_v1_region_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnflushedResponse_Flush.ProtoReflect.Descriptor instead.
+func (*UnflushedResponse_Flush) Descriptor() ([]byte, []int) {
+	return file_watershed_region_v1_region_proto_rawDescGZIP(), []int{5, 0}
+}
+
+func (x *UnflushedResponse_Flush) GetRead() uint32 {
+	if x != nil {
+		return x.Read
+	}
+	return 0
+}
+
+func (x *UnflushedResponse_Flush) GetSource() []byte {
+	if x != nil {
+		return x.Source
+	}
+	return nil
+}
+
+func (x *UnflushedResponse_Flush) GetOffset() int64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
 }
 
 var File_watershed_region_v1_region_proto protoreflect.FileDescriptor
@@ -2890,7 +3115,25 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"generation\x12\x18\n" +
 	"\asources\x18\x04 \x03(\fR\asources\x12\x18\n" +
 	"\aoffsets\x18\x05 \x03(\x03R\aoffsets\"\x0e\n" +
-	"\fWantResponse\"e\n" +
+	"\fWantResponse\"\xe2\x01\n" +
+	"\x10UnflushedRequest\x12\x1e\n" +
+	"\n" +
+	"deployment\x18\x01 \x01(\tR\n" +
+	"deployment\x12@\n" +
+	"\x05reads\x18\x02 \x03(\v2*.watershed.region.v1.UnflushedRequest.ReadR\x05reads\x12\x1a\n" +
+	"\bfollowed\x18\x03 \x01(\bR\bfollowed\x1aP\n" +
+	"\x04Read\x12\x14\n" +
+	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x02 \x01(\fR\n" +
+	"generation\x12\x12\n" +
+	"\x04keys\x18\x03 \x03(\fR\x04keys\"\xa8\x01\n" +
+	"\x11UnflushedResponse\x12F\n" +
+	"\aflushes\x18\x01 \x03(\v2,.watershed.region.v1.UnflushedResponse.FlushR\aflushes\x1aK\n" +
+	"\x05Flush\x12\x12\n" +
+	"\x04read\x18\x01 \x01(\rR\x04read\x12\x16\n" +
+	"\x06source\x18\x02 \x01(\fR\x06source\x12\x16\n" +
+	"\x06offset\x18\x03 \x01(\x03R\x06offset\"e\n" +
 	"\rPointsRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -3135,7 +3378,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x13UPLOAD_OUTCOME_DONE\x10\x01\x12\x1a\n" +
 	"\x16UPLOAD_OUTCOME_DEPOSED\x10\x02\x12\x19\n" +
 	"\x15UPLOAD_OUTCOME_BEHIND\x10\x03\x12\x19\n" +
-	"\x15UPLOAD_OUTCOME_FAILED\x10\x042\x8d\b\n" +
+	"\x15UPLOAD_OUTCOME_FAILED\x10\x042\xed\b\n" +
 	"\fShardService\x12Q\n" +
 	"\x06Points\x12\".watershed.region.v1.PointsRequest\x1a#.watershed.region.v1.PointsResponse\x12T\n" +
 	"\aAdvance\x12#.watershed.region.v1.AdvanceRequest\x1a$.watershed.region.v1.AdvanceResponse\x12T\n" +
@@ -3147,7 +3390,8 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x05Stand\x12!.watershed.region.v1.StandRequest\x1a\".watershed.region.v1.StandResponse\x12T\n" +
 	"\aObserve\x12#.watershed.region.v1.ObserveRequest\x1a$.watershed.region.v1.ObserveResponse\x12N\n" +
 	"\x05Alter\x12!.watershed.region.v1.AlterRequest\x1a\".watershed.region.v1.AlterResponse\x12K\n" +
-	"\x04Want\x12 .watershed.region.v1.WantRequest\x1a!.watershed.region.v1.WantResponse\x12Z\n" +
+	"\x04Want\x12 .watershed.region.v1.WantRequest\x1a!.watershed.region.v1.WantResponse\x12^\n" +
+	"\tUnflushed\x12%.watershed.region.v1.UnflushedRequest\x1a&.watershed.region.v1.UnflushedResponse(\x010\x01\x12Z\n" +
 	"\tPlacement\x12%.watershed.region.v1.PlacementRequest\x1a&.watershed.region.v1.PlacementResponse2d\n" +
 	"\x12CoordinatorService\x12N\n" +
 	"\x04Work\x12!.watershed.region.v1.WorkerReport\x1a\x1f.watershed.region.v1.Assignment(\x010\x012\xb6\x01\n" +
@@ -3168,113 +3412,121 @@ func file_watershed_region_v1_region_proto_rawDescGZIP() []byte {
 }
 
 var file_watershed_region_v1_region_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_watershed_region_v1_region_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_watershed_region_v1_region_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
 var file_watershed_region_v1_region_proto_goTypes = []any{
-	(Outcome)(0),                // 0: watershed.region.v1.Outcome
-	(UploadOutcome)(0),          // 1: watershed.region.v1.UploadOutcome
-	(*ChainRequest)(nil),        // 2: watershed.region.v1.ChainRequest
-	(*ChainResponse)(nil),       // 3: watershed.region.v1.ChainResponse
-	(*WantRequest)(nil),         // 4: watershed.region.v1.WantRequest
-	(*WantResponse)(nil),        // 5: watershed.region.v1.WantResponse
-	(*PointsRequest)(nil),       // 6: watershed.region.v1.PointsRequest
-	(*PointsResponse)(nil),      // 7: watershed.region.v1.PointsResponse
-	(*AdvanceRequest)(nil),      // 8: watershed.region.v1.AdvanceRequest
-	(*AdvanceResponse)(nil),     // 9: watershed.region.v1.AdvanceResponse
-	(*ProposeRequest)(nil),      // 10: watershed.region.v1.ProposeRequest
-	(*ProposeResponse)(nil),     // 11: watershed.region.v1.ProposeResponse
-	(*ProposeManyRequest)(nil),  // 12: watershed.region.v1.ProposeManyRequest
-	(*Proposal)(nil),            // 13: watershed.region.v1.Proposal
-	(*ProposeManyResponse)(nil), // 14: watershed.region.v1.ProposeManyResponse
-	(*ProposalAnswer)(nil),      // 15: watershed.region.v1.ProposalAnswer
-	(*Result)(nil),              // 16: watershed.region.v1.Result
-	(*ReadRequest)(nil),         // 17: watershed.region.v1.ReadRequest
-	(*ReadResponse)(nil),        // 18: watershed.region.v1.ReadResponse
-	(*ReadTableRequest)(nil),    // 19: watershed.region.v1.ReadTableRequest
-	(*ReadTableResponse)(nil),   // 20: watershed.region.v1.ReadTableResponse
-	(*StandRequest)(nil),        // 21: watershed.region.v1.StandRequest
-	(*StandResponse)(nil),       // 22: watershed.region.v1.StandResponse
-	(*ObserveRequest)(nil),      // 23: watershed.region.v1.ObserveRequest
-	(*ObserveResponse)(nil),     // 24: watershed.region.v1.ObserveResponse
-	(*GroupView)(nil),           // 25: watershed.region.v1.GroupView
-	(*Seat)(nil),                // 26: watershed.region.v1.Seat
-	(*AlterRequest)(nil),        // 27: watershed.region.v1.AlterRequest
-	(*AlterResponse)(nil),       // 28: watershed.region.v1.AlterResponse
-	(*PlacementRequest)(nil),    // 29: watershed.region.v1.PlacementRequest
-	(*PlacementResponse)(nil),   // 30: watershed.region.v1.PlacementResponse
-	(*WorkerReport)(nil),        // 31: watershed.region.v1.WorkerReport
-	(*WorkerFunction)(nil),      // 32: watershed.region.v1.WorkerFunction
-	(*SourceReport)(nil),        // 33: watershed.region.v1.SourceReport
-	(*Assignment)(nil),          // 34: watershed.region.v1.Assignment
-	(*JobAssignment)(nil),       // 35: watershed.region.v1.JobAssignment
-	(*PinnedVersion)(nil),       // 36: watershed.region.v1.PinnedVersion
-	(*AssignedSource)(nil),      // 37: watershed.region.v1.AssignedSource
-	(*Upstream)(nil),            // 38: watershed.region.v1.Upstream
-	(*UploadRequest)(nil),       // 39: watershed.region.v1.UploadRequest
-	(*UploadResponse)(nil),      // 40: watershed.region.v1.UploadResponse
-	(*VouchRequest)(nil),        // 41: watershed.region.v1.VouchRequest
-	(*VouchResponse)(nil),       // 42: watershed.region.v1.VouchResponse
-	(*v1.ScanRequest)(nil),      // 43: watershed.v1.ScanRequest
-	(*v1.ShardState)(nil),       // 44: watershed.v1.ShardState
-	(*v1.Row)(nil),              // 45: watershed.v1.Row
-	(*v1.TableValue)(nil),       // 46: watershed.v1.TableValue
-	(*v1.GetValueResponse)(nil), // 47: watershed.v1.GetValueResponse
+	(Outcome)(0),                    // 0: watershed.region.v1.Outcome
+	(UploadOutcome)(0),              // 1: watershed.region.v1.UploadOutcome
+	(*ChainRequest)(nil),            // 2: watershed.region.v1.ChainRequest
+	(*ChainResponse)(nil),           // 3: watershed.region.v1.ChainResponse
+	(*WantRequest)(nil),             // 4: watershed.region.v1.WantRequest
+	(*WantResponse)(nil),            // 5: watershed.region.v1.WantResponse
+	(*UnflushedRequest)(nil),        // 6: watershed.region.v1.UnflushedRequest
+	(*UnflushedResponse)(nil),       // 7: watershed.region.v1.UnflushedResponse
+	(*PointsRequest)(nil),           // 8: watershed.region.v1.PointsRequest
+	(*PointsResponse)(nil),          // 9: watershed.region.v1.PointsResponse
+	(*AdvanceRequest)(nil),          // 10: watershed.region.v1.AdvanceRequest
+	(*AdvanceResponse)(nil),         // 11: watershed.region.v1.AdvanceResponse
+	(*ProposeRequest)(nil),          // 12: watershed.region.v1.ProposeRequest
+	(*ProposeResponse)(nil),         // 13: watershed.region.v1.ProposeResponse
+	(*ProposeManyRequest)(nil),      // 14: watershed.region.v1.ProposeManyRequest
+	(*Proposal)(nil),                // 15: watershed.region.v1.Proposal
+	(*ProposeManyResponse)(nil),     // 16: watershed.region.v1.ProposeManyResponse
+	(*ProposalAnswer)(nil),          // 17: watershed.region.v1.ProposalAnswer
+	(*Result)(nil),                  // 18: watershed.region.v1.Result
+	(*ReadRequest)(nil),             // 19: watershed.region.v1.ReadRequest
+	(*ReadResponse)(nil),            // 20: watershed.region.v1.ReadResponse
+	(*ReadTableRequest)(nil),        // 21: watershed.region.v1.ReadTableRequest
+	(*ReadTableResponse)(nil),       // 22: watershed.region.v1.ReadTableResponse
+	(*StandRequest)(nil),            // 23: watershed.region.v1.StandRequest
+	(*StandResponse)(nil),           // 24: watershed.region.v1.StandResponse
+	(*ObserveRequest)(nil),          // 25: watershed.region.v1.ObserveRequest
+	(*ObserveResponse)(nil),         // 26: watershed.region.v1.ObserveResponse
+	(*GroupView)(nil),               // 27: watershed.region.v1.GroupView
+	(*Seat)(nil),                    // 28: watershed.region.v1.Seat
+	(*AlterRequest)(nil),            // 29: watershed.region.v1.AlterRequest
+	(*AlterResponse)(nil),           // 30: watershed.region.v1.AlterResponse
+	(*PlacementRequest)(nil),        // 31: watershed.region.v1.PlacementRequest
+	(*PlacementResponse)(nil),       // 32: watershed.region.v1.PlacementResponse
+	(*WorkerReport)(nil),            // 33: watershed.region.v1.WorkerReport
+	(*WorkerFunction)(nil),          // 34: watershed.region.v1.WorkerFunction
+	(*SourceReport)(nil),            // 35: watershed.region.v1.SourceReport
+	(*Assignment)(nil),              // 36: watershed.region.v1.Assignment
+	(*JobAssignment)(nil),           // 37: watershed.region.v1.JobAssignment
+	(*PinnedVersion)(nil),           // 38: watershed.region.v1.PinnedVersion
+	(*AssignedSource)(nil),          // 39: watershed.region.v1.AssignedSource
+	(*Upstream)(nil),                // 40: watershed.region.v1.Upstream
+	(*UploadRequest)(nil),           // 41: watershed.region.v1.UploadRequest
+	(*UploadResponse)(nil),          // 42: watershed.region.v1.UploadResponse
+	(*VouchRequest)(nil),            // 43: watershed.region.v1.VouchRequest
+	(*VouchResponse)(nil),           // 44: watershed.region.v1.VouchResponse
+	(*UnflushedRequest_Read)(nil),   // 45: watershed.region.v1.UnflushedRequest.Read
+	(*UnflushedResponse_Flush)(nil), // 46: watershed.region.v1.UnflushedResponse.Flush
+	(*v1.ScanRequest)(nil),          // 47: watershed.v1.ScanRequest
+	(*v1.ShardState)(nil),           // 48: watershed.v1.ShardState
+	(*v1.Row)(nil),                  // 49: watershed.v1.Row
+	(*v1.TableValue)(nil),           // 50: watershed.v1.TableValue
+	(*v1.GetValueResponse)(nil),     // 51: watershed.v1.GetValueResponse
 }
 var file_watershed_region_v1_region_proto_depIdxs = []int32{
-	0,  // 0: watershed.region.v1.AdvanceResponse.outcome:type_name -> watershed.region.v1.Outcome
-	16, // 1: watershed.region.v1.ProposeResponse.result:type_name -> watershed.region.v1.Result
-	13, // 2: watershed.region.v1.ProposeManyRequest.proposals:type_name -> watershed.region.v1.Proposal
-	15, // 3: watershed.region.v1.ProposeManyResponse.answers:type_name -> watershed.region.v1.ProposalAnswer
-	16, // 4: watershed.region.v1.ProposalAnswer.result:type_name -> watershed.region.v1.Result
-	43, // 5: watershed.region.v1.ReadRequest.scan:type_name -> watershed.v1.ScanRequest
-	44, // 6: watershed.region.v1.ReadResponse.state:type_name -> watershed.v1.ShardState
-	45, // 7: watershed.region.v1.ReadResponse.rows:type_name -> watershed.v1.Row
-	46, // 8: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
-	47, // 9: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
-	44, // 10: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
-	25, // 11: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
-	26, // 12: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
-	33, // 13: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
-	32, // 14: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
-	35, // 15: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
-	37, // 16: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
-	36, // 17: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
-	38, // 18: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
-	1,  // 19: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
-	6,  // 20: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
-	8,  // 21: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
-	10, // 22: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
-	12, // 23: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
-	17, // 24: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
-	19, // 25: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
-	2,  // 26: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
-	21, // 27: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
-	23, // 28: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
-	27, // 29: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
-	4,  // 30: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
-	29, // 31: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
-	31, // 32: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
-	39, // 33: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
-	41, // 34: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
-	7,  // 35: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
-	9,  // 36: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
-	11, // 37: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
-	14, // 38: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
-	18, // 39: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
-	20, // 40: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
-	3,  // 41: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
-	22, // 42: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
-	24, // 43: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
-	28, // 44: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
-	5,  // 45: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
-	30, // 46: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
-	34, // 47: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
-	40, // 48: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
-	42, // 49: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
-	35, // [35:50] is the sub-list for method output_type
-	20, // [20:35] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	45, // 0: watershed.region.v1.UnflushedRequest.reads:type_name -> watershed.region.v1.UnflushedRequest.Read
+	46, // 1: watershed.region.v1.UnflushedResponse.flushes:type_name -> watershed.region.v1.UnflushedResponse.Flush
+	0,  // 2: watershed.region.v1.AdvanceResponse.outcome:type_name -> watershed.region.v1.Outcome
+	18, // 3: watershed.region.v1.ProposeResponse.result:type_name -> watershed.region.v1.Result
+	15, // 4: watershed.region.v1.ProposeManyRequest.proposals:type_name -> watershed.region.v1.Proposal
+	17, // 5: watershed.region.v1.ProposeManyResponse.answers:type_name -> watershed.region.v1.ProposalAnswer
+	18, // 6: watershed.region.v1.ProposalAnswer.result:type_name -> watershed.region.v1.Result
+	47, // 7: watershed.region.v1.ReadRequest.scan:type_name -> watershed.v1.ScanRequest
+	48, // 8: watershed.region.v1.ReadResponse.state:type_name -> watershed.v1.ShardState
+	49, // 9: watershed.region.v1.ReadResponse.rows:type_name -> watershed.v1.Row
+	50, // 10: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
+	51, // 11: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
+	48, // 12: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
+	27, // 13: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
+	28, // 14: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
+	35, // 15: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
+	34, // 16: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
+	37, // 17: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
+	39, // 18: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
+	38, // 19: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
+	40, // 20: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
+	1,  // 21: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
+	8,  // 22: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
+	10, // 23: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
+	12, // 24: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
+	14, // 25: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
+	19, // 26: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
+	21, // 27: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
+	2,  // 28: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
+	23, // 29: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
+	25, // 30: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
+	29, // 31: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
+	4,  // 32: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
+	6,  // 33: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
+	31, // 34: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
+	33, // 35: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
+	41, // 36: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
+	43, // 37: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
+	9,  // 38: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
+	11, // 39: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
+	13, // 40: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
+	16, // 41: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
+	20, // 42: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
+	22, // 43: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
+	3,  // 44: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
+	24, // 45: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
+	26, // 46: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
+	30, // 47: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
+	5,  // 48: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
+	7,  // 49: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
+	32, // 50: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
+	36, // 51: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
+	42, // 52: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
+	44, // 53: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
+	38, // [38:54] is the sub-list for method output_type
+	22, // [22:38] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_watershed_region_v1_region_proto_init() }
@@ -3282,16 +3534,16 @@ func file_watershed_region_v1_region_proto_init() {
 	if File_watershed_region_v1_region_proto != nil {
 		return
 	}
-	file_watershed_region_v1_region_proto_msgTypes[5].OneofWrappers = []any{}
-	file_watershed_region_v1_region_proto_msgTypes[17].OneofWrappers = []any{}
-	file_watershed_region_v1_region_proto_msgTypes[31].OneofWrappers = []any{}
+	file_watershed_region_v1_region_proto_msgTypes[7].OneofWrappers = []any{}
+	file_watershed_region_v1_region_proto_msgTypes[19].OneofWrappers = []any{}
+	file_watershed_region_v1_region_proto_msgTypes[33].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_region_v1_region_proto_rawDesc), len(file_watershed_region_v1_region_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   41,
+			NumMessages:   45,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -32,6 +32,7 @@ const (
 	ShardService_Observe_FullMethodName     = "/watershed.region.v1.ShardService/Observe"
 	ShardService_Alter_FullMethodName       = "/watershed.region.v1.ShardService/Alter"
 	ShardService_Want_FullMethodName        = "/watershed.region.v1.ShardService/Want"
+	ShardService_Unflushed_FullMethodName   = "/watershed.region.v1.ShardService/Unflushed"
 	ShardService_Placement_FullMethodName   = "/watershed.region.v1.ShardService/Placement"
 )
 
@@ -68,6 +69,9 @@ type ShardServiceClient interface {
 	// Want says that a caller is waiting for a shard to apply certain records, so a worker that reads them flushes them at
 	// once. Any node answers.
 	Want(ctx context.Context, in *WantRequest, opts ...grpc.CallOption) (*WantResponse, error)
+	// Unflushed asks a node's worker whether it holds records of keys that are being read. If so, it flushes them at once. Each
+	// request has one response.
+	Unflushed(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[UnflushedRequest, UnflushedResponse], error)
 	// Placement returns the region's placement table as the node has it.
 	Placement(ctx context.Context, in *PlacementRequest, opts ...grpc.CallOption) (*PlacementResponse, error)
 }
@@ -202,6 +206,19 @@ func (c *shardServiceClient) Want(ctx context.Context, in *WantRequest, opts ...
 	return out, nil
 }
 
+func (c *shardServiceClient) Unflushed(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[UnflushedRequest, UnflushedResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &ShardService_ServiceDesc.Streams[2], ShardService_Unflushed_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[UnflushedRequest, UnflushedResponse]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type ShardService_UnflushedClient = grpc.BidiStreamingClient[UnflushedRequest, UnflushedResponse]
+
 func (c *shardServiceClient) Placement(ctx context.Context, in *PlacementRequest, opts ...grpc.CallOption) (*PlacementResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(PlacementResponse)
@@ -245,6 +262,9 @@ type ShardServiceServer interface {
 	// Want says that a caller is waiting for a shard to apply certain records, so a worker that reads them flushes them at
 	// once. Any node answers.
 	Want(context.Context, *WantRequest) (*WantResponse, error)
+	// Unflushed asks a node's worker whether it holds records of keys that are being read. If so, it flushes them at once. Each
+	// request has one response.
+	Unflushed(grpc.BidiStreamingServer[UnflushedRequest, UnflushedResponse]) error
 	// Placement returns the region's placement table as the node has it.
 	Placement(context.Context, *PlacementRequest) (*PlacementResponse, error)
 	mustEmbedUnimplementedShardServiceServer()
@@ -289,6 +309,9 @@ func (UnimplementedShardServiceServer) Alter(context.Context, *AlterRequest) (*A
 }
 func (UnimplementedShardServiceServer) Want(context.Context, *WantRequest) (*WantResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Want not implemented")
+}
+func (UnimplementedShardServiceServer) Unflushed(grpc.BidiStreamingServer[UnflushedRequest, UnflushedResponse]) error {
+	return status.Error(codes.Unimplemented, "method Unflushed not implemented")
 }
 func (UnimplementedShardServiceServer) Placement(context.Context, *PlacementRequest) (*PlacementResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Placement not implemented")
@@ -494,6 +517,13 @@ func _ShardService_Want_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ShardService_Unflushed_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(ShardServiceServer).Unflushed(&grpc.GenericServerStream[UnflushedRequest, UnflushedResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type ShardService_UnflushedServer = grpc.BidiStreamingServer[UnflushedRequest, UnflushedResponse]
+
 func _ShardService_Placement_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(PlacementRequest)
 	if err := dec(in); err != nil {
@@ -571,6 +601,12 @@ var ShardService_ServiceDesc = grpc.ServiceDesc{
 			StreamName:    "Read",
 			Handler:       _ShardService_Read_Handler,
 			ServerStreams: true,
+		},
+		{
+			StreamName:    "Unflushed",
+			Handler:       _ShardService_Unflushed_Handler,
+			ServerStreams: true,
+			ClientStreams: true,
 		},
 	},
 	Metadata: "watershed/region/v1/region.proto",
