@@ -42,7 +42,7 @@ var may = map[string][]string{
 	"processor/zone":    {},
 	"processor/pipe":    {"crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet"},
 	"processor/bounded": {"processor/fold", "processor/dump", "processor/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "strict"},
-	"processor/worker":  {"processor/decode", "crdt", "crdt/wire", "log", "processor", "processor/job", "processor/pipe", "processor/sheet"},
+	"processor/worker":  {"processor/decode", "crdt", "keyspace", "crdt/wire", "log", "processor", "processor/job", "processor/pipe", "processor/sheet"},
 	"processor/emit":    {"processor/catalog", "processor/decode", "processor/encode", "processor/schema", "crdt", "keyspace", "log", "processor/job"},
 
 	"processor/schema":  {},

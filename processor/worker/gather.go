@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
@@ -68,10 +69,11 @@ func (t *task) gathering(to *target) gathering {
 }
 
 // isUnseen reports whether only reads that call Unflushed look at the task's records, and the task has served those lately. Folds and
-// triggers act on each record.
+// triggers act on each record, and any record may end a session whose row is to be sent.
 func (t *task) isUnseen(now time.Time) bool {
 	j := t.f.job
-	return j.Fold == nil && !j.Trigger.Set() && now.Sub(t.unserved) > unservedFor && !t.f.w.config.Followed()
+	acts := j.Fold != nil || j.Trigger.Set() || j.Window.Kind == keyspace.Session && len(j.Emit.Sinks) > 0
+	return !acts && now.Sub(t.unserved) > unservedFor && !t.f.w.config.Followed()
 }
 
 // closeWindow has all shards flushed at once if s is the last of the task's sources to pass the end of a window, since the window's

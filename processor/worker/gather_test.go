@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -194,13 +195,14 @@ func TestATaskYieldsToTheRowsOfAWindow(t *testing.T) {
 func TestUnseenRecordsGatherLonger(t *testing.T) {
 	now := time.Unix(1000, 0)
 	for name, change := range map[string]func(k *task){
-		"":                 func(*task) {},
-		"a follower":       func(k *task) { k.f.w.config.Followed = func() bool { return true } },
-		"a fold":           func(k *task) { k.f.job.Fold = new(job.Fold) },
-		"a trigger":        func(k *task) { k.f.job.Trigger.Every = 1 },
-		"an unserved read": func(k *task) { k.unserved = now.Add(-time.Second) },
-		"a window's end":   func(k *task) { k.hurry() },
-		"little memory":    func(k *task) { k.f.w.used.Store(maxBatch) },
+		"":                       func(*task) {},
+		"a follower":             func(k *task) { k.f.w.config.Followed = func() bool { return true } },
+		"a fold":                 func(k *task) { k.f.job.Fold = new(job.Fold) },
+		"sessions that are sent": func(k *task) { k.f.job.Window.Kind, k.f.job.Emit.Sinks = keyspace.Session, []job.Sink{job.KafkaSink{}} },
+		"a trigger":              func(k *task) { k.f.job.Trigger.Every = 1 },
+		"an unserved read":       func(k *task) { k.unserved = now.Add(-time.Second) },
+		"a window's end":         func(k *task) { k.hurry() },
+		"little memory":          func(k *task) { k.f.w.used.Store(maxBatch) },
 	} {
 		w := &Worker{config: Config{FlushInterval: time.Second, Memory: maxBatch, Followed: func() bool { return false }}}
 		j, err := job.Parse("job", []byte(jobFile))
