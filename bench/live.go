@@ -26,7 +26,8 @@ const (
 	liveWindow = 5 * time.Second // of jobs/live.yaml
 	liveBound  = 2 * time.Second // its out_of_orderness
 	probeEvery = 50 * time.Millisecond
-	probeSlack = 10 * time.Second // how long an update may take to be seen
+	onceAfter  = 10 * time.Millisecond // when a probe that asks only once does so
+	probeSlack = 10 * time.Second      // how long an update may take to be seen
 )
 
 // live measures how long it takes until an update is seen and until a window's rows are out, under load.
@@ -40,6 +41,8 @@ type live struct {
 	mu       sync.Mutex
 	seen     []float64                       // ms from the start of an update's producing to an answer with it, by asking again and again
 	named    []float64                       // the same, by one call that names the update's record
+	once     []float64                       // the same, by one call that begins onceAfter later
+	missed   int                             // such calls that did not have the update
 	lost     int                             // updates not seen in time
 	crossed  [partitions]map[int64]time.Time // by window end: when the partition's watermark was produced past it
 	arrivals map[int64][]time.Time           // of rows, by window end
@@ -74,6 +77,7 @@ func measureLive(ctx context.Context, watershed, jobs string, keys int, rate flo
 	fmt.Println("| ms | p50 | p90 | p99 | max | samples |\n|---|---|---|---|---|---|")
 	printQuantiles("update to query: from before producing to a linearizable Get that has it", l.seen)
 	printQuantiles("the same, of a Get that names the record and waits for it", l.named)
+	printQuantiles(fmt.Sprintf("the same, of a single Get that begins %s later (%d more did not have it)", onceAfter, l.missed), l.once)
 	first, all := l.emissions()
 	printQuantiles("watermark to emission: to a window's first row at a consumer", first)
 	printQuantiles("the same, to every row", all)
@@ -142,11 +146,8 @@ func (l *live) run(ctx context.Context, keys int, take time.Duration) error {
 	probes.Go(func() { l.load(loading, newRides(2, keys, false)) })
 	clock.Sleep(loading, 2*time.Second) // for connections, first leaders and first assignments
 	for n := range clock.Rounds(loading, probeEvery) {
-		if n/partitions%2 == 0 {
-			probes.Go(func() { l.probe(ctx, n) })
-		} else {
-			probes.Go(func() { l.name(ctx, n) })
-		}
+		probe := [...]func(context.Context, int){l.probe, l.name, l.probe, l.askOnce}[n/partitions%4]
+		probes.Go(func() { probe(ctx, n) })
 	}
 	probes.Wait()
 	stopReading()
@@ -195,6 +196,23 @@ func (l *live) probe(ctx context.Context, n int) {
 	start := time.Now()
 	l.produce(ctx, int32(n%partitions), single(key, start), start.UnixMilli())
 	l.note(&l.seen, start, l.await(ctx, key, probeSlack))
+}
+
+// askOnce is probe with a single call, which earlier ones can't have helped.
+func (l *live) askOnce(ctx context.Context, n int) {
+	key := "probe-" + strconv.Itoa(n)
+	time.Sleep(rand.N(probeEvery))
+	start := time.Now()
+	l.produce(ctx, int32(n%partitions), single(key, start), start.UnixMilli())
+	time.Sleep(onceAfter)
+	out, err := l.d.client.Get(ctx, liveKey(key))
+	if err != nil || len(out.GetRows()) > 0 {
+		l.note(&l.once, start, err)
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.missed++
 }
 
 // note adds the time since start to a sample, or counts an update that was not seen.
