@@ -23,83 +23,102 @@ retention: 1s
 side_outputs: {late: {topic: late}}
 `
 
-// Time continues without a source that is silent. What it brings then may find its windows gone: it is counted and written aside, and its source says so, as the job
-// does, also after its node was killed.
-func TestASourceSaysWhatExpired(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	d := startDev(t, dir, "--regions", east, "--nodes", "1", "--shards", "2", "--partitions", "1", "--job", writeJob(t, slowJob))
-	began := time.Now().Add(-time.Hour).UnixMilli()
-	produce := func(topic string, second int64) {
-		lines := filepath.Join(t.TempDir(), "lines")
-		var text []byte
-		for who := range 8 {
-			text = fmt.Appendf(text, `{"ts":%d,"who":%d}`+"\n", began+1000*second, who)
-		}
-		if err := os.WriteFile(lines, text, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		must(t, "produce", topic, lines, "--data", dir)
+// expiring is a deployment that runs slowJob, with records in one region.
+type expiring struct {
+	t *testing.T
+	*deployment
+	began int64
+	sent  uint64 // to the slow topic
+	slow  slowSource
+}
+
+type slowSource struct {
+	Region, Topic    string
+	Idle             bool
+	Counted, Expired uint64
+}
+
+func (x *expiring) produce(topic string, second int64) {
+	lines := filepath.Join(x.t.TempDir(), "lines")
+	var text []byte
+	for who := range 8 {
+		text = fmt.Appendf(text, `{"ts":%d,"who":%d}`+"\n", x.began+1000*second, who)
 	}
-	type source struct {
-		Topic            string
-		Idle             bool
-		Counted, Expired uint64
+	noError(x.t, os.WriteFile(lines, text, 0o600))
+	must(x.t, "produce", east+"/"+topic, lines, "--data", x.dir)
+	if topic == "slow" {
+		x.sent += 8
 	}
-	var slow source
-	shown := func() (sum uint64, said string) {
-		out := must(t, append([]string{"job", "show", "both", "--output", "json"}, d.endpoint(east)...)...)
+}
+
+// await waits until the job's count of expired records and the slow source fulfil a condition.
+func (x *expiring) await(what string, cond func(sum uint64) bool) {
+	x.t.Helper()
+	await(x.t, settleWithin, what, func() (bool, string) {
+		r := watershed(x.t, nil, append([]string{"job", "show", "both", "--output", "json"}, x.endpoint(east)...)...)
 		var job struct {
 			Expired uint64
-			Sources []source
+			Sources []slowSource
 		}
-		if err := json.Unmarshal(out, &job); err != nil {
-			t.Fatal(err)
+		if err := json.Unmarshal(r.stdout, &job); err != nil {
+			return false, fmt.Sprintf("%v: %s", err, r.stderr)
 		}
 		for _, s := range job.Sources {
-			if s.Topic == "slow" {
-				slow = s
+			if s.Region == east && s.Topic == "slow" {
+				x.slow = s
 			}
 		}
-		return job.Expired, fmt.Sprintf("%+v", job)
-	}
-	produce("slow", 0)
-	for second := int64(60); slow.Expired == 0; second += 60 {
-		await(t, settleWithin, "the slow source to be idle", func() (bool, string) {
-			_, said := shown()
-			return slow.Idle, said
-		})
-		produce("quick", second)
-		before := slow.Counted
-		produce("slow", 1)
-		await(t, settleWithin, "its events to be counted", func() (bool, string) {
-			sum, said := shown()
-			return slow.Counted == before+8 && slow.Expired == sum, said
-		})
-	}
-	before := slow
-	d.kill(east, 0)
-	produce("slow", 1)
-	d.restart(east, 0)
-	await(t, settleWithin, "the events after the kill to be counted", func() (bool, string) {
-		_, said := shown()
-		return slow.Counted == before.Counted+8, said
+		return cond(job.Expired), fmt.Sprintf("%+v", job)
 	})
-	if sum, said := shown(); slow.Expired != sum || sum <= before.Expired {
-		t.Fatalf("%d had expired before the kill; now %s", before.Expired, said)
+}
+
+func (x *expiring) counted() {
+	x.t.Helper()
+	x.await("the slow source's events to be counted", func(sum uint64) bool { return x.slow.Counted == x.sent && x.slow.Expired == sum })
+}
+
+// beginToExpire moves time on until records of the slow source have expired.
+func beginToExpire(t *testing.T, d *deployment) *expiring {
+	x := &expiring{t: t, deployment: d, began: time.Now().Add(-time.Hour).UnixMilli()}
+	x.produce("slow", 0)
+	for second := int64(60); x.slow.Expired == 0; second += 60 {
+		x.await("the slow source to be idle", func(uint64) bool { return x.slow.Idle })
+		x.produce("quick", second)
+		x.produce("slow", 1)
+		x.counted()
 	}
-	tr := newTraffic(t, d, nil)
-	if err := tr.clients[east].ProduceSync(t.Context(), &kgo.Record{Topic: "late", Value: []byte("end")}).FirstErr(); err != nil {
-		t.Fatal(err)
+	return x
+}
+
+// check waits for what was produced. If that is anything, more has expired; and the side output has each expired record once.
+func (x *expiring) check() {
+	x.t.Helper()
+	before := x.slow
+	x.counted()
+	if x.slow.Expired < before.Expired || (x.slow.Expired > before.Expired) != (x.slow.Counted > before.Counted) {
+		x.t.Fatalf("the slow source was %+v, and is %+v", before, x.slow)
 	}
+	tr, end := newTraffic(x.t, x.deployment, nil), time.Now().String()
+	noError(x.t, tr.clients[east].ProduceSync(x.t.Context(), &kgo.Record{Topic: "late", Value: []byte(end)}).FirstErr())
 	var aside []string
 	tr.consume(east, settleWithin, "the side output", func(rec *kgo.Record) (bool, string) {
 		if strings.HasPrefix(header(rec, "reason"), "expired") {
 			aside = append(aside, header(rec, "offset"))
 		}
-		return string(rec.Value) == "end", "its end has not come"
+		return string(rec.Value) == end, "its end has not come"
 	}, "late")
-	if slices.Sort(aside); len(aside) != int(slow.Expired) || len(slices.Compact(slices.Clone(aside))) != len(aside) {
-		t.Errorf("%d records have expired, and these offsets are aside: %v", slow.Expired, aside)
+	if slices.Sort(aside); len(aside) != int(x.slow.Expired) || len(slices.Compact(slices.Clone(aside))) != len(aside) {
+		x.t.Errorf("%d records have expired, and these offsets are aside: %v", x.slow.Expired, aside)
 	}
+}
+
+// Time continues without a source that is silent. What it brings then may find its windows gone: it is counted and written aside, and its source says so, as the job
+// does, also after its node was killed.
+func TestASourceSaysWhatExpired(t *testing.T) {
+	t.Parallel()
+	x := beginToExpire(t, startDev(t, t.TempDir(), "--regions", east, "--nodes", "1", "--shards", "2", "--partitions", "1", "--job", writeJob(t, slowJob)))
+	x.kill(east, 0)
+	x.produce("slow", 1)
+	x.restart(east, 0)
+	x.check()
 }

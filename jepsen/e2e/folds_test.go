@@ -216,6 +216,22 @@ func (m *mixing) sent(regions ...string) (rows []string, epochs map[string][]str
 	return rows, epochs
 }
 
+// oncePerEpoch waits until two regions have folded all, and compares their topics with the rows by hand.
+func (m *mixing) oncePerEpoch() {
+	m.t.Helper()
+	m.shown(east, mixEnd)
+	m.shown(west, mixEnd)
+	got, epochs := m.sent(east, west)
+	for row, under := range epochs {
+		if slices.Sort(under); len(slices.Compact(slices.Clone(under))) < len(under) {
+			m.t.Errorf("%s was sent under the epochs %v", row, under)
+		}
+	}
+	want, _ := mixedByHand(m.logs[east], m.logs[west])
+	m.t.Logf("%d rows, of which %d came again after a takeover", len(want), len(got)-len(want))
+	sameLines(m.t, "both topics", slices.Compact(got), want)
+}
+
 // refusedOnce reads the side output until it has named each refused event of a region, and none twice.
 func (m *mixing) refusedOnce(region string) {
 	m.t.Helper()
@@ -292,17 +308,7 @@ func TestFoldsCountOnce(t *testing.T) {
 		m.round(4, east, west)
 		m.restartAll(west)
 		m.round(5, east, west)
-		m.shown(east, mixEnd)
-		m.shown(west, mixEnd)
-		got, epochs := m.sent(east, west)
-		for row, under := range epochs {
-			if slices.Sort(under); len(slices.Compact(slices.Clone(under))) < len(under) {
-				t.Errorf("%s was sent under the epochs %v", row, under)
-			}
-		}
-		want, _ := mixedByHand(m.logs[east], m.logs[west])
-		t.Logf("%d rows, of which %d came again after the takeover", len(want), len(got)-len(want))
-		sameLines(t, "both topics", slices.Compact(got), want)
+		m.oncePerEpoch()
 	})
 	t.Run("without a lost owner", func(t *testing.T) {
 		t.Parallel()

@@ -10,72 +10,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 )
-
-// release is the commit that others use: what it has stored opens with every later build, and it works beside them.
-const release = "8bd1cb2"
-
-// releasedBuild makes the release from this repository's history, once on a machine.
-var releasedBuild = sync.OnceValues(func() (string, error) {
-	run := func(dir, name string, args ...string) (string, error) {
-		cmd := exec.Command(name, args...)
-		cmd.Dir = dir
-		out, err := cmd.CombinedOutput()
-		if err != nil {
-			err = fmt.Errorf("%s %s: %w\n%s", name, strings.Join(args, " "), err, out)
-		}
-		return strings.TrimSpace(string(out)), err
-	}
-	top, err := run(".", "git", "rev-parse", "--show-toplevel")
-	if err != nil {
-		return "", fmt.Errorf("the release is built from the repository's history, and this is no clone of it: %w", err)
-	}
-	if _, err := run(top, "git", "cat-file", "-e", release+"^{commit}"); err != nil {
-		return "", fmt.Errorf("this clone lacks commit %s, which is the release: a shallow clone gets it by `git fetch --unshallow`", release)
-	}
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return "", err
-	}
-	cache = filepath.Join(cache, "watershed-release")
-	path := filepath.Join(cache, release)
-	if _, err := os.Stat(path); err == nil {
-		return path, nil
-	}
-	if err := os.MkdirAll(cache, 0o755); err != nil {
-		return "", err
-	}
-	source, err := os.MkdirTemp(cache, "source-")
-	if err != nil {
-		return "", err
-	}
-	defer os.RemoveAll(source)
-	if _, err := run(top, "git", "archive", "--format=tar", "--output="+filepath.Join(source, "source.tar"), release); err != nil {
-		return "", err
-	}
-	if _, err := run(source, "tar", "-xf", "source.tar"); err != nil {
-		return "", err
-	}
-	if _, err := run(source, "go", "build", "-o", "watershed-release", "./cmd/watershed"); err != nil {
-		return "", err
-	}
-	return path, os.Rename(filepath.Join(source, "watershed-release"), path)
-})
-
-// released returns the path of the release's binary.
-func released(t testing.TB) string {
-	t.Helper()
-	path, err := releasedBuild()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
 
 // exchange puts another build in place of the one that runs a deployment. What runs continues; what is started or restarted
 // from then on is of that build.
@@ -190,100 +129,181 @@ func (d *deployment) sameChains(regions ...string) {
 	}
 }
 
-// opensWhole stops the whole deployment, which has taken step i of n and all tables, and starts it with another build: every region says
-// the same as before.
-func (k *deck) opensWhole(old, now string, i, n int) {
-	k.t.Helper()
-	rows := func(region string, l *load) string { return string(lines(k.settlePart(region, l, i, n).rows(k.t))) }
-	before := map[string]string{}
-	for _, region := range k.regions() {
-		for _, l := range k.loads {
-			before[region+l.job] = rows(region, l)
-		}
-		await(k.t, settleWithin, region+" to have all tables", func() (bool, string) {
-			before[region] = k.says(old, region)
-			return strings.Count(before[region], `"first"`) >= 6 && strings.Count(before[region], `"second"`) >= 6, before[region]
-		})
+// upgradeSteps is in how many parts the input of an upgrade comes.
+const upgradeSteps = 4
+
+// upgrading is a deployment that an earlier build has founded, on its way to the present one.
+type upgrading struct {
+	*deck
+	t        *testing.T
+	old, now string // the builds
+	format   int    // in force
+	flags    []string
+	trials   []trial
+}
+
+// foundWith has the build of a format found two regions and a witness. They get jobs that every format allows, and what additions bring.
+func foundWith(t *testing.T, format int, additions []addition) *upgrading {
+	u := &upgrading{t: t, now: binary(t), old: buildOf(t, format), format: format}
+	loads := []*load{
+		newLoad(t, "rides-surge", "rides-surge-", windowsPart, east, west),
+		newLoad(t, "mixed-values", "mixed-values-", "", east, west),
+		newLoad(t, "rides-poisoned-sessions", "rides-poisoned-sessions-", sidePart, east, west),
 	}
-	k.stop()
-	k.exchange(now)
-	k.start()
-	for _, region := range k.regions() {
-		for _, l := range k.loads {
-			if got := rows(region, l); got != before[region+l.job] {
-				k.t.Errorf("%s in %s:\n%s\nbefore the upgrade:\n%s", l.job, region, got, before[region+l.job])
-			}
+	for _, add := range additions {
+		for _, name := range add.cases {
+			loads = append(loads, newLoad(t, name, name+"-", windowsPart, east, west))
 		}
-		if got := k.says(now, region); got != before[region] {
-			k.t.Errorf("tables in %s:\n%s\nbefore the upgrade:\n%s", region, got, before[region])
+		for _, prepare := range add.trials {
+			u.trials = append(u.trials, prepare(u))
 		}
+	}
+	d := &deployment{t: t, dir: filepath.Join(t.TempDir(), "deployment"), build: filepath.Join(t.TempDir(), "watershed")}
+	d.exchange(u.old)
+	d.run(append([]string{"--regions", east + "," + west, "--witness", "tie", "--nodes", "3", "--shards", "2"}, u.flags...)...)
+	d.awaitFormat(format)
+	u.deck = dealTo(d, loads)
+	return u
+}
+
+func (d *deployment) awaitFormat(format int) {
+	d.t.Helper()
+	for _, region := range d.regions() {
+		await(d.t, settleWithin, fmt.Sprint("format ", format, " in ", region), func() (bool, string) {
+			in, said := d.inForce(binary(d.t), region)
+			return in == format, said
+		})
 	}
 }
 
-// TestTheReleaseIsUpgraded: what the release has stored is whole with the present build; both work side by side in a region and
-// between regions, in every order, and each one's command line with the other's nodes; and all goes on when the newest format comes
-// into force.
-func TestTheReleaseIsUpgraded(t *testing.T) {
-	now, old := binary(t), released(t)
-	var loads []*load
-	for _, l := range []struct{ name, extra string }{{"rides-surge", windowsPart}, {"mixed-values", ""}, {"rides-poisoned-sessions", ""}} {
-		loads = append(loads, newLoad(t, l.name, l.name+"-", l.extra, east, west))
-	}
-	d := &deployment{t: t, dir: filepath.Join(t.TempDir(), "deployment"), build: filepath.Join(t.TempDir(), "watershed")}
-	d.exchange(old)
-	d.run("--regions", east+","+west, "--witness", "tie", "--nodes", "3", "--shards", "2")
-	k := dealTo(d, loads)
-	const steps = 4
-	k.beside(0, steps, func() {
-		for _, x := range tablesOfAllKinds {
-			d.ok(old, west, "table", "apply", writeTable(t, x.name, x.file))
+// step gives all jobs part i of their input, while something else happens.
+func (u *upgrading) step(i int, meanwhile func()) {
+	u.t.Helper()
+	u.t.Logf("step %d", i)
+	u.beside(i, upgradeSteps, func() {
+		for _, x := range u.trials {
+			x.feed(i)
 		}
-		d.writeAll(old, east, "first")
-		d.writeAll(old, west, "second")
+		meanwhile()
 	})
+	u.checkTrials(i)
+}
 
-	k.opensWhole(old, now, 1, steps)
+func (u *upgrading) checkTrials(i int) {
+	u.t.Helper()
+	for _, x := range u.trials {
+		x.check(i)
+	}
+}
 
-	// One region goes back to the release, and a node of the other one.
-	restart := func(build string) {
-		d.exchange(build)
-		for i := range 3 {
-			d.restart(west, i)
-			if i == 0 {
-				d.restart(east, i)
-			}
-			d.writeAll(now, east, fmt.Sprint("mixed", i))
-			d.writeAll(old, west, fmt.Sprint("mixed", i))
+// opensWhole ends the whole deployment, which has taken the first step and all tables, and starts it with the present build: every region says
+// the same as before.
+func (u *upgrading) opensWhole(killed bool) {
+	u.t.Helper()
+	rows := func(region string, l *load) string {
+		return string(lines(u.settlePart(region, l, 1, upgradeSteps).rows(u.t)))
+	}
+	before := map[string]string{}
+	for _, region := range u.regions() {
+		for _, l := range u.loads {
+			before[region+l.job] = rows(region, l)
 		}
-		d.sameChains(east, west)
-	}
-	k.beside(1, steps, func() { restart(old) })
-	k.beside(2, steps, func() { restart(now) })
-
-	if in, said := d.inForce(now, east); in != 1 {
-		t.Errorf("a deployment that began with the release is raised without being told: %s", said)
-	}
-	k.beside(3, steps, func() {
-		d.ok(old, east, "upgrade", "--to", "2")
-		await(t, settleWithin, "the other region to follow", func() (bool, string) {
-			in, said := d.inForce(now, west)
-			return in == 2, said
+		await(u.t, settleWithin, region+" to have all tables", func() (bool, string) {
+			before[region] = u.says(u.old, region)
+			return strings.Count(before[region], `"first"`) >= 6 && strings.Count(before[region], `"second"`) >= 6, before[region]
 		})
-		d.writeAll(old, west, "raised")
-		d.writeAll(now, east, "raised")
+	}
+	if killed {
+		for _, region := range []string{"tie", east, west} { // the witness first, so that nobody takes over
+			u.killAll(region)
+		}
+	}
+	u.stop()
+	u.exchange(u.now)
+	u.start(u.flags...)
+	for _, region := range u.regions() {
+		for _, l := range u.loads {
+			if got := rows(region, l); got != before[region+l.job] {
+				u.t.Errorf("%s in %s:\n%s\nbefore the upgrade:\n%s", l.job, region, got, before[region+l.job])
+			}
+		}
+		if got := u.says(u.now, region); got != before[region] {
+			u.t.Errorf("tables in %s:\n%s\nbefore the upgrade:\n%s", region, got, before[region])
+		}
+	}
+	u.checkTrials(0)
+}
+
+// roll restarts a whole region and a node of the other one with a build, node by node.
+func (u *upgrading) roll(build string) {
+	u.t.Helper()
+	u.exchange(build)
+	for i := range 3 {
+		u.restart(west, i)
+		if i == 0 {
+			u.restart(east, i)
+		}
+		u.writeAll(u.now, east, fmt.Sprint("mixed", i))
+		u.writeAll(u.old, west, fmt.Sprint("mixed", i))
+	}
+	u.sameChains(east, west)
+}
+
+// upgradeFrom: what the build of a format has stored is whole with the present build; both work side by side in a region and between
+// regions, in every order, and each one's command line with the other's nodes; and all goes on when the newest format comes into force.
+func upgradeFrom(t *testing.T, format int, additions []addition, killed bool) {
+	u := foundWith(t, format, additions)
+	u.step(0, func() {
+		for _, x := range tablesOfAllKinds {
+			u.ok(u.old, west, "table", "apply", writeTable(t, x.name, x.file))
+		}
+		u.writeAll(u.old, east, "first")
+		u.writeAll(u.old, west, "second")
 	})
-	k.check()
-	k.checkOutputs() // in both regions: with a witness, the second takes over whenever the first is slow to start
-	for _, list := range k.versions()[loads[0].job] {
-		for i, v := range list {
-			if slices.ContainsFunc(list[:i], func(o version) bool { return o.epoch == v.epoch && o.value == v.value }) {
-				t.Errorf("epoch %d sent %s twice", v.epoch, v.value)
+	u.opensWhole(killed)
+	u.step(1, func() { u.roll(u.old) })
+	u.step(2, func() { u.roll(u.now) })
+	if in, said := u.inForce(u.now, east); in != format {
+		t.Errorf("a deployment that began with format %d is raised without being told: %s", format, said)
+	}
+	u.step(3, func() {
+		_, u.format = formatCommits(t)
+		u.ok(u.old, east, "upgrade", "--to", fmt.Sprint(u.format))
+		u.awaitFormat(u.format)
+		u.writeAll(u.old, west, "raised")
+		u.writeAll(u.now, east, "raised")
+	})
+	u.check()
+	u.checkOutputs() // in both regions: with a witness, the second takes over whenever the first is slow to start
+	for job, keys := range u.versions() {
+		for _, list := range keys {
+			for i, v := range list {
+				if slices.ContainsFunc(list[:i], func(o version) bool { return o.epoch == v.epoch && o.value == v.value }) {
+					t.Errorf("epoch %d sent %s of %s twice", v.epoch, v.value, job)
+				}
 			}
 		}
 	}
-	d.sameChains(east, west)
+	u.sameChains(east, west)
 	await(t, settleWithin, "the regions to say the same of their tables", func() (bool, string) {
-		a, b := d.says(now, east), d.says(old, west)
+		a, b := u.says(u.now, east), u.says(u.old, west)
 		return a == b && strings.Contains(a, "raised"), a + "\n" + b
 	})
+}
+
+func TestTheReleaseIsUpgraded(t *testing.T) { upgradeFrom(t, 1, nil, false) }
+
+// everyFormatEnv asks for the series that jepsen/upgrades.sh runs.
+const everyFormatEnv = "WATERSHED_EVERY_FORMAT"
+
+// TestEveryFormatIsUpgraded does the same for each format, with all that it and those before it have added in use. The old build's nodes
+// are killed, so the present one also replays their logs and ends their batches.
+func TestEveryFormatIsUpgraded(t *testing.T) {
+	if os.Getenv(everyFormatEnv) == "" {
+		t.Skipf("a series of its own: set %s=1", everyFormatEnv)
+	}
+	_, newest := formatCommits(t)
+	for format := 1; format <= newest; format++ {
+		t.Run(fmt.Sprint(format), func(t *testing.T) { upgradeFrom(t, format, additions[:format], true) })
+	}
 }

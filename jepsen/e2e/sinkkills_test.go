@@ -38,6 +38,7 @@ type killedSink struct {
 	read   func() []sunk // what a reader sees now
 	// ordered says that read returns the versions of a row in the order that they were written, repeats that it may return one twice.
 	ordered, repeats bool
+	takenOver        bool // a version may come again under another epoch
 }
 
 // sunk is a version of a row of killsJob. A retraction has no N and Total.
@@ -47,6 +48,7 @@ type sunk struct {
 	N, Total  int64
 	Revision  int64
 	Retracted bool
+	Epoch     uint64
 }
 
 func (s sunk) identity() string { return fmt.Sprint(s.End.UnixMilli(), " ", s.Key.K) }
@@ -210,14 +212,18 @@ func (s *killedSink) check(t *testing.T, name string, want map[string]sunk) {
 	})
 	seen := map[string][]int64{}
 	for _, v := range all {
-		before := seen[v.identity()]
+		id := v.identity()
+		if s.takenOver {
+			id += fmt.Sprint(" under epoch ", v.Epoch)
+		}
+		before := seen[id]
 		switch again := slices.Contains(before, v.Revision); {
 		case again && !s.repeats:
-			t.Errorf("%s has revision %d of %s twice", name, v.Revision, v.identity())
+			t.Errorf("%s has revision %d of %s twice", name, v.Revision, id)
 		case !again && s.ordered && len(before) > 0 && slices.Max(before) > v.Revision:
-			t.Errorf("%s has revision %d of %s after %v", name, v.Revision, v.identity(), before)
+			t.Errorf("%s has revision %d of %s after %v", name, v.Revision, id, before)
 		}
-		seen[v.identity()] = append(before, v.Revision)
+		seen[id] = append(before, v.Revision)
 	}
 	t.Logf("%s: %d versions of %d rows", name, len(all), len(want))
 }
@@ -250,7 +256,7 @@ func newFlow(t *testing.T, address string, seed uint64) *flow {
 		f.logs = append(f.logs, oracle.Partition{Region: east, Topic: "events", Number: p})
 	}
 	var reading, producing sync.WaitGroup
-	reading.Go(func() { f.consume(t.Context()) })
+	reading.Go(func() { f.consume(t.Context(), cl) })
 	going, stop := context.WithCancel(t.Context())
 	producing.Go(func() {
 		for ; going.Err() == nil; pause(going, 50*time.Millisecond) {
@@ -289,13 +295,14 @@ func (f *flow) produce(ctx context.Context, events []*kgo.Record) {
 	}
 }
 
-func (f *flow) consume(ctx context.Context) {
+func (f *flow) consume(ctx context.Context, cl *kgo.Client) {
 	for ctx.Err() == nil {
-		f.client.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
+		cl.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
 			var v sunk
 			if err := json.Unmarshal(r.Value, &v); err != nil {
 				f.t.Errorf("row %s: %v", r.Value, err)
 			}
+			v.Epoch, _ = strconv.ParseUint(header(r, "epoch"), 10, 64)
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			f.rows = append(f.rows, v)

@@ -118,10 +118,11 @@ func sunkParquet(t *testing.T, body []byte) (list []sunk) {
 		Total     int64     `parquet:"total,optional"`
 		Revision  int64     `parquet:"revision"`
 		Retracted bool      `parquet:"retracted"`
+		Epoch     int64     `parquet:"epoch"`
 	}](bytes.NewReader(body), int64(len(body)))
 	noError(t, err)
 	for _, r := range rows {
-		list = append(list, sunk{End: r.End, Key: struct{ K string }{r.K}, N: r.N, Total: r.Total, Revision: r.Revision, Retracted: r.Retracted})
+		list = append(list, sunk{End: r.End, Key: struct{ K string }{r.K}, N: r.N, Total: r.Total, Revision: r.Revision, Retracted: r.Retracted, Epoch: uint64(r.Epoch)})
 	}
 	return list
 }

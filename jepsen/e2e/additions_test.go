@@ -1,0 +1,257 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+// addition is how an upgrade uses what a format has added.
+type addition struct {
+	cases []string // of jepsen/cases; their rows go to Kafka
+	// trials are called before the deployment starts, and may add flags for it.
+	trials []func(*upgrading) trial
+}
+
+// trial is a job that runs through an upgrade.
+type trial struct {
+	feed  func(step int) // the first call also applies the job
+	check func(step int) // waits for all that was fed so far; it may be called twice for a step
+}
+
+// additions has an item for each format, from 1. An upgrade uses those up to its old build's.
+var additions = []addition{
+	{trials: []func(*upgrading) trial{sinksTrial, spellingsTrial}},
+	{trials: []func(*upgrading) trial{dialectTrial}},
+	{trials: []func(*upgrading) trial{maxPastTrial}},
+	{trials: []func(*upgrading) trial{functionTrial}}, // sinksTrial looks at where the cursors are
+	{cases: []string{"rides-bridged-sessions", "sales-days", "sales-totals"}, // and sinksTrial has all kinds of sinks
+		trials: []func(*upgrading) trial{envelopeTrial, avroTrial, foldTrial}},
+	{trials: []func(*upgrading) trial{expiredTrial}},
+}
+
+// applyTo creates topics of one partition in both regions, and has the old build apply a job or a pipe.
+func (u *upgrading) applyTo(kind, file string, topics ...string) {
+	u.t.Helper()
+	for _, topic := range topics {
+		createTopic(u.t, u.clients[east], topic, 1)
+		createTopic(u.t, u.clients[west], topic, 1)
+	}
+	u.ok(u.old, east, kind, "apply", writeJob(u.t, file))
+}
+
+// sinksTrial has events flow without pause, so that batches are in flight whenever a node ends.
+func sinksTrial(u *upgrading) trial {
+	sinks, items := map[string]*killedSink{}, []string{"{kafka: {topic: rows}}"}
+	if u.format >= 5 {
+		sinks = startSinks(u.t)
+	}
+	for _, s := range sinks {
+		items, u.flags = append(items, s.item), append(u.flags, "--target", s.target)
+	}
+	file := strings.NewReplacer("SINKS", strings.Join(items, ", "), "max_future:", "idle_after: 1s\n    max_future:").Replace(killsJob)
+	var f *flow
+	return trial{func(step int) {
+		if step > 0 {
+			return
+		}
+		f = newFlow(u.t, u.Regions[east].Kafka[0], 1)
+		sinks["kafka"] = &killedSink{read: f.committed}
+		for _, topic := range []string{"events", "rows"} {
+			createTopic(u.t, u.clients[west], topic, 1)
+		}
+		other, err := kgo.NewClient(kgo.SeedBrokers(u.Regions[west].Kafka...), kgo.ConsumeTopics("rows"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+		noError(u.t, err)
+		var reading sync.WaitGroup
+		reading.Go(func() { f.consume(u.t.Context(), other) }) // it gets the rows after a takeover
+		u.t.Cleanup(func() { reading.Wait(); other.Close() })
+		u.applyTo("job", file)
+	}, func(step int) {
+		for name, s := range sinks {
+			before := len(s.read())
+			await(u.t, settleWithin, name+" to get more rows", func() (bool, string) { return len(s.read()) > before+30, fmt.Sprint("it had ", before) })
+		}
+		await(u.t, settleWithin, "the cursors to be where the format has them", func() (bool, string) {
+			topics := u.cursorTopics()
+			return slices.Contains(topics, "watershed-cursors") == (u.format >= 4), fmt.Sprint("groups have offsets of ", topics)
+		})
+		if step == upgradeSteps-1 {
+			want := f.end(file)
+			for name, s := range sinks {
+				s.takenOver = true
+				s.check(u.t, name, want)
+			}
+		}
+	}}
+}
+
+// cursorTopics lists the topics that any consumer group has offsets of.
+func (u *upgrading) cursorTopics() (topics []string) {
+	for _, cl := range u.clients {
+		admin := kadm.NewClient(cl)
+		groups, err := admin.ListGroups(u.t.Context())
+		noError(u.t, err)
+		for _, group := range admin.FetchManyOffsets(u.t.Context(), groups.Groups()...) {
+			topics = append(topics, group.Fetched.Partitions().Topics()...)
+		}
+	}
+	slices.Sort(topics)
+	return slices.Compact(topics)
+}
+
+// trialTime is the log timestamp of the records of likeRun.
+var trialTime = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+
+// likeRun is a job over the topic of its name. Whichever builds run it, its rows are those that the old build's `run` prints.
+type likeRun struct {
+	name, source string // the source's fields besides topic, in flow style
+	more         string // of the job file
+	header       string // of a CSV file
+	line         func(n int) string
+	value        func(n int) []byte // if it is not the line
+	flags        []string           // of run
+}
+
+func (x likeRun) trial(u *upgrading) trial {
+	const perStep = 100
+	file := fmt.Sprintf("name: %s\nsources: [{topic: %[1]s, %s}]\nwindow: {global: true}\n%s", x.name, x.source, x.more)
+	lines, extension := map[string]string{}, ".jsonl"
+	if x.header != "" {
+		extension = ".csv"
+	}
+	return trial{func(step int) {
+		if step == 0 {
+			u.applyTo("job", file, x.name)
+		}
+		for r, region := range u.regions() {
+			var records []*kgo.Record
+			for i := range perStep {
+				n := 2*(step*perStep+i) + r
+				record := &kgo.Record{Topic: x.name, Timestamp: trialTime, Value: []byte(x.line(n))}
+				if x.value != nil {
+					record.Value = x.value(n)
+				}
+				records, lines[region] = append(records, record), lines[region]+x.line(n)+"\n"
+			}
+			noError(u.t, u.clients[region].ProduceSync(u.t.Context(), records...).FirstErr())
+		}
+	}, func(int) {
+		args := append([]string{"run", "--job", writeJob(u.t, file), "--record-time", trialTime.Format(time.RFC3339)}, x.flags...)
+		for region, text := range lines {
+			name := filepath.Join(u.t.TempDir(), x.name+extension)
+			noError(u.t, os.WriteFile(name, []byte(x.header+text), 0o600))
+			args = append(args, "--input", region+"/"+x.name+"="+name)
+		}
+		var said strings.Builder
+		run := exec.Command(u.old, args...)
+		run.Stderr = &said
+		want, err := run.Output()
+		if err != nil || len(want) == 0 {
+			u.t.Fatalf("the old build's run of %s prints no rows: %v: %s", x.name, err, &said)
+		}
+		for _, region := range u.regions() {
+			await(u.t, settleWithin, "the rows of "+x.name+" in "+region, func() (bool, string) {
+				r := watershed(u.t, nil, append([]string{"query", x.name, "--output", "jsonl"}, u.endpoint(region)...)...)
+				return revision.ReplaceAllString(string(r.stdout), "}") == string(want), fmt.Sprintf("%s%swant %s", r.stdout, r.stderr, want)
+			})
+		}
+	}}
+}
+
+// spellingsTrial has times that are valid only since format 2. A job of format 1 never counts them.
+func spellingsTrial(u *upgrading) trial {
+	return likeRun{name: "spellings", source: "format: json, time: {field: at}, key: [who], aggregates: {events: count(), total: sum(n)}",
+		line: func(n int) string {
+			return fmt.Sprintf(`{"at":%q,"who":%d,"n":%d}`, []string{"2026-01-01T11:00:00Z", "2026-01-01 11:00", "2026-01-01t11:00:00z"}[n%3], n%7, n)
+		}}.trial(u)
+}
+
+func dialectTrial(u *upgrading) trial {
+	return likeRun{name: "dialect", header: "at;who;paid;price\n", source: `format: csv, csv: {separator: ";", decimal: ","}, columns: {at: text, who: int, paid: bool, price: float}, ` +
+		"time: {field: at, zone: Europe/Zurich}, where: paid, key: [who], aggregates: {total: sum(price)}",
+		line: func(n int) string {
+			return fmt.Sprintf("2026-01-01 13:30;%d;%s;%d,5", n%7, []string{"yes", "TRUE", "0"}[n%3], n)
+		}}.trial(u)
+}
+
+func maxPastTrial(u *upgrading) trial {
+	return likeRun{name: "past", source: "format: json, time: {field: ts, unit: ms}, max_past: 1h, key: [who], aggregates: {events: count()}",
+		line: func(n int) string {
+			return fmt.Sprintf(`{"ts":%d,"who":%d}`, trialTime.Add(-time.Duration(n%5)*25*time.Minute).UnixMilli(), n%7)
+		}}.trial(u)
+}
+
+func functionTrial(u *upgrading) trial {
+	self, err := os.Executable()
+	noError(u.t, err)
+	u.flags = append(u.flags, "--processor", self)
+	return likeRun{name: "digits", source: "format: json, time: {field: ts, unit: ms}, key: [digit], aggregates: {total: sum(n)}, " +
+		"process: {call: numbers.digits, version: 1, takes: {n: int}, gives: {digit: text, n: int}}",
+		line:  func(n int) string { return fmt.Sprintf(`{"ts":%d,"n":%[1]d}`, n) },
+		flags: []string{"--processor", self, "--once"}}.trial(u)
+}
+
+func envelopeTrial(u *upgrading) trial {
+	return likeRun{name: "changes", source: "format: json, envelope: debezium, explode: items, time: $timestamp, key: {sku: items.sku}, " +
+		"aggregates: {pieces: count(), offsets: sum($offset)}",
+		line: func(n int) string {
+			return fmt.Sprintf(`{"op":%q,"after":{"items":[{"sku":%d},{"sku":%d}]}}`, []string{"c", "u", "d"}[n%3], n%7, n%5)
+		}}.trial(u)
+}
+
+func avroTrial(u *upgrading) trial {
+	return likeRun{name: "avro", source: "format: avro, schema: pair.avsc, time: {field: n, unit: ms}, key: [who], aggregates: {total: sum(n)}",
+		more: `schemas: {pair.avsc: '{"type":"record","name":"Pair","fields":[{"name":"n","type":"long"},{"name":"who","type":"int"}]}'}` + "\n",
+		line: func(n int) string { return fmt.Sprintf(`{"n":%d,"who":%d}`, n, n%7) },
+		value: func(n int) []byte { // Avro writes both as zigzag varints
+			return protowire.AppendVarint(protowire.AppendVarint(nil, uint64(2*n)), uint64(2*(n%7)))
+		}}.trial(u)
+}
+
+// foldTrial has a fold and a pipe. Their processor is that of functionTrial.
+func foldTrial(u *upgrading) trial {
+	m := &mixing{logs: map[string][]mixed{east: mixedLog(east, 0), west: mixedLog(west, 1)}}
+	rounds := func(steps int) int { return steps * mixRounds / upgradeSteps }
+	return trial{func(step int) {
+		if step == 0 {
+			m.deployment, m.tr = u.deployment, u.traffic
+			u.applyTo("job", fmt.Sprintf(mixesJob, "]"), "numbers", "mixed", "refused")
+			u.applyTo("pipe", numbersPipe, "drawn", "undrawn")
+		}
+		for i := rounds(step); i < rounds(step+1); i++ {
+			m.round(i, east, west)
+		}
+	}, func(step int) {
+		m.shown(east, int64(rounds(step+1))*mixRound*20)
+		if step < upgradeSteps-1 {
+			return
+		}
+		m.oncePerEpoch()
+		await(u.t, settleWithin, "the pipe to be through in both regions", func() (bool, string) {
+			c, said := countsAt(u.t, "pipe", "draws", u.endpoint(east)...)
+			return c.Written+c.Filtered+c.Invalid == 2*mixRounds*mixRound, said
+		})
+		m.piped(east, m.logs[east])
+		m.piped(west, m.logs[west])
+	}}
+}
+
+func expiredTrial(u *upgrading) trial {
+	var x *expiring
+	return trial{func(step int) {
+		if step == 0 {
+			u.applyTo("job", slowJob, "quick", "slow", "late")
+			x = beginToExpire(u.t, u.deployment)
+		}
+		x.produce("slow", 1)
+	}, func(int) { x.check() }}
+}

@@ -1,0 +1,110 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+)
+
+var (
+	shardRow = regexp.MustCompile("(?m)^\\| `shard` \\| (\\d+) \\|.*")
+	ofCommit = regexp.MustCompile(`(\d+) (?:is )?that of ([0-9a-f]{7,})`)
+)
+
+// formatCommits returns the commits that docs/upgrade.md names, by format, and the newest format. TestEveryFormatIsDocumented holds that
+// number to the binary's.
+func formatCommits(t testing.TB) (commits map[int]string, newest int) {
+	t.Helper()
+	page, err := os.ReadFile("../../docs/upgrade.md")
+	row := shardRow.FindStringSubmatch(string(page))
+	if row == nil {
+		t.Fatalf("docs/upgrade.md has no row for the formats of a shard: %v", err)
+	}
+	commits = map[int]string{}
+	for _, m := range ofCommit.FindAllStringSubmatch(row[0], -1) {
+		format, _ := strconv.Atoi(m[1])
+		commits[format] = m[2]
+	}
+	newest, _ = strconv.Atoi(row[1])
+	return commits, newest
+}
+
+// The newest format may lack its commit for a while, since no commit can name itself.
+func TestEveryFormatHasACommitAndAUse(t *testing.T) {
+	commits, newest := formatCommits(t)
+	if len(additions) != newest {
+		t.Errorf("there are %d formats, and additions says what %d of them have added", newest, len(additions))
+	}
+	for format := 1; format <= newest; format++ {
+		commit, named := commits[format]
+		if !named && format < newest {
+			t.Errorf("docs/upgrade.md names no commit for format %d", format)
+		}
+		if named && !testing.Short() {
+			inHistory(t, commit)
+		}
+	}
+}
+
+// inHistory fails for a commit that a fresh clone would lack, such as one that was rebased.
+func inHistory(t testing.TB, commit string) {
+	t.Helper()
+	if out, err := exec.Command("git", "merge-base", "--is-ancestor", commit, "HEAD").CombinedOutput(); err != nil {
+		t.Fatalf("commit %s is not in this clone's history; a shallow clone gets it by `git fetch --unshallow`: %v: %s", commit, err, out)
+	}
+}
+
+var building sync.Mutex
+
+// buildOf returns the path of the binary of a format's commit. It is built from this repository's history, once on a machine.
+func buildOf(t testing.TB, format int) string {
+	t.Helper()
+	binary(t)
+	commits, _ := formatCommits(t)
+	commit := commits[format]
+	if commit == "" {
+		t.Fatalf("docs/upgrade.md names no commit for format %d", format)
+	}
+	inHistory(t, commit)
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(cache, "watershed-release", commit)
+	building.Lock()
+	defer building.Unlock()
+	if _, err = os.Stat(path); err != nil {
+		err = buildCommit(commit, path)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func buildCommit(commit, path string) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	source, err := os.MkdirTemp(filepath.Dir(path), "source-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(source)
+	for _, args := range [][]string{
+		{"git", "-C", "../..", "archive", "--format=tar", "--output=" + filepath.Join(source, "source.tar"), commit},
+		{"tar", "-C", source, "-xf", filepath.Join(source, "source.tar")},
+		{"go", "build", "-C", source, "-o", "watershed-release", "./cmd/watershed"},
+	} {
+		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
+			return fmt.Errorf("%s: %w\n%s", strings.Join(args, " "), err, out)
+		}
+	}
+	return os.Rename(filepath.Join(source, "watershed-release"), path)
+}
