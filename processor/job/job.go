@@ -183,7 +183,7 @@ func (j *Job) InAnyOrder() *Job {
 
 // Warnings lists what a job asks for and does not get, and what it gets without asking.
 func (j *Job) Warnings() []string {
-	return slices.Concat(j.returning(), j.recordWarnings(), j.triggerWarnings())
+	return slices.Concat(j.returning(), j.recordWarnings(), j.triggerWarnings(), j.parquetWarnings())
 }
 
 // RequireTopics checks what a job needs when its sources are topics: a CSV source must declare its columns, since a

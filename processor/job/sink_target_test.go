@@ -63,6 +63,25 @@ func TestNamesThatCannotBeColumns(t *testing.T) {
 	}
 }
 
+// DuckDB reads the day of the file's folder for a column Window_Day, and takes a column Revision for the row's revision.
+func TestColumnsOfFilesThatDifferInCase(t *testing.T) {
+	for _, c := range [][3]string{
+		{"Revision", "{files: {target: lake}}", `"Revision" and "revision"`},
+		{"Window_Day", "{files: {target: lake}}", `"Window_Day" and "window_day"`},
+		{"N", "{files: {target: lake}}, {files: {target: sea}}", `"n" and "N"`},
+		{"Region", "{files: {target: lake}}", ""},
+		{"Revision", "{postgres: {target: db, table: t}}", ""},
+	} {
+		j, err := Parse("j.yaml", withSink(c[0], c[1]))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := j.Warnings(); len(got) != min(len(c[2]), 1) || !strings.Contains(strings.Join(got, ""), c[2]) {
+			t.Errorf("%s to %s: warnings %q, want %s", c[0], c[1], got, c[2])
+		}
+	}
+}
+
 func TestWhichSinksTakeAFold(t *testing.T) {
 	for _, c := range [][3]string{
 		{"alert", "{postgres: {target: db, table: t}}", "can't take the rows of a fold"},

@@ -97,7 +97,7 @@ func (t *table) add(row *job.Row) (int, error) {
 			*c = cell{bits: math.Float64bits(v.Float()), set: true}
 		case !t.convert(c, to, v):
 			t.text = t.text[:before]
-			return 0, fmt.Errorf("column %s is of type %s, which can't hold %.60s exactly; declare another one in types",
+			return 0, fmt.Errorf("column %s is of type %s, which can't hold %.60s exactly; declare another one in types, and give the sink a new path",
 				t.layout.Columns[i].Name, t.layout.Columns[i].Type, v.AppendJSON(nil))
 		}
 	}
