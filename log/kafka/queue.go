@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// linger is how long queued records wait for more, unless a Transactor asks for them. Records that leave together add their
-	// partitions to the transaction in one step. Two such steps at once collide in the coordinator, and the later one waits 20 ms.
-	linger = 10 * time.Millisecond
+	// linger is so long that queued records leave only when a Transactor sends them, also on a busy machine. Records that leave together add
+	// their partitions to the transaction in one step. Two such steps at once collide in the coordinator, and the later one waits 20 ms.
+	linger = time.Second
 	// A part has at most partRecords records, and a third of a batch's bytes: so one is built while others are in flight.
 	partRecords, partsInBatch = 1024, 3
 )
