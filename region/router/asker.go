@@ -104,9 +104,12 @@ func (a *asker) add(now time.Time, fill func(*request)) {
 func (a *asker) run() {
 	for q := a.take(); q != nil; q = a.take() {
 		var err error
+		old := a.stream != nil // its failure may only mean that the node has restarted since
 		if q.answer, err = a.send(q); err != nil {
 			a.end()
 			a.stream = nil
+		}
+		if err != nil && !old {
 			a.mu.Lock()
 			a.mu.failed = time.Now()
 			a.mu.Unlock()
