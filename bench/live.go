@@ -52,7 +52,7 @@ type live struct {
 	revived int // nodes, by the one goroutine that loses them
 }
 
-func measureLive(ctx context.Context, watershed, jobs string, keys int, rate float64, take time.Duration) error {
+func measureLive(ctx context.Context, watershed, jobs string, keys int, rate float64, take, flush time.Duration) error {
 	before := load()
 	// Kafka acknowledges from memory. The broker of `dev` syncs twice for each batch, one batch after the other: its queue would be most
 	// of what is measured.
@@ -61,7 +61,8 @@ func measureLive(ctx context.Context, watershed, jobs string, keys int, rate flo
 		return err
 	}
 	defer b.Close()
-	l, err := newLive(ctx, watershed, filepath.Join(jobs, "live.yaml"), rate, usualShards, "--kafka", region+"="+b.Addrs()[0])
+	l, err := newLive(ctx, watershed, filepath.Join(jobs, "live.yaml"), rate, usualShards, "--kafka", region+"="+b.Addrs()[0],
+		"--flush-interval", flush.String())
 	if err != nil {
 		return err
 	}

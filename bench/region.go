@@ -25,6 +25,7 @@ func measureRegion(ctx context.Context, args []string) error {
 	live := f.Duration("live", 30*time.Second, "how long the load of the latency measurement lasts")
 	idle := f.Duration("idle", 10*time.Second, "how long the idle region is looked at")
 	rate := f.Float64("rate", 0, "events a second of the latency measurement; 0 is half of the throughput")
+	flush := f.Duration("flush-interval", 0, "of the latency measurement; 40ms is what a region with followers has (default: the nodes')")
 	profiles := f.String("profiles", "", "a folder for CPU profiles of the nodes at full load; none if empty")
 	_ = f.Parse(args) // exits by itself
 	if *watershed == "" || *rounds < 0 || *rounds == 0 && *rate == 0 {
@@ -58,7 +59,7 @@ func measureRegion(ctx context.Context, args []string) error {
 	if *live == 0 {
 		return nil
 	}
-	if err := measureLive(ctx, *watershed, *jobs, *keys, *rate, *live); err != nil {
+	if err := measureLive(ctx, *watershed, *jobs, *keys, *rate, *live, *flush); err != nil {
 		return fmt.Errorf("latency: %w", err)
 	}
 	return nil
