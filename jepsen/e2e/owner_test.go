@@ -28,11 +28,13 @@ func TestOwnershipMoves(t *testing.T) {
 		t.Skip("there is no real data: its rows show who has emitted")
 	}
 	k := deal(t, loads, "--nodes", "1", "--shards", "2")
-	const steps = 4
+	const steps = 5
 	k.owned(east, east, west)
 	k.beside(0, steps, nil)
 	k.beside(1, steps, func() { must(t, append([]string{"owner", "flip", "--to", west, "--all"}, k.endpoint(east)...)...) })
 	k.owned(west, east, west)
+	k.beside(2, steps, nil) // the old owner may have sent all rows of the step before
+	k.checkEpochs(loads[0].job, map[string]uint64{west: 2})
 	k.refused(append([]string{"owner", "flip", "--to", "mars", "--shard", "0"}, k.endpoint(east)...), `no region "mars"`)
 	k.order("cut", east, west)
 	k.apart(west, east)
@@ -40,7 +42,7 @@ func TestOwnershipMoves(t *testing.T) {
 	k.order("heal", east, west)
 	k.owned(west, east, west)
 	k.refused(append([]string{"owner", "force", "--to", east, "--shard", "0", "--yes"}, k.endpoint(east)...), "nothing is to be forced")
-	k.beside(2, steps, func() {
+	k.beside(3, steps, func() {
 		k.killAll(west)
 		await(t, settleWithin, east+" to be the owner by force", func() (bool, string) {
 			r := watershed(t, nil, append([]string{"owner", "force", "--to", east, "--all", "--yes"}, k.endpoint(east)...)...)
@@ -55,7 +57,7 @@ func TestOwnershipMoves(t *testing.T) {
 		k.restartAll(west)
 	})
 	k.owned(east, east, west)
-	k.beside(3, steps, nil)
+	k.beside(4, steps, nil)
 	k.check()
 	k.checkOutputs()
 	k.checkEpochs(loads[0].job, map[string]uint64{east: 1, west: 2})
