@@ -80,7 +80,7 @@ func (t *task) unflushed(r read, now time.Time) map[crdt.Source]int64 {
 }
 
 // affords reports whether a read may cause one more flush, and counts it. Reads get as many flushes in an interval as there are
-// shards, so they at most double the cost of flushing.
+// shards: what a follower causes.
 func (t *task) affords(now time.Time) bool {
 	interval := t.f.w.config.FlushInterval
 	if t.spent.Before(now) {
