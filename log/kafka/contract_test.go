@@ -207,6 +207,7 @@ var contract = []struct {
 	{"a refused message leaves the producer working", testProduceRefused},
 	{"a cancelled call leaves the producer working", testProduceCancelled},
 	{"records and cursor stand together", testTransactor},
+	{"a cursor that is sent early counts with its records", testEarlyCursor},
 	{"one writer of a transactional id", testTransactorFences},
 	{"cursors apart show no lag", testCursorsApart},
 	{"a writer that is stopped leaves nothing open", testTransactorStopped},

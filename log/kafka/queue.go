@@ -59,7 +59,7 @@ func (t *Transactor) Queue(ctx context.Context, messages []Message) error {
 			return err
 		}
 		if t.lingers > t.batch/2 {
-			t.send()
+			t.send(ctx)
 		}
 		messages = messages[n:]
 	}
@@ -90,8 +90,9 @@ func (t *Transactor) queue(ctx context.Context, messages []Message, bytes int) e
 	return nil
 }
 
-// send makes the client send lingering records, and does not wait.
-func (t *Transactor) send() {
+// send makes the client send lingering records, and does not wait for them.
+func (t *Transactor) send(ctx context.Context) {
+	t.awaitEarly(ctx)
 	over, cancel := context.WithCancel(context.Background())
 	cancel()
 	_ = t.cl.Flush(over) // its only error is that of the context
@@ -101,7 +102,7 @@ func (t *Transactor) send() {
 // awaitOldest waits until all in-sync replicas have the oldest part.
 func (t *Transactor) awaitOldest(ctx context.Context) error {
 	if t.lingers == t.bytes {
-		t.send()
+		t.send(ctx)
 	}
 	ctx, cancel := stepContext(ctx)
 	defer cancel()
@@ -115,7 +116,7 @@ func (t *Transactor) awaitOldest(ctx context.Context) error {
 
 // flush sends what is queued, and waits until all in-sync replicas have it.
 func (t *Transactor) flush(ctx context.Context) error {
-	if len(t.queued) == 0 {
+	if t.awaitEarly(ctx); len(t.queued) == 0 {
 		return nil
 	}
 	ctx, cancel := stepContext(ctx)

@@ -54,6 +54,7 @@ type Transactor struct {
 	open     bool              // records were written that are not committed yet
 	spoiled  bool              // a record of the open transaction was refused, so the others must not be committed
 	cursors  map[string]string // the committed ones, by the topic that they lie beside; nil: not read yet
+	early    *early            // the cursor that was sent ahead of the records; nil for none
 	failed   int               // how often old cursors could not be removed
 }
 
@@ -165,23 +166,13 @@ func (t *Transactor) Commit(ctx context.Context, topic, cursor string) error {
 	}
 	ctx, cancel := stepContext(ctx)
 	defer cancel()
-	beside, err := t.beside(ctx, topic)
-	if err != nil {
-		return err
-	}
 	if mutant.On("cursor-behind") && t.open {
 		if err := t.cl.EndTransaction(ctx, kgo.TryCommit); err != nil {
 			return err
 		}
 		t.open = false
 	}
-	id, epoch, err := t.cl.ProducerID(ctx)
-	if err == nil && !t.implicit {
-		err = t.addGroup(ctx, id, epoch)
-	}
-	if err == nil {
-		err = t.commitOffset(ctx, id, epoch, beside, cursor)
-	}
+	c, err := t.stage(ctx, topic, cursor)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		t.client.apart.Store(false) // somebody has deleted CursorTopic
 	}
@@ -189,13 +180,13 @@ func (t *Transactor) Commit(ctx context.Context, topic, cursor string) error {
 		return fmt.Errorf("commit the cursor of %s: %w", t.id, asTransactorError(ctx, err))
 	}
 	if !t.open {
-		err = t.commitAlone(ctx, id, epoch, beside[0], cursor)
+		err = t.commitAlone(ctx, c.id, c.epoch, c.beside[0], cursor)
 	} else if err = t.cl.EndTransaction(ctx, kgo.TryCommit); err != nil {
 		err = fmt.Errorf("commit a transaction of %s: %w", t.id, asTransactorError(ctx, err))
 	}
 	if err == nil {
 		t.open = false
-		t.moved(ctx, beside, cursor)
+		t.moved(ctx, c.beside, cursor)
 	}
 	return err
 }
@@ -288,6 +279,7 @@ func (t *Transactor) abort() {
 
 // Close aborts what is not committed. It can be called twice.
 func (t *Transactor) Close() {
+	t.takeEarly()
 	if t.open {
 		t.abort()
 	}

@@ -119,6 +119,60 @@ func testTransactor(t *testing.T, c *cluster) {
 	c.wantOutput(t, tr, topic, "5", append(want, "y")...)
 }
 
+func testEarlyCursor(t *testing.T, c *cluster) {
+	topic := c.topic(t, 3)
+	tr := c.transactor(t, topic)
+	send := func(expected, cursor string, values ...string) error {
+		tr.Expect(t.Context(), topic, expected)
+		return errors.Join(tr.Queue(t.Context(), messages(topic, values...)), tr.Commit(t.Context(), topic, cursor))
+	}
+	check(t, "as expected", send("1", "1", "a"))
+	c.wantOutput(t, tr, topic, "1", "a")
+	check(t, "another cursor", send("wrong", "2", "b"))
+	c.wantOutput(t, tr, topic, "2", "a", "b")
+	check(t, "no records", send("3", "3"))
+	for _, values := range [][]string{nil, {"x"}} {
+		tr.Expect(t.Context(), topic, "never")
+		check(t, "produce", tr.Produce(t.Context(), messages(topic, values...)))
+		tr.Close()
+		tr = c.transactor(t, topic)
+		c.wantOutput(t, tr, topic, "3", "a", "b")
+	}
+	young := c.transactor(t, topic)
+	if err := send("4", "4", "c"); err == nil {
+		t.Error("a writer that was taken over from has written")
+	}
+	c.wantOutput(t, young, topic, "3", "a", "b")
+}
+
+// With an early cursor, nothing is left to do after the records but to end the transaction.
+func TestTheRequestsOfATransaction(t *testing.T) {
+	fake, err := kfake.NewCluster(kfake.NumBrokers(1))
+	check(t, "start a broker", err)
+	t.Cleanup(fake.Close)
+	c := newCluster(t, fake.ListenAddrs())
+	topic := c.topic(t, 4)
+	tr := c.transactor(t, topic)
+	check(t, "a first transaction", errors.Join(tr.Produce(t.Context(), messages(topic, "a")), tr.Commit(t.Context(), topic, "1")))
+	want, requests := []kmsg.Key{kmsg.TxnOffsetCommit, kmsg.Produce, kmsg.EndTxn}, make(chan kmsg.Key, 100)
+	for _, key := range want {
+		fake.ControlKey(int16(key), func(kmsg.Request) (kmsg.Response, error, bool) {
+			requests <- key
+			return nil, nil, false
+		})
+	}
+	tr.Expect(t.Context(), topic, "2")
+	got := []kmsg.Key{<-requests} // before any record
+	check(t, "commit", errors.Join(tr.Queue(t.Context(), messages(topic, "b", "c")), tr.Queue(t.Context(), messages(topic, "d", "e")),
+		tr.Commit(t.Context(), topic, "2")))
+	for len(requests) > 0 {
+		got = append(got, <-requests)
+	}
+	if got = slices.Compact(got); !slices.Equal(got, want) {
+		t.Errorf("the requests are %v, want %v", got, want)
+	}
+}
+
 // A writer that is stopped halfway leaves no open transaction that consumers would wait for.
 func testTransactorStopped(t *testing.T, c *cluster) {
 	topic := c.topic(t, 1)
@@ -193,16 +247,18 @@ func testTransactorFences(t *testing.T, c *cluster) {
 // Whichever request of a commit fails, and whether or not the cluster had executed it, the records exist exactly if the cursor
 // does.
 func TestACommitThatFailsAnywhere(t *testing.T) {
-	t.Run("protocol 1", func(t *testing.T) {
-		failAnywhere(t, kversion.V3_9_0(), kmsg.AddPartitionsToTxn, kmsg.Produce, kmsg.AddOffsetsToTxn, kmsg.TxnOffsetCommit, kmsg.EndTxn)
-	})
-	t.Run("protocol 2", func(t *testing.T) {
-		failAnywhere(t, kversion.Stable(), kmsg.Produce, kmsg.TxnOffsetCommit, kmsg.EndTxn)
-	})
+	for order, early := range map[string]bool{"cursor last": false, "cursor first": true} {
+		t.Run("protocol 1, "+order, func(t *testing.T) {
+			failAnywhere(t, kversion.V3_9_0(), early, kmsg.AddPartitionsToTxn, kmsg.Produce, kmsg.AddOffsetsToTxn, kmsg.TxnOffsetCommit, kmsg.EndTxn)
+		})
+		t.Run("protocol 2, "+order, func(t *testing.T) {
+			failAnywhere(t, kversion.Stable(), early, kmsg.Produce, kmsg.TxnOffsetCommit, kmsg.EndTxn)
+		})
+	}
 }
 
 // failAnywhere fails each of the requests that a transaction takes with a broker of some versions.
-func failAnywhere(t *testing.T, versions *kversion.Versions, requests ...kmsg.Key) {
+func failAnywhere(t *testing.T, versions *kversion.Versions, early bool, requests ...kmsg.Key) {
 	fake, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.MaxVersions(versions))
 	check(t, "start a broker", err)
 	t.Cleanup(fake.Close)
@@ -227,6 +283,9 @@ func failAnywhere(t *testing.T, versions *kversion.Versions, requests ...kmsg.Ke
 					of.Topic, of.TxnID = topic, ""
 				}
 				hit := fake.Fault(of)
+				if early {
+					tr.Expect(t.Context(), topic, "2")
+				}
 				failed := tr.Produce(t.Context(), messages(topic, "b"))
 				if failed == nil {
 					failed = tr.Commit(t.Context(), topic, "2")

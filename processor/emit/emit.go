@@ -70,6 +70,12 @@ type Paced interface {
 	Gather() time.Duration
 }
 
+// Eager is an Outlet that can send a transaction's cursor while its rows are still being made.
+type Eager interface {
+	// Expect says which cursor Commit will get. It does not wait, and the cursor counts no sooner.
+	Expect(ctx context.Context, cursor string)
+}
+
 // Yielder is an Outlet of which a node has a bounded number; see Places.
 type Yielder interface {
 	// Wanted is signalled when another outlet waits for the place of this one.

@@ -135,14 +135,17 @@ type sink struct {
 	// die, if set, is asked before and after each commit whether the writer dies there.
 	die   func(before bool) bool
 	tells bool // whether another outlet was opened
+	// surprises counts the commits of rows whose cursor was not expected.
+	surprises int
 }
 
 type outlet struct {
-	s      *sink
-	spec   emit.Spec
-	values []string
-	epochs []uint64
-	rows   []emit.Sent
+	s       *sink
+	spec    emit.Spec
+	values  []string
+	epochs  []uint64
+	rows    []emit.Sent
+	expects string
 }
 
 var errGone = errors.New("another outlet was opened, or this one has died")
@@ -169,11 +172,16 @@ func (o *outlet) Cursors(context.Context) ([]string, error) {
 
 func (o *outlet) Close() {}
 
+func (o *outlet) Expect(_ context.Context, cursor string) { o.expects = cursor }
+
 func (o *outlet) Commit(_ context.Context, cursor string) error {
 	o.s.mu.Lock()
 	defer o.s.mu.Unlock()
 	if o.s.owner != o || o.s.die != nil && o.s.die(true) {
 		return o.s.gone()
+	}
+	if len(o.values) > 0 && cursor != o.expects {
+		o.s.surprises++
 	}
 	o.s.values, o.s.cursors, o.values = append(o.s.values, o.values...), []string{cursor}, nil
 	o.s.epochs, o.epochs = append(o.s.epochs, o.epochs...), nil
@@ -271,5 +279,10 @@ func check(t *testing.T, s *sink, want ...string) {
 	t.Helper()
 	if got := s.taken(); !slices.Equal(got, want) {
 		t.Errorf("the sink holds\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.surprises > 0 {
+		t.Errorf("%d cursors were not sent ahead of their rows", s.surprises)
 	}
 }

@@ -68,15 +68,12 @@ func (r *runner) batch(ctx context.Context) error {
 		if !g.Reached(r.own.at) { // a log was sealed below: what it held beyond was sent, and counts no more
 			r.own.end, r.own.at = crdt.MinTime, nil
 		}
-		w := &writer{ctx: ctx, outlet: r.outlet, g: g, epoch: r.cursor.Epoch, there: r.there, settled: g.Settled(r.own.end, r.own.at)}
+		w := &writer{ctx: ctx, outlet: r.outlet, g: g, cursor: r.cursor, there: r.there, settled: g.Settled(r.own.end, r.own.at)}
 		w.gathered = spareRows.Get().(*gathered)
 		defer w.gathered.free()
 		defer r.tell(w, snap.Index, time.Now())
 		w.exposed = r.exposed == g.Outbox.Last
-		next := r.cursor
-		next.N, next.Index, next.Bounded = g.Outbox.Last, snap.Index, false
-		last, err := w.send(snap)
-		if err != nil {
+		if err := w.send(snap); err != nil {
 			r.release()
 			return err
 		}
@@ -84,20 +81,17 @@ func (r *runner) batch(ctx context.Context) error {
 			r.lastWindow = w.lastWindow
 		}
 		r.reportLost(g, w.lost)
-		if last != nil {
-			next.Bounded, next.End, next.Key = true, last.End, hashKey(last.Key)
-		}
 		if w.sent == 0 { // then there is nothing that could be sent twice
-			r.cursor = next
+			r.cursor = w.cursor
 			return nil
 		}
 		if mutant.On("outbox-ahead") {
-			r.cursor = next
+			r.cursor = w.cursor
 			if err := r.close(ctx); err != nil {
 				return err
 			}
 		}
-		if err := r.commit(ctx, next); err != nil {
+		if err := r.commit(ctx, w.cursor); err != nil {
 			return err
 		}
 		end := int64(0)
@@ -176,7 +170,7 @@ type writer struct {
 	ctx    context.Context // of one batch
 	outlet emit.Outlet
 	g      *shard.Generation
-	epoch  uint64 // of this region where it owns the shard, else the highest it knows
+	cursor cursor // of the batch; before send, of the last one
 	// settled is the window end up to which everything was sent for good under the current epoch, as this leader knows.
 	settled int64
 	there   *there
@@ -191,12 +185,11 @@ type writer struct {
 	writing, scanning time.Duration
 }
 
-// send writes what the open plan and the dirty rows of one view refer to. It returns the last dirty row that it took, nil if that
-// is all of them.
+// send writes what the open plan and the dirty rows of one view refer to, and moves the cursor over that.
 //
 // Rows of a window that was not yet sent complete go out only while they are incomplete. Once its end has passed, the plan
 // for the whole window sends them all, so no row is sent twice.
-func (w *writer) send(snap *shard.Snapshot) (last *outbox.DirtyRow, err error) {
+func (w *writer) send(snap *shard.Snapshot) error {
 	o := w.g.Outbox
 	from := begin(w.g, o.Open.Partial)
 	full := o.Full // up to which windows have been sent complete when this batch is done
@@ -205,7 +198,11 @@ func (w *writer) send(snap *shard.Snapshot) (last *outbox.DirtyRow, err error) {
 	}
 	dirty, all, err := firstDirty(snap, w.g)
 	if err != nil {
-		return nil, err
+		return err
+	}
+	if w.cursor.N, w.cursor.Index, w.cursor.Bounded = o.Last, snap.Index, !all; !all {
+		last := dirty[len(dirty)-1]
+		w.cursor.End, w.cursor.Key = last.End, hashKey(last.Key)
 	}
 	if w.blind = w.exposed && !all; all { // else the batch covers dirty rows of these windows that are not listed here
 		from = max(from, w.settled)
@@ -218,13 +215,10 @@ func (w *writer) send(snap *shard.Snapshot) (last *outbox.DirtyRow, err error) {
 	default:
 		err = w.windows(snap, dirty, from, full)
 	}
-	if err == nil {
-		err = w.write()
+	if err != nil {
+		return err
 	}
-	if err != nil || all {
-		return nil, err
-	}
-	return &dirty[len(dirty)-1], nil
+	return w.write()
 }
 
 // windows sends the rows of the windows that end above from, up to the plan's end, and the dirty ones. Windows up to full have
@@ -304,8 +298,13 @@ func (w *writer) idOf(row *job.Row) rowID {
 // put gathers a copy of a row, unless the sink is known to have it.
 func (w *writer) put(row job.Row, retracted bool) error {
 	row.Hidden = retracted
-	if w.there != nil && w.there.has(w.idOf(&row), rankOf(w.epoch, row.Revision, row.Complete || row.Hidden)) {
+	if w.there != nil && w.there.has(w.idOf(&row), rankOf(w.cursor.Epoch, row.Revision, row.Complete || row.Hidden)) {
 		return nil
+	}
+	if w.sent == 0 && len(w.rows) == 0 { // from here on there will be a transaction
+		if eager, ok := w.outlet.(emit.Eager); ok {
+			eager.Expect(w.ctx, w.cursor.String())
+		}
 	}
 	if w.keep(row); len(w.rows) >= batchRows {
 		return w.write()

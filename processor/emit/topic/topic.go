@@ -120,6 +120,11 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 	return fenced(o.t.Queue(ctx, *messages))
 }
 
+// Expect implements emit.Eager.
+func (o *outlet) Expect(ctx context.Context, cursor string) {
+	o.t.Expect(ctx, o.sinks[0].Topic, cursor)
+}
+
 // Commit implements emit.Outlet.
 func (o *outlet) Commit(ctx context.Context, cursor string) error {
 	return fenced(o.t.Commit(ctx, o.sinks[0].Topic, cursor))
