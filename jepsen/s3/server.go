@@ -31,6 +31,8 @@ const (
 	AccessKey = "watershed"
 	SecretKey = "not-a-secret-at-all"
 	Bucket    = "checkpoints"
+	// GuestKey is the access key of a user with SecretKey who may do nothing until Grant. MinIO has no such user.
+	GuestKey = "guest"
 )
 
 const (
@@ -101,6 +103,10 @@ func Start(ctx context.Context, dir string) (*Server, error) {
 			return nil, fmt.Errorf("start S3 server: %w", err)
 		}
 	}
+	users := fmt.Sprintf(`{"accessAccounts": {%[1]q: {"access": %[1]q, "secret": %q, "role": "user"}}}`, GuestKey, SecretKey)
+	if err := os.WriteFile(filepath.Join(dir, "users.json"), []byte(users), 0o600); err != nil {
+		return nil, fmt.Errorf("start S3 server: %w", err)
+	}
 	return s, s.Run(ctx)
 }
 
@@ -135,7 +141,7 @@ func (s *Server) Run(ctx context.Context) error {
 		cmd = exec.Command(path, "server", "--quiet", "--address", s.addr, filepath.Dir(s.data()))
 		cmd.Env = append(os.Environ(), "MINIO_ROOT_USER="+AccessKey, "MINIO_ROOT_PASSWORD="+SecretKey, "MINIO_BROWSER=off", "MINIO_UPDATE=off")
 	} else {
-		args := []string{"--port", s.addr, "--quiet", "posix"}
+		args := []string{"--port", s.addr, "--quiet", "--iam-dir", s.dir, "posix"}
 		// Extended attributes appear together with their object. With a sidecar, a kill can leave an object with another one's checksum.
 		if unix.Setxattr(s.sidecar(), "user.probe", []byte{1}, 0) != nil {
 			args = append(args, "--sidecar", s.sidecar())

@@ -188,6 +188,37 @@ func TestInABucket(t *testing.T) {
 	}
 }
 
+// Whichever right is missing, the sink says so. It goes on, with each row once, when it has those that the manual names.
+func TestABucketWithoutRights(t *testing.T) {
+	server, proxy := s3.Serve(t)
+	all := []string{"s3:GetObject", "s3:PutObject", "s3:DeleteObject", "s3:ListBucket"}
+	spec := emittest.Spec(t, counts, sink(""))
+	t.Setenv("AWS_ACCESS_KEY_ID", s3.GuestKey)
+	for i, missing := range all {
+		l := at(t, proxy.Place(fmt.Sprint("lake-", i)))
+		node := l.opener()
+		server.Grant(t, all...)
+		o, err := node.Open(t.Context(), spec)
+		l.must(err)
+		server.Grant(t, slices.Delete(slices.Clone(all), i, i+1)...)
+		err = errors.Join(o.Write(t.Context(), []job.Row{count(0, 1)}), o.Commit(t.Context(), "1"))
+		o.Close()
+		if _, again := node.Open(t.Context(), spec); !errors.Is(errors.Join(err, again), objects.ErrDenied) {
+			t.Errorf("without %s: %v, then %v", missing, err, again)
+		}
+		server.Grant(t, all...)
+		o, err = node.Open(t.Context(), spec)
+		l.must(err)
+		if found, _ := o.Cursors(t.Context()); len(found) == 0 {
+			l.must(errors.Join(o.Write(t.Context(), []job.Row{count(0, 1)}), o.Commit(t.Context(), "1")))
+		}
+		o.Close()
+		if files := l.all(); len(l.rows(files, "parquet")) != 1 || l.listed(files) != 1 {
+			t.Errorf("after a time without %s the rows are %+v", missing, l.rows(files, "parquet"))
+		}
+	}
+}
+
 func count(window int, revision uint64) job.Row {
 	return emittest.Typed(window, revision, crdt.Text("x"), crdt.Int(int64(revision)))
 }

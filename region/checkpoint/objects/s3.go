@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/aws/smithy-go"
 
 	"github.com/watershed-db/watershed/keyspace/lists"
 )
@@ -257,7 +258,7 @@ func (s *S3) deleteSome(ctx context.Context, keys []string) error {
 	}
 	for _, e := range out.Errors {
 		if code := aws.ToString(e.Code); code != "NoSuchKey" {
-			return fmt.Errorf("remove %s: %s: %s", aws.ToString(e.Key), code, aws.ToString(e.Message))
+			return s.fail("remove", strings.TrimPrefix(aws.ToString(e.Key), s.o.key("")), &smithy.GenericAPIError{Code: code, Message: aws.ToString(e.Message)})
 		}
 	}
 	return nil
