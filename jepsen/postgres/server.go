@@ -61,7 +61,23 @@ func Serve(t testing.TB) *Server {
 }
 
 // Start creates an empty server in a temporary folder and waits until it answers.
-func Start(ctx context.Context) (_ *Server, err error) {
+func Start(ctx context.Context) (*Server, error) { return start(ctx, (*Server).initialize) }
+
+// Standby starts a server that follows s, as a copy of it, until the test ends. Its application_name is standby.
+func (s *Server) Standby(t testing.TB) *Server {
+	t.Helper()
+	standby, err := start(t.Context(), func(next *Server) error {
+		return next.complete("pg_basebackup", "--no-sync", "--checkpoint", "fast", "--write-recovery-conf", "--dbname", s.DSN()+"?application_name=standby")
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(standby.Close)
+	return standby
+}
+
+// start starts a server on the data that fill makes.
+func start(ctx context.Context, fill func(*Server) error) (_ *Server, err error) {
 	s := &Server{bin: programs()}
 	if s.bin == "" {
 		return nil, ErrMissing
@@ -72,7 +88,13 @@ func Start(ctx context.Context) (_ *Server, err error) {
 	if s.dir, err = os.MkdirTemp("", "postgres"); err != nil {
 		return nil, err
 	}
-	if err = s.create(); err == nil {
+	if s.port, err = port.Reserve(); err == nil {
+		err = s.own(s.dir)
+	}
+	if err == nil {
+		err = fill(s)
+	}
+	if err == nil {
 		err = s.Run(ctx)
 	}
 	if err != nil {
@@ -113,21 +135,18 @@ func unprivileged() (*syscall.Credential, error) {
 	return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}, nil
 }
 
-func (s *Server) create() error {
-	var err error
-	if s.port, err = port.Reserve(); err != nil {
-		return err
-	}
-	if err := s.own(s.dir); err != nil {
-		return err
-	}
+func (s *Server) initialize() error {
 	password, err := s.Put("password", []byte(Password))
 	if err != nil {
 		return err
 	}
-	out, err := s.command("initdb", "--no-sync", "--no-locale", "-E", "UTF8", "-U", "postgres", "-A", "scram-sha-256", "--pwfile", password).CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("initdb: %w: %s", err, out)
+	return s.complete("initdb", "--no-sync", "--no-locale", "-E", "UTF8", "-U", "postgres", "-A", "scram-sha-256", "--pwfile", password)
+}
+
+// complete runs one of the server's programs to its end.
+func (s *Server) complete(program string, args ...string) error {
+	if out, err := s.command(program, args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", program, err, out)
 	}
 	return nil
 }
@@ -154,12 +173,15 @@ func (s *Server) command(program string, args ...string) *exec.Cmd {
 	return cmd
 }
 
+// Addr returns HOST:PORT.
+func (s *Server) Addr() string { return port.Address(s.port) }
+
 // DSN returns the superuser's connection string. It stays the same over Kill and Run.
 func (s *Server) DSN() string { return s.As("postgres", Password) }
 
 // As returns a role's connection string.
 func (s *Server) As(role, password string) string {
-	return fmt.Sprintf("postgres://%s:%s@127.0.0.1:%d/postgres", role, password, s.port)
+	return fmt.Sprintf("postgres://%s:%s@%s/postgres", role, password, s.Addr())
 }
 
 // Run starts the server and waits until it answers. It tries again while processes of a killed one are still there.

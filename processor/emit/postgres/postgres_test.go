@@ -358,6 +358,44 @@ func TestTheServerIsKilled(t *testing.T) {
 	d.want("SELECT count(*) FROM out", "2")
 }
 
+// A synchronous standby is promoted while a batch is open. The node finds it by the same DSN, and the cursor there tells what is left to send.
+func TestAFailover(t *testing.T) {
+	d := empty(t, server.Serve(t))
+	primary, standby := d.server, d.server.Standby(t)
+	d.set("synchronous_standby_names", "standby")
+	for d.query("SELECT sync_state FROM pg_stat_replication") != "sync" {
+		clock.Sleep(t.Context(), 10*time.Millisecond)
+	}
+	d.connectAs(strings.Replace(primary.DSN(), primary.Addr(), standby.Addr()+","+primary.Addr(), 1) + "?target_session_attrs=read-write")
+	spec, node := emittest.Spec(t, counts, "{postgres: {target: db, table: out, mode: append}}"), d.opener()
+	other := spec
+	other.Shard++
+	idle, err := node.Open(t.Context(), other) // keeps the connections to the old primary in their pool
+	d.must(err)
+	defer idle.Close()
+	o, err := node.Open(t.Context(), spec)
+	d.must(err)
+	defer o.Close()
+	d.must(errors.Join(o.Write(t.Context(), []job.Row{count("x", 1)}), o.Commit(t.Context(), "1"), o.Write(t.Context(), []job.Row{count("y", 1)})))
+	primary.Kill()
+	if err := o.Commit(t.Context(), "2"); err == nil {
+		t.Fatal("a commit succeeds without a primary")
+	}
+	o.Close()
+	_, err = node.Open(t.Context(), spec)
+	d.refused(err, "read only", "connection refused")
+	d.server = standby
+	d.want("SELECT pg_promote()", "t")
+	o, err = node.Open(t.Context(), spec)
+	d.must(err)
+	defer o.Close()
+	if found, err := o.Cursors(t.Context()); err != nil || !slices.Equal(found, []string{"1"}) {
+		t.Fatalf("the cursors are %q, %v", found, err)
+	}
+	d.must(errors.Join(o.Write(t.Context(), []job.Row{count("y", 1)}), o.Commit(t.Context(), "2")))
+	d.want("SELECT k FROM out ORDER BY k", "x\ny")
+}
+
 func TestWhichSecretsAJobMayName(t *testing.T) {
 	listed, other := filepath.Join(t.TempDir(), "listed"), filepath.Join(t.TempDir(), "other")
 	const dsn = "postgres://u:secret-1@127.0.0.1:1/d"
