@@ -168,19 +168,22 @@ func TestABacklogGathers(t *testing.T) {
 	})
 }
 
-// TestATaskYieldsToTheRowsOfAWindow: it pauses when the last shard has answered, the longer the slower that was.
+// TestATaskYieldsToTheRowsOfAWindow: it pauses when the last shard has answered, the longer the slower that was. It does
+// not while reads come.
 func TestATaskYieldsToTheRowsOfAWindow(t *testing.T) {
 	const ms = time.Millisecond
 	for _, c := range []struct {
 		took, apart, want time.Duration
 		wanted            map[crdt.Source]int64
+		asked             time.Time
 	}{
 		{took: ms, apart: time.Minute, want: 5 * ms},
 		{took: time.Second, apart: time.Minute, want: maxYield},
 		{took: 10 * ms, apart: 100 * ms, want: 5 * ms},
 		{took: 10 * ms, apart: time.Minute, wanted: map[crdt.Source]int64{{}: 1}},
+		{took: 10 * ms, apart: time.Minute, asked: time.Unix(1000, 0)},
 	} {
-		k := &task{closed: time.Unix(1000, 0), apart: c.apart, targets: []*target{{closing: true}, {closing: true, wanted: c.wanted}}}
+		k := &task{closed: time.Unix(1000, 0), asked: c.asked, apart: c.apart, targets: []*target{{closing: true}, {closing: true, wanted: c.wanted}}}
 		now := k.closed.Add(c.took)
 		if k.yield(k.targets[0], now); !k.yields.IsZero() {
 			t.Errorf("%+v: it yields before all shards have answered", c)

@@ -99,10 +99,15 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 	return w.Run(ctx)
 }
 
-// followed implements worker.Config.Followed. A flush interval that is set holds always, and other regions follow all the time.
+// followed implements worker.Config.Followed.
 func (n *Node) followed(r *router.Router) bool {
-	joined := r.State(0).Registry().RegionAt() != crdt.GenerationID{}
-	return n.config.Worker.FlushInterval != 0 || len(n.config.Regions) > 1 || joined || r.Followed()
+	return alwaysFollowed(&n.config, r.State(0).Registry().RegionAt()) || r.Followed()
+}
+
+// alwaysFollowed reports whether a flush interval is set, or the deployment has had other regions: those follow all the time. regionAt is
+// the registry's last entry about a region.
+func alwaysFollowed(c *config.Config, regionAt crdt.GenerationID) bool {
+	return c.Worker.FlushInterval != 0 || len(c.Regions) > 1 || regionAt != crdt.GenerationID{}
 }
 
 // Formats returns the versions of what the parts store, by name.

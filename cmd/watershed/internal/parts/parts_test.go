@@ -1,0 +1,26 @@
+package parts
+
+import (
+	"testing"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/region/config"
+)
+
+// Only a single region without a set interval may gather records for longer.
+func TestWhoIsAlwaysFollowed(t *testing.T) {
+	single := config.Config{Regions: make([]config.Region, 1)}
+	several, set := config.Config{Regions: make([]config.Region, 2)}, single
+	set.Worker.FlushInterval = config.Duration(40 * time.Millisecond)
+	var none crdt.GenerationID
+	if alwaysFollowed(&single, none) {
+		t.Error("a single region is followed")
+	}
+	if !alwaysFollowed(&several, none) || !alwaysFollowed(&single, crdt.GenerationID{1}) {
+		t.Error("other regions, founding or added, do not follow")
+	}
+	if !alwaysFollowed(&set, none) {
+		t.Error("an interval that is set does not hold")
+	}
+}
