@@ -35,25 +35,37 @@ func measureEmit(ctx context.Context, args []string) error {
 	rate := f.Float64("rate", 5000, "events a second of the latency measurement")
 	keys := f.Int("keys", 10_000, "its keys")
 	shards := f.Int("shards", usualShards, "its shards")
-	warm := f.Duration("warm", 30*time.Second, "how long its load lasts before windows count, for the broker's compiler")
+	compile := f.Duration("warm-broker", time.Minute, "how long the broker takes small transactions first, so that it compiles their code")
+	warm := f.Duration("warm", 30*time.Second, "how long the load lasts before windows count")
 	take := f.Duration("take", 2*time.Minute, "how long it lasts after that; 0 leaves it out")
 	_ = f.Parse(args) // exits by itself
 	if *watershed == "" && *take > 0 || *rounds < 1 {
 		return errors.New("--watershed is needed, and at least one round")
+	}
+	file := filepath.Join(*jobs, "live.yaml")
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	j, err := job.Parse(file, text)
+	if err != nil {
+		return err
 	}
 	dir, err := os.MkdirTemp("", "bench")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	b, err := broker.Start(ctx, broker.Options{DataDir: dir, JVM: []string{"-Xmx1g"}})
+	b, err := broker.Start(ctx, broker.Options{DataDir: dir, JVM: []string{"-Xmx1g", "-XX:TieredStopAtLevel=4"}})
 	if err != nil {
 		return err
 	}
 	defer b.Kill()
-	file := filepath.Join(*jobs, "live.yaml")
+	if err := warmBroker(ctx, b.Addr(), j, *compile); err != nil {
+		return err
+	}
 	if *rows > 0 {
-		if err := compareProducers(ctx, b.Addr(), file, *rows, *rounds); err != nil {
+		if err := compareProducers(ctx, b.Addr(), j, *rows, *rounds); err != nil {
 			return fmt.Errorf("throughput: %w", err)
 		}
 	}
@@ -104,15 +116,7 @@ func (l *live) flow(ctx context.Context, keys int, warm, take time.Duration) err
 const transactionRows = 100_000
 
 // compareProducers has the outlet write typed rows with a cursor, and the client library the same records, which are made beforehand.
-func compareProducers(ctx context.Context, address, file string, n, rounds int) error {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	j, err := job.Parse(file, text)
-	if err != nil {
-		return err
-	}
+func compareProducers(ctx context.Context, address string, j *job.Job, n, rounds int) error {
 	const name = "bench-outlet"
 	client, err := kafka.Dial(ctx, kafka.Config{Brokers: []string{address}}, hclog.NewNullLogger())
 	if err != nil {
