@@ -49,7 +49,7 @@ for platform in ${PLATFORMS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64};
   fi
   tar --create --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner --mode=u+rw,go=rX \
     --directory "$work" "$name" | gzip -n >"$out/$name.tar.gz"
-  GOFLAGS='' go run github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0 \
+  GOFLAGS=-trimpath go run github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0 \
     bin -json -noserial -version "$version" -output "$out/$name.cdx.json" "$work/$name/watershed"
 done
 if ((${#images[@]})); then
