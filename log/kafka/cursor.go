@@ -41,7 +41,7 @@ func (c *Client) KeepCursorsApart(ctx context.Context) error {
 }
 
 // Cursors returns the committed cursors by topic, for every topic that Commit was called with. It waits for a transaction that
-// is being ended.
+// is being ended, except for the first cursor beside a topic: Kafka does not list that until then. A new Transactor sees every cursor.
 func (t *Transactor) Cursors(ctx context.Context) (map[string]string, error) {
 	ctx, cancel := stepContext(ctx)
 	defer cancel()

@@ -127,6 +127,7 @@ func testEarlyCursor(t *testing.T, c *cluster) {
 		return errors.Join(tr.Queue(t.Context(), messages(topic, values...)), tr.Commit(t.Context(), topic, cursor))
 	}
 	check(t, "as expected", send("1", "1", "a"))
+	tr = c.transactor(t, topic)
 	c.wantOutput(t, tr, topic, "1", "a")
 	check(t, "another cursor", send("wrong", "2", "b"))
 	c.wantOutput(t, tr, topic, "2", "a", "b")
