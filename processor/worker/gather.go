@@ -96,9 +96,14 @@ func (t *task) closeWindow(s *source, now time.Time) {
 const maxYield, yieldShare = 150 * time.Millisecond, 20
 
 // yieldFor returns how long a task yields after it has closed a window in took, apart from the one before. The rows need about five
-// more such round trips. So a region with processors to spare, where those are short, hardly waits.
-func yieldFor(took, apart time.Duration) time.Duration {
-	return min(5*took, maxYield, apart/yieldShare)
+// more such round trips. So a region with processors to spare, where those are short, hardly waits. Unseen records gather for longer
+// than any pause, so then it lasts as long as it may.
+func yieldFor(took, apart time.Duration, unseen bool) time.Duration {
+	most := min(maxYield, apart/yieldShare)
+	if unseen {
+		return most
+	}
+	return min(5*took, most)
 }
 
 // yield makes the task pause when the last shard has answered the flush that closes a window. The window's rows are being sent
@@ -109,7 +114,7 @@ func (t *task) yield(to *target, now time.Time) {
 	if closing && t.ending == nil && now.Sub(t.asked) > time.Second && !slices.ContainsFunc(t.targets, func(o *target) bool {
 		return o.closing || o.closes && !t.feed.Parked(o.shard) || len(o.wanted) > 0
 	}) {
-		t.yields = now.Add(yieldFor(now.Sub(t.closed), t.apart))
+		t.yields = now.Add(yieldFor(now.Sub(t.closed), t.apart, t.unseen))
 	}
 }
 

@@ -176,14 +176,16 @@ func TestATaskYieldsToTheRowsOfAWindow(t *testing.T) {
 		took, apart, want time.Duration
 		wanted            map[crdt.Source]int64
 		asked             time.Time
+		unseen            bool
 	}{
 		{took: ms, apart: time.Minute, want: 5 * ms},
+		{took: ms, apart: time.Minute, unseen: true, want: maxYield},
 		{took: time.Second, apart: time.Minute, want: maxYield},
 		{took: 10 * ms, apart: 100 * ms, want: 5 * ms},
 		{took: 10 * ms, apart: time.Minute, wanted: map[crdt.Source]int64{{}: 1}},
 		{took: 10 * ms, apart: time.Minute, asked: time.Unix(1000, 0)},
 	} {
-		k := &task{closed: time.Unix(1000, 0), asked: c.asked, apart: c.apart, targets: []*target{{closing: true}, {closing: true, wanted: c.wanted}}}
+		k := &task{closed: time.Unix(1000, 0), asked: c.asked, unseen: c.unseen, apart: c.apart, targets: []*target{{closing: true}, {closing: true, wanted: c.wanted}}}
 		now := k.closed.Add(c.took)
 		if k.yield(k.targets[0], now); !k.yields.IsZero() {
 			t.Errorf("%+v: it yields before all shards have answered", c)

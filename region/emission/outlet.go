@@ -76,7 +76,7 @@ func (r *runner) doneIn(now time.Time) time.Duration {
 	if r.cut || r.cursor.Bounded {
 		return 0
 	}
-	return r.closed.Add(gather / 2).Sub(now)
+	return r.closed.Add(gather * 3 / 4).Sub(now)
 }
 
 // gathering returns how long a plan is yet to wait for more. A window that closes does not wait because changes were just sent.
