@@ -118,14 +118,11 @@ const transactionRows = 100_000
 // compareProducers has the outlet write typed rows with a cursor, and the client library the same records, which are made beforehand.
 func compareProducers(ctx context.Context, address string, j *job.Job, n, rounds int) error {
 	const name = "bench-outlet"
-	client, err := kafka.Dial(ctx, kafka.Config{Brokers: []string{address}}, hclog.NewNullLogger())
+	client, err := dialTopic(ctx, address, name)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	if _, err := client.CreateTopic(ctx, name, partitions, 1, nil); err != nil {
-		return err
-	}
 	outlet, err := openTopic(ctx, client, emit.Spec{Deployment: region, Job: j, Epoch: 1, Sinks: []job.Sink{job.KafkaSink{Topic: name}}})
 	if err != nil {
 		return err
@@ -158,6 +155,19 @@ func compareProducers(ctx context.Context, address string, j *job.Job, n, rounds
 	fmt.Printf("| rows/s of the outlet | %s |\n| of franz-go alone, with finished records | %s |\n| the outlet's share, %% | %s |\n",
 		spreadOf(rates[0]), spreadOf(rates[1]), spreadOf(ratios))
 	return nil
+}
+
+// dialTopic connects to a broker, and makes a topic there.
+func dialTopic(ctx context.Context, address, name string) (*kafka.Client, error) {
+	client, err := kafka.Dial(ctx, kafka.Config{Brokers: []string{address}}, hclog.NewNullLogger())
+	if err != nil {
+		return nil, err
+	}
+	if _, err := client.CreateTopic(ctx, name, partitions, 1, nil); err != nil {
+		client.Close()
+		return nil, err
+	}
+	return client, nil
 }
 
 // openTopic opens an outlet and has it commit a cursor, as soon as a broker that has just started has its coordinators.

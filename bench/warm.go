@@ -6,12 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/keyspace/clock"
-	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -20,14 +18,11 @@ import (
 // interprets that code, and compiles it on the cores that are measured: a sink's few transactions would not warm it in an hour.
 func warmBroker(ctx context.Context, address string, j *job.Job, take time.Duration) error {
 	const name, writers, rowsEach = "bench-warm", 2, 50
-	client, err := kafka.Dial(ctx, kafka.Config{Brokers: []string{address}}, hclog.NewNullLogger())
+	client, err := dialTopic(ctx, address, name)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	if _, err := client.CreateTopic(ctx, name, partitions, 1, nil); err != nil {
-		return err
-	}
 	reader, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.ConsumeTopics(name), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	if err != nil {
 		return err
