@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs every seeded bug of mutants.md, or those named on the command line by number or name, or with --sample the first one
-# of every fourth package: its test must be green with the bug off and red with it on. Exit status 1 if any is not.
+# of every second package: its test must be green with the bug off and red with it on. Exit status 1 if any is not.
 set -uo pipefail
 cd "$(dirname "$0")/.."
 root=$PWD
@@ -31,7 +31,7 @@ while IFS='|' read -r _ number name _ package test _; do
   if [ -n "$sample" ]; then
     [ -z "${sampled[$package]:-}" ] || continue
     sampled[$package]=1
-    [ $((${#sampled[@]} % 4)) = 1 ] || continue
+    [ $((${#sampled[@]} % 2)) = 1 ] || continue
   fi
   count=$((count + 1))
   if [ -z "${green[$package $test]:-}" ]; then
