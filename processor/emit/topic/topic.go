@@ -120,6 +120,8 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 	return fenced(o.t.Queue(ctx, *messages))
 }
 
+var _ emit.Eager = (*outlet)(nil)
+
 // Expect implements emit.Eager.
 func (o *outlet) Expect(ctx context.Context, cursor string) {
 	o.t.Expect(ctx, o.sinks[0].Topic, cursor)
