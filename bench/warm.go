@@ -15,7 +15,7 @@ import (
 )
 
 // warmBroker sends small transactions through a broker, and reads them. A broker in production has run millions of them. A new one
-// interprets that code, and compiles it on the cores that are measured: a sink's few transactions would not warm it in an hour.
+// interprets that code, and compiles it on the cores that are measured.
 func warmBroker(ctx context.Context, address string, j *job.Job, take time.Duration) error {
 	const name, writers, rowsEach = "bench-warm", 2, 50
 	client, err := dialTopic(ctx, address, name)
