@@ -37,6 +37,7 @@ var additions = []addition{
 	{cases: []string{"rides-bridged-sessions", "sales-days", "sales-totals"}, // and sinksTrial has all kinds of sinks
 		trials: []func(*upgrading) trial{envelopeTrial, avroTrial, foldTrial}},
 	{trials: []func(*upgrading) trial{expiredTrial}},
+	{trials: []func(*upgrading) trial{}},
 }
 
 // applyTo creates topics of one partition in both regions, and has the old build apply a job or a pipe.

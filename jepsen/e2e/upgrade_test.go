@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -51,11 +52,12 @@ func upgradeSays(r *trio) (inForce int, knows []int) {
 	return inForce, knows
 }
 
-// TestRollingUpgrade: docs/upgrade.md, as an operator follows it while events and writes continue. He takes a region to the next build node by node, one
+// TestRollingUpgrade: docs/upgrade.md, as an operator follows it while events and writes continue. It takes a region to the next build node by node, one
 // node back and forward again, and raises the format: until then both builds work side by side, and from then on the older one says why it can't.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	old := binary(t)
+	_, newest := formatCommits(t)
 	next, err := nextBuild()
 	if err != nil {
 		t.Fatal(err)
@@ -80,21 +82,21 @@ func TestRollingUpgrade(t *testing.T) {
 		r.ready(i)
 		traffic(when)
 	}
-	page := readProcedure(t, "upgrade.md", "The way", map[string]string{"E": r.nodes[0].grpc, "N": "7"})
+	page := readProcedure(t, "upgrade.md", "The way", map[string]string{"E": r.nodes[0].grpc, "N": fmt.Sprint(newest + 1)})
 
 	traffic("the old build")
 	change(0, next, "one node of the next build")
-	if inForce, knows := upgradeSays(r); inForce != 6 || fmt.Sprint(knows) != "[7 6 6]" {
+	if inForce, knows := upgradeSays(r); inForce != newest || !slices.Equal(knows, []int{newest + 1, newest, newest}) {
 		t.Fatalf("in force %d, known %v", inForce, knows)
 	}
 	page.must("watershed upgrade --endpoint")
-	page.run("watershed upgrade --to").refused(t, 1, "knows formats up to 6, not 7")
+	page.run("watershed upgrade --to").refused(t, 1, fmt.Sprintf("knows formats up to %d, not %d", newest, newest+1))
 	change(1, next, "two nodes of the next build")
 	change(2, next, "all of the next build")
 	change(1, old, "one taken back")
 	change(1, next, "all of the next build again")
 	page.must("watershed upgrade --to")
-	if inForce, knows := upgradeSays(r); inForce != 7 || fmt.Sprint(knows) != "[7 7 7]" {
+	if inForce, knows := upgradeSays(r); inForce != newest+1 || !slices.Equal(knows, []int{newest + 1, newest + 1, newest + 1}) {
 		t.Fatalf("in force %d, known %v", inForce, knows)
 	}
 	traffic("raised")
@@ -103,7 +105,7 @@ func TestRollingUpgrade(t *testing.T) {
 	traffic("one node down")
 	r.start(2, old)
 	err = wait(r.nodes[2].process)
-	if said := r.nodes[2].output.String(); err == nil || !strings.Contains(said, "has format 7, this build knows formats up to 6") {
+	if said := r.nodes[2].output.String(); err == nil || !strings.Contains(said, fmt.Sprintf("has format %d, this build knows formats up to %d", newest+1, newest)) {
 		t.Fatalf("the old build on a raised folder: %v:\n%s", err, said)
 	}
 	r.start(2, next)

@@ -110,12 +110,17 @@ func (p *parser) aggregate(n *yaml.Node, what string, s *scope) (Aggregate, bool
 	if !ok {
 		panic(fmt.Sprintf("job: crdt knows no aggregate %q", id.Value))
 	}
+	version := c.v.of("aggregate." + aggregateName(op))
+	if version == 0 {
+		c.fail(tree, "a newer format in force (watershed upgrade)", "aggregate %s is newer than the job's versions", id.Value)
+		return Aggregate{}, false
+	}
 	want := anyType
 	if op == crdt.OpSum || op == crdt.OpAvg || op == crdt.OpStddev {
 		want = numberType
 	}
 	arg, _ := c.program(call.Arguments[0], n.Value, want)
-	if arg != nil && s.raw() && c.v.aggregate(op) > 1 {
+	if arg != nil && s.raw() && (op == crdt.OpMin || op == crdt.OpMax) && version > 1 {
 		arg.eval = spelled(arg.eval, n.Value)
 		s.compute(c.fields...)
 	}

@@ -94,7 +94,7 @@ func word(s string) (b, ok bool) {
 }
 
 func (c *compiler) equal() func(x, y crdt.Value) bool {
-	if c.v.expression > 1 {
+	if c.v.of("expression") > 1 {
 		return equalSpelled
 	}
 	return equal
@@ -102,7 +102,7 @@ func (c *compiler) equal() func(x, y crdt.Value) bool {
 
 // truth makes a part that is used as a condition accept the words of an untyped column.
 func (c *compiler) truth(n node) node {
-	if c.v.expression < 2 || !c.s.raw() {
+	if c.v.of("expression") < 2 || !c.s.raw() {
 		return n
 	}
 	eval := n.eval
@@ -167,7 +167,7 @@ func orderSpelled(x, y crdt.Value) (int, bool) {
 }
 
 func (c *compiler) order() func(x, y crdt.Value) (int, bool) {
-	if c.v.expression > 1 {
+	if c.v.of("expression") > 1 {
 		return orderSpelled
 	}
 	return order

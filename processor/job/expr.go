@@ -276,7 +276,7 @@ func (c *compiler) node(n ast.Node) node {
 		}
 		return c.broken()
 	}
-	if id, ok := n.(*ast.IdentifierNode); ok && id.Value == "null" && c.v.expression > 1 {
+	if id, ok := n.(*ast.IdentifierNode); ok && id.Value == "null" && c.v.of("expression") > 1 {
 		return constant(crdt.Null(), nullType, "nil")
 	}
 	if path, ok := pathOf(n); ok {
@@ -370,7 +370,7 @@ func (c *compiler) field(n ast.Node, path []string) node {
 		}
 		return v, nil
 	}
-	if out.texts != nil && !c.s.record && c.v.expression > 1 { // the row has kept the text, and not that it had no type
+	if out.texts != nil && !c.s.record && c.v.of("expression") > 1 { // the row has kept the text, and not that it had no type
 		member, notation := out.eval, *out.texts
 		out.eval = func(rec []crdt.Value) (crdt.Value, error) {
 			v, err := member(rec)

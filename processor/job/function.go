@@ -16,9 +16,8 @@ import (
 	"github.com/watershed-db/watershed/strict"
 )
 
-// function is one built-in of expressions. Running jobs pin its version, so a change of what it computes is a new version.
+// function is one built-in of expressions. Running jobs pin its version, so a change of what it computes is a new row of builtins.
 type function struct {
-	version  uint16
 	least    int // arguments
 	most     int // at most 3; 0: any number, folded two by two from the left
 	takes    typeSet
@@ -35,27 +34,27 @@ const maxArguments = 16
 //
 // lower, upper and trim follow the Unicode tables of the Go release: another Unicode version is another version of them.
 var functions = map[string]function{
-	"abs":   {1, 1, 1, numberType, numberType, "abs(x)", fnAbs},
-	"ceil":  {1, 1, 1, numberType, numberType, "ceil(x)", rounding(math.Ceil)},
-	"floor": {1, 1, 1, numberType, numberType, "floor(x)", rounding(math.Floor)},
-	"round": {1, 1, 1, numberType, numberType, "round(x), halves away from zero", rounding(math.Round)},
-	"min":   {1, 1, 0, numberType, numberType, "min(x, y, ...) of numbers", fnLeast(-1)},
-	"max":   {1, 1, 0, numberType, numberType, "max(x, y, ...) of numbers", fnLeast(1)},
-	"int":   {1, 1, 1, numberType | textType, numberType, "int(x), cut towards zero", fnInt},
-	"float": {1, 1, 1, numberType | textType, numberType, "float(x)", fnFloat},
-	"string": {1, 1, 1, boolType | numberType | textType, textType, "string(x)",
+	"abs":   {1, 1, numberType, numberType, "abs(x)", fnAbs},
+	"ceil":  {1, 1, numberType, numberType, "ceil(x)", rounding(math.Ceil)},
+	"floor": {1, 1, numberType, numberType, "floor(x)", rounding(math.Floor)},
+	"round": {1, 1, numberType, numberType, "round(x), halves away from zero", rounding(math.Round)},
+	"min":   {1, 0, numberType, numberType, "min(x, y, ...) of numbers", fnLeast(-1)},
+	"max":   {1, 0, numberType, numberType, "max(x, y, ...) of numbers", fnLeast(1)},
+	"int":   {1, 1, numberType | textType, numberType, "int(x), cut towards zero", fnInt},
+	"float": {1, 1, numberType | textType, numberType, "float(x)", fnFloat},
+	"string": {1, 1, boolType | numberType | textType, textType, "string(x)",
 		func(x, _, _ crdt.Value) (crdt.Value, string) { return crdt.Text(plain(x)), "" }},
-	"len": {1, 1, 1, textType, numberType, "len(text), in characters",
+	"len": {1, 1, textType, numberType, "len(text), in characters",
 		func(x, _, _ crdt.Value) (crdt.Value, string) {
 			return crdt.Int(int64(utf8.RuneCountInString(x.Text()))), ""
 		}},
-	"lower":   {1, 1, 1, textType, textType, "lower(text)", textFunction(strings.ToLower)},
-	"upper":   {1, 1, 1, textType, textType, "upper(text)", textFunction(strings.ToUpper)},
-	"trim":    {1, 1, 1, textType, textType, "trim(text)", textFunction(strings.TrimSpace)},
-	"geohash": {1, 3, 3, numberType, textType, "geohash(latitude, longitude, length 1 to 12)", fnGeohash},
+	"lower":   {1, 1, textType, textType, "lower(text)", textFunction(strings.ToLower)},
+	"upper":   {1, 1, textType, textType, "upper(text)", textFunction(strings.ToUpper)},
+	"trim":    {1, 1, textType, textType, "trim(text)", textFunction(strings.TrimSpace)},
+	"geohash": {3, 3, numberType, textType, "geohash(latitude, longitude, length 1 to 12)", fnGeohash},
 }
 
-const coalesceName, coalesceVersion = "coalesce", 1
+const coalesceName = "coalesce"
 
 var functionNames = slices.Sorted(slices.Values(append(slices.Collect(maps.Keys(functions)), coalesceName)))
 
@@ -69,7 +68,7 @@ func (c *compiler) call(n *ast.CallNode) node {
 		return c.coalesce(n)
 	}
 	f, ok := functions[id.Value]
-	if !ok {
+	if !ok || !c.v.has("function."+id.Value) {
 		hint, expected := strict.DidYouMean(id.Value, functionNames), "one of "+strings.Join(functionNames, ", ")
 		if isAggregate(id.Value) {
 			hint = ", an aggregate: those stand alone, under aggregates"

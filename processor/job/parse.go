@@ -74,7 +74,7 @@ type taken struct {
 
 func (p *parser) root(root *yaml.Node) {
 	known := []string{"name", "sources", "window", "allowed_lateness", "retention", "max_session", "start", "derive", "having", "emit", "side_outputs", "schemas"}
-	if p.job.versions.fold > 0 {
+	if p.job.versions.has("fold") {
 		known = append(known, "fold")
 	}
 	m := p.Fields(root, "the job", known...)

@@ -69,7 +69,7 @@ func (p *parser) jobOrPipe(root *yaml.Node) {
 	switch {
 	case !isPipe(root):
 		p.root(root)
-	case p.job.versions.pipe == 0:
+	case !p.job.versions.has("pipe"):
 		p.Fail(root, "a job", "this is the file of a pipe")
 	default:
 		p.pipe(root)

@@ -78,40 +78,20 @@ func (in *Input) Path(f Field, image Image) []string {
 	return slices.Insert(path, 0, string(image))
 }
 
-// recordPins are what a job pins of how records are read, beside JSON and CSV.
-var recordPins = [...]string{"format.avro", "format.protobuf", "record", "explode", "envelope"}
-
-// IsRecordPin reports whether a pin is one of how records are read that came with format 5.
-func IsRecordPin(p Pinned) bool { return slices.Contains(recordPins[:], p.Name) }
-
-// recordVersions has a version for each of recordPins; 0 where a job can't use it.
-type recordVersions [len(recordPins)]uint16
-
-var newestRecordVersions = recordVersions{1, 1, 1, 1, 1}
-
-func (v recordVersions) has(pin string) bool { return v[slices.Index(recordPins[:], pin)] > 0 }
-
-func (v recordVersions) addTo(pins map[string]uint16) {
-	for i, name := range recordPins {
-		if v[i] > 0 {
-			pins[name] = v[i]
-		}
-	}
-}
-
-func (v *recordVersions) take(p Pinned) {
-	if i := slices.Index(recordPins[:], p.Name); i >= 0 {
-		v[i] = p.Version
-	}
+// IsRecordPin reports whether a pin is one of how records are read, beside JSON and CSV.
+//
+// Deprecated: Pinned.Format says which format a pin needs.
+func IsRecordPin(p Pinned) bool {
+	return slices.Contains([]string{"format.avro", "format.protobuf", "record", "explode", "envelope"}, p.Name)
 }
 
 // formats returns the formats that a source may have.
-func (v recordVersions) formats() []string {
-	return slices.DeleteFunc(slices.Clone(formatNames[1:]), func(name string) bool { return name != "json" && name != "csv" && !v.has("format."+name) })
+func (v versions) formats() []string {
+	return slices.DeleteFunc(slices.Clone(formatNames[1:]), func(name string) bool { return !v.has("format." + name) })
 }
 
 // members returns the members that a source may have besides those of the first versions.
-func (v recordVersions) members() (names []string) {
+func (v versions) members() (names []string) {
 	if len(v.formats()) > 2 {
 		names = []string{"schema", "message", "framing", "unframed"}
 	}
@@ -123,7 +103,7 @@ func (v recordVersions) members() (names []string) {
 	return names
 }
 
-// usesOfRecord names what the input pins of recordPins, beside its format.
+// usesOfRecord names what the input pins of how records are read, beside its format.
 func (in *Input) usesOfRecord(use func(pin string)) {
 	if len(in.ownFields()) > 0 {
 		use("record")
@@ -169,7 +149,7 @@ func (j *Job) recordWarnings() (list []string) {
 				"with schema: FILE and framing: confluent such records are invalid, and the job's fields are checked", in.Index))
 		}
 		for _, f := range in.Fields {
-			if f.Own == 0 && ownOf(f.Name) != 0 && !j.versions.records.has("record") {
+			if f.Own == 0 && ownOf(f.Name) != 0 && !j.versions.has("record") {
 				list = append(list, fmt.Sprintf("sources[%d]: %s is only a field of the record's value: the record's own needs a new job, "+
 					"and format 5 in every region (watershed upgrade)", in.Index, f.Name))
 			}
@@ -180,7 +160,7 @@ func (j *Job) recordWarnings() (list []string) {
 
 // unwrap reads envelope and explode, before anything names a field.
 func (p *parser) unwrap(m map[string]strict.Pair, what string, in *Input, s *scope) {
-	s.input, s.owns = in, p.job.versions.records.has("record")
+	s.input, s.owns = in, p.job.versions.has("record")
 	for _, name := range []string{"envelope", "explode"} {
 		if m[name].Given() && in.Format == CSV {
 			p.Fail(m[name].Key, name+" with format: json, avro or protobuf only", "%s.%s of a csv source", what, name)

@@ -31,16 +31,6 @@ var sinkKinds = map[string]func(p *parser, n *yaml.Node, what string) Sink{
 // SinkPin begins the names of the pins that sinks need. Sinks change no result, so a running job may gain such pins.
 const SinkPin = "sink."
 
-// sinkPins lists the pins of this build's sinks. The first release had Kafka sinks, and no pin for them.
-func sinkPins() (names []string) {
-	for kind := range sinkKinds {
-		if kind != KafkaKind {
-			names = append(names, SinkPin+kind)
-		}
-	}
-	return append(names, kafkaFormatPin, sessionPin, triggerPin, filteredPin)
-}
-
 // SinkPins returns those of the job's Builtins that its sinks need.
 func (j *Job) SinkPins() []Pinned {
 	used := map[string]uint16{}

@@ -28,17 +28,17 @@ func (p *parser) source(n *yaml.Node, index int) {
 	what := fmt.Sprintf("sources[%d]", index)
 	known := []string{"topic", "format", "columns", "time", "out_of_orderness", "max_future", "idle_after", "start", "where", "key",
 		"aggregates"}
-	if p.job.versions.csv > 1 {
+	if p.job.versions.of("format.csv") > 1 {
 		known = slices.Insert(known, 2, "csv")
 	}
-	if p.job.versions.past > 0 {
+	if p.job.versions.has("max_past") {
 		known = slices.Insert(known, slices.Index(known, "max_future")+1, "max_past")
 	}
-	if p.job.versions.process > 0 {
+	if p.job.versions.has("process") {
 		known = slices.Insert(known, slices.Index(known, "key"), "process")
 	}
 	known = p.foldMembers(known)
-	m := p.Fields(n, what, slices.Insert(known, slices.Index(known, "time"), p.job.versions.records.members()...)...)
+	m := p.Fields(n, what, slices.Insert(known, slices.Index(known, "time"), p.job.versions.members()...)...)
 	if n.Kind != yaml.MappingNode {
 		return
 	}
@@ -88,7 +88,7 @@ func (p *parser) source(n *yaml.Node, index int) {
 // recordScope reads format and columns: what the source's expressions can name.
 func (p *parser) recordScope(n *yaml.Node, m map[string]strict.Pair, what string, in *Input) *scope {
 	s := &scope{what: "the record", record: true, slots: make(map[string]int)}
-	formats := p.job.versions.records.formats()
+	formats := p.job.versions.formats()
 	if f, ok := p.Need(n, m, what, "format", strings.Join(formats, " | ")); ok {
 		if name, ok := p.Choice(f, what+".format", formats...); ok {
 			in.Format = Format(slices.Index(formatNames, name))
@@ -99,7 +99,7 @@ func (p *parser) recordScope(n *yaml.Node, m map[string]strict.Pair, what string
 	p.csv(m, what, in)
 	if in.Format == CSV {
 		notation := in.CSV.Notation()
-		s.notation, in.Decoder = &notation, p.job.versions.csv
+		s.notation, in.Decoder = &notation, p.job.versions.of("format.csv")
 	}
 	c := m["columns"]
 	if !c.Given() {

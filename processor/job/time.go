@@ -38,7 +38,7 @@ const timeExpected = "the name of a field (RFC 3339), {field: ts, unit: ms} or "
 	`{field: ts, layout: "2006-01-02 15:04:05", zone: UTC}`
 
 func (p *parser) time(n *yaml.Node, what string, s *scope) Time {
-	t := Time{Field: -1, Reader: p.job.versions.time}
+	t := Time{Field: -1, Reader: p.job.versions.of("time")}
 	at := n
 	if n.Kind == yaml.MappingNode {
 		m := p.Fields(n, what, "field", "unit", "layout", "zone")

@@ -31,7 +31,7 @@ func TestExpressionVersions(t *testing.T) {
 				continue
 			}
 			if got != want {
-				t.Errorf("%s in version %d: %s, want %s", c.src, v.expression, got, want)
+				t.Errorf("%s in version %d: %s, want %s", c.src, v.of("expression"), got, want)
 			}
 		}
 	}

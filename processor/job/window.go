@@ -42,7 +42,7 @@ func (p *parser) window(n *yaml.Node) bool {
 	if len(p.Errs) == before {
 		p.alignment(m)
 	}
-	if len(p.Errs) == before && p.job.versions.window == 0 && p.job.pinsWindow() {
+	if len(p.Errs) == before && !p.job.versions.has("window") && p.job.pinsWindow() {
 		p.Fail(n, "no cumulative, offset or zone, and an every that divides the length into at most 1000 slices", "this window needs format 5")
 	}
 	return len(p.Errs) == before

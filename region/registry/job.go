@@ -43,31 +43,6 @@ func (r *Registry) Tag(id crdt.GenerationID) (t Tag, known bool) {
 	return r.entries[at-1].Tag, true
 }
 
-// Builtins returns the versions of built-ins that a new job may pin while a format is in force: every build that knows the format
-// has them. A version that is added after a format was released belongs to the next format.
-func Builtins(format uint32) []job.Pinned {
-	if format < 2 {
-		return job.Released()
-	}
-	return slices.DeleteFunc(job.Announced(), func(p job.Pinned) bool { return broughtBy(p) > format })
-}
-
-// brought holds the format of each feature added after the second format.
-var brought = map[job.Pinned]uint32{
-	{Name: "fold", Version: 1}:     5,
-	{Name: "max_past", Version: 1}: 3,
-	{Name: "process", Version: 1}:  4,
-	{Name: "pipe", Version: 1}:     5,
-	{Name: "window", Version: 1}:   5,
-}
-
-func broughtBy(p job.Pinned) uint32 {
-	if job.IsRecordPin(p) || isSinkPin(p) {
-		return 5
-	}
-	return brought[p]
-}
-
 func isSinkPin(p job.Pinned) bool { return strings.HasPrefix(p.Name, job.SinkPin) }
 
 // Updated returns the pins of a running job that is given another file: its own, and those that the file's sinks need.
@@ -86,17 +61,7 @@ func Updated(live, file []job.Pinned) []job.Pinned {
 func FormatOf(pins []job.Pinned) uint32 {
 	format := uint32(1)
 	for _, p := range pins {
-		if !released[p] {
-			format = max(format, 2, broughtBy(p))
-		}
+		format = max(format, p.Format())
 	}
 	return format
 }
-
-var released = func() map[job.Pinned]bool {
-	all := make(map[job.Pinned]bool)
-	for _, p := range job.Released() {
-		all[p] = true
-	}
-	return all
-}()

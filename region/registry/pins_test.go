@@ -20,15 +20,15 @@ func TestPinsOfAFormat(t *testing.T) {
 		r.Uvarint()
 		return EntryOp(r.Byte())
 	}
-	second, third := entry(Builtins(2)), entry(Builtins(3))
-	if old := entry(Builtins(1)); kind(old) != JobAdded || kind(second) <= LogSealed {
+	second, third := entry(job.BuiltinsAt(2)), entry(job.BuiltinsAt(3))
+	if old := entry(job.BuiltinsAt(1)); kind(old) != JobAdded || kind(second) <= LogSealed {
 		t.Errorf("kinds %d and %d", kind(old), kind(second))
 	}
 	// A build of format 2 takes pinsNewer and tagged off the kind, and knows what is left up to LogSealed.
 	if k := kind(third) &^ (pinsNewer | tagged); k <= LogSealed {
 		t.Errorf("a build of format 2 takes an entry with pins of format 3 for one of kind %d", k)
 	}
-	fourth := entry(Builtins(4))
+	fourth := entry(job.BuiltinsAt(4))
 	if k := kind(fourth) &^ (pinsNewer | pinsThird | tagged); k <= LogSealed {
 		t.Errorf("a build of format 3 takes an entry with pins of format 4 for one of kind %d", k)
 	}
@@ -36,5 +36,21 @@ func TestPinsOfAFormat(t *testing.T) {
 		if back, err := DecodeEntry(e.AppendTo(nil)); err != nil || !slices.Equal(back.Pinned, e.Pinned) || back.Op != JobAdded {
 			t.Errorf("%+v, %v", back, err)
 		}
+	}
+}
+
+// From format 6 on an entry has its format in a field. No older build takes the byte before it for an op.
+func TestAnEntryOfALaterFormatSaysWhich(t *testing.T) {
+	e := Entry{Epoch: 1, Position: 1, Op: JobUpdated, Name: "count", Tag: Tag{1}, Pinned: []job.Pinned{{Name: "unheard-of", Version: 1}}}
+	b := e.AppendTo(nil)
+	if op := b[2] &^ (pinsNewer | pinsThird | pinsFourth | tagged); op != 0 {
+		t.Errorf("an older build reads the op %d", op)
+	}
+	if back, err := DecodeEntry(b); err != nil || back.Op != e.Op || back.Tag != e.Tag || !slices.Equal(back.Pinned, e.Pinned) {
+		t.Errorf("it comes back as %+v, %v", back, err)
+	}
+	b[3]-- // a format in which a later build has that pin
+	if _, err := DecodeEntry(b); err == nil {
+		t.Error("an entry with a pin that this build lacks is read")
 	}
 }

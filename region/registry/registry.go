@@ -57,34 +57,54 @@ func GenerationOf(epoch, position uint64) (id crdt.GenerationID) {
 // Earlier reports whether the entry with the id a comes before that with the id b.
 func Earlier(a, b [16]byte) bool { return bytes.Compare(a[:], b[:]) < 0 }
 
-// pinsNewer, pinsThird and pinsFourth are set in the encoded Op of an entry whose pins are of format 2, 3 and 4: a build that does not have these
-// versions refuses the entry, and does not run the job with another meaning.
-const pinsNewer, pinsThird, pinsFourth = 0x40, 0x20, 0x10
+// An entry says which format its pins need, so that a build without these versions refuses it and does not run the job with another
+// meaning. Up to format 5 that is a mark in the byte of its op. Later entries have formatFollows there, which no older build takes for
+// an op, and then the format and the op in fields of their own.
+const (
+	pinsNewer, pinsThird, pinsFourth = 0x40, 0x20, 0x10
+	pinsFifth                        = pinsThird | pinsFourth
+	formatFollows                    = pinsNewer | pinsThird | pinsFourth
+)
 
-// pinsFifth is the mark of format 5. No bit is left for it, and no older build takes these two together.
-const pinsFifth = pinsThird | pinsFourth
+// formatMarks has the marks of the formats from 1.
+var formatMarks = []byte{0, pinsNewer, pinsThird, pinsFourth, pinsFifth}
 
-func pinFlags(pins []job.Pinned) byte {
-	switch format := FormatOf(pins); {
-	case format < 2:
-		return 0
-	case format == 2 || mutant.On("pins-of-the-second-format"):
-		return pinsNewer
-	case format == 3:
-		return pinsThird
-	case format == 4:
-		return pinsFourth
+// appendKind appends the entry's op and format, and whether it has a tag.
+func (e Entry) appendKind(b []byte) []byte {
+	var tag byte
+	if e.Tag != (Tag{}) {
+		tag = tagged
 	}
-	return pinsFifth
+	format := FormatOf(e.Pinned)
+	if mutant.On("pins-of-the-second-format") {
+		format = min(format, 2)
+	}
+	if format > uint32(len(formatMarks)) {
+		return append(binary.AppendUvarint(append(b, formatFollows|tag), uint64(format)), byte(e.Op))
+	}
+	return append(b, byte(e.Op)|formatMarks[format-1]|tag)
+}
+
+// kind reads what appendKind wrote.
+func (r *Reader) kind() (op EntryOp, format uint32, hasTag bool) {
+	first := r.Byte()
+	op, hasTag = EntryOp(first&^(formatFollows|tagged)), first&tagged != 0
+	format = uint32(1 + slices.Index(formatMarks, first&formatFollows))
+	if first&^tagged == formatFollows {
+		format, op = r.Uint32(), EntryOp(r.Byte())
+		if format <= uint32(len(formatMarks)) {
+			format = 0 // it has one encoding only
+		}
+	}
+	if format == 0 || op < JobAdded || op > VerdictEntered || hasTag && op > JobDeleted {
+		r.Fail("registry entry of kind %d", first)
+	}
+	return op, format, hasTag
 }
 
 // AppendTo appends the entry's encoding.
 func (e Entry) AppendTo(b []byte) []byte {
-	op := byte(e.Op) | pinFlags(e.Pinned)
-	if e.Tag != (Tag{}) {
-		op |= tagged
-	}
-	b = append(binary.AppendUvarint(binary.AppendUvarint(b, e.Epoch), e.Position), op)
+	b = e.appendKind(binary.AppendUvarint(binary.AppendUvarint(b, e.Epoch), e.Position))
 	b = wire.AppendBytes(append(b, e.Generation[:]...), e.Name)
 	b = wire.AppendBytes(b, e.File)
 	if e.Op == TableAdded || e.Op == TableDropped {
@@ -107,10 +127,8 @@ func DecodeEntry(b []byte) (Entry, error) {
 // Entry reads an entry, which shares the buffer's bytes.
 func (r *Reader) Entry() (e Entry) {
 	e.Epoch, e.Position = r.Uvarint(), r.Uvarint()
-	op := r.Byte()
-	if e.Op = EntryOp(op &^ (pinsNewer | pinsThird | pinsFourth | tagged)); e.Op < JobAdded || e.Op > VerdictEntered || op >= tagged && e.Op > JobDeleted {
-		r.Fail("registry entry of kind %d", op)
-	}
+	op, format, hasTag := r.kind()
+	e.Op = op
 	e.Generation, e.Name, e.File = r.Take16(), r.Text(MaxName), r.Bytes(MaxFile)
 	if e.Op == TableAdded || e.Op == TableDropped {
 		if e.Table = r.Table(); e.Table.Name != e.Name {
@@ -118,10 +136,11 @@ func (r *Reader) Entry() (e Entry) {
 		}
 		return e
 	}
-	if e.Meaning, e.Pinned = r.Take32(), r.Pins(); r.Err == nil && op&(pinsNewer|pinsThird|pinsFourth) != pinFlags(e.Pinned) {
-		r.Fail("registry entry of kind %d with the pins of another format", op)
+	e.Meaning, e.Pinned = r.Take32(), r.Pins()
+	if r.Err == nil && format != FormatOf(e.Pinned) {
+		r.Fail("registry entry of format %d with the pins of another format", format)
 	}
-	if op >= tagged {
+	if hasTag {
 		e.Tag = r.Tag()
 	}
 	if e.Op == VerdictEntered && r.Err == nil {

@@ -18,7 +18,7 @@ func TestARunningJobGainsThePinOfASink(t *testing.T) {
 	if again := Updated(pins, pins); !slices.Equal(again, pins) {
 		t.Errorf("the same file again has the pins %v", again)
 	}
-	if slices.Contains(Builtins(4), sink) || !slices.Contains(Builtins(5), sink) {
+	if slices.Contains(job.BuiltinsAt(4), sink) || !slices.Contains(job.BuiltinsAt(5), sink) {
 		t.Error("the sink is not of format 5")
 	}
 	e, err := DecodeEntry(Entry{Position: 2, Op: JobUpdated, Name: "counts", Pinned: pins}.AppendTo(nil))

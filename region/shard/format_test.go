@@ -61,8 +61,8 @@ func TestRaise(t *testing.T) {
 	if _, res := step(1, &Raise{1}); res.Code != Duplicate || st.Format != 1 {
 		t.Errorf("raising to the first format: %v, in force %d", res.Code, st.Format)
 	}
-	w, res := step(2, &Raise{7})
-	if res.Code != Applied || st.Format != 7 {
+	w, res := step(2, &Raise{Format + 1})
+	if res.Code != Applied || st.Format != Format+1 {
 		t.Errorf("raising: %v, in force %d", res.Code, st.Format)
 	}
 	found := false
@@ -70,14 +70,14 @@ func TestRaise(t *testing.T) {
 		if string(set.Key) == string(formatKey()) {
 			found = true
 			if _, err := readFormat(set.Value, true); !errors.Is(err, registry.ErrNewer) {
-				t.Errorf("what was stored for format 7 reads as %v", err)
+				t.Errorf("what was stored for a newer format reads as %v", err)
 			}
 		}
 	}
 	if !found {
 		t.Error("the format is not stored")
 	}
-	if _, res := step(3, &Raise{3}); res.Code != Duplicate || st.Format != 7 {
+	if _, res := step(3, &Raise{3}); res.Code != Duplicate || st.Format != Format+1 {
 		t.Errorf("going back: %v, in force %d", res.Code, st.Format)
 	}
 	if err := cfg.Validate(st, &Raise{Format + 1}); !errors.Is(err, ErrInvalid) || !errors.Is(err, registry.ErrNewer) {
@@ -144,16 +144,16 @@ func TestPinsOfAFormat(t *testing.T) {
 			t.Errorf("released versions while format %d is in force: %v", format, err)
 		}
 	}
-	if !slices.Equal(registry.Builtins(1), job.Released()) || !slices.Equal(registry.Builtins(newest), job.Announced()) {
+	if !slices.Equal(job.BuiltinsAt(1), job.Released()) || !slices.Equal(job.BuiltinsAt(newest), job.Announced()) {
 		t.Error("a format has the versions of another one")
 	}
-	for format := uint32(1); format <= 5; format++ { // later ones bring no built-ins
-		if f := registry.FormatOf(registry.Builtins(format)); f != format {
+	for format := uint32(1); format <= 5; format++ {
+		if f := registry.FormatOf(job.BuiltinsAt(format)); f != format {
 			t.Errorf("a new job of format %d needs %d", format, f)
 		}
 	}
 	st.Format = 2
-	if err := cfg.Validate(st, &JobApply{Name: "count", Pinned: registry.Builtins(3)}); !errors.Is(err, ErrInvalid) {
+	if err := cfg.Validate(st, &JobApply{Name: "count", Pinned: job.BuiltinsAt(3)}); !errors.Is(err, ErrInvalid) {
 		t.Errorf("pins of format 3 while format 2 is in force: %v", err)
 	}
 }

@@ -1,0 +1,89 @@
+package job
+
+import "math"
+
+// builtins lists every version that a job can pin, with the first shard format whose builds all have it. A new feature, or a new
+// meaning of an old one, is a new row with the format that is not released yet. The rows of released formats never change, and a
+// name's rows stand in the order of their versions. docs/upgrade.md says what each version means.
+var builtins = []struct {
+	name    string
+	version uint16
+	format  uint32
+}{
+	{"aggregate.avg", 1, 1},
+	{"aggregate.count", 1, 1},
+	{"aggregate.count()", 1, 1},
+	{"aggregate.distinct", 1, 1},
+	{"aggregate.first", 1, 1},
+	{"aggregate.last", 1, 1},
+	{"aggregate.max", 1, 1},
+	{"aggregate.max", 2, 2},
+	{"aggregate.min", 1, 1},
+	{"aggregate.min", 2, 2},
+	{"aggregate.stddev", 1, 1},
+	{"aggregate.sum", 1, 1},
+	{"envelope", 1, 5},
+	{"explode", 1, 5},
+	{"expression", 1, 1},
+	{"expression", 2, 2},
+	{"fold", 1, 5},
+	{"format.avro", 1, 5},
+	{"format.csv", 1, 1},
+	{"format.csv", 2, 2},
+	{"format.json", 1, 1},
+	{"format.protobuf", 1, 5},
+	{"function.abs", 1, 1},
+	{"function.ceil", 1, 1},
+	{"function.coalesce", 1, 1},
+	{"function.float", 1, 1},
+	{"function.floor", 1, 1},
+	{"function.geohash", 1, 1},
+	{"function.int", 1, 1},
+	{"function.len", 1, 1},
+	{"function.lower", 1, 1},
+	{"function.max", 1, 1},
+	{"function.min", 1, 1},
+	{"function.round", 1, 1},
+	{"function.string", 1, 1},
+	{"function.trim", 1, 1},
+	{"function.upper", 1, 1},
+	{"max_past", 1, 3},
+	{"pipe", 1, 5},
+	{"process", 1, 4},
+	{"record", 1, 5},
+	{"sink.files", 1, 5},
+	{"sink.filtered", 1, 5},
+	{"sink.global", 1, 5},
+	{"sink.kafka.format", 1, 5},
+	{"sink.postgres", 1, 5},
+	{"sink.session", 1, 5},
+	{"sink.webhook", 1, 5},
+	{"time", 1, 1},
+	{"time", 2, 2},
+	{"window", 1, 5},
+	{"zones", 1, 2},
+}
+
+// UnknownFormat is the format of a version that this build does not have. It is never in force.
+const UnknownFormat = math.MaxUint32
+
+// Format returns the first shard format whose builds all have the version.
+func (p Pinned) Format() uint32 {
+	for _, b := range builtins {
+		if b.name == p.Name && b.version == p.Version {
+			return b.format
+		}
+	}
+	return UnknownFormat
+}
+
+// versionsAt returns the newest version of everything that a shard format has.
+func versionsAt(format uint32) versions {
+	v := versions{}
+	for _, b := range builtins {
+		if b.format <= format {
+			v[b.name] = b.version
+		}
+	}
+	return v
+}

@@ -1,0 +1,96 @@
+package job
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/zone"
+)
+
+// Builds of these formats are out. A row that is added with one of their numbers would be pinned where some node lacks it.
+func TestReleasedFormatsKeepTheirVersions(t *testing.T) {
+	brought := []string{
+		1: "aggregate.avg/1 aggregate.count/1 aggregate.count()/1 aggregate.distinct/1 aggregate.first/1 aggregate.last/1 aggregate.max/1 " +
+			"aggregate.min/1 aggregate.stddev/1 aggregate.sum/1 expression/1 format.csv/1 format.json/1 function.abs/1 function.ceil/1 " +
+			"function.coalesce/1 function.float/1 function.floor/1 function.geohash/1 function.int/1 function.len/1 function.lower/1 " +
+			"function.max/1 function.min/1 function.round/1 function.string/1 function.trim/1 function.upper/1 time/1",
+		2: "aggregate.max/2 aggregate.min/2 expression/2 format.csv/2 time/2 zones/1",
+		3: "max_past/1",
+		4: "process/1",
+		5: "envelope/1 explode/1 fold/1 format.avro/1 format.protobuf/1 pipe/1 record/1 sink.files/1 sink.filtered/1 sink.global/1 " +
+			"sink.kafka.format/1 sink.postgres/1 sink.session/1 sink.webhook/1 window/1",
+		6: "",
+	}
+	for format := uint32(1); int(format) < len(brought); format++ {
+		var got []string
+		for _, p := range BuiltinsAt(format) {
+			if p.Format() == format {
+				got = append(got, fmt.Sprintf("%s/%d", p.Name, p.Version))
+			}
+		}
+		if got := strings.Join(got, " "); got != brought[format] {
+			t.Errorf("format %d brings\n%s, want\n%s", format, got, brought[format])
+		}
+	}
+}
+
+func TestEveryBuiltinHasARow(t *testing.T) {
+	var names []string
+	for _, name := range functionNames {
+		names = append(names, "function."+name)
+	}
+	for op := crdt.OpRecords; !strings.HasPrefix(op.String(), "op("); op++ {
+		names = append(names, "aggregate."+aggregateName(op))
+	}
+	for _, name := range formatNames[1:] {
+		names = append(names, "format."+name)
+	}
+	for kind := range sinkKinds {
+		if kind != KafkaKind { // the first release had it, and no pin for it
+			names = append(names, SinkPin+kind)
+		}
+	}
+	for _, name := range names {
+		if !newestVersions.has(name) {
+			t.Errorf("%s has no row in builtins", name)
+		}
+	}
+	if got := newestVersions.of("zones"); got != zone.Version {
+		t.Errorf("the newest row of zones has version %d, the database %d", got, zone.Version)
+	}
+}
+
+func TestVersionsRiseWithFormats(t *testing.T) {
+	last := map[string]Pinned{}
+	for _, b := range builtins {
+		before, known := last[b.name]
+		if b.version != before.Version+1 || known && b.format <= before.Format() {
+			t.Errorf("%+v follows %+v", b, before)
+		}
+		last[b.name] = Pinned{b.name, b.version}
+	}
+	if f := (Pinned{"function.new", 1}).Format(); f != UnknownFormat {
+		t.Errorf("a function without a row is of format %d", f)
+	}
+}
+
+// A deployment whose format lacks a built-in must not get a job that uses it.
+func TestABuiltinOfALaterFormatIsRefused(t *testing.T) {
+	for name, aggregate := range map[string]string{"function.abs": "sum(abs(x))", "aggregate.stddev": "stddev(x)"} {
+		file := []byte("{name: a, window: {tumbling: 1m}, sources: [{topic: t, format: json, time: at, key: [k], aggregates: {a: '" + aggregate + "'}}]}")
+		for _, has := range []bool{true, false} {
+			v := maps.Clone(newestVersions)
+			if !has {
+				delete(v, name)
+			}
+			j, err := parseAs("job.yaml", file, v, "job", jobMembers, (*parser).jobAlone)
+			if (err == nil) != has || has && !slices.Contains(j.Builtins(), Pinned{name, 1}) {
+				t.Errorf("the versions have %s: %t, and parsing gives %v", name, has, err)
+			}
+		}
+	}
+}
