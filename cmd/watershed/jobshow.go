@@ -20,11 +20,12 @@ import (
 
 // jobJSON is a job in the output.
 type jobJSON struct {
-	Job        string       `json:"job"`
-	Generation string       `json:"generation"`
-	State      string       `json:"state"`
-	Sources    []sourceJSON `json:"sources"`
-	Warnings   []string     `json:"warnings"`
+	Job        string        `json:"job"`
+	Generation string        `json:"generation"`
+	State      string        `json:"state"`
+	Sources    []sourceJSON  `json:"sources"`
+	Warnings   []string      `json:"warnings"`
+	LeftOut    []leftOutJSON `json:"left_out,omitempty"`
 }
 
 // shownJSON is a job with everything known about it.
@@ -67,7 +68,7 @@ func generationText(id []byte) string { return hex.EncodeToString(id) }
 func newJobJSON(j *watershedv1.Job) jobJSON {
 	out := jobJSON{
 		Job: j.GetName(), Generation: generationText(j.GetGeneration()), State: j.GetState(), Sources: []sourceJSON{},
-		Warnings: append([]string{}, j.GetWarnings()...),
+		Warnings: append([]string{}, j.GetWarnings()...), LeftOut: lists.Map(j.GetLeftOut(), newLeftOutJSON),
 	}
 	for _, s := range j.GetSources() {
 		out.Sources = append(out.Sources, newSourceJSON(s))
@@ -109,6 +110,10 @@ func (j jobJSON) behind() (sum *int64) {
 // invalid returns a warning for each topic whose records were all invalid so far. Most often the job names a field that they
 // don't have.
 func (j jobJSON) invalid() (warnings []string) {
+	where := ": watershed run over a file with some of them says why; so do the headers in a topic at side_outputs.invalid"
+	if saysWhyInvalid(j.LeftOut) {
+		where = ""
+	}
 	type counts struct{ all, invalid uint64 }
 	inputs := map[uint32]counts{}
 	for _, s := range j.Sources {
@@ -119,8 +124,7 @@ func (j jobJSON) invalid() (warnings []string) {
 	}
 	for _, s := range j.Sources {
 		if c := inputs[s.Input]; c.invalid > 0 && c.invalid == c.all {
-			warnings = append(warnings, fmt.Sprintf("all %d records of topic %s are invalid: watershed run over a file with some of them says why; "+
-				"so do the headers in a topic at side_outputs.invalid", c.invalid, s.Topic))
+			warnings = append(warnings, fmt.Sprintf("all %d records of topic %s are invalid%s", c.invalid, s.Topic, where))
 		}
 		delete(inputs, s.Input)
 	}
@@ -239,7 +243,11 @@ func shownTables(cmd *cobra.Command, j shownJSON, open openJSON, states []*water
 	if err := sources.Flush(); err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "\n%s\n\n", j.balance())
+	fmt.Fprintf(w, "\n%s\n", j.balance())
+	if err := output.Text(w, lists.Map(j.LeftOut, leftOutJSON.line)...); err != nil {
+		return err
+	}
+	fmt.Fprintln(w)
 	open.folds = j.Fold != nil
 	if err := output.Text(cmd.OutOrStdout(), open.lines()...); err != nil {
 		return err

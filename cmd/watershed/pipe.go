@@ -56,6 +56,7 @@ type pipeJSON struct {
 	Version    uint16           `json:"version"`
 	Sources    []pipeSourceJSON `json:"sources"`
 	Warnings   []string         `json:"warnings"`
+	LeftOut    []leftOutJSON    `json:"left_out,omitempty"`
 	File       string           `json:"file,omitempty"`
 }
 
@@ -74,7 +75,7 @@ type pipeSourceJSON struct {
 
 func newPipeJSON(j *watershedv1.Job) pipeJSON {
 	as := newJobJSON(j)
-	out := pipeJSON{Pipe: as.Job, Generation: as.Generation, Sources: []pipeSourceJSON{}, Warnings: as.Warnings}
+	out := pipeJSON{Pipe: as.Job, Generation: as.Generation, Sources: []pipeSourceJSON{}, Warnings: as.Warnings, LeftOut: as.LeftOut}
 	if p, err := job.ParsePipe(as.Job, j.GetFile()); err == nil { // a newer build may have applied it
 		in := p.Inputs[0]
 		out.From, out.To, out.Function, out.Version = in.Topic, p.Pipe.To, in.Process.Call(), in.Process.Version
@@ -95,7 +96,7 @@ func newPipeJSON(j *watershedv1.Job) pipeJSON {
 		all, invalid = all+s.Counted+s.Filtered+s.Invalid, invalid+s.Invalid
 		out.Sources = append(out.Sources, src)
 	}
-	if invalid > 0 && invalid == all {
+	if invalid > 0 && invalid == all && !saysWhyInvalid(out.LeftOut) {
 		out.Warnings = append(out.Warnings, fmt.Sprintf("all %d records are invalid: the headers in a topic at side_outputs.invalid say why", all))
 	}
 	return out
@@ -158,6 +159,9 @@ func newPipeShow() *cobra.Command {
 			}
 			t.Add(s.Source, s.Offset, s.Behind, s.Written, s.Filtered, s.Invalid, s.Worker, s.State)
 		}
-		return t.Flush()
+		if err := t.Flush(); err != nil {
+			return err
+		}
+		return output.Text(cmd.OutOrStdout(), lists.Map(p.LeftOut, leftOutJSON.line)...)
 	})
 }

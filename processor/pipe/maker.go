@@ -30,6 +30,8 @@ type Maker struct {
 	// Passed holds the offsets of records that crash the processor, with the reason why each is invalid. They are not sent
 	// to the function.
 	Passed map[int64]string
+	// Invalid, if set, is called with the last invalid record of each poll that has one.
+	Invalid func(offset int64, reason string)
 
 	job     *job.Job
 	input   *job.Input
@@ -148,6 +150,7 @@ func (p *Poll) Offset(row int) int64 { return p.records[p.numbers[row]].Offset }
 func (m *Maker) Make(at crdt.Point, p *Poll, answer *sheet.Answer, send func([]kafka.Message) error) (crdt.Point, error) {
 	var out []kafka.Message
 	asked, size := 0, 0
+	invalid, why := -1, ""
 	for i := range p.records {
 		r, f := &p.records[i], p.fates[i]
 		if f.outcome == crdt.Counted {
@@ -171,7 +174,13 @@ func (m *Maker) Make(at crdt.Point, p *Poll, answer *sheet.Answer, send func([]k
 		if topic := m.job.SideOutputs.Invalid; f.outcome == crdt.Invalid && topic != "" {
 			out = append(out, m.message(r, topic, kafka.AnyPartition, r.Value, "reason", "invalid: "+f.reason[:min(len(f.reason), maxReason)]))
 		}
+		if f.outcome == crdt.Invalid {
+			invalid, why = i, f.reason
+		}
 		at.Step(r.Offset, r.Hash(&m.hasher), at.Watermark, f.outcome)
+	}
+	if invalid >= 0 && m.Invalid != nil {
+		m.Invalid(p.records[invalid].Offset, why)
 	}
 	if len(out) == 0 {
 		return at, nil

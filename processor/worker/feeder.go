@@ -38,6 +38,8 @@ type feeder struct {
 	reads    chan read   // the same
 	// reached is the main task's, or nil if none runs.
 	reached atomic.Pointer[time.Time]
+	// omissions limits the log's lines about records that are left out.
+	omissions clock.Seldom
 
 	mu struct {
 		sync.Mutex
@@ -53,6 +55,7 @@ type feeder struct {
 		holds   holds
 		left    map[uint16]leftOut // by input
 		expired map[crdt.Source]expiry
+		omitted map[omissionKind]Omission
 
 		upstream map[crdt.Source][]Upstream // see Assigned
 		passed   map[crdt.Source][]int64    // see Assigned
@@ -96,7 +99,7 @@ func newFeeder(w *Worker, j *job.Job, a Assigned) *feeder {
 	f.mu.holds, f.mu.expired, f.mu.left = holds{}, make(map[crdt.Source]expiry), make(map[uint16]leftOut)
 	f.mu.changed = make(chan struct{})
 	f.mu.batch, f.mu.passed, f.mu.suspects = maxBatch, a.Passed, make(map[crdt.Source]*suspect)
-	f.mu.parked = make(map[int]bool)
+	f.mu.parked, f.mu.omitted = make(map[int]bool), make(map[omissionKind]Omission)
 	f.mu.at, f.mu.reads, f.mu.stopped = make(map[crdt.Source]stood), make(map[crdt.Source]bool), make(map[crdt.Source]string)
 	f.mu.sources, f.mu.read, f.mu.upstream = bySource(a.Sources), a.Read, a.Upstream
 	return f
@@ -343,7 +346,7 @@ func (f *feeder) report(out []Report) []Report {
 	defer f.mu.Unlock()
 	for s := range f.mu.sources {
 		r := Report{Generation: f.id, Source: s, LogEnd: -1, Reads: f.mu.reads[s], Stopped: f.mu.stopped[s],
-			Expired: f.mu.expired[s].records}
+			Expired: f.mu.expired[s].records, Omitted: f.omittedLocked(s)}
 		if at, ok := f.mu.at[s]; ok {
 			r.Offset, r.Read, r.LogEnd, r.Idle, r.Waits = at.offset, at.read.Beyond(at.offset), at.end, at.idle, at.waits
 			r.Unanswered = at.unanswered

@@ -121,6 +121,7 @@ func (p *piping) work(ctx context.Context) error {
 	defer w.Close()
 	maps.DeleteFunc(p.passed, func(offset int64, _ string) bool { return offset < w.Point().Offset })
 	maker.Passed = p.passed
+	maker.Invalid = func(offset int64, reason string) { p.f.omit(p.ID, offset, crdt.Invalid, reason) }
 	r, err := p.f.log.Open(p.logger)
 	if err != nil {
 		return err

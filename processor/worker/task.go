@@ -336,8 +336,13 @@ func (t *task) take() error {
 func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 	var counts crdt.Counts
 	defer t.f.w.metrics.count(&counts)
+	var last lastOmitted
+	defer last.tell(t.f, s.ID)
 	done := func(r *log.Record, v processor.Decision) {
 		counts[v.Outcome]++
+		if v.Reason != "" && t.only < 0 {
+			last[v.Outcome].offset, last[v.Outcome].Decision = r.Offset, v
+		}
 		if v.Expired {
 			t.f.expire(s.ID, r.Offset)
 		}

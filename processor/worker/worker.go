@@ -123,6 +123,8 @@ type Report struct {
 	Stopped    string // why the source can't be worked: its log does not fit the point
 	Unanswered bool   // it waits for its function
 	Suspect    *int64 // the offset of a record that is proved to end the processor; nil for none
+	// Omitted has the latest record of the source's input with each outcome that leaves it out, if that record is of this source.
+	Omitted []Omission
 }
 
 // Config describes a worker. Zero fields get the defaults that their comments name.

@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/log"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -55,7 +56,8 @@ type SourceStatus struct {
 	Copied  bool // another region's source, read from the copy of its log
 	Reads   bool // its log fits and is being read
 	Expired uint64
-	Suspect *int64 // the offset of a record that is proved to end the processor; nil for none
+	Suspect *int64                 // the offset of a record that is proved to end the processor; nil for none
+	LeftOut []*watershedv1.LeftOut // see regionv1.SourceReport; nobody changes them
 }
 
 // Work serves a worker's session on the leader of shard 0. On other nodes it redirects the worker there.
@@ -176,8 +178,8 @@ func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.Worke
 		}
 		task := Task{crdt.GenerationID(sr.GetGeneration()), source}
 		known := c.take(task, SourceStatus{name, sr.GetLogEnd(), sr.GetOffset(), max(sr.GetRead(), sr.GetOffset()), sr.GetIdle(),
-			strings.ToValidUTF8(sr.GetWaits()[:min(len(sr.GetWaits()), maxReason)], ""), sr.GetStopped(),
-			source.Region != c.o.Region, sr.GetReads(), sr.GetExpired(), sr.Suspect})
+			shorten(sr.GetWaits()), sr.GetStopped(),
+			source.Region != c.o.Region, sr.GetReads(), sr.GetExpired(), sr.Suspect, leftOut(source, sr.GetLeftOut())})
 		if known && sr.GetUnanswered() {
 			c.unanswered(name, task)
 		}
@@ -193,6 +195,18 @@ func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.Worke
 	}
 	return nil
 }
+
+// leftOut returns a report's records that were left out, within bounds and with their source.
+func leftOut(s crdt.Source, list []*watershedv1.LeftOut) []*watershedv1.LeftOut {
+	list = list[:min(len(list), crdt.Outcomes)]
+	for _, l := range list {
+		l.Source, l.Outcome, l.Reason = s.String(), shorten(l.GetOutcome()), shorten(l.GetReason())
+	}
+	return list
+}
+
+// shorten cuts a worker's text to maxReason bytes.
+func shorten(text string) string { return strings.ToValidUTF8(text[:min(len(text), maxReason)], "") }
 
 // putAside gives up a source of a lost region for a while. The copy here can't be used, though the source itself may be fine.
 func (c *Coordinator) putAside(t Task, reason string) {
@@ -252,8 +266,7 @@ func (c *Coordinator) stop(ctx context.Context, t Task, reason string) {
 		return
 	}
 	c.o.Logger.Error("a source is stopped: its log does not fit its point", "source", t.Source, "reason", reason)
-	reason = strings.ToValidUTF8(reason[:min(len(reason), maxReason)], "")
-	c.propose(ctx, 0, &shard.SourceStopped{Generation: t.Generation, Source: t.Source, Reason: reason})
+	c.propose(ctx, 0, &shard.SourceStopped{Generation: t.Generation, Source: t.Source, Reason: shorten(reason)})
 }
 
 // assignLoop updates the assignment whenever the registry or the workers change.

@@ -297,5 +297,8 @@ func (s *Server) describe(e registry.Entry, states []*shard.State, stands map[ke
 			break
 		}
 	}
+	tellLeftOut(out, func(p *watershedv1.SourcePoint) coordinator.SourceStatus {
+		return s.o.Coordinator.Status(coordinator.Task{Generation: e.Generation, Source: fromSource(p)})
+	}, time.Now())
 	return out
 }

@@ -270,6 +270,8 @@ type Job struct {
 	Sources       []*JobSource           `protobuf:"bytes,5,rep,name=sources,proto3" json:"sources,omitempty"`
 	Warnings      []string               `protobuf:"bytes,6,rep,name=warnings,proto3" json:"warnings,omitempty"` // e.g. a topic that does not exist
 	Pipe          bool                   `protobuf:"varint,7,opt,name=pipe,proto3" json:"pipe,omitempty"`
+	LeftOut       []*LeftOut             `protobuf:"bytes,8,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"` // the latest of each input and outcome, among the sources that the answering region reads
+	Stalls        []*Stall               `protobuf:"bytes,9,rep,name=stalls,proto3" json:"stalls,omitempty"`                  // only Show fills it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -353,6 +355,198 @@ func (x *Job) GetPipe() bool {
 	return false
 }
 
+func (x *Job) GetLeftOut() []*LeftOut {
+	if x != nil {
+		return x.LeftOut
+	}
+	return nil
+}
+
+func (x *Job) GetStalls() []*Stall {
+	if x != nil {
+		return x.Stalls
+	}
+	return nil
+}
+
+// LeftOut is a record that is in no row, although the job does not filter it.
+type LeftOut struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Outcome       string                 `protobuf:"bytes,1,opt,name=outcome,proto3" json:"outcome,omitempty"` // late | implausible | invalid
+	Source        string                 `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`   // region/topic/partition
+	Offset        int64                  `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
+	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`                // may quote the record
+	ReadMs        int64                  `protobuf:"varint,5,opt,name=read_ms,json=readMs,proto3" json:"read_ms,omitempty"` // when it was read, in Unix time
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LeftOut) Reset() {
+	*x = LeftOut{}
+	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LeftOut) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LeftOut) ProtoMessage() {}
+
+func (x *LeftOut) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LeftOut.ProtoReflect.Descriptor instead.
+func (*LeftOut) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *LeftOut) GetOutcome() string {
+	if x != nil {
+		return x.Outcome
+	}
+	return ""
+}
+
+func (x *LeftOut) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *LeftOut) GetOffset() int64 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *LeftOut) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *LeftOut) GetReadMs() int64 {
+	if x != nil {
+		return x.ReadMs
+	}
+	return 0
+}
+
+// Stall is work that is due and does not move.
+type Stall struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`                 // rows | fold | source | peer
+	Region        string                 `protobuf:"bytes,2,opt,name=region,proto3" json:"region,omitempty"`             // where the work is due
+	Subject       string                 `protobuf:"bytes,3,opt,name=subject,proto3" json:"subject,omitempty"`           // the sink, the fold's function, the topic, or the other region
+	Shards        []uint32               `protobuf:"varint,4,rep,packed,name=shards,proto3" json:"shards,omitempty"`     // in which it is due; none if a source moves in no shard
+	ForMs         int64                  `protobuf:"varint,5,opt,name=for_ms,json=forMs,proto3" json:"for_ms,omitempty"` // how long the oldest part has not moved
+	Due           string                 `protobuf:"bytes,6,opt,name=due,proto3" json:"due,omitempty"`                   // what that part has to do
+	Cause         string                 `protobuf:"bytes,7,opt,name=cause,proto3" json:"cause,omitempty"`               // the last known one; "" if none is known
+	Sources       uint32                 `protobuf:"varint,8,opt,name=sources,proto3" json:"sources,omitempty"`          // how many don't move, in the shard with most of them
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Stall) Reset() {
+	*x = Stall{}
+	mi := &file_watershed_v1_job_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Stall) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Stall) ProtoMessage() {}
+
+func (x *Stall) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_job_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Stall.ProtoReflect.Descriptor instead.
+func (*Stall) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Stall) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Stall) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+func (x *Stall) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *Stall) GetShards() []uint32 {
+	if x != nil {
+		return x.Shards
+	}
+	return nil
+}
+
+func (x *Stall) GetForMs() int64 {
+	if x != nil {
+		return x.ForMs
+	}
+	return 0
+}
+
+func (x *Stall) GetDue() string {
+	if x != nil {
+		return x.Due
+	}
+	return ""
+}
+
+func (x *Stall) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *Stall) GetSources() uint32 {
+	if x != nil {
+		return x.Sources
+	}
+	return 0
+}
+
 type JobSource struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Point         *SourcePoint           `protobuf:"bytes,1,opt,name=point,proto3" json:"point,omitempty"`                  // the lowest point among the answering region's shards
@@ -372,7 +566,7 @@ type JobSource struct {
 
 func (x *JobSource) Reset() {
 	*x = JobSource{}
-	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	mi := &file_watershed_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -384,7 +578,7 @@ func (x *JobSource) String() string {
 func (*JobSource) ProtoMessage() {}
 
 func (x *JobSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[5]
+	mi := &file_watershed_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -397,7 +591,7 @@ func (x *JobSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSource.ProtoReflect.Descriptor instead.
 func (*JobSource) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *JobSource) GetPoint() *SourcePoint {
@@ -486,7 +680,7 @@ type ListJobsRequest struct {
 
 func (x *ListJobsRequest) Reset() {
 	*x = ListJobsRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[6]
+	mi := &file_watershed_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -498,7 +692,7 @@ func (x *ListJobsRequest) String() string {
 func (*ListJobsRequest) ProtoMessage() {}
 
 func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[6]
+	mi := &file_watershed_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -511,7 +705,7 @@ func (x *ListJobsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsRequest.ProtoReflect.Descriptor instead.
 func (*ListJobsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ListJobsRequest) GetWithPipes() bool {
@@ -530,7 +724,7 @@ type ListJobsResponse struct {
 
 func (x *ListJobsResponse) Reset() {
 	*x = ListJobsResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	mi := &file_watershed_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -542,7 +736,7 @@ func (x *ListJobsResponse) String() string {
 func (*ListJobsResponse) ProtoMessage() {}
 
 func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[7]
+	mi := &file_watershed_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -555,7 +749,7 @@ func (x *ListJobsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListJobsResponse.ProtoReflect.Descriptor instead.
 func (*ListJobsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListJobsResponse) GetJobs() []*Job {
@@ -568,13 +762,14 @@ func (x *ListJobsResponse) GetJobs() []*Job {
 type ShowJobRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	OwnStalls     bool                   `protobuf:"varint,2,opt,name=own_stalls,json=ownStalls,proto3" json:"own_stalls,omitempty"` // answer only with the name and the stalls of the answering region
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ShowJobRequest) Reset() {
 	*x = ShowJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[8]
+	mi := &file_watershed_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -586,7 +781,7 @@ func (x *ShowJobRequest) String() string {
 func (*ShowJobRequest) ProtoMessage() {}
 
 func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[8]
+	mi := &file_watershed_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -599,7 +794,7 @@ func (x *ShowJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobRequest.ProtoReflect.Descriptor instead.
 func (*ShowJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ShowJobRequest) GetName() string {
@@ -607,6 +802,13 @@ func (x *ShowJobRequest) GetName() string {
 		return x.Name
 	}
 	return ""
+}
+
+func (x *ShowJobRequest) GetOwnStalls() bool {
+	if x != nil {
+		return x.OwnStalls
+	}
+	return false
 }
 
 type ShowJobResponse struct {
@@ -619,7 +821,7 @@ type ShowJobResponse struct {
 
 func (x *ShowJobResponse) Reset() {
 	*x = ShowJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[9]
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -631,7 +833,7 @@ func (x *ShowJobResponse) String() string {
 func (*ShowJobResponse) ProtoMessage() {}
 
 func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[9]
+	mi := &file_watershed_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -644,7 +846,7 @@ func (x *ShowJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowJobResponse.ProtoReflect.Descriptor instead.
 func (*ShowJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ShowJobResponse) GetJob() *Job {
@@ -670,7 +872,7 @@ type DeleteJobRequest struct {
 
 func (x *DeleteJobRequest) Reset() {
 	*x = DeleteJobRequest{}
-	mi := &file_watershed_v1_job_proto_msgTypes[10]
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -682,7 +884,7 @@ func (x *DeleteJobRequest) String() string {
 func (*DeleteJobRequest) ProtoMessage() {}
 
 func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[10]
+	mi := &file_watershed_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -695,7 +897,7 @@ func (x *DeleteJobRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobRequest.ProtoReflect.Descriptor instead.
 func (*DeleteJobRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *DeleteJobRequest) GetName() string {
@@ -715,7 +917,7 @@ type DeleteJobResponse struct {
 
 func (x *DeleteJobResponse) Reset() {
 	*x = DeleteJobResponse{}
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -727,7 +929,7 @@ func (x *DeleteJobResponse) String() string {
 func (*DeleteJobResponse) ProtoMessage() {}
 
 func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_job_proto_msgTypes[11]
+	mi := &file_watershed_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -740,7 +942,7 @@ func (x *DeleteJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteJobResponse.ProtoReflect.Descriptor instead.
 func (*DeleteJobResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_watershed_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DeleteJobResponse) GetExisted() bool {
@@ -777,7 +979,7 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\achanged\x18\x02 \x01(\bR\achanged\x12\x18\n" +
 	"\aregions\x18\x03 \x03(\tR\aregions\x12\x18\n" +
 	"\amissing\x18\x04 \x03(\tR\amissing\x12\x1a\n" +
-	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"\xc6\x01\n" +
+	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"\xa5\x02\n" +
 	"\x03Job\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
@@ -787,7 +989,24 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x04file\x18\x04 \x01(\fR\x04file\x121\n" +
 	"\asources\x18\x05 \x03(\v2\x17.watershed.v1.JobSourceR\asources\x12\x1a\n" +
 	"\bwarnings\x18\x06 \x03(\tR\bwarnings\x12\x12\n" +
-	"\x04pipe\x18\a \x01(\bR\x04pipe\"\xab\x02\n" +
+	"\x04pipe\x18\a \x01(\bR\x04pipe\x120\n" +
+	"\bleft_out\x18\b \x03(\v2\x15.watershed.v1.LeftOutR\aleftOut\x12+\n" +
+	"\x06stalls\x18\t \x03(\v2\x13.watershed.v1.StallR\x06stalls\"\x84\x01\n" +
+	"\aLeftOut\x12\x18\n" +
+	"\aoutcome\x18\x01 \x01(\tR\aoutcome\x12\x16\n" +
+	"\x06source\x18\x02 \x01(\tR\x06source\x12\x16\n" +
+	"\x06offset\x18\x03 \x01(\x03R\x06offset\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x17\n" +
+	"\aread_ms\x18\x05 \x01(\x03R\x06readMs\"\xbe\x01\n" +
+	"\x05Stall\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x16\n" +
+	"\x06region\x18\x02 \x01(\tR\x06region\x12\x18\n" +
+	"\asubject\x18\x03 \x01(\tR\asubject\x12\x16\n" +
+	"\x06shards\x18\x04 \x03(\rR\x06shards\x12\x15\n" +
+	"\x06for_ms\x18\x05 \x01(\x03R\x05forMs\x12\x10\n" +
+	"\x03due\x18\x06 \x01(\tR\x03due\x12\x14\n" +
+	"\x05cause\x18\a \x01(\tR\x05cause\x12\x18\n" +
+	"\asources\x18\b \x01(\rR\asources\"\xab\x02\n" +
 	"\tJobSource\x12/\n" +
 	"\x05point\x18\x01 \x01(\v2\x19.watershed.v1.SourcePointR\x05point\x12\x16\n" +
 	"\x06worker\x18\x02 \x01(\tR\x06worker\x12\x17\n" +
@@ -805,9 +1024,11 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\n" +
 	"with_pipes\x18\x01 \x01(\bR\twithPipes\"9\n" +
 	"\x10ListJobsResponse\x12%\n" +
-	"\x04jobs\x18\x01 \x03(\v2\x11.watershed.v1.JobR\x04jobs\"$\n" +
+	"\x04jobs\x18\x01 \x03(\v2\x11.watershed.v1.JobR\x04jobs\"C\n" +
 	"\x0eShowJobRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"h\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
+	"\n" +
+	"own_stalls\x18\x02 \x01(\bR\townStalls\"h\n" +
 	"\x0fShowJobResponse\x12#\n" +
 	"\x03job\x18\x01 \x01(\v2\x11.watershed.v1.JobR\x03job\x120\n" +
 	"\x06shards\x18\x02 \x03(\v2\x18.watershed.v1.ShardStateR\x06shards\"&\n" +
@@ -842,55 +1063,59 @@ func file_watershed_v1_job_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_job_proto_rawDescData
 }
 
-var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_watershed_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_watershed_v1_job_proto_goTypes = []any{
 	(*ValidateJobRequest)(nil),  // 0: watershed.v1.ValidateJobRequest
 	(*ValidateJobResponse)(nil), // 1: watershed.v1.ValidateJobResponse
 	(*ApplyJobRequest)(nil),     // 2: watershed.v1.ApplyJobRequest
 	(*ApplyJobResponse)(nil),    // 3: watershed.v1.ApplyJobResponse
 	(*Job)(nil),                 // 4: watershed.v1.Job
-	(*JobSource)(nil),           // 5: watershed.v1.JobSource
-	(*ListJobsRequest)(nil),     // 6: watershed.v1.ListJobsRequest
-	(*ListJobsResponse)(nil),    // 7: watershed.v1.ListJobsResponse
-	(*ShowJobRequest)(nil),      // 8: watershed.v1.ShowJobRequest
-	(*ShowJobResponse)(nil),     // 9: watershed.v1.ShowJobResponse
-	(*DeleteJobRequest)(nil),    // 10: watershed.v1.DeleteJobRequest
-	(*DeleteJobResponse)(nil),   // 11: watershed.v1.DeleteJobResponse
-	(*SourcePoint)(nil),         // 12: watershed.v1.SourcePoint
-	(*ShardState)(nil),          // 13: watershed.v1.ShardState
+	(*LeftOut)(nil),             // 5: watershed.v1.LeftOut
+	(*Stall)(nil),               // 6: watershed.v1.Stall
+	(*JobSource)(nil),           // 7: watershed.v1.JobSource
+	(*ListJobsRequest)(nil),     // 8: watershed.v1.ListJobsRequest
+	(*ListJobsResponse)(nil),    // 9: watershed.v1.ListJobsResponse
+	(*ShowJobRequest)(nil),      // 10: watershed.v1.ShowJobRequest
+	(*ShowJobResponse)(nil),     // 11: watershed.v1.ShowJobResponse
+	(*DeleteJobRequest)(nil),    // 12: watershed.v1.DeleteJobRequest
+	(*DeleteJobResponse)(nil),   // 13: watershed.v1.DeleteJobResponse
+	(*SourcePoint)(nil),         // 14: watershed.v1.SourcePoint
+	(*ShardState)(nil),          // 15: watershed.v1.ShardState
 }
 var file_watershed_v1_job_proto_depIdxs = []int32{
 	4,  // 0: watershed.v1.ApplyJobResponse.job:type_name -> watershed.v1.Job
-	5,  // 1: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
-	12, // 2: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
-	4,  // 3: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
-	4,  // 4: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
-	13, // 5: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
-	0,  // 6: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	2,  // 7: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	6,  // 8: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
-	8,  // 9: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
-	10, // 10: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	0,  // 11: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
-	2,  // 12: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
-	6,  // 13: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
-	8,  // 14: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
-	10, // 15: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
-	1,  // 16: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	3,  // 17: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	7,  // 18: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
-	9,  // 19: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
-	11, // 20: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	1,  // 21: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
-	3,  // 22: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
-	7,  // 23: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
-	9,  // 24: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
-	11, // 25: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
-	16, // [16:26] is the sub-list for method output_type
-	6,  // [6:16] is the sub-list for method input_type
-	6,  // [6:6] is the sub-list for extension type_name
-	6,  // [6:6] is the sub-list for extension extendee
-	0,  // [0:6] is the sub-list for field type_name
+	7,  // 1: watershed.v1.Job.sources:type_name -> watershed.v1.JobSource
+	5,  // 2: watershed.v1.Job.left_out:type_name -> watershed.v1.LeftOut
+	6,  // 3: watershed.v1.Job.stalls:type_name -> watershed.v1.Stall
+	14, // 4: watershed.v1.JobSource.point:type_name -> watershed.v1.SourcePoint
+	4,  // 5: watershed.v1.ListJobsResponse.jobs:type_name -> watershed.v1.Job
+	4,  // 6: watershed.v1.ShowJobResponse.job:type_name -> watershed.v1.Job
+	15, // 7: watershed.v1.ShowJobResponse.shards:type_name -> watershed.v1.ShardState
+	0,  // 8: watershed.v1.JobService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	2,  // 9: watershed.v1.JobService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	8,  // 10: watershed.v1.JobService.List:input_type -> watershed.v1.ListJobsRequest
+	10, // 11: watershed.v1.JobService.Show:input_type -> watershed.v1.ShowJobRequest
+	12, // 12: watershed.v1.JobService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	0,  // 13: watershed.v1.PipeService.Validate:input_type -> watershed.v1.ValidateJobRequest
+	2,  // 14: watershed.v1.PipeService.Apply:input_type -> watershed.v1.ApplyJobRequest
+	8,  // 15: watershed.v1.PipeService.List:input_type -> watershed.v1.ListJobsRequest
+	10, // 16: watershed.v1.PipeService.Show:input_type -> watershed.v1.ShowJobRequest
+	12, // 17: watershed.v1.PipeService.Delete:input_type -> watershed.v1.DeleteJobRequest
+	1,  // 18: watershed.v1.JobService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	3,  // 19: watershed.v1.JobService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	9,  // 20: watershed.v1.JobService.List:output_type -> watershed.v1.ListJobsResponse
+	11, // 21: watershed.v1.JobService.Show:output_type -> watershed.v1.ShowJobResponse
+	13, // 22: watershed.v1.JobService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	1,  // 23: watershed.v1.PipeService.Validate:output_type -> watershed.v1.ValidateJobResponse
+	3,  // 24: watershed.v1.PipeService.Apply:output_type -> watershed.v1.ApplyJobResponse
+	9,  // 25: watershed.v1.PipeService.List:output_type -> watershed.v1.ListJobsResponse
+	11, // 26: watershed.v1.PipeService.Show:output_type -> watershed.v1.ShowJobResponse
+	13, // 27: watershed.v1.PipeService.Delete:output_type -> watershed.v1.DeleteJobResponse
+	18, // [18:28] is the sub-list for method output_type
+	8,  // [8:18] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_job_proto_init() }
@@ -905,7 +1130,7 @@ func file_watershed_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_job_proto_rawDesc), len(file_watershed_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   12,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -19,10 +19,12 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/worker"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
@@ -248,10 +250,14 @@ func (l *Link) encode(revision uint64, reports []worker.Report) *regionv1.Worker
 	for _, r := range reports {
 		m.Sources = append(m.Sources, &regionv1.SourceReport{Generation: r.Generation[:],
 			Source: crdt.AppendSource(nil, r.Source), LogEnd: r.LogEnd, Idle: r.Idle, Reads: r.Reads, Offset: r.Offset, Read: r.Read, Waits: strings.ToValidUTF8(r.Waits, ""),
-			Expired: r.Expired, Suspect: r.Suspect, Unanswered: r.Unanswered,
+			Expired: r.Expired, Suspect: r.Suspect, Unanswered: r.Unanswered, LeftOut: lists.Map(r.Omitted, leftOut),
 			Stopped: strings.ToValidUTF8(r.Stopped[:min(len(r.Stopped), shard.MaxReason)], "")})
 	}
 	return m
+}
+
+func leftOut(o worker.Omission) *watershedv1.LeftOut {
+	return &watershedv1.LeftOut{Outcome: o.Outcome.String(), Offset: o.Offset, Reason: o.Reason, ReadMs: o.Read.UnixMilli()}
 }
 
 // decode splits an assignment into the work on each region's sources.

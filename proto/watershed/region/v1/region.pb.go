@@ -1529,6 +1529,7 @@ type StandResponse struct {
 	Registry      uint64                 `protobuf:"varint,2,opt,name=registry,proto3" json:"registry,omitempty"`      // position up to which the shard has applied the registry; 0 if it lags behind
 	Waits         string                 `protobuf:"bytes,3,opt,name=waits,proto3" json:"waits,omitempty"`             // why the generation's rows are not being sent; "" if they are
 	Expired       []uint64               `protobuf:"varint,4,rep,packed,name=expired,proto3" json:"expired,omitempty"` // for each of state.points: the source's expired records in this shard
+	Stalls        []*v1.Stall            `protobuf:"bytes,5,rep,name=stalls,proto3" json:"stalls,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1587,6 +1588,13 @@ func (x *StandResponse) GetWaits() string {
 func (x *StandResponse) GetExpired() []uint64 {
 	if x != nil {
 		return x.Expired
+	}
+	return nil
+}
+
+func (x *StandResponse) GetStalls() []*v1.Stall {
+	if x != nil {
+		return x.Stalls
 	}
 	return nil
 }
@@ -2233,12 +2241,13 @@ type SourceReport struct {
 	Idle          bool                   `protobuf:"varint,4,opt,name=idle,proto3" json:"idle,omitempty"`
 	Stopped       string                 `protobuf:"bytes,5,opt,name=stopped,proto3" json:"stopped,omitempty"` // why it stopped, if the log does not match the point
 	Offset        int64                  `protobuf:"varint,6,opt,name=offset,proto3" json:"offset,omitempty"`
-	Read          int64                  `protobuf:"varint,7,opt,name=read,proto3" json:"read,omitempty"`              // how far the log was read, past the transaction markers that follow the record before offset; 0: not reported
-	Reads         bool                   `protobuf:"varint,8,opt,name=reads,proto3" json:"reads,omitempty"`            // the log matches the point and is being read
-	Waits         string                 `protobuf:"bytes,9,opt,name=waits,proto3" json:"waits,omitempty"`             // why it is not idle although it may have no records
-	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`       // records that were counted after retention had removed their windows
-	Suspect       *int64                 `protobuf:"varint,11,opt,name=suspect,proto3,oneof" json:"suspect,omitempty"` // the offset of a record that is proved to crash the processor
-	Unanswered    bool                   `protobuf:"varint,12,opt,name=unanswered,proto3" json:"unanswered,omitempty"` // it waits for its function
+	Read          int64                  `protobuf:"varint,7,opt,name=read,proto3" json:"read,omitempty"`                      // how far the log was read, past the transaction markers that follow the record before offset; 0: not reported
+	Reads         bool                   `protobuf:"varint,8,opt,name=reads,proto3" json:"reads,omitempty"`                    // the log matches the point and is being read
+	Waits         string                 `protobuf:"bytes,9,opt,name=waits,proto3" json:"waits,omitempty"`                     // why it is not idle although it may have no records
+	Expired       uint64                 `protobuf:"varint,10,opt,name=expired,proto3" json:"expired,omitempty"`               // records that were counted after retention had removed their windows
+	Suspect       *int64                 `protobuf:"varint,11,opt,name=suspect,proto3,oneof" json:"suspect,omitempty"`         // the offset of a record that is proved to crash the processor
+	Unanswered    bool                   `protobuf:"varint,12,opt,name=unanswered,proto3" json:"unanswered,omitempty"`         // it waits for its function
+	LeftOut       []*v1.LeftOut          `protobuf:"bytes,13,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"` // those of the worker's latest that are of this source; they don't name it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2355,6 +2364,13 @@ func (x *SourceReport) GetUnanswered() bool {
 		return x.Unanswered
 	}
 	return false
+}
+
+func (x *SourceReport) GetLeftOut() []*v1.LeftOut {
+	if x != nil {
+		return x.LeftOut
+	}
+	return nil
 }
 
 type Assignment struct {
@@ -3095,7 +3111,7 @@ var File_watershed_region_v1_region_proto protoreflect.FileDescriptor
 
 const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\n" +
-	" watershed/region/v1/region.proto\x12\x13watershed.region.v1\x1a\x18watershed/v1/state.proto\"Z\n" +
+	" watershed/region/v1/region.proto\x12\x13watershed.region.v1\x1a\x16watershed/v1/job.proto\x1a\x18watershed/v1/state.proto\"Z\n" +
 	"\fChainRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -3236,12 +3252,13 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x03 \x01(\fR\n" +
-	"generation\"\x8b\x01\n" +
+	"generation\"\xb8\x01\n" +
 	"\rStandResponse\x12.\n" +
 	"\x05state\x18\x01 \x01(\v2\x18.watershed.v1.ShardStateR\x05state\x12\x1a\n" +
 	"\bregistry\x18\x02 \x01(\x04R\bregistry\x12\x14\n" +
 	"\x05waits\x18\x03 \x01(\tR\x05waits\x12\x18\n" +
-	"\aexpired\x18\x04 \x03(\x04R\aexpired\"0\n" +
+	"\aexpired\x18\x04 \x03(\x04R\aexpired\x12+\n" +
+	"\x06stalls\x18\x05 \x03(\v2\x13.watershed.v1.StallR\x06stalls\"0\n" +
 	"\x0eObserveRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -3293,7 +3310,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\tfunctions\x18\x06 \x03(\v2#.watershed.region.v1.WorkerFunctionR\tfunctions\"D\n" +
 	"\x0eWorkerFunction\x12\x1c\n" +
 	"\tsignature\x18\x01 \x01(\tR\tsignature\x12\x14\n" +
-	"\x05build\x18\x02 \x01(\tR\x05build\"\xca\x02\n" +
+	"\x05build\x18\x02 \x01(\tR\x05build\"\xfc\x02\n" +
 	"\fSourceReport\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\fR\n" +
@@ -3311,7 +3328,8 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\asuspect\x18\v \x01(\x03H\x00R\asuspect\x88\x01\x01\x12\x1e\n" +
 	"\n" +
 	"unanswered\x18\f \x01(\bR\n" +
-	"unansweredB\n" +
+	"unanswered\x120\n" +
+	"\bleft_out\x18\r \x03(\v2\x15.watershed.v1.LeftOutR\aleftOutB\n" +
 	"\n" +
 	"\b_suspect\"{\n" +
 	"\n" +
@@ -3466,6 +3484,8 @@ var file_watershed_region_v1_region_proto_goTypes = []any{
 	(*v1.Row)(nil),                  // 49: watershed.v1.Row
 	(*v1.TableValue)(nil),           // 50: watershed.v1.TableValue
 	(*v1.GetValueResponse)(nil),     // 51: watershed.v1.GetValueResponse
+	(*v1.Stall)(nil),                // 52: watershed.v1.Stall
+	(*v1.LeftOut)(nil),              // 53: watershed.v1.LeftOut
 }
 var file_watershed_region_v1_region_proto_depIdxs = []int32{
 	45, // 0: watershed.region.v1.UnflushedRequest.reads:type_name -> watershed.region.v1.UnflushedRequest.Read
@@ -3481,52 +3501,54 @@ var file_watershed_region_v1_region_proto_depIdxs = []int32{
 	50, // 10: watershed.region.v1.ReadTableResponse.values:type_name -> watershed.v1.TableValue
 	51, // 11: watershed.region.v1.ReadTableResponse.answer:type_name -> watershed.v1.GetValueResponse
 	48, // 12: watershed.region.v1.StandResponse.state:type_name -> watershed.v1.ShardState
-	27, // 13: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
-	28, // 14: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
-	35, // 15: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
-	34, // 16: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
-	37, // 17: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
-	39, // 18: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
-	38, // 19: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
-	40, // 20: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
-	1,  // 21: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
-	8,  // 22: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
-	10, // 23: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
-	12, // 24: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
-	14, // 25: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
-	19, // 26: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
-	21, // 27: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
-	2,  // 28: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
-	23, // 29: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
-	25, // 30: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
-	29, // 31: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
-	4,  // 32: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
-	6,  // 33: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
-	31, // 34: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
-	33, // 35: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
-	41, // 36: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
-	43, // 37: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
-	9,  // 38: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
-	11, // 39: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
-	13, // 40: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
-	16, // 41: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
-	20, // 42: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
-	22, // 43: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
-	3,  // 44: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
-	24, // 45: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
-	26, // 46: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
-	30, // 47: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
-	5,  // 48: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
-	7,  // 49: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
-	32, // 50: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
-	36, // 51: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
-	42, // 52: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
-	44, // 53: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
-	38, // [38:54] is the sub-list for method output_type
-	22, // [22:38] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	52, // 13: watershed.region.v1.StandResponse.stalls:type_name -> watershed.v1.Stall
+	27, // 14: watershed.region.v1.ObserveResponse.groups:type_name -> watershed.region.v1.GroupView
+	28, // 15: watershed.region.v1.GroupView.seats:type_name -> watershed.region.v1.Seat
+	35, // 16: watershed.region.v1.WorkerReport.sources:type_name -> watershed.region.v1.SourceReport
+	34, // 17: watershed.region.v1.WorkerReport.functions:type_name -> watershed.region.v1.WorkerFunction
+	53, // 18: watershed.region.v1.SourceReport.left_out:type_name -> watershed.v1.LeftOut
+	37, // 19: watershed.region.v1.Assignment.jobs:type_name -> watershed.region.v1.JobAssignment
+	39, // 20: watershed.region.v1.JobAssignment.sources:type_name -> watershed.region.v1.AssignedSource
+	38, // 21: watershed.region.v1.JobAssignment.pinned:type_name -> watershed.region.v1.PinnedVersion
+	40, // 22: watershed.region.v1.AssignedSource.upstream:type_name -> watershed.region.v1.Upstream
+	1,  // 23: watershed.region.v1.UploadResponse.outcome:type_name -> watershed.region.v1.UploadOutcome
+	8,  // 24: watershed.region.v1.ShardService.Points:input_type -> watershed.region.v1.PointsRequest
+	10, // 25: watershed.region.v1.ShardService.Advance:input_type -> watershed.region.v1.AdvanceRequest
+	12, // 26: watershed.region.v1.ShardService.Propose:input_type -> watershed.region.v1.ProposeRequest
+	14, // 27: watershed.region.v1.ShardService.ProposeMany:input_type -> watershed.region.v1.ProposeManyRequest
+	19, // 28: watershed.region.v1.ShardService.Read:input_type -> watershed.region.v1.ReadRequest
+	21, // 29: watershed.region.v1.ShardService.ReadTable:input_type -> watershed.region.v1.ReadTableRequest
+	2,  // 30: watershed.region.v1.ShardService.Chain:input_type -> watershed.region.v1.ChainRequest
+	23, // 31: watershed.region.v1.ShardService.Stand:input_type -> watershed.region.v1.StandRequest
+	25, // 32: watershed.region.v1.ShardService.Observe:input_type -> watershed.region.v1.ObserveRequest
+	29, // 33: watershed.region.v1.ShardService.Alter:input_type -> watershed.region.v1.AlterRequest
+	4,  // 34: watershed.region.v1.ShardService.Want:input_type -> watershed.region.v1.WantRequest
+	6,  // 35: watershed.region.v1.ShardService.Unflushed:input_type -> watershed.region.v1.UnflushedRequest
+	31, // 36: watershed.region.v1.ShardService.Placement:input_type -> watershed.region.v1.PlacementRequest
+	33, // 37: watershed.region.v1.CoordinatorService.Work:input_type -> watershed.region.v1.WorkerReport
+	41, // 38: watershed.region.v1.CheckpointService.Upload:input_type -> watershed.region.v1.UploadRequest
+	43, // 39: watershed.region.v1.CheckpointService.Vouch:input_type -> watershed.region.v1.VouchRequest
+	9,  // 40: watershed.region.v1.ShardService.Points:output_type -> watershed.region.v1.PointsResponse
+	11, // 41: watershed.region.v1.ShardService.Advance:output_type -> watershed.region.v1.AdvanceResponse
+	13, // 42: watershed.region.v1.ShardService.Propose:output_type -> watershed.region.v1.ProposeResponse
+	16, // 43: watershed.region.v1.ShardService.ProposeMany:output_type -> watershed.region.v1.ProposeManyResponse
+	20, // 44: watershed.region.v1.ShardService.Read:output_type -> watershed.region.v1.ReadResponse
+	22, // 45: watershed.region.v1.ShardService.ReadTable:output_type -> watershed.region.v1.ReadTableResponse
+	3,  // 46: watershed.region.v1.ShardService.Chain:output_type -> watershed.region.v1.ChainResponse
+	24, // 47: watershed.region.v1.ShardService.Stand:output_type -> watershed.region.v1.StandResponse
+	26, // 48: watershed.region.v1.ShardService.Observe:output_type -> watershed.region.v1.ObserveResponse
+	30, // 49: watershed.region.v1.ShardService.Alter:output_type -> watershed.region.v1.AlterResponse
+	5,  // 50: watershed.region.v1.ShardService.Want:output_type -> watershed.region.v1.WantResponse
+	7,  // 51: watershed.region.v1.ShardService.Unflushed:output_type -> watershed.region.v1.UnflushedResponse
+	32, // 52: watershed.region.v1.ShardService.Placement:output_type -> watershed.region.v1.PlacementResponse
+	36, // 53: watershed.region.v1.CoordinatorService.Work:output_type -> watershed.region.v1.Assignment
+	42, // 54: watershed.region.v1.CheckpointService.Upload:output_type -> watershed.region.v1.UploadResponse
+	44, // 55: watershed.region.v1.CheckpointService.Vouch:output_type -> watershed.region.v1.VouchResponse
+	40, // [40:56] is the sub-list for method output_type
+	24, // [24:40] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_watershed_region_v1_region_proto_init() }

@@ -1,0 +1,71 @@
+package worker
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/crdt"
+)
+
+// omitted returns what the last reports say of records that were left out. The caller holds the region's lock.
+func (b *bench) omitted() (list []string) {
+	for _, r := range b.region.reports {
+		for _, o := range r.Omitted {
+			list = append(list, fmt.Sprintf("%s %s %d: %s", o.Outcome, o.Source, o.Offset, o.Reason))
+		}
+	}
+	slices.Sort(list)
+	return list
+}
+
+func TestAJobReportsItsLatestLateAndInvalidRecords(t *testing.T) {
+	b := newBench(t, 2)
+	b.start()
+	defer b.stop()
+	values := []string{`{"ts":9000,"k":"a"}`, `{"k":"a"}`, `{"ts":5,"k":"a"}`, `{"ts":"noon"}`, `{"ts":7,"k":"a"}`, `{"ts":9000,"k":"a"}`}
+	b.produce(len(values), func(i int) string { return values[i] })
+	var got []string
+	b.await("all is read", func() bool {
+		got = b.omitted()
+		return len(b.region.reports) == 2 && b.region.reports[0].Offset == 3 && b.region.reports[1].Offset == 3
+	})
+	if len(got) != 2 || !strings.HasPrefix(got[0], `invalid here/events/1 1: `) || !strings.Contains(got[0], "noon") ||
+		got[1] != "late here/events/0 2: all its windows are closed (its time is 1970-01-01T00:00:00.007Z)" {
+		t.Errorf("the reports have %q", got)
+	}
+}
+
+func TestAPipeReportsItsLatestInvalidRecord(t *testing.T) {
+	b, _ := newPipeBench(t, 2)
+	b.start()
+	defer b.stop()
+	values := []string{"broken", event(1), "broken", event(3), event(4)}
+	b.produce(len(values), func(i int) string { return values[i] })
+	b.await("the reports have it", func() bool {
+		got := b.omitted()
+		return len(got) == 1 && strings.HasPrefix(got[0], "invalid here/events/0 1: ") && strings.Contains(got[0], "not an object")
+	})
+}
+
+func TestManyRecordsThatAreLeftOutTakeOneShortReportAndOneLine(t *testing.T) {
+	var logged bytes.Buffer
+	f := &feeder{logger: hclog.New(&hclog.LoggerOptions{Output: &logged})}
+	f.mu.omitted = map[omissionKind]Omission{}
+	s := crdt.Source{Region: "here", Topic: "events"}
+	for _, offset := range []int64{1, 2, 3, 2} { // the last one is read again
+		f.omit(s, offset, crdt.Invalid, "\x1b[2J "+strings.Repeat("é", 1000))
+	}
+	got := f.omittedLocked(s)
+	if len(got) != 1 || got[0].Offset != 3 || len(got[0].Reason) > maxOmissionReason || !utf8.ValidString(got[0].Reason) {
+		t.Errorf("the report has %+v", got)
+	}
+	if text := logged.String(); strings.Count(text, "\n") != 1 || strings.Contains(text, "\x1b") {
+		t.Errorf("the log has %q", text)
+	}
+}

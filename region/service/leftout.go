@@ -1,0 +1,40 @@
+package service
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/coordinator"
+)
+
+// leftOutWarnsFor is how long a record that was left out is among a job's warnings.
+const leftOutWarnsFor = time.Hour
+
+// tellLeftOut gives a job the latest record of each input and outcome that its workers have left out, and warns of recent ones.
+func tellLeftOut(j *watershedv1.Job, status func(*watershedv1.SourcePoint) coordinator.SourceStatus, now time.Time) {
+	type kind struct {
+		input   uint32
+		outcome string
+	}
+	latest := map[kind]*watershedv1.LeftOut{}
+	for _, src := range j.GetSources() {
+		for _, l := range status(src.GetPoint()).LeftOut {
+			if k := (kind{src.GetPoint().GetInput(), l.GetOutcome()}); l.GetReadMs() >= latest[k].GetReadMs() {
+				latest[k] = l
+			}
+		}
+	}
+	byKind := func(a, b kind) int { return cmp.Or(cmp.Compare(a.input, b.input), cmp.Compare(a.outcome, b.outcome)) }
+	for _, k := range slices.SortedFunc(maps.Keys(latest), byKind) {
+		l := latest[k]
+		j.LeftOut = append(j.LeftOut, l)
+		if now.Sub(time.UnixMilli(l.GetReadMs())) < leftOutWarnsFor {
+			j.Warnings = append(j.Warnings, fmt.Sprintf("records are left out as %s; the latest is %s offset %d: %s", l.GetOutcome(), l.GetSource(),
+				l.GetOffset(), l.GetReason()))
+		}
+	}
+}

@@ -1,0 +1,35 @@
+package service
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/coordinator"
+)
+
+func TestAJobShowsTheLatestRecordOfEachOutcomeAndWarnsOfRecentOnes(t *testing.T) {
+	now := time.Unix(1_000_000, 0)
+	left := func(outcome, source string, ago time.Duration) *watershedv1.LeftOut {
+		return &watershedv1.LeftOut{Outcome: outcome, Source: source, Offset: 7, Reason: "why", ReadMs: now.Add(-ago).UnixMilli()}
+	}
+	reported := [][]*watershedv1.LeftOut{
+		{left("late", "a/t/0", 2*time.Hour), left("invalid", "a/t/0", time.Minute)},
+		{left("invalid", "a/t/1", time.Second)},
+		{left("invalid", "a/t/2", 2*time.Second)},
+	}
+	j := &watershedv1.Job{}
+	for p := range reported {
+		j.Sources = append(j.Sources, &watershedv1.JobSource{Point: &watershedv1.SourcePoint{Partition: int32(p)}})
+	}
+	tellLeftOut(j, func(p *watershedv1.SourcePoint) coordinator.SourceStatus {
+		return coordinator.SourceStatus{LeftOut: reported[p.GetPartition()]}
+	}, now)
+	if !slices.Equal(j.GetLeftOut(), []*watershedv1.LeftOut{reported[1][0], reported[0][0]}) {
+		t.Errorf("left out: %v", j.GetLeftOut())
+	}
+	if want := "records are left out as invalid; the latest is a/t/1 offset 7: why"; !slices.Equal(j.GetWarnings(), []string{want}) {
+		t.Errorf("warnings: %q", j.GetWarnings())
+	}
+}
