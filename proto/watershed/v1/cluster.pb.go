@@ -2831,7 +2831,7 @@ type ConflictsResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Conflicts     []*Conflict            `protobuf:"bytes,1,rep,name=conflicts,proto3" json:"conflicts,omitempty"`
 	Missing       []string               `protobuf:"bytes,2,rep,name=missing,proto3" json:"missing,omitempty"` // regions that did not answer: what their ledgers hold is not in the list
-	More          bool                   `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"`      // a shard has more conflicts than one call lists
+	More          bool                   `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"`      // there are more conflicts than one call lists
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3318,7 +3318,8 @@ func (x *ReplayConflictResponse) GetOwner() string {
 
 type SourcesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
+	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`     // "": all
+	After         *string                `protobuf:"bytes,2,opt,name=after,proto3,oneof" json:"after,omitempty"` // asks for a page of each region's jobs, as in ListJobsRequest
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3356,6 +3357,13 @@ func (*SourcesRequest) Descriptor() ([]byte, []int) {
 func (x *SourcesRequest) GetRegion() string {
 	if x != nil {
 		return x.Region
+	}
+	return ""
+}
+
+func (x *SourcesRequest) GetAfter() string {
+	if x != nil && x.After != nil {
+		return *x.After
 	}
 	return ""
 }
@@ -3408,8 +3416,9 @@ func (x *SourcesResponse) GetRegions() []*RegionSources {
 type RegionSources struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
-	Note          string                 `protobuf:"bytes,2,opt,name=note,proto3" json:"note,omitempty"` // why nothing is known, e.g. the region cannot be reached
-	Jobs          []*Job                 `protobuf:"bytes,3,rep,name=jobs,proto3" json:"jobs,omitempty"` // without their files
+	Note          string                 `protobuf:"bytes,2,opt,name=note,proto3" json:"note,omitempty"`  // why nothing is known, e.g. the region cannot be reached
+	Jobs          []*Job                 `protobuf:"bytes,3,rep,name=jobs,proto3" json:"jobs,omitempty"`  // without their files
+	More          bool                   `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"` // another page of this region follows
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3463,6 +3472,13 @@ func (x *RegionSources) GetJobs() []*Job {
 		return x.Jobs
 	}
 	return nil
+}
+
+func (x *RegionSources) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
 }
 
 type SealSourceRequest struct {
@@ -3994,15 +4010,18 @@ const file_watershed_v1_cluster_proto_rawDesc = "" +
 	"\aapplied\x18\x01 \x01(\bR\aapplied\x12\x14\n" +
 	"\x05again\x18\x02 \x01(\bR\x05again\x12\x18\n" +
 	"\averdict\x18\x03 \x01(\tR\averdict\x12\x14\n" +
-	"\x05owner\x18\x04 \x01(\tR\x05owner\"(\n" +
+	"\x05owner\x18\x04 \x01(\tR\x05owner\"M\n" +
 	"\x0eSourcesRequest\x12\x16\n" +
-	"\x06region\x18\x01 \x01(\tR\x06region\"H\n" +
+	"\x06region\x18\x01 \x01(\tR\x06region\x12\x19\n" +
+	"\x05after\x18\x02 \x01(\tH\x00R\x05after\x88\x01\x01B\b\n" +
+	"\x06_after\"H\n" +
 	"\x0fSourcesResponse\x125\n" +
-	"\aregions\x18\x01 \x03(\v2\x1b.watershed.v1.RegionSourcesR\aregions\"b\n" +
+	"\aregions\x18\x01 \x03(\v2\x1b.watershed.v1.RegionSourcesR\aregions\"v\n" +
 	"\rRegionSources\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\tR\x06region\x12\x12\n" +
 	"\x04note\x18\x02 \x01(\tR\x04note\x12%\n" +
-	"\x04jobs\x18\x03 \x03(\v2\x11.watershed.v1.JobR\x04jobs\"\x84\x01\n" +
+	"\x04jobs\x18\x03 \x03(\v2\x11.watershed.v1.JobR\x04jobs\x12\x12\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\"\x84\x01\n" +
 	"\x11SealSourceRequest\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x17\n" +
 	"\x04from\x18\x02 \x01(\x03H\x00R\x04from\x88\x01\x01\x12!\n" +
@@ -4209,6 +4228,7 @@ func file_watershed_v1_cluster_proto_init() {
 	file_watershed_v1_state_proto_init()
 	file_watershed_v1_cluster_proto_msgTypes[28].OneofWrappers = []any{}
 	file_watershed_v1_cluster_proto_msgTypes[43].OneofWrappers = []any{}
+	file_watershed_v1_cluster_proto_msgTypes[50].OneofWrappers = []any{}
 	file_watershed_v1_cluster_proto_msgTypes[53].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -672,8 +672,10 @@ func (x *JobSource) GetTroubled() bool {
 }
 
 type ListJobsRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	WithPipes     bool                   `protobuf:"varint,1,opt,name=with_pipes,json=withPipes,proto3" json:"with_pipes,omitempty"` // JobService lists pipes too
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	WithPipes bool                   `protobuf:"varint,1,opt,name=with_pipes,json=withPipes,proto3" json:"with_pipes,omitempty"` // JobService lists pipes too
+	// If set, the answer is a page of about 1 MiB that begins after this name; "" for the first. Older builds list all.
+	After         *string `protobuf:"bytes,2,opt,name=after,proto3,oneof" json:"after,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -715,9 +717,17 @@ func (x *ListJobsRequest) GetWithPipes() bool {
 	return false
 }
 
+func (x *ListJobsRequest) GetAfter() string {
+	if x != nil && x.After != nil {
+		return *x.After
+	}
+	return ""
+}
+
 type ListJobsResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Jobs          []*Job                 `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	Jobs          []*Job                 `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`  // by name
+	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"` // another page follows
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -759,10 +769,21 @@ func (x *ListJobsResponse) GetJobs() []*Job {
 	return nil
 }
 
+func (x *ListJobsResponse) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
 type ShowJobRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	OwnStalls     bool                   `protobuf:"varint,2,opt,name=own_stalls,json=ownStalls,proto3" json:"own_stalls,omitempty"` // answer only with the name and the stalls of the answering region
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Name       string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	OwnStalls  bool                   `protobuf:"varint,2,opt,name=own_stalls,json=ownStalls,proto3" json:"own_stalls,omitempty"`    // answer only with the name and the stalls of the answering region
+	OmitPoints bool                   `protobuf:"varint,3,opt,name=omit_points,json=omitPoints,proto3" json:"omit_points,omitempty"` // the shards' states need no points; older builds send them anyway
+	// If set, the answer is a page with about 1 MiB of shards from this one on. Only the page from shard 0 holds the job.
+	// Otherwise the answer grows with sources times shards. Older builds answer with all shards.
+	FromShard     *uint32 `protobuf:"varint,4,opt,name=from_shard,json=fromShard,proto3,oneof" json:"from_shard,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -811,10 +832,25 @@ func (x *ShowJobRequest) GetOwnStalls() bool {
 	return false
 }
 
+func (x *ShowJobRequest) GetOmitPoints() bool {
+	if x != nil {
+		return x.OmitPoints
+	}
+	return false
+}
+
+func (x *ShowJobRequest) GetFromShard() uint32 {
+	if x != nil && x.FromShard != nil {
+		return *x.FromShard
+	}
+	return 0
+}
+
 type ShowJobResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           *Job                   `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	Shards        []*ShardState          `protobuf:"bytes,2,rep,name=shards,proto3" json:"shards,omitempty"`
+	NextShard     uint32                 `protobuf:"varint,3,opt,name=next_shard,json=nextShard,proto3" json:"next_shard,omitempty"` // where the next page begins; 0 after the last
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -861,6 +897,13 @@ func (x *ShowJobResponse) GetShards() []*ShardState {
 		return x.Shards
 	}
 	return nil
+}
+
+func (x *ShowJobResponse) GetNextShard() uint32 {
+	if x != nil {
+		return x.NextShard
+	}
+	return 0
 }
 
 type DeleteJobRequest struct {
@@ -1019,19 +1062,29 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x05waits\x18\t \x01(\tR\x05waits\x12\x18\n" +
 	"\aexpired\x18\n" +
 	" \x01(\x04R\aexpired\x12\x1a\n" +
-	"\btroubled\x18\v \x01(\bR\btroubled\"0\n" +
+	"\btroubled\x18\v \x01(\bR\btroubled\"U\n" +
 	"\x0fListJobsRequest\x12\x1d\n" +
 	"\n" +
-	"with_pipes\x18\x01 \x01(\bR\twithPipes\"9\n" +
+	"with_pipes\x18\x01 \x01(\bR\twithPipes\x12\x19\n" +
+	"\x05after\x18\x02 \x01(\tH\x00R\x05after\x88\x01\x01B\b\n" +
+	"\x06_after\"M\n" +
 	"\x10ListJobsResponse\x12%\n" +
-	"\x04jobs\x18\x01 \x03(\v2\x11.watershed.v1.JobR\x04jobs\"C\n" +
+	"\x04jobs\x18\x01 \x03(\v2\x11.watershed.v1.JobR\x04jobs\x12\x12\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\x97\x01\n" +
 	"\x0eShowJobRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
-	"own_stalls\x18\x02 \x01(\bR\townStalls\"h\n" +
+	"own_stalls\x18\x02 \x01(\bR\townStalls\x12\x1f\n" +
+	"\vomit_points\x18\x03 \x01(\bR\n" +
+	"omitPoints\x12\"\n" +
+	"\n" +
+	"from_shard\x18\x04 \x01(\rH\x00R\tfromShard\x88\x01\x01B\r\n" +
+	"\v_from_shard\"\x87\x01\n" +
 	"\x0fShowJobResponse\x12#\n" +
 	"\x03job\x18\x01 \x01(\v2\x11.watershed.v1.JobR\x03job\x120\n" +
-	"\x06shards\x18\x02 \x03(\v2\x18.watershed.v1.ShardStateR\x06shards\"&\n" +
+	"\x06shards\x18\x02 \x03(\v2\x18.watershed.v1.ShardStateR\x06shards\x12\x1d\n" +
+	"\n" +
+	"next_shard\x18\x03 \x01(\rR\tnextShard\"&\n" +
 	"\x10DeleteJobRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"G\n" +
 	"\x11DeleteJobResponse\x12\x18\n" +
@@ -1124,6 +1177,8 @@ func file_watershed_v1_job_proto_init() {
 		return
 	}
 	file_watershed_v1_state_proto_init()
+	file_watershed_v1_job_proto_msgTypes[8].OneofWrappers = []any{}
+	file_watershed_v1_job_proto_msgTypes[10].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -710,7 +710,8 @@ type Selection struct {
 	ToMs          *int64                 `protobuf:"zigzag64,4,opt,name=to_ms,json=toMs,proto3,oneof" json:"to_ms,omitempty"`       // window start, exclusive
 	Closed        bool                   `protobuf:"varint,5,opt,name=closed,proto3" json:"closed,omitempty"`                       // only windows that end at or before the shard's watermark
 	Consistency   Consistency            `protobuf:"varint,6,opt,name=consistency,proto3,enum=watershed.v1.Consistency" json:"consistency,omitempty"`
-	Seen          []*SourcePoint         `protobuf:"bytes,7,rep,name=seen,proto3" json:"seen,omitempty"` // the answer must reflect at least these points
+	Seen          []*SourcePoint         `protobuf:"bytes,7,rep,name=seen,proto3" json:"seen,omitempty"`                                // the answer must reflect at least these points
+	OmitPoints    bool                   `protobuf:"varint,8,opt,name=omit_points,json=omitPoints,proto3" json:"omit_points,omitempty"` // the answer's shard states need no points; older builds send them anyway
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -792,6 +793,13 @@ func (x *Selection) GetSeen() []*SourcePoint {
 		return x.Seen
 	}
 	return nil
+}
+
+func (x *Selection) GetOmitPoints() bool {
+	if x != nil {
+		return x.OmitPoints
+	}
+	return false
 }
 
 // KeyFilter matches one part of the key. A string also matches the number, boolean or null that it spells.
@@ -960,10 +968,13 @@ func (x *GetResponse) GetShard() *ShardState {
 }
 
 type ScanRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Selection     *Selection             `protobuf:"bytes,1,opt,name=selection,proto3" json:"selection,omitempty"`
-	Top           uint32                 `protobuf:"varint,2,opt,name=top,proto3" json:"top,omitempty"` // keep the top N rows of each window, ranked by `by`; 0: all
-	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Selection *Selection             `protobuf:"bytes,1,opt,name=selection,proto3" json:"selection,omitempty"`
+	Top       uint32                 `protobuf:"varint,2,opt,name=top,proto3" json:"top,omitempty"` // keep the top N rows of each window, ranked by `by`; 0: all
+	By        string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
+	// Send each shard's state in a message of its own, after the rows, and leave it out of the summary. Otherwise the summary
+	// grows with sources times shards. Older builds ignore this.
+	StreamStates  bool `protobuf:"varint,4,opt,name=stream_states,json=streamStates,proto3" json:"stream_states,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1019,6 +1030,13 @@ func (x *ScanRequest) GetBy() string {
 	return ""
 }
 
+func (x *ScanRequest) GetStreamStates() bool {
+	if x != nil {
+		return x.StreamStates
+	}
+	return false
+}
+
 type ScanResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Part:
@@ -1026,6 +1044,7 @@ type ScanResponse struct {
 	//	*ScanResponse_Columns
 	//	*ScanResponse_Rows
 	//	*ScanResponse_Summary
+	//	*ScanResponse_Shard
 	Part          isScanResponse_Part `protobuf_oneof:"part"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1095,6 +1114,15 @@ func (x *ScanResponse) GetSummary() *ScanSummary {
 	return nil
 }
 
+func (x *ScanResponse) GetShard() *ShardState {
+	if x != nil {
+		if x, ok := x.Part.(*ScanResponse_Shard); ok {
+			return x.Shard
+		}
+	}
+	return nil
+}
+
 type isScanResponse_Part interface {
 	isScanResponse_Part()
 }
@@ -1111,11 +1139,17 @@ type ScanResponse_Summary struct {
 	Summary *ScanSummary `protobuf:"bytes,3,opt,name=summary,proto3,oneof"` // last; a stream without it was cut short
 }
 
+type ScanResponse_Shard struct {
+	Shard *ShardState `protobuf:"bytes,4,opt,name=shard,proto3,oneof"` // only with stream_states
+}
+
 func (*ScanResponse_Columns) isScanResponse_Part() {}
 
 func (*ScanResponse_Rows) isScanResponse_Part() {}
 
 func (*ScanResponse_Summary) isScanResponse_Part() {}
+
+func (*ScanResponse_Shard) isScanResponse_Part() {}
 
 type Rows struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2521,7 +2555,7 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\x04rows\x18\x05 \x01(\x04R\x04rows\x12\x16\n" +
 	"\x06unsent\x18\x06 \x01(\x04R\x06unsent\x12\x18\n" +
 	"\arefused\x18\a \x01(\x04R\arefused\x12!\n" +
-	"\flast_refusal\x18\b \x01(\tR\vlastRefusal\"\x9a\x02\n" +
+	"\flast_refusal\x18\b \x01(\tR\vlastRefusal\"\xbb\x02\n" +
 	"\tSelection\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12)\n" +
 	"\x03key\x18\x02 \x03(\v2\x17.watershed.v1.KeyFilterR\x03key\x12\x1c\n" +
@@ -2529,7 +2563,9 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\x05to_ms\x18\x04 \x01(\x12H\x01R\x04toMs\x88\x01\x01\x12\x16\n" +
 	"\x06closed\x18\x05 \x01(\bR\x06closed\x12;\n" +
 	"\vconsistency\x18\x06 \x01(\x0e2\x19.watershed.v1.ConsistencyR\vconsistency\x12-\n" +
-	"\x04seen\x18\a \x03(\v2\x19.watershed.v1.SourcePointR\x04seenB\n" +
+	"\x04seen\x18\a \x03(\v2\x19.watershed.v1.SourcePointR\x04seen\x12\x1f\n" +
+	"\vomit_points\x18\b \x01(\bR\n" +
+	"omitPointsB\n" +
 	"\n" +
 	"\b_from_msB\b\n" +
 	"\x06_to_ms\"`\n" +
@@ -2543,15 +2579,17 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\vGetResponse\x12/\n" +
 	"\acolumns\x18\x01 \x01(\v2\x15.watershed.v1.ColumnsR\acolumns\x12%\n" +
 	"\x04rows\x18\x02 \x03(\v2\x11.watershed.v1.RowR\x04rows\x12.\n" +
-	"\x05shard\x18\x03 \x01(\v2\x18.watershed.v1.ShardStateR\x05shard\"f\n" +
+	"\x05shard\x18\x03 \x01(\v2\x18.watershed.v1.ShardStateR\x05shard\"\x8b\x01\n" +
 	"\vScanRequest\x125\n" +
 	"\tselection\x18\x01 \x01(\v2\x17.watershed.v1.SelectionR\tselection\x12\x10\n" +
 	"\x03top\x18\x02 \x01(\rR\x03top\x12\x0e\n" +
-	"\x02by\x18\x03 \x01(\tR\x02by\"\xaa\x01\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by\x12#\n" +
+	"\rstream_states\x18\x04 \x01(\bR\fstreamStates\"\xdc\x01\n" +
 	"\fScanResponse\x121\n" +
 	"\acolumns\x18\x01 \x01(\v2\x15.watershed.v1.ColumnsH\x00R\acolumns\x12(\n" +
 	"\x04rows\x18\x02 \x01(\v2\x12.watershed.v1.RowsH\x00R\x04rows\x125\n" +
-	"\asummary\x18\x03 \x01(\v2\x19.watershed.v1.ScanSummaryH\x00R\asummaryB\x06\n" +
+	"\asummary\x18\x03 \x01(\v2\x19.watershed.v1.ScanSummaryH\x00R\asummary\x120\n" +
+	"\x05shard\x18\x04 \x01(\v2\x18.watershed.v1.ShardStateH\x00R\x05shardB\x06\n" +
 	"\x04part\"-\n" +
 	"\x04Rows\x12%\n" +
 	"\x04rows\x18\x01 \x03(\v2\x11.watershed.v1.RowR\x04rows\"?\n" +
@@ -2723,51 +2761,52 @@ var file_watershed_v1_state_proto_depIdxs = []int32{
 	3,  // 13: watershed.v1.ScanResponse.columns:type_name -> watershed.v1.Columns
 	13, // 14: watershed.v1.ScanResponse.rows:type_name -> watershed.v1.Rows
 	14, // 15: watershed.v1.ScanResponse.summary:type_name -> watershed.v1.ScanSummary
-	2,  // 16: watershed.v1.Rows.rows:type_name -> watershed.v1.Row
-	5,  // 17: watershed.v1.ScanSummary.shards:type_name -> watershed.v1.ShardState
-	7,  // 18: watershed.v1.WatchRequest.selection:type_name -> watershed.v1.Selection
-	3,  // 19: watershed.v1.WatchResponse.columns:type_name -> watershed.v1.Columns
-	2,  // 20: watershed.v1.WatchResponse.rows:type_name -> watershed.v1.Row
-	5,  // 21: watershed.v1.WatchResponse.shard:type_name -> watershed.v1.ShardState
-	17, // 22: watershed.v1.OpenSessionResponse.session:type_name -> watershed.v1.WriteSession
-	17, // 23: watershed.v1.OperationID.session:type_name -> watershed.v1.WriteSession
-	1,  // 24: watershed.v1.WriteRequest.key:type_name -> watershed.v1.Value
-	17, // 25: watershed.v1.WriteRequest.session:type_name -> watershed.v1.WriteSession
-	23, // 26: watershed.v1.WriteRequest.compare_and_set:type_name -> watershed.v1.CompareAndSet
-	24, // 27: watershed.v1.WriteRequest.delete:type_name -> watershed.v1.Delete
-	20, // 28: watershed.v1.WriteRequest.observed:type_name -> watershed.v1.OperationID
-	21, // 29: watershed.v1.CompareAndSet.version:type_name -> watershed.v1.Version
-	21, // 30: watershed.v1.WriteResponse.version:type_name -> watershed.v1.Version
-	1,  // 31: watershed.v1.GetValueRequest.key:type_name -> watershed.v1.Value
-	0,  // 32: watershed.v1.GetValueRequest.consistency:type_name -> watershed.v1.Consistency
-	28, // 33: watershed.v1.GetValueResponse.value:type_name -> watershed.v1.TableValue
-	20, // 34: watershed.v1.GetValueResponse.observed:type_name -> watershed.v1.OperationID
-	1,  // 35: watershed.v1.TableValue.key:type_name -> watershed.v1.Value
-	1,  // 36: watershed.v1.TableValue.count:type_name -> watershed.v1.Value
-	29, // 37: watershed.v1.TableValue.elements:type_name -> watershed.v1.Elements
-	21, // 38: watershed.v1.TableValue.version:type_name -> watershed.v1.Version
-	1,  // 39: watershed.v1.ScanTableRequest.from:type_name -> watershed.v1.Value
-	0,  // 40: watershed.v1.ScanTableRequest.consistency:type_name -> watershed.v1.Consistency
-	28, // 41: watershed.v1.ScanTableResponse.values:type_name -> watershed.v1.TableValue
-	9,  // 42: watershed.v1.StateService.Get:input_type -> watershed.v1.GetRequest
-	11, // 43: watershed.v1.StateService.Scan:input_type -> watershed.v1.ScanRequest
-	15, // 44: watershed.v1.StateService.Watch:input_type -> watershed.v1.WatchRequest
-	18, // 45: watershed.v1.StateService.OpenSession:input_type -> watershed.v1.OpenSessionRequest
-	22, // 46: watershed.v1.StateService.Write:input_type -> watershed.v1.WriteRequest
-	26, // 47: watershed.v1.StateService.GetValue:input_type -> watershed.v1.GetValueRequest
-	30, // 48: watershed.v1.StateService.ScanTable:input_type -> watershed.v1.ScanTableRequest
-	10, // 49: watershed.v1.StateService.Get:output_type -> watershed.v1.GetResponse
-	12, // 50: watershed.v1.StateService.Scan:output_type -> watershed.v1.ScanResponse
-	16, // 51: watershed.v1.StateService.Watch:output_type -> watershed.v1.WatchResponse
-	19, // 52: watershed.v1.StateService.OpenSession:output_type -> watershed.v1.OpenSessionResponse
-	25, // 53: watershed.v1.StateService.Write:output_type -> watershed.v1.WriteResponse
-	27, // 54: watershed.v1.StateService.GetValue:output_type -> watershed.v1.GetValueResponse
-	31, // 55: watershed.v1.StateService.ScanTable:output_type -> watershed.v1.ScanTableResponse
-	49, // [49:56] is the sub-list for method output_type
-	42, // [42:49] is the sub-list for method input_type
-	42, // [42:42] is the sub-list for extension type_name
-	42, // [42:42] is the sub-list for extension extendee
-	0,  // [0:42] is the sub-list for field type_name
+	5,  // 16: watershed.v1.ScanResponse.shard:type_name -> watershed.v1.ShardState
+	2,  // 17: watershed.v1.Rows.rows:type_name -> watershed.v1.Row
+	5,  // 18: watershed.v1.ScanSummary.shards:type_name -> watershed.v1.ShardState
+	7,  // 19: watershed.v1.WatchRequest.selection:type_name -> watershed.v1.Selection
+	3,  // 20: watershed.v1.WatchResponse.columns:type_name -> watershed.v1.Columns
+	2,  // 21: watershed.v1.WatchResponse.rows:type_name -> watershed.v1.Row
+	5,  // 22: watershed.v1.WatchResponse.shard:type_name -> watershed.v1.ShardState
+	17, // 23: watershed.v1.OpenSessionResponse.session:type_name -> watershed.v1.WriteSession
+	17, // 24: watershed.v1.OperationID.session:type_name -> watershed.v1.WriteSession
+	1,  // 25: watershed.v1.WriteRequest.key:type_name -> watershed.v1.Value
+	17, // 26: watershed.v1.WriteRequest.session:type_name -> watershed.v1.WriteSession
+	23, // 27: watershed.v1.WriteRequest.compare_and_set:type_name -> watershed.v1.CompareAndSet
+	24, // 28: watershed.v1.WriteRequest.delete:type_name -> watershed.v1.Delete
+	20, // 29: watershed.v1.WriteRequest.observed:type_name -> watershed.v1.OperationID
+	21, // 30: watershed.v1.CompareAndSet.version:type_name -> watershed.v1.Version
+	21, // 31: watershed.v1.WriteResponse.version:type_name -> watershed.v1.Version
+	1,  // 32: watershed.v1.GetValueRequest.key:type_name -> watershed.v1.Value
+	0,  // 33: watershed.v1.GetValueRequest.consistency:type_name -> watershed.v1.Consistency
+	28, // 34: watershed.v1.GetValueResponse.value:type_name -> watershed.v1.TableValue
+	20, // 35: watershed.v1.GetValueResponse.observed:type_name -> watershed.v1.OperationID
+	1,  // 36: watershed.v1.TableValue.key:type_name -> watershed.v1.Value
+	1,  // 37: watershed.v1.TableValue.count:type_name -> watershed.v1.Value
+	29, // 38: watershed.v1.TableValue.elements:type_name -> watershed.v1.Elements
+	21, // 39: watershed.v1.TableValue.version:type_name -> watershed.v1.Version
+	1,  // 40: watershed.v1.ScanTableRequest.from:type_name -> watershed.v1.Value
+	0,  // 41: watershed.v1.ScanTableRequest.consistency:type_name -> watershed.v1.Consistency
+	28, // 42: watershed.v1.ScanTableResponse.values:type_name -> watershed.v1.TableValue
+	9,  // 43: watershed.v1.StateService.Get:input_type -> watershed.v1.GetRequest
+	11, // 44: watershed.v1.StateService.Scan:input_type -> watershed.v1.ScanRequest
+	15, // 45: watershed.v1.StateService.Watch:input_type -> watershed.v1.WatchRequest
+	18, // 46: watershed.v1.StateService.OpenSession:input_type -> watershed.v1.OpenSessionRequest
+	22, // 47: watershed.v1.StateService.Write:input_type -> watershed.v1.WriteRequest
+	26, // 48: watershed.v1.StateService.GetValue:input_type -> watershed.v1.GetValueRequest
+	30, // 49: watershed.v1.StateService.ScanTable:input_type -> watershed.v1.ScanTableRequest
+	10, // 50: watershed.v1.StateService.Get:output_type -> watershed.v1.GetResponse
+	12, // 51: watershed.v1.StateService.Scan:output_type -> watershed.v1.ScanResponse
+	16, // 52: watershed.v1.StateService.Watch:output_type -> watershed.v1.WatchResponse
+	19, // 53: watershed.v1.StateService.OpenSession:output_type -> watershed.v1.OpenSessionResponse
+	25, // 54: watershed.v1.StateService.Write:output_type -> watershed.v1.WriteResponse
+	27, // 55: watershed.v1.StateService.GetValue:output_type -> watershed.v1.GetValueResponse
+	31, // 56: watershed.v1.StateService.ScanTable:output_type -> watershed.v1.ScanTableResponse
+	50, // [50:57] is the sub-list for method output_type
+	43, // [43:50] is the sub-list for method input_type
+	43, // [43:43] is the sub-list for extension type_name
+	43, // [43:43] is the sub-list for extension extendee
+	0,  // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_watershed_v1_state_proto_init() }
@@ -2788,6 +2827,7 @@ func file_watershed_v1_state_proto_init() {
 		(*ScanResponse_Columns)(nil),
 		(*ScanResponse_Rows)(nil),
 		(*ScanResponse_Summary)(nil),
+		(*ScanResponse_Shard)(nil),
 	}
 	file_watershed_v1_state_proto_msgTypes[21].OneofWrappers = []any{
 		(*WriteRequest_Put)(nil),

@@ -9,12 +9,11 @@
 package peerv1
 
 import (
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
-
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 )
 
 const (
@@ -164,6 +163,7 @@ type PullRequest struct {
 	Registry      uint64                 `protobuf:"varint,5,opt,name=registry,proto3" json:"registry,omitempty"`                                // position of the last registry entry taken (shard 0)
 	RegistryEpoch uint64                 `protobuf:"varint,7,opt,name=registry_epoch,json=registryEpoch,proto3" json:"registry_epoch,omitempty"` // of that entry: two registries that hold it are identical up to it
 	Marks         []byte                 `protobuf:"bytes,6,opt,name=marks,proto3" json:"marks,omitempty"`                                       // crdt/table's Marks of the puller, when they have changed
+	TakesParts    bool                   `protobuf:"varint,8,opt,name=takes_parts,json=takesParts,proto3" json:"takes_parts,omitempty"`          // in the first message: the puller understands PullResponse.more_standings
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -245,6 +245,13 @@ func (x *PullRequest) GetMarks() []byte {
 		return x.Marks
 	}
 	return nil
+}
+
+func (x *PullRequest) GetTakesParts() bool {
+	if x != nil {
+		return x.TakesParts
+	}
+	return false
 }
 
 // Standing is a shard's progress in one generation. A stream's first Standing of a generation is complete; later ones hold
@@ -370,6 +377,7 @@ type PullResponse struct {
 	Floor          int64                  `protobuf:"varint,9,opt,name=floor,proto3" json:"floor,omitempty"`                                         // of its tables; sent with the marks, like the next two
 	Actor          uint64                 `protobuf:"varint,10,opt,name=actor,proto3" json:"actor,omitempty"`                                        // under which the region writes tables; 0: its member number
 	Swept          int64                  `protobuf:"varint,11,opt,name=swept,proto3" json:"swept,omitempty"`                                        // the floor at which it dropped the marks of finished actors
+	MoreStandings  bool                   `protobuf:"varint,12,opt,name=more_standings,json=moreStandings,proto3" json:"more_standings,omitempty"`   // the standings count only together with those of the next message
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -479,6 +487,13 @@ func (x *PullResponse) GetSwept() int64 {
 		return x.Swept
 	}
 	return 0
+}
+
+func (x *PullResponse) GetMoreStandings() bool {
+	if x != nil {
+		return x.MoreStandings
+	}
+	return false
 }
 
 type Entry struct {
@@ -604,7 +619,7 @@ func (x *StateRequest) GetHave() []byte {
 type StateChunk struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Head          *StateHead             `protobuf:"bytes,1,opt,name=head,proto3" json:"head,omitempty"`   // first
-	Cells         []byte                 `protobuf:"bytes,2,opt,name=cells,proto3" json:"cells,omitempty"` // encoded deltas of crdt, each chunk self-contained
+	Cells         []byte                 `protobuf:"bytes,2,opt,name=cells,proto3" json:"cells,omitempty"` // encoded deltas of crdt, each chunk self-contained; none in a chunk that only says that the sender is at work
 	End           bool                   `protobuf:"varint,3,opt,name=end,proto3" json:"end,omitempty"`    // last; a stream without it was cut short
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1686,7 +1701,8 @@ type HoldLogRequest struct {
 	Finish bool                   `protobuf:"varint,4,opt,name=finish,proto3" json:"finish,omitempty"` // hold nothing, and apply everything in the region's copy of the log
 	// The id of the registry entry that opened the case of a record in the log. Hold only that record, and report every
 	// shard's progress in its source.
-	Hear          []byte `protobuf:"bytes,5,opt,name=hear,proto3" json:"hear,omitempty"`
+	Hear          []byte  `protobuf:"bytes,5,opt,name=hear,proto3" json:"hear,omitempty"`
+	FromShard     *uint32 `protobuf:"varint,6,opt,name=from_shard,json=fromShard,proto3,oneof" json:"from_shard,omitempty"` // asks for a page of shards from this one on; older builds answer for all
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1756,14 +1772,22 @@ func (x *HoldLogRequest) GetHear() []byte {
 	return nil
 }
 
+func (x *HoldLogRequest) GetFromShard() uint32 {
+	if x != nil && x.FromShard != nil {
+		return *x.FromShard
+	}
+	return 0
+}
+
 type HoldLogResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Ends  []*SealedAt            `protobuf:"bytes,1,rep,name=ends,proto3" json:"ends,omitempty"` // every shard's progress in the log
 	// Set by the region that the log belongs to:
-	Stopped       string `protobuf:"bytes,2,opt,name=stopped,proto3" json:"stopped,omitempty"`                // why it is no longer read; "" if it is read
-	TopicId       string `protobuf:"bytes,3,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"` // of the current topic
-	Start         int64  `protobuf:"varint,4,opt,name=start,proto3" json:"start,omitempty"`                   // first offset that it holds
-	Replaced      bool   `protobuf:"varint,5,opt,name=replaced,proto3" json:"replaced,omitempty"`             // the topic is not the one that was read
+	Stopped       string `protobuf:"bytes,2,opt,name=stopped,proto3" json:"stopped,omitempty"`                       // why it is no longer read; "" if it is read
+	TopicId       string `protobuf:"bytes,3,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"`        // of the current topic
+	Start         int64  `protobuf:"varint,4,opt,name=start,proto3" json:"start,omitempty"`                          // first offset that it holds
+	Replaced      bool   `protobuf:"varint,5,opt,name=replaced,proto3" json:"replaced,omitempty"`                    // the topic is not the one that was read
+	NextShard     uint32 `protobuf:"varint,6,opt,name=next_shard,json=nextShard,proto3" json:"next_shard,omitempty"` // where the next page begins; 0 after the last
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1831,6 +1855,13 @@ func (x *HoldLogResponse) GetReplaced() bool {
 		return x.Replaced
 	}
 	return false
+}
+
+func (x *HoldLogResponse) GetNextShard() uint32 {
+	if x != nil {
+		return x.NextShard
+	}
+	return 0
 }
 
 type SealedAt struct {
@@ -2173,7 +2204,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x06shards\x18\x05 \x01(\rR\x06shards\x12\x18\n" +
 	"\aversion\x18\x06 \x01(\rR\aversion\"#\n" +
 	"\aRemoved\x12\x18\n" +
-	"\aregions\x18\x01 \x01(\fR\aregions\"\x81\x02\n" +
+	"\aregions\x18\x01 \x01(\fR\aregions\"\xa2\x02\n" +
 	"\vPullRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\x04R\x06cursor\x12\x16\n" +
@@ -2181,7 +2212,9 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\tstandings\x18\x04 \x03(\v2\x1b.watershed.peer.v1.StandingR\tstandings\x12\x1a\n" +
 	"\bregistry\x18\x05 \x01(\x04R\bregistry\x12%\n" +
 	"\x0eregistry_epoch\x18\a \x01(\x04R\rregistryEpoch\x12\x14\n" +
-	"\x05marks\x18\x06 \x01(\fR\x05marks\"\x8b\x02\n" +
+	"\x05marks\x18\x06 \x01(\fR\x05marks\x12\x1f\n" +
+	"\vtakes_parts\x18\b \x01(\bR\n" +
+	"takesParts\"\x8b\x02\n" +
 	"\bStanding\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\fR\n" +
@@ -2195,7 +2228,7 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x04sent\x18\b \x01(\x12H\x00R\x04sent\x88\x01\x01\x12\x19\n" +
 	"\x05shown\x18\t \x01(\x12H\x01R\x05shown\x88\x01\x01B\a\n" +
 	"\x05_sentB\b\n" +
-	"\x06_shown\"\xf4\x02\n" +
+	"\x06_shown\"\x9b\x03\n" +
 	"\fPullResponse\x122\n" +
 	"\aentries\x18\x01 \x03(\v2\x18.watershed.peer.v1.EntryR\aentries\x129\n" +
 	"\tstandings\x18\x02 \x03(\v2\x1b.watershed.peer.v1.StandingR\tstandings\x12\x18\n" +
@@ -2210,7 +2243,8 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\x05floor\x18\t \x01(\x03R\x05floor\x12\x14\n" +
 	"\x05actor\x18\n" +
 	" \x01(\x04R\x05actor\x12\x14\n" +
-	"\x05swept\x18\v \x01(\x03R\x05swept\"7\n" +
+	"\x05swept\x18\v \x01(\x03R\x05swept\x12%\n" +
+	"\x0emore_standings\x18\f \x01(\bR\rmoreStandings\"7\n" +
 	"\x05Entry\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x18\n" +
 	"\acommand\x18\x02 \x01(\fR\acommand\"\x88\x01\n" +
@@ -2292,19 +2326,24 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"\bposition\x18\x03 \x01(\x04R\bposition\">\n" +
 	"\x10OwnStateResponse\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\fR\x06digest\x12\x12\n" +
-	"\x04rows\x18\x02 \x01(\fR\x04rows\"\x92\x01\n" +
+	"\x04rows\x18\x02 \x01(\fR\x04rows\"\xc5\x01\n" +
 	"\x0eHoldLogRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\x12\x10\n" +
 	"\x03log\x18\x02 \x01(\fR\x03log\x12\x12\n" +
 	"\x04look\x18\x03 \x01(\bR\x04look\x12\x16\n" +
 	"\x06finish\x18\x04 \x01(\bR\x06finish\x12\x12\n" +
-	"\x04hear\x18\x05 \x01(\fR\x04hear\"\xa9\x01\n" +
+	"\x04hear\x18\x05 \x01(\fR\x04hear\x12\"\n" +
+	"\n" +
+	"from_shard\x18\x06 \x01(\rH\x00R\tfromShard\x88\x01\x01B\r\n" +
+	"\v_from_shard\"\xc8\x01\n" +
 	"\x0fHoldLogResponse\x12/\n" +
 	"\x04ends\x18\x01 \x03(\v2\x1b.watershed.peer.v1.SealedAtR\x04ends\x12\x18\n" +
 	"\astopped\x18\x02 \x01(\tR\astopped\x12\x19\n" +
 	"\btopic_id\x18\x03 \x01(\tR\atopicId\x12\x14\n" +
 	"\x05start\x18\x04 \x01(\x03R\x05start\x12\x1a\n" +
-	"\breplaced\x18\x05 \x01(\bR\breplaced\"n\n" +
+	"\breplaced\x18\x05 \x01(\bR\breplaced\x12\x1d\n" +
+	"\n" +
+	"next_shard\x18\x06 \x01(\rR\tnextShard\"n\n" +
 	"\bSealedAt\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\fR\n" +
@@ -2452,6 +2491,7 @@ func file_watershed_peer_v1_peer_proto_init() {
 		return
 	}
 	file_watershed_peer_v1_peer_proto_msgTypes[3].OneofWrappers = []any{}
+	file_watershed_peer_v1_peer_proto_msgTypes[26].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -1468,6 +1468,7 @@ type StandRequest struct {
 	Deployment    string                 `protobuf:"bytes,1,opt,name=deployment,proto3" json:"deployment,omitempty"`
 	Shard         uint32                 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
 	Generation    []byte                 `protobuf:"bytes,3,opt,name=generation,proto3" json:"generation,omitempty"`
+	OmitPoints    bool                   `protobuf:"varint,4,opt,name=omit_points,json=omitPoints,proto3" json:"omit_points,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1521,6 +1522,13 @@ func (x *StandRequest) GetGeneration() []byte {
 		return x.Generation
 	}
 	return nil
+}
+
+func (x *StandRequest) GetOmitPoints() bool {
+	if x != nil {
+		return x.OmitPoints
+	}
+	return false
 }
 
 type StandResponse struct {
@@ -2104,6 +2112,7 @@ type WorkerReport struct {
 	Sources        []*SourceReport        `protobuf:"bytes,4,rep,name=sources,proto3" json:"sources,omitempty"`
 	TellsFunctions bool                   `protobuf:"varint,5,opt,name=tells_functions,json=tellsFunctions,proto3" json:"tells_functions,omitempty"` // older builds don't report their functions, and may have any
 	Functions      []*WorkerFunction      `protobuf:"bytes,6,rep,name=functions,proto3" json:"functions,omitempty"`
+	TakesParts     bool                   `protobuf:"varint,7,opt,name=takes_parts,json=takesParts,proto3" json:"takes_parts,omitempty"` // the worker understands Assignment.more
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2178,6 +2187,13 @@ func (x *WorkerReport) GetFunctions() []*WorkerFunction {
 		return x.Functions
 	}
 	return nil
+}
+
+func (x *WorkerReport) GetTakesParts() bool {
+	if x != nil {
+		return x.TakesParts
+	}
+	return false
 }
 
 // WorkerFunction is a user's function that a worker can call.
@@ -2378,6 +2394,7 @@ type Assignment struct {
 	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	Jobs          []*JobAssignment       `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	LeaseMs       int64                  `protobuf:"varint,3,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
+	More          bool                   `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"` // the next message continues this assignment; a job of the same generation there adds sources to the last one here
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2431,6 +2448,13 @@ func (x *Assignment) GetLeaseMs() int64 {
 		return x.LeaseMs
 	}
 	return 0
+}
+
+func (x *Assignment) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
 }
 
 type JobAssignment struct {
@@ -3244,7 +3268,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x06values\x18\x01 \x03(\v2\x18.watershed.v1.TableValueR\x06values\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\fR\x04keys\x12\x12\n" +
 	"\x04next\x18\x03 \x01(\fR\x04next\x126\n" +
-	"\x06answer\x18\x04 \x01(\v2\x1e.watershed.v1.GetValueResponseR\x06answer\"d\n" +
+	"\x06answer\x18\x04 \x01(\v2\x1e.watershed.v1.GetValueResponseR\x06answer\"\x85\x01\n" +
 	"\fStandRequest\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -3252,7 +3276,9 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x03 \x01(\fR\n" +
-	"generation\"\xb8\x01\n" +
+	"generation\x12\x1f\n" +
+	"\vomit_points\x18\x04 \x01(\bR\n" +
+	"omitPoints\"\xb8\x01\n" +
 	"\rStandResponse\x12.\n" +
 	"\x05state\x18\x01 \x01(\v2\x18.watershed.v1.ShardStateR\x05state\x12\x1a\n" +
 	"\bregistry\x18\x02 \x01(\x04R\bregistry\x12\x14\n" +
@@ -3298,7 +3324,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\x05holds\x18\x02 \x01(\bR\x05holds\x12\x16\n" +
 	"\x06starts\x18\x03 \x01(\x04R\x06starts\x12\x18\n" +
 	"\afounded\x18\x04 \x01(\fR\afounded\x12\x16\n" +
-	"\x06awaits\x18\x05 \x01(\bR\x06awaits\"\x8b\x02\n" +
+	"\x06awaits\x18\x05 \x01(\bR\x06awaits\"\xac\x02\n" +
 	"\fWorkerReport\x12\x1e\n" +
 	"\n" +
 	"deployment\x18\x01 \x01(\tR\n" +
@@ -3307,7 +3333,9 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12;\n" +
 	"\asources\x18\x04 \x03(\v2!.watershed.region.v1.SourceReportR\asources\x12'\n" +
 	"\x0ftells_functions\x18\x05 \x01(\bR\x0etellsFunctions\x12A\n" +
-	"\tfunctions\x18\x06 \x03(\v2#.watershed.region.v1.WorkerFunctionR\tfunctions\"D\n" +
+	"\tfunctions\x18\x06 \x03(\v2#.watershed.region.v1.WorkerFunctionR\tfunctions\x12\x1f\n" +
+	"\vtakes_parts\x18\a \x01(\bR\n" +
+	"takesParts\"D\n" +
 	"\x0eWorkerFunction\x12\x1c\n" +
 	"\tsignature\x18\x01 \x01(\tR\tsignature\x12\x14\n" +
 	"\x05build\x18\x02 \x01(\tR\x05build\"\xfc\x02\n" +
@@ -3331,12 +3359,13 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"unanswered\x120\n" +
 	"\bleft_out\x18\r \x03(\v2\x15.watershed.v1.LeftOutR\aleftOutB\n" +
 	"\n" +
-	"\b_suspect\"{\n" +
+	"\b_suspect\"\x8f\x01\n" +
 	"\n" +
 	"Assignment\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x126\n" +
 	"\x04jobs\x18\x02 \x03(\v2\".watershed.region.v1.JobAssignmentR\x04jobs\x12\x19\n" +
-	"\blease_ms\x18\x03 \x01(\x03R\aleaseMs\"\xd6\x01\n" +
+	"\blease_ms\x18\x03 \x01(\x03R\aleaseMs\x12\x12\n" +
+	"\x04more\x18\x04 \x01(\bR\x04more\"\xd6\x01\n" +
 	"\rJobAssignment\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\fR\n" +
