@@ -187,7 +187,7 @@ func reasons(ctx context.Context, t *watershedv1.TopologyResponse, region, job s
 		return nil
 	}
 	defer c.Close()
-	answer, err := c.ShowJob(ctx, job)
+	answer, err := c.ShowJobBriefly(ctx, job)
 	if err != nil {
 		return nil
 	}
@@ -213,7 +213,7 @@ func newExplain() *cobra.Command {
 		ValidArgsFunction: completeJobs,
 	}
 	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
-		answer, err := c.ShowJob(ctx, args[0])
+		answer, err := c.ShowJobBriefly(ctx, args[0])
 		if err != nil {
 			return fmt.Errorf("explain %s: %w", args[0], err)
 		}

@@ -211,7 +211,11 @@ func newJobShow() *cobra.Command {
 		ValidArgsFunction: completeJobs,
 	}
 	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
-		answer, err := c.ShowJob(ctx, args[0])
+		show := c.ShowJob
+		if f == output.Table {
+			show = c.ShowJobBriefly
+		}
+		answer, err := show(ctx, args[0])
 		if err != nil {
 			return fmt.Errorf("show %s: %w", args[0], err)
 		}

@@ -122,6 +122,7 @@ func timeFlag(name, value string) (*int64, error) {
 
 // query prints the rows as they arrive.
 func query(ctx context.Context, c *client.Client, request *watershedv1.ScanRequest, f output.Format, stdout, stderr io.Writer) error {
+	request.Selection.OmitPoints = f != output.JSON // only the envelope shows them
 	scan, err := c.Scan(ctx, request)
 	if err != nil {
 		return err

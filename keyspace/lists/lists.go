@@ -62,3 +62,20 @@ func Concurrently[E, T any](list []E, f func(E) T) []T {
 	running.Wait()
 	return out
 }
+
+// Paged gathers a list that comes in pages, in order of names. ask gets the last name so far, or "" at first. A page may repeat
+// what came before, as that of a server does which knows no pages.
+func Paged[E any](name func(E) string, ask func(after string) (page []E, more bool, err error)) (all []E, err error) {
+	for after := ""; ; after = name(all[len(all)-1]) {
+		page, more, err := ask(after)
+		if err != nil {
+			return nil, err
+		}
+		if after != "" {
+			page = Filter(page, func(e E) bool { return name(e) > after })
+		}
+		if all = append(all, page...); !more || len(page) == 0 {
+			return all, nil
+		}
+	}
+}

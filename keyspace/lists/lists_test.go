@@ -33,3 +33,11 @@ func TestEmptyLists(t *testing.T) {
 		t.Error("an empty list has an element, gives a result that is not nil, or fails All")
 	}
 }
+
+func TestPagedHasEachElementOnce(t *testing.T) {
+	pages := map[string][]int{"": {1, 2}, "2": {3}, "3": {1, 2, 3, 4}} // the last one comes from a server that knows no pages
+	got, err := Paged(strconv.Itoa, func(after string) ([]int, bool, error) { return pages[after], after != "3", nil })
+	if err != nil || !slices.Equal(got, []int{1, 2, 3, 4}) {
+		t.Errorf("%v, %v", got, err)
+	}
+}

@@ -1,8 +1,14 @@
 package client
 
 import (
+	"bytes"
 	"context"
 
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/watershed-db/watershed/keyspace/lists"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -21,13 +27,54 @@ func (c *Client) ApplyJob(ctx context.Context, name string, file []byte) (*water
 
 // ListJobs returns all jobs by name.
 func (c *Client) ListJobs(ctx context.Context) ([]*watershedv1.Job, error) {
-	out, err := ask(ctx, c, quick, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.List, &watershedv1.ListJobsRequest{})
-	return out.GetJobs(), err
+	return list(ctx, c, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.List)
+}
+
+// list asks for all pages of jobs or pipes.
+func list[S any](ctx context.Context, c *Client, service func(grpc.ClientConnInterface) S,
+	method func(S, context.Context, *watershedv1.ListJobsRequest, ...grpc.CallOption) (*watershedv1.ListJobsResponse, error),
+) ([]*watershedv1.Job, error) {
+	return lists.Paged((*watershedv1.Job).GetName, func(after string) ([]*watershedv1.Job, bool, error) {
+		out, err := ask(ctx, c, quick, service, method, &watershedv1.ListJobsRequest{After: &after})
+		return out.GetJobs(), out.GetMore(), err
+	})
 }
 
 // ShowJob returns one job and the progress of the answering region's shards. One that does not exist is NOT_FOUND.
 func (c *Client) ShowJob(ctx context.Context, name string) (*watershedv1.ShowJobResponse, error) {
-	return ask(ctx, c, quick, watershedv1.NewJobServiceClient, watershedv1.JobServiceClient.Show, &watershedv1.ShowJobRequest{Name: name})
+	return c.show(ctx, name, false)
+}
+
+// ShowJobBriefly is ShowJob for callers who don't need each shard's points, which are most of the answer if there are many
+// sources and shards. The job still lists its sources.
+func (c *Client) ShowJobBriefly(ctx context.Context, name string) (*watershedv1.ShowJobResponse, error) {
+	return c.show(ctx, name, true)
+}
+
+// show takes all pages from one node, so that they describe one region.
+func (c *Client) show(ctx context.Context, name string, omitPoints bool) (out *watershedv1.ShowJobResponse, err error) {
+	err = c.call(ctx, quick, func(ctx context.Context, cc *grpc.ClientConn) error {
+		all := &watershedv1.ShowJobResponse{}
+		for from := uint32(0); ; {
+			page, err := watershedv1.NewJobServiceClient(cc).Show(ctx, &watershedv1.ShowJobRequest{Name: name, OmitPoints: omitPoints, FromShard: &from})
+			if err != nil {
+				return err
+			}
+			if page.GetJob() != nil { // also the whole answer of an older build that has become the coordinator
+				all = page
+			} else if shards := page.GetShards(); len(shards) > 0 && !bytes.Equal(shards[0].GetGeneration(), all.GetJob().GetGeneration()) {
+				return status.Errorf(codes.Unavailable, "job %s was replaced during the call", name)
+			} else {
+				all.Shards = append(all.Shards, shards...)
+			}
+			if page.GetNextShard() <= from {
+				out, all.NextShard = all, 0
+				return nil
+			}
+			from = page.GetNextShard()
+		}
+	})
+	return out, err
 }
 
 // DeleteJob ends a job and drops its state in every region. existed may be false after a first try whose answer was lost.

@@ -21,13 +21,13 @@ func (c *Client) ApplyPipe(ctx context.Context, name string, file []byte) (*wate
 
 // ListPipes returns all pipes by name.
 func (c *Client) ListPipes(ctx context.Context) ([]*watershedv1.Job, error) {
-	out, err := ask(ctx, c, quick, watershedv1.NewPipeServiceClient, watershedv1.PipeServiceClient.List, &watershedv1.ListJobsRequest{})
-	return out.GetJobs(), err
+	return list(ctx, c, watershedv1.NewPipeServiceClient, watershedv1.PipeServiceClient.List)
 }
 
 // ShowPipe returns one pipe. One that does not exist is NOT_FOUND.
 func (c *Client) ShowPipe(ctx context.Context, name string) (*watershedv1.Job, error) {
-	out, err := ask(ctx, c, quick, watershedv1.NewPipeServiceClient, watershedv1.PipeServiceClient.Show, &watershedv1.ShowJobRequest{Name: name})
+	in := &watershedv1.ShowJobRequest{Name: name, OmitPoints: true}
+	out, err := ask(ctx, c, quick, watershedv1.NewPipeServiceClient, watershedv1.PipeServiceClient.Show, in)
 	return out.GetJob(), err
 }
 

@@ -27,13 +27,12 @@ func (c *Client) Get(ctx context.Context, selection *watershedv1.Selection) (out
 	return out, err
 }
 
-// remembering returns the selection with the points that the session has seen.
+// remembering returns the selection with the points that the session has seen. A session needs the answer's points too.
 func (c *Client) remembering(selection *watershedv1.Selection) *watershedv1.Selection {
-	seen := c.o.session.least(selection.GetJob())
-	if len(seen) == 0 {
+	if c.o.session == nil || selection == nil {
 		return selection
 	}
 	with := proto.CloneOf(selection)
-	with.Seen = append(with.Seen, seen...)
+	with.Seen, with.OmitPoints = append(with.Seen, c.o.session.least(selection.GetJob())...), false
 	return with
 }

@@ -35,7 +35,7 @@ type Scan struct {
 // rows. ctx ends the scan.
 func (c *Client) Scan(ctx context.Context, request *watershedv1.ScanRequest) (*Scan, error) {
 	in := proto.CloneOf(request)
-	in.Selection = c.remembering(request.GetSelection())
+	in.Selection, in.StreamStates = c.remembering(request.GetSelection()), true
 	out := &Scan{session: c.o.session, job: request.GetSelection().GetJob()}
 	opening, cancel := context.WithTimeout(ctx, c.o.patience)
 	defer cancel()
@@ -90,21 +90,28 @@ func brokeOff(err error) error {
 	return err
 }
 
-// receive reads one message after the columns.
+// receive reads the next rows, or the shards' states and the summary.
 func (s *Scan) receive() error {
-	m, err := s.stream.Recv()
-	if err != nil {
-		return brokeOff(err)
+	var states []*watershedv1.ShardState
+	for len(states) <= maxSessionShards {
+		m, err := s.stream.Recv()
+		if err != nil {
+			return brokeOff(err)
+		}
+		switch part := m.GetPart().(type) {
+		case *watershedv1.ScanResponse_Rows:
+			s.rows = part.Rows.GetRows()
+			return nil
+		case *watershedv1.ScanResponse_Shard:
+			states = append(states, part.Shard)
+		case *watershedv1.ScanResponse_Summary:
+			s.summary = &watershedv1.ScanSummary{Shards: append(states, part.Summary.GetShards()...)}
+			return s.session.see(s.job, s.summary.GetShards()...)
+		default:
+			return status.Error(codes.Internal, "the node sent neither rows nor a summary")
+		}
 	}
-	switch part := m.GetPart().(type) {
-	case *watershedv1.ScanResponse_Rows:
-		s.rows = part.Rows.GetRows()
-		return nil
-	case *watershedv1.ScanResponse_Summary:
-		s.summary = part.Summary
-		return s.session.see(s.job, s.summary.GetShards()...)
-	}
-	return status.Error(codes.Internal, "the node sent neither rows nor a summary")
+	return status.Errorf(codes.Internal, "the node sent the states of more than %d shards", maxSessionShards)
 }
 
 // Columns returns the names of the rows' members.

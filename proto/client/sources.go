@@ -3,13 +3,36 @@ package client
 import (
 	"context"
 
+	"github.com/watershed-db/watershed/keyspace/lists"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
 // Sources reports every region's progress in the sources of all jobs; see watershedv1.ClusterServiceClient.
 func (c *Client) Sources(ctx context.Context) ([]*watershedv1.RegionSources, error) {
-	out, err := ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.Sources, &watershedv1.SourcesRequest{})
-	return out.GetRegions(), err
+	page := func(region, after string) ([]*watershedv1.RegionSources, error) {
+		in := &watershedv1.SourcesRequest{Region: region, After: &after}
+		out, err := ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.Sources, in)
+		return out.GetRegions(), err
+	}
+	regions, err := page("", "")
+	for _, r := range regions {
+		r.Jobs, err = lists.Paged((*watershedv1.Job).GetName, func(after string) ([]*watershedv1.Job, bool, error) {
+			if after == "" {
+				return r.GetJobs(), r.GetMore(), nil
+			}
+			next, err := page(r.GetRegion(), after)
+			if len(next) == 0 {
+				return nil, false, err
+			}
+			r.Note = next[0].GetNote()
+			return next[0].GetJobs(), next[0].GetMore(), nil
+		})
+		if err != nil {
+			return nil, err
+		}
+		r.More = false
+	}
+	return regions, err
 }
 
 // SealSource ends the incarnation of a log that can't be continued, and begins the next one. The name is

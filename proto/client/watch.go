@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -31,7 +32,9 @@ type Watch struct {
 // node, Next calls cut, if not nil, with the reason.
 func (c *Client) Watch(ctx context.Context, selection *watershedv1.Selection, cut func(error)) (*Watch, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	w := &Watch{client: c, ctx: ctx, cancel: cancel, cut: cut, request: &watershedv1.WatchRequest{Selection: selection}}
+	request := &watershedv1.WatchRequest{Selection: &watershedv1.Selection{OmitPoints: true}} // a Watch shows rows alone
+	proto.Merge(request, &watershedv1.WatchRequest{Selection: selection})
+	w := &Watch{client: c, ctx: ctx, cancel: cancel, cut: cut, request: request}
 	opening, done := context.WithTimeout(ctx, c.o.patience)
 	defer done()
 	if err := w.find(opening); err != nil {

@@ -178,7 +178,7 @@ func (s clusterService) Sources(ctx context.Context, in *watershedv1.SourcesRequ
 	}
 	regions := slices.DeleteFunc(s.Workflows.Holders(), func(r config.Region) bool { return in.GetRegion() != "" && in.GetRegion() != r.Name })
 	answers := workflow.Each(regions, workflow.All, func(r config.Region) (*watershedv1.SourcesResponse, error) {
-		ask := &watershedv1.SourcesRequest{Region: r.Name}
+		ask := &watershedv1.SourcesRequest{Region: r.Name, After: in.After}
 		return workflow.AtRegion(ctx, s.Workflows, r.Name, ask, watershedv1.ClusterServiceClient.Sources, s.ownSources)
 	})
 	out := &watershedv1.SourcesResponse{}
@@ -197,13 +197,13 @@ func (s clusterService) Sources(ctx context.Context, in *watershedv1.SourcesRequ
 }
 
 // ownSources returns what this region's coordinator knows about its sources.
-func (s clusterService) ownSources(ctx context.Context, _ *watershedv1.SourcesRequest) (*watershedv1.SourcesResponse, error) {
-	jobs, err := jobService{Server: s.Server}.List(ctx, &watershedv1.ListJobsRequest{WithPipes: true})
+func (s clusterService) ownSources(ctx context.Context, in *watershedv1.SourcesRequest) (*watershedv1.SourcesResponse, error) {
+	jobs, err := jobService{Server: s.Server}.List(ctx, &watershedv1.ListJobsRequest{WithPipes: true, After: in.After})
 	if err != nil {
 		return nil, err
 	}
 	for _, j := range jobs.GetJobs() {
 		j.File = nil
 	}
-	return &watershedv1.SourcesResponse{Regions: []*watershedv1.RegionSources{{Region: s.o.Region, Jobs: jobs.GetJobs()}}}, nil
+	return &watershedv1.SourcesResponse{Regions: []*watershedv1.RegionSources{{Region: s.o.Region, Jobs: jobs.GetJobs(), More: jobs.GetMore()}}}, nil
 }

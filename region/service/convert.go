@@ -86,13 +86,15 @@ func fromSource(p *watershedv1.SourcePoint) crdt.Source {
 }
 
 // toShardState returns what an answer from a state reflects.
-func toShardState(r *replica.Replica, region string, st *shard.State, g *shard.Generation) *watershedv1.ShardState {
+func toShardState(r *replica.Replica, region string, st *shard.State, g *shard.Generation, omitPoints bool) *watershedv1.ShardState {
 	out := &watershedv1.ShardState{
 		Shard: uint32(r.Shard()), Region: region, AppliedIndex: st.Index, WatermarkMs: g.Watermark, HorizonMs: g.Horizon,
 		Generation: g.ID[:], StalenessMs: r.Staleness().Milliseconds(), Expired: g.Expired, Fold: toFoldState(r, g),
 	}
-	points := g.Points()
-	out.Points = lists.Map(points.Sources(), func(s crdt.Source) *watershedv1.SourcePoint { return toPoint(s, points[s]) })
+	if !omitPoints {
+		points := g.Points()
+		out.Points = lists.Map(points.Sources(), func(s crdt.Source) *watershedv1.SourcePoint { return toPoint(s, points[s]) })
+	}
 	out.Missing = lists.Strings(st.Unreachable)
 	return out
 }

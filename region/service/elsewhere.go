@@ -43,17 +43,17 @@ func (s shardService) Stand(_ context.Context, in *regionv1.StandRequest) (*regi
 	if err != nil {
 		return nil, err
 	}
-	return s.stand(r, id), nil
+	return s.stand(r, id, in.GetOmitPoints()), nil
 }
 
-func (s *Server) stand(r *replica.Replica, id crdt.GenerationID) *regionv1.StandResponse {
+func (s *Server) stand(r *replica.Replica, id crdt.GenerationID, omitPoints bool) *regionv1.StandResponse {
 	st := r.State()
 	out := &regionv1.StandResponse{
 		Registry: coordinator.Settled(s.o.Router.State(0).Registry(), []*shard.State{st}),
 		Waits:    strings.ToValidUTF8(r.Waits()[id], "?"),
 	}
 	if g := st.Generation(id); g != nil {
-		out.State = toShardState(r, s.o.Region, st, g)
+		out.State = toShardState(r, s.o.Region, st, g, omitPoints)
 		for _, p := range out.State.GetPoints() {
 			at, _ := g.SourceState(fromSource(p))
 			out.Expired = append(out.Expired, at.Expired)
@@ -82,6 +82,19 @@ func expiredOf(id crdt.GenerationID, states []*shard.State, stands map[keyspace.
 	return sums
 }
 
+// leastElsewhere returns each source's lowest point in the shards elsewhere.
+func leastElsewhere(stands map[keyspace.ShardID]*regionv1.StandResponse) map[crdt.Source]*watershedv1.SourcePoint {
+	least := map[crdt.Source]*watershedv1.SourcePoint{}
+	for _, x := range stands {
+		for _, p := range x.GetState().GetPoints() {
+			if known := least[fromSource(p)]; known == nil || p.GetOffset() < known.GetOffset() {
+				least[fromSource(p)] = p
+			}
+		}
+	}
+	return least
+}
+
 // askAtOnce is how many shards one call asks at the same time, since each may have to wait for a leader.
 const askAtOnce = 16
 
@@ -89,13 +102,13 @@ const askAtOnce = 16
 // from out. all reports whether all answered.
 func (s *Server) elsewhere(ctx context.Context, id crdt.GenerationID) (out map[keyspace.ShardID]*regionv1.StandResponse, all bool) {
 	missing := lists.Filter(keyspace.Shards(s.o.Router.Shards()), func(id keyspace.ShardID) bool { return s.o.Router.Replica(id) == nil })
-	return s.atLeaders(ctx, id, missing)
+	return s.atLeaders(ctx, id, missing, false)
 }
 
 // waits lists the shards whose leaders do not send rows of a generation, each with the reason.
 func (s *Server) waits(ctx context.Context, id crdt.GenerationID) (list []string) {
 	all := keyspace.Shards(s.o.Router.Shards())
-	answers, _ := s.atLeaders(ctx, id, all)
+	answers, _ := s.atLeaders(ctx, id, all, true)
 	for _, shardID := range all {
 		if why := answers[shardID].GetWaits(); why != "" {
 			list = append(list, fmt.Sprintf("rows wait in shard %d: %s", shardID, why))
@@ -105,18 +118,19 @@ func (s *Server) waits(ctx context.Context, id crdt.GenerationID) (list []string
 }
 
 // atLeaders asks the leaders of shards for their state.
-func (s *Server) atLeaders(ctx context.Context, id crdt.GenerationID, shards []keyspace.ShardID) (map[keyspace.ShardID]*regionv1.StandResponse, bool) {
+func (s *Server) atLeaders(ctx context.Context, id crdt.GenerationID, shards []keyspace.ShardID, omitPoints bool,
+) (map[keyspace.ShardID]*regionv1.StandResponse, bool) {
 	ctx, cancel := context.WithTimeout(ctx, readWithin)
 	defer cancel()
 	answers := workflow.Each(shards, askAtOnce, func(shardID keyspace.ShardID) (answer *regionv1.StandResponse, err error) {
 		err = s.o.Router.AtLeader(ctx, shardID, func(ctx context.Context, here *replica.Replica, there *grpc.ClientConn) (err error) {
 			if here != nil {
-				answer = s.stand(here, id)
+				answer = s.stand(here, id, omitPoints)
 				return nil
 			}
 			answer, err = regionv1.NewShardServiceClient(there).Stand(ctx, &regionv1.StandRequest{
-				Deployment: s.o.Deployment, Shard: uint32(shardID), Generation: id[:],
-			})
+				Deployment: s.o.Deployment, Shard: uint32(shardID), Generation: id[:], OmitPoints: omitPoints,
+			}, takesAnswers)
 			return err
 		})
 		return answer, err
@@ -152,7 +166,7 @@ func (s *Server) readElsewhere(ctx context.Context, id keyspace.ShardID, q *quer
 	var stream grpc.ServerStreamingClient[regionv1.ReadResponse]
 	var first *regionv1.ReadResponse
 	err := s.atHolder(id, func(_ router.Node, there *grpc.ClientConn) (err error) {
-		stream, err = regionv1.NewShardServiceClient(there).Read(ctx, &regionv1.ReadRequest{Deployment: s.o.Deployment, Shard: uint32(id), Scan: q.scan})
+		stream, err = regionv1.NewShardServiceClient(there).Read(ctx, &regionv1.ReadRequest{Deployment: s.o.Deployment, Shard: uint32(id), Scan: q.scan}, takesAnswers)
 		if err == nil {
 			first, err = stream.Recv()
 		}
@@ -217,7 +231,7 @@ func (s *Server) beginElsewhere(ctx context.Context, id keyspace.ShardID, in *wa
 	err = s.atHolder(id, func(n router.Node, there *grpc.ClientConn) (err error) {
 		watching, cancel := context.WithCancel(ctx)
 		slow := time.AfterFunc(beginWithin, cancel)
-		stream, err = watershedv1.NewStateServiceClient(there).Watch(watching, in)
+		stream, err = watershedv1.NewStateServiceClient(there).Watch(watching, in, takesAnswers)
 		if err == nil {
 			_, err = stream.Recv() // the columns: the watch has begun
 		}

@@ -137,12 +137,27 @@ type ends struct{ from, to int64 }
 type changes struct {
 	g     *shard.Generation
 	state *watershedv1.ShardState
+	bare  *watershedv1.ShardState // the same without points
 	rows  []*job.Row
 
-	converting, encoding sync.Once
-	as                   []*watershedv1.Row
-	encoded              encoded
-	err                  error
+	converting  sync.Once
+	as          []*watershedv1.Row
+	full, brief sharedMessage // with the state's points, and without
+}
+
+// sharedMessage is a WatchResponse that is encoded for the first watcher that needs it.
+type sharedMessage struct {
+	once    sync.Once
+	encoded encoded
+	err     error
+}
+
+// reflects returns the state that the rows reflect.
+func (t *changes) reflects(omitPoints bool) *watershedv1.ShardState {
+	if omitPoints {
+		return t.bare
+	}
+	return t.state
 }
 
 // shown returns the rows as they are sent. Nobody may modify them.
@@ -154,11 +169,15 @@ func (t *changes) shown() []*watershedv1.Row {
 }
 
 // message returns all rows as one message.
-func (t *changes) message() (encoded, error) {
-	t.encoding.Do(func() {
-		t.encoded, t.err = proto.Marshal(&watershedv1.WatchResponse{Rows: t.shown(), Shard: t.state})
+func (t *changes) message(omitPoints bool) (encoded, error) {
+	m := &t.full
+	if omitPoints {
+		m = &t.brief
+	}
+	m.once.Do(func() {
+		m.encoded, m.err = proto.Marshal(&watershedv1.WatchResponse{Rows: t.shown(), Shard: t.reflects(omitPoints)})
 	})
-	return t.encoded, t.err
+	return m.encoded, m.err
 }
 
 func newFeed(s *Server, w *watch) *feed {
@@ -299,7 +318,7 @@ func (f *feed) news() (t *changes, err error) {
 		f.each(func(w *watch) { w.rescanAll() })
 		return nil, nil
 	}
-	t = &changes{g: g, state: toShardState(f.replica, f.region, snap.State, g)}
+	t = &changes{g: g, state: toShardState(f.replica, f.region, snap.State, g, false), bare: toShardState(f.replica, f.region, snap.State, g, true)}
 	if t.rows, err = f.changed(snap, g, dirty, closed); err != nil || len(t.rows) == 0 {
 		return nil, err
 	}
@@ -380,7 +399,7 @@ func (f *feed) audiences(t *changes) []audience {
 		}
 		some := byKey[string(r.Key)]
 		if some == nil {
-			some = &changes{g: t.g, state: t.state}
+			some = &changes{g: t.g, state: t.state, bare: t.bare}
 			byKey[string(r.Key)] = some
 			all = append(all, audience{some, slices.Collect(maps.Keys(of))})
 		}

@@ -155,7 +155,7 @@ func (s jobService) Delete(ctx context.Context, in *watershedv1.DeleteJobRequest
 func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (out *watershedv1.ListJobsResponse, err error) {
 	err = s.atCoordinator(ctx, func(ctx context.Context, there watershedv1.JobServiceClient) error {
 		if there != nil {
-			out, err = there.List(ctx, in)
+			out, err = there.List(ctx, in, takesAnswers)
 			return err
 		}
 		if err := s.knowsAll(ctx, "which "+s.kind()+"s there are"); err != nil {
@@ -163,12 +163,19 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 		}
 		out = &watershedv1.ListJobsResponse{}
 		states := s.states()
+		var size page
 		for _, e := range states[0].Registry().Jobs() {
-			if !s.serves(e) && (s.pipes || !in.GetWithPipes()) {
+			if e.Name <= in.GetAfter() || !s.serves(e) && (s.pipes || !in.GetWithPipes()) {
 				continue
 			}
+			if in.After != nil && size.full() {
+				out.More = true
+				break
+			}
 			stands, _ := s.elsewhere(ctx, e.Generation)
-			out.Jobs = append(out.Jobs, s.describe(e, states, stands))
+			j := s.describe(e, states, stands)
+			out.Jobs = append(out.Jobs, j)
+			size.add(j)
 		}
 		if stage, _ := states[0].Registry().Region(crdt.RegionID(s.o.Region)); stage > registry.Member {
 			tellEnds(out.Jobs, s.o.Region, s.o.Coordinator.Reaches(ctx))
@@ -196,7 +203,7 @@ func tellEnds(jobs []*watershedv1.Job, region string, reaches map[crdt.Source]co
 func (s jobService) Show(ctx context.Context, in *watershedv1.ShowJobRequest) (out *watershedv1.ShowJobResponse, err error) {
 	err = s.atCoordinator(ctx, func(ctx context.Context, there watershedv1.JobServiceClient) error {
 		if there != nil {
-			out, err = there.Show(ctx, in)
+			out, err = there.Show(ctx, in, takesAnswers)
 			return err
 		}
 		var e registry.Entry
@@ -210,23 +217,15 @@ func (s jobService) Show(ctx context.Context, in *watershedv1.ShowJobRequest) (o
 		if err != nil {
 			return err
 		}
-		states := s.states()
-		stands, _ := s.elsewhere(ctx, e.Generation)
-		out = &watershedv1.ShowJobResponse{Job: s.describe(e, states, stands)}
-		out.Job.Warnings = append(out.Job.Warnings, s.waits(ctx, e.Generation)...)
-		for i, st := range states {
-			id := keyspace.ShardID(i)
-			if there := stands[id].GetState(); there != nil {
-				out.Shards = append(out.Shards, there)
-			}
-			here := s.o.Router.Replica(id)
-			if st == nil || here == nil {
-				continue
-			}
-			if g := st.Generation(e.Generation); g != nil {
-				out.Shards = append(out.Shards, toShardState(here, s.o.Region, st, g))
-			}
+		out = &watershedv1.ShowJobResponse{}
+		var stands map[keyspace.ShardID]*regionv1.StandResponse
+		if in.GetFromShard() == 0 {
+			states := s.states()
+			stands, _ = s.elsewhere(ctx, e.Generation)
+			out.Job = s.describe(e, states, stands)
+			out.Job.Warnings = append(out.Job.Warnings, s.waits(ctx, e.Generation)...)
 		}
+		out.Shards, out.NextShard = s.shardStates(ctx, e.Generation, in, stands)
 		return nil
 	})
 	return out, err
@@ -262,14 +261,11 @@ func (s *Server) describe(e registry.Entry, states []*shard.State, stands map[ke
 		out.Warnings = append(out.Warnings, g.Job.Warnings()...)
 	}
 	stopped, expired := states[0].Registry().Stopped(e.Generation), expiredOf(e.Generation, states, stands)
+	there := leastElsewhere(stands)
 	for _, at := range leastPoints(states, e.Generation) {
 		src := &watershedv1.JobSource{Point: toPoint(at.Source, at.Point), LogEnd: -1, Idle: at.Idle}
-		for _, x := range stands {
-			for _, p := range x.GetState().GetPoints() {
-				if fromSource(p) == at.Source && p.GetOffset() < src.Point.GetOffset() {
-					src.Point, src.Idle = p, false
-				}
-			}
+		if p := there[at.Source]; p != nil && p.GetOffset() < src.Point.GetOffset() {
+			src.Point, src.Idle = p, false
 		}
 		work := s.o.Coordinator.Status(coordinator.Task{Generation: e.Generation, Source: at.Source})
 		src.Worker, src.LogEnd, src.Waits, src.Stopped, src.Copied = work.Worker, work.LogEnd, work.Waits, work.Stopped, work.Copied

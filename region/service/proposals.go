@@ -43,17 +43,23 @@ func (s shardService) ProposeMany(stream regionv1.ShardService_ProposeManyServer
 		case <-s.stopped:
 			return status.Error(codes.Unavailable, "the node stops")
 		}
-		m := new(regionv1.ProposeManyResponse)
-		for range len(p.answers) {
-			m.Answers = append(m.Answers, <-p.answers)
-		}
-		if len(m.Answers) == 0 {
-			continue
-		}
-		if err := stream.Send(m); err != nil {
-			return err
+		for len(p.answers) > 0 {
+			if err := stream.Send(p.next()); err != nil {
+				return err
+			}
 		}
 	}
+}
+
+// next takes the waiting answers that one message holds. That of a refused Advance has the points of all its sources.
+func (p *proposals) next() *regionv1.ProposeManyResponse {
+	m := new(regionv1.ProposeManyResponse)
+	for size := (page{}); len(p.answers) > 0 && !size.full(); {
+		a := <-p.answers
+		m.Answers = append(m.Answers, a)
+		size.add(a)
+	}
+	return m
 }
 
 // read starts the proposals that come. Those of one message enter the logs together, and are answered together unless some take long.

@@ -36,7 +36,7 @@ const (
 	// surelyWithin bounds the wait for everything that the region has acknowledged, before a node says that something does not
 	// exist.
 	surelyWithin = time.Second
-	// batchRows is the number of rows in one message.
+	// batchRows bounds the rows in one message.
 	batchRows = 256
 )
 
@@ -202,16 +202,18 @@ func (s *Server) readHere(ctx context.Context, r *replica.Replica, q *query, out
 	if g == nil {
 		return status.Error(codes.NotFound, "the job was deleted")
 	}
-	if err := out(part{state: toShardState(r, s.o.Region, snap.State, g)}); err != nil {
+	if err := out(part{state: toShardState(r, s.o.Region, snap.State, g, q.sel.omitPoints)}); err != nil {
 		return err
 	}
 	var rows []sortedRow
+	var size page
 	add := func(e sortedRow) error {
-		if rows = append(rows, e); len(rows) < batchRows {
+		rows = append(rows, e)
+		if size.add(e.row); len(rows) < batchRows && !size.full() {
 			return ctx.Err()
 		}
 		full := rows
-		rows = nil
+		rows, size = nil, page{}
 		return out(part{rows: full})
 	}
 	each, done := q.rank(add)
@@ -268,7 +270,7 @@ func (s *Server) reach(ctx context.Context, id keyspace.ShardID, q *query) (
 		var err error
 		stream, err = regionv1.NewShardServiceClient(there).Read(reading, &regionv1.ReadRequest{
 			Deployment: s.o.Deployment, Shard: uint32(id), Scan: q.scan,
-		})
+		}, takesAnswers)
 		if err == nil {
 			first, err = stream.Recv()
 		}

@@ -27,6 +27,8 @@ type selection struct {
 	job    *job.Job
 	local  bool // consistency
 	closed bool
+	// omitPoints says that the caller needs no points in the shards' states.
+	omitPoints bool
 	// from and to bound the rows' window starts: [from, to).
 	from, to int64
 	// allowed holds the allowed values of each part of the key, or nil for any.
@@ -40,7 +42,7 @@ type selection struct {
 func newSelection(j *job.Job, in *watershedv1.Selection) (*selection, error) {
 	s := &selection{
 		job: j, closed: in.GetClosed(), from: crdt.MinTime, to: crdt.MaxTime, allowed: make([][]crdt.Value, len(j.KeyNames)),
-		local: in.GetConsistency() == watershedv1.Consistency_CONSISTENCY_LOCAL, seen: in.GetSeen(),
+		local: in.GetConsistency() == watershedv1.Consistency_CONSISTENCY_LOCAL, seen: in.GetSeen(), omitPoints: in.GetOmitPoints(),
 	}
 	if in.FromMs != nil {
 		s.from = in.GetFromMs()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/mutant"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -18,6 +19,8 @@ const (
 	scanWithin = 10 * time.Minute
 	// MaxGet bounds the rows of one Get.
 	MaxGet = 10_000
+	// maxGetBytes bounds their size, and leaves room for the shard's state.
+	maxGetBytes = maxAnswer / 2
 )
 
 // stateService serves reads of rows.
@@ -81,9 +84,13 @@ func (s stateService) Get(ctx context.Context, in *watershedv1.GetRequest) (*wat
 			q.sel.job.KeyNames)
 	}
 	out := &watershedv1.GetResponse{Columns: toColumns(q.sel.job)}
+	var size page
 	states, err := s.merge(ctx, q, func(e sortedRow) error {
 		if len(out.Rows) == MaxGet {
 			return status.Errorf(codes.ResourceExhausted, "the key has more than %d rows: bound the windows, or scan", MaxGet)
+		}
+		if size.add(e.row); size.bytes > maxGetBytes {
+			return status.Errorf(codes.ResourceExhausted, "the key has more than %d MiB of rows: bound the windows, or scan", maxGetBytes>>20)
 		}
 		out.Rows = append(out.Rows, e.row)
 		return nil
@@ -113,16 +120,18 @@ func (s stateService) Scan(in *watershedv1.ScanRequest, stream watershedv1.State
 		return err
 	}
 	var batch []*watershedv1.Row
+	var size page
 	flush := func() error {
 		if len(batch) == 0 {
 			return nil
 		}
 		rows := &watershedv1.Rows{Rows: batch}
-		batch = nil
+		batch, size = nil, page{}
 		return stream.Send(&watershedv1.ScanResponse{Part: &watershedv1.ScanResponse_Rows{Rows: rows}})
 	}
 	each, done := q.rank(func(e sortedRow) error {
-		if batch = append(batch, e.row); len(batch) < batchRows {
+		batch = append(batch, e.row)
+		if size.add(e.row); len(batch) < batchRows && !size.full() {
 			return nil
 		}
 		return flush()
@@ -136,6 +145,19 @@ func (s stateService) Scan(in *watershedv1.ScanRequest, stream watershedv1.State
 	if err != nil {
 		return err
 	}
+	return endScan(stream, states, in.GetStreamStates())
+}
+
+// endScan sends what the rows reflect: in the summary, or one by one before it.
+func endScan(stream watershedv1.StateService_ScanServer, states []*watershedv1.ShardState, oneByOne bool) error {
 	summary := &watershedv1.ScanSummary{Shards: states}
+	if oneByOne && !mutant.On("states-in-the-summary") {
+		summary.Shards = nil
+		for _, state := range states {
+			if err := stream.Send(&watershedv1.ScanResponse{Part: &watershedv1.ScanResponse_Shard{Shard: state}}); err != nil {
+				return err
+			}
+		}
+	}
 	return stream.Send(&watershedv1.ScanResponse{Part: &watershedv1.ScanResponse_Summary{Summary: summary}})
 }

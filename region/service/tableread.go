@@ -24,12 +24,8 @@ import (
 	"github.com/watershed-db/watershed/region/workflow"
 )
 
-const (
-	// tablePage is how many keys of a table are read at once from each shard.
-	tablePage = 64
-	// pageBytes is the approximate limit for the bytes of values in one answer.
-	pageBytes = 1 << 20
-)
+// tablePage is how many keys of a table are read at once from each shard.
+const tablePage = 64
 
 // GetValue implements the service.
 func (s stateService) GetValue(ctx context.Context, in *watershedv1.GetValueRequest) (*watershedv1.GetValueResponse, error) {

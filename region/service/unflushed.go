@@ -97,6 +97,7 @@ func (s shardService) unflushed(ctx context.Context, in *regionv1.UnflushedReque
 	ctx, cancel := context.WithTimeout(ctx, router.AskWithin)
 	defer cancel()
 	out := new(regionv1.UnflushedResponse)
+	var size page
 	for i, read := range in.GetReads() {
 		id, err := generationID(read.GetGeneration())
 		if err != nil {
@@ -106,7 +107,12 @@ func (s shardService) unflushed(ctx context.Context, in *regionv1.UnflushedReque
 			return nil, status.Errorf(codes.InvalidArgument, "%d keys are read at shard %d", n, read.GetShard())
 		}
 		for source, offset := range s.o.Router.Unflushed(ctx, keyspace.ShardID(read.GetShard()), id, read.GetKeys()) {
-			out.Flushes = append(out.Flushes, &regionv1.UnflushedResponse_Flush{Read: uint32(i), Source: crdt.AppendSource(nil, source), Offset: offset})
+			if size.full() { // the records are flushed all the same, but the read does not wait for them
+				break
+			}
+			flush := &regionv1.UnflushedResponse_Flush{Read: uint32(i), Source: crdt.AppendSource(nil, source), Offset: offset}
+			out.Flushes = append(out.Flushes, flush)
+			size.add(flush)
 		}
 	}
 	return out, nil

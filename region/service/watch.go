@@ -207,7 +207,7 @@ func (w *watch) flush(ctx context.Context) error {
 		}
 	}
 	for _, t := range queue {
-		b := &watchBatch{watch: w, ctx: ctx, state: t.state, of: t}
+		b := &watchBatch{watch: w, ctx: ctx, state: t.reflects(w.q.sel.omitPoints), of: t}
 		span := w.q.sel.span(t.g)
 		w.expire(t.g)
 		shown := t.shown()
@@ -249,7 +249,7 @@ func (w *watch) whole(ctx context.Context) (err error) {
 		return nil
 	}
 	w.expire(g)
-	b := &watchBatch{watch: w, ctx: ctx, state: toShardState(w.replica, w.server.o.Region, snap.State, g)}
+	b := &watchBatch{watch: w, ctx: ctx, state: toShardState(w.replica, w.server.o.Region, snap.State, g, w.q.sel.omitPoints)}
 	span := w.q.sel.span(g)
 	span.Hidden = true
 	if err := snap.Rows(g, span, b.add); err != nil {
@@ -298,6 +298,7 @@ type watchBatch struct {
 	of    *changes // the changes that shared rows come from; nil if there are none
 	own   bool     // there is a row that does not come from them
 	rows  []*watershedv1.Row
+	size  page // of rows
 }
 
 // add adds a row that only this watcher gets.
@@ -326,10 +327,15 @@ func (b *watchBatch) put(r *job.Row, row *watershedv1.Row) error {
 			b.sessions.add(r)
 		}
 	}
-	if b.rows = append(b.rows, row); len(b.rows) < batchRows {
+	if b.push(row); len(b.rows) < batchRows && !b.size.full() {
 		return b.ctx.Err()
 	}
 	return b.flush()
+}
+
+func (b *watchBatch) push(row *watershedv1.Row) {
+	b.rows = append(b.rows, row)
+	b.size.add(row)
 }
 
 func (b *watchBatch) flush() error {
@@ -337,9 +343,9 @@ func (b *watchBatch) flush() error {
 		return nil
 	}
 	rows := b.rows
-	b.rows = nil
+	b.rows, b.size = nil, page{}
 	if b.of != nil && !b.own && len(rows) == len(b.of.rows) {
-		m, err := b.of.message()
+		m, err := b.of.message(b.q.sel.omitPoints)
 		if err != nil {
 			return err
 		}

@@ -62,7 +62,8 @@ func (b *watchBatch) retractParts(r *job.Row) (stale bool) {
 	for _, part := range list[from:to] {
 		row := toRow(&job.Row{Start: part.start, End: part.end, KeyValues: r.KeyValues, Revision: r.Revision}, b.state.GetShard())
 		row.Retracted = true
-		b.rows, b.own = append(b.rows, row), true
+		b.push(row)
+		b.own = true
 		delete(b.sent, sentKey{part.end, string(r.Key)})
 	}
 	b.server.bounds.remember.Give(int64(to - from))

@@ -15,20 +15,6 @@ import (
 	"github.com/watershed-db/watershed/region/verdict"
 )
 
-// Entering is a command by which the owner adds an entry to the registry. A flip holds all of them back.
-type Entering interface {
-	Command
-	// SetEpoch names the epoch by which the region owns the registry.
-	SetEpoch(epoch uint64)
-}
-
-func (c *JobApply) SetEpoch(epoch uint64)        { c.Epoch = epoch }
-func (c *JobDelete) SetEpoch(epoch uint64)       { c.Epoch = epoch }
-func (c *RegisterTable) SetEpoch(epoch uint64)   { c.Epoch = epoch }
-func (c *UnregisterTable) SetEpoch(epoch uint64) { c.Epoch = epoch }
-func (c *ChangeRegion) SetEpoch(epoch uint64)    { c.Epoch = epoch }
-func (c *SealLog) SetEpoch(epoch uint64)         { c.Epoch = epoch }
-
 // JobApplyTagged is a JobApply whose job gets a tag, if it is a new one.
 type JobApplyTagged struct {
 	JobApply
@@ -81,9 +67,8 @@ func (a *applier) holdsRegistry() bool {
 	return a.cfg.Shard == 0
 }
 
-// ownsRegistry ends the command unless this shard and region write the registry. It takes the command so that only an
-// Entering one compiles.
-func (a *applier) ownsRegistry(Entering) bool {
+// ownsRegistry ends the command unless this shard and region write the registry.
+func (a *applier) ownsRegistry() bool {
 	if a.holdsRegistry() && !a.st.Owns() {
 		a.end(Elsewhere, "another region owns the registry")
 	}
@@ -103,7 +88,7 @@ func (a *applier) entered(r *registry.Registry, e registry.Entry) {
 }
 
 func (a *applier) jobApply(c *JobApply, tag registry.Tag) {
-	if !a.ownsRegistry(c) {
+	if !a.ownsRegistry() {
 		return
 	}
 	r := a.editRegistry()
@@ -128,7 +113,7 @@ func (a *applier) jobApply(c *JobApply, tag registry.Tag) {
 }
 
 func (a *applier) jobDelete(c *JobDelete) {
-	if !a.ownsRegistry(c) {
+	if !a.ownsRegistry() {
 		return
 	}
 	r := a.editRegistry()
@@ -214,7 +199,7 @@ func (a *applier) sourceResumed(c *SourceResumed) {
 }
 
 func (a *applier) tableApply(c *RegisterTable) {
-	if !a.ownsRegistry(c) {
+	if !a.ownsRegistry() {
 		return
 	}
 	r := a.st.registry
@@ -237,7 +222,7 @@ func (a *applier) tableApply(c *RegisterTable) {
 }
 
 func (a *applier) tableDrop(c *UnregisterTable) {
-	if !a.ownsRegistry(c) {
+	if !a.ownsRegistry() {
 		return
 	}
 	live, ok := a.st.registry.Table(c.Name)

@@ -8,7 +8,7 @@ import (
 )
 
 func (a *applier) enterVerdict(c *verdict.Enter) {
-	if !a.ownsRegistry(c) {
+	if !a.ownsRegistry() {
 		return
 	}
 	switch e, err := c.Entry(a.st.registry); {

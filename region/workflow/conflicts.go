@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/failover/ownedtable"
@@ -90,7 +91,22 @@ func (w *Runner) conflicts(ctx context.Context, in *watershedv1.ConflictsRequest
 	slices.SortStableFunc(out.Conflicts, func(a, b *watershedv1.Conflict) int {
 		return cmp.Or(cmp.Compare(a.GetShard(), b.GetShard()), cmp.Compare(a.GetEpoch(), b.GetEpoch()), cmp.Compare(a.GetPosition(), b.GetPosition()))
 	})
-	return out, nil
+	return cutConflicts(out), nil
+}
+
+// maxConflictBytes bounds the conflicts of one answer, so that it can pass between nodes.
+const maxConflictBytes = router.MaxMessage - 1<<20
+
+// cutConflicts leaves out the last conflicts of an answer that is too large, and says that there are more.
+func cutConflicts(out *watershedv1.ConflictsResponse) *watershedv1.ConflictsResponse {
+	size := 0
+	for i, c := range out.GetConflicts() {
+		if size += proto.Size(c) + 4; size > maxConflictBytes { // with its tag and length
+			out.Conflicts, out.More = out.Conflicts[:i], true
+			break
+		}
+	}
+	return out
 }
 
 // ownConflicts lists what the ledgers of this region's shards hold, as their leaders have them.
@@ -114,13 +130,17 @@ func (w *Runner) ownConflicts(ctx context.Context, in *watershedv1.ConflictsRequ
 			return nil, err
 		}
 		out.Conflicts, out.More = append(out.Conflicts, answer.GetConflicts()...), out.More || answer.GetMore()
+		if n := len(out.Conflicts); len(cutConflicts(out).Conflicts) < n {
+			break
+		}
 	}
 	return out, nil
 }
 
 // ledger lists what the ledger of a shard holds that this node leads.
 func (w *Runner) ledger(ctx context.Context, _ Owner, in *watershedv1.ConflictsRequest) (*watershedv1.ConflictsResponse, error) {
-	return w.Calls.Ledger(ctx, keyspace.ShardID(in.GetShard()), in)
+	out, err := w.Calls.Ledger(ctx, keyspace.ShardID(in.GetShard()), in)
+	return cutConflicts(out), err
 }
 
 // DiscardConflict implements the service.

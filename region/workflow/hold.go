@@ -25,7 +25,7 @@ import (
 
 // This file is a region's part in sealing a log.
 
-// holdAtOnce is how many shards are asked at a time: each may wait for a leader.
+// holdAtOnce is how many shards are asked at a time, as each may wait for a leader. They make one page of the answer.
 const holdAtOnce = 16
 
 // encodeStand returns a stand as it travels between regions.
@@ -50,18 +50,27 @@ func decodeStands(list []*peerv1.SealedAt) (out []registry.Stand, err error) {
 	return out, nil
 }
 
-// holdAt asks one region, which may be the local one.
+// holdAt asks one region, which may be the local one, for all pages of its answer.
 func (w *Runner) holdAt(ctx context.Context, region string, log crdt.Source, in *peerv1.HoldLogRequest) (out *peerv1.HoldLogResponse, err error) {
 	in.Hello, in.Log = w.hello(), crdt.AppendSource(nil, log)
-	err = w.Calls.AtRegion(ctx, region, func(ctx context.Context, there grpc.ClientConnInterface) (err error) {
-		if there == nil {
-			out, err = w.HoldLog(ctx, log, in)
-		} else {
-			out, err = peerv1.NewPeerServiceClient(there).HoldLog(ctx, in)
+	var ends []*peerv1.SealedAt
+	for in.FromShard = new(uint32); ; in.FromShard = &out.NextShard {
+		err = w.Calls.AtRegion(ctx, region, func(ctx context.Context, there grpc.ClientConnInterface) (err error) {
+			if there == nil {
+				out, err = w.HoldLog(ctx, log, in)
+			} else {
+				out, err = peerv1.NewPeerServiceClient(there).HoldLog(ctx, in)
+			}
+			return err
+		})
+		if err != nil {
+			return nil, err
 		}
-		return err
-	})
-	return out, err
+		if ends = append(ends, out.GetEnds()...); out.GetNextShard() <= in.GetFromShard() {
+			out.Ends = ends
+			return out, nil
+		}
+	}
 }
 
 // HoldLog is this region's part in sealing a log. It reports the log's state, reads the rest of its copy, or stops taking
@@ -69,7 +78,7 @@ func (w *Runner) holdAt(ctx context.Context, region string, log crdt.Source, in 
 func (w *Runner) HoldLog(ctx context.Context, log crdt.Source, in *peerv1.HoldLogRequest) (*peerv1.HoldLogResponse, error) {
 	out := &peerv1.HoldLogResponse{}
 	if id := in.GetHear(); id != nil {
-		return w.hear(ctx, id)
+		return w.hear(ctx, id, in.FromShard)
 	}
 	if in.GetFinish() {
 		return out, w.finishHere(ctx, log)
@@ -90,14 +99,21 @@ func (w *Runner) HoldLog(ctx context.Context, log crdt.Source, in *peerv1.HoldLo
 		out.Stopped, out.TopicId, out.Start, out.Replaced = now.Stopped, now.TopicID, now.Start, now.Replaced
 		return out, nil
 	}
-	return w.stopShards(ctx, &seals.Hold{Log: log}, func(id keyspace.ShardID) ([]registry.Stand, error) { return w.standsIn(ctx, id, log) })
+	return w.stopShards(ctx, in.FromShard, &seals.Hold{Log: log}, func(id keyspace.ShardID) ([]registry.Stand, error) { return w.standsIn(ctx, id, log) })
 }
 
 // stopShards gives every shard a command that stops it from applying more of a log, and reports each shard's resulting
-// point.
-func (w *Runner) stopShards(ctx context.Context, stop shard.Command, stands func(keyspace.ShardID) ([]registry.Stand, error)) (*peerv1.HoldLogResponse, error) {
-	out := &peerv1.HoldLogResponse{}
-	for _, a := range Each(keyspace.Shards(w.Shards), holdAtOnce, func(id keyspace.ShardID) ([]registry.Stand, error) {
+// point. If from is set, it does so for one page of shards, since the answer grows with jobs times shards.
+func (w *Runner) stopShards(ctx context.Context, from *uint32, stop shard.Command, stands func(keyspace.ShardID) ([]registry.Stand, error),
+) (*peerv1.HoldLogResponse, error) {
+	out, shards := &peerv1.HoldLogResponse{}, keyspace.Shards(w.Shards)
+	if from != nil {
+		shards = shards[min(*from, uint32(len(shards))):]
+		if len(shards) > holdAtOnce {
+			shards, out.NextShard = shards[:holdAtOnce], uint32(shards[holdAtOnce])
+		}
+	}
+	for _, a := range Each(shards, holdAtOnce, func(id keyspace.ShardID) ([]registry.Stand, error) {
 		result, err := w.Router.Propose(ctx, id, stop)
 		if err != nil {
 			return nil, err

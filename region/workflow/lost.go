@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/lists"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/registry"
@@ -128,16 +129,19 @@ func lacks(x *watershedv1.Region, of string, within time.Duration) []string {
 
 // unread says how many records of a region's own logs no worker has taken yet.
 func (w *Runner) unread(ctx context.Context, region string) []string {
-	var jobs *watershedv1.ListJobsResponse
-	err := w.Calls.AtRegion(ctx, region, func(ctx context.Context, there grpc.ClientConnInterface) (err error) {
-		jobs, err = watershedv1.NewJobServiceClient(there).List(ctx, &watershedv1.ListJobsRequest{WithPipes: true})
-		return err
+	jobs, err := lists.Paged((*watershedv1.Job).GetName, func(after string) ([]*watershedv1.Job, bool, error) {
+		var out *watershedv1.ListJobsResponse
+		err := w.Calls.AtRegion(ctx, region, func(ctx context.Context, there grpc.ClientConnInterface) (err error) {
+			out, err = watershedv1.NewJobServiceClient(there).List(ctx, &watershedv1.ListJobsRequest{WithPipes: true, After: &after})
+			return err
+		})
+		return out.GetJobs(), out.GetMore(), err
 	})
 	if err != nil {
 		return []string{"its logs can't be asked for what was not read yet"}
 	}
 	stage, _ := w.registry().Region(crdt.RegionID(region))
-	return unreadOf(jobs.GetJobs(), region, stage == registry.Leaving)
+	return unreadOf(jobs, region, stage == registry.Leaving)
 }
 
 // unreadOf describes what jobs have not read of a region's logs. A leaving region has stopped reading. It reports where its

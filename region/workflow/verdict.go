@@ -126,7 +126,7 @@ func (w *Runner) decideCase(ctx context.Context, v registry.Verdict) error {
 
 // hear is this region's part in deciding a case, which the id of its entry names. It tells every shard of the case, and then returns where the
 // shards stand in the record's source.
-func (w *Runner) hear(ctx context.Context, id []byte) (*peerv1.HoldLogResponse, error) {
+func (w *Runner) hear(ctx context.Context, id []byte, from *uint32) (*peerv1.HoldLogResponse, error) {
 	if len(id) != len(crdt.GenerationID{}) {
 		return nil, status.Error(codes.InvalidArgument, "the id of no entry")
 	}
@@ -142,7 +142,7 @@ func (w *Runner) hear(ctx context.Context, id []byte) (*peerv1.HoldLogResponse, 
 		return nil, status.Error(codes.NotFound, "its job is gone")
 	}
 	v := tell.Verdicts[i]
-	return w.stopShards(ctx, tell, func(id keyspace.ShardID) ([]registry.Stand, error) {
+	return w.stopShards(ctx, from, tell, func(id keyspace.ShardID) ([]registry.Stand, error) {
 		at, err := w.Router.Points(ctx, id, v.Generation) // a shard that does not know the source has taken nothing of it
 		return []registry.Stand{{Shard: id, Generation: v.Generation, SourcePoint: crdt.SourcePoint{Source: v.Source, Point: at.Points[v.Source]}}}, err
 	})
