@@ -17,6 +17,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/watershed-db/watershed/internal/redial"
 	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
@@ -34,7 +35,7 @@ const (
 type collector struct {
 	url     string
 	headers http.Header
-	client  *http.Client
+	client  *redial.Client
 }
 
 // newCollector takes headers as NAME=VALUE,... with values that are escaped as in a URL. Errors quote none of them.
@@ -46,9 +47,8 @@ func newCollector(endpoint, headers string) (*collector, error) {
 	if u.Path == "" || u.Path == "/" {
 		u.Path = "/v1/traces"
 	}
-	c := &collector{url: u.String(), headers: http.Header{}, client: &http.Client{
-		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true, IdleConnTimeout: time.Minute},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // the headers are for this host alone
+	c := &collector{url: u.String(), headers: http.Header{}, client: &redial.Client{
+		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true, IdleConnTimeout: time.Minute},
 	}}
 	for i, pair := range strings.FieldsFunc(headers, func(r rune) bool { return r == ',' }) {
 		name, escaped, ok := strings.Cut(pair, "=")

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/redial"
 	"github.com/watershed-db/watershed/log/kafka"
 )
 
@@ -29,12 +30,12 @@ const (
 
 // endpoint is a target with its secrets read. No error includes its URL or its response: either may hold a secret.
 type endpoint struct {
-	client             *http.Client
+	client             *redial.Client
 	url, authorization string
 	key                []byte // nil: requests are not signed
 }
 
-func resolve(t Target, client *http.Client) (_ *endpoint, err error) {
+func resolve(t Target, client *redial.Client) (_ *endpoint, err error) {
 	e := &endpoint{client: client, url: t.URL}
 	if secret := kafka.Secret(t.URL); secret.Validate() == nil {
 		if e.url, err = secret.Resolve(); err != nil {

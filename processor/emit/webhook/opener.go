@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/redial"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -40,7 +41,7 @@ type Opener struct {
 	targets    map[string]Target
 	letters    Letters
 	rejects    *emit.Rejects
-	client     *http.Client
+	client     *redial.Client
 	firstPause time.Duration
 
 	mu   sync.Mutex
@@ -52,8 +53,7 @@ func New(targets map[string]Target, letters Letters, rejects *emit.Rejects) *Ope
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxIdleConnsPerHost = transport.MaxIdleConns
 	return &Opener{targets: targets, letters: letters, rejects: rejects, firstPause: firstPause, left: map[string]*progress{},
-		// A redirect would let the endpoint choose which address the node calls.
-		client: &http.Client{Transport: transport, Timeout: within, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
+		client: &redial.Client{Transport: transport, Timeout: within}}
 }
 
 // Check implements emit.Checker.

@@ -13,6 +13,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"github.com/watershed-db/watershed/internal/redial"
 )
 
 // reloadAfter is how long credentials without an expiry time are used before files and environment are read again.
@@ -43,8 +45,8 @@ func Open(ctx context.Context, o Options) (*S3, error) {
 		calls = awshttp.NewBuildableClient()
 	}
 	streams := calls.WithTransportOptions(func(t *http.Transport) { t.ResponseHeaderTimeout = o.Within })
-	callTransport, streamTransport := calls.GetTransport(), streams.GetTransport()
-	cfg.HTTPClient = &http.Client{Transport: callTransport, Timeout: o.Within, CheckRedirect: stay}
+	callClient, streamClient := &redial.Client{Transport: calls.GetTransport(), Timeout: o.Within}, &redial.Client{Transport: streams.GetTransport()}
+	cfg.HTTPClient = callClient
 	client := s3.NewFromConfig(cfg, func(c *s3.Options) {
 		c.DisableLogOutputChecksumValidationSkipped = true // many servers send none, and each answer would print a line on standard error
 		if o.Endpoint != "" {
@@ -56,17 +58,12 @@ func Open(ctx context.Context, o Options) (*S3, error) {
 		c.UsePathStyle = true                    // other vendors' servers have no host name for each bucket
 		c.Region = cmp.Or(c.Region, "us-east-1") // what they take unless they were told otherwise
 	})
-	stream := s3.New(client.Options(), func(c *s3.Options) {
-		c.HTTPClient = &http.Client{Transport: streamTransport, CheckRedirect: stay}
-	})
+	stream := s3.New(client.Options(), func(c *s3.Options) { c.HTTPClient = streamClient })
 	return &S3{
 		o: o, client: client, stream: stream, credentials: credentials, pace: pace{rate: o.Rate},
-		idle: []func(){callTransport.CloseIdleConnections, streamTransport.CloseIdleConnections},
+		idle: []func(){callClient.CloseIdleConnections, streamClient.CloseIdleConnections},
 	}, nil
 }
-
-// stay refuses redirects: a signature is valid for one place only.
-func stay(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
 // renewed looks for credentials again each time it is asked: the library reads files once, and they are renewed in place.
 type renewed struct {
