@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+	"unicode/utf8"
 )
 
 // Location is a place in an S3 bucket, written s3://BUCKET/PREFIX?endpoint=http://HOST:PORT&region=NAME. Both parameters
@@ -34,6 +35,9 @@ func ParseLocation(text string) (Location, error) {
 	if len(l.Prefix) > maxPrefix || strings.Contains(l.Prefix, "//") {
 		return Location{}, fmt.Errorf("%w: the prefix is not well formed", ErrLocation)
 	}
+	if !utf8.ValidString(l.Prefix) || strings.ContainsFunc(l.Prefix, notInXML) {
+		return Location{}, fmt.Errorf("%w: the prefix has a control character, or is not UTF-8", ErrLocation)
+	}
 	parameters, err := url.ParseQuery(u.RawQuery)
 	if err != nil {
 		return Location{}, ErrLocation
@@ -56,6 +60,11 @@ func ParseLocation(text string) (Location, error) {
 		}
 	}
 	return l, nil
+}
+
+// notInXML reports whether XML lacks a character. Stores list keys in XML, and are told in XML which to remove.
+func notInXML(r rune) bool {
+	return r < ' ' && r != '\t' && r != '\n' && r != '\r' || r == 0xfffe || r == 0xffff
 }
 
 // String returns the location without its parameters.

@@ -290,7 +290,8 @@ func TestParseLocation(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"", "b/p", "http://b/p", "s3://", "s3:///p", "s3://user:secret@b/p", "s3://b/p?endpoint=x", "s3://b/p?endpoint=",
-		"s3://b/p?endpoint=http://user:secret@h", "s3://b//p//q", "s3://b/p?zone=a", "s3://b/p#f", "s3://b/p?region=a&region=b", "s3://b/%zz"} {
+		"s3://b/p?endpoint=http://user:secret@h", "s3://b//p//q", "s3://b/p?zone=a", "s3://b/p#f", "s3://b/p?region=a&region=b", "s3://b/%zz",
+		"s3://b/p%01", "s3://b/p%ff", "s3://b/p%ef%bf%bf"} {
 		_, err := ParseLocation(text)
 		if !errors.Is(err, ErrLocation) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%q: %v", text, err)
