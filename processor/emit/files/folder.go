@@ -9,19 +9,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"time"
 
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/sys/unix"
 
-	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/durable"
-	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/region/checkpoint/objects"
 )
-
-// lockWithin bounds the wait for another process that replaces the same file.
-const lockWithin = 30 * time.Second
 
 // folder is a store in a file system, by its absolute path. Its methods sync their writes before they return.
 type folder string
@@ -77,59 +70,6 @@ func (f folder) Get(_ context.Context, key string, max int) ([]byte, objects.Tag
 		err = fmt.Errorf("read %s: %w", key, objects.ErrTooBig)
 	}
 	return body, tagOf(body), err
-}
-
-// Replace implements store.
-func (f folder) Replace(ctx context.Context, key string, body []byte, old objects.Tag, ready func() error) (objects.Tag, error) {
-	path := f.path(key)
-	if err := f.ensure(filepath.Dir(path)); err != nil {
-		return "", err
-	}
-	lock, err := lockFile(ctx, path+".lock")
-	if err != nil {
-		return "", err
-	}
-	defer lock.Close()
-	_, tag, err := f.Get(ctx, key, maxHead)
-	if err != nil && !errors.Is(err, objects.ErrNotFound) {
-		return "", err
-	}
-	if tag != old {
-		return "", fmt.Errorf("write %s: %w", key, objects.ErrExists)
-	}
-	file, err := os.Create(path + ".new")
-	if err == nil {
-		err = fill(file, body)
-	}
-	if err == nil && !mutant.On("head-before-its-files") {
-		err = ready()
-	}
-	if err != nil {
-		return "", err
-	}
-	if err := os.Rename(path+".new", path); err != nil {
-		return "", err
-	}
-	return tagOf(body), durable.SyncFolder(filepath.Dir(path))
-}
-
-// lockFile locks a file until it is closed, or the process ends.
-func lockFile(ctx context.Context, path string) (*os.File, error) {
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o666)
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, lockWithin)
-	defer cancel()
-	for {
-		err := unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB)
-		if err == nil {
-			return file, nil
-		}
-		if !errors.Is(err, unix.EWOULDBLOCK) || !clock.Sleep(ctx, 5*time.Millisecond) {
-			return nil, errors.Join(fmt.Errorf("lock %s: %w", path, err), file.Close())
-		}
-	}
 }
 
 // fill writes, syncs and closes a new file. If that fails, it removes the file.
