@@ -3,20 +3,34 @@ package crdt
 import (
 	"bytes"
 	"slices"
+	"sync/atomic"
 
 	"github.com/zeebo/xxh3"
 )
 
 // set is an exact set of canonical values, as their encoded keys. It only grows.
+//
+// Single values and small sets go into a hash table. Large sets stay encoded, as runs, and are merged as sorted streams when
+// they are needed, which takes far less time and memory.
 type set struct {
+	runs    [][]byte    // valid encoded sets, which may overlap each other and the table; never modified
+	counted atomic.Bool // it was counted; see expectGrowth
+
 	data  []byte   // the keys, one after the other, as they came
 	ends  []int    // where each key ends in data
 	table []uint32 // number of a key + 1 at its hash's place, 0 for none; nil while there are few
 	buf   []byte   // scratch
 }
 
-// fewKeys is how many keys are searched one by one.
-const fewKeys = 8
+const (
+	// fewKeys is how many keys are searched one by one.
+	fewKeys = 8
+	// minRun is the size in bytes from which an encoded set becomes a run.
+	minRun = 16 << 10
+	// runSlack is how many times the size of the largest run all runs may have before they are merged into one. So repeated keys
+	// take bounded memory, and merging takes time in proportion to what was added.
+	runSlack = 4
+)
 
 func (s *set) key(i int) []byte {
 	if i == 0 {
@@ -81,22 +95,83 @@ func (s *set) rehash(size int) {
 }
 
 func (s *set) merge(t *set) {
+	s.expectGrowth()
+	for _, run := range t.runs {
+		s.addRun(run)
+	}
 	for i := range t.ends {
 		s.add(t.key(i))
 	}
 }
 
+// addRun adds a valid encoded set, which it may keep.
+func (s *set) addRun(run []byte) {
+	if len(run) < minRun || s.counted.Load() {
+		r := open(run)
+		s.hash(&r)
+		return
+	}
+	s.runs = append(s.runs, run)
+	if total, largest := sizes(s.runs); total > runSlack*largest {
+		merged := appendUnion(nil, s.runs)
+		if 2*len(merged) < cap(merged) { // the runs had most keys in common
+			merged = bytes.Clone(merged)
+		}
+		s.runs = [][]byte{merged}
+	}
+}
+
+// expectGrowth moves the runs into the table if the set was counted before. A set that is counted between its merges, as that of
+// a cumulative window is, would otherwise read all runs each time.
+func (s *set) expectGrowth() {
+	if len(s.runs) > 0 && s.counted.Load() {
+		union(s.runs, s.add)
+		s.runs = nil
+	}
+}
+
+// parts returns encoded sets whose union is s.
+func (s *set) parts() [][]byte {
+	if len(s.ends) == 0 {
+		return s.runs
+	}
+	return append(slices.Clip(s.runs), s.appendTable(nil))
+}
+
+// count returns the number of keys.
+func (s *set) count() (n int) {
+	s.counted.Store(true)
+	if len(s.runs) == 0 {
+		return len(s.ends)
+	}
+	parts := s.parts()
+	if len(parts) == 1 {
+		r := open(parts[0])
+		return r.Size()
+	}
+	union(parts, func([]byte) { n++ })
+	return n
+}
+
 func (s *set) clone() *set {
-	return &set{data: slices.Clone(s.data), ends: slices.Clone(s.ends), table: slices.Clone(s.table)}
+	return &set{runs: slices.Clone(s.runs), data: slices.Clone(s.data), ends: slices.Clone(s.ends), table: slices.Clone(s.table)}
 }
 
 func (s *set) size() int {
-	return 120 + cap(s.data) + 8*cap(s.ends) + 4*cap(s.table) + cap(s.buf)
+	runs, _ := sizes(s.runs)
+	return 120 + runs + cap(s.data) + 8*cap(s.ends) + 4*cap(s.table) + cap(s.buf)
 }
 
-// appendTo appends the keys in order: each as the length of the prefix it shares with the previous key, the length of the
-// rest, and the rest.
+// appendTo appends the set's encoding; see setWriter.
 func (s *set) appendTo(b []byte) []byte {
+	if len(s.runs) == 0 {
+		return s.appendTable(b)
+	}
+	return appendUnion(b, s.parts())
+}
+
+// appendTable appends the encoding of the keys in the table.
+func (s *set) appendTable(b []byte) []byte {
 	order := make([]uint32, len(s.ends))
 	for i := range order {
 		order[i] = uint32(i)
@@ -127,6 +202,16 @@ func shared(a, b []byte) int {
 
 // mergeFrom adds an encoded set.
 func (s *set) mergeFrom(r *reader) {
+	s.expectGrowth()
+	if len(r.B) < minRun || s.counted.Load() {
+		s.hash(r)
+	} else if run := r.encodedSet(); !r.Failed() {
+		s.addRun(bytes.Clone(run))
+	}
+}
+
+// hash adds an encoded set to the table.
+func (s *set) hash(r *reader) {
 	for k := newKeys(r); k.next(r); {
 		s.add(k.key)
 	}
@@ -171,36 +256,26 @@ func (k *keys) next(r *reader) bool {
 
 // mergeSets appends the union of two encoded sets to dst. It merges them in order, without hashing.
 func mergeSets(dst []byte, r, s *reader) []byte {
-	start, n := len(dst), 0
-	var last []byte
-	put := func(k []byte) {
-		c := shared(last, k)
-		dst = appendUvarint(dst, uint64(c))
-		dst = appendUvarint(dst, uint64(len(k)-c))
-		dst = append(dst, k[c:]...)
-		last = append(last[:c], k[c:]...)
-		n++
-	}
+	w := newSetWriter(dst)
 	x, y := newKeys(r), newKeys(s)
 	xs, ys := x.next(r), y.next(s)
 	for xs && ys {
 		c := bytes.Compare(x.key, y.key)
 		if c <= 0 {
-			put(x.key)
+			w.put(x.key)
 			xs = x.next(r)
 		} else {
-			put(y.key)
+			w.put(y.key)
 		}
 		if c >= 0 {
 			ys = y.next(s)
 		}
 	}
 	for ; xs; xs = x.next(r) {
-		put(x.key)
+		w.put(x.key)
 	}
 	for ; ys; ys = y.next(s) {
-		put(y.key)
+		w.put(y.key)
 	}
-	var head [10]byte
-	return slices.Insert(dst, start, appendUvarint(head[:0], uint64(n))...)
+	return w.end()
 }

@@ -83,9 +83,5 @@ func mergeDistinct(dst []byte, r, s *reader, x, y byte) []byte {
 	} else if y&colEmpty == 0 {
 		return mergeSets(dst, r, s)
 	}
-	whole := r.B
-	k := newKeys(r)
-	for k.next(r) {
-	}
-	return append(dst, whole[:len(whole)-len(r.B)]...)
+	return append(dst, r.encodedSet()...)
 }

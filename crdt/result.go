@@ -22,7 +22,7 @@ func (c *Cell) Result(col int) Value {
 		return a.extreme()
 	case OpDistinct:
 		if s, ok := a.ext.(*set); ok {
-			return Int(int64(len(s.ends)))
+			return Int(int64(s.count()))
 		}
 		return Int(0)
 	case OpFirst, OpLast:
