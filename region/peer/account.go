@@ -65,8 +65,10 @@ func (s *Shard) account(ctx context.Context, from crdt.RegionID, address string,
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.o.Timing.Silence)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	watch := conn.watch(s.o.Timing.Silence, cancel)
+	defer watch.stop()
 	stream, err := peerv1.NewPeerServiceClient(conn).Account(sendOn(ctx, s.o.Replica.Config().Shard), in)
 	if err != nil {
 		return nil, err
@@ -77,6 +79,7 @@ func (s *Shard) account(ctx context.Context, from crdt.RegionID, address string,
 		if err != nil {
 			return nil, err
 		}
+		watch.heard()
 		if h := m.GetHead(); h != nil {
 			a.Full, a.Partial, a.Shown = h.Full, h.Partial, h.Shown
 			if a.Points, err = crdt.DecodeFrontier(h.Points); err != nil {

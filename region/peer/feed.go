@@ -31,6 +31,7 @@ type feed struct {
 	in       *intake
 	out      *schedule
 	credit   int64
+	inParts  bool         // the puller takes standings in parts
 	registry registryMark // of the last registry entry sent, or that the puller has
 
 	last    map[crdt.GenerationID]*Summary // as sent
@@ -102,7 +103,7 @@ func (f *feed) listen() error {
 	return err
 }
 
-// step sends what is pending, in one message. more reports whether anything is left.
+// step sends what is pending. more reports whether anything is left.
 func (f *feed) step(now time.Time) (more bool, err error) {
 	m := &peerv1.PullResponse{}
 	f.out.release(now)
@@ -124,6 +125,12 @@ func (f *feed) step(now time.Time) (more bool, err error) {
 		f.server.entries.Add(uint64(len(m.Entries)))
 		f.server.bytes.Add(uint64(cost))
 		scanned = !more
+		if cost > maxBatch { // a command of the largest size leaves no room for anything else
+			if err := f.stream.Send(&peerv1.PullResponse{Entries: m.Entries, Applied: f.out.told()}); err != nil {
+				return false, err
+			}
+			m.Entries = nil
+		}
 	}
 	m.Applied, m.BeyondLog = f.out.told(), f.out.beyond
 	m.Registry = f.entriesOfRegistry()
@@ -152,7 +159,7 @@ func (f *feed) step(now time.Time) (more bool, err error) {
 	}
 	f.out.beyond = false
 	f.sentAt = now
-	return more, f.stream.Send(m)
+	return more, f.send(m)
 }
 
 // registryMark names an entry of the registry.

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"google.golang.org/grpc"
-
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
@@ -60,6 +58,9 @@ func (j *joining) fill(ctx context.Context, c *staging.Copy, next func() (*peerv
 		if err != nil || x.Generation != j.key.generation || x.Origin != j.key.origin || len(x.Ranges) > 0 {
 			return errors.Join(fmt.Errorf("%w: not a valid chunk of the origin that was asked for", ErrProtocol), err)
 		}
+		if len(x.Deltas) == 0 { // the sender is at work
+			continue
+		}
 		chunk := &shard.StageChunk{Generation: x.Generation, Origin: x.Origin, Copy: c.Number, Number: c.Chunks, Deltas: x.Deltas}
 		if err := j.addChunk(ctx, c, chunk, len(m.Cells)); err != nil {
 			return err
@@ -83,13 +84,6 @@ func (j *joining) install(ctx context.Context, c *staging.Copy, have crdt.Fronti
 	j.logger.Info("took an origin's state", "generation", fmt.Sprintf("%x", j.key.generation), "origin", j.key.origin,
 		"chunks", c.Chunks, "index", j.head.AppliedIndex)
 	return nil
-}
-
-// receiveWithin returns the next message of a stream, and ends the stream if none comes in time.
-func receiveWithin[M any](stream grpc.ServerStreamingClient[M], cancel func(), within time.Duration) (*M, error) {
-	patience := time.AfterFunc(within, cancel)
-	defer patience.Stop()
-	return stream.Recv()
 }
 
 // addChunk adds a chunk of size bytes to a copy, and rests about as long as that took.

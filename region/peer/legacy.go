@@ -74,17 +74,20 @@ func (p *puller) inheritFrom(ctx context.Context, conn *link) error {
 	if err != nil {
 		return err
 	}
-	ask := &peerv1.PullRequest{Hello: p.shard.o.Hello(p.replica.Config().Shard), Cursor: p.legacy.cursor, Credit: Window,
+	ask := &peerv1.PullRequest{Hello: p.shard.o.Hello(p.replica.Config().Shard), Cursor: p.legacy.cursor, Credit: Window, TakesParts: true,
 		Standings: appendChanged(nil, nil, summaries), Marks: p.replica.State().Tables().Tips.Append(nil)}
 	ask.RegistryEpoch, ask.Registry = p.replica.State().Registry().Last()
-	if err := stream.Send(ask); err != nil {
+	if err := sendRequest(stream, ask); err != nil {
 		return err
 	}
 	// The peer delays what it has from other regions for a while.
 	for came := time.Now(); time.Since(came) < 2*(p.timing.Forward+p.timing.Heartbeat); {
-		m, err := receiveWithin(stream, cancel, p.timing.Silence)
+		m, err := receiveWithin(conn, stream, cancel, p.timing.Silence)
 		if err != nil {
 			return err
+		}
+		if m.GetMoreStandings() { // the rest of the message is yet to come
+			came = time.Now()
 		}
 		if len(m.GetEntries()) > 0 {
 			credit, err := p.inheritEntries(ctx, m.GetEntries())

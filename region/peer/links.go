@@ -29,8 +29,9 @@ type Links struct {
 // link is a connection. Streams that share it note when they heard something.
 type link struct {
 	*grpc.ClientConn
-	target router.Target
-	heard  atomic.Int64 // Unix milliseconds
+	target   router.Target
+	heard    atomic.Int64 // Unix milliseconds
+	received atomic.Int64 // bytes
 }
 
 func (l *link) hear() { l.heard.Store(time.Now().UnixMilli()) }
@@ -61,7 +62,8 @@ func (l *Links) to(region crdt.RegionID, address string) (*link, error) {
 	if l.closed {
 		return nil, errors.New("links are closed")
 	}
-	options := l.options
+	at := &link{target: target}
+	options := slices.Concat(l.options, []grpc.DialOption{grpc.WithContextDialer(at.dial)})
 	if l.securing != nil {
 		options = slices.Concat(options, l.securing(target.Region))
 	}
@@ -69,7 +71,7 @@ func (l *Links) to(region crdt.RegionID, address string) (*link, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
 	}
-	at := &link{ClientConn: conn, target: target}
+	at.ClientConn = conn
 	at.hear()
 	l.open[target] = at
 	return at, nil

@@ -17,7 +17,7 @@ import (
 const (
 	maxScan    = 256     // markers looked at, at once
 	maxHeld    = 1 << 12 // commands held back for one puller
-	maxBatch   = 1 << 20 // bytes of entries in a message, give or take one entry
+	maxBatch   = 1 << 20 // bytes of entries in a message, unless it has only one
 	entryExtra = 32      // what an entry costs beyond its command, in bytes of credit
 	heldExtra  = 256     // what a command that is held back takes here, in bytes
 	pointExtra = 128     // and each of its points
@@ -297,15 +297,17 @@ func (o *schedule) told() uint64 {
 func (o *schedule) batch(credit int64) (list []*peerv1.Entry, cost int64, err error) {
 	for len(o.ready) > 0 && cost < min(credit, maxBatch) {
 		r := o.ready[0]
-		o.ready = o.ready[1:]
-		o.give(r.size())
 		raw := r.raw
 		if raw == nil {
 			if raw, _, err = o.read(r.PeerEntry); err != nil {
 				return nil, 0, err
 			}
 		}
-		if raw == nil {
+		if cost > 0 && cost+int64(len(raw))+entryExtra > maxBatch && !mutant.On("large-entry-in-company") {
+			break
+		}
+		o.ready = o.ready[1:]
+		if o.give(r.size()); raw == nil {
 			continue
 		}
 		if raw = shard.ForPeers(raw); mutant.On("forward-cut") {

@@ -129,7 +129,8 @@ func (s *Server) Pull(stream grpc.BidiStreamingServer[peerv1.PullRequest, peerv1
 	if err != nil {
 		return err
 	}
-	f := &feed{server: s, shard: sh, stream: stream, in: in, registry: registryMark{first.RegistryEpoch, first.Registry}, last: map[crdt.GenerationID]*Summary{}}
+	f := &feed{server: s, shard: sh, stream: stream, in: in, inParts: first.TakesParts,
+		registry: registryMark{first.RegistryEpoch, first.Registry}, last: map[crdt.GenerationID]*Summary{}}
 	f.out = &schedule{replica: sh.o.Replica, self: s.id.Self, forward: sh.o.Timing.Forward, book: newBook(), queue: s.queue,
 		scanned: first.Cursor}
 	if first.Cursor > sh.o.Replica.State().Index { // of a log that this region has forgotten

@@ -77,15 +77,15 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 	defer receiving.Wait()
 	defer cancel()
 	s.wake, s.book, s.last = make(chan struct{}, 1), newBook(), map[crdt.GenerationID]*Summary{}
-	watch := time.AfterFunc(s.timing.Silence, func() {
+	watch := s.conn.watch(s.timing.Silence, func() {
 		s.silent.Store(true)
 		cancel()
 	})
-	defer watch.Stop()
+	defer watch.stop()
 	if s.stream, err = peerv1.NewPeerServiceClient(s.conn).Pull(ctx); err != nil {
 		return false, fmt.Errorf("pull: %w", err)
 	}
-	first := &peerv1.PullRequest{Hello: s.shard.o.Hello(s.replica.Config().Shard), Cursor: s.cursor, Credit: Window}
+	first := &peerv1.PullRequest{Hello: s.shard.o.Hello(s.replica.Config().Shard), Cursor: s.cursor, Credit: Window, TakesParts: true}
 	r := s.replica.State().Registry()
 	first.RegistryEpoch, first.Registry = r.Last()
 	s.registry = slices.Clone(r.After(max(first.Registry, 1) - 1))
@@ -116,7 +116,7 @@ func (s *session) say(m *peerv1.PullRequest) error {
 		return nil
 	}
 	s.saidAt = now
-	if err := s.stream.Send(m); err != nil {
+	if err := sendRequest(s.stream, m); err != nil {
 		// What ended the stream is what receiving finds.
 		return fmt.Errorf("pull: %w", err)
 	}
@@ -137,12 +137,10 @@ func (s *session) keepSaying(ctx context.Context) (stop func()) {
 
 // receive reads the peer's messages until the stream ends. It never waits for them to be processed: credit bounds the
 // entries, and messages without entries are merged.
-func (s *session) receive(watch *time.Timer) {
+func (s *session) receive(watch *watchdog) {
 	for {
-		m, err := s.stream.Recv()
+		m, err := s.next(watch)
 		if err == nil {
-			watch.Reset(s.timing.Silence)
-			s.conn.hear()
 			err = s.takeSummaries(m)
 		}
 		if err == nil {
@@ -160,6 +158,24 @@ func (s *session) receive(watch *time.Timer) {
 			return
 		}
 	}
+}
+
+// next returns the peer's next message, with the standings that came ahead of it.
+func (s *session) next(watch *watchdog) (*peerv1.PullResponse, error) {
+	var standings []*peerv1.Standing
+	for len(standings) <= maxGenerations {
+		m, err := s.stream.Recv()
+		if err != nil {
+			return nil, err
+		}
+		watch.heard()
+		s.conn.hear()
+		if standings = append(standings, m.Standings...); !m.MoreStandings {
+			m.Standings = standings
+			return m, nil
+		}
+	}
+	return nil, fmt.Errorf("%w: summaries of more than %d generations", ErrProtocol, maxGenerations)
 }
 
 func (s *session) takeSummaries(m *peerv1.PullResponse) error {

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/router"
@@ -18,7 +17,7 @@ import (
 	"github.com/watershed-db/watershed/region/staging"
 )
 
-// chunkBytes is about how much of an origin's cells one chunk holds.
+// chunkBytes is about how much one message of a long transfer holds.
 const chunkBytes = 256 << 10
 
 // State streams an origin from one snapshot: cells, points and horizon of one moment.
@@ -62,7 +61,7 @@ func (s *Server) state(sh *Shard, id crdt.GenerationID, region crdt.RegionID, ha
 	if len(head.Unconfirmed) > 0 {
 		return nil // the receiver must not take it
 	}
-	return s.cells(snap, g, region, stream)
+	return s.cells(sh, snap, g, region, stream)
 }
 
 // stateHead returns an origin's points, and the receiver's points that this shard never passed on the way to them.
@@ -91,38 +90,6 @@ func stateHead(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID, 
 	return head, open, nil
 }
 
-// cells streams the cells of an origin in chunks, and the end.
-func (s *Server) cells(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID,
-	stream grpc.ServerStreamingServer[peerv1.StateChunk]) error {
-	chunk, size := &crdt.Advance{Generation: g.ID, Origin: region}, 0
-	var failed error
-	send := func() {
-		failed = stream.Send(&peerv1.StateChunk{Cells: chunk.AppendTo(nil)})
-		chunk.Deltas, size = chunk.Deltas[:0], 0
-	}
-	err := snap.Slots(g, region, crdt.MinTime, crdt.MaxTime, func(slot crdt.Slot, cell []byte) bool {
-		if clock.Closed(s.quit) {
-			failed = errStopping
-			return false
-		}
-		slot.Key = append([]byte(nil), slot.Key...)
-		chunk.Deltas = append(chunk.Deltas, crdt.Delta{Slot: slot, Cell: append([]byte(nil), cell...)})
-		if size += len(slot.Key) + len(cell) + 16; size >= chunkBytes {
-			send()
-		}
-		return failed == nil
-	})
-	if err != nil || failed != nil {
-		return errors.Join(err, failed)
-	}
-	if len(chunk.Deltas) > 0 {
-		if send(); failed != nil {
-			return failed
-		}
-	}
-	return stream.Send(&peerv1.StateChunk{End: true})
-}
-
 var errUnconfirmed = errors.New("the peer can't tell whether this shard's points lie on its history")
 
 // join fetches a peer's state of an origin, stages it through the shard's own log, and switches to it. It returns
@@ -139,7 +106,7 @@ func (p *puller) join(ctx context.Context, conn *link, key originKey, have crdt.
 	if err != nil {
 		return fmt.Errorf("ask for state: %w", err)
 	}
-	first, err := receiveWithin(stream, cancel, p.timing.Silence+proveWithin)
+	first, err := receiveWithin(conn, stream, cancel, p.timing.Silence+proveWithin)
 	if err != nil {
 		return fmt.Errorf("ask for state: %w", err)
 	}
@@ -156,7 +123,7 @@ func (p *puller) join(ctx context.Context, conn *link, key originKey, have crdt.
 			p.abandon(ctx, c, &shard.StageAbandon{Generation: key.generation, Origin: key.origin, Copy: c.Number})
 		}
 	}()
-	if err := j.fill(ctx, c, func() (*peerv1.StateChunk, error) { return receiveWithin(stream, cancel, p.timing.Silence) }); err != nil {
+	if err := j.fill(ctx, c, func() (*peerv1.StateChunk, error) { return receiveWithin(conn, stream, cancel, p.timing.Silence) }); err != nil {
 		return err
 	}
 	return j.install(ctx, c, have)

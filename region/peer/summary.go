@@ -20,7 +20,7 @@ var ErrProtocol = errors.New("peer breaks the protocol")
 
 // Bounds of what a peer may tell.
 const (
-	maxGenerations = 1 << 12 // in the summaries of one stream
+	maxGenerations = 1 << 16 // in the summaries of one stream
 	maxRegions     = 1 << 10 // in one summary
 	maxSources     = 1 << 16 // in one summary
 	maxMillis      = 1<<48 - 1

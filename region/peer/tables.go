@@ -196,7 +196,7 @@ func (p *puller) joinTables(ctx context.Context, conn *link) (err error) {
 	if err != nil {
 		return fmt.Errorf("ask for the tables' state: %w", err)
 	}
-	first, err := receiveWithin(stream, cancel, p.timing.Silence)
+	first, err := receiveWithin(conn, stream, cancel, p.timing.Silence)
 	if err != nil {
 		return fmt.Errorf("ask for the tables' state: %w", err)
 	}
@@ -217,7 +217,7 @@ func (p *puller) joinTables(ctx context.Context, conn *link) (err error) {
 		}
 	}()
 	for {
-		m, err := receiveWithin(stream, cancel, p.timing.Silence)
+		m, err := receiveWithin(conn, stream, cancel, p.timing.Silence)
 		if err != nil {
 			return fmt.Errorf("take the tables' state: %w", err)
 		}

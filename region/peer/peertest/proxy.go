@@ -4,6 +4,7 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"time"
 )
 
 // Proxy is a way between two regions that can be cut. It is safe for concurrent use.
@@ -14,7 +15,8 @@ type Proxy struct {
 
 	mu    sync.Mutex
 	state way
-	moved *sync.Cond // state has changed
+	pause time.Duration // after each read
+	moved *sync.Cond    // state has changed
 	conns map[net.Conn]bool
 }
 
@@ -50,6 +52,13 @@ func (p *Proxy) Silence() { p.set(silent) }
 
 // Heal opens the way again. What was held back goes through.
 func (p *Proxy) Heal() { p.set(open) }
+
+// Throttle lets at most 32 KiB through in each pause and direction.
+func (p *Proxy) Throttle(pause time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.pause = pause
+}
 
 func (p *Proxy) close() {
 	p.set(closed)
@@ -111,8 +120,9 @@ func (p *Proxy) copy(to, from net.Conn) {
 		for p.state == silent {
 			p.moved.Wait()
 		}
+		pause := p.pause
 		p.mu.Unlock()
-		if n > 0 {
+		if time.Sleep(pause); n > 0 {
 			if _, err := to.Write(buf[:n]); err != nil {
 				return
 			}

@@ -22,6 +22,7 @@ import (
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -47,6 +48,8 @@ type Options struct {
 	// Lead runs beside the pulling while a region leads its shard.
 	Lead   func(ctx context.Context, r *Region)
 	Logger hclog.Logger
+	// MaxMessage bounds the messages between regions, in bytes. Default: as between nodes.
+	MaxMessage int
 }
 
 // Region is one region of a World.
@@ -65,7 +68,7 @@ type Region struct {
 // New starts regions of these names, in sorted order, and links each to all others.
 func New(t testing.TB, o Options, names ...string) *World {
 	t.Helper()
-	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
+	o.Logger, o.MaxMessage = cmp.Or(o.Logger, hclog.NewNullLogger()), cmp.Or(o.MaxMessage, router.MaxMessage)
 	w := &World{t: t, ways: map[[2]string]*Proxy{}}
 	listeners := map[string]net.Listener{}
 	for _, name := range names {
@@ -104,7 +107,7 @@ func (w *World) start(name string, names []string, l net.Listener, o Options) *R
 	}
 	slices.Sort(members)
 	r.open(shard.Config{Self: r.Name, Regions: members, Shards: 1, Owner: name == names[0]}, o)
-	links := peer.NewLinks()
+	links := peer.NewLinks(grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(o.MaxMessage)))
 	r.Shard = peer.New(peer.Options{Identity: r.ID, Replica: r.Replica, Links: links, Timing: o.Timing, Vouched: o.Vouched,
 		Logger: o.Logger.Named(name), Prove: o.Prove, Stopped: func(_ context.Context, s *shard.SourceStopped) { r.Stopped <- s }})
 	r.Replica.Lead(r.Shard.Run)
@@ -113,7 +116,7 @@ func (w *World) start(name string, names []string, l net.Listener, o Options) *R
 	}
 	r.Server = peer.NewServer(r.ID, func(uint32) (*peer.Shard, group.Member) { return r.Shard, group.Member{} }, func(string) string { return r.Address }, o.Queue,
 		o.Logger.Named(name))
-	g := grpc.NewServer(grpc.WaitForHandlers(true))
+	g := grpc.NewServer(grpc.WaitForHandlers(true), grpc.MaxRecvMsgSize(o.MaxMessage))
 	peerv1.RegisterPeerServiceServer(g, r.Server)
 	serving := make(chan error, 1)
 	go func() {

@@ -1,0 +1,96 @@
+package peer
+
+import (
+	"context"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/watershed-db/watershed/keyspace/mutant"
+)
+
+const (
+	// busyBytes is how much a connection must bring within a stream's patience to count as busy. Heartbeats are far less.
+	busyBytes = 64 << 10
+	// maxBusyRounds bounds how many times its patience a stream waits on a busy connection, since the bytes may all belong to others.
+	maxBusyRounds = 40
+)
+
+// countedConn counts the bytes that arrive.
+type countedConn struct {
+	net.Conn
+	received *atomic.Int64
+}
+
+func (c countedConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	c.received.Add(int64(n))
+	return n, err
+}
+
+func (l *link) dial(ctx context.Context, address string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	return countedConn{conn, &l.received}, nil
+}
+
+// watchdog gives up a stream that brings no message in time. It waits longer while the connection is busy: a large message, or
+// one that shares a slow link with those of other shards, would otherwise be given up at every try.
+type watchdog struct {
+	link     *link
+	patience time.Duration
+	giveUp   func()
+
+	mu       sync.Mutex
+	timer    *time.Timer
+	received int64 // by the link, when the timer was set
+	rounds   int   // left
+}
+
+// watch starts a watchdog for a stream of the link. The caller must stop it.
+func (l *link) watch(patience time.Duration, giveUp func()) *watchdog {
+	w := &watchdog{link: l, patience: patience, giveUp: giveUp, received: l.received.Load(), rounds: maxBusyRounds}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.timer = time.AfterFunc(patience, w.look)
+	return w
+}
+
+// heard notes that a message has come.
+func (w *watchdog) heard() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.received, w.rounds = w.link.received.Load(), maxBusyRounds
+	w.timer.Reset(w.patience)
+}
+
+func (w *watchdog) stop() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.rounds = 0
+	w.timer.Stop()
+}
+
+func (w *watchdog) look() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	now := w.link.received.Load()
+	if now-w.received < busyBytes || w.rounds == 0 || mutant.On("slow-is-silent") {
+		w.giveUp()
+		return
+	}
+	w.received = now
+	w.rounds--
+	w.timer.Reset(w.patience)
+}
+
+// receiveWithin returns the next message of a stream of the link, and ends the stream if none comes in time.
+func receiveWithin[M any](conn *link, stream grpc.ServerStreamingClient[M], cancel func(), within time.Duration) (*M, error) {
+	defer conn.watch(within, cancel).stop()
+	return stream.Recv()
+}
