@@ -190,6 +190,7 @@ func (n *Node) attach(r *replica.Replica) {
 	peers := n.peers.attach(r)
 	rows, folds := n.rows(r, peers), n.folds(r, peers)
 	owned := n.owners.attach(r, senders{rows, folds})
+	n.watchStalls(r, rows, folds, peers)
 	if n.o.Parts.Sinks != nil && n.o.Parts.Folds != nil {
 		r.Lead(func(ctx context.Context) { folds.Run(ctx, owned) })
 	}

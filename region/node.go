@@ -31,6 +31,7 @@ import (
 	"github.com/watershed-db/watershed/region/emission"
 	"github.com/watershed-db/watershed/region/folding"
 	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/metrics"
 	"github.com/watershed-db/watershed/region/owner"
@@ -95,6 +96,8 @@ type Options struct {
 	// CheckEvery is the interval between comparisons of a shard's replicas, ScrubEvery between passes over all tables, and
 	// LearnEvery between requests for other regions' addresses. 0 means 10 s, an hour and 5 s.
 	CheckEvery, ScrubEvery, LearnEvery time.Duration
+	// StallAfter is how long due work may stand still before it counts as stalled, for tests; 0 means 25 s.
+	StallAfter time.Duration
 	// StatFS reports the free space of a folder's disk, for tests; nil asks the system.
 	StatFS func(path string) (limit.Space, error)
 	// Clock is what leases between regions are measured by; nil for the machine's.
@@ -130,6 +133,7 @@ type Node struct {
 	owners   *owners
 	emitted  *emission.Metrics
 	folded   *folding.Metrics
+	stalls   *stall.Board
 	objects  objects.Store // of checkpoints; nil without
 	prober   *probe.Prober
 	probing  func() // ends the prober
@@ -274,7 +278,7 @@ func (n *Node) wire() (err error) {
 		Config: c, Version: n.o.Version, Router: n.env.Router, Conns: n.env.Conns, Coordinator: leads, Carrier: n.carrier,
 		Logger: n.o.Logger.Named("service"), Registerer: n.metrics.Now, Bounds: n.bounds, Blank: n.blank, Founded: n.tellFounded,
 		Functions: n.o.Parts.Functions, Folds: n.o.Parts.Folds, Targets: n.o.Parts.checkSink, Awaits: n.entry.awaits, Found: n.found,
-		Guard: n.env.Guard, ProbeKey: n.prober.Key(),
+		Guard: n.env.Guard, ProbeKey: n.prober.Key(), Stalls: n.openStalls(first, leads),
 	}
 	if o.Checkpoints, err = n.keepCheckpoints(); err != nil {
 		return err

@@ -17,11 +17,12 @@ import (
 
 // openJSON says which windows of a job are open, and why.
 type openJSON struct {
-	Job       string     `json:"job"`
-	Watermark *string    `json:"watermark"` // windows that end later are open
-	Idle      int        `json:"idle"`      // number of sources that time does not wait for
-	WaitsFor  []heldJSON `json:"waits_for"`
-	folds     bool       // the job has a fold, and no windows
+	Job       string      `json:"job"`
+	Watermark *string     `json:"watermark"` // windows that end later are open
+	Idle      int         `json:"idle"`      // number of sources that time does not wait for
+	WaitsFor  []heldJSON  `json:"waits_for"`
+	Stalls    []stallJSON `json:"stalls,omitempty"`
+	folds     bool        // the job has a fold, and no windows
 }
 
 // heldJSON is a source that holds back a job's time.
@@ -42,7 +43,7 @@ type heldJSON struct {
 // newOpen finds the sources that a job's time waits for: among those that are not idle, the ones with the lowest time. Whether
 // sources of an unreachable region are idle is not known.
 func newOpen(j *watershedv1.Job, states output.Reflects) openJSON {
-	out := openJSON{Job: j.GetName(), Watermark: states.Watermark, WaitsFor: []heldJSON{}}
+	out := openJSON{Job: j.GetName(), Watermark: states.Watermark, WaitsFor: []heldJSON{}, Stalls: newStallsJSON(j)}
 	var furthest *heldJSON
 	for _, s := range j.GetSources() {
 		away := slices.Contains(states.Missing, s.GetPoint().GetRegion())
@@ -207,7 +208,7 @@ func newExplain() *cobra.Command {
 		Short: "Say why windows of a job are still open",
 		Long: "Say which windows of a job are open, which partition of which region they wait for, how far behind it is, and\n" +
 			"why it is not idle. A window closes when the time of every source has passed the window's end. A source's time\n" +
-			"is its latest event minus the job's out_of_orderness.",
+			"is its latest event minus the job's out_of_orderness. First it lists work that is due and does not move, in any region.",
 		Example:           "  watershed explain surge --endpoint 127.0.0.1:7001",
 		Args:              exactArgs(1),
 		ValidArgsFunction: completeJobs,
@@ -224,6 +225,6 @@ func newExplain() *cobra.Command {
 			return output.Object(cmd.OutOrStdout(), f, open)
 		}
 		warn(cmd, open.Job, answer.GetJob().GetWarnings())
-		return output.Text(cmd.OutOrStdout(), open.lines()...)
+		return output.Text(cmd.OutOrStdout(), append(stallLines(open.Stalls), open.lines()...)...)
 	})
 }

@@ -26,6 +26,7 @@ type jobJSON struct {
 	Sources    []sourceJSON  `json:"sources"`
 	Warnings   []string      `json:"warnings"`
 	LeftOut    []leftOutJSON `json:"left_out,omitempty"`
+	Stalls     []stallJSON   `json:"stalls,omitempty"`
 }
 
 // shownJSON is a job with everything known about it.
@@ -68,7 +69,7 @@ func generationText(id []byte) string { return hex.EncodeToString(id) }
 func newJobJSON(j *watershedv1.Job) jobJSON {
 	out := jobJSON{
 		Job: j.GetName(), Generation: generationText(j.GetGeneration()), State: j.GetState(), Sources: []sourceJSON{},
-		Warnings: append([]string{}, j.GetWarnings()...), LeftOut: lists.Map(j.GetLeftOut(), newLeftOutJSON),
+		Warnings: append([]string{}, j.GetWarnings()...), LeftOut: lists.Map(j.GetLeftOut(), newLeftOutJSON), Stalls: newStallsJSON(j),
 	}
 	for _, s := range j.GetSources() {
 		out.Sources = append(out.Sources, newSourceJSON(s))
@@ -235,8 +236,12 @@ func newJobShow() *cobra.Command {
 func shownTables(cmd *cobra.Command, j shownJSON, open openJSON, states []*watershedv1.ShardState) error {
 	w := cmd.OutOrStdout()
 	watermark := *cmp.Or(j.Watermark, new("none"))
-	fmt.Fprintf(w, "job %s is %s, generation %s, watermark %s\n\n", output.Printable(j.Job), output.Printable(j.State),
+	fmt.Fprintf(w, "job %s is %s, generation %s, watermark %s\n", output.Printable(j.Job), output.Printable(j.State),
 		j.Generation, watermark)
+	if err := output.Text(w, stallLines(j.Stalls)...); err != nil {
+		return err
+	}
+	fmt.Fprintln(w)
 	sources := output.NewTable(w, "SOURCE", "OFFSET", "BEHIND", "WATERMARK", "COUNTED", "FILTERED", "LATE", "IMPLAUSIBLE", "INVALID",
 		"EVENTS", "EXPIRED", "WORKER", "STATE")
 	for _, s := range j.Sources {

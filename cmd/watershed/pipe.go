@@ -57,6 +57,7 @@ type pipeJSON struct {
 	Sources    []pipeSourceJSON `json:"sources"`
 	Warnings   []string         `json:"warnings"`
 	LeftOut    []leftOutJSON    `json:"left_out,omitempty"`
+	Stalls     []stallJSON      `json:"stalls,omitempty"`
 	File       string           `json:"file,omitempty"`
 }
 
@@ -75,7 +76,7 @@ type pipeSourceJSON struct {
 
 func newPipeJSON(j *watershedv1.Job) pipeJSON {
 	as := newJobJSON(j)
-	out := pipeJSON{Pipe: as.Job, Generation: as.Generation, Sources: []pipeSourceJSON{}, Warnings: as.Warnings, LeftOut: as.LeftOut}
+	out := pipeJSON{Pipe: as.Job, Generation: as.Generation, Sources: []pipeSourceJSON{}, Warnings: as.Warnings, LeftOut: as.LeftOut, Stalls: as.Stalls}
 	if p, err := job.ParsePipe(as.Job, j.GetFile()); err == nil { // a newer build may have applied it
 		in := p.Inputs[0]
 		out.From, out.To, out.Function, out.Version = in.Topic, p.Pipe.To, in.Process.Call(), in.Process.Version
@@ -162,6 +163,6 @@ func newPipeShow() *cobra.Command {
 		if err := t.Flush(); err != nil {
 			return err
 		}
-		return output.Text(cmd.OutOrStdout(), lists.Map(p.LeftOut, leftOutJSON.line)...)
+		return output.Text(cmd.OutOrStdout(), append(lists.Map(p.LeftOut, leftOutJSON.line), stallLines(p.Stalls)...)...)
 	})
 }

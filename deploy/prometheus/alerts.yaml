@@ -61,6 +61,16 @@ groups:
             Windows of {{ $labels.job_name }} in {{ $labels.region }} wait for {{ $labels.origin }}/{{ $labels.topic }}/{{ $labels.partition }}.
           runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#windows-stay-open
 
+      # A node waits 25 s before it counts work as stalled. Regions that can't be reached are left to WatershedRegionsApart.
+      - alert: WatershedWorkStalls
+        expr: >-
+          max by (job, region, job_name, kind) (watershed_stalled_seconds unless on (job, instance, kind)
+          label_replace(watershed_peer_unreachable_shards != 0, "kind", "peer", "", "")) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "Work of {{ $labels.job_name }} in {{ $labels.region }} is due and has not moved for {{ $value | humanizeDuration }}: {{ $labels.kind }}."
+          runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#work-stalls
+
       - alert: WatershedRowsWait
         expr: sum by (job, region, job_name, reason) (watershed_job_held_shards or watershed_fold_waiting_shards) > 0
         for: 5m

@@ -20,6 +20,30 @@ tests:
               summary: Shard 0 of a has no leader and takes no writes.
               runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#a-shard-has-no-leader
 
+  - name: work that stalls is named at once, except for a region that can't be reached
+    interval: 15s
+    input_series:
+      - {series: 'watershed_stalled_seconds{job="w", region="a", instance="a-1", job_name="surge", kind="rows"}', values: "0 0 25 40 0"}
+      - {series: 'watershed_stalled_seconds{job="w", region="a", instance="a-1", job_name="surge", kind="peer"}', values: "0 0 25 40 55"}
+      - {series: 'watershed_stalled_seconds{job="w", region="a", instance="a-2", job_name="surge", kind="rows"}', values: "0x4"}
+      - {series: 'watershed_peer_unreachable_shards{job="w", region="a", instance="a-1", peer="b"}', values: "0 2 2 2 0"}
+    alert_rule_test:
+      - {eval_time: 15s, alertname: WatershedWorkStalls}
+      - eval_time: 30s
+        alertname: WatershedWorkStalls
+        exp_alerts:
+          - exp_labels: {severity: page, job: w, region: a, job_name: surge, kind: rows}
+            exp_annotations:
+              summary: "Work of surge in a is due and has not moved for 25s: rows."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#work-stalls
+      - eval_time: 1m
+        alertname: WatershedWorkStalls
+        exp_alerts:
+          - exp_labels: {severity: page, job: w, region: a, job_name: surge, kind: peer}
+            exp_annotations:
+              summary: "Work of surge in a is due and has not moved for 55s: peer."
+              runbook_url: https://github.com/watershed-db/watershed/blob/main/docs/runbook.md#work-stalls
+
   - name: a damaged replica is named at once
     interval: 15s
     input_series:

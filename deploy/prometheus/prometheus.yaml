@@ -1,6 +1,9 @@
 # Scrapes the nodes of a deployment, and loads its alerts. Put your own addresses in (the http ports of node.yaml).
 #
 # The scraper must set the label `region`: rules and dashboard tell regions apart by it, and deployments by `job`.
+global:  # with the default of a minute each, alerts come two minutes later
+  scrape_interval: 10s
+  evaluation_interval: 10s
 scrape_configs:
   - job_name: watershed
     params: {old: ["no"]}  # leave out the series that newer ones have replaced

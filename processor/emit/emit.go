@@ -26,7 +26,12 @@ type Spec struct {
 	Epoch uint64
 	// Sinks are the job's sinks that share the outlet: one, or all Kafka topics.
 	Sinks []job.Sink
+	// Steps, if set, hears of each row that a sink has taken whose Write is slow, so that a long Write is not taken for one that hangs.
+	Steps Steps
 }
+
+// Steps counts the progress of a batch. It is safe for concurrent use.
+type Steps interface{ Step() }
 
 // ID names what a shard writes of a generation. It is the same in all regions.
 func (s Spec) ID() string {

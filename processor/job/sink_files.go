@@ -36,6 +36,16 @@ var filesPath = sync.OnceValue(func() *regexp.Regexp { // every start would take
 	return regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}(/[A-Za-z0-9][A-Za-z0-9._-]{0,62}){0,3}$`)
 })
 
+// Every returns the least time between two batches of an outlet, in ms.
+func (e Emit) Every(outlet string) int64 {
+	for _, s := range e.Sinks {
+		if files, ok := s.(FilesSink); ok && OutletOf(s) == outlet {
+			return files.Every
+		}
+	}
+	return 0
+}
+
 // maxEvery bounds FilesSink.Every: the rows that wait keep their windows in the state.
 const maxEvery = 3_600_000
 

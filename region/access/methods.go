@@ -60,13 +60,13 @@ var Methods = map[string]Row{
 
 	job + "Validate": {Least: secure.Reader, From: members},
 	job + "List":     {Least: secure.Reader, From: members},
-	job + "Show":     {Least: secure.Reader},
+	job + "Show":     {Least: secure.Reader, From: Holder},
 	job + "Apply":    {Least: secure.Editor},
 	job + "Delete":   {Least: secure.Editor},
 
 	pipe + "Validate": {Least: secure.Reader, From: members},
 	pipe + "List":     {Least: secure.Reader, From: members},
-	pipe + "Show":     {Least: secure.Reader},
+	pipe + "Show":     {Least: secure.Reader, From: Holder},
 	pipe + "Apply":    {Least: secure.Editor},
 	pipe + "Delete":   {Least: secure.Editor},
 

@@ -12,6 +12,7 @@ package emission
 import (
 	"cmp"
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -91,7 +92,8 @@ type Emission struct {
 	holds   chan *hold
 	ended   chan struct{} // signalled when a runner has ended
 	reasons reasons
-	back    int // rows that one command has taken back: maxBack, less in tests
+	runners sync.Map // by name, for Due
+	back    int      // rows that one command has taken back: maxBack, less in tests
 }
 
 // New returns the emission of a shard.

@@ -39,6 +39,7 @@ func (e *Emission) spec(g *shard.Generation, outlet string, epoch election.Epoch
 // open opens the outlet, which fences all other writers.
 func (r *runner) open(ctx context.Context, g *shard.Generation, epoch election.Epoch) error {
 	spec := r.e.spec(g, r.sink, epoch)
+	spec.Steps = &r.steps
 	outlet, err := r.e.c.Sinks.Open(ctx, spec)
 	if err == nil {
 		r.outlet, r.spec = outlet, spec

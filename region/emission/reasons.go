@@ -44,6 +44,13 @@ func (r *reasons) set(n name, err error) {
 	r.tell(n.id, strings.Join(slices.Sorted(maps.Values(of)), "; "))
 }
 
+// of returns why an outlet waits, or "".
+func (r *reasons) of(n name) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return strings.TrimPrefix(r.why[n.id][n.sink], "sink "+n.sink+": ")
+}
+
 // reasonOf returns the label under which the metrics count an outlet that waits after an error, "" for nil.
 func reasonOf(err error) string {
 	switch newer := new(emit.EpochError); {

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -27,6 +28,7 @@ type runner struct {
 	cancel     context.CancelFunc
 	done       chan struct{}
 	complained time.Time
+	steps      stall.Steps // within the open batch
 
 	outlet    emit.Outlet   // nil: not claimed, and cursor says nothing
 	spec      emit.Spec     // that it was opened with
@@ -66,8 +68,10 @@ func (e *Emission) start(ctx context.Context, n name, job string) *runner {
 	ctx, cancel := context.WithCancel(ctx)
 	r := &runner{e: e, name: n, job: job, logger: e.c.Logger.With("sink", n.sink), cancel: cancel, done: make(chan struct{}), own: sent{end: crdt.MinTime}}
 	e.c.Metrics.begin(r.job, r.sink)
+	e.runners.Store(n, r)
 	go func() {
 		defer func() {
+			e.runners.Delete(n)
 			close(r.done)
 			clock.Wake(e.ended)
 		}()

@@ -69,7 +69,8 @@ func (r *runner) batch(ctx context.Context) error {
 			r.own.end, r.own.at = crdt.MinTime, nil
 		}
 		w := &writer{ctx: ctx, outlet: r.outlet, g: g, cursor: r.cursor, there: r.there, settled: g.Settled(r.own.end, r.own.at)}
-		w.gathered = spareRows.Get().(*gathered)
+		r.steps.Begin(g.Outbox.Last)
+		w.gathered, w.steps = spareRows.Get().(*gathered), &r.steps
 		defer w.gathered.free()
 		defer r.tell(w, snap.Index, time.Now())
 		w.exposed = r.exposed == g.Outbox.Last
@@ -169,6 +170,7 @@ func firstDirty(snap *shard.Snapshot, g *shard.Generation) (dirty []outbox.Dirty
 type writer struct {
 	ctx    context.Context // of one batch
 	outlet emit.Outlet
+	steps  emit.Steps
 	g      *shard.Generation
 	cursor cursor // of the batch; before send, of the last one
 	// settled is the window end up to which everything was sent for good under the current epoch, as this leader knows.
@@ -323,6 +325,7 @@ func (w *writer) write() error {
 	}
 	w.writing += time.Since(began)
 	w.sent += len(w.rows)
+	w.steps.Step()
 	w.reset()
 	return nil
 }

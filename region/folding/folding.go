@@ -81,7 +81,8 @@ type Folding struct {
 	owner   Owner
 	running atomic.Bool
 	holds   chan *hold
-	maxRows int // bytes that a batch of keys may give
+	runners sync.Map // by generation, for Due
+	maxRows int      // bytes that a batch of keys may give
 }
 
 // New returns the folding of a shard.

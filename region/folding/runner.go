@@ -20,6 +20,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/foldlog"
+	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -45,7 +46,8 @@ type runner struct {
 	tasks      sync.WaitGroup
 	senders    []*sender
 	complaints clock.Seldom
-	finishing  chan struct{} // closed when senders must stop as soon as they know what their sinks have
+	finishing  chan struct{}           // closed when senders must stop as soon as they know what their sinks have
+	steps      map[string]*stall.Steps // by task; only start changes the map
 
 	mu struct {
 		sync.Mutex
@@ -57,6 +59,11 @@ type runner struct {
 func (f *Folding) start(ctx context.Context, g *shard.Generation, epoch election.Epoch) *runner {
 	r := &runner{Folding: f, id: g.ID, job: g.Job, epoch: epoch, logger: f.c.Logger.With("job", g.Name), finishing: make(chan struct{})}
 	r.mu.sent, r.mu.waits, r.complaints.Every = map[string]foldlog.Position{}, map[string]string{}, complainEvery
+	r.steps = map[string]*stall.Steps{stepping: {}}
+	for _, name := range g.Job.FoldOutlets() {
+		r.steps[name] = new(stall.Steps)
+	}
+	f.runners.Store(g.ID, r)
 	f.c.Metrics.begin(g.Job.Name)
 	ctx, r.cancel = context.WithCancel(ctx)
 	working, quiet := context.WithCancel(ctx)
@@ -96,6 +103,7 @@ func (r *runner) abort(ctx context.Context) {
 func (r *runner) stop() {
 	r.cancel()
 	r.tasks.Wait()
+	r.runners.Delete(r.id)
 	for task := range r.mu.waits {
 		r.note(task, nil)
 	}

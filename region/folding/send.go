@@ -44,7 +44,7 @@ type sender struct {
 func (r *runner) sender(name string) *sender {
 	cfg := r.c.Replica.Config()
 	s := &sender{runner: r, name: name, wake: make(chan struct{}, 1), ended: make(chan struct{}), spec: emit.Spec{Region: string(cfg.Self), Job: r.job,
-		Generation: r.id, Shard: uint32(cfg.Shard), Epoch: uint64(r.epoch), Sinks: r.job.Emit.SinksOf(name)}}
+		Generation: r.id, Shard: uint32(cfg.Shard), Epoch: uint64(r.epoch), Sinks: r.job.Emit.SinksOf(name), Steps: r.steps[name]}}
 	if name == job.RefusalsOutlet { // a second outlet to Kafka needs an ID of its own
 		s.spec.Job, s.spec.Tag = r.job.Refusals(), "-refusals"
 		s.spec.Sinks = s.spec.Job.Emit.Sinks
@@ -179,10 +179,12 @@ func (s *sender) next(confirmed election.Position) (rows []job.Row, end foldlog.
 }
 
 func (s *sender) commit(ctx context.Context, rows []job.Row, cursor string) error {
+	s.steps[s.name].Begin(s.at.Chunks)
 	for some := range slices.Chunk(rows, writeRows) {
 		if err := s.outlet.Write(ctx, some); err != nil {
 			return err
 		}
+		s.steps[s.name].Step()
 	}
 	return s.outlet.Commit(ctx, cursor)
 }

@@ -293,7 +293,8 @@ func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, 
 	if err != nil {
 		return nil, err
 	}
-	folder := &fold.Folder{Job: s.job, Functions: s.c.Functions, Court: s.c.Court, MaxBytes: s.maxRows,
+	s.steps[stepping].Begin(uint64(expect.Version.Position))
+	folder := &fold.Folder{Job: s.job, Functions: counted{s.c.Functions, s.steps[stepping]}, Court: s.c.Court, MaxBytes: s.maxRows,
 		Unanswered: func(err error) { s.note(stepping, err) }}
 	for pause := time.Duration(0); ; {
 		if err = folder.Fold(ctx, batch.Work, step.To.End); err == nil {

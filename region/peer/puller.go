@@ -54,6 +54,8 @@ type puller struct {
 		connected bool
 		level     time.Time
 		stopped   map[crdt.GenerationID]map[crdt.Source]bool
+		ended     string               // why the last stream ended
+		failed    map[originKey]string // why the last state join did
 	}
 }
 
@@ -102,6 +104,7 @@ func (p *puller) begin(now time.Time) {
 	defer p.mu.Unlock()
 	p.in.book, p.in.heard, p.in.answered, p.in.connected = newBook(), now, now, false
 	p.in.stopped = map[crdt.GenerationID]map[crdt.Source]bool{}
+	p.in.ended, p.in.failed = "", map[originKey]string{}
 }
 
 // run keeps a stream to the peer's leader until ctx ends.
@@ -252,7 +255,7 @@ func (p *puller) try(ctx context.Context, address string, sentOn bool) (worked b
 	worked, err = s.run(ctx)
 	p.waiting.Store(0) // what came last is pulled again
 	p.mu.Lock()
-	p.in.connected = false
+	p.in.connected, p.in.ended = false, fmt.Sprint("the last stream ended: ", err)
 	p.mu.Unlock()
 	if s.silent.Load() {
 		p.shard.o.Links.drop(conn, p.timing.Silence)

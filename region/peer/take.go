@@ -217,6 +217,7 @@ func (s *session) look(ctx context.Context) error {
 			if missing := s.compare(ctx, g, told, region); !missing {
 				delete(s.behind, key)
 				delete(s.goals, key)
+				s.noteJoin(key, nil)
 				continue
 			}
 			if level = false; s.overdue(g, told, key, b.changed[key]) {
@@ -353,6 +354,7 @@ func (s *session) level(ctx context.Context, g *shard.Generation, told *Summary,
 	}
 	err := s.join(ctx, s.conn, key, have)
 	stop()
+	s.noteJoin(key, err)
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()

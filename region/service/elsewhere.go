@@ -51,6 +51,7 @@ func (s *Server) stand(r *replica.Replica, id crdt.GenerationID, omitPoints bool
 	out := &regionv1.StandResponse{
 		Registry: coordinator.Settled(s.o.Router.State(0).Registry(), []*shard.State{st}),
 		Waits:    strings.ToValidUTF8(r.Waits()[id], "?"),
+		Stalls:   s.o.Stalls.Of(uint32(r.Shard()), id),
 	}
 	if g := st.Generation(id); g != nil {
 		out.State = toShardState(r, s.o.Region, st, g, omitPoints)
@@ -103,18 +104,6 @@ const askAtOnce = 16
 func (s *Server) elsewhere(ctx context.Context, id crdt.GenerationID) (out map[keyspace.ShardID]*regionv1.StandResponse, all bool) {
 	missing := lists.Filter(keyspace.Shards(s.o.Router.Shards()), func(id keyspace.ShardID) bool { return s.o.Router.Replica(id) == nil })
 	return s.atLeaders(ctx, id, missing, false)
-}
-
-// waits lists the shards whose leaders do not send rows of a generation, each with the reason.
-func (s *Server) waits(ctx context.Context, id crdt.GenerationID) (list []string) {
-	all := keyspace.Shards(s.o.Router.Shards())
-	answers, _ := s.atLeaders(ctx, id, all, true)
-	for _, shardID := range all {
-		if why := answers[shardID].GetWaits(); why != "" {
-			list = append(list, fmt.Sprintf("rows wait in shard %d: %s", shardID, why))
-		}
-	}
-	return list
 }
 
 // atLeaders asks the leaders of shards for their state.

@@ -199,8 +199,8 @@ func tellEnds(jobs []*watershedv1.Job, region string, reaches map[crdt.Source]co
 	}
 }
 
-// Show implements the service.
-func (s jobService) Show(ctx context.Context, in *watershedv1.ShowJobRequest) (out *watershedv1.ShowJobResponse, err error) {
+// show returns what this region knows of a job.
+func (s jobService) show(ctx context.Context, in *watershedv1.ShowJobRequest) (out *watershedv1.ShowJobResponse, err error) {
 	err = s.atCoordinator(ctx, func(ctx context.Context, there watershedv1.JobServiceClient) error {
 		if there != nil {
 			out, err = there.Show(ctx, in, takesAnswers)
@@ -223,7 +223,8 @@ func (s jobService) Show(ctx context.Context, in *watershedv1.ShowJobRequest) (o
 			states := s.states()
 			stands, _ = s.elsewhere(ctx, e.Generation)
 			out.Job = s.describe(e, states, stands)
-			out.Job.Warnings = append(out.Job.Warnings, s.waits(ctx, e.Generation)...)
+			stalls, waits, unknown := s.stalls(ctx, e.Generation)
+			out.Job.Stalls, out.Job.Warnings = stalls, slices.Concat(out.Job.Warnings, waits, unknown)
 		}
 		out.Shards, out.NextShard = s.shardStates(ctx, e.Generation, in, stands)
 		return nil

@@ -32,6 +32,7 @@ import (
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/coordinator"
+	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/secure"
@@ -57,6 +58,7 @@ type Options struct {
 	Guard       *access.Guard
 	ProbeKey    []byte // the key with which this node signs its probes
 	Coordinator *coordinator.Coordinator
+	Stalls      *stall.Board
 	// Functions returns why this node can't call a job's function, or nil. Without it no job has one.
 	Functions func(context.Context, *job.Process) error
 	// Folds is the same for folds.

@@ -119,6 +119,8 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 			for i := 0; i < len(queue) && !failed.Load(); i++ {
 				if errs[sender] = o.deliver(ctx, queue[i]); errs[sender] != nil {
 					failed.Store(true)
+				} else if o.spec.Steps != nil {
+					o.spec.Steps.Step()
 				}
 			}
 		})

@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -171,6 +172,21 @@ func TestRowsWaitAndOthersAreNotRepeated(t *testing.T) {
 	}
 	if left := node.(*Opener).left; len(left) > 0 {
 		t.Errorf("a batch that is done is remembered: %v", left)
+	}
+}
+
+// steps counts what an outlet tells of its progress.
+type steps struct{ atomic.Int64 }
+
+func (s *steps) Step() { s.Add(1) }
+
+func TestEachDeliveredRowIsAStep(t *testing.T) {
+	r, counted := receive(t), new(steps)
+	spec := spec(t, "")
+	spec.Steps = counted
+	r.want(r.try(r.opener(), spec, "a", "b", "c"), "")
+	if counted.Load() != 3 {
+		t.Errorf("%d steps for 3 rows", counted.Load())
 	}
 }
 

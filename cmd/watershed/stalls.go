@@ -1,0 +1,69 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/watershed-db/watershed/keyspace/lists"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// stallJSON is work of a job or pipe that is due and does not move.
+type stallJSON struct {
+	Kind    string   `json:"kind"` // rows, fold, source or peer
+	Region  string   `json:"region"`
+	Subject string   `json:"subject"` // the sink, the fold's function, the topic, or the other region
+	Shards  []uint32 `json:"shards"`  // empty if a source moves in no shard
+	Sources uint32   `json:"sources"`
+	ForMS   int64    `json:"for_ms"`
+	Due     string   `json:"due"`
+	Cause   string   `json:"cause"` // "" if none is known
+}
+
+func newStallsJSON(j *watershedv1.Job) []stallJSON {
+	return lists.Map(j.GetStalls(), func(s *watershedv1.Stall) stallJSON {
+		return stallJSON{s.GetKind(), s.GetRegion(), s.GetSubject(), append([]uint32{}, s.GetShards()...), s.GetSources(), s.GetForMs(), s.GetDue(),
+			s.GetCause()}
+	})
+}
+
+// stallTitles say what does not happen, by kind.
+var stallTitles = map[string]string{
+	"rows":   "rows are not sent to sink",
+	"fold":   "no step is made of the fold",
+	"source": "records are not taken from topic",
+	"peer":   "it does not catch up with region",
+}
+
+// stallLines returns the text output for stalls.
+func stallLines(list []stallJSON) (lines []string) {
+	for _, s := range list {
+		where := s.Region
+		if len(s.Shards) > 0 {
+			where += ", " + shardsText(s.Shards)
+		}
+		due := s.Due
+		if s.Sources > 1 {
+			due += fmt.Sprintf("; %d sources stand still", s.Sources)
+		}
+		lines = append(lines, fmt.Sprintf("stalled for %v in %s: %s %s", (time.Duration(s.ForMS)*time.Millisecond).Round(time.Second), where,
+			cmp.Or(stallTitles[s.Kind], s.Kind), s.Subject),
+			"  due: "+due, "  cause: "+cmp.Or(s.Cause, "no error is known"))
+	}
+	return lines
+}
+
+// shardsText names the first few of some shards.
+func shardsText(shards []uint32) string {
+	const most = 8
+	text := strings.Trim(fmt.Sprint(shards[:min(len(shards), most)]), "[]")
+	switch {
+	case len(shards) == 1:
+		return "shard " + text
+	case len(shards) > most:
+		return fmt.Sprintf("shards %s and %d more", text, len(shards)-most)
+	}
+	return "shards " + text
+}

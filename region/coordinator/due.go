@@ -1,0 +1,128 @@
+package coordinator
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/region/internal/stall"
+	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// Due lists the sources whose logs have more than shard 0 holds. It asks the logs itself, since a source may have no worker, or
+// one that hangs.
+func (c *Coordinator) Due(ctx context.Context) (list []stall.Sight) {
+	if !takesRecords(c.o.Shards.State(0), c.o.Region) {
+		return nil
+	}
+	reaches := c.Reaches(ctx)
+	state := c.o.Shards.State(0)
+	for _, g := range state.Generations() {
+		if len(state.Registry().Decided(g.ID)) == 0 {
+			list = append(list, c.notes.undescribed(g)...)
+		}
+		for _, origin := range g.Origins() {
+			for _, at := range g.SourceStates(origin) {
+				log, task := registry.LogOf(at.Source), Task{g.ID, at.Source}
+				reach, told := reaches[log]
+				work := c.Status(task)
+				if origin != c.o.Region {
+					reach, told = Reach{End: work.LogEnd}, true // only the worker of a copy knows one
+				}
+				if s, due := dueSource(g, at, work, reach, told); due && state.Registry().Seal(log) == nil {
+					if why := stopped(state.Registry(), task); why != "" {
+						s.Cause, s.Fails = "it is stopped: "+why, true
+					}
+					list = append(list, s)
+				}
+			}
+		}
+	}
+	return list
+}
+
+// takesRecords reports whether the region reads its logs, by a state of shard 0.
+func takesRecords(state *shard.State, self crdt.RegionID) bool {
+	stage, _ := state.Registry().Region(self)
+	return stage <= registry.Member && !state.Removed()
+}
+
+// dueSource compares a source's point with its log's end. A log that does not tell its end may have more, unless the worker has
+// found it idle. It is a pure function.
+func dueSource(g *shard.Generation, at shard.SourceState, work SourceStatus, reach Reach, told bool) (s stall.Sight, due bool) {
+	done, end := reach.Read(at.Point.Offset), reach.End
+	if work.Offset <= at.Point.Offset { // only transaction markers follow the point
+		done = max(done, work.Read)
+	}
+	if !told && !work.Idle && !mutant.On("silent-log-has-no-more") {
+		end = stall.Endless
+	}
+	if done >= end {
+		return s, false
+	}
+	s = sourceSight(g, at.Source, done, end)
+	s.Queue, s.Fails = string(g.ID[:])+work.Worker, !work.Reads || !told
+	switch {
+	case work.Worker == "":
+		s.Cause = "no worker reads it"
+	case work.Offset > at.Point.Offset && work.Reads:
+		s.Cause = fmt.Sprintf("worker %s has read to offset %d, but that has not reached shard 0", work.Worker, work.Offset)
+	case work.Stopped != "" || work.Waits != "":
+		s.Cause = fmt.Sprintf("worker %s says: %s", work.Worker, cmp.Or(work.Stopped, work.Waits))
+	default:
+		s.Cause = fmt.Sprintf("worker %s gives no reason", work.Worker)
+	}
+	return s, true
+}
+
+// sourceSight returns a source that is due in a shard. Its workers pause while its origin's state comes from another region.
+func sourceSight(g *shard.Generation, s crdt.Source, done, due int64) stall.Sight {
+	_, chunks, _ := g.Staged(s.Region)
+	return stall.Sight{Part: stall.Part{Work: stall.Work{Generation: g.ID, Kind: stall.Source, Subject: s.Topic}, Source: s},
+		Done: done, Due: due, Steps: int64(chunks)}
+}
+
+// undescribed returns the topics of a job without sources as due, if that is because the log does not answer.
+func (n *notes) undescribed(g *shard.Generation) (list []stall.Sight) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for i, in := range g.Job.Inputs {
+		if n.silent != "" {
+			list = append(list, stall.Sight{Part: stall.Part{Work: stall.Work{Generation: g.ID, Kind: stall.Source, Subject: in.Topic}, Number: uint64(i)},
+				Due: stall.Endless, What: "its partitions are not known", Cause: n.silent})
+		}
+	}
+	return list
+}
+
+// Behind lists the region's sources in which a shard is behind shard 0, whose state is first. Workers go on without a shard that
+// takes no writes, so Due does not see those. It is a pure function.
+func Behind(first, state *shard.State, self crdt.RegionID) (list []stall.Sight) {
+	if !takesRecords(first, self) {
+		return nil
+	}
+	for _, g := range state.Generations() {
+		ahead := first.Generation(g.ID)
+		if ahead == nil {
+			continue
+		}
+		own := g.SourceStates(self)
+		for i, there := range ahead.SourceStates(self) {
+			var here crdt.Point
+			if i < len(own) && own[i].Source == there.Source { // nearly always, and it saves a search for each source
+				here = own[i].Point
+			} else {
+				here, _ = g.Point(there.Source)
+			}
+			if here.Offset < there.Point.Offset && first.Registry().Seal(registry.LogOf(there.Source)) == nil {
+				s := sourceSight(g, there.Source, here.Offset, there.Point.Offset)
+				s.Queue = string(g.ID[:])
+				list = append(list, s)
+			}
+		}
+	}
+	return list
+}

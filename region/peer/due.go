@@ -1,0 +1,87 @@
+package peer
+
+import (
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/region/internal/stall"
+	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/tables"
+)
+
+// Due lists what other regions have reported and the shard lacks. Only their reports and the shard's state decide that. A region
+// that reports nothing may hold anything, so its report is due.
+func (s *Shard) Due() (list []stall.Sight) {
+	st := s.o.Replica.State()
+	for _, p := range s.pullers {
+		if !st.Removed() && s.counts(p.peer.Region) {
+			list = p.due(list, st, time.Now())
+		}
+	}
+	return list
+}
+
+// due appends what is due from the peer.
+func (p *puller) due(list []stall.Sight, st *shard.State, now time.Time) []stall.Sight {
+	p.mu.Lock()
+	told, tips, failed := maps.Clone(p.in.book.told), p.in.book.tips, maps.Clone(p.in.failed)
+	silent, ended := !p.in.connected || now.Sub(p.in.heard) > p.timing.Silence, p.in.ended
+	p.mu.Unlock()
+	region := string(p.peer.Region)
+	for _, g := range st.Generations() {
+		work := stall.Work{Generation: g.ID, Kind: stall.Peer, Subject: region}
+		if silent {
+			list = append(list, stall.Sight{Part: stall.Part{Work: work}, Due: stall.Endless, What: "it does not report what it holds", Cause: ended})
+		}
+		if told[g.ID] == nil {
+			continue
+		}
+		for src, there := range told[g.ID].Frontier {
+			here, _ := g.Point(src)
+			if here.Offset >= there.Offset || st.Seals().Sealed(registry.LogOf(src)) && !st.Seals().Owes(g.ID, src, here.Offset) {
+				continue
+			}
+			_, chunks, _ := g.Staged(src.Region)
+			s := stall.Sight{Part: stall.Part{Work: work, Source: src}, Done: here.Offset, Due: there.Offset, Steps: int64(chunks), Queue: region,
+				Cause: failed[originKey{g.ID, src.Region}]}
+			if p.isStopped(g.ID, src) {
+				s.Cause = "the two regions hold different histories of it"
+			} else if silent && s.Cause == "" {
+				s.Cause = ended
+			}
+			s.Fails = s.Cause != ""
+			list = append(list, s)
+		}
+	}
+	return dueTables(list, st.Tables(), tips, region)
+}
+
+// dueTables appends the histories of tables of which a region has reported more than the shard holds.
+func dueTables(list []stall.Sight, t *tables.State, tips table.Tips, region string) []stall.Sight {
+	chunks := int64(0)
+	if t.Beside != nil {
+		chunks = int64(t.Beside.Chunks)
+	}
+	for actor, there := range tips {
+		if here := t.Tips[actor].Position; !t.Tips.Holds(actor, there, t.Floor) {
+			list = append(list, stall.Sight{Part: stall.Part{Work: stall.Work{Kind: stall.Peer, Subject: region}, Number: uint64(actor)},
+				Done: int64(here), Due: int64(there.Position), Steps: chunks, Queue: region,
+				What: fmt.Sprintf("a history of the tables is at entry %d of %d", here, there.Position)})
+		}
+	}
+	return list
+}
+
+// noteJoin keeps why the last state join of an origin failed; nil forgets it.
+func (p *puller) noteJoin(key originKey, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	gone := func(key originKey, _ string) bool { return p.replica.State().Generation(key.generation) == nil }
+	if delete(p.in.failed, key); err != nil {
+		maps.DeleteFunc(p.in.failed, gone)
+		p.in.failed[key] = "its state was not taken: " + err.Error()
+	}
+}

@@ -1,0 +1,112 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/lists"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/internal/stall"
+	"github.com/watershed-db/watershed/region/workflow"
+)
+
+// stallsWithin bounds the wait for the stalls of other regions.
+const stallsWithin = 1500 * time.Millisecond
+
+// Show implements the service. Each region knows only its own stalls, so the node that the client has called asks the others.
+func (s jobService) Show(ctx context.Context, in *watershedv1.ShowJobRequest) (*watershedv1.ShowJobResponse, error) {
+	if in.GetOwnStalls() {
+		return s.ownStalls(ctx, in.GetName())
+	}
+	if len(metadata.ValueFromIncomingContext(ctx, forwarded)) > 0 || in.GetFromShard() > 0 {
+		return s.show(ctx, in)
+	}
+	elsewhere := make(chan *watershedv1.Job, 1)
+	go func() { elsewhere <- s.stallsElsewhere(ctx, in.GetName()) }()
+	out, err := s.show(ctx, in)
+	if there := <-elsewhere; out.GetJob() != nil {
+		out.Job.Stalls = append(out.Job.Stalls, there.GetStalls()...)
+		out.Job.Warnings = append(out.Job.Warnings, there.GetWarnings()...)
+	}
+	return out, err
+}
+
+// ownStalls answers another region. A job that is not known here has no stalls.
+func (s jobService) ownStalls(ctx context.Context, name string) (*watershedv1.ShowJobResponse, error) {
+	j := &watershedv1.Job{Name: name}
+	if e, known := s.o.Router.State(0).Registry().Job(name); known {
+		ctx, cancel := halfOf(ctx, readWithin)
+		defer cancel()
+		j.Stalls, _, j.Warnings = s.stalls(ctx, e.Generation)
+	}
+	return &watershedv1.ShowJobResponse{Job: j}, nil
+}
+
+// halfOf returns a context that leaves half of a call's time for its answer, and lasts no longer than most.
+func halfOf(ctx context.Context, most time.Duration) (context.Context, context.CancelFunc) {
+	if deadline, ok := ctx.Deadline(); ok {
+		most = min(most, time.Until(deadline)/2)
+	}
+	return context.WithTimeout(ctx, most)
+}
+
+// stalls asks the leaders of all shards what stalls of a generation, and for the errors that its rows wait for. unknown warns
+// of leaders that do not answer.
+func (s *Server) stalls(ctx context.Context, id crdt.GenerationID) (stalls []*watershedv1.Stall, waits, unknown []string) {
+	all := keyspace.Shards(s.o.Router.Shards())
+	answers, _ := s.atLeaders(ctx, id, all, true)
+	var silent []string
+	for _, shardID := range all {
+		answer := answers[shardID]
+		if answer == nil {
+			silent = append(silent, fmt.Sprint(shardID))
+		}
+		if why := answer.GetWaits(); why != "" {
+			waits = append(waits, fmt.Sprintf("rows wait in shard %d: %s", shardID, why))
+		}
+		stalls = append(stalls, answer.GetStalls()...)
+	}
+	if silent != nil {
+		unknown = []string{fmt.Sprintf("work may stall unseen in %s: no leader answers for shards %s", s.o.Region, strings.Join(silent, ", "))}
+	}
+	return stall.Merge(stalls), waits, unknown
+}
+
+// stallsElsewhere returns the stalls of a job in the other regions, and warns of those that do not tell. It leaves out regions
+// that count as unreachable: this region's own stalls name them.
+func (s jobService) stallsElsewhere(ctx context.Context, name string) *watershedv1.Job {
+	first, all := s.o.Router.Replica(0), &watershedv1.Job{}
+	st := first.State()
+	members := st.Members(first.Config())
+	others := lists.Filter(s.o.Others(), func(r config.Region) bool {
+		id := crdt.RegionID(r.Name)
+		return !r.Witness && slices.Contains(members, id) && !slices.Contains(st.Unreachable, id)
+	})
+	ctx, cancel := halfOf(ctx, stallsWithin)
+	defer cancel()
+	in := &watershedv1.ShowJobRequest{Name: name, OwnStalls: true}
+	for i, answer := range workflow.Each(others, workflow.All, func(region config.Region) (out *watershedv1.ShowJobResponse, err error) {
+		err = s.AtRegion(ctx, region.Name, func(ctx context.Context, there grpc.ClientConnInterface) error {
+			out, err = s.client(there).Show(ctx, in)
+			return err
+		})
+		return out, err
+	}) {
+		switch j := answer.Value.GetJob(); {
+		case answer.Err != nil:
+			all.Warnings = append(all.Warnings, fmt.Sprintf("work may stall unseen in %s: %v", others[i].Name, answer.Err))
+		case j.GetGeneration() == nil: // else an older build has shown the whole job
+			all.Stalls, all.Warnings = append(all.Stalls, j.GetStalls()...), append(all.Warnings, j.GetWarnings()...)
+		}
+	}
+	return all
+}
