@@ -66,7 +66,7 @@ func (c *Coordinator) Work(stream regionv1.CoordinatorService_WorkServer) error 
 	if err != nil {
 		return err
 	}
-	name := report.GetWorker()
+	name, inParts := report.GetWorker(), report.GetTakesParts()
 	switch {
 	case report.GetDeployment() != c.o.Deployment:
 		return status.Errorf(codes.PermissionDenied, "this is deployment %s", c.o.Deployment)
@@ -100,7 +100,7 @@ func (c *Coordinator) Work(stream regionv1.CoordinatorService_WorkServer) error 
 			return status.Error(codes.Aborted, "the session is over: the worker has another one, or was presumed dead")
 		}
 		if assignment != nil && assignment.Revision != sent {
-			if err := stream.Send(assignment); err != nil {
+			if err := sendAssignment(stream, assignment, inParts); err != nil {
 				return err
 			}
 			sent = assignment.Revision

@@ -191,7 +191,7 @@ func (l *Link) session(ctx context.Context, address string, report func() []work
 	go receive(streaming, stream, assignments, failed)
 	var revision uint64
 	for {
-		if err := stream.Send(l.encode(revision, report())); err != nil {
+		if err := l.tell(stream, revision, report()); err != nil {
 			return errors.Join(err, ended(assignments, failed))
 		}
 		select {
@@ -222,15 +222,20 @@ func ended(assignments <-chan *regionv1.Assignment, failed <-chan error) error {
 	}
 }
 
-// receive passes on the coordinator's messages until the stream ends.
+// receive passes on the coordinator's assignments, each when all its parts have come, until the stream ends.
 func receive(ctx context.Context, stream grpc.BidiStreamingClient[regionv1.WorkerReport, regionv1.Assignment],
 	assignments chan<- *regionv1.Assignment, failed chan<- error) {
+	var jobs []*regionv1.JobAssignment
 	for {
 		a, err := stream.Recv()
 		if err != nil {
 			failed <- err
 			return
 		}
+		if jobs = append(jobs, a.GetJobs()...); a.GetMore() {
+			continue
+		}
+		a.Jobs, jobs = jobs, nil
 		select {
 		case assignments <- a:
 		case <-ctx.Done():
@@ -240,8 +245,22 @@ func receive(ctx context.Context, stream grpc.BidiStreamingClient[regionv1.Worke
 	}
 }
 
+// reportSources bounds the sources in one message. The coordinator takes each source's report by itself.
+const reportSources = 1 << 10
+
+// tell sends the reports, in one message at least.
+func (l *Link) tell(stream grpc.BidiStreamingClient[regionv1.WorkerReport, regionv1.Assignment], revision uint64, reports []worker.Report) error {
+	for {
+		n := min(len(reports), reportSources)
+		if err := stream.Send(l.encode(revision, reports[:n])); err != nil || n == len(reports) {
+			return err
+		}
+		reports = reports[n:]
+	}
+}
+
 func (l *Link) encode(revision uint64, reports []worker.Report) *regionv1.WorkerReport {
-	m := &regionv1.WorkerReport{Deployment: l.Deployment, Worker: l.Node, Revision: revision, TellsFunctions: l.Functions != nil}
+	m := &regionv1.WorkerReport{Deployment: l.Deployment, Worker: l.Node, Revision: revision, TellsFunctions: l.Functions != nil, TakesParts: true}
 	if l.Functions != nil {
 		for signature, build := range l.Functions() {
 			m.Functions = append(m.Functions, &regionv1.WorkerFunction{Signature: signature, Build: build})

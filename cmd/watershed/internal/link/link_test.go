@@ -2,8 +2,12 @@ package link
 
 import (
 	"errors"
+	"io"
 	"testing"
 
+	"google.golang.org/grpc"
+
+	"github.com/watershed-db/watershed/processor/worker"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 )
 
@@ -16,5 +20,51 @@ func TestEndedBehindAnAssignment(t *testing.T) {
 	}()
 	if err := ended(assignments, failed); !errors.Is(err, broken) {
 		t.Fatalf("got %v", err)
+	}
+}
+
+// fakeStream is a session whose coordinator sends what is queued, and then ends it.
+type fakeStream struct {
+	grpc.ClientStream
+	queued []*regionv1.Assignment
+	sent   []*regionv1.WorkerReport
+}
+
+func (s *fakeStream) Send(r *regionv1.WorkerReport) error {
+	s.sent = append(s.sent, r)
+	return nil
+}
+
+func (s *fakeStream) Recv() (a *regionv1.Assignment, err error) {
+	if len(s.queued) == 0 {
+		return nil, io.EOF
+	}
+	a, s.queued = s.queued[0], s.queued[1:]
+	return a, nil
+}
+
+func TestAnAssignmentCountsWhenAllItsPartsHaveCome(t *testing.T) {
+	one := []*regionv1.JobAssignment{{}}
+	s := &fakeStream{queued: []*regionv1.Assignment{{Jobs: one, More: true}, {Jobs: one, Revision: 1}, {Jobs: one, Revision: 2}, {Jobs: one, More: true}}}
+	assignments := make(chan *regionv1.Assignment, len(s.queued))
+	receive(t.Context(), s, assignments, make(chan error, 1))
+	if len(assignments) != 2 {
+		t.Fatalf("%d assignments", len(assignments))
+	}
+	if first, second := <-assignments, <-assignments; len(first.Jobs) != 2 || first.Revision != 1 || len(second.Jobs) != 1 {
+		t.Errorf("%v, then %v", first, second)
+	}
+}
+
+func TestManySourcesAreReportedInSeveralMessages(t *testing.T) {
+	for sources, messages := range map[int]int{0: 1, reportSources: 1, 2*reportSources + 1: 3} {
+		s, told := &fakeStream{}, 0
+		err := new(Link).tell(s, 1, make([]worker.Report, sources))
+		for _, m := range s.sent {
+			told += len(m.Sources)
+		}
+		if err != nil || len(s.sent) != messages || told != sources {
+			t.Errorf("%d of %d sources in %d messages: %v", told, sources, len(s.sent), err)
+		}
 	}
 }

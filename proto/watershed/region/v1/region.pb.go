@@ -2394,7 +2394,7 @@ type Assignment struct {
 	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	Jobs          []*JobAssignment       `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	LeaseMs       int64                  `protobuf:"varint,3,opt,name=lease_ms,json=leaseMs,proto3" json:"lease_ms,omitempty"`
-	More          bool                   `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"` // the next message continues this assignment; a job of the same generation there adds sources to the last one here
+	More          bool                   `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"` // the next message has further jobs of this assignment; only the last one has revision and lease
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
