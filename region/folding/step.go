@@ -321,7 +321,10 @@ func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, 
 
 // enter logs a batch, and returns what the next one must expect. It returns when all of it is confirmed.
 func (s *stepper) enter(ctx context.Context, batch *foldlog.Batch, expect ownedtable.Expect) (ownedtable.Expect, error) {
-	entries := batch.Entries(s.job)
+	entries, err := batch.Entries(s.job, s.c.Replica.State().Format)
+	if err != nil {
+		return expect, err
+	}
 	for i, op := range entries {
 		op.Expect = expect
 		at, err := s.write(ctx, op, i == len(entries)-1)

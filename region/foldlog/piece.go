@@ -1,6 +1,7 @@
 package foldlog
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/watershed-db/watershed/failover/ownedtable"
@@ -60,9 +61,9 @@ func (v *View) Load(work []*fold.Work, to fold.Progress, limit []byte) (*Batch, 
 
 // Entries returns the entries that log a folded batch. The first one must expect the head that the batch was loaded at,
 // each other one the head of the entry before it. The log may end after any of them: a key's state and its rows count with
-// the same head.
-func (b *Batch) Entries(j *job.Job) []*ownedtable.Op {
-	p := &piece{table: b.table, head: b.head, from: b.head.Numbered, stands: b.to.End == b.head.Done.End}
+// the same head. format is the shard's. Entries fails if the job has too many sources for a head.
+func (b *Batch) Entries(j *job.Job, format uint32) ([]*ownedtable.Op, error) {
+	p := &piece{format: format, table: b.table, head: b.head, from: b.head.Numbered, stands: b.to.End == b.head.Done.End}
 	p.head.Job = j.Name
 	p.whole, p.chunk.End = p.head, p.head.Written
 	for i, w := range b.Work {
@@ -75,15 +76,17 @@ func (b *Batch) Entries(j *job.Job) []*ownedtable.Op {
 		p.key(w, b.before[i], b.to.End, j.Fold.ForgetAfter)
 	}
 	p.end(b.to, b.next)
-	return p.entries
+	return p.entries, p.err
 }
 
 // piece gathers whole keys for one entry. Rows that don't fit go ahead in entries of their own, and count only with that one.
 type piece struct {
 	table   ownedtable.TableID
+	format  uint32
 	entries []*ownedtable.Op
-	whole   Head // after the last piece
-	head    Head // with the keys that are gathered
+	err     error // why a head does not fit
+	whole   Head  // after the last piece
+	head    Head  // with the keys that are gathered
 	sets    []ownedtable.Set
 	size    int
 	chunk   Chunk
@@ -172,5 +175,7 @@ func (p *piece) end(to fold.Progress, next []byte) {
 
 func (p *piece) entry(h *Head, sets []ownedtable.Set) {
 	key := []byte{keyHead}
-	p.entries = append(p.entries, &ownedtable.Op{Kind: ownedtable.Step, Table: p.table, Key: key, Sets: append(sets, ownedtable.Set{Key: key, Value: h.encode()})})
+	value, err := h.value(p.format)
+	p.err = cmp.Or(p.err, err)
+	p.entries = append(p.entries, &ownedtable.Op{Kind: ownedtable.Step, Table: p.table, Key: key, Sets: append(sets, ownedtable.Set{Key: key, Value: value})})
 }

@@ -18,7 +18,7 @@ import (
 //
 //	'c' number (8)      Chunk: rows that wait for the sinks
 //	'd' time (7) key    nothing: a step that passes this time must look at the key
-//	'h'                 Head
+//	'h'                 Head, which may be packed
 //	'k' key             kept: state and timers
 //	's'                 Sent
 const (

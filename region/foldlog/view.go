@@ -46,7 +46,9 @@ func (v *View) get(key []byte, read func(*wire.Reader)) (ownedtable.Expect, erro
 }
 
 func decode(key, value []byte, read func(*wire.Reader)) error {
+	value, err := unpack(value)
 	r := &wire.Reader{B: value}
+	r.Check(err)
 	r.Version(version, ErrRecord)
 	read(r)
 	if err := r.Done(); err != nil {

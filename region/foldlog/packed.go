@@ -1,0 +1,54 @@
+package foldlog
+
+import (
+	"bytes"
+	"compress/flate"
+	"fmt"
+	"io"
+
+	"github.com/watershed-db/watershed/failover/ownedtable"
+)
+
+// PackedFormat is the first format of a shard in which a head may be packed.
+const PackedFormat = 7
+
+const (
+	// packedVersion begins a head that is too large for a row as it is. The rest is its usual encoding, compressed with DEFLATE: a
+	// head names every source twice, and most of that repeats.
+	packedVersion = 2
+	// maxUnpacked bounds a packed head's usual encoding.
+	maxUnpacked = 64 << 20
+)
+
+// value returns the head as a row's value in a shard of a format. It fails if it doesn't fit.
+func (h *Head) value(format uint32) ([]byte, error) {
+	plain := h.encode()
+	if len(plain) <= ownedtable.MaxValue {
+		return plain, nil
+	}
+	advice := "run watershed upgrade"
+	if format >= PackedFormat {
+		packed := bytes.NewBuffer([]byte{packedVersion})
+		w, _ := flate.NewWriter(packed, flate.BestSpeed) // the level is valid, and a buffer takes every write
+		_, _ = w.Write(plain)
+		_ = w.Close()
+		if packed.Len() <= ownedtable.MaxValue && len(plain) <= maxUnpacked {
+			return packed.Bytes(), nil
+		}
+		advice = "divide its topics among several jobs"
+	}
+	sources := len(h.Done.Sources)
+	if h.Open != nil {
+		sources = len(h.Open.Sources)
+	}
+	return nil, fmt.Errorf("the fold's progress in %d sources exceeds the limit of %d MiB: %s", sources, ownedtable.MaxValue>>20, advice)
+}
+
+// unpack returns the usual encoding of a row's value.
+func unpack(value []byte) ([]byte, error) {
+	packed, ok := bytes.CutPrefix(value, []byte{packedVersion})
+	if !ok {
+		return value, nil
+	}
+	return io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(packed)), maxUnpacked))
+}
