@@ -24,6 +24,22 @@ import (
 // sealAtOnce is how many partitions of a topic are sealed at a time.
 const sealAtOnce = 4
 
+// maxSealBytes bounds all seals together, since one command tells them to a shard. It leaves room for those that are under way.
+const maxSealBytes = 14 << 20
+
+// roomForSeal fails if the shards could not be told of another seal.
+func roomForSeal(all []registry.Seal) error {
+	size := 0
+	for _, s := range all {
+		size += len(s.AppendTo(nil))
+	}
+	if size >= maxSealBytes || len(all) >= registry.MaxSources-sealAtOnce {
+		return status.Errorf(codes.ResourceExhausted, "the deployment has %d seals of %d bytes, and the limit is %d seals or %d MiB: "+
+			"delete the jobs that read the log, and apply them anew", len(all), size, registry.MaxSources-sealAtOnce, maxSealBytes>>20)
+	}
+	return nil
+}
+
 // errRuns refuses a source that is healthy.
 var errRuns = status.Error(codes.FailedPrecondition, "it runs; only a source that is stopped is sealed")
 
@@ -178,6 +194,9 @@ func (w *Runner) seal(ctx context.Context, log crdt.Source, in *watershedv1.Seal
 			"finished: --lost has %[1]s stop as well, then say with --from where the log goes on", log.Region, w.Region)
 	case err != nil && in.From != nil:
 		return nil, status.Errorf(codes.InvalidArgument, "region %s says where its log goes on, when it answers", log.Region)
+	}
+	if err := roomForSeal(reg.Seals()); err != nil { // before any shard promises what only a seal ends
+		return nil, err
 	}
 	seal, err := w.agree(ctx, w.Holders(), log, in.GetLeaveCopies())
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/router"
 )
 
@@ -19,5 +20,16 @@ func TestALongListOfConflictsIsCutAndSaysSo(t *testing.T) {
 	out := cutConflicts(&watershedv1.ConflictsResponse{Conflicts: slices.Repeat(one, 2000)})
 	if n := proto.Size(out); n > router.MaxMessage || len(out.Conflicts) < 1000 || !out.More {
 		t.Errorf("%d conflicts of %d bytes are left; more: %t", len(out.Conflicts), n, out.More)
+	}
+}
+
+func TestASealThatShardsCouldNotBeToldIsRefused(t *testing.T) {
+	seal := []registry.Seal{{Ends: make([]registry.SealedAt, 1000)}}
+	fit := maxSealBytes / len(seal[0].AppendTo(nil))
+	if err := roomForSeal(slices.Repeat(seal, fit)); err != nil {
+		t.Error(err)
+	}
+	if err := roomForSeal(slices.Repeat(seal, fit+1)); err == nil || !strings.Contains(err.Error(), "14 MiB") {
+		t.Errorf("beyond the limit: %v", err)
 	}
 }
