@@ -177,12 +177,6 @@ func TestListsComeInPages(t *testing.T) {
 			t.Errorf("region %s has the sources of %q %s", r.GetRegion(), got, r.GetNote())
 		}
 	}
-	regions[0].table(0, "name: t1\ntype: counter\n")
-	regions[0].table(0, "name: t2\ntype: counter\n")
-	tables, err := watershedv1.NewTableServiceClient(regions[0].conn(0)).List(t.Context(), &watershedv1.ListTablesRequest{After: new("t1")})
-	if got := lists.Map(tables.GetTables(), (*watershedv1.Table).GetName); err != nil || !slices.Equal(got, []string{"t2"}) {
-		t.Errorf("tables after t1: %q: %v", got, err)
-	}
 }
 
 // The regions tell where their shards stand in pages. If one were left out, the seal could not say that every shard has all records.

@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 
-	"github.com/watershed-db/watershed/keyspace/lists"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -22,11 +21,8 @@ func (c *Client) ApplyTable(ctx context.Context, name string, file []byte) (*wat
 
 // ListTables returns all tables by name, without their files.
 func (c *Client) ListTables(ctx context.Context) ([]*watershedv1.Table, error) {
-	return lists.Paged((*watershedv1.Table).GetName, func(after string) ([]*watershedv1.Table, bool, error) {
-		in := &watershedv1.ListTablesRequest{After: &after}
-		out, err := ask(ctx, c, quick, watershedv1.NewTableServiceClient, watershedv1.TableServiceClient.List, in)
-		return out.GetTables(), out.GetMore(), err
-	})
+	out, err := ask(ctx, c, quick, watershedv1.NewTableServiceClient, watershedv1.TableServiceClient.List, &watershedv1.ListTablesRequest{})
+	return out.GetTables(), err
 }
 
 // ShowTable returns one table. One that does not exist is NOT_FOUND.

@@ -87,24 +87,15 @@ func (s tableService) Drop(ctx context.Context, in *watershedv1.DropTableRequest
 }
 
 // List implements the service.
-func (s tableService) List(ctx context.Context, in *watershedv1.ListTablesRequest) (*watershedv1.ListTablesResponse, error) {
+func (s tableService) List(ctx context.Context, _ *watershedv1.ListTablesRequest) (*watershedv1.ListTablesResponse, error) {
 	if err := s.knowsAll(ctx, "which tables there are"); err != nil {
 		return nil, err
 	}
 	out := &watershedv1.ListTablesResponse{}
-	var size page
 	for _, e := range s.o.Router.State(0).Registry().Tables() {
-		if e.Name <= in.GetAfter() {
-			continue
-		}
-		if in.After != nil && size.full() {
-			out.More = true
-			break
-		}
 		t := toTable(e)
 		t.File = nil
 		out.Tables = append(out.Tables, t)
-		size.add(t)
 	}
 	return out, nil
 }

@@ -338,9 +338,7 @@ func (x *Table) GetFile() []byte {
 }
 
 type ListTablesRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// If set, the answer is a page of about 1 MiB that begins after this name; "" for the first. Older builds list all.
-	After         *string `protobuf:"bytes,1,opt,name=after,proto3,oneof" json:"after,omitempty"`
+	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -375,17 +373,9 @@ func (*ListTablesRequest) Descriptor() ([]byte, []int) {
 	return file_watershed_v1_table_proto_rawDescGZIP(), []int{5}
 }
 
-func (x *ListTablesRequest) GetAfter() string {
-	if x != nil && x.After != nil {
-		return *x.After
-	}
-	return ""
-}
-
 type ListTablesResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Tables        []*Table               `protobuf:"bytes,1,rep,name=tables,proto3" json:"tables,omitempty"` // by name
-	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`    // another page follows
+	Tables        []*Table               `protobuf:"bytes,1,rep,name=tables,proto3" json:"tables,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -425,13 +415,6 @@ func (x *ListTablesResponse) GetTables() []*Table {
 		return x.Tables
 	}
 	return nil
-}
-
-func (x *ListTablesResponse) GetMore() bool {
-	if x != nil {
-		return x.More
-	}
-	return false
 }
 
 type ShowTableRequest struct {
@@ -646,13 +629,10 @@ const file_watershed_v1_table_proto_rawDesc = "" +
 	"durability\x12\x15\n" +
 	"\x06ttl_ms\x18\x05 \x01(\x03R\x05ttlMs\x12\x1b\n" +
 	"\tmax_bytes\x18\x06 \x01(\rR\bmaxBytes\x12\x12\n" +
-	"\x04file\x18\a \x01(\fR\x04file\"8\n" +
-	"\x11ListTablesRequest\x12\x19\n" +
-	"\x05after\x18\x01 \x01(\tH\x00R\x05after\x88\x01\x01B\b\n" +
-	"\x06_after\"U\n" +
+	"\x04file\x18\a \x01(\fR\x04file\"\x13\n" +
+	"\x11ListTablesRequest\"A\n" +
 	"\x12ListTablesResponse\x12+\n" +
-	"\x06tables\x18\x01 \x03(\v2\x13.watershed.v1.TableR\x06tables\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"&\n" +
+	"\x06tables\x18\x01 \x03(\v2\x13.watershed.v1.TableR\x06tables\"&\n" +
 	"\x10ShowTableRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\">\n" +
 	"\x11ShowTableResponse\x12)\n" +
@@ -721,7 +701,6 @@ func file_watershed_v1_table_proto_init() {
 	if File_watershed_v1_table_proto != nil {
 		return
 	}
-	file_watershed_v1_table_proto_msgTypes[5].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
