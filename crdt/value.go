@@ -65,6 +65,13 @@ func Raw(s string) Value { return Value{kind: KindRaw, text: s} }
 // Big returns an integer beyond 64 bits by its canonical decimal digits, with a minus sign where negative.
 func Big(digits string) Value { return Value{kind: KindBig, text: digits} }
 
+// Unusable stands for a field that holds no value, and says what it holds instead, such as "an object". It is of KindBig,
+// which no key and no argument takes.
+func Unusable(what string) Value { return Value{kind: KindBig, bits: 1, text: what} }
+
+// IsUnusable reports whether v was made by Unusable. Then Text says what the field holds.
+func (v Value) IsUnusable() bool { return v.kind == KindBig && v.bits == 1 }
+
 // Kind reports what v holds.
 func (v Value) Kind() Kind { return v.kind }
 

@@ -53,7 +53,7 @@ func (k *looker) ask() (reason string) {
 	for i, t := range k.input.Process.Takes {
 		v, err := t.Program.Eval(k.row.Values)
 		if err != nil {
-			return k.blame(err)
+			return err.Error()
 		}
 		k.call.takes[i] = v
 	}

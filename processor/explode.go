@@ -64,7 +64,7 @@ func (k *looker) element(l *look) (passes bool, reason string) {
 	if w := k.input.Where; w != nil {
 		pass, err := w.Eval(k.row.Values)
 		if err != nil {
-			return false, k.blame(err)
+			return false, err.Error()
 		}
 		if pass.Kind() != crdt.KindBool && !pass.IsNull() {
 			return false, notACondition

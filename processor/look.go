@@ -112,7 +112,7 @@ func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 		pass, err := w.Eval(k.row.Values)
 		switch {
 		case err != nil:
-			v.Reason = k.blame(err)
+			v.Reason = err.Error()
 			return v
 		case pass.Kind() != crdt.KindBool && !pass.IsNull():
 			v.Reason = notACondition
@@ -168,7 +168,7 @@ func (k *looker) eventTime() (int64, error) {
 	switch {
 	case err == nil:
 	case k.row.States[f] == decode.Unusable:
-		err = fmt.Errorf("the time field %s holds no value", k.input.Fields[f].Name)
+		err = fmt.Errorf("the time field %s holds %s", k.input.Fields[f].Name, k.row.Values[f].Text())
 	case v.IsNull():
 		err = fmt.Errorf("the time field %s is null", k.input.Fields[f].Name)
 	default:
@@ -206,7 +206,7 @@ func (k *looker) key(l *look) (reason string) {
 		}
 		v, err := p.Eval(k.row.Values)
 		if err != nil {
-			return k.blame(err)
+			return err.Error()
 		}
 		key = v.AppendKey(key)
 	}
@@ -241,19 +241,9 @@ func (k *looker) arguments(l *look) (reason string) {
 			}
 		}
 		if err != nil {
-			return k.blame(err)
+			return err.Error()
 		}
 		l.args[i], l.taken = v, i+1
 	}
 	return ""
-}
-
-// blame returns why an expression failed: a field that holds no value is a better explanation than the error it caused.
-func (k *looker) blame(err error) string {
-	for i, s := range k.row.States {
-		if s == decode.Unusable {
-			return fmt.Sprintf("%v (%s holds no value)", err, k.input.Fields[i].Name)
-		}
-	}
-	return err.Error()
 }

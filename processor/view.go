@@ -3,6 +3,7 @@ package processor
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -36,7 +37,7 @@ type side struct {
 }
 
 var (
-	errOversized = errors.New("the record is too long")
+	errOversized = fmt.Errorf("the record is too long: more than %d MiB", decode.MaxRecord>>20)
 	// errNoRow is returned for a valid record that holds no row for the job.
 	errNoRow = errors.New("no row")
 )
@@ -135,7 +136,7 @@ func (k *looker) see(r *log.Record, l *look) error {
 	if l.written = (crdt.Hash{}); r.Oversized {
 		return errOversized
 	}
-	if v.input.Envelope != job.NoEnvelope && r.Value == nil {
+	if v.input.Envelope != job.NoEnvelope && (r.Value == nil || v.input.SpelledTombstones && isTombstone(r.Value)) {
 		return errNoRow // the tombstone that follows a delete
 	}
 	first := v.sides[0][0]
@@ -160,6 +161,12 @@ func (k *looker) see(r *log.Record, l *look) error {
 	}
 	return nil
 }
+
+// tombstone matches a tombstone in JSON: as console consumers print it, and as Connect's converter writes it with schemas enabled.
+var tombstone = regexp.MustCompile(`^\s*(null|\{\s*("schema"\s*:\s*null\s*,\s*"payload"|"payload"\s*:\s*null\s*,\s*"schema")\s*:\s*null\s*\})\s*$`)
+
+// isTombstone looks only at short values, so that the pattern costs a change event nothing.
+func isTombstone(value []byte) bool { return len(value) <= 48 && tombstone.Match(value) }
 
 func (v *view) read(s *side, value []byte) error {
 	v.last = s

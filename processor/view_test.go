@@ -61,7 +61,8 @@ func TestWhatARecordHasBesidesItsValue(t *testing.T) {
 		{json, "$partition * 100 + $offset", `{}`, `77 310`},
 		{json, `$headers["a.b"]`, `{}`, `77 "new"`},
 		{json, `$headers.none`, `{}`, `77 null`},
-		{json, `$headers.raw`, `{}`, `invalid $headers.raw: an integer beyond 64 bits at character 1 ($headers.raw holds no value)`},
+		{json, `$headers.raw`, `{}`, `invalid $headers.raw: the field holds bytes that are not UTF-8, which can't be used here, at character 1`},
+		{json, `a != null`, `{"a":{}}`, `invalid sources[0].aggregates.v: a holds an object, which can't be used here, at character 7`},
 		{json, "$key", `{"$key":"member","$timestamp":"1970-01-01T00:00:01Z"}`, `1000 "member"`},
 		{csv, "n + $timestamp", `1`, `77 78`},
 	} {
@@ -98,6 +99,9 @@ func TestDebezium(t *testing.T) {
 	plain, deletes := viewer(t, members, "n", nil), viewer(t, members+"-with-deletes", "n + ($envelope.before.n ?? 0)", nil)
 	for _, c := range [][3]string{
 		{`{"op":"c","after":{"n":1},"before":null,"ts_ms":5}`, "5 1", "5 1"},
+		{`null`, "filtered", "filtered"},
+		{`{"schema":null,"payload":null}`, "filtered", "filtered"},
+		{`{ "payload": null, "schema": null }`, "filtered", "filtered"},
 		{`{"op":"d","after":null,"before":{"n":2},"ts_ms":5}`, "filtered", "5 4"},
 		{`{"schema":{},"payload":{"op":"u","after":{"n":3},"before":{"n":10},"ts_ms":5}}`, "5 3", "5 13"},
 		{`{"schema":{},"payload":{"op":"d","before":{"n":4},"ts_ms":5}}`, "filtered", "5 8"},

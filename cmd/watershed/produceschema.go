@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -59,11 +60,11 @@ func (o *encodeOptions) open(ctx context.Context, path, topic string) (produced,
 		return nil, err
 	}
 	defer catalogs.Close()
-	container := filepath.Ext(path) == ".avro"
+	container := strings.EqualFold(filepath.Ext(path), ".avro")
 	switch {
 	case container && o.schema != "":
 		return nil, usagef("--schema with %s: an Avro file has its own", path)
-	case o.message != "" && filepath.Ext(o.schema) != ".proto":
+	case o.message != "" && !strings.EqualFold(filepath.Ext(o.schema), ".proto"):
 		return nil, usagef("--message needs --schema FILE.proto")
 	case o.schema == "" && !container && len(catalogs) > 0:
 		return nil, usagef("--schema-registry needs --schema, or a file whose name ends in .avro")
@@ -96,7 +97,7 @@ func (o *encodeOptions) open(ctx context.Context, path, topic string) (produced,
 
 func (o *encodeOptions) openJSON(path string) (*dump.Reader, []int, error) {
 	format := schema.Avro
-	if filepath.Ext(o.schema) == ".proto" {
+	if strings.EqualFold(filepath.Ext(o.schema), ".proto") {
 		format = schema.Protobuf
 	}
 	s, err := job.ReadSchema(format, filepath.Base(o.schema), dump.Beside(o.schema))

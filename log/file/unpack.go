@@ -101,9 +101,9 @@ func (c *closers) Close() (err error) {
 func uncompress(path string, magic []byte, whole io.Reader) (io.Reader, io.Closer, error) {
 	var open func(io.Reader) (io.Reader, func(), error)
 	switch {
-	case strings.HasSuffix(path, ".gz"), bytes.HasPrefix(magic, []byte("\x1f\x8b")):
+	case strings.HasSuffix(strings.ToLower(path), ".gz"), bytes.HasPrefix(magic, []byte("\x1f\x8b")):
 		open = openGzip
-	case strings.HasSuffix(path, ".zst"), bytes.HasPrefix(magic, []byte("\x28\xb5\x2f\xfd")):
+	case strings.HasSuffix(strings.ToLower(path), ".zst"), bytes.HasPrefix(magic, []byte("\x28\xb5\x2f\xfd")):
 		open = openZstd
 	default:
 		return whole, nil, nil
@@ -147,6 +147,8 @@ func (u unpacked) Read(p []byte) (int, error) {
 		return n, err
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return n, ErrTruncated
+	case errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded):
+		return n, fmt.Errorf("unpack: %w: at most %d MiB are allowed; unpack the file first (zstd -d --long=31)", err, maxFrame>>20)
 	}
 	return n, fmt.Errorf("unpack: %w", err)
 }

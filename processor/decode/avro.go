@@ -64,8 +64,12 @@ func (s *scan) next(left *int64) bool {
 
 // step accounts for one value, and reports whether to read it.
 func (s *scan) step(depth int) bool {
-	if s.steps--; s.steps < 0 || depth > maxDepth {
-		s.broken("too many values, or nested too deep")
+	s.steps--
+	switch {
+	case depth > maxDepth:
+		s.broken(tooDeep)
+	case s.steps < 0:
+		s.broken("too many values for a record of this size")
 	}
 	return s.err == nil
 }
@@ -117,7 +121,7 @@ func (s *scan) avro(p *avroPlan, depth int) {
 		s.fail(p.misfit)
 	case kind < schema.Record && p.want.Slot < 0, kind == schema.Array && p.parts == nil:
 		if s.skip(p.writer, depth); p.want.Slot >= 0 {
-			s.row.spoil(p.want.Slot)
+			s.row.spoil(p.want.Slot, holdsOf(kind))
 		}
 	case !s.step(depth):
 	case kind < schema.Record:
@@ -135,7 +139,7 @@ func (s *scan) avro(p *avroPlan, depth int) {
 		}
 	default:
 		if p.want.Slot >= 0 {
-			s.row.spoil(p.want.Slot)
+			s.row.spoil(p.want.Slot, holdsOf(kind))
 		}
 		if kind == schema.Map {
 			s.avroMap(p, depth)
@@ -244,10 +248,12 @@ func (s *scan) octets(p *avroPlan, slot int, b []byte) {
 // maxDecimal bounds the bytes of a decimal that is a value: 154 digits.
 const maxDecimal = 64
 
+var badDecimal = fmt.Sprintf("a decimal without digits, or of more than %d bytes", maxDecimal)
+
 // decimal sets a field to what JSON makes of the same digits: an integer without places, else the nearest float.
 func (s *scan) decimal(slot int, b []byte, scale int) {
 	if len(b) == 0 || len(b) > maxDecimal {
-		s.row.spoil(slot)
+		s.row.spoil(slot, badDecimal)
 		return
 	}
 	for len(b) > 1 && b[0] == byte(int8(b[1])>>7) { // only repeats the sign

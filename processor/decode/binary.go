@@ -257,7 +257,7 @@ func (s *scan) little(n uint64) (v uint64) {
 
 func (s *scan) float(slot int, f float64) {
 	if math.IsNaN(f) || math.IsInf(f, 0) {
-		s.row.spoil(slot)
+		s.row.spoil(slot, notFinite)
 		return
 	}
 	s.row.set(slot, crdt.Float(f))
@@ -265,7 +265,7 @@ func (s *scan) float(slot int, f float64) {
 
 func (s *scan) text(slot int, b []byte) {
 	if !utf8.Valid(b) {
-		s.row.spoil(slot)
+		s.row.spoil(slot, notText)
 		return
 	}
 	s.row.set(slot, crdt.Text(borrow(b)))
@@ -281,4 +281,17 @@ func (s *scan) bytes(slot int, b []byte) { s.made(slot, base64.StdEncoding.Appen
 
 func (s *scan) instant(slot int, ms int64) {
 	s.row.Values[slot], s.row.States[slot] = crdt.Int(ms), Instant
+}
+
+// holdsOf says what a field of a kind holds that is no value.
+func holdsOf(kind schema.Kind) string {
+	switch kind {
+	case schema.Array:
+		return anArray
+	case schema.Map:
+		return "a map"
+	case schema.Record:
+		return anObject
+	}
+	return "a value of a type that is not known"
 }

@@ -89,7 +89,7 @@ func (d *CSV) Decode(record []byte, row *Row) error {
 			if v, ok := d.columns[c].Type.value(text); ok {
 				row.set(slot, v)
 			} else {
-				row.spoil(slot)
+				row.spoil(slot, mistyped)
 			}
 		}
 		i = next

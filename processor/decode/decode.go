@@ -28,12 +28,17 @@ const (
 	List                  // there is, with the array whose elements are in Row.Items
 )
 
-// unusable represents an object, an array, a number that no float64 can hold, or a CSV field that is not of its column's
-// type: a number without digits, which no key, no argument and no expression takes.
-var unusable = crdt.Big("")
+// What an Unusable field holds, for messages.
+const (
+	anObject  = "an object"
+	anArray   = "an array"
+	notFinite = "NaN or infinity"
+	notText   = "bytes that are not UTF-8"
+	mistyped  = "a text that is not of its column's type"
+)
 
-// NoValue returns the row's value if the state is Unusable.
-func NoValue() crdt.Value { return unusable }
+// NoValue returns the value of an Unusable field that holds bytes.
+func NoValue() crdt.Value { return crdt.Unusable(notText) }
 
 // Row holds the wanted fields of one record, by their index among the wanted fields. Texts may share the record's bytes
 // and the decoder's scratch space: they are valid until either is used again.
@@ -65,8 +70,8 @@ type Decoder interface {
 	Decode(record []byte, row *Row) error
 }
 
-func (r *Row) spoil(i int) {
-	r.Values[i], r.States[i] = unusable, Unusable
+func (r *Row) spoil(i int, holds string) {
+	r.Values[i], r.States[i] = crdt.Unusable(holds), Unusable
 }
 
 func malformed(at int, what string) error {

@@ -150,7 +150,7 @@ func (d *Delimited) take(column, slot int, text []byte, row *Row) {
 	if v, ok := d.value(d.columns[column].Type, text); ok {
 		row.set(slot, v)
 	} else {
-		row.spoil(slot)
+		row.spoil(slot, mistyped)
 	}
 }
 

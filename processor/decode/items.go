@@ -64,14 +64,14 @@ func (r *Row) drop(slots []int) {
 
 // list notes that a field is the array whose elements are wanted.
 func (r *Row) list(slot int) {
-	r.Values[slot], r.States[slot] = unusable, List
+	r.Values[slot], r.States[slot] = crdt.Unusable(anArray), List
 	r.Items.Clear()
 }
 
 // items is array for the one whose elements are wanted.
 func (d *JSON) items(b []byte, i int, n *node, depth int) int {
 	if depth > maxDepth {
-		return d.fail(i, "nested too deep")
+		return d.fail(i, tooDeep)
 	}
 	d.row.list(n.slot)
 	if i = skipSpace(b, i); i < len(b) && b[i] == ']' {

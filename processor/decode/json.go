@@ -15,6 +15,8 @@ import (
 // maxDepth bounds how deep objects and arrays may nest.
 const maxDepth = 1000
 
+var tooDeep = fmt.Sprintf("nested too deep (more than %d levels)", maxDepth)
+
 // manyNames is the number of members from which an object's names are looked up in a map instead of by scanning.
 const manyNames = 64
 
@@ -155,7 +157,7 @@ func skipSpace(b []byte, i int) int {
 // object scans the object whose brace is before i; n is nil if nothing in it is wanted.
 func (d *JSON) object(b []byte, i int, n *node, depth int) int {
 	if depth > maxDepth {
-		return d.fail(i, "nested too deep")
+		return d.fail(i, tooDeep)
 	}
 	if i = skipSpace(b, i); i < len(b) && b[i] == '}' {
 		return i + 1
@@ -337,7 +339,7 @@ func (d *JSON) value(b []byte, i int, n *node, depth int) int {
 		return end + 1
 	case '{':
 		if n != nil && n.slot >= 0 {
-			d.row.spoil(n.slot)
+			d.row.spoil(n.slot, anObject)
 		}
 		return d.object(b, i+1, n, depth+1)
 	case '[':
@@ -345,7 +347,7 @@ func (d *JSON) value(b []byte, i int, n *node, depth int) int {
 			return d.items(b, i+1, n, depth+1)
 		}
 		if n != nil {
-			d.row.spoil(n.slot)
+			d.row.spoil(n.slot, anArray)
 		}
 		return d.array(b, i+1, depth+1)
 	case 't':
@@ -363,7 +365,7 @@ func (d *JSON) value(b []byte, i int, n *node, depth int) int {
 
 func (d *JSON) array(b []byte, i, depth int) int {
 	if depth > maxDepth {
-		return d.fail(i, "nested too deep")
+		return d.fail(i, tooDeep)
 	}
 	if i = skipSpace(b, i); i < len(b) && b[i] == ']' {
 		return i + 1

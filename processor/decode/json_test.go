@@ -246,10 +246,10 @@ func slowValue(d *jsontext.Decoder, path string, fields map[string]field, member
 		f.value = crdt.Text(tok.String())
 	case '0':
 		if f.value, err = slowNumber(tok.String()); err != nil {
-			f = field{unusable, Unusable}
+			f = field{crdt.Unusable("a number beyond the range of a float"), Unusable}
 		}
 	case '{', '[':
-		f = field{unusable, Unusable}
+		f = field{crdt.Unusable(map[byte]string{'{': anObject, '[': anArray}[byte(tok.Kind())]), Unusable}
 		for end := tok.Kind() + 2; d.PeekKind() != end; {
 			sub := ""
 			if tok.Kind() == '{' {

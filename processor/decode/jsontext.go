@@ -176,7 +176,7 @@ func (d *JSON) number(b []byte, i int, n *node) int {
 	if f, ok := float(b[start:i], mantissa, count+places, places, exponent); ok {
 		d.row.set(n.slot, crdt.Float(f))
 	} else {
-		d.row.spoil(n.slot)
+		d.row.spoil(n.slot, "a number beyond the range of a float")
 	}
 	return i
 }

@@ -31,7 +31,7 @@ func (s *scan) unset(f *protoField) {
 	case f.item != nil:
 		s.row.list(slot)
 	case f.kind == schema.Array || f.kind == schema.Map || f.kind == schema.Unknown:
-		s.row.spoil(slot)
+		s.row.spoil(slot, holdsOf(f.kind))
 	case f.optional || f.kind == schema.Record:
 		s.row.set(slot, crdt.Null())
 	case f.kind == schema.String || f.kind == schema.Bytes:
@@ -153,7 +153,7 @@ func (s *scan) repeated(item *protoField, number int32, wire protowire.Type) {
 func (s *scan) nested(f *protoField, end int) {
 	if !f.message.entered {
 		if f.want.Slot >= 0 {
-			s.row.spoil(f.want.Slot)
+			s.row.spoil(f.want.Slot, anObject)
 		}
 		s.enter(f.message)
 	}
@@ -173,7 +173,7 @@ func (s *scan) nested(f *protoField, end int) {
 	if seconds, nanos := parts[1], parts[2]; seconds >= minEventTime/1000 && seconds <= maxEventTime/1000 && nanos >= 0 && nanos < 1e9 {
 		s.instant(f.want.Slot, seconds*1000+nanos/1e6)
 	} else {
-		s.row.spoil(f.want.Slot)
+		s.row.spoil(f.want.Slot, "a time out of range")
 	}
 }
 

@@ -39,7 +39,7 @@ type Reader struct {
 	err    error
 }
 
-var jsonName = regexp.MustCompile(`\.(json|jsonl|ndjson)(\.gz|\.zst)?$`)
+var jsonName = regexp.MustCompile(`(?i)\.(json|jsonl|ndjson)(\.gz|\.zst)?$`)
 
 // IsJSON reports whether the name of a file says that it holds JSON. The contents can't tell: a brace is also a valid
 // length prefix.

@@ -3,11 +3,13 @@ package encode
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"reflect"
 	"strings"
 
 	"github.com/bufbuild/protocompile"
@@ -53,8 +55,34 @@ func FromJSON(s *schema.Schema, t *schema.Type) (func(b, object []byte) ([]byte,
 				return b, err
 			}
 		}
-		return compiled.AppendEncode(b, v)
+		b, err := compiled.AppendEncode(b, v)
+		return b, inJSONTerms(err)
 	}, nil
+}
+
+// jsonTerms names the Go types that hold JSON's values.
+var jsonTerms = map[reflect.Type]string{
+	reflect.TypeFor[map[string]any](): "an object", reflect.TypeFor[[]any](): "an array", reflect.TypeFor[string](): "a text",
+	reflect.TypeFor[json.Number](): "a number", reflect.TypeFor[bool](): "true or false",
+}
+
+// inJSONTerms says why a value does not fit its schema. The library's message names the types of Go.
+func inJSONTerms(err error) error {
+	e, ok := errors.AsType[*avro.SemanticError](err)
+	if !ok {
+		return err
+	}
+	where, is := "the value", cmp.Or(jsonTerms[e.GoType], "a value")
+	if e.Field != "" {
+		where = fmt.Sprintf("field %.200s", e.Field)
+	}
+	switch {
+	case e.Err != nil && strings.Contains(e.Err.Error(), "invalid nil"):
+		return fmt.Errorf("%s is null, which its type does not allow: give it a value, or make its type a union with null", where)
+	case e.Err != nil:
+		return fmt.Errorf("%s does not fit its type: %w", where, e.Err)
+	}
+	return fmt.Errorf("%s is %s, which does not fit the type %s", where, is, e.AvroType)
 }
 
 // Descriptor returns the library's form of a Protobuf message. Unlike reading, it needs every file that the schema imports, except those of

@@ -23,6 +23,7 @@ var builtins = []struct {
 	{"aggregate.stddev", 1, 1},
 	{"aggregate.sum", 1, 1},
 	{"envelope", 1, 5},
+	{"envelope", 2, 7},
 	{"explode", 1, 5},
 	{"expression", 1, 1},
 	{"expression", 2, 2},

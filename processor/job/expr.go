@@ -53,6 +53,11 @@ func (e *EvalError) of(values ...crdt.Value) *EvalError {
 	return e
 }
 
+// unusable returns an error at the same place for a field that holds no value.
+func (e *EvalError) unusable(name string, v crdt.Value) *EvalError {
+	return &EvalError{Where: e.Where, At: e.At, Reason: name + " holds " + v.Text() + ", which can't be used here,"}
+}
+
 // Unwrap returns ErrEval.
 func (e *EvalError) Unwrap() error { return ErrEval }
 
@@ -362,13 +367,17 @@ func (c *compiler) field(n ast.Node, path []string) node {
 	c.fields = append(c.fields, slot)
 	out := fieldNode(slot, path, t)
 	out.texts = c.s.untyped(path)
-	tooBig := c.fault(n, "%s is an integer too big for a float", strings.Join(path, "."))
+	name := strings.Join(path, ".")
+	tooBig := c.fault(n, "%s is an integer too big for a float", name)
 	out.eval = func(rec []crdt.Value) (crdt.Value, error) {
 		v := rec[slot]
-		if v.Kind() == crdt.KindBig {
-			return bigToFloat(v, tooBig)
+		switch {
+		case v.Kind() != crdt.KindBig:
+			return v, nil
+		case v.IsUnusable():
+			return crdt.Value{}, tooBig.unusable(name, v)
 		}
-		return v, nil
+		return bigToFloat(v, tooBig)
 	}
 	if out.texts != nil && !c.s.record && c.v.of("expression") > 1 { // the row has kept the text, and not that it had no type
 		member, notation := out.eval, *out.texts
@@ -406,10 +415,13 @@ func (s *scope) bareField(slot int, path []string) evalFn {
 	tooBig := &EvalError{Where: strings.Join(path, "."), At: 1, Reason: "an integer beyond 64 bits"}
 	return func(rec []crdt.Value) (crdt.Value, error) {
 		v := rec[slot]
-		if v.Kind() == crdt.KindBig {
-			return crdt.Value{}, tooBig
+		switch {
+		case v.Kind() != crdt.KindBig:
+			return v, nil
+		case v.IsUnusable():
+			return crdt.Value{}, tooBig.unusable("the field", v)
 		}
-		return v, nil
+		return crdt.Value{}, tooBig
 	}
 }
 

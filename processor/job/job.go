@@ -66,7 +66,9 @@ type Input struct {
 
 	Encoding *Encoding // of Avro and Protobuf; else nil
 	Envelope Envelope
-	Explode  string // the array, Fields[0], whose elements count one by one; "" without
+	// SpelledTombstones says that `null` and {"schema":null,"payload":null} are tombstones: in JSON, from version 2 of envelopes on.
+	SpelledTombstones bool
+	Explode           string // the array, Fields[0], whose elements count one by one; "" without
 
 	// Fields are the members that anything below uses, each once. A decoded record is a []crdt.Value with a value for each
 	// of them; an absent one is null, and is distinguished from null where KeyFields and Time need it.

@@ -170,6 +170,7 @@ func (p *parser) unwrap(m map[string]strict.Pair, what string, in *Input, s *sco
 	if e := m["envelope"]; e.Given() {
 		name, _ := p.Choice(e.Value, what+".envelope", envelopeNames[1:]...)
 		in.Envelope = Envelope(max(0, slices.Index(envelopeNames, name)))
+		in.SpelledTombstones = in.Format == JSON && p.job.versions.of("envelope") > 1
 		if _, problem := in.typeOf(Field{Name: envelopePrefix + OpPath[0]}); problem != "" && in.Envelope != NoEnvelope {
 			p.Fail(e.Value, "the schema of the whole envelope", "%s.envelope: %s", what, problem)
 		}

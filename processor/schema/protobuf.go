@@ -3,6 +3,7 @@ package schema
 import (
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"maps"
 	"strings"
 
@@ -31,7 +32,7 @@ func parseProtobufFile(f File) (*descriptorpb.FileDescriptorProto, error) {
 			open--
 		}
 		if open > maxNesting {
-			return nil, errors.New(f.Name + ": nested too deep")
+			return nil, fmt.Errorf("%s: nested too deep (more than %d levels)", f.Name, maxNesting)
 		}
 	}
 	handler := reporter.NewHandler(nil)
