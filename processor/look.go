@@ -237,7 +237,7 @@ func (k *looker) arguments(l *look) (reason string) {
 		v, err := p.Eval(k.row.Values)
 		if err == nil {
 			if v, err = crdt.Check(op, v); err != nil {
-				err = fmt.Errorf("%s: %w", p, err)
+				err = fmt.Errorf("%.*s: %w", job.MaxExpressionBytes, p, err)
 			}
 		}
 		if err != nil {

@@ -19,6 +19,8 @@ type Reader struct {
 	File  string   // its name, which prefixes every message
 	Lines [][]rune // of the file, set by Document
 	Errs  ErrorList
+
+	Aliased bool // the file has aliases or merge keys, which Document has resolved
 }
 
 // Pair is a member of a mapping. The zero Pair stands for a member that is not there.
@@ -78,6 +80,9 @@ func (r *Reader) AnyDocument(src []byte, thing, expected string) (root *yaml.Nod
 		r.syntax(err)
 		return nil
 	}
+	if !r.expand(&doc) {
+		return nil
+	}
 	return doc.Content[0]
 }
 
@@ -129,8 +134,6 @@ func KindOf(n *yaml.Node) string {
 		return "a mapping"
 	case n.Kind == yaml.SequenceNode:
 		return "a list"
-	case n.Kind == yaml.AliasNode:
-		return "an alias"
 	}
 	switch n.ShortTag() {
 	case "!!null":
@@ -166,7 +169,7 @@ func (r *Reader) Pairs(n *yaml.Node, what, expected string) []Pair {
 	seen := make(map[string]*yaml.Node, len(n.Content)/2)
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		k, v := n.Content[i], n.Content[i+1]
-		if k.Kind != yaml.ScalarNode || k.ShortTag() == "!!null" || k.ShortTag() == "!!merge" {
+		if k.Kind != yaml.ScalarNode || k.ShortTag() == "!!null" {
 			r.Fail(k, "a name", "a member of %s is named by %s", what, KindOf(k))
 			continue
 		}

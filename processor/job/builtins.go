@@ -59,6 +59,8 @@ var builtins = []struct {
 	{"sink.postgres", 1, 5},
 	{"sink.session", 1, 5},
 	{"sink.webhook", 1, 5},
+	{"syntax.aliases", 1, 7},
+	{"syntax.lists", 1, 7},
 	{"time", 1, 1},
 	{"time", 2, 2},
 	{"window", 1, 5},

@@ -3,7 +3,6 @@ package job
 import (
 	"strings"
 
-	"github.com/expr-lang/expr/ast"
 	"github.com/watershed-db/watershed/crdt"
 )
 
@@ -223,40 +222,6 @@ func textual(l, r evalFn, test func(string, string) bool, f *EvalError) evalFn {
 		}
 		return crdt.Bool(test(x.Text(), y.Text())), nil
 	}
-}
-
-// in compiles x in [a, b, ...]: a chain of ==.
-func (c *compiler) in(n *ast.BinaryNode) node {
-	x := c.node(n.Left)
-	list, ok := n.Right.(*ast.ArrayNode)
-	if !ok {
-		c.fail(n.Right, `a list such as ["a", "b"]`, "the right of in is no list")
-		return c.broken()
-	}
-	canon := "(in " + x.canon
-	equal := c.equal()
-	items := make([]evalFn, len(list.Nodes))
-	for i, item := range list.Nodes {
-		k := c.node(item)
-		items[i] = k.eval
-		canon += " " + k.canon
-	}
-	return node{typ: boolType, canon: canon + ")", eval: func(rec []crdt.Value) (crdt.Value, error) {
-		v, err := x.eval(rec)
-		if err != nil {
-			return v, err
-		}
-		for _, item := range items {
-			k, err := item(rec)
-			if err != nil {
-				return k, err
-			}
-			if equal(v, k) {
-				return crdt.Bool(true), nil
-			}
-		}
-		return crdt.Bool(false), nil
-	}}
 }
 
 // coalesce is the first of its parts that is not null; those behind it are not evaluated.

@@ -118,17 +118,19 @@ func eitherTexts(parts ...node) *crdt.Notation {
 
 // compiler turns one expression into closures. Every error it reports carries its place in the file.
 type compiler struct {
-	p      *parser
-	at     *yaml.Node
-	what   string
-	s      *scope
-	v      versions
-	uses   map[string]bool
-	wrong  bool
-	sure   bool  // null does not go through: an operator or function over null fails
-	told   int   // errors reported
-	parts  int   // compiled so far
-	fields []int // slots of the fields that were compiled
+	p        *parser
+	at       *yaml.Node
+	what     string
+	s        *scope
+	v        versions
+	uses     map[string]bool
+	wrong    bool
+	tooLarge bool  // that has been reported
+	sure     bool  // null does not go through: an operator or function over null fails
+	told     int   // errors reported
+	parts    int   // compiled so far
+	listed   int   // of these, in lists of numbers and texts, which maxParts does not count
+	fields   []int // slots of the fields that were compiled
 }
 
 // maxTold bounds the errors reported for one expression, since an inner error often causes outer ones.
@@ -206,8 +208,7 @@ func (p *parser) tree(n *yaml.Node, what string) (root ast.Node, ok bool) {
 		return nil, false
 	}
 	if len(n.Value) > MaxExpressionBytes {
-		p.Fail(n, fmt.Sprintf("at most %d bytes", MaxExpressionBytes), "%s has %d bytes", what, len(n.Value))
-		return nil, false
+		p.job.longLists = true
 	}
 	// The text comes from outside, and a panic in the third-party parser must not crash the process.
 	defer func() {
@@ -216,7 +217,11 @@ func (p *parser) tree(n *yaml.Node, what string) (root ast.Node, ok bool) {
 			root, ok = nil, false
 		}
 	}()
-	tree, err := exprparser.ParseWithConfig(n.Value, &conf.Config{MaxNodes: conf.DefaultMaxNodes, Functions: allNames})
+	if len(n.Value) > MaxExpressionBytes && lengthWithoutLists(n.Value) > MaxExpressionBytes {
+		p.Fail(n, fmt.Sprintf("at most %d bytes outside lists of numbers and texts", MaxExpressionBytes), "%s has %d bytes", what, len(n.Value))
+		return nil, false
+	}
+	tree, err := exprparser.ParseWithConfig(n.Value, &conf.Config{MaxNodes: MaxFileBytes, Functions: allNames})
 	var at *file.Error
 	switch {
 	case err != nil && p.cutAtComma(n, what):
@@ -275,11 +280,16 @@ func constant(v crdt.Value, t typeSet, canon string) node {
 }
 
 func (c *compiler) node(n ast.Node) node {
-	if c.parts++; c.parts > maxParts {
-		if c.parts == maxParts+1 {
-			c.fail(n, fmt.Sprintf("at most %d parts", maxParts), "the expression is too large")
+	c.parts++
+	if c.tooLarge || c.parts > maxParts+c.listed {
+		if !c.tooLarge {
+			c.fail(n, fmt.Sprintf("at most %d parts, beside %d numbers and texts in the file's lists", maxParts, MaxListItems), "the expression is too large")
 		}
+		c.tooLarge = true
 		return c.broken()
+	}
+	if c.parts > maxParts {
+		c.p.job.longLists = true
 	}
 	if id, ok := n.(*ast.IdentifierNode); ok && id.Value == "null" && c.v.of("expression") > 1 {
 		return constant(crdt.Null(), nullType, "nil")

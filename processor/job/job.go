@@ -53,6 +53,8 @@ type Job struct {
 
 	labels   labels
 	versions versions
+	// The file has YAML aliases, or lists beyond the limits of an expression. Older builds read neither.
+	aliases, longLists bool
 }
 
 // Input is one of a job's sources.

@@ -49,6 +49,7 @@ func parseAs(filename string, src []byte, v versions, what, members string, read
 		p.NoteSpaces()
 		return nil, p.Errs.Sorted()
 	}
+	p.job.aliases = p.Aliased
 	p.job.makeLabels()
 	return p.job, nil
 }
@@ -62,6 +63,8 @@ type parser struct {
 	wrong []string         // names of aggregates that could not be read
 	ids   []*yaml.Node     // names of the parameters that get a record's id
 	cut   []span           // values that YAML has ended too early
+
+	listed int // numbers and texts in lists; see MaxListItems
 
 	schemas schemaFiles
 }

@@ -3,6 +3,7 @@ package job
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace/lists"
@@ -101,10 +102,33 @@ func (j *Job) Builtins() []Pinned {
 		program(d.Program)
 	}
 	program(j.Having)
-	for _, p := range j.SinkPins() {
+	for _, p := range slices.Concat(j.SinkPins(), j.SyntaxPins()) {
 		used[p.Name] = p.Version
 	}
 	return sortedPins(used)
+}
+
+// Pins of how a file is written.
+const (
+	syntaxPin  = "syntax."
+	aliasesPin = syntaxPin + "aliases"
+	listsPin   = syntaxPin + "lists"
+)
+
+// SyntaxPins returns those of the job's Builtins that a build needs to read its file.
+func (j *Job) SyntaxPins() (pins []Pinned) {
+	if j.aliases {
+		pins = append(pins, Pinned{aliasesPin, 1})
+	}
+	if j.longLists {
+		pins = append(pins, Pinned{listsPin, 1})
+	}
+	return pins
+}
+
+// KeepsResults reports whether the pin is one of a sink or of syntax. These change no result, so a running job may gain them.
+func (p Pinned) KeepsResults() bool {
+	return strings.HasPrefix(p.Name, SinkPin) || strings.HasPrefix(p.Name, syntaxPin)
 }
 
 func sortedPins(versions map[string]uint16) []Pinned {

@@ -43,13 +43,11 @@ func (r *Registry) Tag(id crdt.GenerationID) (t Tag, known bool) {
 	return r.entries[at-1].Tag, true
 }
 
-func isSinkPin(p job.Pinned) bool { return strings.HasPrefix(p.Name, job.SinkPin) }
-
-// Updated returns the pins of a running job that is given another file: its own, and those that the file's sinks need.
+// Updated returns the pins of a running job that is given another file: its own, and those that the file's sinks and syntax need.
 func Updated(live, file []job.Pinned) []job.Pinned {
 	pins := slices.Clone(live)
 	for _, p := range file {
-		if isSinkPin(p) && !slices.ContainsFunc(live, func(l job.Pinned) bool { return l.Name == p.Name }) {
+		if p.KeepsResults() && !slices.ContainsFunc(live, func(l job.Pinned) bool { return l.Name == p.Name }) {
 			pins = append(pins, p)
 		}
 	}

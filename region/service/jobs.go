@@ -67,6 +67,9 @@ func (s *Server) pin(ctx context.Context, name string, j *job.Job) (*job.Job, er
 	if needs := registry.FormatOf(j.SinkPins()); needs > max(format, 1) {
 		return nil, fmt.Errorf("%s: what the job sends (emit.sinks, side_outputs, or the window's every or count) needs format %d, which is not in force in every region: run watershed upgrade", name, needs)
 	}
+	if needs := registry.FormatOf(j.SyntaxPins()); needs > max(format, 1) {
+		return nil, fmt.Errorf("%s: YAML aliases, and lists beyond %d bytes, need format %d, which is not in force in every region: run watershed upgrade", name, job.MaxExpressionBytes, needs)
+	}
 	pins, why := job.BuiltinsAt(format), "not every region has the newest format in force (watershed upgrade), and"
 	if live, ok := s.o.Router.State(0).Registry().Job(j.Name); ok {
 		pins, why = live.Pinned, "the job runs with older versions of what it uses (another name begins with the newest), and"

@@ -1,0 +1,118 @@
+package job
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/expr-lang/expr/ast"
+	"github.com/expr-lang/expr/file"
+	"github.com/expr-lang/expr/parser/lexer"
+
+	"github.com/watershed-db/watershed/crdt"
+)
+
+// MaxListItems bounds the numbers and texts in all `in` lists of a file that don't count towards an expression's own limits.
+const MaxListItems = 100_000
+
+// lengthWithoutLists returns the bytes of an expression outside its lists of numbers and texts. Those don't nest, so their
+// length does not make the parser go deeper.
+func lengthWithoutLists(src string) int {
+	tokens, _ := lexer.Lex(file.NewSource(src)) // the parser reports the error
+	runes, length, open := []rune(src), len(src), -1
+	for i, t := range tokens {
+		switch {
+		case t.Is(lexer.Bracket, "["):
+			open = t.From + 1
+		case t.Is(lexer.Bracket, "]") && open >= 0:
+			length, open = length-len(string(runes[open:t.From])), -1
+		case t.Kind == lexer.Number, t.Kind == lexer.String, t.Is(lexer.Operator, ","):
+		case t.Is(lexer.Operator, "-") && i+1 < len(tokens) && tokens[i+1].Kind == lexer.Number:
+		default:
+			open = -1
+		}
+	}
+	return length
+}
+
+// literalParts returns how many parts a list compiles to, if it has only numbers and texts.
+func literalParts(list *ast.ArrayNode) (parts int, ok bool) {
+	for _, item := range list.Nodes {
+		if minus, is := item.(*ast.UnaryNode); is && minus.Operator == "-" {
+			item, parts = minus.Node, parts+1
+		}
+		switch item.(type) {
+		case *ast.IntegerNode, *ast.FloatNode, *ast.StringNode:
+			parts++
+		default:
+			return 0, false
+		}
+	}
+	return parts, true
+}
+
+// in compiles x in [a, b, ...]: a chain of ==.
+func (c *compiler) in(n *ast.BinaryNode) node {
+	x := c.node(n.Left)
+	list, ok := n.Right.(*ast.ArrayNode)
+	if !ok {
+		c.fail(n.Right, `a list such as ["a", "b"]`, "the right of in is no list")
+		return c.broken()
+	}
+	parts, literal := literalParts(list)
+	if literal && c.p.listed+len(list.Nodes) <= MaxListItems {
+		c.p.listed += len(list.Nodes)
+		c.listed += parts
+	}
+	canon := []string{"(in", x.canon}
+	items := make([]evalFn, len(list.Nodes))
+	for i, item := range list.Nodes {
+		k := c.node(item)
+		items[i], canon = k.eval, append(canon, k.canon)
+	}
+	out := node{typ: boolType, canon: strings.Join(canon, " ") + ")", eval: inTurn(x.eval, items, c.equal())}
+	if literal && !c.wrong && len(items) > 8 {
+		out.eval = inSorted(x.eval, items)
+	}
+	return out
+}
+
+func inTurn(x evalFn, items []evalFn, equal func(x, y crdt.Value) bool) evalFn {
+	return func(rec []crdt.Value) (crdt.Value, error) {
+		v, err := x(rec)
+		if err != nil {
+			return v, err
+		}
+		for _, item := range items {
+			k, err := item(rec)
+			if err != nil {
+				return k, err
+			}
+			if equal(v, k) {
+				return crdt.Bool(true), nil
+			}
+		}
+		return crdt.Bool(false), nil
+	}
+}
+
+// inSorted answers as inTurn does for numbers and texts, by binary search.
+func inSorted(x evalFn, items []evalFn) evalFn {
+	values := make([]crdt.Value, len(items))
+	for i, item := range items {
+		values[i], _ = item(nil) // a number or a text can't fail
+	}
+	slices.SortFunc(values, crdt.Compare)
+	return func(rec []crdt.Value) (crdt.Value, error) {
+		v, err := x(rec)
+		if err != nil {
+			return v, err
+		}
+		_, found := slices.BinarySearchFunc(values, v, crdt.Compare)
+		if !found && v.Kind() == crdt.KindRaw { // it also equals the number that it spells
+			if n, ok := number(v); ok {
+				_, found = slices.BinarySearchFunc(values, n, crdt.Compare)
+			}
+		}
+		return crdt.Bool(found), nil
+	}
+}
