@@ -22,7 +22,8 @@ const defaultDevData = "watershed-data"
 const devHelp = "Run every region on this machine. Each node is a process of its own, and each region has an embedded Kafka\n" +
 	"unless --kafka names real brokers. The command prints all addresses, and writes them to DIR/endpoints.json. The\n" +
 	"first region owns all shards. Ctrl-C stops the deployment; started again with the same folder, it has the same\n" +
-	"ports and all its state. A node process that dies stays dead until `watershed dev restart NODE`."
+	"ports and all its state. A node process that dies stays dead until `watershed dev restart NODE`. Missing topics of\n" +
+	"jobs are created, also of those that are applied later."
 
 func newDev() *cobra.Command {
 	var o dev.Options
@@ -64,6 +65,7 @@ func newDev() *cobra.Command {
 	cmd.PersistentFlags().StringVar(&o.Data, "data", defaultDevData, "the folder for all state")
 	f.StringArrayVar(&o.Jobs, "job", nil, "a job file to apply; missing topics that it names are created")
 	f.StringArrayVar(&o.Pipes, "pipe", nil, "a pipe file to apply; missing topics that it names are created")
+	f.BoolVar(&o.Replace, "replace", false, "delete a running job or pipe whose file now has another meaning, and start it from the beginning")
 	f.StringArrayVar(&processors, "processor", nil, "functions that jobs and pipes call, on every node: FILE.py, FILE.js, or \"COMMAND ARGUMENT...\"")
 	f.StringArrayVar(&targets, "target", nil, "where jobs may send rows: postgres:NAME=env:VARIABLE, files:NAME=FOLDER or =s3://..., webhook:NAME=URL")
 	f.IntVar(&partitions, "partitions", 4, "number of partitions of created topics")

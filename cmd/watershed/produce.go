@@ -89,6 +89,9 @@ func (o *produceOptions) produce(ctx context.Context, target, path string, stder
 	}
 	defer client.Close()
 	found, err := client.Describe(ctx, topic)
+	if err == nil && found[topic].Partitions == 0 && len(o.brokers) == 0 && dev.Do(ctx, o.data, "topics") == nil {
+		found, err = client.Describe(ctx, topic) // its job was applied a moment ago
+	}
 	if err != nil {
 		return err
 	}
@@ -96,7 +99,7 @@ func (o *produceOptions) produce(ctx context.Context, target, path string, stder
 		return fmt.Errorf("topic %s: %w", topic, err)
 	}
 	if found[topic].Partitions == 0 {
-		return fmt.Errorf("there is no topic %s on %s: `watershed dev --job FILE` makes the topics that a job names", topic, strings.Join(brokers, ","))
+		return fmt.Errorf("there is no topic %s on %s: `watershed dev` makes the topics that its jobs name, so apply one that reads it", topic, strings.Join(brokers, ","))
 	}
 	out, err := kafka.NewProducer(client, kafka.ProducerConfig{}, logger)
 	if err != nil {

@@ -175,8 +175,11 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 				out.More = true
 				break
 			}
-			stands, _ := s.elsewhere(ctx, e.Generation)
-			j := s.describe(e, states, stands)
+			j := &watershedv1.Job{Name: e.Name, Generation: e.Generation[:], File: e.File, Pipe: job.PinsAPipe(e.Pinned)}
+			if !in.GetFilesOnly() {
+				stands, _ := s.elsewhere(ctx, e.Generation)
+				j = s.describe(e, states, stands)
+			}
 			out.Jobs = append(out.Jobs, j)
 			size.add(j)
 		}

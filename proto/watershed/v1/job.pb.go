@@ -676,6 +676,7 @@ type ListJobsRequest struct {
 	WithPipes bool                   `protobuf:"varint,1,opt,name=with_pipes,json=withPipes,proto3" json:"with_pipes,omitempty"` // JobService lists pipes too
 	// If set, the answer is a page of about 1 MiB that begins after this name; "" for the first. Older builds list all.
 	After         *string `protobuf:"bytes,2,opt,name=after,proto3,oneof" json:"after,omitempty"`
+	FilesOnly     bool    `protobuf:"varint,3,opt,name=files_only,json=filesOnly,proto3" json:"files_only,omitempty"` // a job has only name, generation, file and pipe; no other region or broker is asked
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -722,6 +723,13 @@ func (x *ListJobsRequest) GetAfter() string {
 		return *x.After
 	}
 	return ""
+}
+
+func (x *ListJobsRequest) GetFilesOnly() bool {
+	if x != nil {
+		return x.FilesOnly
+	}
+	return false
 }
 
 type ListJobsResponse struct {
@@ -1062,11 +1070,13 @@ const file_watershed_v1_job_proto_rawDesc = "" +
 	"\x05waits\x18\t \x01(\tR\x05waits\x12\x18\n" +
 	"\aexpired\x18\n" +
 	" \x01(\x04R\aexpired\x12\x1a\n" +
-	"\btroubled\x18\v \x01(\bR\btroubled\"U\n" +
+	"\btroubled\x18\v \x01(\bR\btroubled\"t\n" +
 	"\x0fListJobsRequest\x12\x1d\n" +
 	"\n" +
 	"with_pipes\x18\x01 \x01(\bR\twithPipes\x12\x19\n" +
-	"\x05after\x18\x02 \x01(\tH\x00R\x05after\x88\x01\x01B\b\n" +
+	"\x05after\x18\x02 \x01(\tH\x00R\x05after\x88\x01\x01\x12\x1d\n" +
+	"\n" +
+	"files_only\x18\x03 \x01(\bR\tfilesOnlyB\b\n" +
 	"\x06_after\"M\n" +
 	"\x10ListJobsResponse\x12%\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x11.watershed.v1.JobR\x04jobs\x12\x12\n" +

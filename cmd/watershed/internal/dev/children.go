@@ -40,7 +40,7 @@ func (d *Deployment) startKafka(ctx context.Context, r *regionLayout) error {
 			return err
 		}
 	}
-	return d.makeTopics(ctx, r)
+	return d.makeTopics(ctx, r, d.jobs)
 }
 
 func (d *Deployment) runKafka(ctx context.Context, r *regionLayout) error {

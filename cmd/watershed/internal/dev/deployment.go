@@ -32,6 +32,9 @@ type Deployment struct {
 	control *controlServer
 	proxies map[[2]string][]*proxy // by (from, to), in node order; fixed after Start
 
+	later         laterJobs
+	stopFollowing func() // ends followJobs and waits for it; nil until everything is up
+
 	authority *secure.Authority // nil without TLS
 
 	restarts sync.RWMutex // read-locked while a process is replaced
@@ -113,6 +116,10 @@ func (d *Deployment) start(ctx context.Context) (err error) {
 	if d.control, err = serveControl(d); err != nil {
 		return err
 	}
+	var following sync.WaitGroup
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	following.Go(func() { d.followJobs(ctx) })
+	d.stopFollowing = func() { cancel(); following.Wait() }
 	d.mu.Lock()
 	d.mu.complete = true
 	d.mu.Unlock()
@@ -268,6 +275,9 @@ func (d *Deployment) Stop() {
 		d.mu.Unlock()
 		if d.control != nil {
 			d.control.close()
+		}
+		if d.stopFollowing != nil {
+			d.stopFollowing()
 		}
 		d.restarts.Lock()
 		defer d.restarts.Unlock()

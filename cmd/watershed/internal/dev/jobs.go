@@ -78,8 +78,8 @@ func topics(jobs []jobFile) []string {
 var topicConfig = map[string]string{"message.timestamp.after.max.ms": "3600000", "retention.ms": "-1"}
 
 // makeTopics creates the topics that jobs name and a region's Kafka lacks.
-func (d *Deployment) makeTopics(ctx context.Context, r *regionLayout) error {
-	names := topics(d.jobs)
+func (d *Deployment) makeTopics(ctx context.Context, r *regionLayout, jobs []jobFile) error {
+	names := topics(jobs)
 	ctx, cancel := context.WithTimeout(ctx, d.options.ReadyWithin)
 	defer cancel()
 	defer time.AfterFunc(d.options.ReadyWithin/20, func() {
@@ -125,6 +125,16 @@ func (d *Deployment) applyJob(ctx context.Context, f jobFile) error {
 			}
 			return nil
 		}
+		if strings.Contains(status.Convert(err).Message(), "runs with another meaning") {
+			if !d.options.Replace {
+				return fmt.Errorf("apply %s: %s; `dev --replace` deletes the running one, and starts this one from the beginning", f.name, status.Convert(err).Message())
+			}
+			err = d.deleteAt(ctx, addresses[try%len(addresses)], f)
+			if err == nil {
+				d.event("%s has changed: the %s %s is replaced", f.name, f.job.Kind(), f.job.Name)
+				continue
+			}
+		}
 		starts := strings.Contains(status.Convert(err).Message(), "it is still starting") // a processor that loads a model; no code says so
 		if c := status.Code(err); c != codes.Unavailable && c != codes.DeadlineExceeded && !starts {
 			return fmt.Errorf("apply %s: %s", f.name, status.Convert(err).Message())
@@ -146,4 +156,19 @@ func (d *Deployment) applyAt(ctx context.Context, address string, f jobFile) (*w
 		return watershedv1.NewPipeServiceClient(conn).Apply(ctx, in)
 	}
 	return watershedv1.NewJobServiceClient(conn).Apply(ctx, in)
+}
+
+func (d *Deployment) deleteAt(ctx context.Context, address string, f jobFile) error {
+	conn, err := d.dial(address)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	in := &watershedv1.DeleteJobRequest{Name: f.job.Name}
+	if f.job.Pipe != nil {
+		_, err = watershedv1.NewPipeServiceClient(conn).Delete(ctx, in)
+	} else {
+		_, err = watershedv1.NewJobServiceClient(conn).Delete(ctx, in)
+	}
+	return err
 }

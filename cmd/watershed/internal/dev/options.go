@@ -32,9 +32,11 @@ type Options struct {
 	Nodes   int      // per region. Default: 3
 	Shards  int      // Default: 8
 	// Jobs are job files to apply when everything runs. Missing topics that they name are created.
-	Jobs       []string
-	Pipes      []string // the same for pipes
-	Partitions int32    // of created topics. Default: 4
+	Jobs  []string
+	Pipes []string // the same for pipes
+	// Replace deletes a running job or pipe whose file has another meaning now, and starts the new one.
+	Replace    bool
+	Partitions int32 // of created topics. Default: 4
 	// Kafka lists the brokers of regions that have their own Kafka. All others get an embedded one.
 	Kafka map[string][]string
 	// TLS makes nodes and mirrors require TLS, with an authority of the deployment's own. See Deployment.Access.

@@ -7,8 +7,11 @@ import (
 )
 
 // Do carries out the order with a name, and returns when it is done: restart, kill, pause or resume a node, cut or heal two
-// regions.
+// regions, or make the topics of all running jobs.
 func (d *Deployment) Do(ctx context.Context, order string, to ...string) error {
+	if order == "topics" {
+		return d.makeLaterTopics(ctx, true)
+	}
 	want := 1
 	if order == "cut" || order == "heal" {
 		want = 2

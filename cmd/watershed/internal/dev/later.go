@@ -1,0 +1,96 @@
+package dev
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/processor/job"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+)
+
+// followEvery is how often a deployment looks for jobs that were applied after its start. It makes their topics at the second look,
+// so that a script which creates its own topics right after `job apply` comes first.
+const followEvery = 2 * time.Second
+
+// laterJobs remembers which running jobs have been given their topics. Each gets them once: a topic that is deleted stays so.
+type laterJobs struct {
+	sync.Mutex
+	made map[[sha256.Size]byte]bool // by generation and file; false after the first look
+}
+
+// followJobs makes the topics of jobs that are applied later, until ctx ends.
+func (d *Deployment) followJobs(ctx context.Context) {
+	for clock.Sleep(ctx, followEvery) {
+		_ = d.makeLaterTopics(ctx, false) // nodes and brokers may be down on purpose; the next look tries again
+	}
+}
+
+// makeLaterTopics makes the missing topics of the running jobs in every region.
+func (d *Deployment) makeLaterTopics(ctx context.Context, atOnce bool) error {
+	running, err := d.runningJobs(ctx)
+	if err != nil {
+		return err
+	}
+	d.later.Lock()
+	defer d.later.Unlock()
+	made := map[[sha256.Size]byte]bool{}
+	var due []jobFile
+	var ids [][sha256.Size]byte
+	for _, r := range running {
+		id := sha256.Sum256(slices.Concat(r.GetGeneration(), r.GetFile()))
+		done, seen := d.later.made[id]
+		made[id] = done
+		if done || !seen && !atOnce {
+			continue
+		}
+		ids = append(ids, id)
+		if j, err := job.ParsePinned(r.GetName(), r.GetFile(), job.Announced()); err == nil { // else it is another build's file
+			due = append(due, jobFile{name: r.GetName(), job: j})
+		}
+	}
+	d.later.made = made
+	for i := range d.layout.Regions {
+		if r := &d.layout.Regions[i]; len(due) > 0 && !r.Witness {
+			err = errors.Join(err, d.makeTopics(ctx, r, due))
+		}
+	}
+	for _, id := range ids {
+		made[id] = err == nil
+	}
+	return err
+}
+
+// runningJobs asks the nodes in turn for the files of all jobs and pipes, those of the first region first.
+func (d *Deployment) runningJobs(ctx context.Context) (jobs []*watershedv1.Job, err error) {
+	for _, r := range d.layout.Regions {
+		for _, n := range r.Nodes {
+			if jobs, err = d.jobsAt(ctx, local(n.GRPC)); err == nil {
+				return jobs, nil
+			}
+		}
+	}
+	return nil, err
+}
+
+func (d *Deployment) jobsAt(ctx context.Context, address string) ([]*watershedv1.Job, error) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	conn, err := d.dial(address)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	var jobs []*watershedv1.Job
+	for after := ""; ; after = jobs[len(jobs)-1].GetName() {
+		page, err := watershedv1.NewJobServiceClient(conn).List(ctx, &watershedv1.ListJobsRequest{WithPipes: true, FilesOnly: true, After: &after})
+		jobs = append(jobs, page.GetJobs()...)
+		if !page.GetMore() || len(page.GetJobs()) == 0 {
+			return jobs, err
+		}
+	}
+}
