@@ -17,7 +17,8 @@ import (
 //   - count(upto int) gives {n int}: 0, 1 and so on below upto; it raises the error "upto is out of range" below 0 and above 10,000;
 //   - say(line text) prints the line to standard output, and gives it: {line text};
 //   - fail(on text) gives {on text}. For the text "full disk" it raises the error of a write to a full disk instead. For "no end" it prints
-//     "begun" and never returns.
+//     "begun" and never returns. For "missing file" it raises ENOENT with that path. For "unavailable" it raises the error "try later", blamed
+//     on a service, and for "invalid" a timeout that is blamed on the record.
 var exact = []struct {
 	function, name string
 	run            func(context.Context, *trial) error
@@ -25,7 +26,10 @@ var exact = []struct {
 	{"echo", "every value comes back as it was", echo},
 	{"count", "no row, several, many, and a refusal with its reason", count},
 	{"say", "what it prints to standard output breaks nothing", say},
-	{"fail", "an error of the machine ends the process without an answer", fail},
+	{"fail", "an error of the machine ends the process without an answer", ends("full disk", "no space left")},
+	{"fail", "so does an error that the author blames on a service", ends("unavailable", "try later")},
+	{"fail", "so does a missing file, outside a pipe", ends("missing file", "missing file")},
+	{"fail", "in a pipe a missing file is refused, and what the author blames on the record is refused for certain", certain},
 	{"fail", "a function that never returns ends with the process's standard input", noEnd},
 }
 
@@ -83,24 +87,52 @@ func say(ctx context.Context, t *trial) error {
 	return t.expect(ctx, "say", batch, func(_ int, r record, got answer) bool { return got.rows == "("+word(r[0])+")" })
 }
 
-func fail(ctx context.Context, t *trial) error {
+// ends returns a check that a text makes the function fail end its process, and that it names the error.
+func ends(on, named string) func(context.Context, *trial) error {
+	return func(ctx context.Context, t *trial) error {
+		f, err := t.function("fail")
+		if err != nil {
+			return err
+		}
+		got, err := t.ask(ctx, f, []record{{on}})
+		if err == nil {
+			return fmt.Errorf("it answered %v", got)
+		}
+		select {
+		case <-t.process.ended:
+		case <-ctx.Done():
+			return errors.New("the process goes on")
+		}
+		if status := t.process.cmd.ProcessState.ExitCode(); status != 75 {
+			return fmt.Errorf("the exit status is %d; want 75, which keeps pipes and folds from skipping the record", status)
+		}
+		said := strings.TrimSpace(t.process.output.String())
+		if last := said[strings.LastIndex(said, "\n")+1:]; !strings.Contains(strings.ToLower(last), named) {
+			return fmt.Errorf("its last line does not name the error: %s", last)
+		}
+		return nil
+	}
+}
+
+func certain(ctx context.Context, t *trial) error {
 	f, err := t.function("fail")
 	if err != nil {
 		return err
 	}
-	got, err := t.ask(ctx, f, []record{{"full disk"}})
-	if err == nil {
-		return fmt.Errorf("it answered %v", got)
+	p, err := t.running(ctx)
+	if err != nil {
+		return err
 	}
-	select {
-	case <-t.process.ended:
-		if status := t.process.cmd.ProcessState.ExitCode(); status != 75 {
-			return fmt.Errorf("the exit status is %d; want 75, which keeps pipes and folds from skipping the record", status)
-		}
-		return nil
-	case <-ctx.Done():
-		return errors.New("the process goes on")
+	r := request(f, []record{{"missing file"}, {"invalid"}, {nil}})
+	r.Recorded = true
+	responses, err := p.exchange(ctx, r)
+	if err != nil || len(responses) != 1 {
+		return errors.Join(errors.New("no answer"), err)
 	}
+	if x := responses[0].Refusals; len(x) != 3 || x[0].Certain || !x[1].Certain || !x[2].Certain {
+		return fmt.Errorf("the refusals are %v; want three, all but the first certain", x)
+	}
+	return nil
 }
 
 func noEnd(ctx context.Context, t *trial) error {

@@ -103,6 +103,12 @@ func misfitEvents(ctx context.Context, t *trial, f *processorv1.Function) (strin
 	)
 }
 
+type script struct {
+	name   string
+	orders []order
+	want   string
+}
+
 // order is an event of the fold called script.
 type order struct {
 	time, place int64 // 0: its time
@@ -117,14 +123,11 @@ type order struct {
 //   - "add": adds n to the sum, and gives ("sum", the sum); "raise" does that too, sets the timer "never" at n, and raises the error "as told";
 //   - "set NAME" sets a timer at n, "cancel NAME" removes it, "forget" forgets; "timers" sets n timers of other names, far ahead;
 //   - "say" gives (the key's member k, and " late" behind it if it is; the event's time);
-//   - "grow" puts a text of n bytes into the state; "rows" gives n rows ("", 0); "nan" gives ("", NaN); "sleep" waits for n ms.
+//   - "grow" puts a text of n bytes into the state; "rows" gives n rows ("", 0); "nan" gives ("", NaN); "sleep" waits for n ms;
+//   - "lose" puts something into the state that JSON changes.
 //
 // Each key's events are sent in one request, and then each in a request of its own. Times end at 1,000.
-var scripts = []struct {
-	name   string
-	orders []order
-	want   string
-}{
+var scripts = []script{
 	{"the state goes from event to event, and forget ends it and the timers",
 		[]order{{10, 0, "add", 2}, {10, 0, "add", 3}, {20, 0, "set a", 500}, {30, 0, "forget", 0}, {40, 0, "add", 1}, {50, 0, "forget", 0}},
 		"10 sum 2; 10 sum 5; 40 sum 1; no state"},
@@ -146,6 +149,20 @@ var scripts = []struct {
 		"8 sum 1; refused 0 1 2 3 4 5"},
 }
 
+// past is FoldRequest.past for overdueScripts.
+const past = 10
+
+// overdueScripts are like scripts, for a job whose timers keep their time.
+var overdueScripts = []script{
+	{"timers that a late event sets for the past fire next, and keep their times",
+		[]order{{10, 100, "set twice", 20}, {30, 100, "say", 0}, {40, 100, "set loop", 50}, {60, 200, "set a", 70}},
+		"100 timer twice 20; 100 timer last 30; 100 Zürich late 30; 200 timer a 70; refused loop@100; no state"},
+	{"an event may set a timer before its own time, within a bound",
+		[]order{{50, 0, "set a", 41}, {60, 0, "set b", 60}, {70, 0, "set c", 60}},
+		"50 timer a 41; 60 timer b 60; refused 2; no state"},
+	{"a state that JSON changes is kept and warned of", []order{{1, 0, "lose", 7}}, "a warning"},
+}
+
 func scriptRequest(f *processorv1.Function, keys ...[]order) *processorv1.FoldRequest {
 	do, n := &processorv1.Column{}, &processorv1.Column{}
 	r := &processorv1.FoldRequest{Function: f.Name, Version: f.Version, Times: &processorv1.Column{}, Places: &processorv1.Column{}, Takes: []*processorv1.Column{do, n}}
@@ -160,7 +177,7 @@ func scriptRequest(f *processorv1.Function, keys ...[]order) *processorv1.FoldRe
 }
 
 // play has the script fold a key's events, with a limit on the events per request, and returns the results.
-func (t *trial) play(ctx context.Context, f *processorv1.Function, orders []order, most int) (string, error) {
+func (t *trial) play(ctx context.Context, f *processorv1.Function, orders []order, most int, past int64) (string, error) {
 	var told, refused []string
 	k := &processorv1.FoldedKey{}
 	due := func(x *processorv1.Timer) bool { return x.At < 1000 }
@@ -170,9 +187,15 @@ func (t *trial) play(ctx context.Context, f *processorv1.Function, orders []orde
 		if r.Keys[0].State, r.Keys[0].Timers = k.State, k.Timers; last < len(orders) {
 			r.Keys[0].End = max(orders[last].time, orders[last].place)
 		}
+		if r.Past = past; past > 0 && first > 0 {
+			r.Keys[0].Touched = new(max(orders[first-1].time, orders[first-1].place))
+		}
 		response, err := t.fold(ctx, r)
 		if err != nil {
 			return "", err
+		}
+		if len(response.Warnings) > 0 {
+			told = append(told, "a warning")
 		}
 		times := response.Times.GetInts()
 		if requests++; requests > 100 || len(response.Gives) != 2 || len(response.Gives[0].Texts) != len(times) || len(response.Gives[1].Floats) != len(times) {
@@ -208,10 +231,14 @@ func (t *trial) exactFolds(check func(function, name string, run func(context.Co
 		return
 	}
 	f := t.described.Folds[i]
-	for _, s := range scripts {
+	for i, s := range slices.Concat(scripts, overdueScripts) {
+		var overdue int64
+		if i >= len(scripts) {
+			overdue = past
+		}
 		check(f.Name, s.name, func(ctx context.Context) (string, error) {
 			for _, most := range []int{len(s.orders), 1} {
-				if got, err := t.play(ctx, f, s.orders, most); err != nil || got != s.want {
+				if got, err := t.play(ctx, f, s.orders, most, overdue); err != nil || got != s.want {
 					return "", errors.Join(err, fmt.Errorf("with %d events in a request: %.300s; want %s", most, got, s.want))
 				}
 			}

@@ -1,13 +1,10 @@
 package processor
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"os"
 	"reflect"
 	"strings"
-	"syscall"
 	"unicode/utf8"
 
 	"github.com/watershed-db/watershed/keyspace/mutant"
@@ -15,10 +12,6 @@ import (
 )
 
 const maxReason = 200 // bytes of a refusal's reason that are kept
-
-// machineError is an error caused by this machine, not by the record: the process exits without answering, so that the
-// batch is retried elsewhere.
-type machineError struct{ error }
 
 // answer calls a function for each record of a batch. It overwrites a response and uses its memory again, since each garbage collection holds up a batch.
 func answer[In, Out any](takes, gives []field, call func(In, []Out) ([]Out, error), request *processorv1.MapRequest, response *processorv1.MapResponse) error {
@@ -58,10 +51,10 @@ func answer[In, Out any](takes, gives []field, call func(In, []Out) ([]Out, erro
 			}
 			response.Rows[record] = uint32(len(rows))
 		case errors.Is(err, Skip):
-		case ofMachine(err):
+		case ofMachine(err, request.Recorded):
 			return machineError{err}
 		default:
-			response.Refusals = append(response.Refusals, &processorv1.Refusal{Record: record, Reason: short(err.Error())})
+			response.Refusals = append(response.Refusals, &processorv1.Refusal{Record: record, Reason: short(err.Error()), Certain: ofRecord(err)})
 		}
 	}
 	return nil
@@ -116,7 +109,7 @@ func read(into reflect.Value, takes []field, columns []*processorv1.Column, null
 	for i, f := range takes {
 		if nulls[i] != nil && nulls[i][uint32(record)] {
 			if !f.nullable {
-				return fmt.Errorf("%s is null, and declared as %s", f.name, into.Field(f.index).Type())
+				return Invalid(fmt.Errorf("%s is null, and declared as %s", f.name, into.Field(f.index).Type()))
 			}
 			continue
 		}
@@ -153,15 +146,6 @@ func guarded[In, Out any](call func(In, []Out) ([]Out, error), in In, rows []Out
 		}
 	}()
 	return call(in, rows)
-}
-
-// ofMachine reports whether another machine might answer.
-func ofMachine(err error) bool {
-	var errno syscall.Errno
-	if errors.As(err, &errno) && !mutant.On("full-disk-refuses") {
-		return errno != syscall.EOVERFLOW && errno != syscall.EINVAL
-	}
-	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || errors.Is(err, os.ErrDeadlineExceeded)
 }
 
 // sound rejects values that protobuf can't carry.

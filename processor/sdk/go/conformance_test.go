@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"reflect"
 	"strings"
 	"syscall"
 	"testing"
@@ -64,6 +65,12 @@ func failing(r failure) (failure, error) {
 	case "no end":
 		fmt.Println("begun")
 		select {}
+	case "unavailable":
+		return r, Unavailable(errors.New("try later"))
+	case "missing file":
+		return r, &os.PathError{Op: "open", Path: "missing file", Err: syscall.ENOENT}
+	case "invalid":
+		return r, Invalid(fmt.Errorf("as told: %w", context.DeadlineExceeded))
 	case "full disk":
 		return r, fmt.Errorf("keep the answer: %w", &os.PathError{Op: "write", Path: "cache", Err: syscall.ENOSPC})
 	}
@@ -71,8 +78,9 @@ func failing(r failure) (failure, error) {
 }
 
 type tally struct {
-	Sum int64
-	Pad string
+	Sum  int64
+	Pad  string
+	Lost any `json:",omitempty"`
 }
 
 type order struct {
@@ -117,6 +125,8 @@ func script(state *tally, e Event[order], out *Out[told]) error {
 		out.Give(told{fmt.Sprint(e.Key["k"], map[bool]string{true: " late"}[e.Late]), float64(e.Time)})
 	case "grow":
 		state.Pad = strings.Repeat("x", int(n))
+	case "lose":
+		state.Lost = n
 	case "rows":
 		out.Rows = make([]told, n)
 	case "nan":
@@ -131,6 +141,29 @@ func TestAStateThatJSONWouldLoseIsAMistake(t *testing.T) {
 	f := Fold("f", 1, func(*struct{ sum int }, Event[order], *Out[told]) error { return nil })
 	if f.mistake == nil || !strings.Contains(f.mistake.Error(), "sum is not exported") {
 		t.Error(f.mistake)
+	}
+}
+
+func TestWhatJSONChangesInAStateIsNamed(t *testing.T) {
+	type inner struct {
+		n     int
+		Cache func() `json:"-"`
+	}
+	type outer struct {
+		At   time.Time
+		List []inner
+		By   map[string]any
+		Raw  []byte
+	}
+	for want, state := range map[string]outer{
+		"":                             {At: time.Unix(1, 0), List: []inner{{}}, By: map[string]any{"a": []any{1.5, nil}}, Raw: []byte{255}},
+		".List[...].n is not exported": {List: []inner{{n: 1}}},
+		".By[...] is an interface that holds int": {By: map[string]any{"a": 1}},
+		".By has a key that is not UTF-8":         {By: map[string]any{"\xff": true}},
+	} {
+		if got, _, _ := strings.Cut(changed(reflect.ValueOf(&state)), ","); got != want {
+			t.Errorf("%q; want %q", got, want)
+		}
 	}
 }
 

@@ -35,7 +35,7 @@ const Cancelled = math.MinInt64
 // Give sends a row to the job's sinks.
 func (o *Out[Row]) Give(row Row) { o.Rows = append(o.Rows, row) }
 
-// Timer schedules a call of the fold for when event time reaches at, which must be after Event.Time. Setting a timer again
+// Timer schedules a call of the fold for when event time reaches at, or next if it has already. Setting a timer again
 // moves it.
 func (o *Out[Row]) Timer(name string, at int64) {
 	if o.Timers == nil {

@@ -41,7 +41,8 @@ type Function struct {
 // Map makes a Function from a Go function that returns one row for each record, or Skip for none. In and Out are structs.
 // Each exported field maps to a field of the record, by its name in lower case or by its tag `field:"name"`. Its type is
 // string, int64, float64, bool or []byte. Use a pointer to one of the first four for a nullable field; a []byte is always
-// nullable. A panic, or any error other than Skip, makes the record invalid.
+// nullable. A panic, or any error other than Skip, makes the record invalid; Invalid and Unavailable say whose fault an
+// error is.
 //
 // Raise the version whenever the function would answer differently than before.
 func Map[In, Out any](name string, version uint16, f func(In) (Out, error)) Function {

@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"runtime"
+	"strings"
 	"sync"
 
 	"google.golang.org/grpc"
@@ -67,7 +68,7 @@ func fail(format string, args ...any) {
 
 // tryLater exits with the status that keeps pipes and folds from skipping the record.
 func tryLater(name string, err error) {
-	fmt.Fprintf(os.Stderr, "%s ends: this error comes from the machine, not the record: %v\n", name, err)
+	fmt.Fprintf(os.Stderr, "%s: %s; the record is not blamed\n", name, strings.Join(strings.Fields(err.Error()), " ")) // the node shows the last line
 	os.Exit(75)
 }
 

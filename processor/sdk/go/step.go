@@ -9,6 +9,7 @@ import (
 	"maps"
 	"math"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -29,6 +30,7 @@ const (
 	lastTime    = 253402300799999
 	enoughBytes = 4 << 20 // of a response
 	enoughTime  = time.Second
+	maxWarnings = 8
 )
 
 func (s *server) Fold(_ context.Context, request *processorv1.FoldRequest) (*processorv1.FoldResponse, error) {
@@ -110,6 +112,10 @@ func (s *step[State, Record, Row]) key(asked *processorv1.FoldKey, first int) (*
 	for _, t := range asked.Timers {
 		s.timers[t.Name] = t.At
 	}
+	touched := int64(math.MinInt64) // overdue timers fire at this time
+	if asked.Touched != nil {
+		touched = *asked.Touched
+	}
 	done, rows := &processorv1.FoldedKey{}, len(s.response.Times.Ints)
 	for !s.enough {
 		at, upto := first+int(done.Events), asked.End-1
@@ -118,11 +124,12 @@ func (s *step[State, Record, Row]) key(asked *processorv1.FoldKey, first int) (*
 		}
 		var err error
 		name, due := s.firstTimer()
-		if name != "" && (due < upto || due == upto && !mutant.On("fold-event-before-its-timer")) {
+		now := max(due, touched)
+		if name != "" && (now < upto || now == upto && !mutant.On("fold-event-before-its-timer")) {
 			delete(s.timers, name)
-			err = s.call(Event[Record]{Key: key, Time: due, Timer: name}, due)
+			err = s.call(Event[Record]{Key: key, Time: due, Timer: name}, now)
 		} else if done.Events < asked.Events {
-			name, done.Events = "", done.Events+1
+			name, touched, done.Events = "", upto, done.Events+1
 			e := Event[Record]{Key: key, Time: s.request.Times.Ints[at], Record: new(Record), Late: s.request.Times.Ints[at] < upto}
 			if err = read(reflect.ValueOf(e.Record).Elem(), s.takes, s.request.Takes, s.nulls, at); err == nil {
 				err = s.call(e, upto)
@@ -130,11 +137,11 @@ func (s *step[State, Record, Row]) key(asked *processorv1.FoldKey, first int) (*
 		} else {
 			break
 		}
-		if ofMachine(err) {
+		if ofMachine(err, false) {
 			return nil, machineError{err}
 		}
 		if err != nil {
-			refusal := &processorv1.FoldRefusal{Timer: name, At: due, Reason: short(err.Error())}
+			refusal := &processorv1.FoldRefusal{Timer: name, At: now, Reason: short(err.Error())}
 			if name == "" {
 				refusal.Event, refusal.At = done.Events-1, 0
 			}
@@ -164,6 +171,7 @@ func (s *step[State, Record, Row]) firstTimer() (first string, due int64) {
 func (s *step[State, Record, Row]) call(e Event[Record], now int64) error {
 	var out Out[Row]
 	var text []byte
+	state := new(State)
 	_, err := guarded(func(state *State, _ []Row) (_ []Row, err error) {
 		if len(s.state) > 0 {
 			if err := json.Unmarshal(s.state, state); err != nil {
@@ -174,7 +182,7 @@ func (s *step[State, Record, Row]) call(e Event[Record], now int64) error {
 			text, err = json.Marshal(state)
 		}
 		return nil, err
-	}, new(State), nil)
+	}, state, nil)
 	if err != nil {
 		return err
 	}
@@ -187,12 +195,15 @@ func (s *step[State, Record, Row]) call(e Event[Record], now int64) error {
 	}
 	timers := map[string]int64{}
 	if !out.Forgotten {
-		if timers, err = timed(s.timers, out.Timers, e.Time, now); err != nil {
+		if timers, err = s.timed(out.Timers, e, now); err != nil {
 			return err
 		}
 	}
 	if s.state, s.timers = text, timers; bytes.Equal(text, s.zero) || string(text) == "{}" {
 		s.state = nil
+	}
+	if text != nil {
+		s.inspect(state)
 	}
 	for i := range out.Rows {
 		write(reflect.ValueOf(&out.Rows[i]).Elem(), s.gives, s.response.Gives, uint32(len(s.response.Times.Ints)))
@@ -200,6 +211,16 @@ func (s *step[State, Record, Row]) call(e Event[Record], now int64) error {
 	}
 	s.size += size + 8*len(out.Rows)
 	return nil
+}
+
+// inspect warns of a state that does not come back from JSON as it is.
+func (s *step[State, Record, Row]) inspect(state *State) {
+	if len(s.response.Warnings) == maxWarnings || mutant.On("state-changes-in-silence") {
+		return
+	}
+	if what := changed(reflect.ValueOf(state)); what != "" && !slices.Contains(s.response.Warnings, "state"+what) {
+		s.response.Warnings = append(s.response.Warnings, "state"+what)
+	}
 }
 
 // given checks the rows of one call, and returns their size.
@@ -223,22 +244,27 @@ func given[Row any](gives []field, rows []Row) (size int, err error) {
 	return size, sound(gives, rows)
 }
 
-// timed returns the timers after a call, made at now, for an event or timer whose time is own.
-func timed(before, changes map[string]int64, own, now int64) (map[string]int64, error) {
+// timed returns the timers after a call that was made at now.
+func (s *step[State, Record, Row]) timed(changes map[string]int64, e Event[Record], now int64) (map[string]int64, error) {
 	if len(changes) == 0 {
-		return before, nil
+		return s.timers, nil
 	}
-	timers := maps.Clone(before)
+	timers, after := maps.Clone(s.timers), e.Time
+	if e.Record != nil { // or a timer could set itself for ever
+		after -= s.request.Past
+	}
 	for name, at := range changes {
 		switch {
 		case at == Cancelled:
 			delete(timers, name)
 		case name == "" || len(name) > maxName || !utf8.ValidString(name):
 			return nil, fmt.Errorf("a timer's name is a text of 1 to %d bytes, not %.60q", maxName, name)
-		case at <= own || at > lastTime:
-			return nil, fmt.Errorf("the timer %s is set for %d: want milliseconds after the event's time, which is %d", name, at, own)
-		default:
+		case at <= after || at > lastTime:
+			return nil, fmt.Errorf("the timer %s is set for %d: want milliseconds after %d; the event's time is %d", name, at, after, e.Time)
+		case s.request.Past == 0 || mutant.On("overdue-timer-is-moved"):
 			timers[name] = max(at, now)
+		default:
+			timers[name] = at
 		}
 	}
 	if len(timers) > maxTimers {

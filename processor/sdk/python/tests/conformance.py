@@ -5,7 +5,7 @@ import itertools
 import time
 from typing import Any, NamedTuple, Optional
 
-from watershed_processor import Event, Out, fold, processor
+from watershed_processor import Event, Invalid, Out, Unavailable, fold, processor
 
 
 class All(NamedTuple):
@@ -52,6 +52,12 @@ class On(NamedTuple):
 def fail(on: str) -> On:
     if on == "full disk":
         raise OSError(errno.ENOSPC, "No space left on device")
+    if on == "unavailable":
+        raise Unavailable("try later")
+    if on == "missing file":
+        raise FileNotFoundError(errno.ENOENT, "No such file or directory", "missing file")
+    if on == "invalid":
+        raise Invalid("as told") from TimeoutError()
     if on == "no end":
         print("begun")
         all(itertools.repeat(True))  # never lets another thread run
@@ -97,6 +103,8 @@ def script(state: dict[str, Any], event: Event[Order], out: Out[Told]) -> None:
         out.give(Told(event.key["k"] + (" late" if event.late else ""), event.time))
     elif do == "grow":
         state["pad"] = "x" * n
+    elif do == "lose":
+        state["lost"] = {n: n}
     elif do == "rows":
         out.rows = [Told("", 0)] * n
     elif do == "nan":

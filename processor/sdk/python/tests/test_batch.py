@@ -6,7 +6,8 @@ from typing import Any, NamedTuple, Optional
 import pytest
 
 from watershed_processor import processor
-from watershed_processor.batch import LISTS, Broken, Misfit, answer
+from watershed_processor.batch import LISTS, Misfit, answer
+from watershed_processor.errors import Broken
 from watershed_processor.function import Function, functions
 from watershed_processor.processor_pb2 import Column, MapRequest, MapResponse
 

@@ -60,3 +60,28 @@ def test_a_fold_says_what_it_takes_and_gives() -> None:
 
     with pytest.raises(Mistake, match=r"bare: must take \(state, event: Event\[R\]"):
         folds({"bare": bare})
+
+
+def test_a_state_that_json_changes_is_kept_and_warned_of() -> None:
+    @fold(version=1)
+    def keep(state: dict[str, Any], event: Event[Number], out: Out[Number]) -> None:
+        assert event.record is not None
+        state["it"] = [{"a": [1.5, None]}, {7: 1}, [(1, 2)]][event.record.n]
+
+    assert list(ask(keep, 0).warnings) == []
+    response = ask(keep, 1, 2, 1)
+    assert (response.keys[0].state, list(response.keys[0].refusals)) == (b'{"it":{"7":1}}', [])
+    assert [warning.partition(",")[0] for warning in response.warnings] == [
+        "state['it'] has a key of type int",
+        "state['it'][...] is a tuple",
+    ]
+
+
+def test_a_call_that_raises_leaves_no_trace_in_the_next() -> None:
+    @fold(version=1)
+    def add(state: dict[str, Any], event: Event[Number], out: Out[Number]) -> None:
+        assert event.record is not None
+        state.setdefault("all", []).append(event.record.n)
+        out.give(Number(6 // event.record.n))
+
+    assert ask(add, 1, 0, 2).keys[0].state == b'{"all":[1,2]}'

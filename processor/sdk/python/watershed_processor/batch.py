@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import errno
-from typing import Any, Callable
+from typing import Any
 
+from watershed_processor.errors import judge
 from watershed_processor.function import Field, Function
 from watershed_processor.processor_pb2 import Column, MapRequest, MapResponse, Refusal
 from watershed_processor.value import convert, short
@@ -18,15 +18,12 @@ class Misfit(Exception):
     """The request doesn't match the function, or is inconsistent."""
 
 
-class Broken(BaseException):
-    """An error caused by this machine, not by the record: the process exits without answering."""
-
-
 def answer(function: Function, request: MapRequest) -> MapResponse:
     refusals: Refusals = {}
     given = zip(function.takes, request.takes)
     columns = [arguments(field, column, request.count, refusals) for field, column in given]
-    answers = call(function, columns, request.count, refusals)
+    certain = set(refusals)
+    answers = call(function, columns, request, refusals, certain)
     while True:
         rows, counts = flatten(function, answers, refusals)
         packed, bad = pack(function, rows)
@@ -39,7 +36,7 @@ def answer(function: Function, request: MapRequest) -> MapResponse:
         count=request.count,
         gives=packed,
         rows=counts,
-        refusals=[Refusal(record=record, reason=short(refusals[record])) for record in sorted(refusals)],
+        refusals=[Refusal(record=at, reason=short(refusals[at]), certain=at in certain) for at in sorted(refusals)],
     )
 
 
@@ -57,8 +54,11 @@ def arguments(field: Field, column: Column, count: int, refusals: Refusals) -> l
     return values
 
 
-def call(function: Function, columns: list[list[Any]], count: int, refusals: Refusals) -> list[Any]:
+def call(
+    function: Function, columns: list[list[Any]], request: MapRequest, refusals: Refusals, certain: set[int]
+) -> list[Any]:
     """Calls the function once for each record that isn't refused; a record that is refused or raises gets None."""
+    count = request.count
     if refusals:
         records = [record for record in range(count) if record not in refusals]
         columns = [[column[record] for record in records] for column in columns]
@@ -74,9 +74,9 @@ def call(function: Function, columns: list[list[Any]], count: int, refusals: Ref
                 break
             reason = "StopIteration"  # which ends the loop above like the end of the records
         except Exception as error:
-            if of_machine(error):
-                raise Broken from error
-            reason = describe(function.call, error)
+            reason, sure = judge(function.call, error, request.recorded)
+            if sure:
+                certain.add(records[len(answers)])
         refusals[records[len(answers)]] = reason
         answers.append(None)
     if len(answers) == count:
@@ -85,35 +85,6 @@ def call(function: Function, columns: list[list[Any]], count: int, refusals: Ref
     for record, given in zip(records, answers):
         spread[record] = given
     return spread
-
-
-def of_machine(error: BaseException | None) -> bool:
-    """Reports whether an error, or one of its causes, is specific to this machine, so another might answer."""
-    for _ in range(100):
-        if error is None:
-            return False
-        if isinstance(error, (MemoryError, ConnectionError, TimeoutError)):
-            return True
-        if isinstance(error, OSError) and error.errno not in (None, errno.EOVERFLOW, errno.EINVAL):
-            return True
-        error = error.__cause__ or error.__context__
-    return False
-
-
-def describe(function: Callable[..., Any], error: Exception) -> str:
-    """Puts the line in the function's file first, because long reasons are truncated."""
-    file, line = function.__code__.co_filename, 0
-    trace = error.__traceback__
-    while trace is not None:
-        if trace.tb_frame.f_code.co_filename == file:
-            line = trace.tb_lineno
-        trace = trace.tb_next
-    try:
-        message = str(error)
-    except Exception:
-        message = "its message can't be shown"
-    place = file.rpartition("/")[2]
-    return f"{place}:{line}: {type(error).__name__}: {message}"
 
 
 def flatten(function: Function, answers: list[Any], refusals: Refusals) -> tuple[list[Any], list[int]]:

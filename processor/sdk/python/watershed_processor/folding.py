@@ -10,6 +10,7 @@ from typing import Any, Callable, Generic, TypeVar
 
 from watershed_processor.function import Call, Field, Mistake, hints_of, row_of
 from watershed_processor.function import field as declared
+from watershed_processor.wrapped import declaring, marked
 
 Record = TypeVar("Record")
 Row = TypeVar("Row")
@@ -41,7 +42,7 @@ class Out(Generic[Row]):
         self.rows.append(row)
 
     def timer(self, name: str, at: int) -> None:
-        """Sets or moves a timer. It calls the fold when event time reaches `at`, which must be after `event.time`."""
+        """Sets or moves a timer. It calls the fold when event time reaches `at`, or next if it has already."""
         self.timers[name] = at
 
     def cancel(self, name: str) -> None:
@@ -83,22 +84,20 @@ def fold(version: int) -> Callable[[Call], Call]:
 
 def folds(names: dict[str, Any]) -> dict[str, Fold]:
     """Finds the marked folds among the names of a module."""
-    marked = [value for value in list(names.values()) if isinstance(getattr(value, MARK, None), int)]
-    return {value.__name__: read(value) for value in marked}
+    return {name: read(name, call, version) for name, (call, version) in marked(names, MARK, int).items()}
 
 
-def read(call: Callable[..., Any]) -> Fold:
-    name = call.__name__
+def read(name: str, call: Callable[..., Any], version: int) -> Fold:
     if inspect.iscoroutinefunction(call) or inspect.isgeneratorfunction(call) or inspect.isasyncgenfunction(call):
         raise Mistake(f"{name}: must be a plain function: without async, and with out.give instead of yield")
-    hints = hints_of(name, call)
-    parameters = list(inspect.signature(call).parameters)
+    hints = hints_of(name, declaring(call))
+    parameters = list(inspect.signature(declaring(call)).parameters)
     record = row = None
     if len(parameters) == 3:
         record, row = held(hints.get(parameters[1]), Event), held(hints.get(parameters[2]), Out)
     if record is None or row is None:
         raise Mistake(f"{name}: must take (state, event: Event[R], out: Out[G]), where R and G are typing.NamedTuples")
-    return Fold(name, getattr(call, MARK), call, record, row, fields(record), fields(row))
+    return Fold(name, version, call, record, row, fields(record), fields(row))
 
 
 def held(hint: Any, holder: type) -> type | None:

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import functools
 import inspect
 import sys
 import types
 import typing
 from typing import Any, Callable, NamedTuple, TypeVar, Union
+
+from watershed_processor.wrapped import declaring, marked
 
 Call = TypeVar("Call", bound=Callable[..., Any])
 
@@ -61,21 +64,15 @@ def processor(version: int, max_batch: int = 0) -> Callable[[Call], Call]:
 
 def functions(names: dict[str, Any]) -> dict[str, Function]:
     """Finds the marked functions among the names of a module."""
-    found = {}
-    for value in list(names.values()):
-        mark = getattr(value, MARK, None)
-        if isinstance(mark, Mark):
-            found[value.__name__] = read(value, mark)
-    return found
+    return {name: read(name, call, mark) for name, (call, mark) in marked(names, MARK, Mark).items()}
 
 
-def read(call: Callable[..., Any], mark: Mark) -> Function:
-    name = call.__name__
+def read(name: str, call: Callable[..., Any], mark: Mark) -> Function:
     if inspect.iscoroutinefunction(call) or inspect.isgeneratorfunction(call) or inspect.isasyncgenfunction(call):
         raise Mistake(f"{name}: must be a plain function: without async, and with a list instead of yield")
-    hints = hints_of(name, call)
+    hints = hints_of(name, declaring(call))
     takes = []
-    for parameter in inspect.signature(call).parameters.values():
+    for parameter in inspect.signature(declaring(call)).parameters.values():
         if parameter.kind not in (parameter.POSITIONAL_ONLY, parameter.POSITIONAL_OR_KEYWORD):
             raise Mistake(f"{name}: {parameter}: each parameter must be one field of the record")
         takes.append(field(name, parameter.name, hints.get(parameter.name)))
@@ -92,7 +89,7 @@ def read(call: Callable[..., Any], mark: Mark) -> Function:
 
 def hints_of(name: str, value: Any) -> dict[str, Any]:
     try:
-        return typing.get_type_hints(value)
+        return typing.get_type_hints(value.func if isinstance(value, functools.partial) else value)
     except (NameError, TypeError) as error:
         raise Mistake(f"{name}: {error}{advice(error)}") from error
 

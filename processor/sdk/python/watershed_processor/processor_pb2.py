@@ -13,7 +13,7 @@ _sym_db = _symbol_database.Default()
 
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n&watershed/processor/v1/processor.proto\x12\x16watershed.processor.v1\"\x11\n\x0f\x44\x65scribeRequest\"\xa2\x01\n\x10\x44\x65scribeResponse\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x33\n\tfunctions\x18\x02 \x03(\x0b\x32 .watershed.processor.v1.Function\x12\x0b\n\x03sdk\x18\x03 \x01(\t\x12\r\n\x05\x62uild\x18\x04 \x01(\t\x12/\n\x05\x66olds\x18\n \x03(\x0b\x32 .watershed.processor.v1.Function\"\x98\x01\n\x08\x46unction\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x0f\n\x07version\x18\x02 \x01(\r\x12,\n\x05takes\x18\x03 \x03(\x0b\x32\x1d.watershed.processor.v1.Field\x12,\n\x05gives\x18\x04 \x03(\x0b\x32\x1d.watershed.processor.v1.Field\x12\x11\n\tmax_batch\x18\x05 \x01(\r\"A\n\x05\x46ield\x12\x0c\n\x04name\x18\x01 \x01(\t\x12*\n\x04type\x18\x02 \x01(\x0e\x32\x1c.watershed.processor.v1.Type\"b\n\x06\x43olumn\x12\r\n\x05texts\x18\x01 \x03(\t\x12\x0c\n\x04ints\x18\x02 \x03(\x10\x12\x0e\n\x06\x66loats\x18\x03 \x03(\x01\x12\r\n\x05\x62ools\x18\x04 \x03(\x08\x12\r\n\x05\x62lobs\x18\x05 \x03(\x0c\x12\r\n\x05nulls\x18\x06 \x03(\r\"m\n\nMapRequest\x12\x10\n\x08\x66unction\x18\x01 \x01(\t\x12\x0f\n\x07version\x18\x02 \x01(\r\x12\r\n\x05\x63ount\x18\x03 \x01(\r\x12-\n\x05takes\x18\x04 \x03(\x0b\x32\x1e.watershed.processor.v1.Column\"\x8c\x01\n\x0bMapResponse\x12\r\n\x05\x63ount\x18\x01 \x01(\r\x12-\n\x05gives\x18\x02 \x03(\x0b\x32\x1e.watershed.processor.v1.Column\x12\x0c\n\x04rows\x18\x03 \x03(\r\x12\x31\n\x08refusals\x18\x04 \x03(\x0b\x32\x1f.watershed.processor.v1.Refusal\")\n\x07Refusal\x12\x0e\n\x06record\x18\x01 \x01(\r\x12\x0e\n\x06reason\x18\x02 \x01(\t\"\xed\x01\n\x0b\x46oldRequest\x12\x10\n\x08\x66unction\x18\x01 \x01(\t\x12\x0f\n\x07version\x18\x02 \x01(\r\x12-\n\x04keys\x18\x03 \x03(\x0b\x32\x1f.watershed.processor.v1.FoldKey\x12-\n\x05times\x18\x04 \x01(\x0b\x32\x1e.watershed.processor.v1.Column\x12.\n\x06places\x18\x05 \x01(\x0b\x32\x1e.watershed.processor.v1.Column\x12-\n\x05takes\x18\x06 \x03(\x0b\x32\x1e.watershed.processor.v1.Column\"q\n\x07\x46oldKey\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05state\x18\x02 \x01(\x0c\x12-\n\x06timers\x18\x03 \x03(\x0b\x32\x1d.watershed.processor.v1.Timer\x12\x0e\n\x06\x65vents\x18\x04 \x01(\r\x12\x0b\n\x03\x65nd\x18\x05 \x01(\x03\"!\n\x05Timer\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\n\n\x02\x61t\x18\x02 \x01(\x03\"\x9d\x01\n\x0c\x46oldResponse\x12/\n\x04keys\x18\x01 \x03(\x0b\x32!.watershed.processor.v1.FoldedKey\x12-\n\x05times\x18\x02 \x01(\x0b\x32\x1e.watershed.processor.v1.Column\x12-\n\x05gives\x18\x03 \x03(\x0b\x32\x1e.watershed.processor.v1.Column\"\x9e\x01\n\tFoldedKey\x12\r\n\x05state\x18\x01 \x01(\x0c\x12-\n\x06timers\x18\x02 \x03(\x0b\x32\x1d.watershed.processor.v1.Timer\x12\x0e\n\x06\x65vents\x18\x03 \x01(\r\x12\x0c\n\x04rows\x18\x04 \x01(\r\x12\x35\n\x08refusals\x18\x05 \x03(\x0b\x32#.watershed.processor.v1.FoldRefusal\"G\n\x0b\x46oldRefusal\x12\r\n\x05\x65vent\x18\x01 \x01(\r\x12\r\n\x05timer\x18\x02 \x01(\t\x12\x0e\n\x06reason\x18\x03 \x01(\t\x12\n\n\x02\x61t\x18\x04 \x01(\x03*h\n\x04Type\x12\x14\n\x10TYPE_UNSPECIFIED\x10\x00\x12\r\n\tTYPE_TEXT\x10\x01\x12\x0c\n\x08TYPE_INT\x10\x02\x12\x0e\n\nTYPE_FLOAT\x10\x03\x12\r\n\tTYPE_BOOL\x10\x04\x12\x0e\n\nTYPE_BYTES\x10\x05\x32\x98\x02\n\x10ProcessorService\x12]\n\x08\x44\x65scribe\x12\'.watershed.processor.v1.DescribeRequest\x1a(.watershed.processor.v1.DescribeResponse\x12R\n\x03Map\x12\".watershed.processor.v1.MapRequest\x1a#.watershed.processor.v1.MapResponse(\x01\x30\x01\x12Q\n\x04\x46old\x12#.watershed.processor.v1.FoldRequest\x1a$.watershed.processor.v1.FoldResponseBLZJgithub.com/watershed-db/watershed/proto/watershed/processor/v1;processorv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n&watershed/processor/v1/processor.proto\x12\x16watershed.processor.v1\"\x11\n\x0f\x44\x65scribeRequest\"\xa2\x01\n\x10\x44\x65scribeResponse\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x33\n\tfunctions\x18\x02 \x03(\x0b\x32 .watershed.processor.v1.Function\x12\x0b\n\x03sdk\x18\x03 \x01(\t\x12\r\n\x05\x62uild\x18\x04 \x01(\t\x12/\n\x05\x66olds\x18\n \x03(\x0b\x32 .watershed.processor.v1.Function\"\x98\x01\n\x08\x46unction\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x0f\n\x07version\x18\x02 \x01(\r\x12,\n\x05takes\x18\x03 \x03(\x0b\x32\x1d.watershed.processor.v1.Field\x12,\n\x05gives\x18\x04 \x03(\x0b\x32\x1d.watershed.processor.v1.Field\x12\x11\n\tmax_batch\x18\x05 \x01(\r\"A\n\x05\x46ield\x12\x0c\n\x04name\x18\x01 \x01(\t\x12*\n\x04type\x18\x02 \x01(\x0e\x32\x1c.watershed.processor.v1.Type\"b\n\x06\x43olumn\x12\r\n\x05texts\x18\x01 \x03(\t\x12\x0c\n\x04ints\x18\x02 \x03(\x10\x12\x0e\n\x06\x66loats\x18\x03 \x03(\x01\x12\r\n\x05\x62ools\x18\x04 \x03(\x08\x12\r\n\x05\x62lobs\x18\x05 \x03(\x0c\x12\r\n\x05nulls\x18\x06 \x03(\r\"\x7f\n\nMapRequest\x12\x10\n\x08\x66unction\x18\x01 \x01(\t\x12\x0f\n\x07version\x18\x02 \x01(\r\x12\r\n\x05\x63ount\x18\x03 \x01(\r\x12-\n\x05takes\x18\x04 \x03(\x0b\x32\x1e.watershed.processor.v1.Column\x12\x10\n\x08recorded\x18\x05 \x01(\x08\"\x8c\x01\n\x0bMapResponse\x12\r\n\x05\x63ount\x18\x01 \x01(\r\x12-\n\x05gives\x18\x02 \x03(\x0b\x32\x1e.watershed.processor.v1.Column\x12\x0c\n\x04rows\x18\x03 \x03(\r\x12\x31\n\x08refusals\x18\x04 \x03(\x0b\x32\x1f.watershed.processor.v1.Refusal\":\n\x07Refusal\x12\x0e\n\x06record\x18\x01 \x01(\r\x12\x0e\n\x06reason\x18\x02 \x01(\t\x12\x0f\n\x07\x63\x65rtain\x18\x03 \x01(\x08\"\xfb\x01\n\x0b\x46oldRequest\x12\x10\n\x08\x66unction\x18\x01 \x01(\t\x12\x0f\n\x07version\x18\x02 \x01(\r\x12-\n\x04keys\x18\x03 \x03(\x0b\x32\x1f.watershed.processor.v1.FoldKey\x12-\n\x05times\x18\x04 \x01(\x0b\x32\x1e.watershed.processor.v1.Column\x12.\n\x06places\x18\x05 \x01(\x0b\x32\x1e.watershed.processor.v1.Column\x12-\n\x05takes\x18\x06 \x03(\x0b\x32\x1e.watershed.processor.v1.Column\x12\x0c\n\x04past\x18\x07 \x01(\x03\"\x93\x01\n\x07\x46oldKey\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05state\x18\x02 \x01(\x0c\x12-\n\x06timers\x18\x03 \x03(\x0b\x32\x1d.watershed.processor.v1.Timer\x12\x0e\n\x06\x65vents\x18\x04 \x01(\r\x12\x0b\n\x03\x65nd\x18\x05 \x01(\x03\x12\x14\n\x07touched\x18\x06 \x01(\x03H\x00\x88\x01\x01\x42\n\n\x08_touched\"!\n\x05Timer\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\n\n\x02\x61t\x18\x02 \x01(\x03\"\xaf\x01\n\x0c\x46oldResponse\x12/\n\x04keys\x18\x01 \x03(\x0b\x32!.watershed.processor.v1.FoldedKey\x12-\n\x05times\x18\x02 \x01(\x0b\x32\x1e.watershed.processor.v1.Column\x12-\n\x05gives\x18\x03 \x03(\x0b\x32\x1e.watershed.processor.v1.Column\x12\x10\n\x08warnings\x18\x04 \x03(\t\"\x9e\x01\n\tFoldedKey\x12\r\n\x05state\x18\x01 \x01(\x0c\x12-\n\x06timers\x18\x02 \x03(\x0b\x32\x1d.watershed.processor.v1.Timer\x12\x0e\n\x06\x65vents\x18\x03 \x01(\r\x12\x0c\n\x04rows\x18\x04 \x01(\r\x12\x35\n\x08refusals\x18\x05 \x03(\x0b\x32#.watershed.processor.v1.FoldRefusal\"G\n\x0b\x46oldRefusal\x12\r\n\x05\x65vent\x18\x01 \x01(\r\x12\r\n\x05timer\x18\x02 \x01(\t\x12\x0e\n\x06reason\x18\x03 \x01(\t\x12\n\n\x02\x61t\x18\x04 \x01(\x03*h\n\x04Type\x12\x14\n\x10TYPE_UNSPECIFIED\x10\x00\x12\r\n\tTYPE_TEXT\x10\x01\x12\x0c\n\x08TYPE_INT\x10\x02\x12\x0e\n\nTYPE_FLOAT\x10\x03\x12\r\n\tTYPE_BOOL\x10\x04\x12\x0e\n\nTYPE_BYTES\x10\x05\x32\x98\x02\n\x10ProcessorService\x12]\n\x08\x44\x65scribe\x12\'.watershed.processor.v1.DescribeRequest\x1a(.watershed.processor.v1.DescribeResponse\x12R\n\x03Map\x12\".watershed.processor.v1.MapRequest\x1a#.watershed.processor.v1.MapResponse(\x01\x30\x01\x12Q\n\x04\x46old\x12#.watershed.processor.v1.FoldRequest\x1a$.watershed.processor.v1.FoldResponseBLZJgithub.com/watershed-db/watershed/proto/watershed/processor/v1;processorv1b\x06proto3')
 
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, globals())
 _builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, 'watershed.processor.v1.processor_pb2', globals())
@@ -21,8 +21,8 @@ if _descriptor._USE_C_DESCRIPTORS == False:
 
   DESCRIPTOR._options = None
   DESCRIPTOR._serialized_options = b'ZJgithub.com/watershed-db/watershed/proto/watershed/processor/v1;processorv1'
-  _TYPE._serialized_start=1653
-  _TYPE._serialized_end=1757
+  _TYPE._serialized_start=1755
+  _TYPE._serialized_end=1859
   _DESCRIBEREQUEST._serialized_start=66
   _DESCRIBEREQUEST._serialized_end=83
   _DESCRIBERESPONSE._serialized_start=86
@@ -34,23 +34,23 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _COLUMN._serialized_start=472
   _COLUMN._serialized_end=570
   _MAPREQUEST._serialized_start=572
-  _MAPREQUEST._serialized_end=681
-  _MAPRESPONSE._serialized_start=684
-  _MAPRESPONSE._serialized_end=824
-  _REFUSAL._serialized_start=826
-  _REFUSAL._serialized_end=867
-  _FOLDREQUEST._serialized_start=870
-  _FOLDREQUEST._serialized_end=1107
-  _FOLDKEY._serialized_start=1109
-  _FOLDKEY._serialized_end=1222
-  _TIMER._serialized_start=1224
-  _TIMER._serialized_end=1257
-  _FOLDRESPONSE._serialized_start=1260
-  _FOLDRESPONSE._serialized_end=1417
-  _FOLDEDKEY._serialized_start=1420
-  _FOLDEDKEY._serialized_end=1578
-  _FOLDREFUSAL._serialized_start=1580
-  _FOLDREFUSAL._serialized_end=1651
-  _PROCESSORSERVICE._serialized_start=1760
-  _PROCESSORSERVICE._serialized_end=2040
+  _MAPREQUEST._serialized_end=699
+  _MAPRESPONSE._serialized_start=702
+  _MAPRESPONSE._serialized_end=842
+  _REFUSAL._serialized_start=844
+  _REFUSAL._serialized_end=902
+  _FOLDREQUEST._serialized_start=905
+  _FOLDREQUEST._serialized_end=1156
+  _FOLDKEY._serialized_start=1159
+  _FOLDKEY._serialized_end=1306
+  _TIMER._serialized_start=1308
+  _TIMER._serialized_end=1341
+  _FOLDRESPONSE._serialized_start=1344
+  _FOLDRESPONSE._serialized_end=1519
+  _FOLDEDKEY._serialized_start=1522
+  _FOLDEDKEY._serialized_end=1680
+  _FOLDREFUSAL._serialized_start=1682
+  _FOLDREFUSAL._serialized_end=1753
+  _PROCESSORSERVICE._serialized_start=1862
+  _PROCESSORSERVICE._serialized_end=2142
 # @@protoc_insertion_point(module_scope)

@@ -55,18 +55,20 @@ class Field(_message.Message):
     def __init__(self, name: _Optional[str] = ..., type: _Optional[_Union[Type, str]] = ...) -> None: ...
 
 class FoldKey(_message.Message):
-    __slots__ = ["end", "events", "key", "state", "timers"]
+    __slots__ = ["end", "events", "key", "state", "timers", "touched"]
     END_FIELD_NUMBER: _ClassVar[int]
     EVENTS_FIELD_NUMBER: _ClassVar[int]
     KEY_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     TIMERS_FIELD_NUMBER: _ClassVar[int]
+    TOUCHED_FIELD_NUMBER: _ClassVar[int]
     end: int
     events: int
     key: str
     state: bytes
     timers: _containers.RepeatedCompositeFieldContainer[Timer]
-    def __init__(self, key: _Optional[str] = ..., state: _Optional[bytes] = ..., timers: _Optional[_Iterable[_Union[Timer, _Mapping]]] = ..., events: _Optional[int] = ..., end: _Optional[int] = ...) -> None: ...
+    touched: int
+    def __init__(self, key: _Optional[str] = ..., state: _Optional[bytes] = ..., timers: _Optional[_Iterable[_Union[Timer, _Mapping]]] = ..., events: _Optional[int] = ..., end: _Optional[int] = ..., touched: _Optional[int] = ...) -> None: ...
 
 class FoldRefusal(_message.Message):
     __slots__ = ["at", "event", "reason", "timer"]
@@ -81,30 +83,34 @@ class FoldRefusal(_message.Message):
     def __init__(self, event: _Optional[int] = ..., timer: _Optional[str] = ..., reason: _Optional[str] = ..., at: _Optional[int] = ...) -> None: ...
 
 class FoldRequest(_message.Message):
-    __slots__ = ["function", "keys", "places", "takes", "times", "version"]
+    __slots__ = ["function", "keys", "past", "places", "takes", "times", "version"]
     FUNCTION_FIELD_NUMBER: _ClassVar[int]
     KEYS_FIELD_NUMBER: _ClassVar[int]
+    PAST_FIELD_NUMBER: _ClassVar[int]
     PLACES_FIELD_NUMBER: _ClassVar[int]
     TAKES_FIELD_NUMBER: _ClassVar[int]
     TIMES_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
     function: str
     keys: _containers.RepeatedCompositeFieldContainer[FoldKey]
+    past: int
     places: Column
     takes: _containers.RepeatedCompositeFieldContainer[Column]
     times: Column
     version: int
-    def __init__(self, function: _Optional[str] = ..., version: _Optional[int] = ..., keys: _Optional[_Iterable[_Union[FoldKey, _Mapping]]] = ..., times: _Optional[_Union[Column, _Mapping]] = ..., places: _Optional[_Union[Column, _Mapping]] = ..., takes: _Optional[_Iterable[_Union[Column, _Mapping]]] = ...) -> None: ...
+    def __init__(self, function: _Optional[str] = ..., version: _Optional[int] = ..., keys: _Optional[_Iterable[_Union[FoldKey, _Mapping]]] = ..., times: _Optional[_Union[Column, _Mapping]] = ..., places: _Optional[_Union[Column, _Mapping]] = ..., takes: _Optional[_Iterable[_Union[Column, _Mapping]]] = ..., past: _Optional[int] = ...) -> None: ...
 
 class FoldResponse(_message.Message):
-    __slots__ = ["gives", "keys", "times"]
+    __slots__ = ["gives", "keys", "times", "warnings"]
     GIVES_FIELD_NUMBER: _ClassVar[int]
     KEYS_FIELD_NUMBER: _ClassVar[int]
     TIMES_FIELD_NUMBER: _ClassVar[int]
+    WARNINGS_FIELD_NUMBER: _ClassVar[int]
     gives: _containers.RepeatedCompositeFieldContainer[Column]
     keys: _containers.RepeatedCompositeFieldContainer[FoldedKey]
     times: Column
-    def __init__(self, keys: _Optional[_Iterable[_Union[FoldedKey, _Mapping]]] = ..., times: _Optional[_Union[Column, _Mapping]] = ..., gives: _Optional[_Iterable[_Union[Column, _Mapping]]] = ...) -> None: ...
+    warnings: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, keys: _Optional[_Iterable[_Union[FoldedKey, _Mapping]]] = ..., times: _Optional[_Union[Column, _Mapping]] = ..., gives: _Optional[_Iterable[_Union[Column, _Mapping]]] = ..., warnings: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class FoldedKey(_message.Message):
     __slots__ = ["events", "refusals", "rows", "state", "timers"]
@@ -135,16 +141,18 @@ class Function(_message.Message):
     def __init__(self, name: _Optional[str] = ..., version: _Optional[int] = ..., takes: _Optional[_Iterable[_Union[Field, _Mapping]]] = ..., gives: _Optional[_Iterable[_Union[Field, _Mapping]]] = ..., max_batch: _Optional[int] = ...) -> None: ...
 
 class MapRequest(_message.Message):
-    __slots__ = ["count", "function", "takes", "version"]
+    __slots__ = ["count", "function", "recorded", "takes", "version"]
     COUNT_FIELD_NUMBER: _ClassVar[int]
     FUNCTION_FIELD_NUMBER: _ClassVar[int]
+    RECORDED_FIELD_NUMBER: _ClassVar[int]
     TAKES_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
     count: int
     function: str
+    recorded: bool
     takes: _containers.RepeatedCompositeFieldContainer[Column]
     version: int
-    def __init__(self, function: _Optional[str] = ..., version: _Optional[int] = ..., count: _Optional[int] = ..., takes: _Optional[_Iterable[_Union[Column, _Mapping]]] = ...) -> None: ...
+    def __init__(self, function: _Optional[str] = ..., version: _Optional[int] = ..., count: _Optional[int] = ..., takes: _Optional[_Iterable[_Union[Column, _Mapping]]] = ..., recorded: bool = ...) -> None: ...
 
 class MapResponse(_message.Message):
     __slots__ = ["count", "gives", "refusals", "rows"]
@@ -159,12 +167,14 @@ class MapResponse(_message.Message):
     def __init__(self, count: _Optional[int] = ..., gives: _Optional[_Iterable[_Union[Column, _Mapping]]] = ..., rows: _Optional[_Iterable[int]] = ..., refusals: _Optional[_Iterable[_Union[Refusal, _Mapping]]] = ...) -> None: ...
 
 class Refusal(_message.Message):
-    __slots__ = ["reason", "record"]
+    __slots__ = ["certain", "reason", "record"]
+    CERTAIN_FIELD_NUMBER: _ClassVar[int]
     REASON_FIELD_NUMBER: _ClassVar[int]
     RECORD_FIELD_NUMBER: _ClassVar[int]
+    certain: bool
     reason: str
     record: int
-    def __init__(self, record: _Optional[int] = ..., reason: _Optional[str] = ...) -> None: ...
+    def __init__(self, record: _Optional[int] = ..., reason: _Optional[str] = ..., certain: bool = ...) -> None: ...
 
 class Timer(_message.Message):
     __slots__ = ["at", "name"]

@@ -13,7 +13,8 @@ from typing import Callable, NoReturn, TypeVar
 from google.protobuf.message import DecodeError, Message
 
 from watershed_processor import step, transport
-from watershed_processor.batch import Broken, Misfit, answer
+from watershed_processor.batch import Misfit, answer
+from watershed_processor.errors import Broken, named
 from watershed_processor.folding import Fold
 from watershed_processor.function import Field, Function
 from watershed_processor.processor_pb2 import (
@@ -109,8 +110,8 @@ def fields(declared: list[Field]) -> list[FieldMessage]:
 def end(error: BaseException) -> NoReturn:
     """Exits without answering, so that the batch is retried elsewhere."""
     traceback.print_exception(type(error), error, error.__traceback__)
-    if isinstance(error, Broken):
-        print("watershed_processor ends: this error comes from the machine, not the record", file=sys.stderr)
+    # The node shows the last line.
+    print(f"{error}; the record is not blamed" if isinstance(error, Broken) else named(error), file=sys.stderr)
     sys.stderr.flush()
     # A record may need too much memory on every machine.
     os._exit(TRY_LATER if isinstance(error, Broken) and not isinstance(error.__cause__, MemoryError) else 1)

@@ -7,7 +7,8 @@ import math
 import time
 from typing import Any
 
-from watershed_processor.batch import Broken, Misfit, Refusals, arguments, column_of, describe, of_machine
+from watershed_processor.batch import Misfit, Refusals, arguments, column_of
+from watershed_processor.errors import judge
 from watershed_processor.folding import Event, Fold, Out
 from watershed_processor.processor_pb2 import Column, FoldedKey, FoldKey, FoldRefusal, FoldRequest, FoldResponse, Timer
 from watershed_processor.value import convert, short
@@ -19,6 +20,7 @@ MAX_GIVEN = 128 << 10  # bytes of the rows of one call
 LAST_TIME = 253402300799999  # the end of the year 9999
 ENOUGH_BYTES = 4 << 20  # of a response
 ENOUGH_SECONDS = 1.0
+MAX_WARNINGS = 8
 
 encode = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
 decode = json.JSONDecoder().decode
@@ -34,7 +36,9 @@ class Key:
     def __init__(self, asked: FoldKey) -> None:
         self.key = decode(asked.key)
         self.state = asked.state.decode()  # JSON, so that each call sees what a later request would bring
+        self.decoded: dict[str, Any] | None = None  # the state, until a call takes it
         self.timers = {timer.name: timer.at for timer in asked.timers}
+        self.touched = asked.touched if asked.HasField("touched") else -LAST_TIME  # overdue timers fire at this time
 
 
 class Step:
@@ -44,6 +48,8 @@ class Step:
         if len(self.times) != count or len(self.places) != count:
             raise Misfit(f"{len(self.times)} times and {len(self.places)} places for {count} events")
         self.fold = fold
+        self.past = request.past
+        self.warnings: set[str] = set()
         self.nulls: Refusals = {}
         self.records = list(zip(*(arguments(f, c, count, self.nulls) for f, c in zip(fold.takes, request.takes))))
         self.rows: list[tuple[Any, ...]] = []
@@ -58,13 +64,13 @@ class Step:
         while not self.enough:
             at = first + taken
             upto = self.places[at] if taken < asked.events else asked.end - 1
-            if held.timers and (due := min(held.timers.values())) <= upto:
+            if held.timers and (now := max(due := min(held.timers.values()), held.touched)) <= upto:
                 name = min(name for name, when in held.timers.items() if when == due)
                 del held.timers[name]
-                if reason := self.call(held, Event(held.key, due, None, name), due):
-                    refusals.append(FoldRefusal(timer=name, at=due, reason=short(reason)))
+                if reason := self.call(held, Event(held.key, due, None, name), now):
+                    refusals.append(FoldRefusal(timer=name, at=now, reason=short(reason)))
             elif taken < asked.events:
-                own = self.times[at]
+                own, held.touched = self.times[at], upto
                 event = Event(held.key, own, self.fold.record(*self.records[at]), None, own < upto)
                 if reason := self.nulls.get(at) or self.call(held, event, upto):
                     refusals.append(FoldRefusal(event=taken, reason=short(reason)))
@@ -82,19 +88,21 @@ class Step:
         """Calls the fold and keeps its effects, or returns why they are discarded."""
         out: Out[Any] = Out([], {}, False)
         try:
-            state = decode(held.state) if held.state else {}
+            state, held.decoded = held.decoded or decode(held.state or "{}"), None
             if self.fold.call(state, event, out) is not None:
                 raise Refused("a fold returns nothing: it changes the state in place, and gives rows by out.give")
             rows, size = self.given(out.rows)
-            timers = {} if out.forgotten else timed(held.timers, out.timers, event.time, now)
+            timers = {} if out.forgotten else timed(held.timers, out.timers, event, now, self.past)
             text = "" if out.forgotten or not state else stored(state)
         except Refused as error:
             return str(error)
         except Exception as error:
-            if of_machine(error):
-                raise Broken from error
-            return describe(self.fold.call, error)
+            return judge(self.fold.call, error)[0]
         held.state, held.timers = text, timers
+        if text:
+            held.decoded = decode(text)
+            if len(self.warnings) < MAX_WARNINGS and held.decoded != state and (what := changed(state, "state")):
+                self.warnings.add(what)
         if rows:
             self.rows += rows
             self.row_times += [now] * len(rows)
@@ -133,11 +141,31 @@ def stored(state: dict[str, Any]) -> str:
     return text
 
 
-def timed(before: dict[str, int], changes: dict[str, int | None], own: int, now: int) -> dict[str, int]:
-    """Returns the timers after a call made at `now` for an event or timer whose time is `own`."""
+def changed(value: Any, path: str) -> str:
+    """Says what JSON changes in a part of the state, if anything."""
+    if isinstance(value, tuple):
+        return f"{path} is a {type(value).__name__}, and comes back from JSON as a list: store a list"
+    if isinstance(value, list):
+        return next(filter(None, (changed(item, f"{path}[...]") for item in value)), "")
+    if not isinstance(value, dict):
+        return ""
+    for key, item in value.items():
+        if not isinstance(key, str):
+            kind = type(key).__name__
+            return f"{path} has a key of type {kind}, which comes back from JSON as a text: use str(key)"
+        if what := changed(item, f"{path}[{key[:40]!r}]"):
+            return what
+    return ""
+
+
+def timed(
+    before: dict[str, int], changes: dict[str, int | None], event: Event[Any], now: int, past: int
+) -> dict[str, int]:
+    """Returns the timers after a call made at `now`."""
     if not changes:
         return before
     timers = dict(before)
+    after = event.time - past if event.timer is None else event.time  # or a timer could set itself for ever
     for name, at in changes.items():
         if at is None:
             timers.pop(name, None)
@@ -145,9 +173,11 @@ def timed(before: dict[str, int], changes: dict[str, int | None], own: int, now:
         if not isinstance(name, str) or not 0 < len(name.encode()) <= MAX_NAME:
             raise Refused(f"a timer's name is a text of 1 to {MAX_NAME} bytes, not {name!r}")
         at = convert(at, int)
-        if not own < at <= LAST_TIME:
-            raise Refused(f"the timer {name} is set for {at}: want milliseconds after event.time, which is {own}")
-        timers[name] = max(at, now)
+        if not after < at <= LAST_TIME:
+            raise Refused(
+                f"the timer {name} is set for {at}: want milliseconds after {after}; event.time is {event.time}"
+            )
+        timers[name] = at if past else max(at, now)
     if len(timers) > MAX_TIMERS:
         raise Refused(f"the key has more than {MAX_TIMERS} timers")
     return timers
@@ -162,4 +192,4 @@ def answer(fold: Fold, request: FoldRequest) -> FoldResponse:
             break
     columns = list(zip(*step.rows)) or [()] * len(fold.gives)
     gives = [column_of(field, values, {}) for field, values in zip(fold.gives, columns)]
-    return FoldResponse(keys=keys, times=Column(ints=step.row_times), gives=gives)
+    return FoldResponse(keys=keys, times=Column(ints=step.row_times), gives=gives, warnings=sorted(step.warnings))

@@ -1,5 +1,5 @@
-import { constants } from "node:os";
 import type { watershed } from "./contract.js";
+import { Invalid, judge } from "./errors.js";
 import type { Served } from "./function.js";
 import type { Column, Kind } from "./kind.js";
 
@@ -9,30 +9,27 @@ type Response = watershed.processor.v1.IMapResponse;
 /** The request doesn't match the function, or is inconsistent. */
 export class Misfit extends Error {}
 
-/** An error caused by this machine, not by the record: the process exits without answering. */
-export class Broken extends Error {}
-
-/** Calls a function once for each record of a batch. */
-export function answer(served: Served, request: Request): Response {
+/** Calls a function once for each record of a batch, one call after the other. */
+export async function answer(served: Served, request: Request): Promise<Response> {
   const count = request.count ?? 0;
   const columns = served.takes.map(([name, kind], i) => read(name, kind, request.takes?.[i] ?? {}, count));
   const names = served.takes.map(([name]) => name);
   const given: unknown[][] = served.gives.map(() => []);
   const rows = new Array<number>(count).fill(0);
-  const refusals: { record: number; reason: string }[] = [];
+  const refusals: { record: number; reason: string; certain: boolean }[] = [];
   let total = 0;
   for (let record = 0; record < count; record++) {
     try {
-      const own = served.call(argument(served, names, columns, record) as never);
+      let own = served.call(argument(served, names, columns, record) as never);
+      if (isPromise(own)) own = await own;
       if (own === null) continue;
       const list = Array.isArray(own) ? own : [own];
       for (const row of list) append(served, row, given);
       rows[record] = list.length;
       total += list.length;
     } catch (error) {
-      if (ofMachine(error)) throw new Broken("", { cause: error });
       for (const column of given) column.length = total; // a record with one bad row gives none
-      refusals.push({ record, reason: short(String(error)) });
+      refusals.push({ record, ...judge(error, request.recorded ?? false) });
     }
   }
   return { count, gives: served.gives.map(([, kind], i) => write(kind, given[i] as unknown[])), rows, refusals };
@@ -57,9 +54,9 @@ export function argument(served: Served, names: string[], columns: ArrayLike<unk
   for (let i = 0; i < names.length; i++) {
     const name = names[i] as string;
     const value = columns[i]?.[record];
-    if (value === undefined) throw new RangeError(`${name} is beyond 2^53: declare it as bigint`);
+    if (value === undefined) throw new Invalid(`${name} is beyond 2^53: declare it as bigint`);
     if (value === null && !served.takes[i]?.[1].nullable) {
-      throw new TypeError(`${name} is null, and declared as ${served.takes[i]?.[1].name}`);
+      throw new Invalid(`${name} is null, and declared as ${served.takes[i]?.[1].name}`);
     }
     out[name] = value;
   }
@@ -97,20 +94,7 @@ function show(value: unknown): string {
   return shown.length <= 60 ? shown : `${shown.slice(0, 60)}...`;
 }
 
-const ofData = new Set([-constants.errno.EOVERFLOW, -constants.errno.EINVAL]);
-
-/** Reports whether an error, or one of its causes, is specific to this machine, so another might answer. */
-export function ofMachine(error: unknown): boolean {
-  for (let cause = error, i = 0; cause instanceof Error && i < 100; cause = cause.cause, i++) {
-    const { errno, name, message } = cause as NodeJS.ErrnoException;
-    if (typeof errno === "number" && !ofData.has(errno)) return true;
-    if (name === "TimeoutError" || name === "AbortError" || message === "Array buffer allocation failed") return true;
-  }
-  return false;
-}
-
-/** Truncates a reason to the 200 bytes that are kept. */
-export function short(reason: string): string {
-  const bytes = Buffer.from(reason);
-  return bytes.length <= 200 ? reason : bytes.toString("utf8", 0, 200).replace(/\uFFFD$/, "");
+/** Reports whether a function has returned something to wait for. A decorator may hide that it is async. */
+export function isPromise(value: unknown): value is PromiseLike<unknown> {
+  return typeof (value as PromiseLike<unknown> | null | undefined)?.then === "function";
 }

@@ -101,6 +101,7 @@ export namespace watershed {
                 version?: (number|null);
                 count?: (number|null);
                 takes?: (watershed.processor.v1.IColumn[]|null);
+                recorded?: (boolean|null);
             }
 
             class MapRequest implements IMapRequest {
@@ -109,6 +110,7 @@ export namespace watershed {
                 public version: number;
                 public count: number;
                 public takes: watershed.processor.v1.IColumn[];
+                public recorded: boolean;
                 public static encode(message: watershed.processor.v1.IMapRequest, writer?: $protobuf.Writer): $protobuf.Writer;
                 public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.MapRequest;
             }
@@ -133,12 +135,14 @@ export namespace watershed {
             interface IRefusal {
                 record?: (number|null);
                 reason?: (string|null);
+                certain?: (boolean|null);
             }
 
             class Refusal implements IRefusal {
                 constructor(properties?: watershed.processor.v1.IRefusal);
                 public record: number;
                 public reason: string;
+                public certain: boolean;
                 public static encode(message: watershed.processor.v1.IRefusal, writer?: $protobuf.Writer): $protobuf.Writer;
                 public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.Refusal;
             }
@@ -150,6 +154,7 @@ export namespace watershed {
                 times?: (watershed.processor.v1.IColumn|null);
                 places?: (watershed.processor.v1.IColumn|null);
                 takes?: (watershed.processor.v1.IColumn[]|null);
+                past?: (number|Long|null);
             }
 
             class FoldRequest implements IFoldRequest {
@@ -160,6 +165,7 @@ export namespace watershed {
                 public times?: (watershed.processor.v1.IColumn|null);
                 public places?: (watershed.processor.v1.IColumn|null);
                 public takes: watershed.processor.v1.IColumn[];
+                public past: (number|Long);
                 public static encode(message: watershed.processor.v1.IFoldRequest, writer?: $protobuf.Writer): $protobuf.Writer;
                 public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.FoldRequest;
             }
@@ -170,6 +176,7 @@ export namespace watershed {
                 timers?: (watershed.processor.v1.ITimer[]|null);
                 events?: (number|null);
                 end?: (number|Long|null);
+                touched?: (number|Long|null);
             }
 
             class FoldKey implements IFoldKey {
@@ -179,6 +186,7 @@ export namespace watershed {
                 public timers: watershed.processor.v1.ITimer[];
                 public events: number;
                 public end: (number|Long);
+                public touched?: (number|Long|null);
                 public static encode(message: watershed.processor.v1.IFoldKey, writer?: $protobuf.Writer): $protobuf.Writer;
                 public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.FoldKey;
             }
@@ -200,6 +208,7 @@ export namespace watershed {
                 keys?: (watershed.processor.v1.IFoldedKey[]|null);
                 times?: (watershed.processor.v1.IColumn|null);
                 gives?: (watershed.processor.v1.IColumn[]|null);
+                warnings?: (string[]|null);
             }
 
             class FoldResponse implements IFoldResponse {
@@ -207,6 +216,7 @@ export namespace watershed {
                 public keys: watershed.processor.v1.IFoldedKey[];
                 public times?: (watershed.processor.v1.IColumn|null);
                 public gives: watershed.processor.v1.IColumn[];
+                public warnings: string[];
                 public static encode(message: watershed.processor.v1.IFoldResponse, writer?: $protobuf.Writer): $protobuf.Writer;
                 public static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): watershed.processor.v1.FoldResponse;
             }

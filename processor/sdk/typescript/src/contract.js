@@ -530,6 +530,8 @@ export const watershed = $root.watershed = (() => {
 
                 MapRequest.prototype.takes = $util.emptyArray;
 
+                MapRequest.prototype.recorded = false;
+
                 MapRequest.encode = function encode(message, writer, q) {
                     if (!writer)
                         writer = $Writer.create();
@@ -546,6 +548,8 @@ export const watershed = $root.watershed = (() => {
                     if (message.takes != null && message.takes.length)
                         for (let i = 0; i < message.takes.length; ++i)
                             $root.watershed.processor.v1.Column.encode(message.takes[i], writer.uint32(/* id 4, wireType 2 =*/34).fork(), q + 1).ldelim();
+                    if (message.recorded != null && Object.hasOwnProperty.call(message, "recorded"))
+                        writer.uint32(/* id 5, wireType 0 =*/40).bool(message.recorded);
                     return writer;
                 };
 
@@ -588,6 +592,10 @@ export const watershed = $root.watershed = (() => {
                                 if (!(message.takes && message.takes.length))
                                     message.takes = [];
                                 message.takes.push($root.watershed.processor.v1.Column.decode(reader, reader.uint32(), undefined, long + 1));
+                                break;
+                            }
+                        case 5: {
+                                message.recorded = reader.bool();
                                 break;
                             }
                         default:
@@ -737,6 +745,8 @@ export const watershed = $root.watershed = (() => {
 
                 Refusal.prototype.reason = "";
 
+                Refusal.prototype.certain = false;
+
                 Refusal.encode = function encode(message, writer, q) {
                     if (!writer)
                         writer = $Writer.create();
@@ -748,6 +758,8 @@ export const watershed = $root.watershed = (() => {
                         writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.record);
                     if (message.reason != null && Object.hasOwnProperty.call(message, "reason"))
                         writer.uint32(/* id 2, wireType 2 =*/18).string(message.reason);
+                    if (message.certain != null && Object.hasOwnProperty.call(message, "certain"))
+                        writer.uint32(/* id 3, wireType 0 =*/24).bool(message.certain);
                     return writer;
                 };
 
@@ -780,6 +792,10 @@ export const watershed = $root.watershed = (() => {
                             }
                         case 2: {
                                 message.reason = reader.string();
+                                break;
+                            }
+                        case 3: {
+                                message.certain = reader.bool();
                                 break;
                             }
                         default:
@@ -822,6 +838,8 @@ export const watershed = $root.watershed = (() => {
 
                 FoldRequest.prototype.takes = $util.emptyArray;
 
+                FoldRequest.prototype.past = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
+
                 FoldRequest.encode = function encode(message, writer, q) {
                     if (!writer)
                         writer = $Writer.create();
@@ -843,6 +861,8 @@ export const watershed = $root.watershed = (() => {
                     if (message.takes != null && message.takes.length)
                         for (let i = 0; i < message.takes.length; ++i)
                             $root.watershed.processor.v1.Column.encode(message.takes[i], writer.uint32(/* id 6, wireType 2 =*/50).fork(), q + 1).ldelim();
+                    if (message.past != null && Object.hasOwnProperty.call(message, "past"))
+                        writer.uint32(/* id 7, wireType 0 =*/56).int64(message.past);
                     return writer;
                 };
 
@@ -897,6 +917,10 @@ export const watershed = $root.watershed = (() => {
                                 message.takes.push($root.watershed.processor.v1.Column.decode(reader, reader.uint32(), undefined, long + 1));
                                 break;
                             }
+                        case 7: {
+                                message.past = reader.int64();
+                                break;
+                            }
                         default:
                             reader.skipType(tag & 7, long);
                             break;
@@ -934,6 +958,17 @@ export const watershed = $root.watershed = (() => {
 
                 FoldKey.prototype.end = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 
+                FoldKey.prototype.touched = null;
+
+                // OneOf field names bound to virtual getters and setters
+                let $oneOfFields;
+
+                // Virtual OneOf for proto3 optional field
+                Object.defineProperty(FoldKey.prototype, "_touched", {
+                    get: $util.oneOfGetter($oneOfFields = ["touched"]),
+                    set: $util.oneOfSetter($oneOfFields)
+                });
+
                 FoldKey.encode = function encode(message, writer, q) {
                     if (!writer)
                         writer = $Writer.create();
@@ -952,6 +987,8 @@ export const watershed = $root.watershed = (() => {
                         writer.uint32(/* id 4, wireType 0 =*/32).uint32(message.events);
                     if (message.end != null && Object.hasOwnProperty.call(message, "end"))
                         writer.uint32(/* id 5, wireType 0 =*/40).int64(message.end);
+                    if (message.touched != null && Object.hasOwnProperty.call(message, "touched"))
+                        writer.uint32(/* id 6, wireType 0 =*/48).int64(message.touched);
                     return writer;
                 };
 
@@ -998,6 +1035,10 @@ export const watershed = $root.watershed = (() => {
                             }
                         case 5: {
                                 message.end = reader.int64();
+                                break;
+                            }
+                        case 6: {
+                                message.touched = reader.int64();
                                 break;
                             }
                         default:
@@ -1097,6 +1138,7 @@ export const watershed = $root.watershed = (() => {
                 function FoldResponse(properties) {
                     this.keys = [];
                     this.gives = [];
+                    this.warnings = [];
                     if (properties)
                         for (let keys = Object.keys(properties), i = 0; i < keys.length; ++i)
                             if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -1108,6 +1150,8 @@ export const watershed = $root.watershed = (() => {
                 FoldResponse.prototype.times = null;
 
                 FoldResponse.prototype.gives = $util.emptyArray;
+
+                FoldResponse.prototype.warnings = $util.emptyArray;
 
                 FoldResponse.encode = function encode(message, writer, q) {
                     if (!writer)
@@ -1124,6 +1168,9 @@ export const watershed = $root.watershed = (() => {
                     if (message.gives != null && message.gives.length)
                         for (let i = 0; i < message.gives.length; ++i)
                             $root.watershed.processor.v1.Column.encode(message.gives[i], writer.uint32(/* id 3, wireType 2 =*/26).fork(), q + 1).ldelim();
+                    if (message.warnings != null && message.warnings.length)
+                        for (let i = 0; i < message.warnings.length; ++i)
+                            writer.uint32(/* id 4, wireType 2 =*/34).string(message.warnings[i]);
                     return writer;
                 };
 
@@ -1164,6 +1211,12 @@ export const watershed = $root.watershed = (() => {
                                 if (!(message.gives && message.gives.length))
                                     message.gives = [];
                                 message.gives.push($root.watershed.processor.v1.Column.decode(reader, reader.uint32(), undefined, long + 1));
+                                break;
+                            }
+                        case 4: {
+                                if (!(message.warnings && message.warnings.length))
+                                    message.warnings = [];
+                                message.warnings.push(reader.string());
                                 break;
                             }
                         default:

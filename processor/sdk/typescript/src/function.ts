@@ -38,7 +38,13 @@ export interface Served {
 export function processor<Takes extends Fields, Gives extends Fields>(
   options: Options<Takes, Gives>,
   call: (record: Row<Takes>) => Answer<Gives>,
-): (record: Row<Takes>) => Answer<Gives> {
+): (record: Row<Takes>) => Answer<Gives>;
+/** A pipe's function may be async. Each call ends before the next record's begins. */
+export function processor<Takes extends Fields, Gives extends Fields>(
+  options: Options<Takes, Gives>,
+  call: (record: Row<Takes>) => PromiseLike<Answer<Gives>> | Answer<Gives>,
+): (record: Row<Takes>) => PromiseLike<Answer<Gives>> | Answer<Gives>;
+export function processor(options: Options<Fields, Fields>, call: Served["call"]): Served["call"] {
   begin(declared(options, call));
   return call;
 }
@@ -55,6 +61,6 @@ export function declared(options: Options<Fields, Fields>, call: Served["call"])
   if (!Number.isInteger(version) || version < 1 || version > 65535) fail(`version ${version}: want 1 to 65535`);
   if (!Number.isInteger(maxBatch) || maxBatch < 0) fail(`maxBatch ${maxBatch}: want a number of records, or 0`);
   if (takes.length === 0 || gives.length === 0) fail("takes and gives need a field each");
-  if (call.constructor.name !== "Function") fail("must be a plain function, without async and without yield");
+  if (call.constructor.name.endsWith("GeneratorFunction")) fail("must be a function without yield");
   return { name, version, maxBatch, takes, gives, call };
 }

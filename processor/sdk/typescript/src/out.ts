@@ -24,7 +24,7 @@ export class Out<G> {
     this.rows.push({ ...row });
   }
 
-  /** Sets or moves a timer. It calls the fold when event time reaches `at`, which must be after `event.time`. */
+  /** Sets or moves a timer. It calls the fold when event time reaches `at`, or next if it has already. */
   timer(name: string, at: number): void {
     this.timers.set(name, at);
   }

@@ -3,8 +3,9 @@ import { fstatSync, lstatSync, readFileSync, unlinkSync } from "node:fs";
 import { basename, extname } from "node:path";
 import { Worker } from "node:worker_threads";
 import { type handleBidiStreamingCall, type handleUnaryCall, Server, ServerCredentials, status } from "@grpc/grpc-js";
-import { answer, Broken, Misfit } from "./batch.js";
+import { answer, Misfit } from "./batch.js";
 import { watershed } from "./contract.js";
+import { Broken, describe as describeError } from "./errors.js";
 import type { Served } from "./function.js";
 import type { Kind } from "./kind.js";
 import { answerFold } from "./step.js";
@@ -97,27 +98,39 @@ const describe: handleUnaryCall<unknown, Described> = (_, callback) => {
 };
 
 const map: handleBidiStreamingCall<Request, Response> = (stream) => {
-  stream.on("data", (request: Request) => {
-    try {
-      stream.write(answer(called(request, functions), request));
-    } catch (error) {
-      stream.emit("error", failure(request, error));
-    }
-  });
-  stream.on("end", () => stream.end());
+  let open = true;
+  stream.on("data", (request: Request) =>
+    inTurn(async () => {
+      try {
+        if (open && !stream.cancelled) stream.write(await answer(called(request, functions), request));
+      } catch (error) {
+        open = false;
+        stream.emit("error", failure(request, error));
+      }
+    }),
+  );
+  stream.on("end", () => inTurn(() => open && stream.end()));
 };
 
-const fold: handleUnaryCall<ToFold, Folded> = ({ request }, callback) => {
-  try {
-    callback(null, answerFold(called(request, folds), request));
-  } catch (error) {
-    callback(failure(request, error));
-  }
-};
+const fold: handleUnaryCall<ToFold, Folded> = ({ request }, callback) =>
+  inTurn(async () => {
+    try {
+      callback(null, await answerFold(called(request, folds), request));
+    } catch (error) {
+      callback(failure(request, error));
+    }
+  });
+
+let turn: Promise<unknown> = Promise.resolve();
+
+/** Runs one request at a time, in the order of their arrival, even if functions are async. */
+function inTurn(work: () => unknown): void {
+  turn = turn.then(work);
+}
 
 /** Returns the status for a request that is wrong. Any other error ends the process. */
 function failure(request: Request | ToFold, error: unknown): { code: status; details: string } {
-  if (error instanceof Broken) end(error.cause, "this error comes from the machine, not the record", tryLater);
+  if (error instanceof Broken) end(error.cause, "; the record is not blamed", tryLater);
   if (!(error instanceof Other) && !(error instanceof Misfit)) end(error);
   const code = error instanceof Other ? status.FAILED_PRECONDITION : status.INVALID_ARGUMENT;
   return { code, details: `${name}.${request.function}: ${error.message}` };
@@ -139,8 +152,9 @@ function called(request: Request | ToFold, among: Map<string, Served>): Served {
 }
 
 /** Exits without answering, so that the batch is retried elsewhere. */
-function end(error: unknown, why = "it can't go on", exitStatus = 1): never {
-  console.error(`${name} ends: ${why}:`, error);
+function end(error: unknown, remark = "", exitStatus = 1): never {
+  console.error(error);
+  console.error(describeError(error) + remark); // the node shows the last line
   process.exit(exitStatus);
 }
 

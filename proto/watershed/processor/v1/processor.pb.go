@@ -410,11 +410,14 @@ func (x *Column) GetNulls() []uint32 {
 
 // MapRequest holds only values. It has no offset, time or region, so no answer can depend on them.
 type MapRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Function      string                 `protobuf:"bytes,1,opt,name=function,proto3" json:"function,omitempty"` // without the processor's name
-	Version       uint32                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
-	Count         uint32                 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"` // of records
-	Takes         []*Column              `protobuf:"bytes,4,rep,name=takes,proto3" json:"takes,omitempty"`  // in the order of the function's fields
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Function string                 `protobuf:"bytes,1,opt,name=function,proto3" json:"function,omitempty"` // without the processor's name
+	Version  uint32                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
+	Count    uint32                 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"` // of records
+	Takes    []*Column              `protobuf:"bytes,4,rep,name=takes,proto3" json:"takes,omitempty"`  // in the order of the function's fields
+	// The answers are written down once, as a pipe's are, and the node asks again about refusals that are not certain. So an
+	// error about a path, such as a missing file, is a refusal here and does not end the process.
+	Recorded      bool `protobuf:"varint,5,opt,name=recorded,proto3" json:"recorded,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -475,6 +478,13 @@ func (x *MapRequest) GetTakes() []*Column {
 		return x.Takes
 	}
 	return nil
+}
+
+func (x *MapRequest) GetRecorded() bool {
+	if x != nil {
+		return x.Recorded
+	}
+	return false
 }
 
 type MapResponse struct {
@@ -545,11 +555,12 @@ func (x *MapResponse) GetRefusals() []*Refusal {
 	return nil
 }
 
-// Refusal says that the function answered with an error: the record is invalid.
+// Refusal says that the function answered with an error: the record is invalid, or in a pipe may be.
 type Refusal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Record        uint32                 `protobuf:"varint,1,opt,name=record,proto3" json:"record,omitempty"`
-	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"` // the first 200 bytes are kept
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`    // the first 200 bytes are kept
+	Certain       bool                   `protobuf:"varint,3,opt,name=certain,proto3" json:"certain,omitempty"` // the function has said that the record is at fault, or can't be called with it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -598,14 +609,22 @@ func (x *Refusal) GetReason() string {
 	return ""
 }
 
+func (x *Refusal) GetCertain() bool {
+	if x != nil {
+		return x.Certain
+	}
+	return false
+}
+
 // FoldRequest holds some keys of one fold, each with its next events. The processor handles the keys in turn, and each
 // key's events in order. Before an event it fires the timers up to the event's place. After the last event it fires those
 // before the key's end. Timers fire in order of time, then of the bytes of their names; a timer set along the way fires in
 // that order too. Times are milliseconds of event time.
 //
-// A timer's time must be after that of the event or timer that sets it, and before the year 10000. If a late event sets a
-// timer for a time before its own place, the timer is moved to that place. The function always sees the state as decoded
-// from its bytes.
+// A timer's time must be before the year 10000, after that of a timer that sets it, and after that of an event that sets it
+// minus `past`. A timer whose time is before the place of the key's last event is overdue: it fires at that place, and the
+// function sees the time that it was set for. If `past` is 0, such a timer is moved to that place instead. The function
+// always sees the state as decoded from its bytes.
 //
 // An event or timer is refused if the function raises an error, returns a number that is not finite, or exceeds a limit: 64
 // KiB of state, 256 timers with names of 1 to 128 bytes, 128 KiB of rows (8 bytes for each value, plus the strings). A
@@ -618,6 +637,7 @@ type FoldRequest struct {
 	Times         *Column                `protobuf:"bytes,4,opt,name=times,proto3" json:"times,omitempty"`   // ints: the event times of all keys, concatenated
 	Places        *Column                `protobuf:"bytes,5,opt,name=places,proto3" json:"places,omitempty"` // ints: the time at which each event is folded; later than its own time if it is late
 	Takes         []*Column              `protobuf:"bytes,6,rep,name=takes,proto3" json:"takes,omitempty"`   // in the order of the function's fields
+	Past          int64                  `protobuf:"varint,7,opt,name=past,proto3" json:"past,omitempty"`    // milliseconds; see above
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -694,6 +714,13 @@ func (x *FoldRequest) GetTakes() []*Column {
 	return nil
 }
 
+func (x *FoldRequest) GetPast() int64 {
+	if x != nil {
+		return x.Past
+	}
+	return 0
+}
+
 type FoldKey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`     // a JSON object, as in rows
@@ -701,6 +728,7 @@ type FoldKey struct {
 	Timers        []*Timer               `protobuf:"bytes,3,rep,name=timers,proto3" json:"timers,omitempty"`
 	Events        uint32                 `protobuf:"varint,4,opt,name=events,proto3" json:"events,omitempty"` // how many of the request's events belong to this key
 	End           int64                  `protobuf:"varint,5,opt,name=end,proto3" json:"end,omitempty"`
+	Touched       *int64                 `protobuf:"varint,6,opt,name=touched,proto3,oneof" json:"touched,omitempty"` // the place of its last event; set if it has an overdue timer
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -770,6 +798,13 @@ func (x *FoldKey) GetEnd() int64 {
 	return 0
 }
 
+func (x *FoldKey) GetTouched() int64 {
+	if x != nil && x.Touched != nil {
+		return *x.Touched
+	}
+	return 0
+}
+
 type Timer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -825,10 +860,13 @@ func (x *Timer) GetAt() int64 {
 // FoldResponse covers the request's first keys. The processor stops after the current event or timer once a second has
 // passed or the response has reached 4 MiB. The node sends the rest in the next request.
 type FoldResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Keys          []*FoldedKey           `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
-	Times         *Column                `protobuf:"bytes,2,opt,name=times,proto3" json:"times,omitempty"` // ints: for each row, the place of its event or the time of its timer
-	Gives         []*Column              `protobuf:"bytes,3,rep,name=gives,proto3" json:"gives,omitempty"` // the rows of all keys, concatenated
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Keys  []*FoldedKey           `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
+	Times *Column                `protobuf:"bytes,2,opt,name=times,proto3" json:"times,omitempty"` // ints: for each row, the place of its event or the time at which its timer fired
+	Gives []*Column              `protobuf:"bytes,3,rep,name=gives,proto3" json:"gives,omitempty"` // the rows of all keys, concatenated
+	// What calls did that was accepted, and is likely to be a mistake: a state that JSON changes, a result that is ignored. The
+	// first 8 are read, 400 bytes of each.
+	Warnings      []string `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -880,6 +918,13 @@ func (x *FoldResponse) GetTimes() *Column {
 func (x *FoldResponse) GetGives() []*Column {
 	if x != nil {
 		return x.Gives
+	}
+	return nil
+}
+
+func (x *FoldResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
 	}
 	return nil
 }
@@ -965,7 +1010,7 @@ type FoldRefusal struct {
 	Event         uint32                 `protobuf:"varint,1,opt,name=event,proto3" json:"event,omitempty"` // index among the key's events, if timer is empty
 	Timer         string                 `protobuf:"bytes,2,opt,name=timer,proto3" json:"timer,omitempty"`
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"` // the first 200 bytes are kept
-	At            int64                  `protobuf:"varint,4,opt,name=at,proto3" json:"at,omitempty"`        // of the timer
+	At            int64                  `protobuf:"varint,4,opt,name=at,proto3" json:"at,omitempty"`        // when the timer fired
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1056,41 +1101,48 @@ const file_watershed_processor_v1_processor_proto_rawDesc = "" +
 	"\x06floats\x18\x03 \x03(\x01R\x06floats\x12\x14\n" +
 	"\x05bools\x18\x04 \x03(\bR\x05bools\x12\x14\n" +
 	"\x05blobs\x18\x05 \x03(\fR\x05blobs\x12\x14\n" +
-	"\x05nulls\x18\x06 \x03(\rR\x05nulls\"\x8e\x01\n" +
+	"\x05nulls\x18\x06 \x03(\rR\x05nulls\"\xaa\x01\n" +
 	"\n" +
 	"MapRequest\x12\x1a\n" +
 	"\bfunction\x18\x01 \x01(\tR\bfunction\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\rR\aversion\x12\x14\n" +
 	"\x05count\x18\x03 \x01(\rR\x05count\x124\n" +
-	"\x05takes\x18\x04 \x03(\v2\x1e.watershed.processor.v1.ColumnR\x05takes\"\xaa\x01\n" +
+	"\x05takes\x18\x04 \x03(\v2\x1e.watershed.processor.v1.ColumnR\x05takes\x12\x1a\n" +
+	"\brecorded\x18\x05 \x01(\bR\brecorded\"\xaa\x01\n" +
 	"\vMapResponse\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x124\n" +
 	"\x05gives\x18\x02 \x03(\v2\x1e.watershed.processor.v1.ColumnR\x05gives\x12\x12\n" +
 	"\x04rows\x18\x03 \x03(\rR\x04rows\x12;\n" +
-	"\brefusals\x18\x04 \x03(\v2\x1f.watershed.processor.v1.RefusalR\brefusals\"9\n" +
+	"\brefusals\x18\x04 \x03(\v2\x1f.watershed.processor.v1.RefusalR\brefusals\"S\n" +
 	"\aRefusal\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\rR\x06record\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"\x9c\x02\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x18\n" +
+	"\acertain\x18\x03 \x01(\bR\acertain\"\xb0\x02\n" +
 	"\vFoldRequest\x12\x1a\n" +
 	"\bfunction\x18\x01 \x01(\tR\bfunction\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\rR\aversion\x123\n" +
 	"\x04keys\x18\x03 \x03(\v2\x1f.watershed.processor.v1.FoldKeyR\x04keys\x124\n" +
 	"\x05times\x18\x04 \x01(\v2\x1e.watershed.processor.v1.ColumnR\x05times\x126\n" +
 	"\x06places\x18\x05 \x01(\v2\x1e.watershed.processor.v1.ColumnR\x06places\x124\n" +
-	"\x05takes\x18\x06 \x03(\v2\x1e.watershed.processor.v1.ColumnR\x05takes\"\x92\x01\n" +
+	"\x05takes\x18\x06 \x03(\v2\x1e.watershed.processor.v1.ColumnR\x05takes\x12\x12\n" +
+	"\x04past\x18\a \x01(\x03R\x04past\"\xbd\x01\n" +
 	"\aFoldKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\fR\x05state\x125\n" +
 	"\x06timers\x18\x03 \x03(\v2\x1d.watershed.processor.v1.TimerR\x06timers\x12\x16\n" +
 	"\x06events\x18\x04 \x01(\rR\x06events\x12\x10\n" +
-	"\x03end\x18\x05 \x01(\x03R\x03end\"+\n" +
+	"\x03end\x18\x05 \x01(\x03R\x03end\x12\x1d\n" +
+	"\atouched\x18\x06 \x01(\x03H\x00R\atouched\x88\x01\x01B\n" +
+	"\n" +
+	"\b_touched\"+\n" +
 	"\x05Timer\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
-	"\x02at\x18\x02 \x01(\x03R\x02at\"\xb1\x01\n" +
+	"\x02at\x18\x02 \x01(\x03R\x02at\"\xcd\x01\n" +
 	"\fFoldResponse\x125\n" +
 	"\x04keys\x18\x01 \x03(\v2!.watershed.processor.v1.FoldedKeyR\x04keys\x124\n" +
 	"\x05times\x18\x02 \x01(\v2\x1e.watershed.processor.v1.ColumnR\x05times\x124\n" +
-	"\x05gives\x18\x03 \x03(\v2\x1e.watershed.processor.v1.ColumnR\x05gives\"\xc5\x01\n" +
+	"\x05gives\x18\x03 \x03(\v2\x1e.watershed.processor.v1.ColumnR\x05gives\x12\x1a\n" +
+	"\bwarnings\x18\x04 \x03(\tR\bwarnings\"\xc5\x01\n" +
 	"\tFoldedKey\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\fR\x05state\x125\n" +
 	"\x06timers\x18\x02 \x03(\v2\x1d.watershed.processor.v1.TimerR\x06timers\x12\x16\n" +
@@ -1184,6 +1236,7 @@ func file_watershed_processor_v1_processor_proto_init() {
 	if File_watershed_processor_v1_processor_proto != nil {
 		return
 	}
+	file_watershed_processor_v1_processor_proto_msgTypes[9].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

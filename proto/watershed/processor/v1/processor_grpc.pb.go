@@ -32,7 +32,8 @@ const (
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
 // ProcessorService is served on the unix socket that WATERSHED_SOCKET names. The processor exits when its standard input
-// closes. After an error caused by the machine or a service, not by the record, it exits with status 75.
+// closes. After an error caused by the machine or a service, not by the record, it exits with status 75. The last
+// line that it prints names the error.
 type ProcessorServiceClient interface {
 	// Describe lists the functions. The node calls it first on every connection.
 	Describe(ctx context.Context, in *DescribeRequest, opts ...grpc.CallOption) (*DescribeResponse, error)
@@ -92,7 +93,8 @@ func (c *processorServiceClient) Fold(ctx context.Context, in *FoldRequest, opts
 // for forward compatibility.
 //
 // ProcessorService is served on the unix socket that WATERSHED_SOCKET names. The processor exits when its standard input
-// closes. After an error caused by the machine or a service, not by the record, it exits with status 75.
+// closes. After an error caused by the machine or a service, not by the record, it exits with status 75. The last
+// line that it prints names the error.
 type ProcessorServiceServer interface {
 	// Describe lists the functions. The node calls it first on every connection.
 	Describe(context.Context, *DescribeRequest) (*DescribeResponse, error)
