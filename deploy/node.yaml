@@ -147,7 +147,8 @@ kafka:
 #    folder: /srv/zones-1      # where the command runs. Default: the node's folder
 #    processes: 2              # each uses one core. Default: 1
 #    memory: 1GiB              # limit for each process's data, on Linux; 16MiB or more. Default: none
-#    env: {MODEL: small.bin}   # its whole environment, beside PATH, TZ=UTC, LC_ALL=C.UTF-8 and PYTHONHASHSEED=0
+#    env: {MODEL: small.bin}   # its environment, beside PATH, TZ=UTC, LC_ALL=C.UTF-8 and PYTHONHASHSEED=0
+#    pass_env: [RISK_API_KEY]  # variables of the node's environment that it gets too, such as secrets. Default: none
 #    deadline: 30s             # how long a batch may take before the process is replaced. Default: 30s
 
 # Where jobs may send rows, beside Kafka. A job names a target, never an address. Every node of every region that sends needs the same

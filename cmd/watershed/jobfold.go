@@ -12,13 +12,14 @@ import (
 
 // foldJSON is the progress of a job's fold, over all shards.
 type foldJSON struct {
-	FoldedTo    *string `json:"folded_to"` // the events before it are folded; null before the first step
-	Keys        uint64  `json:"keys"`
-	Events      uint64  `json:"events"`
-	Rows        uint64  `json:"rows"`
-	Unsent      uint64  `json:"unsent"`
-	Refused     uint64  `json:"refused"`
-	LastRefusal string  `json:"last_refusal"`
+	FoldedTo    *string  `json:"folded_to"` // the events before it are folded; null before the first step
+	Keys        uint64   `json:"keys"`
+	Events      uint64   `json:"events"`
+	Rows        uint64   `json:"rows"`
+	Unsent      uint64   `json:"unsent"`
+	Refused     uint64   `json:"refused"`
+	LastRefusal string   `json:"last_refusal"`
+	Warnings    []string `json:"warnings,omitempty"`
 }
 
 // newFoldJSON returns nil for a job without a fold.
@@ -36,6 +37,9 @@ func newFoldJSON(states []*watershedv1.ShardState) *foldJSON {
 		end = min(end, f.GetEndMs())
 		out.Keys, out.Events, out.Refused = out.Keys+f.GetKeys(), out.Events+f.GetEvents(), out.Refused+f.GetRefused()
 		out.Rows, out.Unsent = out.Rows+f.GetRows(), out.Unsent+f.GetUnsent()
+		if w := f.GetWarning(); w != "" && !slices.Contains(out.Warnings, w) {
+			out.Warnings = append(out.Warnings, w)
+		}
 		if f.GetLastRefusal() != "" {
 			out.LastRefusal = f.GetLastRefusal()
 		}
@@ -44,12 +48,15 @@ func newFoldJSON(states []*watershedv1.ShardState) *foldJSON {
 	return out
 }
 
-// warnings reports events that are counted in points, and that the fold left out.
+// warnings reports what the fold does that may lose data, and events that are counted in points and that it left out.
 func (f *foldJSON) warnings() []string {
-	if f == nil || f.Refused == 0 {
+	switch {
+	case f == nil:
 		return nil
+	case f.Refused == 0:
+		return f.Warnings
 	}
-	return []string{fmt.Sprintf("events and timers for which the fold raised an error: %d, such as %s", f.Refused, f.LastRefusal)}
+	return append(slices.Clip(f.Warnings), fmt.Sprintf("events and timers for which the fold raised an error: %d, such as %s", f.Refused, f.LastRefusal))
 }
 
 // foldTable prints the shards of a job with a fold.

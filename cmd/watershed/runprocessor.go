@@ -31,7 +31,7 @@ func (p *processors) Call(ctx context.Context, process *job.Process, records *sh
 	return p.bySignature[process.Signature()].Call(ctx, process, records)
 }
 
-// devProcessor returns what the nodes of a dev deployment are told of a processor that is named as for run.
+// devProcessor returns what the nodes of a dev deployment are told of a processor that is named as for run. It gets the same environment.
 func devProcessor(name string) (config.Processor, error) {
 	cfg, err := processorConfig(name, remote.Usual, nil)
 	if err == nil && cfg.Socket != "" {
@@ -40,8 +40,14 @@ func devProcessor(name string) (config.Processor, error) {
 	if err != nil {
 		return config.Processor{}, err
 	}
+	var names []string // the nodes inherit the values, so no secret is written to their files
+	for _, variable := range cfg.Env {
+		if name, _, _ := strings.Cut(variable, "="); name != "" && !slices.Contains(remote.Usual, variable) {
+			names = append(names, name)
+		}
+	}
 	folder, err := os.Getwd()
-	return config.Processor{Command: cfg.Command, Folder: folder}, err
+	return config.Processor{Command: cfg.Command, Folder: folder, PassEnv: names}, err
 }
 
 // processorConfig returns how a processor is started that is named by its file, a command, or unix:PATH.

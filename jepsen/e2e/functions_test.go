@@ -93,7 +93,7 @@ func TestFunctionsCountOnceInTwoRegions(t *testing.T) {
 	}
 	another := writeJob(t, strings.NewReplacer("name: digits", "name: another", "version: 1", "version: 2").Replace(digitsJob))
 	watershed(t, nil, append([]string{"job", "apply", another}, d.endpoint(east)...)...).refused(t, 1,
-		"can't call numbers.digits", "has version: 1, and the job says version: 2")
+		"can't call numbers.digits", "has version 1 here, and the job asks for 2")
 	for _, region := range []string{east, west} {
 		await(t, settleWithin, "the rows of "+region, func() (bool, string) {
 			r := watershed(t, nil, append([]string{"query", "digits", "--output", "jsonl"}, d.endpoint(region)...)...)

@@ -14,11 +14,14 @@ import (
 // stepEvents is about how many events are folded in one step of a run.
 const stepEvents = 50_000
 
+// maxFoldWarnings bounds the warnings about what a fold does. They may name a timer or a member of the state for each key.
+const maxFoldWarnings = 8
+
 // Folded is the result of a job's fold over everything that was read.
 type Folded struct {
 	// Refused counts the events for which the fold raised an error. They are invalid.
 	Refused LeftOut
-	// Warnings tell of timers that raised an error, and of those that were still set when the inputs ended.
+	// Warnings tell of what is likely to be a mistake, of timers that raised an error, and of those that were still set when the inputs ended.
 	Warnings []string
 
 	job    *job.Job
@@ -34,7 +37,7 @@ type Folded struct {
 func (r *Run) Fold(ctx context.Context, functions fold.Functions) (*Folded, error) {
 	j := r.cfg.Job
 	out := &Folded{job: j, Refused: LeftOut{Outcome: crdt.Invalid.String()}}
-	folder, held := &fold.Folder{Job: j, Functions: functions}, make(map[string]fold.Held)
+	folder, held := &fold.Folder{Job: j, Functions: functions, Warn: out.warn}, make(map[string]fold.Held)
 	all := r.progress()
 	step := &fold.Step{From: fold.Start(), To: all}
 	cut := func(end int64) error {
@@ -114,6 +117,12 @@ func (f *Folded) take(r *Run, w *fold.Work) {
 				f.Refused.File = r.parts[i].File
 			}
 		}
+	}
+}
+
+func (f *Folded) warn(what string) {
+	if len(f.Warnings) < maxFoldWarnings && !slices.Contains(f.Warnings, what) {
+		f.Warnings = append(f.Warnings, what)
 	}
 }
 

@@ -25,16 +25,15 @@ var ErrNoAnswer = errors.New("no answer")
 // Part is one key's share of a call. The function gets the events in order, each after the timers up to its place, and then
 // the timers before End.
 type Part struct {
-	Key    []byte // encoded
-	State  []byte
-	Timers []Timer
+	Key []byte // encoded
+	Held
 	Events []crdt.Event
 	End    int64
 }
 
 // begin returns the time of the part's first timer or event.
 func (p *Part) begin() int64 {
-	begin := (&Held{Timers: p.Timers}).firstTimer()
+	begin := p.firstTimer()
 	if len(p.Events) > 0 {
 		begin = min(begin, p.Events[0].Place)
 	}
@@ -45,10 +44,10 @@ func (p *Part) begin() int64 {
 // they come before it.
 func (p *Part) First() Part {
 	at := p.begin()
-	if len(p.Timers) > 0 && p.Timers[0].At == at {
-		return Part{p.Key, p.State, p.Timers, nil, at + 1}
+	if p.firstTimer() == at {
+		return Part{p.Key, p.Held, nil, at + 1}
 	}
-	return Part{p.Key, p.State, p.Timers, p.Events[:min(1, len(p.Events))], at}
+	return Part{p.Key, p.Held, p.Events[:min(1, len(p.Events))], at}
 }
 
 // Reply is the function's result for a Part. It may have stopped early: the rest comes in the next call.
@@ -58,18 +57,20 @@ type Reply struct {
 	Timers   []Timer
 	Rows     []Row // without Key and Number
 	Refusals []Refusal
+	Warnings []string // about the whole call
 }
 
-// check validates a reply and sorts its timers.
-func (r *Reply) check(p *Part) error {
+// check validates a reply and sorts its timers. overdue says whether the job's version has overdue timers.
+func (r *Reply) check(p *Part, overdue bool) error {
 	if r.Taken < 0 || r.Taken > len(p.Events) || len(r.State) > MaxState || len(r.Timers) > MaxTimers {
 		return fmt.Errorf("%d of %d events taken, a state of %d bytes, %d timers", r.Taken, len(p.Events), len(r.State), len(r.Timers))
 	}
 	begin := p.begin()
 	now, last := begin, p.End-1 // time has reached now, and can't have passed last
+	touched := p.Touched
 	if r.Taken > 0 {
 		now = p.Events[r.Taken-1].Place
-		last = max(last, now)
+		last, touched = max(last, now), now
 	}
 	if r.Taken < len(p.Events) {
 		last = p.Events[r.Taken].Place
@@ -83,7 +84,7 @@ func (r *Reply) check(p *Part) error {
 	now = max(now, begin)
 	names := make(map[string]bool, len(r.Timers))
 	for _, t := range r.Timers {
-		if t.Name == "" || len(t.Name) > MaxName || names[t.Name] || t.At < now || t.At > LastTime {
+		if t.Name == "" || len(t.Name) > MaxName || names[t.Name] || t.At < now && !(overdue && touched == now) || t.At > LastTime {
 			return fmt.Errorf("the timer %.40q at %d, when it is %d", t.Name, t.At, now)
 		}
 		names[t.Name] = true
@@ -93,12 +94,12 @@ func (r *Reply) check(p *Part) error {
 }
 
 // checkReplies validates the answer to a call.
-func checkReplies(parts []Part, replies []Reply) error {
+func (f *Folder) checkReplies(parts []Part, replies []Reply) error {
 	if len(replies) == 0 || len(replies) > len(parts) {
 		return fmt.Errorf("%w: %d keys are answered of %d", ErrNoAnswer, len(replies), len(parts))
 	}
 	for i := range replies {
-		if err := replies[i].check(&parts[i]); err != nil {
+		if err := replies[i].check(&parts[i], f.Job.Fold.Past > 0); err != nil {
 			return fmt.Errorf("%w: what came back has %w", ErrNoAnswer, err)
 		}
 	}

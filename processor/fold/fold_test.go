@@ -42,13 +42,17 @@ fold: {call: p.sum, version: 1, gives: {what: text}, forget_after: %dms}
 
 // key is a key as the function under test sees it.
 type key struct {
-	sum    int64
-	timers map[string]int64
-	rows   []fold.Row
+	sum     int64
+	touched int64
+	timers  map[string]int64
+	rows    []fold.Row
 }
 
 // call is the function: everything that it gives depends on the order of all that came before. It reports whether it takes the event.
 func (k *key) call(timer string, n, time, now int64) bool {
+	if timer == "" {
+		k.touched = now
+	}
 	if n == 13 {
 		return false
 	}
@@ -58,9 +62,9 @@ func (k *key) call(timer string, n, time, now int64) bool {
 	case timer == "again" && k.sum%4 != 0:
 		k.timers[timer] = time + 400
 	case n%7 == 1:
-		k.timers["again"] = max(time+n, now)
+		k.timers["again"] = time + n
 	case n%7 == 2:
-		k.timers["far"] = max(time+40*n, now)
+		k.timers["far"] = time + 40*n
 	case n == 50:
 		k.sum = 0
 		clear(k.timers)
@@ -71,12 +75,12 @@ func (k *key) call(timer string, n, time, now int64) bool {
 // fire fires the first timer, if it is due by a time.
 func (k *key) fire(upto int64) bool {
 	names := slices.SortedFunc(maps.Keys(k.timers), func(a, b string) int { return cmp.Or(cmp.Compare(k.timers[a], k.timers[b]), cmp.Compare(a, b)) })
-	if len(names) == 0 || k.timers[names[0]] > upto {
+	if len(names) == 0 || max(k.timers[names[0]], k.touched) > upto {
 		return false
 	}
 	at := k.timers[names[0]]
 	delete(k.timers, names[0])
-	return k.call(names[0], 0, at, at)
+	return k.call(names[0], 0, at, max(at, k.touched))
 }
 
 // sdk keeps the contract, stops early when it likes, and loses calls.
@@ -95,7 +99,7 @@ func (s *sdk) Fold(_ context.Context, j *job.Job, parts []fold.Part) (replies []
 	}
 	left, value, taken := 1+s.rng.IntN(20), make([]crdt.Value, 1), 0
 	for _, p := range parts {
-		k, r := key{timers: map[string]int64{}}, fold.Reply{}
+		k, r := key{timers: map[string]int64{}, touched: p.Touched}, fold.Reply{}
 		k.sum, _ = strconv.ParseInt(string(p.State), 10, 64)
 		for _, t := range p.Timers {
 			k.timers[t.Name] = t.At
@@ -105,7 +109,7 @@ func (s *sdk) Fold(_ context.Context, j *job.Job, parts []fold.Part) (replies []
 			if r.Taken < len(p.Events) {
 				upto = p.Events[r.Taken].Place
 			}
-			if at, set := k.timers[s.deadly]; set && at <= upto && at == slices.Min(slices.Collect(maps.Values(k.timers))) {
+			if at, set := k.timers[s.deadly]; set && max(at, k.touched) <= upto && at == slices.Min(slices.Collect(maps.Values(k.timers))) {
 				return nil, fold.ErrNoAnswer
 			}
 			if r.Taken == len(p.Events) {
@@ -395,7 +399,7 @@ func TestRubbishIsNoAnswer(t *testing.T) {
 		"no progress":             {{}},
 		"too many events":         {{Taken: 2}},
 		"too much state":          {{Taken: 1, State: make([]byte, fold.MaxState+1)}},
-		"a timer in the past":     {{Taken: 1, Timers: []fold.Timer{{"a", 99}}}},
+		"a timer that is passed":  {{Taken: 1, Rows: []fold.Row{{Time: 200}}, Timers: []fold.Timer{{"a", 99}}}},
 		"a timer after all times": {{Taken: 1, Timers: []fold.Timer{{"a", fold.LastTime + 1}}}},
 		"a timer twice":           {{Taken: 1, Timers: []fold.Timer{{"a", 2000}, {"a", 3000}}}},
 		"a timer without a name":  {{Taken: 1, Timers: []fold.Timer{{"", 2000}}}},
@@ -408,5 +412,32 @@ func TestRubbishIsNoAnswer(t *testing.T) {
 		if !errors.Is(err, fold.ErrNoAnswer) || len(w.Events) != 1 || !w.Empty() || len(w.Rows) > 0 {
 			t.Errorf("%s: %v, and the work is %+v", name, err, w)
 		}
+	}
+}
+
+// foldOne folds an event at the time 100, with a fixed reply.
+func foldOne(j *job.Job, reply fold.Reply, end int64) (warnings []string, err error) {
+	w := &fold.Work{Key: crdt.Text("k").AppendKey(nil), Events: []crdt.Event{{Order: crdt.Order{Time: 100, Source: &crdt.Source{}}, Place: 100}}}
+	f := &fold.Folder{Job: j, Functions: fixed{reply}, Warn: func(w string) { warnings = append(warnings, w) }}
+	err = f.Fold(context.Background(), []*fold.Work{w}, end)
+	return warnings, err
+}
+
+func TestATimerBeyondForgetAfterIsWarnedOf(t *testing.T) {
+	for at, want := range map[int64]int{100 + forgetAfter - 1: 0, 100 + forgetAfter: 1} {
+		warnings, err := foldOne(testJob(t), fold.Reply{Taken: 1, Timers: []fold.Timer{{"due", at}}}, 1000)
+		if err != nil || len(warnings) != want || want > 0 && !strings.HasPrefix(warnings[0], `p.sum: the timer "due" is set beyond fold.forget_after`) {
+			t.Errorf("a timer at %d: %q, %v", at, warnings, err)
+		}
+	}
+}
+
+func TestAJobOfTheFirstVersionHasNoOverdueTimers(t *testing.T) {
+	j, err := job.ParsePinned("job.yaml", testJob(t).File, job.BuiltinsAt(6))
+	if err != nil || j.Fold.Past != 0 || testJob(t).Fold.Past != forgetAfter {
+		t.Fatalf("%+v, %v", j.Fold, err)
+	}
+	if _, err := foldOne(j, fold.Reply{Taken: 1, Timers: []fold.Timer{{"a", 99}}}, 1000); err == nil || !strings.Contains(err.Error(), `the timer "a" at 99`) {
+		t.Error(err)
 	}
 }

@@ -43,6 +43,8 @@ type Folder struct {
 	MaxBytes int
 	// Unanswered, if set, is called for each unanswered call. Finding its cause can take many deadlines.
 	Unanswered func(error)
+	// Warn, if set, is told of what the fold does that is accepted, and is likely to be a mistake. It hears the same text again and again.
+	Warn func(string)
 }
 
 // Fold advances keys to end: it folds their events, whose places are before end, fires their timers before end, and forgets
@@ -88,11 +90,30 @@ func (f *Folder) Fold(ctx context.Context, work []*Work, end int64) error {
 		}
 		for i := range replies {
 			size += of[i].take(&replies[i])
+			f.warn(replies[i].Warnings...)
+			f.warnOfTimers(of[i])
 			s.suspects -= max(replies[i].Taken, 1)
 		}
 		if s.failed = 0; s.suspects <= 0 {
 			s.most = callEvents
 		}
+	}
+}
+
+func (f *Folder) warn(warnings ...string) {
+	for _, w := range warnings {
+		if f.Warn != nil {
+			f.Warn(f.Job.Fold.Call() + ": " + w)
+		}
+	}
+}
+
+// warnOfTimers warns of a key's last timer if the key is forgotten before it.
+func (f *Folder) warnOfTimers(w *Work) {
+	n := len(w.Timers)
+	if n > 0 && w.Timers[n-1].At >= later(w.Touched, f.Job.Fold.ForgetAfter) && !mutant.On("timer-forgotten-in-silence") {
+		f.warn(fmt.Sprintf("the timer %q is set beyond fold.forget_after, and is dropped with its key unless another event comes in time: "+
+			"raise forget_after", w.Timers[n-1].Name))
 	}
 }
 
@@ -121,7 +142,7 @@ func (s *search) narrow(key *Work, first *Part, events int) {
 func (f *Folder) ask(ctx context.Context, parts []Part) ([]Reply, error) {
 	replies, err := f.Functions.Fold(ctx, f.Job, parts)
 	if err == nil {
-		err = checkReplies(parts, replies)
+		err = f.checkReplies(parts, replies)
 	}
 	if f.Unanswered != nil && errors.Is(err, ErrNoAnswer) {
 		f.Unanswered(fmt.Errorf("%s is asked again: %w", f.Job.Fold.Call(), err))
@@ -163,15 +184,16 @@ func (f *Folder) part(w *Work, most int, end int64) *Part {
 	}
 	if gone := later(w.Touched, keep); !w.Empty() && gone <= next {
 		if w.firstTimer() < gone {
-			return &Part{w.Key, w.State, w.Timers, nil, gone}
+			return &Part{w.Key, w.Held, nil, gone}
 		}
+		f.warnOfTimers(w)
 		w.Held = Held{}
 	}
 	if len(w.Events) == 0 {
 		if w.firstTimer() >= end {
 			return nil
 		}
-		return &Part{w.Key, w.State, w.Timers, nil, end}
+		return &Part{w.Key, w.Held, nil, end}
 	}
 	n := 1
 	for n < min(most, len(w.Events)) && (w.Events[n].Place < later(w.Events[n-1].Place, keep) || mutant.On("fold-forgets-between-steps-only")) {
@@ -180,7 +202,7 @@ func (f *Folder) part(w *Work, most int, end int64) *Part {
 	if n < len(w.Events) && !mutant.On("fold-timers-overtake-events") {
 		end = w.Events[n].Place
 	}
-	return &Part{w.Key, w.State, w.Timers, w.Events[:n], min(end, later(w.Events[n-1].Place, keep))}
+	return &Part{w.Key, w.Held, w.Events[:n], min(end, later(w.Events[n-1].Place, keep))}
 }
 
 // take records a checked reply, and returns the size of its rows.

@@ -20,7 +20,7 @@ const (
 	LastTime = 253402300799999
 )
 
-// Timer calls the fold when event time reaches At.
+// Timer calls the fold when event time reaches At. If At is before the place of the key's last event, it is overdue and fires at that place.
 type Timer struct {
 	Name string
 	At   int64
@@ -41,11 +41,12 @@ func (h *Held) Due(forgetAfter int64) int64 {
 	return min(h.firstTimer(), later(h.Touched, forgetAfter))
 }
 
+// firstTimer returns when the first timer fires.
 func (h *Held) firstTimer() int64 {
 	if len(h.Timers) == 0 {
 		return crdt.MaxTime
 	}
-	return h.Timers[0].At
+	return max(h.Timers[0].At, h.Touched)
 }
 
 // later returns t plus d, capped at the first time after LastTime.
@@ -70,7 +71,7 @@ func (h *Held) Read(r *wire.Reader) {
 type Refusal struct {
 	Event  *crdt.Event // nil for a timer
 	Timer  string
-	Time   int64 // the event's place, or the timer's time
+	Time   int64 // the event's place, or when the timer fired
 	Reason string
 }
 

@@ -43,7 +43,7 @@ func (f *Folder) try(ctx context.Context, work []*Work, c Case, end int64) ([]Re
 	}
 	replies, err := f.Court.Try(ctx, f.Job, c)
 	if err == nil {
-		return replies, checkReplies([]Part{c.Suspect}, replies)
+		return replies, f.checkReplies([]Part{c.Suspect}, replies)
 	}
 	if !errors.Is(err, ErrProved) {
 		return nil, err
@@ -53,8 +53,8 @@ func (f *Folder) try(ctx context.Context, work []*Work, c Case, end int64) ([]Re
 	if r.Timers = p.Timers; r.Taken > 0 {
 		r.Refusals = []Refusal{{Event: &p.Events[0], Time: p.Events[0].Place, Reason: err.Error()}}
 	}
-	for len(r.Timers) > 0 && r.Timers[0].At < p.End {
-		r.Refusals = append(r.Refusals, Refusal{Timer: r.Timers[0].Name, Time: r.Timers[0].At, Reason: err.Error()})
+	for len(r.Timers) > 0 && max(r.Timers[0].At, p.Touched) < p.End {
+		r.Refusals = append(r.Refusals, Refusal{Timer: r.Timers[0].Name, Time: max(r.Timers[0].At, p.Touched), Reason: err.Error()})
 		r.Timers = r.Timers[1:]
 	}
 	return []Reply{r}, nil

@@ -28,6 +28,7 @@ var builtins = []struct {
 	{"expression", 1, 1},
 	{"expression", 2, 2},
 	{"fold", 1, 5},
+	{"fold", 2, 7},
 	{"format.avro", 1, 5},
 	{"format.csv", 1, 1},
 	{"format.csv", 2, 2},

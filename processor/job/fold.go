@@ -24,6 +24,9 @@ type Fold struct {
 	Every int64
 	// ForgetAfter is the event time after a key's last event at which its state and timers are dropped.
 	ForgetAfter int64
+	// Past is how far before its own time an event may set a timer. It is 0 in the first version, which also moves a timer that is
+	// overdue to the time at which it fires.
+	Past int64
 
 	at      position
 	columns [][]int // by input: the index in Takes of each value of its events
@@ -76,6 +79,9 @@ func (p *parser) fold(m map[string]strict.Pair) {
 	}
 	p.duration(&f.Every, fields["every"], "fold.every", 10)
 	p.duration(&f.ForgetAfter, fields["forget_after"], "fold.forget_after", 1)
+	if j.versions.of("fold") > 1 {
+		f.Past = f.ForgetAfter // further back is a mistake, such as seconds for milliseconds
+	}
 }
 
 // foldEmit checks the emit of a job with a fold, which has been read.

@@ -42,7 +42,7 @@ func TestWhatAFoldMeans(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !slices.Contains(j.Builtins(), job.Pinned{Name: "fold", Version: 1}) {
+	if !slices.Contains(j.Builtins(), job.Pinned{Name: "fold", Version: 2}) {
 		t.Errorf("it pins %v", j.Builtins())
 	}
 	for _, c := range []struct {

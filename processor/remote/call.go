@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -27,9 +26,6 @@ const (
 	maxTries      = 3 // of one record, each in a fresh process
 )
 
-// ErrFunction is returned if the processor lacks the function that a job calls, or has a different one of that name.
-var ErrFunction = errors.New("not the function that the job calls")
-
 // Call returns a function's answers for records. A batch that gets no answer is retried, then bisected until the record
 // that the processor cannot answer is found; the error is then a sheet.Fault. Call is safe for concurrent use.
 func (p *Processor) Call(ctx context.Context, process *job.Process, records *sheet.Sheet) (*sheet.Answer, error) {
@@ -37,7 +33,7 @@ func (p *Processor) Call(ctx context.Context, process *job.Process, records *she
 	if err != nil {
 		return nil, err
 	}
-	f, err := find(d, process)
+	f, err := wantedFunction(process).in(d)
 	if err != nil {
 		return nil, err
 	}
@@ -74,35 +70,11 @@ func upTo(from, to int) []int {
 	return rows
 }
 
-// find returns the function that a job calls. The job and the processor must describe it identically.
-func find(d *processorv1.DescribeResponse, process *job.Process) (*processorv1.Function, error) {
-	takes, gives := processor.SheetFields(process)
-	i := slices.IndexFunc(d.Functions, func(f *processorv1.Function) bool { return f.Name == process.Function })
-	if d.Name != process.Processor || i < 0 {
-		var names []string
-		for _, f := range d.Functions {
-			names = append(names, d.Name+"."+f.Name)
-		}
-		return nil, fmt.Errorf("%w: the job calls %s, the processor has %s", ErrFunction, process.Call(), strings.Join(names, ", "))
-	}
-	f := d.Functions[i]
-	for _, c := range []struct{ what, job, has string }{
-		{"version", fmt.Sprint(process.Version), fmt.Sprint(f.Version)},
-		{"takes", sheet.Show(takes), sheet.Show(Fields(f.Takes))},
-		{"gives", sheet.Show(gives), sheet.Show(Fields(f.Gives))},
-	} {
-		if c.job != c.has && !mutant.On("any-version-will-do") {
-			return nil, fmt.Errorf("%w: %s has %s: %s, and the job says %s: %s", ErrFunction, process.Call(), c.what, c.has, c.what, c.job)
-		}
-	}
-	return f, nil
-}
-
 // Check returns an error if the job and the processor describe a function differently.
 func (p *Processor) Check(ctx context.Context, process *job.Process) error {
 	d, err := p.Describe(ctx)
 	if err == nil {
-		_, err = find(d, process)
+		_, err = wantedFunction(process).in(d)
 	}
 	return err
 }
@@ -192,7 +164,8 @@ func (q *query) search(ctx context.Context, batch *sheet.Sheet, first int) (*she
 // once sends a batch and waits for its answer.
 func (q *query) once(ctx context.Context, batch *sheet.Sheet, deadline time.Duration) (*sheet.Answer, error) {
 	c := &call{deadline: deadline, answer: make(chan answer, 1),
-		request: &processorv1.MapRequest{Function: q.process.Function, Version: uint32(q.process.Version), Count: uint32(batch.Rows)}}
+		request: &processorv1.MapRequest{Function: q.process.Function, Version: uint32(q.process.Version), Count: uint32(batch.Rows),
+			Recorded: q.process.Recorded}}
 	for i := range batch.Columns {
 		x := &batch.Columns[i]
 		c.request.Takes = append(c.request.Takes, &processorv1.Column{Texts: x.Texts, Ints: x.Ints, Floats: x.Floats, Bools: x.Bools, Nulls: x.Nulls})
@@ -238,7 +211,8 @@ func read(r *processorv1.MapResponse, gives []sheet.Field, records int) (*sheet.
 	}
 	var refusals []sheet.Refusal
 	for _, x := range r.Refusals {
-		refusals = append(refusals, sheet.Refusal{Record: x.GetRecord(), Reason: x.GetReason()})
+		null := strings.Contains(x.GetReason(), " is null, and declared as ") // SDKs that never say certain
+		refusals = append(refusals, sheet.Refusal{Record: x.GetRecord(), Reason: x.GetReason(), Doubtful: !x.GetCertain() && !null})
 	}
 	return sheet.NewAnswer(gives, records, columns, r.Rows, refusals)
 }

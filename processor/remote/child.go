@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -30,8 +31,10 @@ type child struct {
 	output *lines
 	folder string // holds its socket
 	socket string
-	ended  chan struct{}
-	err    error // how it ended; valid when ended is closed
+	// tooLarge says that a MemoryGuard has killed it.
+	tooLarge atomic.Bool
+	ended    chan struct{}
+	err      error // how it ended; valid when ended is closed
 }
 
 // launch starts a child in a process group of its own, so that kill also reaches its descendants.
@@ -62,6 +65,9 @@ func launch(cfg *Config) (*child, error) {
 		c.err = c.cmd.Wait()
 		close(c.ended)
 	}()
+	if cfg.Guard != nil {
+		cfg.Guard.add(c)
+	}
 	if cfg.Background {
 		if err := restrict(c.cmd.Process.Pid, cfg.Memory); err != nil {
 			c.kill()
@@ -82,6 +88,9 @@ func (c *child) kill() {
 
 // fate says how the child ended, with the last line that it printed.
 func (c *child) fate() string {
+	if c.tooLarge.Load() {
+		return containerFull
+	}
 	how := "ended"
 	if exit, ok := errors.AsType[*exec.ExitError](c.err); ok {
 		how = exit.Error()

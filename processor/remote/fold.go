@@ -18,8 +18,8 @@ import (
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
-// maxReason bounds the bytes kept of the reason for a fold's refusal.
-const maxReason = 200
+// Bounds of what is kept of a fold's response: the bytes of a refusal's reason and of a warning, and the number of warnings.
+const maxReason, maxWarning, maxWarnings = 200, 400, 8
 
 // foldCall is a fold call in flight.
 type foldCall struct {
@@ -113,7 +113,7 @@ func (p *Processor) foldOf(ctx context.Context, j *job.Job) (*processorv1.Functi
 	if err != nil {
 		return nil, err
 	}
-	return findFold(d, j.Fold)
+	return wantedFold(j.Fold).in(d)
 }
 
 func (p *Processor) fold(ctx context.Context, j *job.Job, f *processorv1.Function, parts []fold.Part) ([]fold.Reply, error) {
@@ -132,42 +132,10 @@ func (p *Processor) fold(ctx context.Context, j *job.Job, f *processorv1.Functio
 	return replies, nil
 }
 
-// findFold returns the fold that a job calls. The processor decides the order of its input fields; each of a job's sources
-// names a subset of them.
-func findFold(d *processorv1.DescribeResponse, want *job.Fold) (*processorv1.Function, error) {
-	i := slices.IndexFunc(d.Folds, func(f *processorv1.Function) bool { return f.Name == want.Function })
-	if d.Name != want.Processor || i < 0 {
-		names := "no fold"
-		for i, f := range d.Folds {
-			if names += ", "; i == 0 {
-				names = ""
-			}
-			names += d.Name + "." + f.Name
-		}
-		return nil, fmt.Errorf("%w: the job folds with %s, the processor %s has %s", ErrFunction, want.Call(), d.Name, names)
-	}
-	f := d.Folds[i]
-	_, takes := processor.SheetFields(&job.Process{Gives: want.Takes})
-	_, gives := processor.SheetFields(&job.Process{Gives: want.Gives})
-	byName := func(list []sheet.Field) string {
-		slices.SortFunc(list, func(a, b sheet.Field) int { return strings.Compare(a.Name, b.Name) })
-		return sheet.Show(list)
-	}
-	for _, c := range []struct{ what, job, has string }{
-		{"version", fmt.Sprint(want.Version), fmt.Sprint(f.Version)},
-		{"takes", byName(takes), byName(Fields(f.Takes))},
-		{"gives", sheet.Show(gives), sheet.Show(Fields(f.Gives))},
-	} {
-		if c.job != c.has {
-			return nil, fmt.Errorf("%w: %s has %s: %s, and the job says %s: %s", ErrFunction, want.Call(), c.what, c.has, c.what, c.job)
-		}
-	}
-	return f, nil
-}
-
 // foldRequest concatenates the events of all parts, with their values in the order of takes.
 func foldRequest(j *job.Job, takes []sheet.Field, parts []fold.Part) (*processorv1.FoldRequest, error) {
-	r := &processorv1.FoldRequest{Function: j.Fold.Function, Version: uint32(j.Fold.Version), Times: &processorv1.Column{}, Places: &processorv1.Column{}}
+	r := &processorv1.FoldRequest{Function: j.Fold.Function, Version: uint32(j.Fold.Version), Times: &processorv1.Column{}, Places: &processorv1.Column{},
+		Past: j.Fold.Past}
 	_, fields := processor.SheetFields(&job.Process{Gives: j.Fold.Takes})
 	events, row := sheet.New(fields), make([]crdt.Value, len(fields))
 	for _, p := range parts {
@@ -178,6 +146,9 @@ func foldRequest(j *job.Job, takes []sheet.Field, parts []fold.Part) (*processor
 		k := &processorv1.FoldKey{Key: string(j.AppendKey(nil, key)), State: p.State, Events: uint32(len(p.Events)), End: p.End}
 		for _, t := range p.Timers {
 			k.Timers = append(k.Timers, &processorv1.Timer{Name: t.Name, At: t.At})
+			if t.At < p.Touched {
+				k.Touched = &p.Touched
+			}
 		}
 		r.Keys = append(r.Keys, k)
 		for i := range p.Events {
@@ -233,11 +204,15 @@ func readFolded(r *processorv1.FoldResponse, gives []sheet.Field, parts []fold.P
 	if row != len(times) {
 		return nil, fmt.Errorf("the keys have %d rows of the %d that came", row, len(times))
 	}
+	for i := 0; i < min(len(r.Warnings), maxWarnings) && len(replies) > 0; i++ {
+		replies[0].Warnings = append(replies[0].Warnings, cut(r.Warnings[i], maxWarning))
+	}
 	return replies, nil
 }
 
+func cut(s string, n int) string { return strings.ToValidUTF8(s[:min(len(s), n)], "") }
+
 func refusalsOf(k *processorv1.FoldedKey, p *fold.Part) (list []fold.Refusal, err error) {
-	cut := func(s string, n int) string { return strings.ToValidUTF8(s[:min(len(s), n)], "") }
 	for _, x := range k.GetRefusals() {
 		r := fold.Refusal{Time: x.GetAt(), Timer: cut(x.GetTimer(), fold.MaxName), Reason: cut(x.GetReason(), maxReason)}
 		if r.Timer == "" {
@@ -254,7 +229,7 @@ func refusalsOf(k *processorv1.FoldedKey, p *fold.Part) (list []fold.Refusal, er
 
 // Fold is Processor.Fold on the first processor that has the job's fold.
 func (s Set) Fold(ctx context.Context, j *job.Job, parts []fold.Part) ([]fold.Reply, error) {
-	p, err := s.findFold(j.Fold)
+	p, err := s.find(wantedFold(j.Fold))
 	if err != nil {
 		return nil, err
 	}
@@ -263,7 +238,7 @@ func (s Set) Fold(ctx context.Context, j *job.Job, parts []fold.Part) ([]fold.Re
 
 // Try is Processor.Try on the first processor that has the job's fold.
 func (s Set) Try(ctx context.Context, j *job.Job, c fold.Case) ([]fold.Reply, error) {
-	p, err := s.findFold(j.Fold)
+	p, err := s.find(wantedFold(j.Fold))
 	if err != nil {
 		return nil, err
 	}
@@ -272,35 +247,5 @@ func (s Set) Try(ctx context.Context, j *job.Job, c fold.Case) ([]fold.Reply, er
 
 // CheckFold returns why none of the processors has a job's fold, or nil. It waits for those that have just been started.
 func (s Set) CheckFold(ctx context.Context, f *job.Fold) error {
-	ctx, cancel := context.WithTimeout(ctx, startsWithin)
-	defer cancel()
-	for _, p := range s {
-		_, _ = p.Describe(ctx) // findFold says why it has nothing to tell
-	}
-	_, err := s.findFold(f)
-	return err
-}
-
-func (s Set) findFold(f *job.Fold) (*Processor, error) {
-	if len(s) == 0 {
-		return nil, fmt.Errorf("%w: this node has no processors, and the job folds with %s", ErrFunction, f.Call())
-	}
-	var reasons []string
-	for _, p := range s {
-		p.mu.Lock()
-		d, down := p.mu.described, p.mu.down
-		p.mu.Unlock()
-		why := p.Name() + " starts"
-		if d != nil {
-			_, err := findFold(d, f)
-			if err == nil {
-				return p, nil
-			}
-			why = err.Error()
-		} else if down != nil {
-			why = p.isDown(down).Error()
-		}
-		reasons = append(reasons, why)
-	}
-	return nil, errors.New(strings.Join(slices.Compact(reasons), "; "))
+	return s.check(ctx, wantedFold(f))
 }

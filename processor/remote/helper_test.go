@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -76,7 +77,7 @@ func (s *server) Describe(context.Context, *processorv1.DescribeRequest) (*proce
 		time.AfterFunc(50*time.Millisecond, func() { os.Exit(4) })
 	}
 	n, text := processorv1.Type_TYPE_INT, processorv1.Type_TYPE_TEXT
-	return &processorv1.DescribeResponse{Name: "tests", Functions: []*processorv1.Function{{Name: "act", Version: 2,
+	return &processorv1.DescribeResponse{Name: cmp.Or(os.Getenv("NAME"), "tests"), Functions: []*processorv1.Function{{Name: "act", Version: 2,
 		Takes: []*processorv1.Field{{Name: "n", Type: n}, {Name: "what", Type: text}},
 		Gives: []*processorv1.Field{{Name: "n", Type: n}, {Name: "said", Type: text}}}},
 		Folds: []*processorv1.Function{{Name: "acts", Version: 1, Takes: []*processorv1.Field{{Name: "what", Type: text}},

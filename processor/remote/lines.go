@@ -54,7 +54,9 @@ func (l *lines) lineLocked(now time.Time) {
 	if line == "" {
 		return
 	}
-	l.mu.last = line
+	if !trailer(line) || l.mu.last == "" {
+		l.mu.last = line
+	}
 	if l.tell == nil {
 		return
 	}
@@ -76,7 +78,12 @@ func (l *lines) lineLocked(now time.Time) {
 	l.tell(line)
 }
 
-// lastLine returns the last line that was written, even without a final newline.
+// trailer reports whether a line is of those that follow the name of an error: its stack, its fields, the runtime's version.
+func trailer(line string) bool {
+	return line[0] == ' ' || line[0] == '\t' || line == "}" || strings.HasPrefix(line, "Node.js v")
+}
+
+// lastLine returns the last line that was written and is no trailer, even without a final newline.
 func (l *lines) lastLine() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -38,6 +38,8 @@ type Config struct {
 	// Memory is 0.
 	Background bool
 	Memory     uint64
+	// Guard keeps the processes from filling their container. It may be nil.
+	Guard *MemoryGuard
 	// Output gets the lines that the processes print. It must not block.
 	Output func(line string)
 	// Ended is called with the reason why a process ended, if it will be restarted: "start" if it never served, else

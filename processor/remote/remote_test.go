@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -130,9 +132,11 @@ func TestAnotherFunction(t *testing.T) {
 	p := start(t, Config{})
 	process := *act(t)
 	for want, change := range map[string]func(){
-		"has version: 2, and the job says version: 3":                       func() { process.Version = 3 },
-		"the job calls tests.walk, the processor has tests.act":             func() { process.Function = "walk" },
-		"has gives: {n: int, said: text}, and the job says gives: {n: int}": func() { process.Gives = process.Gives[:1] },
+		"tests.act has version 2 here, and the job asks for 3":       func() { process.Version = 3 },
+		"the processor tests has no walk, only act, acts":            func() { process.Function = "walk" },
+		"gives {n: int, said: text} here, and the job says {n: int}": func() { process.Gives = process.Gives[:1] },
+		"tests.acts is a fold: name it under fold":                   func() { process.Function = "acts" },
+		"no processor is named test, only tests":                     func() { process.Processor = "test" },
 	} {
 		process = *act(t)
 		change()
@@ -238,10 +242,33 @@ func TestSet(t *testing.T) {
 	other := *act(t)
 	other.Version = 7
 	err = set.Check(t.Context(), &other)
-	if !errors.Is(err, ErrFunction) || !strings.Contains(err.Error(), "no such module; ") || !strings.Contains(err.Error(), "has version: 2, and the job says version: 7") {
+	if !errors.Is(err, ErrFunction) || !strings.HasSuffix(err.Error(), "no such module") || !strings.HasPrefix(err.Error(), "tests.act has version 2 here, and the job asks for 7; ") {
 		t.Error(err)
 	}
 	if err := (Set{}).Check(t.Context(), act(t)); !errors.Is(err, ErrFunction) || !strings.Contains(err.Error(), "no processors") {
 		t.Error(err)
+	}
+}
+
+func TestASetSpeaksOnlyOfTheProcessorThatWasMeant(t *testing.T) {
+	set := Set{start(t, Config{Env: []string{"NAME=other"}}), start(t, Config{}), start(t, Config{})}
+	process := *act(t)
+	process.Version = 7
+	for want, err := range map[string]error{
+		"tests.act has version 2 here, and the job asks for 7":  set.Check(t.Context(), &process),
+		"tests.acts has version 1 here, and the job asks for 3": set.CheckFold(t.Context(), &job.Fold{Processor: "tests", Function: "acts", Version: 3}),
+		"no processor is named cards, only other, tests":        set.CheckFold(t.Context(), &job.Fold{Processor: "cards", Function: "acts"}),
+	} {
+		if !errors.Is(err, ErrFunction) || err.Error() != want {
+			t.Errorf("%v; want %s", err, want)
+		}
+	}
+}
+
+func TestTheLastLineIsTheErrorAndNotItsStack(t *testing.T) {
+	l := new(lines)
+	fmt.Fprint(l, "throw e;\n^\n\nError: Cannot find package\n    at load (a.js:1:1) {\n  code: 1\n}\n\nNode.js v20.1.0\n")
+	if got := l.lastLine(); got != "Error: Cannot find package" {
+		t.Error(got)
 	}
 }

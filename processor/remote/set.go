@@ -2,9 +2,7 @@ package remote
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/watershed-db/watershed/processor/job"
@@ -27,7 +25,7 @@ func (s Set) Close() {
 
 // Call is Processor.Call on the first processor that has the function.
 func (s Set) Call(ctx context.Context, process *job.Process, records *sheet.Sheet) (*sheet.Answer, error) {
-	p, err := s.find(process)
+	p, err := s.find(wantedFunction(process))
 	if err != nil {
 		return nil, err
 	}
@@ -68,37 +66,15 @@ const startsWithin = 20 * time.Second
 
 // Check returns why none of the processors has a job's function, or nil. It waits for those that have just been started.
 func (s Set) Check(ctx context.Context, process *job.Process) error {
+	return s.check(ctx, wantedFunction(process))
+}
+
+func (s Set) check(ctx context.Context, w *wanted) error {
 	ctx, cancel := context.WithTimeout(ctx, startsWithin)
 	defer cancel()
 	for _, p := range s {
 		_, _ = p.Describe(ctx) // find says why it has nothing to tell
 	}
-	_, err := s.find(process)
+	_, err := s.find(w)
 	return err
-}
-
-func (s Set) find(process *job.Process) (*Processor, error) {
-	var others []string
-	for _, p := range s {
-		p.mu.Lock()
-		d, down := p.mu.described, p.mu.down
-		p.mu.Unlock()
-		if d != nil {
-			_, err := find(d, process)
-			if err == nil {
-				return p, nil
-			}
-			others = append(others, err.Error())
-			continue
-		}
-		why := "it is still starting"
-		if down != nil {
-			why = down.Error()
-		}
-		others = append(others, fmt.Sprintf("%s does not run: %s", p.Name(), why))
-	}
-	if others == nil {
-		return nil, fmt.Errorf("%w: this node has no processors, and the job calls %s", ErrFunction, process.Call())
-	}
-	return nil, fmt.Errorf("%w: %s", ErrFunction, strings.Join(others, "; "))
 }

@@ -28,6 +28,8 @@ var ErrShape = errors.New("the answer does not fit its batch")
 type Refusal struct {
 	Record uint32
 	Reason string
+	// Doubtful says that the cause may be outside the record.
+	Doubtful bool
 }
 
 // Answer is a function's result for a batch of records.
@@ -35,6 +37,7 @@ type Answer struct {
 	rows     *Sheet
 	ends     []int32        // by record: where its rows end
 	refusals map[int]string // by record
+	doubtful []int          // the records whose refusals are, in order
 	bytes    int            // of the rows' values
 }
 
@@ -70,6 +73,9 @@ func NewAnswer(gives []Field, records int, columns []Column, rows []uint32, refu
 		}
 		reason := strings.ToValidUTF8(r.Reason[:min(len(r.Reason), maxReason)], "")
 		a.refusals[record] = "the function refused it: " + reason
+		if r.Doubtful {
+			a.doubtful = append(a.doubtful, record)
+		}
 	}
 	a.checkRows()
 	return a, nil
@@ -153,6 +159,9 @@ func (a *Answer) Rows(record int) (from, to int) {
 // Refused returns why a record was refused, or nothing.
 func (a *Answer) Refused(record int) string { return a.refusals[record] }
 
+// Doubtful returns the records whose refusals may have a cause outside them, in order. The caller must not change the list.
+func (a *Answer) Doubtful() []int { return a.doubtful }
+
 // Value returns a value of a row. Its text aliases the answer.
 func (a *Answer) Value(row, column int) crdt.Value { return a.rows.Value(row, column) }
 
@@ -208,6 +217,9 @@ func Join(parts []*Answer) *Answer {
 		for record, reason := range a.refusals {
 			out.refusals[len(out.ends)+record] = reason
 		}
+		for _, record := range a.doubtful {
+			out.doubtful = append(out.doubtful, len(out.ends)+record)
+		}
 		out.bytes += a.bytes
 		start := out.rows.Rows
 		for r := range a.rows.Rows {
@@ -219,6 +231,32 @@ func Join(parts []*Answer) *Answer {
 		for _, end := range a.ends {
 			out.ends = append(out.ends, int32(start)+end)
 		}
+	}
+	return out
+}
+
+// Amend returns the answer with what the function said when it was asked again about the Doubtful records.
+func (a *Answer) Amend(again *Answer) *Answer {
+	out := &Answer{rows: New(a.rows.Fields), refusals: make(map[int]string), bytes: a.bytes + again.bytes}
+	row, asked := make([]crdt.Value, len(out.rows.Fields)), 0
+	for record := range a.ends {
+		from, at := a, record
+		if asked < len(a.doubtful) && a.doubtful[asked] == record {
+			from, at, asked = again, asked, asked+1
+		}
+		for r, end := from.Rows(at); r < end; r++ {
+			for i := range row {
+				row[i] = from.Value(r, i)
+			}
+			out.rows.Append(row)
+		}
+		out.ends = append(out.ends, int32(out.rows.Rows))
+		if why := from.Refused(at); why != "" {
+			out.refusals[record] = why
+		}
+	}
+	for _, at := range again.doubtful {
+		out.doubtful = append(out.doubtful, a.doubtful[at])
 	}
 	return out
 }

@@ -52,7 +52,7 @@ func TestAnswersDoNotShowTheirBatches(t *testing.T) {
 		var refusals []Refusal
 		for i, record := range batch {
 			if record == nil {
-				refusals = append(refusals, Refusal{uint32(i), strings.Repeat("x", r.IntN(300))})
+				refusals = append(refusals, Refusal{Record: uint32(i), Reason: strings.Repeat("x", r.IntN(300))})
 			}
 			for _, row := range record {
 				s.Append(row)
@@ -114,9 +114,9 @@ func TestBrokenAnswers(t *testing.T) {
 		"more rows than exist":   {column(2), []uint32{math.MaxUint32, 2}, nil, 2},
 		"a null outside":         {[]Column{{Floats: make([]float64, 2), Nulls: []uint32{2}}}, nil, nil, 2},
 		"nulls out of order":     {[]Column{{Floats: make([]float64, 2), Nulls: []uint32{1, 0}}}, nil, nil, 2},
-		"a refusal with rows":    {column(2), nil, []Refusal{{1, ""}}, 2},
-		"a refusal of nobody":    {column(2), []uint32{2, 0}, []Refusal{{2, ""}}, 2},
-		"refusals out of order":  {column(0), []uint32{0, 0}, []Refusal{{1, ""}, {0, ""}}, 2},
+		"a refusal with rows":    {column(2), nil, []Refusal{{Record: 1, Reason: ""}}, 2},
+		"a refusal of nobody":    {column(2), []uint32{2, 0}, []Refusal{{Record: 2, Reason: ""}}, 2},
+		"refusals out of order":  {column(0), []uint32{0, 0}, []Refusal{{Record: 1, Reason: ""}, {Record: 0, Reason: ""}}, 2},
 		"answers without a call": {column(1), nil, nil, 0},
 	} {
 		if _, err := NewAnswer(gives, c.records, c.columns, c.rows, c.refusals); !errors.Is(err, ErrShape) {

@@ -26,6 +26,7 @@ type Metrics struct {
 
 	// By pipe.
 	piped     *prometheus.CounterVec
+	retried   *prometheus.CounterVec
 	pipeWaits *prometheus.GaugeVec
 }
 
@@ -66,6 +67,8 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 			Help: "1 while sources wait for a user's function that does not answer."}, []string{"function"}),
 		piped: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_pipe_rows_total",
 			Help: "Rows and invalid records that a pipe has committed to its topics."}, []string{"pipe"}),
+		retried: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_pipe_retried_records_total",
+			Help: "Records that a pipe's function was asked about again, because of an error that may not be the record's fault."}, []string{"pipe"}),
 		pipeWaits: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_pipe_waiting_sources",
 			Help: "Sources of a pipe that wait for their function, their topics or their cursor."}, []string{"pipe"}),
 	}
@@ -76,7 +79,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	}
 	if r != nil {
 		r.MustRegister(records, m.flushes, m.refused, m.throttled, m.resumed, m.parked, m.stopped, m.aside, m.memory, m.schemaWaits,
-			m.answered, m.polls, m.refusals, m.underWay, m.asking, m.unanswered, m.waiting, m.piped, m.pipeWaits)
+			m.answered, m.polls, m.refusals, m.underWay, m.asking, m.unanswered, m.waiting, m.piped, m.retried, m.pipeWaits)
 	}
 	return m
 }

@@ -41,8 +41,9 @@ type piping struct {
 	f       *feeder
 	logger  hclog.Logger
 	stop    context.CancelFunc
-	limit   int              // of records in the next poll
-	written time.Time        // when the last cursor was committed
+	limit   int       // of records in the next poll
+	written time.Time // when the last cursor was committed
+	retrier *pipe.Retrier
 	passed  map[int64]string // see pipe.Maker.Passed
 
 	mu struct {
@@ -55,8 +56,9 @@ type piping struct {
 	}
 }
 
-func (f *feeder) newPiping(s Source) *piping {
+func (f *feeder) newPiping(s Source, witness *pipe.Witness) *piping {
 	p := &piping{Source: s, f: f, logger: f.logger.With("source", s.ID.String()), limit: firstPipePoll, passed: make(map[int64]string)}
+	p.retrier = p.newRetrier(witness)
 	p.mu.point = s.First
 	p.mu.silence = silence{after: time.Duration(f.job.Inputs[0].IdleAfter) * time.Millisecond, heard: time.Now(),
 		end: log.End{Committed: -1, Written: log.UnknownEnd}}
@@ -247,6 +249,10 @@ func (p *piping) ask(ctx context.Context, poll *pipe.Poll) (*sheet.Answer, error
 	}
 	began := time.Now()
 	answer, err := p.call(ctx, p.f.w.config.Functions, p.f.job.Inputs[0].Process, asked, p.f.w.metrics)
+	took := time.Since(began)
+	if err == nil {
+		answer, err = p.retrier.Settle(ctx, began, poll, answer)
+	}
 	if fault, ok := errors.AsType[*sheet.Fault](err); ok {
 		// The next try commits the records before it, so that they are not sent to the function repeatedly. The records
 		// after it then serve as its witnesses.
@@ -261,7 +267,7 @@ func (p *piping) ask(ctx context.Context, poll *pipe.Poll) (*sheet.Answer, error
 	if err != nil {
 		return nil, err
 	}
-	inTime := int(float64(asked.Rows) * float64(pipePace) / float64(max(time.Since(began), time.Microsecond)))
+	inTime := int(float64(asked.Rows) * float64(pipePace) / float64(max(took, time.Microsecond)))
 	p.limit = max(1, min(inTime, nextPoll(p.limit, answer)))
 	return answer, nil
 }

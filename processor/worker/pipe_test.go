@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -229,4 +230,39 @@ func TestATopicIsIdleWhenItsPipeIsThrough(t *testing.T) {
 	b.await("they are idle", func() bool { return len(b.region.shards[0].idle) == 2 })
 	fed(2)
 	b.await("their flags are taken back", func() bool { return len(b.region.shards[0].idle) == 0 })
+}
+
+// failing is a function that raises an unknown error for the offsets below a number, and answers no row for the others.
+type failing struct{ below *atomic.Int64 }
+
+func (f failing) Call(_ context.Context, _ *job.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
+	var refusals []sheet.Refusal
+	for row := range asked.Rows {
+		id := asked.Value(row, 0).Text()
+		if offset, _ := strconv.ParseInt(id[strings.LastIndex(id, "/")+1:], 10, 64); offset < f.below.Load() {
+			refusals = append(refusals, sheet.Refusal{Record: uint32(row), Reason: "OperationalError", Doubtful: true})
+		}
+	}
+	return sheet.NewAnswer([]sheet.Field{{Name: "k", Type: sheet.Text}}, asked.Rows, make([]sheet.Column, 1), make([]uint32, asked.Rows), refusals)
+}
+
+func TestAPipeWaitsWhileAllRecordsFailAndGoesOnWhenALaterOneSucceeds(t *testing.T) {
+	b, _ := newPipeBench(t, 2)
+	f := failing{new(atomic.Int64)}
+	f.below.Store(40)
+	b.functions = f
+	b.start()
+	defer b.stop()
+	b.produce(80, event)
+	b.await("the sources wait, or go on", func() bool {
+		return b.everywhereAt(40) || b.reported(func(r Report) bool { return r.Offset == 0 && strings.Contains(r.Waits, "OperationalError") })
+	})
+	if n := len(b.committed("broken", 0)); n > 0 {
+		t.Fatalf("%d records went aside during an outage", n)
+	}
+	f.below.Store(20) // more than the first poll holds
+	b.await("they go on", func() bool { return b.everywhereAt(40) })
+	if n := len(b.committed("broken", 0)); n != 40 {
+		t.Errorf("%d records are aside, want 20 of each partition", n)
+	}
 }

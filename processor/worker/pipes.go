@@ -13,12 +13,15 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/pipe"
 )
 
 // pipings are the sources of a pipe that a feeder works.
 type pipings struct {
 	mu sync.Mutex
 	of map[Source]*piping
+
+	witness pipe.Witness
 }
 
 // list returns them in the order of their sources.
@@ -51,7 +54,7 @@ func (f *feeder) runPipe(ctx context.Context) {
 		}
 		for _, s := range list {
 			if all.of[s] == nil {
-				p := f.newPiping(s)
+				p := f.newPiping(s, &all.witness)
 				working, stop := context.WithCancel(ctx)
 				all.of[s], p.stop = p, stop
 				f.tasks.Go(func() { p.run(working) })

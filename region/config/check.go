@@ -213,6 +213,9 @@ func (k *checker) processors(c Config) {
 		for name := range p.Env {
 			k.refuse(name == "" || strings.ContainsAny(name, "=\x00"), at+".env", "names without =", "has %q", name)
 		}
+		for _, name := range p.PassEnv {
+			k.refuse(name == "" || strings.ContainsAny(name, "=\x00"), at+".pass_env", "names without values", "has an entry that is empty or has =")
+		}
 	}
 }
 

@@ -128,6 +128,7 @@ type Processor struct {
 	Processes int               `yaml:"processes,omitempty"` // 0: 1
 	Memory    Size              `yaml:"memory,omitempty"`    // of each process; 0: no bound
 	Env       map[string]string `yaml:"env,omitempty"`
+	PassEnv   []string          `yaml:"pass_env,omitempty"` // names of the node's variables that it gets too
 	Deadline  Duration          `yaml:"deadline,omitempty"` // of a batch; 0: 30s
 }
 

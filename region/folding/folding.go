@@ -57,7 +57,9 @@ type Config struct {
 	// Gone reports whether the registry has ended a generation of a job.
 	Gone func(id crdt.GenerationID, job string) bool
 	// Tell is called with the reason why a generation's fold or its rows wait, or "" if they don't.
-	Tell    func(id crdt.GenerationID, why string)
+	Tell func(id crdt.GenerationID, why string)
+	// Warn is called with each warning about a generation's fold, and with "" when this node stops folding it.
+	Warn    func(id crdt.GenerationID, what string)
 	Metrics *Metrics
 	Logger  hclog.Logger
 }

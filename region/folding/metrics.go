@@ -8,8 +8,8 @@ import (
 
 // Metrics counts what the folds of a node's shards do.
 type Metrics struct {
-	events, refused, rows *prometheus.CounterVec
-	waiting               *prometheus.GaugeVec
+	events, refused, warnings, rows *prometheus.CounterVec
+	waiting                         *prometheus.GaugeVec
 
 	mu      sync.Mutex
 	running map[string]int // shards, by job
@@ -22,14 +22,15 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, job)
 	}
 	m := &Metrics{running: map[string]int{},
-		events:  counter("watershed_fold_events_total", "Events that this node has folded and logged."),
-		refused: counter("watershed_fold_refused_total", "Events and timers for which the fold raised an error."),
-		rows:    counter("watershed_fold_sent_rows_total", "Rows of the fold that a sink has taken, once for each outlet."),
+		events:   counter("watershed_fold_events_total", "Events that this node has folded and logged."),
+		refused:  counter("watershed_fold_refused_total", "Events and timers for which the fold raised an error."),
+		warnings: counter("watershed_fold_warnings_total", "Times that the fold was seen to do what may lose data; job show says what."),
+		rows:     counter("watershed_fold_sent_rows_total", "Rows of the fold that a sink has taken, once for each outlet."),
 		waiting: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_fold_waiting_shards",
 			Help: "Shards that this node leads and whose fold or rows wait; job show says why.", ConstLabels: prometheus.Labels{"reason": "fold"}}, job),
 	}
 	if r != nil {
-		r.MustRegister(m.events, m.refused, m.rows, m.waiting)
+		r.MustRegister(m.events, m.refused, m.warnings, m.rows, m.waiting)
 	}
 	return m
 }
@@ -40,7 +41,7 @@ func (m *Metrics) begin(job string) {
 	defer m.mu.Unlock()
 	m.running[job]++
 	m.waiting.WithLabelValues(job)
-	for _, c := range []*prometheus.CounterVec{m.events, m.refused, m.rows} {
+	for _, c := range []*prometheus.CounterVec{m.events, m.refused, m.warnings, m.rows} {
 		c.WithLabelValues(job)
 	}
 }
@@ -54,7 +55,7 @@ func (m *Metrics) end(job string, deleted bool) {
 	}
 	if delete(m.running, job); deleted {
 		m.waiting.DeleteLabelValues(job)
-		for _, c := range []*prometheus.CounterVec{m.events, m.refused, m.rows} {
+		for _, c := range []*prometheus.CounterVec{m.events, m.refused, m.warnings, m.rows} {
 			c.DeleteLabelValues(job)
 		}
 	}

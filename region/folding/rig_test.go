@@ -227,6 +227,7 @@ func (r *rig) lead(s *sink, changes ...func(*Folding)) (f *Folding, stop func())
 	f = New(Config{Replica: r, Functions: &r.function, Sinks: s, Metrics: NewMetrics(nil), Logger: hclog.NewNullLogger(),
 		Told: func(crdt.GenerationID) map[crdt.RegionID]crdt.Frontier { return nil },
 		Gone: func(crdt.GenerationID, string) bool { return r.gone.Load() },
+		Warn: func(crdt.GenerationID, string) {},
 		Tell: func(_ crdt.GenerationID, why string) { r.why.Store(why) }})
 	for _, change := range changes {
 		change(f)

@@ -107,6 +107,7 @@ func (r *runner) stop() {
 	for task := range r.mu.waits {
 		r.note(task, nil)
 	}
+	r.c.Warn(r.id, "")
 	r.c.Metrics.end(r.job.Name, r.c.Replica.State().Generation(r.id) == nil)
 }
 
@@ -144,6 +145,15 @@ func (r *runner) note(task string, err error) {
 	if before > 0 || err != nil {
 		r.c.Tell(r.id, strings.Join(slices.Sorted(maps.Values(r.mu.waits)), "; "))
 		r.c.Metrics.waiting.WithLabelValues(r.job.Name).Add(float64(min(len(r.mu.waits), 1) - min(before, 1)))
+	}
+}
+
+// warn reports what the fold does that is likely to be a mistake.
+func (r *runner) warn(what string) {
+	r.c.Warn(r.id, what)
+	r.c.Metrics.warnings.WithLabelValues(r.job.Name).Inc()
+	if r.complaints.Due("warnings") {
+		r.logger.Warn("the fold may lose data; at most one warning is logged each minute", "what", what)
 	}
 }
 

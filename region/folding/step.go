@@ -294,7 +294,7 @@ func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, 
 		return nil, err
 	}
 	s.steps[stepping].Begin(uint64(expect.Version.Position))
-	folder := &fold.Folder{Job: s.job, Functions: counted{s.c.Functions, s.steps[stepping]}, Court: s.c.Court, MaxBytes: s.maxRows,
+	folder := &fold.Folder{Job: s.job, Functions: counted{s.c.Functions, s.steps[stepping]}, Court: s.c.Court, MaxBytes: s.maxRows, Warn: s.warn,
 		Unanswered: func(err error) { s.note(stepping, err) }}
 	for pause := time.Duration(0); ; {
 		if err = folder.Fold(ctx, batch.Work, step.To.End); err == nil {

@@ -11,6 +11,8 @@ import (
 type waits struct {
 	sync.Mutex
 	why map[crdt.GenerationID]string
+	// warnings holds the latest warning about each fold that this node runs.
+	warnings map[crdt.GenerationID]string
 }
 
 // Wait records why this node is not sending a generation's rows; "" clears it.
@@ -32,4 +34,23 @@ func (r *Replica) Waits() map[crdt.GenerationID]string {
 	r.waits.Lock()
 	defer r.waits.Unlock()
 	return maps.Clone(r.waits.why)
+}
+
+// WarnOfFold records the latest warning about a generation's fold; "" clears it.
+func (r *Replica) WarnOfFold(id crdt.GenerationID, what string) {
+	r.waits.Lock()
+	defer r.waits.Unlock()
+	if r.waits.warnings == nil {
+		r.waits.warnings = map[crdt.GenerationID]string{}
+	}
+	if r.waits.warnings[id] = what; what == "" {
+		delete(r.waits.warnings, id)
+	}
+}
+
+// FoldWarning returns what WarnOfFold has noted.
+func (r *Replica) FoldWarning(id crdt.GenerationID) string {
+	r.waits.Lock()
+	defer r.waits.Unlock()
+	return r.waits.warnings[id]
 }

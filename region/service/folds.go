@@ -62,5 +62,6 @@ func toFoldState(r *replica.Replica, g *shard.Generation) *watershedv1.FoldState
 	}
 	owner, _ := snap.Owner()
 	return &watershedv1.FoldState{Owner: string(owner), EndMs: v.Done.End, Keys: v.Keys, Events: v.Events, Rows: v.Written.Rows,
-		Unsent: v.Written.Rows - sent.Least(g.Job.FoldOutlets()).Rows, Refused: v.Refused, LastRefusal: v.LastRefusal}
+		Unsent: v.Written.Rows - sent.Least(g.Job.FoldOutlets()).Rows, Refused: v.Refused, LastRefusal: v.LastRefusal,
+		Warning: r.FoldWarning(g.ID)}
 }

@@ -612,6 +612,7 @@ type FoldState struct {
 	Unsent        uint64                 `protobuf:"varint,6,opt,name=unsent,proto3" json:"unsent,omitempty"`              // rows that some sink is not yet known to have
 	Refused       uint64                 `protobuf:"varint,7,opt,name=refused,proto3" json:"refused,omitempty"`            // events and timers for which the fold raised an error
 	LastRefusal   string                 `protobuf:"bytes,8,opt,name=last_refusal,json=lastRefusal,proto3" json:"last_refusal,omitempty"`
+	Warning       string                 `protobuf:"bytes,9,opt,name=warning,proto3" json:"warning,omitempty"` // the latest thing that the fold did which may lose data; only the node that folds knows it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -698,6 +699,13 @@ func (x *FoldState) GetRefused() uint64 {
 func (x *FoldState) GetLastRefusal() string {
 	if x != nil {
 		return x.LastRefusal
+	}
+	return ""
+}
+
+func (x *FoldState) GetWarning() string {
+	if x != nil {
+		return x.Warning
 	}
 	return ""
 }
@@ -2546,7 +2554,7 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"generation\x12\x18\n" +
 	"\aexpired\x18\n" +
 	" \x01(\x04R\aexpired\x12+\n" +
-	"\x04fold\x18\x14 \x01(\v2\x17.watershed.v1.FoldStateR\x04fold\"\xcd\x01\n" +
+	"\x04fold\x18\x14 \x01(\v2\x17.watershed.v1.FoldStateR\x04fold\"\xe7\x01\n" +
 	"\tFoldState\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x15\n" +
 	"\x06end_ms\x18\x02 \x01(\x12R\x05endMs\x12\x12\n" +
@@ -2555,7 +2563,8 @@ const file_watershed_v1_state_proto_rawDesc = "" +
 	"\x04rows\x18\x05 \x01(\x04R\x04rows\x12\x16\n" +
 	"\x06unsent\x18\x06 \x01(\x04R\x06unsent\x12\x18\n" +
 	"\arefused\x18\a \x01(\x04R\arefused\x12!\n" +
-	"\flast_refusal\x18\b \x01(\tR\vlastRefusal\"\xbb\x02\n" +
+	"\flast_refusal\x18\b \x01(\tR\vlastRefusal\x12\x18\n" +
+	"\awarning\x18\t \x01(\tR\awarning\"\xbb\x02\n" +
 	"\tSelection\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12)\n" +
 	"\x03key\x18\x02 \x03(\v2\x17.watershed.v1.KeyFilterR\x03key\x12\x1c\n" +

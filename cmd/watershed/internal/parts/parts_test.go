@@ -1,6 +1,7 @@
 package parts
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -22,5 +23,15 @@ func TestWhoIsAlwaysFollowed(t *testing.T) {
 	}
 	if !alwaysFollowed(&set, none) {
 		t.Error("an interval that is set does not hold")
+	}
+}
+
+func TestAProcessorGetsOnlyTheVariablesThatItsEntryNames(t *testing.T) {
+	t.Setenv("PATH", "/bin")
+	t.Setenv("PASSED", "a")
+	t.Setenv("KEPT_BACK", "b")
+	got := strings.Join(environment(config.Processor{PassEnv: []string{"PASSED", "NOT_SET"}, Env: map[string]string{"OWN": "c"}}), " ")
+	if want := "PATH=/bin TZ=UTC LC_ALL=C.UTF-8 PYTHONHASHSEED=0 PASSED=a OWN=c"; got != want {
+		t.Errorf("%s; want %s", got, want)
 	}
 }

@@ -20,23 +20,34 @@ func newRestarts() *prometheus.CounterVec {
 		Help: "Processes that have ended, by the number of their entry in processors, from 0: before they served (start), at a deadline, or by themselves (exit)."}, []string{"processor", "cause"})
 }
 
-// startProcessors starts the programs whose functions jobs may call. They get only PATH from the node's environment:
-// anything else would differ between nodes, and may be secret.
+// startProcessors starts the programs whose functions jobs may call. They get only PATH and pass_env from the node's
+// environment: anything else would differ between nodes, and may be secret.
 func startProcessors(list []config.Processor, restarts *prometheus.CounterVec, logger hclog.Logger) remote.Set {
 	var out remote.Set
+	guard := remote.NewMemoryGuard()
 	for i, p := range list {
-		env := append([]string{"PATH=" + os.Getenv("PATH")}, remote.Usual...)
-		for name, value := range p.Env {
-			env = append(env, name+"="+value)
-		}
 		told := logger.With("command", p.Command)
 		out = append(out, remote.Start(remote.Config{
-			Command: p.Command, Folder: p.Folder, Env: env, Processes: p.Processes, Deadline: p.Deadline.D(),
-			Background: true, Memory: uint64(p.Memory), Output: func(line string) { told.Info("a processor says", "line", line) },
+			Command: p.Command, Folder: p.Folder, Env: environment(p), Processes: p.Processes, Deadline: p.Deadline.D(),
+			Background: true, Guard: guard, Memory: uint64(p.Memory), Output: func(line string) { told.Info("a processor says", "line", line) },
 			Ended: func(cause string) { restarts.WithLabelValues(strconv.Itoa(i), cause).Inc() },
 		}))
 	}
 	return out
+}
+
+// environment returns a processor's variables. Of two with one name, the later counts.
+func environment(p config.Processor) []string {
+	env := append([]string{"PATH=" + os.Getenv("PATH")}, remote.Usual...)
+	for _, name := range p.PassEnv {
+		if value, set := os.LookupEnv(name); set {
+			env = append(env, name+"="+value)
+		}
+	}
+	for name, value := range p.Env {
+		env = append(env, name+"="+value)
+	}
+	return env
 }
 
 // job returns the job of a live generation.

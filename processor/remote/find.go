@@ -1,0 +1,146 @@
+package remote
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/sheet"
+	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
+)
+
+// ErrFunction matches the errors which say that the function of a job is missing, or is not the one that the job describes.
+var ErrFunction = errors.New("not the function that the job calls")
+
+// unfit says why a processor does not serve a job.
+type unfit struct {
+	why  string
+	near nearness
+}
+
+// nearness says how close a processor comes to what a job calls. The closest one is what the user has meant.
+type nearness int
+
+const (
+	otherName nearness = iota
+	notRunning
+	lacksIt
+	otherVersion
+	otherFields
+)
+
+func (u *unfit) Error() string { return u.why }
+
+func (u *unfit) Is(target error) bool { return target == ErrFunction }
+
+func unfitf(near nearness, format string, args ...any) *unfit {
+	return &unfit{fmt.Sprintf(format, args...), near}
+}
+
+// wanted is a function or a fold, as a job describes it.
+type wanted struct {
+	job.Process
+	fold         bool
+	takes, gives []sheet.Field
+}
+
+func wantedFunction(p *job.Process) *wanted {
+	w := &wanted{Process: *p}
+	w.takes, w.gives = processor.SheetFields(p)
+	return w
+}
+
+func wantedFold(f *job.Fold) *wanted {
+	w := &wanted{Process: job.Process{Processor: f.Processor, Function: f.Function, Version: f.Version}, fold: true}
+	_, w.takes = processor.SheetFields(&job.Process{Gives: f.Takes})
+	_, w.gives = processor.SheetFields(&job.Process{Gives: f.Gives})
+	return w
+}
+
+// in returns the function from a processor's description. The job and the processor must describe it identically, except that
+// the processor decides the order of a fold's input fields.
+func (w *wanted) in(d *processorv1.DescribeResponse) (*processorv1.Function, error) {
+	if d.Name != w.Processor {
+		return nil, noneNamed(w, d.Name)
+	}
+	among, others, otherKind := d.Functions, d.Folds, "a fold: name it under fold, not under process"
+	if w.fold {
+		among, others, otherKind = d.Folds, d.Functions, "no fold: name it under process, not under fold"
+	}
+	named := func(f *processorv1.Function) bool { return f.Name == w.Function }
+	i := slices.IndexFunc(among, named)
+	switch {
+	case i < 0 && slices.ContainsFunc(others, named):
+		return nil, unfitf(lacksIt, "%s is %s", w.Call(), otherKind)
+	case i < 0:
+		var names []string
+		for _, f := range slices.Concat(among, others) {
+			names = append(names, f.Name)
+		}
+		return nil, unfitf(lacksIt, "the processor %s has no %s, only %s", d.Name, w.Function, strings.Join(names, ", "))
+	}
+	f := among[i]
+	takes := Fields(f.Takes)
+	if w.fold {
+		slices.SortStableFunc(takes, func(a, b sheet.Field) int { return slices.Index(w.takes, a) - slices.Index(w.takes, b) })
+	}
+	gives := Fields(f.Gives)
+	switch {
+	case mutant.On("any-version-will-do"):
+	case f.Version != uint32(w.Version):
+		return nil, unfitf(otherVersion, "%s has version %d here, and the job asks for %d", w.Call(), f.Version, w.Version)
+	case !slices.Equal(takes, w.takes):
+		return nil, unfitf(otherFields, "%s takes %s here, and the job says %s", w.Call(), sheet.Show(takes), sheet.Show(w.takes))
+	case !slices.Equal(gives, w.gives):
+		return nil, unfitf(otherFields, "%s gives %s here, and the job says %s", w.Call(), sheet.Show(gives), sheet.Show(w.gives))
+	}
+	return f, nil
+}
+
+// find returns the first processor that has a function. Its error speaks of the processors that come closest, and of those that
+// don't run, since their names are unknown.
+func (s Set) find(w *wanted) (*Processor, error) {
+	if len(s) == 0 {
+		return nil, unfitf(otherName, "this node has no processors, and the job calls %s", w.Call())
+	}
+	var all []*unfit
+	var names []string
+	for _, p := range s {
+		p.mu.Lock()
+		d, down := p.mu.described, p.mu.down
+		p.mu.Unlock()
+		switch {
+		case d != nil:
+			_, err := w.in(d)
+			u, ok := errors.AsType[*unfit](err)
+			if !ok {
+				return p, nil
+			}
+			all, names = append(all, u), append(names, d.Name)
+		case down != nil:
+			all = append(all, unfitf(notRunning, "%v", p.isDown(down)))
+		default:
+			all = append(all, unfitf(notRunning, "%s does not run: it is still starting", p.Name()))
+		}
+	}
+	slices.SortStableFunc(all, func(a, b *unfit) int { return cmp.Compare(b.near, a.near) })
+	if all[0].near == otherName {
+		return nil, noneNamed(w, slices.Compact(names)...)
+	}
+	var reasons []string
+	for _, u := range all {
+		if (u.near == all[0].near || u.near == notRunning) && !slices.Contains(reasons, u.why) {
+			reasons = append(reasons, u.why)
+		}
+	}
+	return nil, unfitf(all[0].near, "%s", strings.Join(reasons, "; "))
+}
+
+func noneNamed(w *wanted, names ...string) error {
+	return unfitf(otherName, "no processor is named %s, only %s", w.Processor, strings.Join(names, ", "))
+}
