@@ -12,6 +12,7 @@ region: eu-west
 kafka:
   brokers: ["10.1.1.10:9092", "10.1.1.11:9092"]
   client_id: watershed-mirror # Default: watershed-mirror
+  disable_bypass: false
   tls:
     ca: /etc/watershed/kafka-ca.pem
     cert: /etc/watershed/mirror.pem
@@ -25,6 +26,7 @@ origins:
     kafka:
       brokers: ["10.0.1.10:9092", "10.0.1.11:9092"]
       client_id: watershed-mirror
+      disable_bypass: false
       tls:
         ca: /etc/watershed/kafka-ca.pem
         cert: /etc/watershed/mirror.pem
@@ -44,6 +46,7 @@ relays:
     kafka:
       brokers: ["10.2.1.10:9092"]
       client_id: watershed-mirror
+      disable_bypass: false
       tls:
         ca: /etc/watershed/kafka-ca.pem
         cert: /etc/watershed/mirror.pem

@@ -97,6 +97,7 @@ nodes:
 kafka:
   brokers: ["127.0.0.1:9092"] # at least one; the node learns the others from it
 #  client_id: watershed        # this client's name in brokers' logs and quotas. Default: watershed
+#  disable_bypass: true        # the client library decodes all records itself, which is slower (docs/production.md). Default: false
 #  tls:                        # leave out for unencrypted connections
 #    ca: /etc/watershed/ca.pem           # authorities to trust. Default: the system's
 #    cert: /etc/watershed/client.pem     # the client's certificate, with key; leave out both for none

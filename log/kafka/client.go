@@ -33,6 +33,9 @@ type Client struct {
 	cl     *kgo.Client
 	adm    *kadm.Client
 	apart  atomic.Bool // cursors lie beside CursorTopic
+
+	library            *clientLogger
+	explicit, implicit *shared // the connections of Transactors, with versions 1 and 2 of the transaction protocol
 }
 
 // Dial connects to a cluster. While it can't reach a broker, it retries until ctx is done, and logs that at once and then less
@@ -42,12 +45,14 @@ func Dial(ctx context.Context, config Config, logger hclog.Logger) (*Client, err
 	if err != nil {
 		return nil, fmt.Errorf("kafka %s: %w", config, err)
 	}
-	opts = append(opts, kgo.WithLogger(newClientLogger(logger)), kgo.RetryTimeout(10*time.Second))
+	library := newClientLogger(logger)
+	opts = append(opts, kgo.WithLogger(library), kgo.RetryTimeout(10*time.Second))
 	cl, err := kgo.NewClient(opts...)
 	if err != nil {
 		return nil, fmt.Errorf("kafka %s: %w", config, err)
 	}
-	c := &Client{config: config, logger: logger, cl: cl, adm: kadm.NewClient(cl)}
+	c := &Client{config: config, logger: logger, cl: cl, adm: kadm.NewClient(cl), library: library}
+	c.explicit, c.implicit = newShared(c, false, sharedClients), newShared(c, true, sharedClients)
 	if err := c.await(ctx); err != nil {
 		cl.Close()
 		return nil, err
@@ -97,5 +102,9 @@ func refused(err error) bool {
 	return false
 }
 
-// Close closes the client's connections. Readers and producers have their own.
-func (c *Client) Close() { c.cl.Close() }
+// Close closes the client's connections, and those of its Transactors. Readers and Producers have their own.
+func (c *Client) Close() {
+	c.explicit.close()
+	c.implicit.close()
+	c.cl.Close()
+}

@@ -33,6 +33,8 @@ type Config struct {
 	SASL *SASL `yaml:"sasl,omitempty"`
 	// ClientID is the name of this client in brokers' logs and quotas. Default: watershed.
 	ClientID string `yaml:"client_id,omitempty"`
+	// DisableBypass leaves all of a fetch response to the client library; see package bypass.
+	DisableBypass bool `yaml:"disable_bypass,omitempty"`
 }
 
 // TLS names the files of a TLS connection. They are read again for each connection, so a certificate can be replaced at any

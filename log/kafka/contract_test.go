@@ -200,6 +200,7 @@ var contract = []struct {
 	{"a rewritten log does not fit", testRewritten},
 	{"a topic made again stops the partition", testTopicReplaced},
 	{"a missing topic stops the partition", testTopicMissing},
+	{"a missing topic stops its partition beside one that stays", testTopicMissingBesideAnother},
 	{"large batches are read as the library reads them", testLargeBatches},
 	{"polls and buffers are bounded", testBounds},
 	{"partitions can be given up and taken again", testReassign},
@@ -212,6 +213,9 @@ var contract = []struct {
 	{"cursors apart show no lag", testCursorsApart},
 	{"a writer that is stopped leaves nothing open", testTransactorStopped},
 	{"a writer takes large records", testTransactorTakesLargeRecords},
+	{"a writer writes the records that the library would", testTransactorWritesAsTheLibrary},
+	{"a writer and a producer of the library fence each other", testTransactorFencesTheLibrary},
+	{"a writer of a topic that is made again fails", testTransactorOfAReplacedTopic},
 }
 
 func TestContractEmbedded(t *testing.T) {

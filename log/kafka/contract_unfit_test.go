@@ -1,6 +1,7 @@
 package kafka_test
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -189,4 +190,23 @@ func testTopicMissing(t *testing.T, c *cluster) {
 	_, err := awaitStop(t, r)
 	wantErr(t, err, log.ErrUnknownTopic)
 	wantErr(t, r.Assign(t.Context(), pos)[0], log.ErrUnknownTopic)
+}
+
+// While another topic keeps the fetch session alive, the broker names the missing one only in an error that the library retries.
+func testTopicMissingBesideAnother(t *testing.T, c *cluster) {
+	gone := c.topic(t, 1)
+	kept := gone + "-kept"
+	_, err := c.client.CreateTopic(t.Context(), kept, 1, 1, nil)
+	check(t, "make a topic", err)
+	r := c.reader(t, kafka.ReaderConfig{MissingAfter: time.Second})
+	check(t, "assign", errors.Join(r.Assign(t.Context(), c.position(t, gone, 0, false), c.position(t, kept, 0, false))...))
+	for _, topic := range []string{gone, kept, kept, kept} { // from the second fetch on, the session stands for the idle topic
+		c.produce(t, topic, "v", 1)
+		readUntil(t, r, 1)
+	}
+	c.deleteTopic(t, gone)
+	_, err = awaitStop(t, r)
+	wantErr(t, err, log.ErrUnknownTopic)
+	c.produce(t, kept, "w", 1)
+	readUntil(t, r, 1)
 }

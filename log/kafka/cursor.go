@@ -133,10 +133,10 @@ func (t *Transactor) moved(ctx context.Context, beside []string, cursor string) 
 	}
 }
 
-func (t *Transactor) commitOffset(ctx context.Context, id int64, epoch int16, beside []string, cursor string) error {
+func (t *Transactor) commitOffset(ctx context.Context, beside []string, cursor string) error {
 	return concurrently(ctx, func() error {
 		req := kmsg.NewPtrTxnOffsetCommitRequest()
-		req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = t.id, id, epoch, t.id
+		req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = t.id, t.producer, t.epoch, t.id
 		for _, topic := range beside {
 			partition := kmsg.NewTxnOffsetCommitRequestTopicPartition()
 			partition.Metadata = &cursor

@@ -5,6 +5,9 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/jepsen/port"
 	"github.com/watershed-db/watershed/log"
@@ -19,6 +22,24 @@ func TestContractReal(t *testing.T) {
 			t.Parallel()
 			c.test(t, newCluster(t, []string{b.Addr()}))
 		})
+	}
+}
+
+// Clusters before Kafka 4, and those that were upgraded from them, have version 1 of the transaction protocol.
+func TestTheFirstTransactionProtocolReal(t *testing.T) {
+	b := realBroker(t, t.TempDir(), nil)
+	c := newCluster(t, []string{b.Addr()})
+	const safeDowngrade = 2
+	req := kmsg.NewPtrUpdateFeaturesRequest()
+	req.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: "transaction.version", MaxVersionLevel: 1, UpgradeType: safeDowngrade}}
+	resp, err := req.RequestWith(t.Context(), c.raw)
+	check(t, "ask for a downgrade", err)
+	check(t, "downgrade", kerr.ErrorForCode(resp.ErrorCode))
+	for c.client.AddsImplicitly(t.Context()) { // the broker learns of it after the controller
+	}
+	for name, test := range map[string]func(*testing.T, *cluster){"cursor": testTransactor, "early": testEarlyCursor, "fence": testTransactorFences,
+		"stop": testTransactorStopped, "records": testTransactorWritesAsTheLibrary, "library": testTransactorFencesTheLibrary} {
+		t.Run(name, func(t *testing.T) { test(t, newCluster(t, c.addrs)) })
 	}
 }
 

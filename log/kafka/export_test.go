@@ -1,6 +1,10 @@
 package kafka
 
-import "github.com/watershed-db/watershed/log"
+import (
+	"context"
+
+	"github.com/watershed-db/watershed/log"
+)
 
 // Pause stops fetching a partition until Resume.
 func (r *Reader) Pause(p log.Partition)  { r.cl.PauseFetchPartitions(byTopic([]log.Partition{p})) }
@@ -8,3 +12,11 @@ func (r *Reader) Resume(p log.Partition) { r.cl.ResumeFetchPartitions(byTopic([]
 
 // Held returns the bytes of fetched records that are in the client, and that have bypassed it.
 func (r *Reader) Held() (client, bypassed int64) { return r.cl.BufferedFetchBytes(), r.bypass.Held() }
+
+// AddsImplicitly reports whether the next Transactor would use version 2 of the transaction protocol.
+func (c *Client) AddsImplicitly(ctx context.Context) bool { return c.shared(ctx).implicit }
+
+// ShareOnly makes the client's Transactors share fewer clients of the library. It must be called before the first one is made.
+func (c *Client) ShareOnly(clients int) {
+	c.explicit, c.implicit = newShared(c, false, clients), newShared(c, true, clients)
+}

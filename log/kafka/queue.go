@@ -1,33 +1,39 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"sync"
+	"math"
+	"math/rand/v2"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/log"
 )
 
-const (
-	// linger is so long that queued records leave only when a Transactor sends them, also on a busy machine. Records that leave together add
-	// their partitions to the transaction in one step. Two such steps at once collide in the coordinator, and the later one waits 20 ms.
-	linger = time.Second
-	// A part has at most partRecords records, and a third of a batch's bytes: so one is built while others are in flight.
-	partRecords, partsInBatch = 1024, 3
-)
+// routeAge is how long a Transactor goes by what it was told about a topic. After that it notices new partitions.
+const routeAge = time.Minute
 
-// part is a run of records that were handed to the client together.
-type part struct {
-	*call
-	records []kgo.Record // of spareRecords
-	bytes   int
-	cancel  context.CancelFunc
+// route is what a Transactor knows of a topic that it writes.
+type route struct {
+	id         log.TopicID
+	asked      time.Time // zero: the leaders have moved
+	partitions []partitionState
+	byKey      kgo.TopicPartitioner
+	keyed      kgo.Record // what byKey is shown
+	keyless    int32      // where records without a key go in the next flight, or AnyPartition
 }
 
-var spareRecords = sync.Pool{New: func() any { return new([partRecords]kgo.Record) }}
+// partitionState is what a Transactor knows of a partition.
+type partitionState struct {
+	leader   int32 // negative: none
+	sequence int32 // of the next record
+	added    bool  // to the open transaction
+	queued   *batch
+}
 
 // Produce adds messages to the open transaction, or begins one, and waits until all in-sync replicas have them. They count
 // once Commit has returned.
@@ -35,161 +41,142 @@ func (t *Transactor) Produce(ctx context.Context, messages []Message) error {
 	if err := t.Queue(ctx, messages); err != nil {
 		return err
 	}
-	return t.flush(ctx)
+	return t.step(ctx, t.flush)
 }
 
-// Queue is Produce without the wait, as long as no more than one batch is on its way. It keeps the messages' bytes, and ctx, until the next
-// Produce or Commit has returned; that call also reports what has failed meanwhile.
+// Queue is Produce without the wait, as long as no more than one flight is on its way. It copies the messages. A later call reports what
+// has failed meanwhile.
 func (t *Transactor) Queue(ctx context.Context, messages []Message) error {
-	for len(messages) > 0 {
-		n, bytes := 1, messages[0].size()
-		for ; n < min(len(messages), partRecords); n++ {
-			size := messages[n].size()
-			if bytes+size > t.batch/partsInBatch {
-				break
-			}
-			bytes += size
-		}
-		for len(t.queued) > 0 && bytes > t.batch-t.bytes {
-			if err := t.awaitOldest(ctx); err != nil {
+	return t.step(ctx, func(ctx context.Context) error {
+		now := time.Now()
+		for i := range messages {
+			if err := t.queue(ctx, &messages[i], now); err != nil {
 				return err
 			}
 		}
-		if err := t.queue(ctx, messages[:n], bytes); err != nil {
+		return nil
+	})
+}
+
+// queue adds a message to the next flight.
+func (t *Transactor) queue(ctx context.Context, m *Message, now time.Time) error {
+	size := m.size()
+	if size > t.largest {
+		return fmt.Errorf("produce to %s: a record of about %d bytes, at most %d are allowed: %w", m.Topic, size, t.largest, kerr.MessageTooLarge)
+	}
+	if t.bytes+size > t.fill {
+		if err := t.send(ctx); err != nil {
 			return err
 		}
-		if t.lingers > t.batch/2 {
-			t.send(ctx)
-		}
-		messages = messages[n:]
 	}
+	r := t.routes[m.Topic]
+	if r == nil || now.Sub(r.asked) > routeAge || int(m.Partition) >= len(r.partitions) {
+		var err error
+		if r, err = t.route(ctx, m.Topic, m.Partition); err != nil {
+			return fmt.Errorf("produce to %s: %w", m.Topic, err)
+		}
+	}
+	i := r.choose(m)
+	p := &r.partitions[i]
+	if p.queued == nil {
+		b := spareBatches.Get().(*batch)
+		b.Partition, b.topicID = log.Partition{Topic: m.Topic, Index: i}, r.id
+		p.queued, t.queued = b, append(t.queued, b)
+	}
+	p.queued.add(m, cmp.Or(m.Timestamp, now.UnixMilli()))
+	t.bytes += size
 	return nil
 }
 
-// queue hands a part to the client.
-func (t *Transactor) queue(ctx context.Context, messages []Message, bytes int) error {
-	if !t.open {
-		if err := t.cl.BeginTransaction(); err != nil {
-			return fmt.Errorf("begin a transaction of %s: %w", t.id, asTransactorError(ctx, err))
-		}
-		t.open = true
-	}
-	ctx, cancel := stepContext(ctx)
-	p := part{newCall(len(messages)), spareRecords.Get().(*[partRecords]kgo.Record)[:len(messages)], bytes, cancel}
-	now, promise := time.Now().Round(0), p.promise
-	for i, m := range messages {
-		r := &p.records[i]
-		if i > 0 && len(m.Headers) > 0 && len(m.Headers) == len(messages[i-1].Headers) && &m.Headers[0] == &messages[i-1].Headers[0] {
-			m.Headers, r.Headers = nil, p.records[i-1].Headers // the rows of a batch share theirs
-		}
-		r.Timestamp = now
-		m.into(r)
-		t.cl.Produce(ctx, r, promise)
-	}
-	t.queued, t.bytes, t.lingers = append(t.queued, p), t.bytes+bytes, t.lingers+bytes
-	return nil
-}
-
-// send makes the client send lingering records, and does not wait for them.
-func (t *Transactor) send(ctx context.Context) {
-	t.awaitEarly(ctx)
-	over, cancel := context.WithCancel(context.Background())
-	cancel()
-	_ = t.cl.Flush(over) // its only error is that of the context
-	t.lingers = 0
-}
-
-// awaitOldest waits until all in-sync replicas have the oldest part.
-func (t *Transactor) awaitOldest(ctx context.Context) error {
-	if t.lingers == t.bytes {
-		t.send(ctx)
+// route asks the cluster about a topic, which must have a partition.
+func (t *Transactor) route(ctx context.Context, topic string, partition int32) (*route, error) {
+	r := t.routes[topic]
+	if r == nil {
+		r = &route{byKey: kgo.StickyKeyPartitioner(nil).ForTopic(topic), keyless: AnyPartition}
 	}
 	ctx, cancel := stepContext(ctx)
 	defer cancel()
-	select {
-	case <-t.queued[0].done:
-		return t.settle(ctx)
-	case <-ctx.Done():
-		return t.giveUp(ctx)
+	var leaders []int32
+	err := persist(ctx, func() (err error) {
+		r.id, leaders, err = t.client.leaders(ctx, log.Partition{Topic: topic, Index: max(partition, 0)}, r.id)
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
+	for i, leader := range leaders {
+		if i == len(r.partitions) {
+			r.partitions = append(r.partitions, partitionState{})
+		}
+		r.partitions[i].leader = leader
+	}
+	r.asked, t.routes[topic] = time.Now(), r
+	return r, nil
+}
+
+// choose returns a message's partition. Records without a key stay together for one flight, in a partition with a leader if there is one.
+func (r *route) choose(m *Message) int32 {
+	n := int32(len(r.partitions))
+	switch {
+	case m.Partition >= 0:
+		return m.Partition
+	case m.Key != nil:
+		r.keyed.Key = m.Key
+		return int32(r.byKey.Partition(&r.keyed, int(n)))
+	case r.keyless == AnyPartition:
+		r.keyless = rand.Int32N(n)
+		for tried := int32(1); tried < n && r.partitions[r.keyless].leader < 0; tried++ {
+			r.keyless = (r.keyless + 1) % n
+		}
+	}
+	return r.keyless
+}
+
+// send waits for the last flight, and starts one with what is queued.
+func (t *Transactor) send(ctx context.Context) error {
+	if err := t.land(ctx); err != nil || len(t.queued) == 0 {
+		return err
+	}
+	for _, b := range t.queued {
+		r := t.routes[b.Topic]
+		p := &r.partitions[b.Index]
+		b.leader, b.sequence, b.known = p.leader, p.sequence, p.added || t.shared.implicit
+		p.sequence, p.added, p.queued = (p.sequence+b.count)&math.MaxInt32, true, nil // sequence numbers wrap around to 0
+		r.keyless, r.keyed.Key = AnyPartition, nil
+	}
+	t.flight = t.depart(t.queued)
+	t.open, t.queued, t.bytes = true, nil, 0
+	return nil
+}
+
+// land waits until all in-sync replicas have the records of the last flight.
+func (t *Transactor) land(ctx context.Context) error {
+	f := t.flight
+	if f == nil {
+		return nil
+	}
+	select {
+	case <-f.done:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	if f.err != nil {
+		return f.err
+	}
+	for _, b := range f.batches {
+		if f.rerouted {
+			t.routes[b.Topic].asked = time.Time{}
+		}
+		b.free()
+	}
+	t.flight = nil
+	return nil
 }
 
 // flush sends what is queued, and waits until all in-sync replicas have it.
 func (t *Transactor) flush(ctx context.Context) error {
-	if t.awaitEarly(ctx); len(t.queued) == 0 {
-		return nil
-	}
-	ctx, cancel := stepContext(ctx)
-	defer cancel()
-	if t.lingers = 0; t.cl.Flush(ctx) != nil {
-		return t.giveUp(ctx)
-	}
-	for len(t.queued) > 0 {
-		if err := t.settle(ctx); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// settle takes the oldest part off the queue, once the client has reported its outcome.
-func (t *Transactor) settle(ctx context.Context) error {
-	p := t.queued[0]
-	<-p.done
-	err := asTransactorError(ctx, p.mu.err)
-	if err == nil {
-		err = t.awaitPartitions(ctx, p.records)
-	}
-	if err != nil {
-		t.spoiled = true
+	if err := t.send(ctx); err != nil {
 		return err
 	}
-	p.cancel()
-	t.queued[0], t.bytes = part{}, t.bytes-p.bytes
-	t.queued, t.lingers = t.queued[1:], min(t.lingers, t.bytes)
-	clear(p.records)
-	spareRecords.Put((*[partRecords]kgo.Record)(p.records[:partRecords]))
-	return nil
-}
-
-// giveUp aborts the transaction because ctx has ended, and returns the cause.
-func (t *Transactor) giveUp(ctx context.Context) error {
-	t.abort() // fails the records under way
-	for _, p := range t.queued {
-		<-p.done
-	}
-	t.forget()
-	return context.Cause(ctx)
-}
-
-// forget drops what was queued.
-func (t *Transactor) forget() {
-	for _, p := range t.queued {
-		p.cancel()
-	}
-	t.queued, t.bytes, t.lingers = nil, 0, 0
-}
-
-// awaitPartitions waits until the client lists the partitions of written records. The client lists them only after it has
-// written a topic's first records. A transaction that ended in between would end without these records: they would not count,
-// and no error would say so.
-func (t *Transactor) awaitPartitions(ctx context.Context, records []kgo.Record) error {
-	var listed *kgo.Record // the client lists all partitions of a topic together
-	for i := range records {
-		r := &records[i]
-		if listed != nil && listed.Topic == r.Topic && listed.Partition >= r.Partition {
-			continue
-		}
-		listed = r
-		for {
-			leader, _, err := t.cl.PartitionLeader(r.Topic, r.Partition)
-			if leader >= 0 || err != nil { // without a leader there is an error
-				break
-			}
-			if !clock.Sleep(ctx, time.Millisecond) {
-				return context.Cause(ctx)
-			}
-		}
-	}
-	return nil
+	return t.land(ctx)
 }

@@ -40,7 +40,7 @@ const (
 	maxBatchBytes = 256 << 20
 	// checkers bounds how many positions are checked at the same time.
 	checkers = 8
-	// maxRetryPause bounds the pause after a failed fetch. A topic's new id is believed only after five such pauses.
+	// maxRetryPause bounds the pause after a failed fetch or produce request.
 	maxRetryPause = time.Second
 	// lookupTimeout bounds a request to the cluster that is made while polling.
 	lookupTimeout = 5 * time.Second
@@ -124,6 +124,8 @@ func NewReader(client *Client, config ReaderConfig, logger hclog.Logger) (*Reade
 		}),
 		kgo.BrokerMaxReadBytes(bypass.MaxResponse),
 		kgo.Dialer(r.dial),
+		kgo.WithHooks(r.bypass),
+		kgo.KeepRetryableFetchErrors(), // within a fetch session, a deleted topic gets only such an error
 		kgo.WithPools(r.pool),
 		kgo.KeepControlRecords(), // without them, a log that retention has emptied up to a marker would seem to have lost records
 	)
@@ -136,8 +138,8 @@ func NewReader(client *Client, config ReaderConfig, logger hclog.Logger) (*Reade
 
 func (r *Reader) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := r.client.config.dialPaced(ctx, network, address)
-	if err != nil {
-		return nil, err
+	if err != nil || r.client.config.DisableBypass {
+		return conn, err
 	}
 	return r.bypass.Wrap(conn, address), nil
 }

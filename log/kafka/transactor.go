@@ -4,15 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/keyspace/mutant"
@@ -31,7 +28,7 @@ const (
 	// maxRecord bounds a record before compression. It is far above what topics accept, so that a topic's settings alone
 	// decide.
 	maxRecord = 64 << 20
-	// usualBatch bounds a batch, unless a single record is larger. Every topic accepts this size by default.
+	// usualBatch bounds the records that are queued and on their way, unless a single one is larger. Every topic accepts this size by default.
 	usualBatch = 1_000_000
 )
 
@@ -39,104 +36,86 @@ const (
 // metadata of an offset that the transaction commits for the Transactor's own consumer group, so records and cursor are
 // committed or aborted together. At most one Transactor of an id can write: NewTransactor fences all others.
 //
-// After an error of any method but Cursors the outcome is unknown, and the Transactor can't be used further: close it, create
+// A Transactor is only an id, an epoch and sequence numbers. It sends its own requests over connections that all Transactors of a Client
+// share, so there can be any number of them. Only NewTransactor asks for an epoch: a new one aborts what the open transaction has so far,
+// and would fence a successor.
+//
+// After an error of any method but Cursors the outcome is unknown, and the Transactor fails from then on: close it, create
 // a new one, and read the cursor. It is not safe for concurrent use.
 type Transactor struct {
-	client   *Client
+	identity
+	client  *Client
+	shared  *shared
+	cl      *kgo.Client // for requests to coordinators
+	logger  hclog.Logger
+	fill    int // bytes in one flight
+	largest int // bytes in one record
+
+	routes map[string]*route // by topic
+	queued []*batch          // for the next flight
+	bytes  int               // of that
+	flight *flight           // the last one, until it is known to have succeeded
+	open   bool              // the cluster may have a transaction that is not ended
+	err    error             // the first failure
+
+	cursors map[string]string // the committed ones, by the topic that they lie beside; nil: not read yet
+	early   *early            // the cursor that was sent ahead of the records; nil for none
+	failed  int               // how often old cursors could not be removed
+}
+
+// identity is what the cluster knows a writer by.
+type identity struct {
 	id       string
-	options  []kgo.Opt
-	batch    int  // bytes in one batch
-	implicit bool // the cluster adds partitions and groups to a transaction by itself
-	cl       *kgo.Client
-	queued   []part            // parts in flight, oldest first
-	bytes    int               // of that
-	lingers  int               // bytes of the newest parts, which the client may still hold back
-	open     bool              // records were written that are not committed yet
-	spoiled  bool              // a record of the open transaction was refused, so the others must not be committed
-	cursors  map[string]string // the committed ones, by the topic that they lie beside; nil: not read yet
-	early    *early            // the cursor that was sent ahead of the records; nil for none
-	failed   int               // how often old cursors could not be removed
+	producer int64
+	epoch    int16
 }
 
 // ErrFenced says that another Transactor of the id has begun to write.
 var ErrFenced = errors.New("another writer has taken over")
 
 // NewTransactor returns the only Transactor of id that can write. Before it returns, it ends what another one has left open;
-// what that one writes afterwards is refused.
+// what that one writes afterwards is refused. Close client after the Transactor.
 func NewTransactor(ctx context.Context, client *Client, id string, logger hclog.Logger) (*Transactor, error) {
-	return newTransactor(ctx, client, id, usualBatch, maxRecord, logger)
+	return newTransactor(ctx, client, id, usualBatch/2, maxRecord, logger)
 }
 
 // NewRecordTransactor is NewTransactor for records without cursors. Batches have at most maxBatch bytes before compression.
 func NewRecordTransactor(ctx context.Context, client *Client, id string, maxBatch int32, logger hclog.Logger) (*Transactor, error) {
-	return newTransactor(ctx, client, id, math.MaxInt, maxBatch, logger)
+	return newTransactor(ctx, client, id, int(maxBatch), int(maxBatch), logger)
 }
 
-func newTransactor(ctx context.Context, client *Client, id string, together int, maxBatch int32,
-	logger hclog.Logger) (*Transactor, error) {
-	opts, err := client.config.options()
-	if err != nil {
-		return nil, fmt.Errorf("kafka %s: %w", client.config, err)
-	}
+func newTransactor(ctx context.Context, client *Client, id string, fill, largest int, logger hclog.Logger) (*Transactor, error) {
 	ctx, cancel := stepContext(ctx)
 	defer cancel()
-	implicit := client.addsImplicitly(ctx)
-	versions := kversion.V3_9_0()
-	if implicit {
-		versions = kversion.Stable()
-	}
-	versions.SetMaxKeyVersion(int16(kmsg.TxnOffsetCommit), 5) // later versions name topics by id
-	opts = append(opts,
-		kgo.WithLogger(newClientLogger(logger)),
-		kgo.MaxVersions(versions),
-		kgo.DisableClientMetrics(), // a node has up to dozens of these clients
-		kgo.TransactionalID(id),
-		kgo.TransactionTimeout(transactionTimeout),
-		kgo.RequiredAcks(kgo.AllISRAcks()),
-		kgo.ProducerBatchCompression(kgo.SnappyCompression()),
-		kgo.ProducerBatchMaxBytes(maxBatch),
-		kgo.ProducerLinger(linger),
-		kgo.RetryTimeout(stepTimeout/3),
-		kgo.RetryBackoffFn(func(fails int) time.Duration { return min(concurrentPause<<min(fails, 10)/2, maxBackoff) }),
-		kgo.RecordPartitioner(partitioner{byKey: kgo.StickyKeyPartitioner(nil)}),
-	)
-	t := &Transactor{client: client, id: id, options: opts, batch: together, implicit: implicit}
+	t := &Transactor{identity: identity{id: id}, client: client, shared: client.shared(ctx), logger: logger, fill: fill, largest: largest,
+		routes: make(map[string]*route)}
 	if err := t.claim(ctx); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("begin to write as %s: %w", id, asTransactorError(ctx, err))
 	}
 	return t, nil
 }
 
-// addsImplicitly reports whether the cluster has version 2 of the transaction protocol (KIP-890). That saves a writer two
-// requests in each transaction, and gives each transaction its own epoch. Version 1 works everywhere, so an error counts as
-// no.
-func (c *Client) addsImplicitly(ctx context.Context) bool {
-	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = "watershed", "1"
-	resp, err := req.RequestWith(ctx, c.cl)
-	return err == nil && resp.FinalizedFeaturesEpoch >= 0 && slices.ContainsFunc(resp.FinalizedFeatures, func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
-		return f.Name == "transaction.version" && f.MaxVersionLevel >= 2
+// claim gets a new epoch, and so fences every other producer of the id.
+func (t *Transactor) claim(ctx context.Context) (err error) {
+	if t.cl, err = t.shared.next(); err != nil {
+		return err
+	}
+	return concurrently(ctx, func() error {
+		req := kmsg.NewPtrInitProducerIDRequest()
+		req.TransactionalID, req.TransactionTimeoutMillis = &t.id, int32(transactionTimeout.Milliseconds())
+		resp, err := req.RequestWith(ctx, t.cl)
+		if err != nil {
+			return err
+		}
+		t.producer, t.epoch = resp.ProducerID, resp.ProducerEpoch
+		return kerr.ErrorForCode(resp.ErrorCode)
 	})
 }
 
-// claim opens the connections and fences every other producer of the id.
-func (t *Transactor) claim(ctx context.Context) error {
-	cl, err := kgo.NewClient(t.options...)
-	if err != nil {
-		return fmt.Errorf("begin to write as %s: %w", t.id, err)
-	}
-	ctx, cancel := stepContext(ctx)
-	defer cancel()
-	if _, _, err := cl.ProducerID(ctx); err != nil {
-		cl.Close()
-		return fmt.Errorf("begin to write as %s: %w", t.id, asTransactorError(ctx, err))
-	}
-	t.cl = cl
-	return nil
-}
+var errStepTimeout = fmt.Errorf("no answer within %s: %w", stepTimeout, context.DeadlineExceeded)
 
 func stepContext(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, stepTimeout, fmt.Errorf("no answer within %s: %w", stepTimeout, context.DeadlineExceeded))
+	return context.WithTimeoutCause(ctx, stepTimeout, errStepTimeout)
 }
 
 // asTransactorError wraps an error in the one of package log or this package that stands for it, and says why a wait has
@@ -155,134 +134,133 @@ func asTransactorError(ctx context.Context, err error) error {
 	return asLogError(err)
 }
 
+// step does something with the transaction's records, unless anything has failed before. So no commit follows a record that may be missing.
+func (t *Transactor) step(ctx context.Context, do func(context.Context) error) error {
+	if mutant.On("commit-after-a-refused-batch") && t.err != nil {
+		t.err, t.flight = nil, nil
+	}
+	if t.err == nil {
+		t.err = context.Cause(ctx)
+	}
+	if t.err == nil {
+		t.err = asTransactorError(ctx, do(ctx))
+	}
+	return t.err
+}
+
 // Commit ends the open transaction, or one without records, and stores cursor beside partition 0 of topic, or of CursorTopic. When it
 // returns nil, records and cursor are committed.
 func (t *Transactor) Commit(ctx context.Context, topic, cursor string) error {
-	if err := t.flush(ctx); err != nil {
-		return err
+	if mutant.On("cursor-behind") && t.early == nil {
+		_ = t.CommitRecords(ctx) // the next step has its error
 	}
-	if t.spoiled {
-		return fmt.Errorf("commit a transaction of %s: some of its records were refused", t.id)
+	if err := t.step(ctx, t.flush); err != nil {
+		return err
 	}
 	ctx, cancel := stepContext(ctx)
 	defer cancel()
-	if mutant.On("cursor-behind") && t.open {
-		if err := t.cl.EndTransaction(ctx, kgo.TryCommit); err != nil {
-			return err
-		}
-		t.open = false
-	}
-	c, err := t.stage(ctx, topic, cursor)
+	beside, err := t.stage(ctx, topic, cursor)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		t.client.apart.Store(false) // somebody has deleted CursorTopic
 	}
 	if err != nil {
-		return fmt.Errorf("commit the cursor of %s: %w", t.id, asTransactorError(ctx, err))
+		t.err = fmt.Errorf("commit the cursor of %s: %w", t.id, asTransactorError(ctx, err))
+		return t.err
 	}
-	if !t.open {
-		err = t.commitAlone(ctx, c.id, c.epoch, c.beside[0], cursor)
-	} else if err = t.cl.EndTransaction(ctx, kgo.TryCommit); err != nil {
-		err = fmt.Errorf("commit a transaction of %s: %w", t.id, asTransactorError(ctx, err))
+	if err := t.commit(ctx); err != nil {
+		return err
 	}
-	if err == nil {
-		t.open = false
-		t.moved(ctx, c.beside, cursor)
-	}
-	return err
+	t.moved(ctx, beside, cursor)
+	return nil
 }
 
 // CommitRecords ends the open transaction, if there is one, without a cursor. When it returns nil, the records are committed.
 func (t *Transactor) CommitRecords(ctx context.Context) error {
-	if err := t.flush(ctx); err != nil {
+	if err := t.step(ctx, t.flush); err != nil || !t.open {
 		return err
-	}
-	if t.spoiled {
-		return fmt.Errorf("commit a transaction of %s: some of its records were refused", t.id)
-	}
-	if !t.open {
-		return nil
 	}
 	ctx, cancel := stepContext(ctx)
 	defer cancel()
-	if err := t.cl.EndTransaction(ctx, kgo.TryCommit); err != nil {
-		return fmt.Errorf("commit a transaction of %s: %w", t.id, asTransactorError(ctx, err))
+	return t.commit(ctx)
+}
+
+func (t *Transactor) commit(ctx context.Context) error {
+	if err := t.end(ctx, true); err != nil {
+		t.err = fmt.Errorf("commit a transaction of %s: %w", t.id, asTransactorError(ctx, err))
+	}
+	return t.err
+}
+
+// concurrently retries while the cluster is still ending the previous transaction.
+func concurrently(ctx context.Context, try func() error) error {
+	for pause := (clock.Backoff{First: concurrentPause / 2, Last: 10 * concurrentPause}); ; {
+		err := try()
+		if !errors.Is(err, kerr.ConcurrentTransactions) || !pause.Sleep(ctx) {
+			return err
+		}
+	}
+}
+
+func (t *Transactor) addGroup(ctx context.Context) error {
+	return concurrently(ctx, func() error {
+		req := kmsg.NewPtrAddOffsetsToTxnRequest()
+		req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = t.id, t.producer, t.epoch, t.id
+		resp, err := req.RequestWith(ctx, t.cl)
+		if err != nil {
+			return err
+		}
+		return kerr.ErrorForCode(resp.ErrorCode)
+	})
+}
+
+// end commits or aborts the open transaction. With version 2 of the protocol, the answer has the identity for the next one.
+func (t *Transactor) end(ctx context.Context, commit bool) error {
+	req := kmsg.NewPtrEndTxnRequest()
+	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Commit = t.id, t.producer, t.epoch, commit
+	var resp *kmsg.EndTxnResponse
+	err := concurrently(ctx, func() (err error) {
+		if resp, err = req.RequestWith(ctx, t.cl); err != nil {
+			return err
+		}
+		return kerr.ErrorForCode(resp.ErrorCode)
+	})
+	if err != nil {
+		return err
+	}
+	renewed := resp.ProducerID >= 0 && (resp.ProducerID != t.producer || resp.ProducerEpoch != t.epoch)
+	if renewed {
+		t.producer, t.epoch = resp.ProducerID, resp.ProducerEpoch
+	}
+	for _, r := range t.routes {
+		for i := range r.partitions {
+			if r.partitions[i].added = false; renewed {
+				r.partitions[i].sequence = 0
+			}
+		}
 	}
 	t.open = false
 	return nil
 }
 
-// commitAlone ends a transaction that holds only a cursor. The client does not know of this transaction, and the cluster may
-// have raised the producer's epoch with it. So commitAlone opens a new client, and checks that the cursor is the one written.
-func (t *Transactor) commitAlone(ctx context.Context, id int64, epoch int16, topic, cursor string) error {
-	if err := t.end(ctx, id, epoch); err != nil {
-		return fmt.Errorf("commit the cursor of %s: %w", t.id, asTransactorError(ctx, err))
-	}
-	t.cl.Close()
-	if err := t.claim(ctx); err != nil {
-		return err
-	}
-	found, err := t.Cursors(ctx)
-	if err == nil && found[topic] != cursor {
-		err = fmt.Errorf("commit the cursor of %s: %w", t.id, ErrFenced)
-	}
-	return err
-}
+var errClosed = errors.New("the writer is closed")
 
-// concurrently retries while the cluster is still ending the previous transaction.
-func concurrently(ctx context.Context, try func() error) error {
-	for {
-		err := try()
-		if !errors.Is(err, kerr.ConcurrentTransactions) || !clock.Sleep(ctx, concurrentPause) {
-			return err
-		}
-	}
-}
-
-func (t *Transactor) addGroup(ctx context.Context, id int64, epoch int16) error {
-	return concurrently(ctx, func() error {
-		req := kmsg.NewPtrAddOffsetsToTxnRequest()
-		req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = t.id, id, epoch, t.id
-		resp, err := req.RequestWith(ctx, t.cl)
-		if err != nil {
-			return err
-		}
-		return kerr.ErrorForCode(resp.ErrorCode)
-	})
-}
-
-func (t *Transactor) end(ctx context.Context, id int64, epoch int16) error {
-	return concurrently(ctx, func() error {
-		req := kmsg.NewPtrEndTxnRequest()
-		req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Commit = t.id, id, epoch, true
-		resp, err := req.RequestWith(ctx, t.cl)
-		if err != nil {
-			return err
-		}
-		return kerr.ErrorForCode(resp.ErrorCode)
-	})
-}
-
-// abort aborts what is not committed, since consumers wait for open transactions. If that takes too long, the next Transactor
-// of the id does it.
-func (t *Transactor) abort() {
+// Close aborts what is not committed, since consumers wait for open transactions. If that takes too long, the next Transactor of the id does
+// it. Close can be called twice.
+func (t *Transactor) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), abortTimeout)
 	defer cancel()
-	t.open, t.spoiled = false, true
-	err := t.cl.AbortBufferedRecords(ctx)
-	if err == nil {
-		err = t.cl.EndTransaction(ctx, kgo.TryAbort)
+	abort := t.open && !errors.Is(t.err, ErrFenced)
+	if f := t.flight; f != nil {
+		f.stop()
+		defer context.AfterFunc(ctx, f.drop)()
+		<-f.done
+		// With version 1 of the protocol, records that arrive after the abort would begin a transaction that nothing ends.
+		abort = abort && (t.shared.implicit || !f.unanswered.Load())
 	}
-	if err != nil {
-		t.cl.Close()
+	if t.takeEarly(ctx); abort {
+		if err := t.end(ctx, false); err != nil {
+			t.logger.Debug("a transaction is left to the next writer", "id", t.id, "error", err)
+		}
 	}
-}
-
-// Close aborts what is not committed. It can be called twice.
-func (t *Transactor) Close() {
-	t.takeEarly()
-	if t.open {
-		t.abort()
-	}
-	t.forget()
-	t.cl.Close()
+	t.open, t.flight, t.queued, t.routes, t.err = false, nil, nil, nil, errClosed
 }

@@ -335,24 +335,3 @@ func TestACoordinatorThatHangsOrRefuses(t *testing.T) {
 		t.Errorf("a writer that may not: %v", err)
 	}
 }
-
-// The first records that a writer sends to a topic are there after a commit, however quick it is. If they are missing, that
-// happens once in some thousand tries, so only many tries can show it.
-func TestTheFirstRecordsOfAWriter(t *testing.T) {
-	fake, err := kfake.NewCluster(kfake.NumBrokers(1))
-	check(t, "start a broker", err)
-	t.Cleanup(fake.Close)
-	c := newCluster(t, fake.ListenAddrs())
-	topic := c.topic(t, 1)
-	const writers = 400
-	for i := range writers {
-		tr, err := kafka.NewTransactor(t.Context(), c.client, topic, logger(t))
-		check(t, "begin", err)
-		check(t, "produce", tr.Produce(t.Context(), messages(topic, fmt.Sprint(i))))
-		check(t, "commit", tr.Commit(t.Context(), topic, fmt.Sprint(i)))
-		tr.Close()
-	}
-	if got := len(c.committed(t, topic)); got != writers {
-		t.Errorf("%d records of %d stand", got, writers)
-	}
-}

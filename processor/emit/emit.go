@@ -81,12 +81,6 @@ type Eager interface {
 	Expect(ctx context.Context, cursor string)
 }
 
-// Yielder is an Outlet of which a node has a bounded number; see Places.
-type Yielder interface {
-	// Wanted is signalled when another outlet waits for the place of this one.
-	Wanted() <-chan struct{}
-}
-
 // Reader is an Outlet that can read its rows back. A region that was started from an old copy of its disks asks it, and leaves out
 // what the sink has. Any other outlet gets those rows again, and skips them or repeats them.
 type Reader interface {

@@ -4,16 +4,12 @@ import (
 	"context"
 	"fmt"
 	"sync"
-	"sync/atomic"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor"
 )
-
-// maxOutlets bounds the outlets for side outputs that a worker keeps open. Further sources open one for each write.
-const maxOutlets = 32
 
 // sideRecord is a record for a side output.
 type sideRecord struct {
@@ -32,10 +28,9 @@ type sideStream struct {
 // outlets write records to side outputs, each record once, however often its source is read again and by whichever worker of
 // the region. A stream's records go out in order, in transactions with a cursor.
 type outlets struct {
-	w    *Worker
-	open atomic.Int64 // number of open outlets
-	mu   sync.Mutex
-	of   map[string]*outlet // by transactional id
+	w  *Worker
+	mu sync.Mutex
+	of map[string]*outlet // by transactional id
 }
 
 // outlet writes one stream's records to their side outputs.
@@ -59,8 +54,8 @@ func (a *outlets) write(ctx context.Context, generation crdt.GenerationID, suffi
 	o := a.lock(id, work{generation, source.Region})
 	defer o.mu.Unlock()
 	err := a.writeTo(ctx, o, id, list)
-	if err != nil || a.open.Load() > maxOutlets {
-		a.shut(o) // the next outlet finds out whether the transaction stands
+	if err != nil {
+		o.shut() // the next outlet finds out whether the transaction stands
 	}
 	return err
 }
@@ -89,7 +84,6 @@ func (a *outlets) writeTo(ctx context.Context, o *outlet, id string, list []side
 			return err
 		}
 		o.t = t
-		a.open.Add(1)
 		if o.cursor, err = written(ctx, t, list[0].stream); err != nil {
 			return err
 		}
@@ -129,15 +123,14 @@ func written(ctx context.Context, t *kafka.Transactor, of sideStream) (sideCurso
 	return all, err
 }
 
-func (a *outlets) shut(o *outlet) {
+func (o *outlet) shut() {
 	if o.t != nil {
 		o.t.Close()
 		o.t = nil
-		a.open.Add(-1)
 	}
 }
 
-// leave closes the outlets of work that has ended, to make room for others.
+// leave closes the outlets of work that has ended.
 func (a *outlets) leave(ended work) {
 	a.mu.Lock()
 	var left []*outlet
@@ -150,7 +143,7 @@ func (a *outlets) leave(ended work) {
 	a.mu.Unlock()
 	for _, o := range left {
 		o.mu.Lock()
-		a.shut(o)
+		o.shut()
 		o.left = true
 		o.mu.Unlock()
 	}
@@ -159,6 +152,6 @@ func (a *outlets) leave(ended work) {
 // close closes all outlets. Nothing may write any more.
 func (a *outlets) close() {
 	for _, o := range a.of {
-		a.shut(o)
+		o.shut()
 	}
 }

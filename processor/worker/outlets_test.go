@@ -12,23 +12,23 @@ import (
 	"github.com/watershed-db/watershed/log/kafka"
 )
 
-// A job that is gone leaves no open outlet, since others may need the place.
+// A job that is gone leaves no outlet.
 func TestOutletsEndWithTheirJob(t *testing.T) {
 	b := newBench(t, 2)
 	b.start()
 	defer func() { b.stop() }()
 	b.produce(4, func(int) string { return "broken" })
 	b.await("all is taken", func() bool { return b.everywhereAt(2) })
-	if b.worker.outlets.open.Load() == 0 {
+	outlets := func() int {
+		b.worker.outlets.mu.Lock()
+		defer b.worker.outlets.mu.Unlock()
+		return len(b.worker.outlets.of)
+	}
+	if outlets() == 0 {
 		t.Fatal("nothing was put aside")
 	}
 	b.region.take <- nil
-	b.await("its outlets are closed", func() bool { return b.worker.outlets.open.Load() == 0 })
-	b.await("and forgotten", func() bool {
-		b.worker.outlets.mu.Lock()
-		defer b.worker.outlets.mu.Unlock()
-		return len(b.worker.outlets.of) == 0
-	})
+	b.await("its outlets are forgotten", func() bool { return outlets() == 0 })
 }
 
 // Two deployments with the same name, on one cluster, both write their side outputs, even for the same sources.

@@ -93,6 +93,8 @@ type Kafka struct {
 	ClientID string   `yaml:"client_id,omitempty"`
 	TLS      *TLS     `yaml:"tls,omitempty"`
 	SASL     *SASL    `yaml:"sasl,omitempty"`
+	// DisableBypass leaves all of a fetch response to the client library.
+	DisableBypass bool `yaml:"disable_bypass,omitempty"`
 }
 
 // TLS names the files of a TLS connection.

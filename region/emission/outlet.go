@@ -60,14 +60,6 @@ func (r *runner) release() {
 	}
 }
 
-// wanted is signalled when another outlet waits for the place of this one.
-func (r *runner) wanted() <-chan struct{} {
-	if y, ok := r.outlet.(emit.Yielder); ok {
-		return y.Wanted()
-	}
-	return nil
-}
-
 // closes reports whether a plan has windows that were not sent before, and not only rows that have changed.
 func closes(g *shard.Generation, plan *outbox.Plan) bool { return plan.To > begin(g, plan.Partial) }
 

@@ -230,7 +230,7 @@ func (r *runner) wide(g *shard.Generation) bool {
 // old says that the sink's cursor is to be written again.
 func (r *runner) old() bool { return !r.committed.IsZero() && time.Since(r.committed) >= renewEvery }
 
-// idle waits for a change, while another outlet may take the place of this one.
+// idle waits for a change.
 func (r *runner) idle(ctx context.Context, changed <-chan struct{}, most time.Duration) bool {
 	look := time.NewTimer(most)
 	defer look.Stop()
@@ -238,8 +238,6 @@ func (r *runner) idle(ctx context.Context, changed <-chan struct{}, most time.Du
 	case <-ctx.Done():
 		return false
 	case <-look.C:
-	case <-r.wanted():
-		r.release()
 	case <-changed:
 		if g := r.e.c.Replica.State().Generation(r.id); g != r.seen { // it may have closed a window
 			r.seen = g
@@ -271,12 +269,6 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.Generation,
 	}
 	if plan == nil {
 		return r.batch(ctx)
-	}
-	select {
-	case <-r.wanted():
-		r.release()
-		return nil
-	default:
 	}
 	changed := r.e.c.Replica.Changed()
 	if left := r.gathering(g, plan, time.Now()); left > 0 {
@@ -393,8 +385,7 @@ func (r *runner) raise(ctx context.Context, st *shard.State, found election.Epoc
 	return nil
 }
 
-// write writes a cursor without rows to the sinks. To do so the outlet may fence other writers again, even the next leader,
-// so a leader that was deposed meanwhile must not continue.
+// write writes a cursor without rows to the sinks. A leader that was deposed meanwhile must not continue.
 func (r *runner) write(ctx context.Context, c cursor) error {
 	err := r.commit(ctx, c)
 	if err == nil {

@@ -82,18 +82,11 @@ func (s *sender) run(ctx context.Context) {
 
 // rest waits for the next turn, and reports false if there is none.
 func (s *sender) rest(ctx context.Context, pause time.Duration, wake <-chan struct{}) bool {
-	var wanted <-chan struct{}
-	if y, ok := s.outlet.(emit.Yielder); ok {
-		wanted = y.Wanted()
-	}
 	if !clock.Closed(s.finishing) {
 		select {
 		case <-s.finishing:
 		case <-ctx.Done():
 			return false
-		case <-wanted:
-			s.close()
-			return true
 		case <-wake:
 			return true
 		case <-time.After(pause):
@@ -133,9 +126,6 @@ func (s *sender) turn(ctx context.Context) (pause time.Duration, err error) {
 	case len(rows) == 0:
 		s.looked = confirmed
 		return pollEvery, nil
-	case s.outlet == nil: // it made room for another one
-		s.unsure = errNotAsked
-		return 0, nil
 	}
 	if s.unsure = s.commit(ctx, rows, cursor); s.unsure != nil {
 		s.close()

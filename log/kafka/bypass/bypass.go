@@ -25,7 +25,7 @@ type Bypass struct {
 
 	mu        sync.Mutex
 	responses map[uint64]*response
-	newest    map[string]uint64 // by a broker's address: its response, until the client fetches from there again
+	newest    map[string]uint64 // by broker: its response, until the client fetches from there again
 	last      uint64
 }
 

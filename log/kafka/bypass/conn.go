@@ -5,9 +5,14 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
+	"strconv"
 	"sync/atomic"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
 const (
@@ -21,7 +26,7 @@ const (
 type conn struct {
 	net.Conn
 	bypass *Bypass
-	broker string
+	broker string                  // its address, or its id once the client has told it
 	fetch  atomic.Pointer[request] // the last fetch that was sent
 
 	in    *bufio.Reader
@@ -35,9 +40,19 @@ type request struct {
 	correlation uint32
 }
 
-// Wrap returns the connection that the client is to use for a broker.
+// Wrap returns the connection that the client is to use for a broker. The client must have the Bypass as a hook.
 func (b *Bypass) Wrap(c net.Conn, address string) net.Conn {
 	return &conn{Conn: c, bypass: b, broker: address, in: bufio.NewReader(c)}
+}
+
+var _ kgo.HookBrokerConnect = (*Bypass)(nil)
+
+// OnBrokerConnect implements kgo.HookBrokerConnect. The client fetches from each broker id by itself, also where several have one address, as
+// behind a load balancer. It calls this hook before it fetches on the connection.
+func (b *Bypass) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, c net.Conn, _ error) {
+	if own, ok := c.(*conn); ok && !mutant.On("brokers-told-apart-by-address") {
+		own.broker = strconv.Itoa(int(broker.NodeID))
+	}
 }
 
 // Write sends one whole request. That begins with its length, key, version and correlation id.

@@ -17,9 +17,6 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// MaxOutlets is how many outlets of a node are open at once.
-const MaxOutlets = 64
-
 // Opener opens outlets to topics of the region's cluster. No other region writes there, so it keeps no epoch beside the cursor.
 type Opener struct {
 	// Registry is the schema registry of the region's topics, or nil. Set it before the first Open.
@@ -27,12 +24,11 @@ type Opener struct {
 
 	client *kafka.Client
 	logger hclog.Logger
-	places *emit.Places
 }
 
 // NewOpener returns the opener of a node.
 func NewOpener(client *kafka.Client, logger hclog.Logger) *Opener {
-	return &Opener{client: client, logger: logger, places: emit.NewPlaces(MaxOutlets)}
+	return &Opener{client: client, logger: logger}
 }
 
 // outlet writes under the spec's ID, which is its transactional id and the consumer group of its cursor.
@@ -43,7 +39,6 @@ type outlet struct {
 	sinks    []job.KafkaSink
 	formats  formats
 	t        *kafka.Transactor
-	close    sync.Once
 }
 
 // Open implements emit.Opener.
@@ -56,12 +51,8 @@ func (k *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 		}
 		o.sinks = append(o.sinks, sink)
 	}
-	err := k.places.Take(ctx)
-	if err != nil {
-		return nil, err
-	}
+	var err error
 	if o.t, err = kafka.NewTransactor(ctx, k.client, spec.ID(), k.logger); err != nil {
-		k.places.Free()
 		return nil, fenced(err)
 	}
 	if spec.Epoch > 0 {
@@ -96,9 +87,6 @@ func fenced(err error) error {
 	}
 	return err
 }
-
-// Wanted implements emit.Yielder.
-func (o *outlet) Wanted() <-chan struct{} { return o.opener.places.Wanted() }
 
 // Cursors implements emit.Outlet.
 func (o *outlet) Cursors(ctx context.Context) ([]string, error) {
@@ -163,9 +151,4 @@ func (o *outlet) Sent(ctx context.Context, see func(emit.Sent)) error {
 }
 
 // Close implements emit.Outlet.
-func (o *outlet) Close() {
-	o.close.Do(func() {
-		o.t.Close()
-		o.opener.places.Free()
-	})
-}
+func (o *outlet) Close() { o.t.Close() }

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/goleak"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
@@ -133,21 +134,32 @@ func TestRowsAreReadBack(t *testing.T) {
 	}
 }
 
-// More outlets than there may be: the last one waits until it is given a place.
-func TestOutletsAreBounded(t *testing.T) {
+// Outlets hold nothing that another one has to wait for, not even in the middle of a transaction.
+func TestAnyNumberOfOutletsSend(t *testing.T) {
 	k, _ := newKafka(t)
-	k.places = emit.NewPlaces(1)
-	s := spec(t, "out")
-	idle := open(t, k, s)
-	s.Shard++
-	short, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	if _, err := k.Open(short, s); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("one too many is opened: %v", err)
+	s, outlets := spec(t, "out"), make([]emit.Outlet, 150)
+	for i := range outlets {
+		s.Shard = uint32(i)
+		o, err := k.Open(ctx, s)
+		if err != nil {
+			t.Fatalf("outlet %d: %v", i, err)
+		}
+		defer o.Close()
+		if outlets[i] = o; o.Write(ctx, row(i)) != nil {
+			t.Fatalf("outlet %d does not take a row", i)
+		}
 	}
-	go func() {
-		<-idle.(emit.Yielder).Wanted()
-		idle.Close()
-	}()
-	open(t, k, s)
+	var all errgroup.Group
+	for _, o := range outlets {
+		all.Go(func() error { return o.Commit(ctx, "1") })
+	}
+	if err := all.Wait(); err != nil {
+		t.Fatal(err)
+	}
+	rows := 0
+	if err := outlets[0].(emit.Reader).Sent(ctx, func(emit.Sent) { rows++ }); err != nil || rows != len(outlets) {
+		t.Errorf("the topic has %d rows of %d outlets: %v", rows, len(outlets), err)
+	}
 }

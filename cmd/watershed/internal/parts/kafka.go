@@ -44,7 +44,7 @@ type cluster struct {
 
 // KafkaConfig converts a cluster's part of the configuration file.
 func KafkaConfig(c config.Kafka) kafka.Config {
-	out := kafka.Config{Brokers: c.Brokers, ClientID: c.ClientID}
+	out := kafka.Config{Brokers: c.Brokers, ClientID: c.ClientID, DisableBypass: c.DisableBypass}
 	if c.TLS != nil {
 		out.TLS = &kafka.TLS{CA: c.TLS.CA, Cert: c.TLS.Cert, Key: c.TLS.Key, ServerName: c.TLS.ServerName}
 	}
