@@ -55,6 +55,9 @@ func (p *Processor) Call(ctx context.Context, process *job.Process, records *she
 		}
 		parts = append(parts, a)
 		from = to
+		if records.Answered != nil && to < records.Rows {
+			records.Answered(to)
+		}
 	}
 	if len(parts) == 1 {
 		return parts[0], nil

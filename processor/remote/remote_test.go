@@ -48,6 +48,14 @@ func TestBatchesFromManyAtOnce(t *testing.T) {
 	all.Wait()
 }
 
+func TestALongCallTellsHowFarItHasCome(t *testing.T) {
+	p, asked, told := start(t, Config{}), records(firstBatch+1, nil), []int(nil)
+	asked.Answered = func(rows int) { told = append(told, rows) }
+	if _, err := p.Call(t.Context(), act(t), asked); err != nil || len(told) != 1 || told[0] != firstBatch {
+		t.Errorf("it has told %v: %v", told, err)
+	}
+}
+
 // TestNoAnswerIsFound: whatever keeps a record from its answer, the processor is replaced, other records get theirs, and the record is named.
 func TestNoAnswerIsFound(t *testing.T) {
 	for what, want := range map[string]string{"die": "exit status 9: goodbye", "hang": "the deadline has passed: 1s", "rubbish": "does not fit its batch"} {

@@ -65,7 +65,9 @@ type Sheet struct {
 	Fields  []Field
 	Rows    int
 	Columns []Column // by Fields
-	bytes   int
+	// Answered, if set, is told by a call that asks in several batches how many rows have their answer so far.
+	Answered func(rows int)
+	bytes    int
 }
 
 // New returns an empty sheet.

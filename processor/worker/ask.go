@@ -40,8 +40,9 @@ type asker struct {
 	passed    map[log.Partition][]int64 // offsets of records that it is not asked about
 	logger    hclog.Logger
 	metrics   *Metrics
-	until     time.Time // it is not called before this time
-	limit     int       // of records in the next poll
+	until     time.Time                           // it is not called before this time
+	limit     int                                 // of records in the next poll
+	answered  func(p log.Partition, offset int64) // nil, or hears how far the function has come within a poll
 	underWay
 	trouble atomic.Pointer[string] // why there is no answer, nil while there are answers
 }
@@ -73,6 +74,7 @@ func (t *task) newAsker(s *source) (*asker, error) {
 	}
 	a := &asker{functions: t.f.w.config.Functions, process: in.Process, schemas: schemas, scout: scout, metrics: t.f.w.metrics, limit: pollLimit,
 		passed: t.f.passedOf(s.ID.Input), logger: t.logger}
+	a.answered = func(p log.Partition, offset int64) { t.f.answeredUpTo(s.ID.Input, p, offset) }
 	if in.Process != nil {
 		a.limit, a.logger = firstPoll, t.logger.With("function", in.Process.Call())
 	}
@@ -114,6 +116,11 @@ func (a *asker) look(ctx context.Context, batches []log.Batch) (*processor.Looke
 	if asked == nil {
 		return looked, nil
 	}
+	asked.Answered = func(rows int) {
+		if p, offset, ok := recordAt(batches, looked.Record(rows-1)); ok && a.answered != nil {
+			a.answered(p, offset+1)
+		}
+	}
 	backoff := clock.Backoff{First: firstPause, Last: maxAskPause}
 	for {
 		began := time.Now()
@@ -139,6 +146,14 @@ func (a *asker) look(ctx context.Context, batches []log.Batch) (*processor.Looke
 			return nil, ctx.Err()
 		}
 	}
+}
+
+// answeredUpTo notes for the reports that a function has answered the records of a source below an offset. A slow function takes
+// long for a poll, and no point moves meanwhile.
+func (f *feeder) answeredUpTo(input uint16, p log.Partition, offset int64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.mu.answered[key{int(input), p}] = offset
 }
 
 // call asks a function once, and counts what came of it. functions may be nil.

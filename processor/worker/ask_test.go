@@ -67,6 +67,27 @@ func (f *twice) Call(ctx context.Context, _ *job.Process, asked *sheet.Sheet) (*
 	return sheet.NewAnswer(gives.Fields, asked.Rows, gives.Columns, rows, nil)
 }
 
+// halting is a function that answers the first record of a poll, and then hangs.
+type halting struct{}
+
+func (halting) Call(ctx context.Context, _ *job.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
+	asked.Answered(1)
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func TestReportsSayHowFarAFunctionHasComeInAPoll(t *testing.T) {
+	b := newBench(t, 1)
+	b.file, b.functions = askingJob, halting{}
+	b.produce(10, event)
+	b.start()
+	defer b.stop()
+	b.await("one record is answered, and none is taken", func() bool {
+		r := b.region.reports
+		return len(r) == 2 && r[0].Answered+r[1].Answered == 1 && b.counted() == 0
+	})
+}
+
 func (b *bench) reported(ok func(Report) bool) bool {
 	for _, r := range b.region.reports {
 		if !ok(r) {

@@ -43,19 +43,20 @@ type feeder struct {
 
 	mu struct {
 		sync.Mutex
-		sources map[crdt.Source]Source
-		changed chan struct{} // closed when the main task has to begin again
-		parked  map[int]bool
-		at      map[crdt.Source]stood   // the main task's progress in each source
-		read    map[crdt.Source]Reading // how far others have read the logs
-		reads   map[crdt.Source]bool    // sources whose logs are being read
-		stopped map[crdt.Source]string  // why a source is stopped: its log does not fit, or no shard takes its records
-		batch   int                     // bytes that a shard's batch may grow to
-		stop    bool
-		holds   holds
-		left    map[uint16]leftOut // by input
-		expired map[crdt.Source]expiry
-		omitted map[omissionKind]Omission
+		sources  map[crdt.Source]Source
+		changed  chan struct{} // closed when the main task has to begin again
+		parked   map[int]bool
+		at       map[crdt.Source]stood   // the main task's progress in each source
+		read     map[crdt.Source]Reading // how far others have read the logs
+		reads    map[crdt.Source]bool    // sources whose logs are being read
+		stopped  map[crdt.Source]string  // why a source is stopped: its log does not fit, or no shard takes its records
+		batch    int                     // bytes that a shard's batch may grow to
+		stop     bool
+		holds    holds
+		left     map[uint16]leftOut // by input
+		expired  map[crdt.Source]expiry
+		omitted  map[omissionKind]Omission
+		answered map[key]int64 // see Report
 
 		upstream map[crdt.Source][]Upstream // see Assigned
 		passed   map[crdt.Source][]int64    // see Assigned
@@ -97,7 +98,7 @@ func newFeeder(w *Worker, j *job.Job, a Assigned) *feeder {
 		f.logger = f.logger.With("of", a.Origin)
 	}
 	f.mu.holds, f.mu.expired, f.mu.left = holds{}, make(map[crdt.Source]expiry), make(map[uint16]leftOut)
-	f.mu.changed = make(chan struct{})
+	f.mu.changed, f.mu.answered = make(chan struct{}), make(map[key]int64)
 	f.mu.batch, f.mu.passed, f.mu.suspects = maxBatch, a.Passed, make(map[crdt.Source]*suspect)
 	f.mu.parked, f.mu.omitted = make(map[int]bool), make(map[omissionKind]Omission)
 	f.mu.at, f.mu.reads, f.mu.stopped = make(map[crdt.Source]stood), make(map[crdt.Source]bool), make(map[crdt.Source]string)
@@ -346,7 +347,7 @@ func (f *feeder) report(out []Report) []Report {
 	defer f.mu.Unlock()
 	for s := range f.mu.sources {
 		r := Report{Generation: f.id, Source: s, LogEnd: -1, Reads: f.mu.reads[s], Stopped: f.mu.stopped[s],
-			Expired: f.mu.expired[s].records, Omitted: f.omittedLocked(s)}
+			Expired: f.mu.expired[s].records, Omitted: f.omittedLocked(s), Answered: f.mu.answered[key{int(s.Input), partition(s)}]}
 		if at, ok := f.mu.at[s]; ok {
 			r.Offset, r.Read, r.LogEnd, r.Idle, r.Waits = at.offset, at.read.Beyond(at.offset), at.end, at.idle, at.waits
 			r.Unanswered = at.unanswered

@@ -42,14 +42,22 @@ func suspectOf(err error, looked *processor.Looked, batches []log.Batch) *suspec
 	if !ok {
 		return nil
 	}
-	number := looked.Record(fault.Record)
+	p, offset, ok := recordAt(batches, looked.Record(fault.Record))
+	if !ok {
+		return nil
+	}
+	return &suspect{partition: p, offset: offset, fault: fault}
+}
+
+// recordAt returns the place of the record that has a number in a poll.
+func recordAt(batches []log.Batch, number int) (p log.Partition, offset int64, ok bool) {
 	for _, b := range batches {
 		if number < len(b.Records) {
-			return &suspect{partition: b.Partition, offset: b.Records[number].Offset, fault: fault}
+			return b.Partition, b.Records[number].Offset, true
 		}
 		number -= len(b.Records)
 	}
-	return nil
+	return p, 0, false
 }
 
 // passedIn returns the numbers of the records of a poll that are skipped.

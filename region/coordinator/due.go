@@ -64,6 +64,9 @@ func dueSource(g *shard.Generation, at shard.SourceState, work SourceStatus, rea
 		return s, false
 	}
 	s = sourceSight(g, at.Source, done, end)
+	if work.Offset <= at.Point.Offset { // else answers only add to what is not flushed
+		s.Steps += work.Answered
+	}
 	s.Queue, s.Fails = string(g.ID[:])+work.Worker, !work.Reads || !told
 	switch {
 	case work.Worker == "":

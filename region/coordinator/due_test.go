@@ -44,3 +44,13 @@ func TestASourceIsDueIfItsLogMayHaveMoreThanTheShard(t *testing.T) {
 		}
 	}
 }
+
+func TestAnswersOfASlowFunctionAreProgressUnlessFlushesHang(t *testing.T) {
+	for read, want := range map[int64]int64{5: 300, 200: 0} {
+		work := SourceStatus{Worker: "w", Reads: true, Offset: read, Answered: 300}
+		s, _ := dueSource(&shard.Generation{}, shard.SourceState{Point: crdt.Point{Offset: 5}}, work, Reach{End: 1000}, true)
+		if s.Steps != want {
+			t.Errorf("a worker at offset %d has made %d steps, want %d", read, s.Steps, want)
+		}
+	}
+}

@@ -46,18 +46,19 @@ func (s *session) wake() {
 
 // SourceStatus is the last report about a source from its worker.
 type SourceStatus struct {
-	Worker  string
-	LogEnd  int64 // -1: unknown
-	Offset  int64
-	Read    int64 // how far the log was read, including transaction markers after Offset
-	Idle    bool
-	Waits   string // why it is not idle
-	Stopped string
-	Copied  bool // another region's source, read from the copy of its log
-	Reads   bool // its log fits and is being read
-	Expired uint64
-	Suspect *int64                 // the offset of a record that is proved to end the processor; nil for none
-	LeftOut []*watershedv1.LeftOut // see regionv1.SourceReport; nobody changes them
+	Worker   string
+	LogEnd   int64 // -1: unknown
+	Offset   int64
+	Read     int64 // how far the log was read, including transaction markers after Offset
+	Idle     bool
+	Waits    string // why it is not idle
+	Stopped  string
+	Copied   bool // another region's source, read from the copy of its log
+	Reads    bool // its log fits and is being read
+	Expired  uint64
+	Suspect  *int64                 // the offset of a record that is proved to end the processor; nil for none
+	LeftOut  []*watershedv1.LeftOut // see regionv1.SourceReport; nobody changes them
+	Answered int64                  // the offset that its function has reached within a long poll
 }
 
 // Work serves a worker's session on the leader of shard 0. On other nodes it redirects the worker there.
@@ -179,7 +180,7 @@ func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.Worke
 		task := Task{crdt.GenerationID(sr.GetGeneration()), source}
 		known := c.take(task, SourceStatus{name, sr.GetLogEnd(), sr.GetOffset(), max(sr.GetRead(), sr.GetOffset()), sr.GetIdle(),
 			shorten(sr.GetWaits()), sr.GetStopped(),
-			source.Region != c.o.Region, sr.GetReads(), sr.GetExpired(), sr.Suspect, leftOut(source, sr.GetLeftOut())})
+			source.Region != c.o.Region, sr.GetReads(), sr.GetExpired(), sr.Suspect, leftOut(source, sr.GetLeftOut()), sr.GetAnswered()})
 		if known && sr.GetUnanswered() {
 			c.unanswered(name, task)
 		}

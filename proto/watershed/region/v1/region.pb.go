@@ -2264,6 +2264,7 @@ type SourceReport struct {
 	Suspect       *int64                 `protobuf:"varint,11,opt,name=suspect,proto3,oneof" json:"suspect,omitempty"`         // the offset of a record that is proved to crash the processor
 	Unanswered    bool                   `protobuf:"varint,12,opt,name=unanswered,proto3" json:"unanswered,omitempty"`         // it waits for its function
 	LeftOut       []*v1.LeftOut          `protobuf:"bytes,13,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"` // those of the worker's latest that are of this source; they don't name it
+	Answered      int64                  `protobuf:"varint,14,opt,name=answered,proto3" json:"answered,omitempty"`             // the offset that its function has reached within a long poll
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2387,6 +2388,13 @@ func (x *SourceReport) GetLeftOut() []*v1.LeftOut {
 		return x.LeftOut
 	}
 	return nil
+}
+
+func (x *SourceReport) GetAnswered() int64 {
+	if x != nil {
+		return x.Answered
+	}
+	return 0
 }
 
 type Assignment struct {
@@ -3338,7 +3346,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"takesParts\"D\n" +
 	"\x0eWorkerFunction\x12\x1c\n" +
 	"\tsignature\x18\x01 \x01(\tR\tsignature\x12\x14\n" +
-	"\x05build\x18\x02 \x01(\tR\x05build\"\xfc\x02\n" +
+	"\x05build\x18\x02 \x01(\tR\x05build\"\x98\x03\n" +
 	"\fSourceReport\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\fR\n" +
@@ -3357,7 +3365,8 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"\n" +
 	"unanswered\x18\f \x01(\bR\n" +
 	"unanswered\x120\n" +
-	"\bleft_out\x18\r \x03(\v2\x15.watershed.v1.LeftOutR\aleftOutB\n" +
+	"\bleft_out\x18\r \x03(\v2\x15.watershed.v1.LeftOutR\aleftOut\x12\x1a\n" +
+	"\banswered\x18\x0e \x01(\x03R\bansweredB\n" +
 	"\n" +
 	"\b_suspect\"\x8f\x01\n" +
 	"\n" +
