@@ -278,7 +278,7 @@ func (n *Node) wire() (err error) {
 		Config: c, Version: n.o.Version, Router: n.env.Router, Conns: n.env.Conns, Coordinator: leads, Carrier: n.carrier,
 		Logger: n.o.Logger.Named("service"), Registerer: n.metrics.Now, Bounds: n.bounds, Blank: n.blank, Founded: n.tellFounded,
 		Functions: n.o.Parts.Functions, Folds: n.o.Parts.Folds, Targets: n.o.Parts.checkSink, Awaits: n.entry.awaits, Found: n.found,
-		Guard: n.env.Guard, ProbeKey: n.prober.Key(), Stalls: n.openStalls(first, leads),
+		Places: n.o.Parts.placeOf, Guard: n.env.Guard, ProbeKey: n.prober.Key(), Stalls: n.openStalls(first, leads),
 	}
 	if o.Checkpoints, err = n.keepCheckpoints(); err != nil {
 		return err

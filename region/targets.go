@@ -12,3 +12,11 @@ func (p Parts) checkSink(sink job.Sink) error {
 	}
 	return nil
 }
+
+// placeOf returns where a sink's target is, or "" if the parts don't know.
+func (p Parts) placeOf(sink job.Sink) string {
+	if l, ok := p.Sinks.(emit.Locator); ok {
+		return l.Place(sink)
+	}
+	return ""
+}

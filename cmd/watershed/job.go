@@ -123,7 +123,7 @@ func (k registered) validateHere(files []string, texts [][]byte) []validation {
 		v := validation{File: name, Problems: []string{}, Warnings: []string{}}
 		j, err := k.parse(name, texts[i])
 		if err == nil {
-			v.named, err = k.named(j.Name), j.RequireTopics(name)
+			v.named, err = k.named(j.Name), errors.Join(j.RequireTopics(name), j.RequireNames(name))
 		}
 		if err != nil {
 			v.Problems = strings.Split(err.Error(), "\n")

@@ -16,6 +16,12 @@ type Checker interface {
 	Check(sink job.Sink) error
 }
 
+// Locator is an Opener whose targets may have several names.
+type Locator interface {
+	// Place returns where a sink's database, folder or bucket is, or "". It calls nobody.
+	Place(sink job.Sink) string
+}
+
 // Lookup returns the target that a sink names, of those of its kind in the node's configuration.
 func Lookup[T any](targets map[string]T, kind, name string) (T, error) {
 	t, ok := targets[name]

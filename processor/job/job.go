@@ -51,6 +51,7 @@ type Job struct {
 
 	Pipe *Pipe // nil, unless the file is that of a pipe
 
+	unfit    strict.ErrorList // for RequireNames
 	labels   labels
 	versions versions
 	// The file has YAML aliases, or lists beyond the limits of an expression. Older builds read neither.
@@ -187,7 +188,7 @@ func (j *Job) InAnyOrder() *Job {
 
 // Warnings lists what a job asks for and does not get, and what it gets without asking.
 func (j *Job) Warnings() []string {
-	return slices.Concat(j.returning(), j.recordWarnings(), j.triggerWarnings(), j.parquetWarnings())
+	return slices.Concat(j.returning(), j.recordWarnings(), j.triggerWarnings(), j.nameWarnings())
 }
 
 // RequireTopics checks what a job needs when its sources are topics: a CSV source must declare its columns, since a

@@ -66,6 +66,7 @@ type parser struct {
 
 	listed int // numbers and texts in lists; see MaxListItems
 
+	written []string // topics
 	schemas schemaFiles
 }
 

@@ -141,7 +141,7 @@ func (p *parser) from(n *yaml.Node, in *Input, unknown *scope) *scope {
 // pipeOutput reads a topic that a pipe writes. It must be none of the others that the pipe names.
 func (p *parser) pipeOutput(n *yaml.Node, what string, others ...string) string {
 	m := p.Fields(n, what, "topic")
-	topic := p.topic(n, m, what)
+	topic := p.writtenTopic(n, m, what)
 	if topic != "" && slices.Contains(others, topic) {
 		p.Fail(m["topic"].Value, "a topic of its own", "%s.topic is %s, which the pipe reads or writes already", what, topic)
 	}

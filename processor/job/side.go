@@ -54,7 +54,7 @@ func (p *parser) sideOutputs(n *yaml.Node) {
 	m := p.Fields(n, "side_outputs", "filtered", "late", "implausible", "invalid")
 	for _, o := range asides {
 		if s, what := m[o.String()], "side_outputs."+o.String(); s.Given() {
-			*p.job.SideOutputs.field(o) = p.topic(s.Value, p.Fields(s.Value, what, "topic"), what)
+			*p.job.SideOutputs.field(o) = p.writtenTopic(s.Value, p.Fields(s.Value, what, "topic"), what)
 		}
 	}
 }

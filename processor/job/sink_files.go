@@ -1,10 +1,8 @@
 package job
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 	"sync"
 
 	"go.yaml.in/yaml/v3"
@@ -51,22 +49,6 @@ const maxEvery = 3_600_000
 
 // folderColumns are the columns that readers make of the names of folders.
 var folderColumns = []string{"window_day", "window_hour"}
-
-// parquetWarnings names the columns of Parquet files that differ only in letter case. It is no error, since such jobs may be running.
-func (j *Job) parquetWarnings() (list []string) {
-	if !slices.ContainsFunc(j.Emit.Sinks, func(s Sink) bool { files, ok := s.(FilesSink); return ok && files.Parquet }) {
-		return nil
-	}
-	names := slices.Concat(ownColumns, folderColumns)
-	for _, c := range slices.Concat(j.KeyColumns(), j.ValueColumns()) {
-		if i := slices.IndexFunc(names, func(name string) bool { return strings.EqualFold(name, c.Name) }); i >= 0 {
-			list = append(list, fmt.Sprintf("the Parquet columns %q and %q differ only in letter case, so readers such as DuckDB take one for the other: rename %[1]q",
-				c.Name, names[i]))
-		}
-		names = append(names, c.Name)
-	}
-	return list
-}
 
 func (p *parser) filesSink(n *yaml.Node, what string) Sink {
 	m := p.Fields(n, what, "target", "path", "format", "every", "types")

@@ -38,11 +38,10 @@ const kafkaFormatPin = SinkPin + "kafka.format"
 
 func (p *parser) kafkaSink(n *yaml.Node, what string) Sink {
 	m := p.Fields(n, what, "topic", "format")
-	s := KafkaSink{Topic: p.topic(n, m, what)}
+	s := KafkaSink{Topic: p.writtenTopic(n, m, what)}
 	s.Format = Format(slices.Index(formatNames, p.choice(m["format"], what+".format", "json", "avro", "protobuf")))
 	if f := m["format"]; s.HasSchema() {
-		p.checkSchemaNames(f.Value, p.job.KeyNames)
-		p.checkSchemaNames(f.Value, slices.Concat(rowMembers, p.job.valueNames()))
+		p.checkSchemaNames(f.Value, s.Format)
 	}
 	if s.Topic == "" {
 		return nil
@@ -60,12 +59,16 @@ func SchemaName(name string) string {
 	return name
 }
 
-func (p *parser) checkSchemaNames(at *yaml.Node, names []string) {
-	taken := make(map[string]string)
-	for _, name := range names {
-		if other, ok := taken[SchemaName(name)]; ok && other != name {
-			p.Fail(at, "names that differ in their letters or digits", "%q and %q are both %s in a schema", other, name, SchemaName(name))
+func (p *parser) checkSchemaNames(at *yaml.Node, format Format) {
+	const expected = "names that differ in their letters or digits"
+	for _, names := range p.job.schemaMembers() {
+		for name, earlier := range alike(names, SchemaName) {
+			p.Fail(at, expected, "%q and %q are both %s in a schema", earlier, name, SchemaName(name))
 		}
-		taken[SchemaName(name)] = name
+		for name, earlier := range alike(names, protobufJSONName) {
+			if format == Protobuf {
+				p.unfit(at, expected, "%q and %q both have the JSON name %q in Protobuf, so no consumer could compile the schema", earlier, name, protobufJSONName(name))
+			}
+		}
 	}
 }

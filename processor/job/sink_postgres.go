@@ -66,7 +66,9 @@ func (p *parser) postgresSink(n *yaml.Node, what string) Sink {
 	if s.Table = parts[len(parts)-1]; len(parts) == 2 {
 		s.Schema = parts[0]
 	}
-	for _, c := range p.flatColumns(n, what) {
+	columns := p.flatColumns(n, what)
+	p.checkTableNames(n, what, s, columns)
+	for _, c := range columns {
 		if notIdentifier(c.Name) {
 			p.Fail(n, "names of at most 63 bytes", "%s can't have a column %q", what, strict.Shorten(c.Name))
 		}

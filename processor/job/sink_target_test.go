@@ -69,6 +69,9 @@ func TestColumnsOfFilesThatDifferInCase(t *testing.T) {
 		{"Revision", "{files: {target: lake}}", `"Revision" and "revision"`},
 		{"Window_Day", "{files: {target: lake}}", `"Window_Day" and "window_day"`},
 		{"N", "{files: {target: lake}}, {files: {target: sea}}", `"n" and "N"`},
+		{"id, ID", "{files: {target: lake, format: jsonl}}", `"ID" and "id"`},
+		{"Revision", "{files: {target: lake, format: jsonl}}", ""},
+		{"id, ID", "{kafka: {topic: out, format: protobuf}}", "older compilers"},
 		{"Region", "{files: {target: lake}}", ""},
 		{"Revision", "{postgres: {target: db, table: t}}", ""},
 	} {

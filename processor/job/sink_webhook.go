@@ -46,7 +46,7 @@ func (p *parser) webhookSink(n *yaml.Node, what string) Sink {
 	if f := m["dead_letters"]; f.Given() {
 		what += ".dead_letters"
 		dm := p.Fields(f.Value, what, "topic", "attempts")
-		s.DeadLetters = p.topic(f.Value, dm, what)
+		s.DeadLetters = p.writtenTopic(f.Value, dm, what)
 		if s.DeadLetters != "" && slices.ContainsFunc(p.job.Inputs, func(in Input) bool { return in.Topic == s.DeadLetters }) {
 			p.Fail(dm["topic"].Value, "another topic", "%s.topic is %s, which is a source of the job", what, s.DeadLetters)
 		}

@@ -48,12 +48,16 @@ func (s jobService) check(ctx context.Context, name string, file []byte) (j *job
 	if err != nil {
 		return nil, strings.Split(err.Error(), "\n"), nil
 	}
+	problems, ofSinks := s.checkSinks(name, j)
+	if problems != nil {
+		return nil, problems, nil
+	}
 	lacking := s.lacking(ctx, name, j)
 	if lacking != nil && !s.callsAlready(j) {
 		return nil, lacking, nil
 	}
 	warnings, err = s.o.Coordinator.Check(ctx, j)
-	warnings = slices.Concat(j.Warnings(), lacking, s.unwritable(j), warnings)
+	warnings = slices.Concat(j.Warnings(), lacking, ofSinks, s.unwritable(j), warnings)
 	if err != nil {
 		return nil, []string{name + ": " + err.Error()}, warnings
 	}
@@ -141,8 +145,12 @@ func (s *Server) refused(j *job.Job, result shard.Result) error {
 		return status.Errorf(codes.FailedPrecondition, "job %s: %s", j.Name, result.Reason)
 	}
 	meaning, _ := old.Diff(j)
+	also := ""
+	if len(j.Overlaps(old, s.place)) > 0 {
+		also = ", and give its sinks other tables, paths and topics"
+	}
 	return status.Errorf(codes.FailedPrecondition,
-		"%s %s runs with another meaning: %s changed; apply it under another name to run both", j.Kind(), j.Name, strings.Join(meaning, ", "))
+		"%s %s runs with another meaning: %s changed; apply it under another name to run both%s", j.Kind(), j.Name, strings.Join(meaning, ", "), also)
 }
 
 // Delete implements the service.
@@ -230,7 +238,7 @@ func (s jobService) show(ctx context.Context, in *watershedv1.ShowJobRequest) (o
 			stands, _ = s.elsewhere(ctx, e.Generation)
 			out.Job = s.describe(e, states, stands)
 			stalls, waits, unknown := s.stalls(ctx, e.Generation)
-			out.Job.Stalls, out.Job.Warnings = stalls, slices.Concat(out.Job.Warnings, waits, unknown)
+			out.Job.Stalls, out.Job.Warnings = stalls, slices.Concat(out.Job.Warnings, waits, unknown, s.besideOthers(e.Name))
 		}
 		out.Shards, out.NextShard = s.shardStates(ctx, e.Generation, in, stands)
 		return nil

@@ -65,6 +65,8 @@ type Options struct {
 	Folds Folds
 	// Targets returns why this node can't write to a sink, or nil. It may be nil.
 	Targets func(job.Sink) error
+	// Places returns where a sink's target is, as emit.Locator does. It may be nil.
+	Places  func(job.Sink) string
 	Carrier *carrier.Carrier
 	// Blank is called with the name of a node that holds no data of the region, or "". It reports whether this node holds
 	// some.

@@ -79,6 +79,19 @@ func (o *Opener) Check(sink job.Sink) error {
 	return err
 }
 
+// Place implements emit.Locator.
+func (o *Opener) Place(sink job.Sink) string {
+	url := o.targets[sink.(job.FilesSink).Store]
+	if filepath.IsAbs(url) {
+		return filepath.Clean(url)
+	}
+	at, err := objects.ParseLocation(url)
+	if err != nil {
+		return ""
+	}
+	return at.Endpoint + " " + at.String()
+}
+
 // Open implements emit.Opener.
 func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
 	sink := spec.Sinks[0].(job.FilesSink)

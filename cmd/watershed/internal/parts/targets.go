@@ -83,3 +83,11 @@ func (l *letters) Close() {
 		l.producer.Close()
 	}
 }
+
+// Place implements emit.Locator.
+func (s sinks) Place(sink job.Sink) string {
+	if l, ok := s[sink.Kind()].(emit.Locator); ok {
+		return l.Place(sink)
+	}
+	return ""
+}

@@ -1,0 +1,43 @@
+package job
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestTargetsThatTwoJobsShare(t *testing.T) {
+	places := map[string]string{"db/t": "h:5432/d", "env:D/t": "h:5432/d", "lake/a/b": "/data", "pond/b": "/data/a"}
+	place := func(s Sink) string { return places[s.Target()] }
+	const table = "{postgres: {target: db, table: t}}"
+	for _, c := range []struct{ mine, theirs, topic, want string }{
+		{table, table, "in", "sure: emit.sinks[0] and job j both write to table t: each replaces"},
+		{table, "{postgres: {target: db, table: public.t}}", "in", "sure: "},
+		{table, table, "elsewhere", "maybe: emit.sinks[0] and job j both write to table t: each replaces"},
+		{table, "{postgres: {target: db, table: s.t}}", "in", "maybe: emit.sinks[0] and job j both write to table t, unless"},
+		{table, "{postgres: {dsn: 'env:D', table: t}}", "in", "maybe: "},
+		{table, "{postgres: {dsn: 'env:E', table: t}}", "in", ""},
+		{table, "{postgres: {target: db, table: T}}", "in", ""},
+		{"{postgres: {target: db, table: r.t}}", "{postgres: {target: db, table: s.t}}", "in", ""},
+		{"{postgres: {target: db, table: t, mode: append}}", "{postgres: {target: db, table: t, mode: append}}", "in", "maybe: "},
+		{"{files: {target: sea, path: a}}", "{files: {target: sea, path: a/b}}", "in", "maybe: emit.sinks[0] and job j both write to the files of sea/a"},
+		{"{files: {target: sea, path: a}}", "{files: {target: sea, path: ab}}", "in", ""},
+		{"{files: {target: lake, path: a/b}}", "{files: {target: pond, path: b}}", "in", "maybe: "},
+		{table + ", {kafka: {topic: out}}", "{kafka: {topic: out}}", "in", "maybe: emit.sinks[1] and job j both write to topic out"},
+		{"{webhook: {target: hook}}", "{webhook: {target: hook}}", "in", ""},
+	} {
+		mine, err := Parse("j.yaml", withSink("k", c.mine))
+		theirs, errToo := Parse("j.yaml", bytes.Replace(withSink("k", c.theirs), []byte("topic: in"), []byte("topic: "+c.topic), 1))
+		if err != nil || errToo != nil {
+			t.Fatal(err, errToo)
+		}
+		var got string
+		for _, o := range mine.Overlaps(theirs, place) {
+			got += fmt.Sprint(map[bool]string{true: "sure: ", false: "maybe: "}[o.Replaces], o.Text)
+		}
+		if !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%s beside %s: %q, want %q", c.mine, c.theirs, got, c.want)
+		}
+	}
+}
