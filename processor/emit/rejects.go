@@ -22,6 +22,13 @@ func NewRejects(logger hclog.Logger) *Rejects {
 	}, []string{"job_name", "kind"})}
 }
 
+// Warn logs, at most once a minute, why an outlet can't tell which rows its target can't take.
+func (r *Rejects) Warn(spec Spec, why string) {
+	if r.logged.Due(why) {
+		r.logger.Warn("a sink may lose rows", "job", spec.Job.Name, "reason", why)
+	}
+}
+
 // Add counts rows that lie aside now, and logs where and why at most once a minute.
 func (r *Rejects) Add(spec Spec, rows int, where, why string) {
 	if rows == 0 {

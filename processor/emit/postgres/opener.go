@@ -1,16 +1,14 @@
 // Package postgres writes rows to a table of a PostgreSQL database, each batch in one transaction with its cursor.
 //
-// Watershed keeps two tables of its own next to it: one for cursors (cursor.go), and one for rows that the table rejects
-// (outlet.go). Values travel as arrays of text that the server casts, so a table may use any type that can parse them.
+// Watershed keeps tables of its own next to it: for cursors (cursor.go), for rows that the table rejects (outlet.go), and for keys
+// that it may confuse (claims.go). Values travel as arrays of text that the server casts, so a table may use any type that can parse them.
 package postgres
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -61,6 +59,15 @@ func (o *Opener) Check(sink job.Sink) error {
 	return err
 }
 
+// Place implements emit.Locator.
+func (o *Opener) Place(sink job.Sink) string {
+	_, c, err := o.configure(sink.(job.PostgresSink))
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%s:%d/%s", c.ConnConfig.Host, c.ConnConfig.Port, c.ConnConfig.Database)
+}
+
 // Open implements emit.Opener.
 func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
 	sink := spec.Sinks[0].(job.PostgresSink)
@@ -92,9 +99,6 @@ func (o *Opener) secret(sink job.PostgresSink) (kafka.Secret, error) {
 	return "", fmt.Errorf("%s is not the dsn of any of targets.postgres in the node's configuration", named)
 }
 
-// dsnForm keeps other secrets from being mistaken for a DSN, and sent to a default host.
-var dsnForm = regexp.MustCompile(`^postgres(ql)?://|(^|\s)(host|service)\s*=`)
-
 // configure reads a sink's DSN again. Its errors never quote the DSN.
 func (o *Opener) configure(sink job.PostgresSink) (dsn string, c *pgxpool.Config, err error) {
 	secret, err := o.secret(sink)
@@ -104,18 +108,9 @@ func (o *Opener) configure(sink job.PostgresSink) (dsn string, c *pgxpool.Config
 	if dsn, err = secret.Resolve(); err != nil {
 		return "", nil, err
 	}
-	if dsnForm.MatchString(dsn) {
-		c, _ = pgxpool.ParseConfig(dsn)
+	if c, err = parseDSN(dsn); err != nil {
+		return "", nil, fmt.Errorf("%s %w", secret, err)
 	}
-	if c == nil {
-		return "", nil, fmt.Errorf("%s holds no DSN such as postgres://USER:PASSWORD@HOST/DATABASE, or one whose files can't be read", secret)
-	}
-	if !strings.Contains(dsn, "pool_max_conns") {
-		c.MaxConns = connections
-	}
-	c.ConnConfig.ConnectTimeout = cmp.Or(c.ConnConfig.ConnectTimeout, 10*time.Second)
-	params := c.ConnConfig.RuntimeParams
-	params["application_name"], params["client_encoding"] = cmp.Or(params["application_name"], "watershed"), "UTF8"
 	return dsn, c, nil
 }
 

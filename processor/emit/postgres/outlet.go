@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -35,8 +33,8 @@ type outlet struct {
 	spec   emit.Spec
 	sink   job.PostgresSink
 	table  *table
-	values int    // how many a row has
-	insert string // the statement
+	claims *claims // nil until a row needs one
+	insert string  // the statement
 	token  string
 	cursor *string // nil: none was written
 
@@ -46,7 +44,7 @@ type outlet struct {
 }
 
 func (o *outlet) open(ctx context.Context) error {
-	o.table, o.values = newTable(o.spec.Job, o.sink), len(o.spec.Job.ValueColumns())
+	o.table = newTable(o.spec.Job, o.sink)
 	return pgx.BeginTxFunc(ctx, o.pool, begin, func(tx pgx.Tx) error {
 		if err := o.table.locate(ctx, tx); err != nil {
 			return err
@@ -88,55 +86,52 @@ func (o *outlet) begin(ctx context.Context) (err error) {
 func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 	err := o.begin(ctx)
 	if err == nil {
-		err = o.write(ctx, o.table.latest(rows))
+		err = o.writeExact(ctx, o.table.latest(rows))
+	}
+	if err == nil { // afterwards, since nobody can alter a table that the transaction has written to
+		err = o.table.unaltered(ctx, o.tx)
 	}
 	return o.failed(ctx, err)
 }
 
+// writeExact writes the rows that the table would not change, and rejects the others.
+func (o *outlet) writeExact(ctx context.Context, rows []*job.Row) error {
+	exact := rows[:0]
+	for i, reason := range o.table.narrowed(rows) {
+		if reason == nil {
+			exact = append(exact, rows[i])
+		} else if err := o.reject(ctx, rows[i], reason); err != nil {
+			return err
+		}
+	}
+	if err := o.prepareClaims(ctx, exact); err != nil {
+		return err
+	}
+	return o.write(ctx, exact)
+}
+
 // write adds rows to the transaction. If the table refuses their values, it bisects them to find the offending rows.
 func (o *outlet) write(ctx context.Context, rows []*job.Row) error {
-	refusal, err := o.try(ctx, rows)
-	switch {
-	case refusal == nil:
-		return err
-	case len(rows) == 1:
-		return o.reject(ctx, rows[0], refusal)
-	}
-	if err := o.write(ctx, rows[:len(rows)/2]); err != nil {
+	refusal, err := o.attempt(ctx, func(b *pgx.Batch) {
+		o.queueClaims(b, rows)
+		o.queue(b, rows)
+	})
+	if refusal == nil {
 		return err
 	}
-	return o.write(ctx, rows[len(rows)/2:])
-}
-
-// try adds all of the rows to the transaction, or none. After a refusal the transaction continues.
-func (o *outlet) try(ctx context.Context, rows []*job.Row) (refusal *pgconn.PgError, err error) {
-	ctx, cancel := context.WithTimeout(ctx, within)
-	defer cancel()
-	var b pgx.Batch
-	b.Queue("SAVEPOINT rows")
-	o.queue(&b, rows)
-	b.Queue("RELEASE rows")
-	if err = o.tx.SendBatch(ctx, &b).Close(); !errors.As(err, &refusal) || !o.blamesRow(refusal) {
-		return nil, err
+	if len(rows) > 1 {
+		if err := o.write(ctx, rows[:len(rows)/2]); err != nil {
+			return err
+		}
+		return o.write(ctx, rows[len(rows)/2:])
 	}
-	if _, err := o.tx.Exec(ctx, "ROLLBACK TO rows; RELEASE rows"); err != nil {
-		return nil, fmt.Errorf("%w (after %w)", err, refusal)
+	if reason := o.taken(refusal); reason != nil {
+		return o.reject(ctx, rows[0], reason)
 	}
-	return refusal, nil
-}
-
-// blamesRow reports whether the server refuses a row's values, and not the statement. Other errors hold all rows back until
-// they are fixed: a missing partition, a foreign key, a trigger that fails.
-func (o *outlet) blamesRow(e *pgconn.PgError) bool {
-	switch e.Code {
-	case "21000", "54000": // two keys are equal as the column's type; a key is too long for the index
-		return true
-	case "23502": // NOT NULL
-		return slices.ContainsFunc(o.table.columns, func(c column) bool { return c.name == e.ColumnName })
-	case "23514": // CHECK; it has no name if a partition is missing
-		return e.ConstraintName != ""
+	if err := o.blame(ctx, rows[0], refusal); err != nil {
+		return err
 	}
-	return strings.HasPrefix(e.Code, "22") // data exceptions: out of range, too long, not of the type, NUL
+	return o.reject(ctx, rows[0], refusal)
 }
 
 // maxReason bounds the server's message for a rejected row, which may quote a value, in characters.
@@ -146,15 +141,6 @@ const maxReason = 300
 func (o *outlet) reject(ctx context.Context, row *job.Row, refusal *pgconn.PgError) error {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	if o.rejected == 0 { // a column may have been widened for just such rows
-		casts, err := o.table.inspect(ctx, o.tx)
-		if err != nil {
-			return err
-		}
-		if !slices.EqualFunc(casts, o.table.columns, func(cast string, c column) bool { return cast == c.cast }) {
-			return fmt.Errorf("table %s was altered", o.table)
-		}
-	}
 	o.rejected, o.reason = o.rejected+1, fmt.Sprintf("%.*s (SQLSTATE %s)", maxReason, refusal.Message, refusal.Code)
 	_, err := o.tx.Exec(ctx, `INSERT INTO `+o.table.beside(rejectedTable)+` (job, sink, reason, content) VALUES ($1, $2, $3, $4)`,
 		o.spec.Job.Name, o.sink.Target(), o.reason, string(o.spec.AppendRanked(nil, row)))

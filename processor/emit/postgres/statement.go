@@ -20,7 +20,7 @@ const constants = 2
 func source(columns []column) string {
 	var selected, arrays, names []string
 	for i, c := range columns {
-		selected = append(selected, fmt.Sprintf("c%d::%s AS %s", i, c.cast, quote(c.name)))
+		selected = append(selected, fmt.Sprintf("c%d::%s AS %s", i, c.cast(), quote(c.name)))
 		arrays = append(arrays, fmt.Sprintf("$%d::text[]", constants+1+i))
 		names = append(names, fmt.Sprintf("c%d", i))
 	}
@@ -51,7 +51,7 @@ func (t *table) insert() string {
 // After a takeover the sender does not know which bounds a session had. So a session also removes the lower ones that it
 // overlaps, and a retraction the lower ones within its bounds.
 func (t *table) remove(nulls string) string {
-	columns := append(t.columns[:t.identity:t.identity], column{name: "revision", cast: "bigint"}, column{name: "retracted", cast: "boolean"})
+	columns := append(t.columns[:t.identity:t.identity], column{name: "revision", stored: stored{Type: "bigint"}}, column{name: "retracted", stored: stored{Type: "boolean"}})
 	var equal []string
 	for i, c := range t.columns[:t.identity] {
 		if nulls[i] == 'n' {
@@ -117,9 +117,9 @@ func (a *arrays) identify(t *table, row *job.Row) {
 }
 
 // whole adds a row with all its columns. A retraction has no values.
-func (a *arrays) whole(t *table, values int, row *job.Row) {
+func (a *arrays) whole(t *table, row *job.Row) {
 	a.identify(t, row)
-	for i := range values {
+	for i := range t.values {
 		if row.Hidden {
 			a.add(pgtype.Text{})
 		} else {
@@ -153,7 +153,7 @@ func (o *outlet) queue(b *pgx.Batch, rows []*job.Row) {
 	removed := map[string]*arrays{}
 	for _, row := range rows {
 		if !row.Hidden || o.table.appends {
-			if added.whole(o.table, o.values, row); !o.table.sessions {
+			if added.whole(o.table, row); !o.table.sessions {
 				continue
 			}
 		}
@@ -165,34 +165,41 @@ func (o *outlet) queue(b *pgx.Batch, rows []*job.Row) {
 		removed[nulls].add(text(strconv.FormatUint(row.Revision, 10)))
 		removed[nulls].add(text(strconv.FormatBool(row.Hidden)))
 	}
-	queue := func(sql string, a *arrays) {
-		args := []any{o.spec.Epoch, o.spec.Life()}
-		for _, c := range a.columns {
-			args = append(args, pgtype.FlatArray[pgtype.Text](c))
-		}
-		b.Queue(sql, args...)
-	}
-	if added.columns != nil {
-		queue(o.insert, &added)
-	}
+	o.queueWith(b, o.insert, &added)
 	for nulls, a := range removed {
-		queue(o.table.remove(nulls), a)
+		o.queueWith(b, o.table.remove(nulls), a)
 	}
 }
+
+// queueWith adds a statement to a batch, unless it has no rows.
+func (o *outlet) queueWith(b *pgx.Batch, sql string, a *arrays) {
+	if a.columns == nil {
+		return
+	}
+	args := []any{o.spec.Epoch, o.spec.Life()}
+	for _, c := range a.columns {
+		args = append(args, pgtype.FlatArray[pgtype.Text](c))
+	}
+	b.Queue(sql, args...)
+}
+
+// identity is a row's window and key.
+type identity struct {
+	start, end int64
+	key        string
+}
+
+func identityOf(row *job.Row) identity { return identity{row.Start, row.End, string(row.Key)} }
 
 // latest returns rows in their order. For a table of current rows it leaves out those whose identity occurs again later,
 // since one statement can't change a row twice.
 func (t *table) latest(rows []job.Row) []*job.Row {
-	type identity struct {
-		start, end int64
-		key        string
-	}
 	out := make([]*job.Row, 0, len(rows))
 	places := make(map[identity]int, len(rows))
 	for i := range rows {
 		row := &rows[i]
 		if !t.appends {
-			id := identity{row.Start, row.End, string(row.Key)}
+			id := identityOf(row)
 			if at, again := places[id]; again {
 				out[at] = row
 				continue

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/lists"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -54,11 +55,31 @@ func shapeOf(t job.RowType, key bool) shape {
 type column struct {
 	name string
 	shape
-	unique bool   // is part of the unique index
-	cast   string // the type that the table has for it, without a length: a cast to varchar(n) would cut texts silently
+	unique   bool        // is part of the unique index
+	gives    job.RowType // of a key or value
+	estimate bool        // an average or the like, whose digits need not end
+	stored
+	narrows narrowing // nil: the column keeps or refuses every value
 }
 
-func (c column) json() bool { return slices.Contains(jsons, c.cast) }
+// stored is the type that the table has for a column.
+type stored struct {
+	Declared string // as the table names it, maybe a domain
+	Sized    string // without the domain, such as numeric(10,2)
+	Type     string // without a length or scale either
+	Collate  string // the clause of a collation in which different texts can be equal, or ""
+	Enum     bool
+}
+
+// cast returns the type that values are cast to. A cast to varchar(n) would cut texts silently.
+func (s stored) cast() string {
+	if s.Type == "numeric" {
+		return s.Sized // so that a retraction finds the key as it was stored
+	}
+	return s.Type
+}
+
+func (c column) json() bool { return slices.Contains(jsons, c.Type) }
 
 // table is a sink's table. Its columns are the window's bounds, the key, the values, revision, complete, retracted (only
 // where versions are appended), epoch and generation.
@@ -66,6 +87,7 @@ type table struct {
 	schema, name string
 	columns      []column
 	identity     int // how many of the first columns identify a row
+	values       int // how many follow them before revision
 	appends      bool
 	sessions     bool // a row replaces those that it overlaps
 }
@@ -78,12 +100,14 @@ func newTable(j *job.Job, sink job.PostgresSink) *table {
 	add("window_start", timeShape, true)
 	add("window_end", timeShape, true)
 	for _, c := range j.KeyColumns() {
-		add(c.Name, shapeOf(c.Type, true), true)
+		t.columns = append(t.columns, column{name: c.Name, shape: shapeOf(c.Type, true), unique: true, gives: c.Type})
 	}
 	t.identity = len(t.columns)
-	for _, c := range j.ValueColumns() {
-		add(c.Name, shapeOf(c.Type, false), false)
+	for i, c := range j.ValueColumns() {
+		estimate := i >= len(j.Aggregates) || j.Aggregates[i].Op == crdt.OpAvg || j.Aggregates[i].Op == crdt.OpStddev // the first: derived
+		t.columns = append(t.columns, column{name: c.Name, shape: shapeOf(c.Type, false), gives: c.Type, estimate: estimate})
 	}
+	t.values = len(t.columns) - t.identity
 	add("revision", countShape, t.appends)
 	add("complete", flagShape, t.appends)
 	if t.appends {
@@ -164,12 +188,8 @@ func (t *table) prepare(ctx context.Context, tx pgx.Tx) error {
 	if err := ensure(ctx, tx, t.String(), columns.String()+"UNIQUE NULLS NOT DISTINCT ("+list(t.unique())+")"); err != nil {
 		return err
 	}
-	casts, err := t.inspect(ctx, tx)
-	if err != nil {
+	if err := t.inspect(ctx, tx); err != nil {
 		return err
-	}
-	for i := range t.columns {
-		t.columns[i].cast = casts[i]
 	}
 	if err := ensure(ctx, tx, t.beside(cursorsTable), cursorsColumns); err != nil {
 		return err
@@ -179,22 +199,43 @@ func (t *table) prepare(ctx context.Context, tx pgx.Tx) error {
 
 // found is a column as the database has it.
 type found struct {
-	Name, Type string
-	Required   bool // has to be given
-	Computed   bool // can't be given
+	Name string
+	stored
+	Required bool // has to be given
+	Computed bool // can't be given
 }
 
-// inspect returns the type of each of the outlet's columns, or everything wrong with the table, as emit.ErrShape.
-func (t *table) inspect(ctx context.Context, tx pgx.Tx) (casts []string, err error) {
-	rows, _ := tx.Query(ctx, `SELECT attname, format_type(CASE typtype WHEN 'd' THEN typbasetype ELSE atttypid END, -1),
-		attnotnull AND NOT atthasdef AND attidentity = '', attgenerated <> '' OR attidentity = 'a'
-		FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped ORDER BY attnum`, t.String())
-	has, err := pgx.CollectRows(rows, pgx.RowToStructByPos[found])
+// describe returns the table's columns.
+func (t *table) describe(ctx context.Context, tx pgx.Tx) ([]found, error) {
+	rows, _ := tx.Query(ctx, `SELECT attname, format_type(atttypid, atttypmod), format_type(base, CASE typtype WHEN 'd' THEN typtypmod ELSE atttypmod END),
+		format_type(base, -1), coalesce((SELECT ' COLLATE ' || oid::regcollation FROM pg_collation WHERE oid = attcollation AND NOT collisdeterministic), ''),
+		typtype = 'e', attnotnull AND NOT atthasdef AND attidentity = '', attgenerated <> '' OR attidentity = 'a'
+		FROM pg_attribute JOIN pg_type t ON t.oid = atttypid, coalesce(nullif(typbasetype, 0), atttypid) AS base
+		WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped ORDER BY attnum`, t.String())
+	return pgx.CollectRows(rows, pgx.RowToStructByPos[found])
+}
+
+// unaltered fails if a column has another type now. It may round, or may have been widened for rows that were just rejected.
+func (t *table) unaltered(ctx context.Context, tx pgx.Tx) error {
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	has, err := t.describe(ctx, tx)
+	for _, c := range t.columns {
+		if err == nil && !slices.ContainsFunc(has, func(f found) bool { return f.Name == c.name && f.stored == c.stored }) {
+			return fmt.Errorf("table %s was altered", t)
+		}
+	}
+	return err
+}
+
+// inspect learns the type of each of the outlet's columns. It returns everything wrong with the table, as emit.ErrShape.
+func (t *table) inspect(ctx context.Context, tx pgx.Tx) error {
+	has, err := t.describe(ctx, tx)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	var wrong []string
-	for _, c := range t.columns {
+	for at, c := range t.columns {
 		i := slices.IndexFunc(has, func(f found) bool { return f.Name == c.name })
 		if i < 0 {
 			wrong = append(wrong, fmt.Sprintf("it lacks the column %s %s", quote(c.name), c.create))
@@ -206,7 +247,8 @@ func (t *table) inspect(ctx context.Context, tx pgx.Tx) (casts []string, err err
 		case c.takes != nil && !slices.Contains(c.takes, f.Type):
 			wrong = append(wrong, fmt.Sprintf("its column %s is %s, not %s", quote(c.name), f.Type, strings.Join(c.takes, " or ")))
 		}
-		casts = append(casts, has[i].Type)
+		t.columns[at].stored = has[i].stored
+		t.columns[at].narrows = narrowingOf(t.columns[at])
 		has = slices.Delete(has, i, i+1)
 	}
 	for _, f := range has {
@@ -216,15 +258,15 @@ func (t *table) inspect(ctx context.Context, tx pgx.Tx) (casts []string, err err
 	}
 	indexed, err := t.indexed(ctx, tx)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if !indexed {
 		wrong = append(wrong, "it lacks UNIQUE NULLS NOT DISTINCT ("+list(t.unique())+")")
 	}
 	if len(wrong) > 0 {
-		return nil, fmt.Errorf("%w: table %s: %s; alter the table, or name another one", emit.ErrShape, t, strings.Join(wrong, "; "))
+		return fmt.Errorf("%w: table %s: %s; alter the table, or name another one", emit.ErrShape, t, strings.Join(wrong, "; "))
 	}
-	return casts, nil
+	return nil
 }
 
 // indexed reports whether the table has the unique index, and whether it also rejects two rows with nulls in the same

@@ -1,0 +1,159 @@
+package postgres
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// claims is a table that says which of the job's keys has each row of the sink's table. A column's type can make two keys equal, such as
+// "007" and "7" in an integer, and the row itself does not tell whose it is. The keys may be in different shards, so only the database
+// can compare them. It does so by a unique index over columns of the same types.
+//
+// A session replaces those that it overlaps, so a key claims all its sessions at once.
+type claims struct {
+	name   string // without the schema
+	create string // the columns
+	claim  string // the statement
+	usable bool   // the role has the rights
+}
+
+func newClaims(t *table) *claims {
+	columns := []column{{name: "window_start", stored: t.columns[0].stored}, {name: "window_end", stored: t.columns[1].stored}}
+	for i, c := range t.columns[2:t.identity] {
+		columns = append(columns, column{name: fmt.Sprint("key", i+1), stored: c.stored})
+	}
+	var names, defined []string
+	for _, c := range columns {
+		names, defined = append(names, c.name), append(defined, c.name+" "+c.Sized+c.Collate)
+	}
+	unique := list(names)
+	if t.sessions {
+		unique = list(names[2:])
+	}
+	c := &claims{create: strings.Join(defined, ", ") + `, holder text NOT NULL, generation text NOT NULL, claimed_at timestamptz,
+		id bigint GENERATED ALWAYS AS IDENTITY, PRIMARY KEY (claimed_at, id), UNIQUE NULLS NOT DISTINCT (` + unique + ")"}
+	// A table whose key gets other types gets other claims.
+	c.name = fmt.Sprintf("%s%.8x", job.ClaimsPrefix, sha256.Sum256(fmt.Append(nil, t.name, defined, unique)))
+	// Another key's claim sets holder to null, which the server refuses.
+	c.claim = fmt.Sprintf(`INSERT INTO %s AS c (%s, holder, generation, claimed_at)
+		SELECT %[2]s, holder, generation, CASE WHEN window_end IS NULL THEN 'infinity' ELSE now() END FROM (%s) AS s ON CONFLICT (%s) DO UPDATE
+		SET holder = CASE WHEN c.holder = excluded.holder OR c.generation <> excluded.generation THEN excluded.holder END,
+			generation = excluded.generation, window_end = greatest(c.window_end, excluded.window_end), claimed_at = excluded.claimed_at
+		WHERE c.holder <> excluded.holder OR c.generation <> excluded.generation OR c.window_end < excluded.window_end`,
+		t.beside(c.name), list(names), source(append(columns, column{name: "holder", stored: stored{Type: "text"}})), unique)
+	return c
+}
+
+// ambiguous reports whether another value that the job can give may be equal to this one in a column.
+func (c column) ambiguous(v crdt.Value) bool {
+	switch {
+	case v.IsNull() || c.Type == "jsonb":
+		return false
+	case c.Collate != "":
+		return true
+	case c.Enum || slices.Contains(texts, c.Type): // 7 and "7", true and "true"
+		return c.gives == job.RowAny && (v.Kind() != crdt.KindText || spellsScalar(v.Text()))
+	}
+	return c.gives == job.RowAny || c.gives == job.RowText || c.narrows != nil
+}
+
+func spellsScalar(s string) bool {
+	return s == "true" || s == "false" || s != "" && strings.IndexByte("-0123456789", s[0]) >= 0 && json.Valid([]byte(s))
+}
+
+// ambiguous reports whether a row needs a claim.
+func (t *table) ambiguous(row *job.Row) bool {
+	for i, v := range row.KeyValues {
+		if t.columns[2+i].ambiguous(v) {
+			return !mutant.On("equal-keys-share-a-row")
+		}
+	}
+	return false
+}
+
+// openClaims creates the table of claims if it is missing. Without the rights to do so or to use it, rows are written without claims.
+func (o *outlet) openClaims(ctx context.Context) error {
+	c := newClaims(o.table)
+	name := o.table.beside(c.name)
+	err := o.tx.QueryRow(ctx, `SELECT coalesce(bool_and(has_table_privilege(to_regclass($1), p)), has_schema_privilege($2, 'CREATE'))
+		FROM unnest('{SELECT,INSERT,UPDATE,DELETE}'::text[]) AS p`, name, o.table.schema).Scan(&c.usable)
+	if o.claims = c; err != nil {
+		return err
+	}
+	if !c.usable {
+		o.opener.rejects.Warn(o.spec, fmt.Sprintf("keys that table %s takes for equal overwrite each other, since the role can't use %s: "+
+			"GRANT CREATE on the schema, or SELECT, INSERT, UPDATE and DELETE on that table if it exists", o.table, name))
+		return nil
+	}
+	return ensure(ctx, o.tx, name, c.create)
+}
+
+// maxClaimed bounds how long claims are kept, so that the server can compute with it.
+const maxClaimed = 100 * 365 * 24 * time.Hour
+
+// prepareClaims makes sure that rows can claim their places. It removes up to twice as many claims as they add, of windows that the job
+// holds no longer. Another shard may lag behind this one, so these must also be older than the retention and a day by the clock.
+func (o *outlet) prepareClaims(ctx context.Context, rows []*job.Row) error {
+	i := slices.IndexFunc(rows, o.table.ambiguous)
+	if i < 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	if o.claims == nil {
+		if err := o.openClaims(ctx); err != nil {
+			return err
+		}
+	}
+	if !o.claims.usable || rows[i].Global() {
+		return nil
+	}
+	_, end := rows[i].Bounds()
+	_, err := o.tx.Exec(ctx, fmt.Sprintf(`DELETE FROM %s WHERE ctid = ANY (ARRAY (SELECT ctid FROM %[1]s
+		WHERE claimed_at < now() - $1::interval - interval '1 day' AND window_end + $1::interval < $2::%s
+		ORDER BY claimed_at LIMIT $3 FOR UPDATE SKIP LOCKED))`, o.table.beside(o.claims.name), o.table.columns[1].Type),
+		fmt.Sprint(min(o.spec.Job.Retention, maxClaimed.Milliseconds()), " ms"), end.Format(time.RFC3339Nano), 2*len(rows))
+	return err
+}
+
+// queueClaims adds the statement that claims the rows' places to a batch.
+func (o *outlet) queueClaims(b *pgx.Batch, rows []*job.Row) {
+	if o.claims == nil || !o.claims.usable {
+		return
+	}
+	var a arrays
+	seen := map[identity]bool{}
+	for _, row := range slices.Backward(rows) { // one statement can't claim a place twice
+		id := identityOf(row)
+		if o.table.sessions {
+			id = identity{key: id.key}
+		}
+		if !seen[id] && o.table.ambiguous(row) {
+			seen[id] = true
+			a.identify(o.table, row)
+			a.add(text(string(o.spec.Job.AppendKey(nil, row.KeyValues))))
+		}
+	}
+	o.queueWith(b, o.claims.claim, &a)
+}
+
+// taken returns a reason for people if the server says that another key has claimed a row's place; otherwise nil.
+func (o *outlet) taken(e *pgconn.PgError) *pgconn.PgError {
+	if o.claims == nil || e.TableName != o.claims.name || e.ColumnName != "holder" {
+		return nil
+	}
+	return &pgconn.PgError{Code: "23505", Message: "the table takes this key for another one, which has the row (see holder in " + o.claims.name +
+		"): spell such keys alike in the job, or make the key's columns jsonb"}
+}
