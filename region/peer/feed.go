@@ -20,7 +20,7 @@ import (
 const (
 	maxCredit     = 64 << 20 // bytes that a puller may be owed
 	pullerSilence = 10 * time.Second
-	maxRegistry   = 4 << 20 // bytes of registry entries in a message, give or take one entry
+	maxRegistry   = 2 << 20 // bytes of registry entries in a message, give or take one entry; with maxParted they fit into a command
 )
 
 // feed serves one Pull stream.

@@ -47,7 +47,11 @@ func (s *session) takeRegistry(ctx context.Context, list [][]byte) error {
 		return nil
 	case fresh[0].Position > position || fresh[len(fresh)-1].Epoch > epoch:
 	case sizeOf(fresh) > maxParted:
-		return fmt.Errorf("registry: it has parted from the peer's, whose entries since have more than %d bytes", maxParted)
+		err := fmt.Errorf("registry: it has parted from the peer's, whose entries since have more than %d bytes", maxParted)
+		if s.warned.Due("registry") {
+			s.logger.Error("the registry of a region is not taken", "error", err)
+		}
+		return err
 	default: // diverged; the entry that shows that the peer's registry wins is still to come
 		return nil
 	}
