@@ -8,7 +8,10 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/mutant"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
+	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/staging"
 )
@@ -86,11 +89,22 @@ func (j *joining) install(ctx context.Context, c *staging.Copy, have crdt.Fronti
 	return nil
 }
 
-// addChunk adds a chunk of size bytes to a copy, and rests about as long as that took.
+// chunkWithin bounds the tries of one chunk.
+const chunkWithin = time.Minute
+
+// addChunk adds a chunk of size bytes to a copy, and rests about as long as that took. It tries again while the shard is busy, or
+// a long transfer would begin anew after every busy moment. A chunk that comes twice is a duplicate.
 func (p *puller) addChunk(ctx context.Context, c *staging.Copy, chunk shard.Command, size int) error {
 	start := time.Now()
-	if err := c.Add(ctx, chunk); err != nil {
-		return err
+	for {
+		err := c.Add(ctx, chunk)
+		if err == nil {
+			break
+		}
+		busy := errors.Is(err, limit.ErrExhausted) || errors.Is(err, group.ErrUnavailable)
+		if !busy || time.Since(start) >= chunkWithin || mutant.On("busy-shard-ends-the-join") || !clock.Sleep(ctx, p.timing.FirstPause) {
+			return err
+		}
 	}
 	p.joined.Add(uint64(size))
 	clock.Sleep(ctx, min(time.Since(start), p.timing.JoinRest))

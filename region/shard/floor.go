@@ -150,15 +150,15 @@ func (s *Snapshot) level(cells []*cellCursor, time int64) (map[string]span, erro
 	level := map[string]span{}
 	for _, c := range cells {
 		for ; !c.ended && c.Slot().Time == time; c.next() {
-			cell, err := crdt.DecodeCell(c.Cell())
+			_, first, last, err := crdt.CellHead(c.Cell())
 			if err != nil {
 				return nil, err
 			}
 			x, ok := level[string(c.Slot().Key)]
 			if !ok {
-				x = span{cell.First, cell.Last}
+				x = span{first, last}
 			}
-			level[string(c.Slot().Key)] = span{min(x.first, cell.First), max(x.last, cell.Last)}
+			level[string(c.Slot().Key)] = span{min(x.first, first), max(x.last, last)}
 		}
 		if err := c.Err(); err != nil {
 			return nil, err
