@@ -185,5 +185,6 @@ func (s *Scout) answer(to *Looked, m *made, answer *sheet.Answer, record int) (c
 		}
 		m.rows = append(m.rows, madeRow{keep(to, l.key), l.args})
 	}
+	k.keepOrder(m.rows)
 	return crdt.Counted, ""
 }

@@ -88,6 +88,19 @@ func TestRowsCountAsRecordsWould(t *testing.T) {
 	}
 }
 
+func TestFirstAndLastGoByTheOrderOfAFunctionsRows(t *testing.T) {
+	file := strings.NewReplacer("[part, city]", "[city]", "parts: count(), sizes: sum(size), cities: distinct(city)",
+		`f: 'first(part == "p0" ? 2 : 1)', l: 'last(part == "p2" ? 3 : 4)'`).Replace(processJob)
+	deltas, _ := takeAll(t, file, []log.Record{{Timestamp: log.NoTimestamp, Value: []byte(`{"ts":1,"n":3,"city":"a"}`)}}, 1)
+	cell, err := crdt.DecodeCell(deltas[0].Cell)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if first, last := cell.Result(0), cell.Result(1); first != crdt.Int(2) || last != crdt.Int(3) {
+		t.Errorf("got %v and %v", first, last)
+	}
+}
+
 // takeAll feeds records in batches, and returns what they add up to.
 func takeAll(t *testing.T, file string, records []log.Record, batch int) ([]crdt.Delta, crdt.Point) {
 	f := NewFeed(parseJob(t, file), crdt.GenerationID{}, rides.Region, 1)

@@ -55,6 +55,7 @@ func (k *looker) explode(l *look) (crdt.Outcome, string) {
 	if rows == nil {
 		return crdt.Filtered, ""
 	}
+	k.keepOrder(rows)
 	l.made = &made{rows: rows, exploded: true}
 	return crdt.Counted, ""
 }

@@ -1,6 +1,7 @@
 package processor
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -46,6 +47,13 @@ func newDecoder(in *job.Input, layout decode.Layout) (decode.Decoder, error) {
 		return decode.NewCSV(layout.Columns, names)
 	}
 	paths := lists.Map(in.Fields, func(f job.Field) []string { return strings.Split(f.Name, ".") })
+	return newJSON(in, paths)
+}
+
+func newJSON(in *job.Input, paths [][]string) (decode.Decoder, error) {
+	if in.Connect && slices.ContainsFunc(paths, func(p []string) bool { return len(p) > 1 && p[0] == payload && p[1] != job.OpPath[0] }) {
+		return decode.NewConnect(paths)
+	}
 	return decode.NewJSON(paths)
 }
 

@@ -22,6 +22,7 @@ type look struct {
 	taken    int          // how many of args were evaluated
 	written  crdt.Hash    // of the schema that it was read with
 	made     *made        // by the input's function or of an array's elements; nil without, then key and args are the record's
+	remark   *decode.Remark
 }
 
 // looker looks at records of one source, in any order. It keeps scratch space between them: each goroutine needs its own.
@@ -37,6 +38,8 @@ type looker struct {
 	unhashed bool // see Scout.SkipHashes
 	row      *decode.Row
 	call     *caller // nil if the input has no function
+
+	textExtremes []*decode.Remark // by aggregate; nil behind a function
 }
 
 func newLooker(j *job.Job, source crdt.Source, layout decode.Layout) (k looker, err error) {
@@ -48,6 +51,7 @@ func newLooker(j *job.Job, source crdt.Source, layout decode.Layout) (k looker, 
 	for _, a := range j.Aggregates[in.FirstAggregate : in.FirstAggregate+in.Aggregates] {
 		k.ops, k.programs = append(k.ops, a.Op), append(k.programs, a.Arg)
 	}
+	k.textExtremes = textExtremes(in, k.ops, k.programs)
 	if k.time, err = newClock(in.Time); err != nil {
 		return k, err
 	}
@@ -70,11 +74,14 @@ func (k *looker) look(r *log.Record, l *look) {
 	l.moves, l.states, l.taken, l.made = false, nil, 0, nil
 	if k.unhashed {
 		l.decision = k.judge(r, l)
-		return
+	} else {
+		k.hasher.Load(r.Offset, r.Timestamp, r.Key, r.Value, r.Headers)
+		l.decision = k.judge(r, l)
+		k.hasher.Sum(&l.hash)
 	}
-	k.hasher.Load(r.Offset, r.Timestamp, r.Key, r.Value, r.Headers)
-	l.decision = k.judge(r, l)
-	k.hasher.Sum(&l.hash)
+	if k.row.Remark != nil || l.remark != nil {
+		l.remark, k.row.Remark = k.row.Remark, nil
+	}
 }
 
 func (k *looker) judge(r *log.Record, l *look) (v Decision) {
@@ -163,6 +170,14 @@ func (k *looker) eventTime() (int64, error) {
 			return v.Int(), nil
 		}
 		return 0, fmt.Errorf("%s is not in the years 1 to 9999", k.input.Fields[f].Name)
+	case decode.Days, decode.Millis, decode.Micros, decode.Nanos:
+		if c, ok := k.time.(*decode.Clock); ok {
+			ms, err := c.Counted(v.Int(), k.row.States[f])
+			if err != nil {
+				err = fmt.Errorf("%s is not in the years 1 to 9999", k.input.Fields[f].Name)
+			}
+			return ms, err
+		}
 	}
 	ms, err := k.time.Parse(v)
 	switch {
@@ -242,6 +257,9 @@ func (k *looker) arguments(l *look) (reason string) {
 		}
 		if err != nil {
 			return err.Error()
+		}
+		if v.Kind() == crdt.KindText && k.textExtremes != nil && k.textExtremes[i] != nil && job.SpellsDecimal(v.Text()) {
+			k.row.Remark = k.textExtremes[i]
 		}
 		l.args[i], l.taken = v, i+1
 	}

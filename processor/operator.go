@@ -33,7 +33,8 @@ type Decision struct {
 	// Expired marks a counted record that its shard drops, because this region's horizon has passed its windows. Points
 	// don't record that, since horizons differ between regions.
 	Expired bool
-	// Reason says why the record is late, implausible or invalid; empty otherwise. At most 200 bytes.
+	// Reason says why the record is late, implausible or invalid. Of another record it is empty, or a doubt: why it may not count as
+	// the job means it to. At most 200 bytes.
 	Reason string
 	// Time is the record's event time in ms, crdt.MinTime if it has none.
 	Time int64
@@ -49,6 +50,7 @@ type Operator struct {
 	source *crdt.Source
 	point  crdt.Point
 	sight  *Sight // nil if nobody asks for it
+	units  unitWatch
 
 	// What the last counted record folds into. Key and arguments are valid until the next one.
 	slot crdt.Slot
@@ -117,6 +119,9 @@ func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 		} else {
 			v.Outcome, v.Reason = crdt.Late, "all its windows are closed"
 		}
+	}
+	if l.remark != nil && v.Reason == "" {
+		v.Reason = o.units.doubt(o.input, l.remark)
 	}
 	if len(v.Reason) > maxReason {
 		v.Reason = v.Reason[:maxReason]

@@ -26,14 +26,34 @@ type view struct {
 	sides     [2][2]*side
 	last      *side // that has read the record
 	partition int32
+	op        string       // of the envelope
+	was       []crdt.Value // see doubtUpdate
 }
 
 // side is one way in which the job's fields can lie in a value.
 type side struct {
 	decoder decode.Decoder
 	row     *decode.Row
-	slots   []int  // by field of the job: its slot in row, or -1
-	ops     [2]int // slots of the envelope's op, outside and inside "payload"
+	slots   []int   // by field of the job: its slot in row, or -1
+	ops     [2]int  // slots of the envelope's op, outside and inside "payload"
+	old     *oldRow // nil if the job does not care for the row before an update
+	// remark is the decoder's last one, and what it says in terms of the job's fields.
+	remark struct{ bySlot, byField *decode.Remark }
+}
+
+// payload is the member in which Kafka Connect puts a record beside its schema.
+const payload = "payload"
+
+// wanted gathers the paths that a decoder reads.
+type wanted [][]string
+
+// slot returns the number of a path, and adds it if it is new.
+func (w *wanted) slot(path []string) int {
+	i := slices.IndexFunc(*w, func(p []string) bool { return slices.Equal(p, path) })
+	if i < 0 {
+		i, *w = len(*w), append(*w, path)
+	}
+	return i
 }
 
 var (
@@ -68,7 +88,7 @@ func needsView(in *job.Input) bool {
 
 func newView(in *job.Input, source crdt.Source, layout decode.Layout) (v *view, err error) {
 	v = &view{input: in, partition: source.Partition}
-	for wrapped, prefix := range [][]string{nil, {"payload"}} {
+	for wrapped, prefix := range [][]string{nil, {payload}} {
 		for before, image := range []job.Image{job.After, job.Before} {
 			if in.Envelope == job.NoEnvelope && wrapped+before > 0 {
 				continue
@@ -83,14 +103,8 @@ func newView(in *job.Input, source crdt.Source, layout decode.Layout) (v *view, 
 
 func newSide(in *job.Input, layout decode.Layout, prefix []string, image job.Image) (s *side, err error) {
 	s = new(side)
-	var paths [][]string
-	slot := func(path []string) int {
-		i := slices.IndexFunc(paths, func(p []string) bool { return slices.Equal(p, path) })
-		if i < 0 {
-			i, paths = len(paths), append(paths, path)
-		}
-		return i
-	}
+	var paths wanted
+	slot := paths.slot
 	columns := *in // for CSV
 	columns.Fields = nil
 	var items []int
@@ -111,23 +125,56 @@ func newSide(in *job.Input, layout decode.Layout, prefix []string, image job.Ima
 		}
 	}
 	if in.Envelope != job.NoEnvelope {
-		s.ops = [2]int{slot(job.OpPath), slot(append([]string{"payload"}, job.OpPath...))}
+		s.ops = [2]int{slot(job.OpPath), slot(append([]string{payload}, job.OpPath...))}
+	}
+	if in.CountsItems && !mutant.On("elements-not-counted") {
+		slot(slices.Concat(prefix, in.Path(in.Fields[0], image), []string{schema.Count}))
+	}
+	if image == job.After && in.Envelope != job.NoEnvelope && (in.Undoes || slices.ContainsFunc(in.Fields, job.Field.OfBefore)) {
+		if s.old, err = newOldRow(in, layout, prefix, &paths); err != nil {
+			return nil, err
+		}
 	}
 	s.row = decode.NewRow(len(paths))
 	s.row.Items.Slots = items
-	switch e := in.Encoding; {
-	case e != nil:
-		schemas := decode.Schemas{Format: e.Format, Reader: e.Type, Writer: layout.Writer, Writers: layout.Writers, JSON: e.JSON}
-		if schemas.Writer == nil && !e.Confluent {
-			schemas.Writer = e.Type
-		}
-		s.decoder, err = decode.NewBinary(schemas, paths)
+	if s.old != nil && s.old.decoder == nil {
+		s.old.row = s.row
+	}
+	switch {
+	case in.Encoding != nil:
+		s.decoder, err = newBinary(in, layout, paths)
 	case in.Format == job.CSV:
 		s.decoder, err = newDecoder(&columns, layout)
 	default:
-		s.decoder, err = decode.NewJSON(paths)
+		s.decoder, err = newJSON(in, paths)
 	}
 	return s, err
+}
+
+func newBinary(in *job.Input, layout decode.Layout, paths [][]string) (*decode.Binary, error) {
+	e := in.Encoding
+	schemas := decode.Schemas{Format: e.Format, Reader: e.Type, Writer: layout.Writer, Writers: layout.Writers, JSON: e.JSON, Connect: in.Connect, First: e.First}
+	if schemas.Writer == nil && !e.Confluent {
+		schemas.Writer = e.Type
+	}
+	return decode.NewBinary(schemas, paths)
+}
+
+// remarked returns what the decoder has remarked about the last record, by the job's fields.
+func (s *side) remarked() *decode.Remark {
+	r := s.row.Remark
+	if r == nil {
+		return nil
+	}
+	if r != s.remark.bySlot {
+		s.remark.bySlot, s.remark.byField = r, &decode.Remark{Doubt: r.Doubt, Units: make([]schema.Logical, len(s.slots))}
+		for f, slot := range s.slots {
+			if slot >= 0 && slot < len(r.Units) {
+				s.remark.byField.Units[f] = r.Units[slot]
+			}
+		}
+	}
+	return s.remark.byField
 }
 
 // see decodes a record into the looker's row, and notes which schema it was read with.
@@ -145,7 +192,9 @@ func (k *looker) see(r *log.Record, l *look) error {
 		l.written = crdt.Hash(b.Written())
 	}
 	if err == nil && v.input.Envelope != job.NoEnvelope {
-		err = v.unwrap(r.Value)
+		if err = v.unwrap(r.Value); v.op == "t" && v.input.Undoes {
+			k.row.Doubt(truncated)
+		}
 	}
 	if err != nil {
 		return err
@@ -159,6 +208,9 @@ func (k *looker) see(r *log.Record, l *look) error {
 			k.row.Values[i], k.row.States[i] = v.own(f, r)
 		}
 	}
+	if k.row.Remark = v.last.remarked(); v.input.Envelope != job.NoEnvelope {
+		k.doubtChange(r.Value)
+	}
 	return nil
 }
 
@@ -171,20 +223,23 @@ func isTombstone(value []byte) bool { return len(value) <= 48 && tombstone.Match
 func (v *view) read(s *side, value []byte) error {
 	v.last = s
 	s.row.Items.Clear()
+	s.row.Remark = nil
 	return s.decoder.Decode(value, s.row)
 }
 
 // unwrap makes the side read the record that its op asks for.
 func (v *view) unwrap(value []byte) error {
 	first, wrapped, before := v.last, 0, 0
+	v.op = ""
 	if first.row.States[first.ops[0]] == decode.Absent {
 		wrapped = 1
 	}
 	op := first.row.Values[first.ops[wrapped]]
+	v.op = op.Text()
 	if op.Kind() != crdt.KindText {
 		return errors.New("the record has no op, as Debezium's envelope has")
 	}
-	switch op.Text() {
+	switch v.op {
 	case "c", "r", "u":
 	case "d":
 		if before = 1; v.input.Envelope != job.DebeziumWithDeletes {

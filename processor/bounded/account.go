@@ -58,6 +58,7 @@ type account struct {
 	latest int64 // event time
 	behind int64 // how far the latest late event is behind the latest event before it
 	mixed  []string
+	doubts []doubted
 	last   struct { // what was left out last, and the index of its reason in left: consecutive events often share one
 		outcome crdt.Outcome
 		reason  string
@@ -95,7 +96,13 @@ func (a *account) take(rec *log.Record, v processor.Decision, lines func() file.
 		a.sight.News = false
 		a.noteMixed(lines())
 	}
-	if v.Outcome == crdt.Counted || v.Outcome == crdt.Filtered || mutant.On("late-unsaid") && v.Outcome == crdt.Late {
+	if v.Outcome == crdt.Counted || v.Outcome == crdt.Filtered {
+		if v.Reason != "" {
+			a.doubt(rec, v.Reason, lines)
+		}
+		return
+	}
+	if mutant.On("late-unsaid") && v.Outcome == crdt.Late {
 		return
 	}
 	if l := &a.last; l.reason != "" && l.outcome == v.Outcome && l.reason == v.Reason {
@@ -118,6 +125,28 @@ func (a *account) take(rec *log.Record, v processor.Decision, lines func() file.
 	}
 	a.left[i].Events++
 	a.last.outcome, a.last.reason, a.last.index = v.Outcome, v.Reason, i
+}
+
+// doubted counts the records that were taken with one doubt.
+type doubted struct {
+	why     string
+	first   string // its place
+	records int
+}
+
+func (a *account) doubt(rec *log.Record, why string, lines func() file.Lines) {
+	if i := slices.IndexFunc(a.doubts, func(d doubted) bool { return d.why == why }); i >= 0 {
+		a.doubts[i].records++
+		return
+	}
+	if len(a.doubts) == maxReasons {
+		return
+	}
+	at := LeftOut{File: a.file, Line: lines().First}
+	if at.Line == 0 {
+		at.Record = rec.Offset + 1
+	}
+	a.doubts = append(a.doubts, doubted{why, at.Place(), 1})
 }
 
 // noteMixed notes where a min or max first compares a text with numbers.
@@ -177,6 +206,12 @@ func (a *account) warnings(known bool) []string {
 	var out []string
 	if t := a.input.Time; coarser[t.Unit] != "" && a.counts.timed > 0 && a.counts.before1971 == a.counts.timed {
 		out = append(out, fmt.Sprintf("%s: all event times lie in 1970: is %s in %s? The unit is %s", a.file, a.input.Fields[t.Field].Name, coarser[t.Unit], t.Unit))
+	}
+	for _, d := range a.doubts {
+		if d.records > 1 {
+			d.first += fmt.Sprintf(" and %d more", d.records-1)
+		}
+		out = append(out, d.first+": "+d.why)
 	}
 	for i, at := range a.mixed {
 		if at != "" && a.sight.Mixed[i].Numbers {

@@ -57,3 +57,25 @@ aggregates: {n: count(), a: sum(items.a), first: first(items.b), last: last(item
 		t.Errorf("a record with an id: %v", err)
 	}
 }
+
+func TestARunWarnsOfEachKindOfDoubtOnce(t *testing.T) {
+	j, err := job.Parse("job", []byte(`{name: j, window: {global: true}, sources: [{topic: t, format: json, envelope: debezium, time: {field: $offset, unit: ms},
+key: [k], aggregates: {n: 'sum(n - ($envelope.before.n ?? 0))'}}]}`))
+	name := filepath.Join(t.TempDir(), "f")
+	if err == nil {
+		err = os.WriteFile(name, []byte(`{"op":"u","before":{"k":1,"n":1},"after":{"k":1,"n":2}}`+strings.Repeat("\n"+`{"op":"u","after":{"k":1,"n":3}}`, 3)), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := New(Config{Job: j, Inputs: []Input{{DefaultRegion, "t", name}}, RecordTime: log.NoTimestamp})
+	if err == nil {
+		_, err = r.Read(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := r.Warnings(); len(got) != 1 || !strings.HasPrefix(got[0], name+" line 2 and 2 more: an update has no before") || len(r.LeftOut()) > 0 {
+		t.Errorf("got %q", got)
+	}
+}

@@ -123,8 +123,8 @@ func (c *Catalog) withReferences(ctx context.Context, files []schema.File, name 
 		if seen[ref] {
 			continue
 		}
-		if seen[ref] = true; len(seen) >= schema.MaxFiles {
-			return nil, fmt.Errorf("in %s it refers to %d schemas or more", c.name, schema.MaxFiles)
+		if seen[ref] = true; len(seen) >= schema.MaxReferences {
+			return nil, fmt.Errorf("in %s it refers to %d schemas or more", c.name, schema.MaxReferences)
 		}
 		// A soft-deleted version is still part of the schemas that refer to it.
 		other, err := c.client.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), ref.Subject, ref.Version)

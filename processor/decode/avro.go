@@ -4,8 +4,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math"
-	"math/big"
-	"strconv"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -138,7 +136,9 @@ func (s *scan) avro(p *avroPlan, depth int) {
 			}
 		}
 	default:
-		if p.want.Slot >= 0 {
+		if p.want.Slot >= 0 && p.writer.Logical == schema.VariableDecimal {
+			s.variableDecimal(p.writer, p.want.Slot)
+		} else if p.want.Slot >= 0 {
 			s.row.spoil(p.want.Slot, holdsOf(kind))
 		}
 		if kind == schema.Map {
@@ -186,7 +186,7 @@ func (s *scan) scalar(p *avroPlan, slot int) {
 	case schema.Int, schema.Long:
 		s.whole(p, slot, s.integer(p.writer.Kind))
 	case schema.Float:
-		s.float(slot, float64(math.Float32frombits(uint32(s.little(4)))))
+		s.float32(slot, uint32(s.little(4)))
 	case schema.Double:
 		s.float(slot, math.Float64frombits(s.little(8)))
 	case schema.Enum:
@@ -206,24 +206,29 @@ func (s *scan) scalar(p *avroPlan, slot int) {
 
 // whole sets a field to what an int or long stands for.
 func (s *scan) whole(p *avroPlan, slot int, v int64) {
-	sense := p.reader.Logical
-	if sense != "" && p.writer.Logical != "" {
-		sense = p.writer.Logical // its unit
-	}
 	switch {
 	case p.reader.Kind == schema.Float || p.reader.Kind == schema.Double:
 		s.float(slot, float64(v))
-	case sense == "":
-		s.row.set(slot, crdt.Int(v))
-	case sense == schema.TimestampMillis:
-		s.instant(slot, v)
-	case sense == schema.TimestampMicros:
-		s.instant(slot, floorDiv(v, 1e3))
-	case sense == schema.TimestampNanos:
-		s.instant(slot, floorDiv(v, 1e6))
-	default:
+	case p.reader.Logical == schema.Date:
 		s.made(slot, time.Unix(v*86_400, 0).UTC().AppendFormat(s.scratch, time.DateOnly))
+	default:
+		s.row.Values[slot], s.row.States[slot] = p.units.convert(v)
 	}
+}
+
+// variableDecimal reads the record at hand as a decimal, and stays before it.
+func (s *scan) variableDecimal(t *schema.Type, slot int) {
+	ahead := scan{b: s.b, i: s.i}
+	var digits []byte
+	var scale int64
+	for _, f := range t.Fields {
+		if f.Type.Kind == schema.Bytes {
+			digits = ahead.take(uint64(ahead.long()))
+		} else {
+			scale = ahead.long()
+		}
+	}
+	s.decimal(slot, digits, scale)
 }
 
 // octets sets a field to what a string, bytes or a fixed stand for.
@@ -232,8 +237,12 @@ func (s *scan) octets(p *avroPlan, slot int, b []byte) {
 	case s.err != nil:
 	case p.reader.Kind == schema.String:
 		s.text(slot, b)
-	case p.reader.Logical == schema.Decimal:
-		s.decimal(slot, b, p.writer.Scale)
+	case p.writer.Logical == schema.Decimal:
+		s.decimal(slot, b, int64(p.writer.Scale))
+	case p.writer.Logical == schema.BigDecimal:
+		s.bigDecimal(slot, b)
+	case p.reader.Logical == schema.Duration:
+		s.duration(slot, b)
 	case p.reader.Logical == schema.UUID:
 		text := hex.AppendEncode(s.scratch, b[:4])
 		for _, part := range [][]byte{b[4:6], b[6:8], b[8:10], b[10:]} {
@@ -243,48 +252,4 @@ func (s *scan) octets(p *avroPlan, slot int, b []byte) {
 	default:
 		s.bytes(slot, b)
 	}
-}
-
-// maxDecimal bounds the bytes of a decimal that is a value: 154 digits.
-const maxDecimal = 64
-
-var badDecimal = fmt.Sprintf("a decimal without digits, or of more than %d bytes", maxDecimal)
-
-// decimal sets a field to what JSON makes of the same digits: an integer without places, else the nearest float.
-func (s *scan) decimal(slot int, b []byte, scale int) {
-	if len(b) == 0 || len(b) > maxDecimal {
-		s.row.spoil(slot, badDecimal)
-		return
-	}
-	for len(b) > 1 && b[0] == byte(int8(b[1])>>7) { // only repeats the sign
-		b = b[1:]
-	}
-	var digits string
-	if len(b) <= 8 {
-		v := int64(int8(b[0]))
-		for _, c := range b[1:] {
-			v = v<<8 | int64(c)
-		}
-		if scale == 0 {
-			s.row.set(slot, crdt.Int(v))
-			return
-		}
-		if scale < len(tens) && v > -1<<53 && v < 1<<53 { // both are exact, so the quotient is rounded once
-			s.float(slot, float64(v)/float64(tens[scale]))
-			return
-		}
-		digits = strconv.FormatInt(v, 10)
-	} else {
-		v := new(big.Int).SetBytes(b)
-		if b[0] >= 0x80 {
-			v.Sub(v, new(big.Int).Lsh(big.NewInt(1), uint(8*len(b))))
-		}
-		digits = v.String()
-	}
-	if scale == 0 {
-		s.row.set(slot, crdt.Big(digits))
-		return
-	}
-	f, _ := strconv.ParseFloat(digits+"e-"+strconv.Itoa(scale), 64) // never out of range
-	s.float(slot, f)
 }

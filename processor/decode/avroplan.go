@@ -16,8 +16,9 @@ type avroPlan struct {
 
 	parts    []*avroPlan // by the writer's fields or branches, by the wanted members of a map, or the one of an array's elements
 	defaults []avroDefault
-	symbols  []string // by the writer's: the reader's, or "" where it has none
-	slots    []int    // of a map's value: all that it fills
+	symbols  []string  // by the writer's: the reader's, or "" where it has none
+	slots    []int     // of a map's value: all that it fills
+	units    timeUnits // of an int or long
 }
 
 // avroDefault is a wanted field that the writer lacks.
@@ -26,21 +27,25 @@ type avroDefault struct {
 	plan  *avroPlan
 }
 
-// avroPlans keeps what was planned: unions can lead to one type on very many ways.
-type avroPlans map[avroPlace]*avroPlan
+// avroPlans makes the plans for one writer's schema.
+type avroPlans struct {
+	made   map[avroPlace]*avroPlan // unions can lead to one type on very many ways
+	first  bool                    // see Schemas
+	remark *Remark
+}
 
 type avroPlace struct {
 	writer, reader *schema.Type
 	want           *schema.Want
 }
 
-func (all avroPlans) plan(writer, reader *schema.Type, want *schema.Want) *avroPlan {
+func (all *avroPlans) plan(writer, reader *schema.Type, want *schema.Want) *avroPlan {
 	place := avroPlace{writer, reader, want}
-	if p := all[place]; p != nil {
+	if p := all.made[place]; p != nil {
 		return p
 	}
 	p := &avroPlan{writer: writer, want: want}
-	all[place] = p
+	all.made[place] = p
 	if writer.Kind == schema.Union {
 		for _, b := range writer.Branches {
 			p.parts = append(p.parts, all.plan(b, reader, want))
@@ -53,8 +58,16 @@ func (all avroPlans) plan(writer, reader *schema.Type, want *schema.Want) *avroP
 	switch {
 	case p.reader == nil:
 		p.misfit = misfit(want, writer, reader)
+	case writer.Logical == schema.BrokenDecimal && want.Slot >= 0:
+		p.misfit = fmt.Errorf("field %s is a %s", want.Path, writer.Logical)
+	case (writer.Kind == schema.Int || writer.Kind == schema.Long) && want.Slot >= 0:
+		if p.units = newTimeUnits(writer.Logical, p.reader.Logical, all.first); p.units.result != "" && !all.first {
+			all.remark = all.remark.withUnit(want.Slot, p.units.result)
+		}
 	case writer.Kind == schema.Record:
 		all.record(p)
+	case writer.Kind == schema.Array && want.Item != nil && want.Item.Nothing():
+		p.parts = []*avroPlan{{writer: writer.Items}}
 	case writer.Kind == schema.Array && want.Item != nil:
 		p.parts = []*avroPlan{all.plan(writer.Items, p.reader.Items, want.Item)}
 	case writer.Kind == schema.Map:
@@ -78,7 +91,7 @@ func (all avroPlans) plan(writer, reader *schema.Type, want *schema.Want) *avroP
 	return p
 }
 
-func (all avroPlans) record(p *avroPlan) {
+func (all *avroPlans) record(p *avroPlan) {
 	p.parts = make([]*avroPlan, len(p.writer.Fields))
 	for i, f := range p.writer.Fields {
 		p.parts[i] = &avroPlan{writer: f.Type}
@@ -137,8 +150,10 @@ var promotions = map[schema.Kind][]schema.Kind{
 // sameSense reports whether values of a writer's logical type can be read as a reader's. A plain number or plain bytes can stand for either, as
 // registries allow, except a decimal: its scale would be a guess.
 func sameSense(writer, reader schema.Logical) bool {
-	if writer == schema.Decimal || reader == schema.Decimal {
-		return writer == reader
+	if writer.IsDecimal() || reader.IsDecimal() {
+		return writer.IsDecimal() && reader.IsDecimal()
 	}
-	return writer == reader || writer == "" || reader == "" || writer.Instant() && reader.Instant()
+	days := func(l schema.Logical) bool { return l == schema.Date || l == schema.Days }
+	from := writer.Unit().From
+	return writer == reader || writer == "" || reader == "" || days(writer) && days(reader) || from != 0 && from == reader.Unit().From
 }

@@ -24,13 +24,15 @@ type Schemas struct {
 	Writer  *schema.Type
 	Writers schema.Writers
 	JSON    bool // records that are not in the wire format are JSON
+	Connect bool // and are read as Connect reads them
+	First   bool // the job has pinned version 1 of the format; Reader and Writer are of that version
 }
 
 // Binary decodes Avro or Protobuf records. For each writer's type it makes a plan once, which reads the wanted fields and steps over the others.
 type Binary struct {
 	Schemas
 	want  *schema.Want
-	json  *JSON
+	json  Decoder
 	plans map[*schema.Type]*plan
 	last  struct {
 		id int32
@@ -46,12 +48,15 @@ type plan struct {
 	written schema.Hash
 	avro    *avroPlan
 	message *message
+	remark  *Remark
 }
 
 // NewBinary returns a decoder of the wanted fields, each a path of names.
 func NewBinary(s Schemas, wanted [][]string) (d *Binary, err error) {
 	d = &Binary{Schemas: s, want: schema.NewWant(wanted), plans: make(map[*schema.Type]*plan)}
-	if s.JSON {
+	if s.JSON && s.Connect {
+		d.json, err = NewConnect(wanted)
+	} else if s.JSON {
 		d.json, err = NewJSON(wanted)
 	}
 	return d, err
@@ -87,14 +92,36 @@ func (d *Binary) Decode(record []byte, row *Row) error {
 	if err := d.lookUp(id); err != nil {
 		return err
 	}
-	writer, body := d.last.Schema.TypeOf(record)
-	if writer == nil {
+	writer, other, body := d.typeOf(record)
+	switch {
+	case writer == nil:
 		return fmt.Errorf("%w: its header names no message of schema %d", ErrMalformed, id)
+	case other != nil && d.Reader == nil:
+		return fmt.Errorf("%w: schema %d: its header names %s or %s, as clients count messages behind a map: give the source a schema and a message",
+			ErrMalformed, id, writer, other)
 	}
 	if err := d.read(writer, previous, record, len(record)-len(body), row); err != nil {
 		return fmt.Errorf("%w: schema %d: %w", ErrMalformed, id, err)
 	}
+	if other != nil {
+		row.Doubt("a record is read as " + writer.Name + ", and some clients mean " + other.Name + " by its header: declare nested messages before maps")
+	}
 	return nil
+}
+
+// typeOf returns the type that a record's header names, and what follows the header. If clients disagree on what it names, t is the job's message
+// and other is the other one.
+func (d *Binary) typeOf(record []byte) (t, other *schema.Type, body []byte) {
+	t, written, body := d.last.Schema.TypeOf(record)
+	switch {
+	case d.First || t == written || written == nil || mutant.On("messages-counted-one-way"):
+		return t, nil, body
+	case t == nil || t.Kind == schema.Map:
+		return written, nil, body
+	case d.Reader != nil && !d.Reader.Answers(written):
+		return t, written, body
+	}
+	return written, t, body
 }
 
 // lookUp sets last to an id whose records can be read.
@@ -110,6 +137,9 @@ func (d *Binary) lookUp(id int32) error {
 		}
 		if !known {
 			return ErrNotLookedUp
+		}
+		if r.Schema != nil && d.First {
+			r.Schema = r.Schema.First()
 		}
 		d.last.id, d.last.Registered = id, r
 	}
@@ -150,8 +180,9 @@ func (d *Binary) read(writer *schema.Type, previous *plan, record []byte, start 
 		d.plan = d.planOf(writer)
 	}
 	row.Reset()
+	row.Remark = d.plan.remark
 	s := &d.scan
-	*s = scan{b: record, i: start, row: row, scratch: s.scratch[:0], steps: stepsFor(len(record))}
+	*s = scan{b: record, i: start, row: row, scratch: s.scratch[:0], steps: stepsFor(len(record)), first: d.First}
 	if d.plan.message != nil {
 		s.enter(d.plan.message)
 		s.message(d.plan.message, len(record))
@@ -172,8 +203,10 @@ func (d *Binary) planOf(writer *schema.Type) *plan {
 		reader = writer
 	}
 	if d.Format == schema.Avro {
-		p.avro = avroPlans{}.plan(writer, reader, d.want)
-	} else if p.message = planMessage(writer, reader, d.want); !reader.Answers(writer) {
+		all := avroPlans{made: make(map[avroPlace]*avroPlan), first: d.First}
+		p.avro = all.plan(writer, reader, d.want)
+		p.remark = all.remark
+	} else if p.message = (protoPlanner{d.First}).message(writer, reader, d.want); !reader.Answers(writer) {
 		p.message.misfit = misfit(d.want, writer, reader)
 	}
 	d.plans[writer] = p
@@ -195,6 +228,7 @@ type scan struct {
 	row     *Row
 	scratch []byte // texts that are not in the record as they are
 	steps   int    // that are left
+	first   bool   // see Schemas
 	err     error
 }
 

@@ -29,7 +29,7 @@ func schemaOf(t testing.TB, fields string) *schema.Schema {
 	t.Helper()
 	format, text := schema.Avro, `{"type":"record","name":"R","fields":[`+fields+`]}`
 	if !strings.HasPrefix(fields, "{") {
-		format, text = schema.Protobuf, `syntax = "proto3"; import "google/protobuf/timestamp.proto"; import "google/protobuf/wrappers.proto"; message R {`+fields+`}`
+		format, text = schema.Protobuf, `syntax = "proto3"; import "google/protobuf/timestamp.proto"; import "google/protobuf/wrappers.proto"; `+knownImports+`message R {`+fields+`}`
 	}
 	s, err := schema.Parse(format, []schema.File{{Name: "r.proto", Text: text}})
 	if err != nil {
@@ -54,31 +54,35 @@ func written(t testing.TB, s *schema.Schema, header []byte, object string) []byt
 // binaryOf returns a decoder of paths such as a.b and list..sku, and its row.
 func binaryOf(t testing.TB, s Schemas, wanted string) (*Binary, *Row) {
 	t.Helper()
-	var paths [][]string
+	paths, row := rowOf(wanted)
+	d, err := NewBinary(s, paths)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return d, row
+}
+
+func rowOf(wanted string) (paths [][]string, _ *Row) {
 	var items []int
 	for i, name := range strings.Fields(wanted) {
 		if paths = append(paths, strings.Split(name, ".")); strings.Contains(name+".", "..") {
 			items = append(items, i)
 		}
 	}
-	d, err := NewBinary(s, paths)
-	if err != nil {
-		t.Fatal(err)
-	}
 	row := NewRow(len(paths))
 	row.Items.Slots = items
-	return d, row
+	return paths, row
 }
 
 // told returns the values of a row, then those of each element, or the error.
-func told(d *Binary, row *Row, record []byte) string {
+func told(d Decoder, row *Row, record []byte) string {
 	row.Items.Clear()
 	if err := d.Decode(record, row); err != nil {
 		return strings.TrimPrefix(err.Error(), "malformed record: ")
 	}
 	one := func(i int) string {
-		if v := row.Values[i]; row.States[i] == Present || row.States[i] == Instant {
-			return map[bool]string{true: "@"}[row.States[i] == Instant] + map[bool]string{true: "f"}[v.Kind() == crdt.KindFloat] + string(v.AppendJSON(nil))
+		if v := row.Values[i]; row.States[i] == Present || row.States[i] == Instant || row.States[i] >= Days {
+			return map[State]string{Instant: "@", Days: "d:", Millis: "ms:", Micros: "us:", Nanos: "ns:"}[row.States[i]] + map[bool]string{true: "f"}[v.Kind() == crdt.KindFloat] + string(v.AppendJSON(nil))
 		}
 		return map[State]string{Absent: "-", Unusable: "!", List: "[]"}[row.States[i]]
 	}
@@ -113,7 +117,7 @@ var (
 )
 
 // binaryCases have a writer's fields, the reader's ("": the same), a record, the wanted fields, and what is read.
-var binaryCases = []struct{ writer, reader, object, wanted, want string }{
+var binaryCases = append([]binaryTrial{
 	{a(`"int"`) + `,` + avroField("s", `"string"`) + `,` + avroField("b", `"boolean"`), "", `{"a":-3,"s":"é","b":true}`, "b a s x", `true -3 "é" -`},
 	{a(`"long"`), "", `{"a":-9223372036854775808}`, "a", `-9223372036854775808`},
 	{a(`"float"`), "", `{"a":1.5}`, "a", `f1.5`},
@@ -169,7 +173,9 @@ var binaryCases = []struct{ writer, reader, object, wanted, want string }{
 	{`string a=1;`, `double a=1;`, `{"a":"x"}`, "a", `schema 7: field a is string, and in the job's schema double`},
 	{`sint32 a=1;`, `int32 a=1;`, `{"a":1}`, "a", `schema 7: field a is sint32, and in the job's schema int`},
 	{`int32 a=2;`, `int32 a=1;`, `{"a":1}`, "a", `schema 7: field a has the number 2, and in the job's schema 1`},
-}
+}, logicalCases...)
+
+type binaryTrial struct{ writer, reader, object, wanted, want string }
 
 func binaryCase(t testing.TB, i int) (*Binary, *Row, []byte) {
 	c := binaryCases[i]

@@ -5,9 +5,11 @@ package decode
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"unsafe"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/schema"
 )
 
 // ErrMalformed is wrapped by every error that is the record's fault.
@@ -26,16 +28,48 @@ const (
 	Unusable              // there is, but what it holds is no value: the record is invalid where the field is used
 	Instant               // there is, with a time: its milliseconds since 1970
 	List                  // there is, with the array whose elements are in Row.Items
+	// There is, with an integer of this unit since 1970, whatever unit the job declares for its time.
+	Days
+	Millis
+	Micros
+	Nanos
 )
 
 // What an Unusable field holds, for messages.
 const (
-	anObject  = "an object"
-	anArray   = "an array"
-	notFinite = "NaN or infinity"
-	notText   = "bytes that are not UTF-8"
-	mistyped  = "a text that is not of its column's type"
+	anObject   = "an object"
+	anArray    = "an array"
+	notFinite  = "NaN or infinity"
+	notText    = "bytes that are not UTF-8"
+	outOfRange = "a time out of range"
+	mistyped   = "a text that is not of its column's type"
 )
+
+// Remark is what a job's owner may have to hear about a record. It changes no result. It is immutable.
+type Remark struct {
+	Doubt string           // why the record may not count as the job means it to
+	Units []schema.Logical // by field: the unit of time that its numbers have, where the record's schema says so
+}
+
+// withUnit returns r, which may be nil, with the unit of one more field.
+func (r *Remark) withUnit(slot int, unit schema.Logical) *Remark {
+	out := new(Remark)
+	if r != nil {
+		out.Units = slices.Clone(r.Units)
+	}
+	out.Units = append(out.Units, make([]schema.Logical, max(0, slot+1-len(out.Units)))...)
+	out.Units[slot] = unit
+	return out
+}
+
+// Doubt adds a doubt to the row's remark.
+func (r *Row) Doubt(why string) {
+	next := &Remark{Doubt: why}
+	if r.Remark != nil {
+		next.Units = r.Remark.Units
+	}
+	r.Remark = next
+}
 
 // NoValue returns the value of an Unusable field that holds bytes.
 func NoValue() crdt.Value { return crdt.Unusable(notText) }
@@ -46,6 +80,7 @@ type Row struct {
 	Values []crdt.Value // null where the state is Absent
 	States []State
 	Items  Items
+	Remark *Remark // decoders only set it; whoever takes it clears it
 }
 
 // NewRow returns a row for n wanted fields.

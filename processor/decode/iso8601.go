@@ -109,8 +109,10 @@ func civilOf(t time.Time) civil {
 }
 
 // local returns the time at which clocks of the zone show l.
-func (c *Clock) local(l civil) int64 {
-	at := l.unixMilli()
+func (c *Clock) local(l civil) int64 { return c.fromLocal(l.unixMilli()) }
+
+// fromLocal is local for a time in milliseconds since 1970, counted as if the clocks showed UTC.
+func (c *Clock) fromLocal(at int64) int64 {
 	if c.zone == time.UTC || c.zone == nil {
 		return at
 	}

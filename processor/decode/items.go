@@ -55,6 +55,23 @@ func (r *Row) LoadItem(i int) {
 	}
 }
 
+// occurrences returns how often a row has a field: once, or once for each element.
+func (r *Row) occurrences(slot int) int {
+	if slices.Contains(r.Items.Slots, slot) {
+		return r.Items.N
+	}
+	return 1
+}
+
+// at returns one of the occurrences of a field.
+func (r *Row) at(slot, i int) (*crdt.Value, *State) {
+	t := &r.Items
+	if k := slices.Index(t.Slots, slot); k >= 0 {
+		return &t.values[i*len(t.Slots)+k], &t.states[i*len(t.Slots)+k]
+	}
+	return &r.Values[slot], &r.States[slot]
+}
+
 // drop makes fields absent.
 func (r *Row) drop(slots []int) {
 	for _, s := range slots {

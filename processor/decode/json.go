@@ -67,13 +67,15 @@ func NewJSON(wanted [][]string) (*JSON, error) {
 		if len(path) == 0 || n.slot >= 0 {
 			return nil, fmt.Errorf("field %q: no path, or wanted twice", strings.Join(path, "."))
 		}
-		n.slot = i
+		if path[len(path)-1] != schema.Count {
+			n.slot = i
+		}
 	}
 	return d, nil
 }
 
 func (n *node) grow(part string) *node {
-	if part == schema.Each {
+	if part == schema.Each || part == schema.Count {
 		if n.item == nil {
 			n.item = &node{slot: -1}
 		}

@@ -110,6 +110,8 @@ func (s *scan) field(f *protoField, number int32, wire protowire.Type) {
 		s.repeated(f.item, number, wire)
 	case f.kind == schema.Array || f.kind == schema.Unknown:
 		s.pass(number, wire)
+	case f.kind == schema.Record && wire == protowire.StartGroupType && !s.first:
+		s.group(f, number)
 	case wire != wireOf(f.kind):
 		s.broken("field " + f.want.Path + " is not of its type")
 	case f.kind == schema.Record:
@@ -158,22 +160,23 @@ func (s *scan) nested(f *protoField, end int) {
 		s.enter(f.message)
 	}
 	start := s.i
-	if s.message(f.message, end); !f.instant || s.err != nil {
+	if s.message(f.message, end); f.value != nil && s.err == nil {
+		s.i = start
+		parts := s.partsOf(end)
+		s.messageValue(f.want.Slot, f.value, &parts)
+	}
+}
+
+// group reads a message that stands between two tags.
+func (s *scan) group(f *protoField, number int32) {
+	body, size := protowire.ConsumeGroup(protowire.Number(number), s.b[s.i:])
+	if size < 0 {
+		s.broken("not a field's value")
 		return
 	}
-	var parts [3]int64 // by number: seconds and nanos
-	s.i = start
-	for number, wire := s.tag(end); number != 0; number, wire = s.tag(end) {
-		if number <= 2 && wire == protowire.VarintType {
-			parts[number] = int64(s.uvarint())
-		} else {
-			s.pass(number, wire)
-		}
-	}
-	if seconds, nanos := parts[1], parts[2]; seconds >= minEventTime/1000 && seconds <= maxEventTime/1000 && nanos >= 0 && nanos < 1e9 {
-		s.instant(f.want.Slot, seconds*1000+nanos/1e6)
-	} else {
-		s.row.spoil(f.want.Slot, "a time out of range")
+	after := s.i + size
+	if s.nested(f, s.i+len(body)); s.err == nil {
+		s.i = after
 	}
 }
 
@@ -202,7 +205,7 @@ func (s *scan) number(f *protoField, bits uint64) {
 	v := crdt.Int(int64(bits))
 	switch f.kind {
 	case schema.Float:
-		s.float(f.want.Slot, float64(math.Float32frombits(uint32(bits))))
+		s.float32(f.want.Slot, uint32(bits))
 		return
 	case schema.Double:
 		s.float(f.want.Slot, math.Float64frombits(bits))

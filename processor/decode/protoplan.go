@@ -23,7 +23,7 @@ type protoField struct {
 	slots    []int       // all that it fills
 	kind     schema.Kind // Unknown: it is stepped over
 	optional bool
-	instant  bool
+	value    *schema.Type // the writer's, of a message that stands for one value
 	symbols  map[int32]string
 	zero     int32 // of an enum
 
@@ -32,9 +32,17 @@ type protoField struct {
 	entries []*message // of a map, by the wanted members: each has the value as its only field
 }
 
-// planMessage finds the wanted fields by their names in the reader's type, and by their numbers in the writer's.
-func planMessage(writer, reader *schema.Type, want *schema.Want) *message {
+// protoPlanner makes the plans of messages.
+type protoPlanner struct {
+	first bool // see Schemas
+}
+
+// message finds the wanted fields by their names in the reader's type, and by their numbers in the writer's.
+func (p protoPlanner) message(writer, reader *schema.Type, want *schema.Want) *message {
 	m := new(message)
+	if l := reader.Logical; l == schema.Struct || l == schema.Dynamic || l == schema.DynamicList {
+		want = likeJSON(reader, want)
+	}
 	for _, w := range want.Members {
 		r := reader.Field(w.Name)
 		if r == nil {
@@ -47,37 +55,45 @@ func planMessage(writer, reader *schema.Type, want *schema.Want) *message {
 		if moved := writer.Field(r.Name); moved != nil && moved.Number != r.Number {
 			m.misfit = fmt.Errorf("field %s has the number %d, and in the job's schema %d", w.Path, moved.Number, r.Number)
 		}
-		f := m.planField(written, r.Type, w)
-		f.number, f.optional, f.rivals = r.Number, r.Optional, reader.Rivals(r)
+		f := p.field(m, written, r.Type, w)
+		if f.number, f.optional = r.Number, r.Optional; reader.Logical != schema.Dynamic { // whose fields share a slot
+			f.rivals = reader.Rivals(r)
+		}
 		m.fields = append(m.fields, f)
 	}
 	return m
 }
 
-func (m *message) planField(writer, reader *schema.Type, want *schema.Want) *protoField {
+func (p protoPlanner) field(m *message, writer, reader *schema.Type, want *schema.Want) *protoField {
 	f := &protoField{want: want, slots: want.Slots(), kind: reader.Kind}
-	if wireGroup(writer) != wireGroup(reader) || writer.Logical != reader.Logical {
+	if writer.Kind == schema.Unknown && !p.first && reader.Name != "" && reader.Answers(writer) {
+		writer = reader // clients don't register all imports
+	}
+	if err := p.misfit(writer, reader, want); err != nil {
 		if !mutant.On("misfit-is-read") {
-			m.misfit = misfit(want, writer, reader)
+			m.misfit = err
 		}
 		return &protoField{want: want, kind: schema.Unknown}
 	}
 	switch reader.Kind {
 	case schema.Record:
-		f.message = planMessage(writer, reader, want)
-		f.instant = reader.Logical == schema.Timestamp && want.Slot >= 0
+		if f.message = p.message(writer, reader, want); isValue(reader.Logical) && want.Slot >= 0 {
+			f.value = writer
+		}
 		if reader.Logical == schema.Wrapper && want.Slot >= 0 {
-			value := m.planField(writer.Fields[0].Type, reader.Fields[0].Type, &schema.Want{Path: want.Path, Slot: want.Slot})
+			value := p.field(m, writer.Fields[0].Type, reader.Fields[0].Type, &schema.Want{Path: want.Path, Slot: want.Slot})
 			value.number = 1
 			f.message.fields = append(f.message.fields, value)
 		}
 	case schema.Array:
-		if want.Item != nil {
-			f.item = m.planField(writer.Items, reader.Items, want.Item)
+		if want.Item != nil && want.Item.Nothing() {
+			f.item = p.field(m, writer.Items, writer.Items, want.Item)
+		} else if want.Item != nil {
+			f.item = p.field(m, writer.Items, reader.Items, want.Item)
 		}
 	case schema.Map:
 		for i := 0; i < len(want.Members) && reader.ByName() && writer.ByName(); i++ {
-			value := m.planField(writer.Items, reader.Items, want.Members[i])
+			value := p.field(m, writer.Items, reader.Items, want.Members[i])
 			value.number, value.optional = 2, reader.Items.Kind == schema.Record
 			f.entries = append(f.entries, &message{fields: []*protoField{value}})
 		}
@@ -98,6 +114,21 @@ func (m *message) planField(writer, reader *schema.Type, want *schema.Want) *pro
 		}
 	}
 	return f
+}
+
+// misfit returns why what is wanted of a reader's type can't be read from a writer's, or nil.
+func (p protoPlanner) misfit(writer, reader *schema.Type, want *schema.Want) error {
+	// The fields of most messages can be read whatever the message as a whole stands for.
+	whole := func(t *schema.Type) bool {
+		return want.Slot >= 0 || t.Logical == schema.Timestamp || t.Logical == schema.Wrapper
+	}
+	switch {
+	case writer.Kind == schema.Unknown && !p.first && !want.Nothing():
+		return fmt.Errorf("field %s is %s, which neither the registry nor the job's schema defines", want.Path, writer)
+	case wireGroup(writer) != wireGroup(reader), writer.Logical != reader.Logical && (whole(writer) || whole(reader)):
+		return misfit(want, writer, reader)
+	}
+	return nil
 }
 
 // wireGroup returns one kind for all types that Protobuf lets a field change between.

@@ -23,7 +23,8 @@ import (
 )
 
 // FromJSON returns a function that encodes a JSON object as a record of type t and appends it. Avro unions may be written
-// plainly or in Avro's JSON encoding, and Avro timestamps as numbers or in RFC 3339. Protobuf follows its JSON mapping.
+// plainly or in Avro's JSON encoding, Avro timestamps as numbers or in RFC 3339, and decimals as numbers with or without
+// quotes. Protobuf follows its JSON mapping.
 func FromJSON(s *schema.Schema, t *schema.Type) (func(b, object []byte) ([]byte, error), error) {
 	if s.Format == schema.Protobuf {
 		d, err := Descriptor(s, t)
@@ -46,16 +47,25 @@ func FromJSON(s *schema.Schema, t *schema.Type) (func(b, object []byte) ([]byte,
 		if !json.Valid(object) {
 			return b, errors.New("not JSON")
 		}
+		var plain any
+		d := json.NewDecoder(bytes.NewReader(object))
+		d.UseNumber()
+		if err := d.Decode(&plain); err != nil {
+			return b, err
+		}
+		var exact exactValues
+		plain, err := exact.of(t, plain, "")
+		if err == nil && exact.changed {
+			object, err = json.Marshal(plain)
+		}
+		if err != nil {
+			return b, err
+		}
 		var v any
 		if compiled.DecodeJSON(object, &v, avro.TaggedUnions()) != nil { // it reads Avro's own JSON, which has no string form for timestamps
-			d := json.NewDecoder(bytes.NewReader(object))
-			d.UseNumber()
-			v = nil
-			if err := d.Decode(&v); err != nil {
-				return b, err
-			}
+			v = plain
 		}
-		b, err := compiled.AppendEncode(b, v)
+		b, err = compiled.AppendEncode(b, v)
 		return b, inJSONTerms(err)
 	}, nil
 }
@@ -86,13 +96,17 @@ func inJSONTerms(err error) error {
 }
 
 // Descriptor returns the library's form of a Protobuf message. Unlike reading, it needs every file that the schema imports, except those of
-// google.protobuf.
+// google.protobuf and those that schema.KnownFile has.
 func Descriptor(s *schema.Schema, t *schema.Type) (protoreflect.MessageDescriptor, error) {
 	find := protocompile.ResolverFunc(func(name string) (protocompile.SearchResult, error) {
 		for _, f := range s.Files {
 			if f.Name == name || strings.HasSuffix(f.Name, "/"+name) {
 				return protocompile.SearchResult{Source: strings.NewReader(f.Text)}, nil
 			}
+		}
+		// The library has those of google.protobuf.
+		if text, ok := schema.KnownFile(name); ok && !strings.HasPrefix(name, "google/protobuf/") {
+			return protocompile.SearchResult{Source: strings.NewReader(text)}, nil
 		}
 		return protocompile.SearchResult{}, fmt.Errorf("import %s: %w", name, fs.ErrNotExist)
 	})

@@ -119,10 +119,15 @@ func (p *parser) aggregate(n *yaml.Node, what string, s *scope) (Aggregate, bool
 	if op == crdt.OpSum || op == crdt.OpAvg || op == crdt.OpStddev {
 		want = numberType
 	}
-	arg, _ := c.program(call.Arguments[0], n.Value, want)
+	arg, typ := c.program(call.Arguments[0], n.Value, want)
 	if arg != nil && s.raw() && (op == crdt.OpMin || op == crdt.OpMax) && version > 1 {
 		arg.eval = spelled(arg.eval, n.Value)
 		s.compute(c.fields...)
+	}
+	if arg != nil && s.input != nil && s.input.Envelope != NoEnvelope && (op == crdt.OpMin || op == crdt.OpMax) {
+		if s.compute(c.fields...); s.digits && typ&numberType != 0 {
+			arg.eval = spelled(arg.eval, n.Value)
+		}
 	}
 	return Aggregate{Op: op, Arg: arg}, arg != nil
 }

@@ -189,7 +189,7 @@ func (c *compiler) program(tree ast.Node, source string, want typeSet) (*Program
 	prog := &Program{source: source, canon: out.canon, eval: out.eval, bare: -1, texts: out.texts, gives: c.rowType(tree, out.typ)}
 	if path, ok := pathOf(tree); ok {
 		prog.bare, _, _ = c.s.field(path)
-		prog.eval = c.s.bareField(prog.bare, path)
+		prog.eval = c.s.loosen(c.s.bareField(prog.bare, path))
 	}
 	if c.s.record && (prog.bare < 0 || want == numberType) {
 		c.s.compute(c.fields...)
@@ -197,6 +197,7 @@ func (c *compiler) program(tree ast.Node, source string, want typeSet) (*Program
 	if want == boolType {
 		prog.eval = c.truth(node{eval: prog.eval}).eval
 	}
+	prog.eval = c.s.tighten(prog.eval)
 	prog.uses = slices.Sorted(maps.Keys(c.uses))
 	return prog, out.typ
 }
@@ -399,6 +400,7 @@ func (c *compiler) field(n ast.Node, path []string) node {
 			return v, err
 		}
 	}
+	out.eval = c.s.loosen(out.eval)
 	return out
 }
 

@@ -73,6 +73,14 @@ type Input struct {
 	SpelledTombstones bool
 	Explode           string // the array, Fields[0], whose elements count one by one; "" without
 
+	// What the job's pinned versions bring, where the input has a use for it.
+	Connect     bool // JSON with the schema of Kafka Connect is read by that schema
+	CountsItems bool // the array's elements count although no expression reads them
+	OrdersRows  bool // first and last go by the order of a record's elements, or of its function's rows
+
+	// Undoes says that an aggregate reads the row before a change or the kind of change, as one does that is meant to follow a table.
+	Undoes bool
+
 	// Fields are the members that anything below uses, each once. A decoded record is a []crdt.Value with a value for each
 	// of them; an absent one is null, and is distinguished from null where KeyFields and Time need it.
 	Fields    []Field

@@ -149,6 +149,9 @@ func (c *compiler) arithmetic(n *ast.BinaryNode, a, b node, out node) node {
 		c.fail(n, "two numbers or two texts", "%s between %s and %s", n.Operator, a.typ, b.typ)
 	}
 	l, r := a.eval, b.eval
+	if n.Operator == "+" && c.s.digits && !c.s.raw() {
+		op = joinTexts
+	}
 	out.eval = func(rec []crdt.Value) (crdt.Value, error) {
 		x, err := l(rec)
 		if err != nil {

@@ -193,7 +193,7 @@ func (p *parser) claim(n *yaml.Node, what, name string, pattern *regexp.Regexp) 
 
 // derive reads derive and having, over the key's members, the aggregates, and the derived values before.
 func (p *parser) derive(m map[string]strict.Pair) {
-	s := &scope{what: "the row", types: make(map[string]typeSet), slots: make(map[string]int)}
+	s := &scope{what: "the row", types: make(map[string]typeSet), slots: make(map[string]int), digits: p.job.readsDigits()}
 	for i, name := range p.job.KeyNames {
 		s.add(name, anyType, p.untypedKey(i))
 	}

@@ -194,7 +194,7 @@ func conversion(eval evalFn, function, what string) evalFn {
 
 // behind returns the scope of what comes after a function: its fields hide those of the record that have their names.
 func (s *scope) behind(gives []Column) *scope {
-	after := &scope{what: s.what, record: true, nested: s.nested, notation: s.notation, slots: make(map[string]int), before: s,
+	after := &scope{what: s.what, record: true, nested: s.nested, notation: s.notation, slots: make(map[string]int), before: s, digits: s.digits,
 		columns: make(map[string]Type), given: len(gives)}
 	for i, c := range gives {
 		after.slots[c.Name], after.columns[c.Name] = i, c.Type

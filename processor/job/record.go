@@ -72,7 +72,7 @@ func (in *Input) Path(f Field, image Image) []string {
 	switch {
 	case in.Envelope == NoEnvelope:
 		return path
-	case strings.HasPrefix(f.Name, envelopePrefix):
+	case f.OfEnvelope():
 		return path[1:]
 	}
 	return slices.Insert(path, 0, string(image))
@@ -114,6 +114,48 @@ func (in *Input) usesOfRecord(use func(pin string)) {
 	if in.Envelope != NoEnvelope {
 		use("envelope")
 	}
+	if in.Connect {
+		use("connect")
+	}
+	if in.OrdersRows {
+		use("row_order")
+	}
+}
+
+// pinRecord turns on what the job's versions have for an input whose aggregates are read.
+func (p *parser) pinRecord(in *Input) {
+	v, aggregates := p.job.versions, p.job.Aggregates[in.FirstAggregate:]
+	in.CountsItems = v.of("explode") > 1 && in.countsOnly()
+	in.OrdersRows = v.has("row_order") && in.needsRowOrder(aggregates)
+	in.Connect = v.has("connect") && (in.Format == JSON || in.Encoding != nil && in.Encoding.JSON) &&
+		(in.Envelope != NoEnvelope || slices.ContainsFunc(in.Fields, func(f Field) bool { return strings.HasPrefix(f.Name, "payload.") }))
+	in.Undoes = in.Envelope != NoEnvelope && in.Process == nil && p.job.Fold == nil && slices.ContainsFunc(aggregates, func(a Aggregate) bool {
+		if a.Arg == nil || a.Op != crdt.OpSum && a.Op != crdt.OpCount {
+			return false
+		}
+		return strings.Contains(a.Arg.canon, `$["$envelope"]["before"]`) || strings.Contains(a.Arg.canon, `$["$envelope"]["op"]`)
+	})
+}
+
+// countsOnly reports whether the input has an array of whose elements nothing is read.
+func (in *Input) countsOnly() bool {
+	return in.Explode != "" && !slices.ContainsFunc(in.Fields, func(f Field) bool { return f.Item })
+}
+
+// needsRowOrder reports whether a first or last of the input may get several rows of one record.
+func (in *Input) needsRowOrder(aggregates []Aggregate) bool {
+	return (in.Explode != "" || in.Process != nil) && slices.ContainsFunc(aggregates, func(a Aggregate) bool { return a.Op == crdt.OpFirst || a.Op == crdt.OpLast })
+}
+
+// OfEnvelope reports whether the field is named as a part of the envelope, and not of the row.
+func (f Field) OfEnvelope() bool { return strings.HasPrefix(f.Name, envelopePrefix) }
+
+// OfBefore reports whether the field is named as one of the row before a change.
+func (f Field) OfBefore() bool { return strings.HasPrefix(f.Name, envelopePrefix+string(Before)+".") }
+
+// readsDigits reports whether the job has a source whose texts may be Debezium's decimals.
+func (j *Job) readsDigits() bool {
+	return j.versions.of("envelope") > 1 && slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.Envelope != NoEnvelope })
 }
 
 func (in *Input) ownFields() (names []string) {
@@ -148,6 +190,15 @@ func (j *Job) recordWarnings() (list []string) {
 			list = append(list, fmt.Sprintf("sources[%d] has no schema of its own, so a field that producers rename or remove becomes null, as in JSON: "+
 				"with schema: FILE and framing: confluent such records are invalid, and the job's fields are checked", in.Index))
 		}
+		const newJob = "that needs a new job, and format 7 in every region (watershed upgrade)"
+		if in.countsOnly() && !in.CountsItems {
+			list = append(list, fmt.Sprintf("sources[%d]: every record is invalid, since no expression reads the elements of %s: to count them, %s",
+				in.Index, in.Explode, newJob))
+		}
+		if in.Explode != "" && !in.OrdersRows && in.needsRowOrder(j.Aggregates[in.FirstAggregate:][:in.Aggregates]) {
+			list = append(list, fmt.Sprintf("sources[%d]: first and last take the least and the greatest value among a record's elements: to go by their order, %s",
+				in.Index, newJob))
+		}
 		for _, f := range in.Fields {
 			if f.Own == 0 && ownOf(f.Name) != 0 && !j.versions.has("record") {
 				list = append(list, fmt.Sprintf("sources[%d]: %s is only a field of the record's value: the record's own needs a new job, "+
@@ -171,6 +222,8 @@ func (p *parser) unwrap(m map[string]strict.Pair, what string, in *Input, s *sco
 		name, _ := p.Choice(e.Value, what+".envelope", envelopeNames[1:]...)
 		in.Envelope = Envelope(max(0, slices.Index(envelopeNames, name)))
 		in.SpelledTombstones = in.Format == JSON && p.job.versions.of("envelope") > 1
+
+		s.digits = p.job.versions.of("envelope") > 1
 		if _, problem := in.typeOf(Field{Name: envelopePrefix + OpPath[0]}); problem != "" && in.Envelope != NoEnvelope {
 			p.Fail(e.Value, "the schema of the whole envelope", "%s.envelope: %s", what, problem)
 		}

@@ -24,6 +24,7 @@ type Encoding struct {
 	// Confluent says that each record names its writer's schema, which a schema registry has. Otherwise all are written with Type.
 	Confluent bool
 	JSON      bool // records that name no schema are JSON
+	First     bool // the job has pinned version 1 of the format
 }
 
 // NeedsRegistry reports whether the input's records name their schemas.
@@ -138,7 +139,7 @@ func (p *parser) encoding(m map[string]strict.Pair, what string, in *Input) {
 		}
 		return
 	}
-	e := &Encoding{Format: schema.Avro, Confluent: !m["schema"].Given()}
+	e := &Encoding{Format: schema.Avro, Confluent: !m["schema"].Given(), First: p.job.versions.of("format."+in.Format.String()) == 1}
 	if in.Encoding = e; in.Format == Protobuf {
 		e.Format = schema.Protobuf
 	}
@@ -164,7 +165,7 @@ func (p *parser) encoding(m map[string]strict.Pair, what string, in *Input) {
 	if at == nil {
 		return
 	}
-	if e.Schema = p.schema(m["schema"].Value, what+".schema", e.Format); e.Schema == nil {
+	if e.Schema = p.schema(m["schema"].Value, what+".schema", e); e.Schema == nil {
 		return
 	}
 	var err error
@@ -174,7 +175,7 @@ func (p *parser) encoding(m map[string]strict.Pair, what string, in *Input) {
 }
 
 // schema reads the files that a source names.
-func (p *parser) schema(n *yaml.Node, what string, format schema.Format) *schema.Schema {
+func (p *parser) schema(n *yaml.Node, what string, e *Encoding) *schema.Schema {
 	const expected = "a file beside the job's, such as order.avsc, or a list of files that ends with the records' own"
 	names := []*yaml.Node{n}
 	if n.Kind == yaml.SequenceNode && len(n.Content) > 0 {
@@ -192,15 +193,19 @@ func (p *parser) schema(n *yaml.Node, what string, format schema.Format) *schema
 		case !ok:
 			p.Fail(item, "a file that can be read from the job file's folder, or its text under schemas", "%s: there is no file %q", what, name)
 			return nil
-		case format == schema.Protobuf:
+		case e.Format == schema.Protobuf:
 			files = p.schemas.withImports(files, f, seen)
 		default:
 			files = append(files, f)
 		}
 	}
-	s, err := schema.Parse(format, files)
+	parse := schema.Parse
+	if e.First || len(files) > schema.MaxFiles { // it refuses so many
+		parse = schema.ParseFirst
+	}
+	s, err := parse(e.Format, files)
 	if err != nil {
-		p.Fail(n, "a schema of "+format.String(), "%s: %v", what, err)
+		p.Fail(n, "a schema of "+e.Format.String(), "%s: %v", what, err)
 	}
 	return s
 }
@@ -220,7 +225,7 @@ func (in *Input) typeOf(f Field) (t typeSet, problem string) {
 		return 0, fmt.Sprintf("the schema has no field %q%s", strings.TrimPrefix(at+"."+path[found], "."), strict.DidYouMean(path[found], names))
 	}
 	for _, one := range types {
-		if f.Array && one.Kind == schema.Array {
+		if f.Array && (one.Kind == schema.Array || one.Within(schema.Each) != nil) {
 			return anyType, ""
 		}
 		t |= valuesOf(one)
@@ -239,11 +244,11 @@ func (in *Input) typeOf(f Field) (t typeSet, problem string) {
 // noValue names a type that a job can't read as it tries to.
 func noValue(t *schema.Type, name string) string {
 	switch {
-	case t.Kind == schema.Array:
+	case t.Kind == schema.Array || t.Logical == schema.DynamicList:
 		return "an array (explode: " + name + " reads its elements)"
 	case t.Kind == schema.Unknown:
 		return "of a type that no file beside the job defines: " + t.Name
-	case t.Kind == schema.Map:
+	case t.Kind == schema.Map || t.Logical == schema.Struct:
 		return "a map (" + name + ".KEY reads a value, if keys are texts)"
 	case t.Kind == schema.Record && len(t.Fields) > 0:
 		return fmt.Sprintf("%s, with fields such as %s.%s", t, name, t.Fields[0].Name)
@@ -253,13 +258,17 @@ func noValue(t *schema.Type, name string) string {
 
 // valuesOf returns the kinds of a type's values; none for null, and for what is no value.
 func valuesOf(t *schema.Type) typeSet {
-	switch {
-	case t.Logical == schema.Wrapper:
+	switch t.Logical {
+	case schema.Wrapper:
 		return valuesOf(t.Fields[0].Type)
-	case t.Logical == schema.Decimal || t.Logical.Instant():
+	case schema.Decimal, schema.BigDecimal, schema.VariableDecimal, schema.TextDecimal, schema.Timestamp, schema.Span, schema.TimeOfDay:
 		return numberType
-	case t.Logical == schema.Date:
+	case schema.Date:
 		return textType
+	case schema.Dynamic:
+		return anyType
+	case schema.BrokenDecimal:
+		return 0
 	}
 	switch t.Kind {
 	case schema.Null, schema.Record, schema.Array, schema.Map, schema.Unknown:
@@ -286,7 +295,8 @@ func (p *parser) checkUnit(n *yaml.Node, what string, in *Input, s *scope) {
 	if t, _ := in.typeOf(f); t&textType != 0 {
 		return
 	}
-	if types, _, _ := in.Encoding.Type.Find(in.Path(f, After)); !slices.ContainsFunc(types, func(t *schema.Type) bool { return t.Logical.Instant() }) {
+	hasUnit := func(t *schema.Type) bool { return t.Logical.Instant() || t.Logical.Unit().From == schema.Epoch }
+	if types, _, _ := in.Encoding.Type.Find(in.Path(f, After)); !slices.ContainsFunc(types, hasUnit) {
 		p.Fail(n, fmt.Sprintf("{field: %s, unit: ms}, or s, us, ns", f.Name), "%s: in the schema %s is %s, which has no unit", what, f.Name, types[len(types)-1])
 	}
 }

@@ -77,6 +77,8 @@ type scope struct {
 	optional int          // above zero, fields read are not marked: the expression answers for their absence
 	input    *Input       // of a record
 	owns     bool         // $key and the like are the record's own
+	digits   bool         // see loosen
+	again    map[int]bool // fields that are named more than once
 
 	// Behind a function: the record's scope, the number of fields that the function gives, and the record's fields that are read besides.
 	before *scope
@@ -175,6 +177,8 @@ func (s *scope) field(path []string) (slot int, t typeSet, problem string) {
 		slot = len(s.fields)
 		s.slots[name] = slot
 		s.fields = append(s.fields, s.describe(name, own))
+	} else if s.again != nil {
+		s.again[slot] = true
 	}
 	if s.reads != nil && s.optional == 0 {
 		s.reads[slot] = true

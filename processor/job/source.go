@@ -82,12 +82,14 @@ func (p *parser) source(n *yaml.Node, index int) {
 	for i := range in.Fields {
 		in.Fields[i].Number = s.numbers[i]
 	}
+	in.Time.Shared = s.again[in.Time.Field]
+	p.pinRecord(&in)
 	p.job.Inputs = append(p.job.Inputs, in)
 }
 
 // recordScope reads format and columns: what the source's expressions can name.
 func (p *parser) recordScope(n *yaml.Node, m map[string]strict.Pair, what string, in *Input) *scope {
-	s := &scope{what: "the record", record: true, slots: make(map[string]int)}
+	s := &scope{what: "the record", record: true, slots: make(map[string]int), again: make(map[int]bool)}
 	formats := p.job.versions.formats()
 	if f, ok := p.Need(n, m, what, "format", strings.Join(formats, " | ")); ok {
 		if name, ok := p.Choice(f, what+".format", formats...); ok {

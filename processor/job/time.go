@@ -19,6 +19,7 @@ type Time struct {
 	Layout string // of Go's package time, read in Zone unless the text names its own offset
 	Zone   string // of the time zone database; "" is UTC
 	Reader uint16 // the pinned version of how times are read
+	Shared bool   // something else reads the field too
 }
 
 // Form says in what form event times are expected.

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,11 +10,18 @@ import (
 	"github.com/twmb/avro"
 )
 
-// maxScale bounds the digits after the point in a decimal. Beyond it a decimal is read as its bytes.
-const maxScale = 1000
+// CompileAvro returns the library's form of the last of files, which can encode. It overlooks what Parse overlooks.
+func CompileAvro(files []File) (*avro.Schema, error) {
+	s, err := compileAvro(files)
+	for _, defaults := range []bool{true, false} {
+		if err != nil {
+			s, err = compileAvro(repairAvro(files, defaults))
+		}
+	}
+	return s, err
+}
 
-// CompileAvro returns the library's form of the last of files, which can encode.
-func CompileAvro(files []File) (s *avro.Schema, err error) {
+func compileAvro(files []File) (s *avro.Schema, err error) {
 	var cache avro.SchemaCache
 	for _, f := range files {
 		// Registries hold schemas with names that Avro forbids, such as Debezium's for a server whose name has a dash.
@@ -24,29 +32,36 @@ func CompileAvro(files []File) (s *avro.Schema, err error) {
 	return s, nil
 }
 
-func parseAvro(files []File) ([]*Type, error) {
-	s, err := CompileAvro(files)
+func parseAvro(files []File, version uint16, lenient bool) ([]*Type, error) {
+	compile := compileAvro
+	if lenient {
+		compile = CompileAvro
+	}
+	s, err := compile(files)
 	if err != nil {
 		return nil, err
 	}
-	t, err := avroTypes{}.convert(s.Root(), "")
+	t, err := avroTypes{make(map[string]*Type), version}.convert(s.Root(), "")
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", files[len(files)-1].Name, err)
 	}
 	return []*Type{t}, nil
 }
 
-// avroTypes are the named types that were defined so far.
-type avroTypes map[string]*Type
+// avroTypes turns the library's types into ours.
+type avroTypes struct {
+	named   map[string]*Type // those that were defined so far
+	version uint16
+}
 
-func (named avroTypes) convert(n *avro.SchemaNode, namespace string) (*Type, error) {
+func (all avroTypes) convert(n *avro.SchemaNode, namespace string) (*Type, error) {
 	kind := slices.Index(kindNames[:Union+1], n.Type)
 	if n.Type == "error" {
 		kind = int(Record)
 	}
 	if kind < 0 {
 		for _, name := range []string{namespace + "." + n.Type, n.Type} {
-			if t := named[name]; t != nil {
+			if t := all.named[name]; t != nil {
 				return t, nil
 			}
 		}
@@ -58,37 +73,55 @@ func (named avroTypes) convert(n *avro.SchemaNode, namespace string) (*Type, err
 		if t.Name, t.Aliases = n.Name, n.Aliases; n.Namespace != "" && !strings.Contains(n.Name, ".") {
 			t.Name = n.Namespace + "." + n.Name
 		}
-		named[t.Name], namespace = t, t.Name[:max(0, strings.LastIndexByte(t.Name, '.'))]
+		all.named[t.Name], namespace = t, t.Name[:max(0, strings.LastIndexByte(t.Name, '.'))]
 	}
 	var err error
 	switch t.Kind {
 	case Array:
-		t.Items, err = named.convert(n.Items, namespace)
+		t.Items, err = all.convert(n.Items, namespace)
 	case Map:
-		t.Items, err = named.convert(n.Values, namespace)
+		t.Items, err = all.convert(n.Values, namespace)
 	case Union:
 		t.Branches = make([]*Type, len(n.Branches))
 		for i := 0; i < len(n.Branches) && err == nil; i++ {
-			t.Branches[i], err = named.convert(&n.Branches[i], namespace)
+			t.Branches[i], err = all.convert(&n.Branches[i], namespace)
 		}
 	case Record:
 		t.Fields = make([]Field, len(n.Fields))
 		for i := 0; i < len(n.Fields) && err == nil; i++ {
 			t.Fields[i] = avroField(&n.Fields[i])
-			t.Fields[i].Type, err = named.convert(&n.Fields[i].Type, namespace)
+			t.Fields[i].Type, err = all.convert(&n.Fields[i].Type, namespace)
 		}
+	}
+	if err == nil && all.version > 1 && t.Logical == "" {
+		t.annotateMore(n)
 	}
 	return t, err
 }
 
-// annotate applies the logical type of n, if Avro allows it on the type.
+// annotate applies the logical type of n, if version 1 knows it and Avro allows it on the type.
 func (t *Type) annotate(n *avro.SchemaNode) {
 	switch l := Logical(n.LogicalType); {
-	case l == Decimal && (t.Kind == Bytes || t.Kind == Fixed) && n.Scale >= 0 && n.Scale <= maxScale:
-		t.Logical, t.Scale = l, n.Scale
+	case l == Decimal && (t.Kind == Bytes || t.Kind == Fixed) && n.Scale >= 0 && n.Scale <= MaxScale:
+		t.Logical, t.Scale, t.Precision = l, n.Scale, n.Precision
 	case l == UUID && t.Kind == Fixed && t.Size == 16, l == Date && t.Kind == Int,
 		t.Kind == Long && (l == TimestampMillis || l == TimestampMicros || l == TimestampNanos):
 		t.Logical = l
+	}
+}
+
+// annotateMore applies what version 2 adds: Avro's other logical types, and those of Kafka Connect and Debezium.
+func (t *Type) annotateMore(n *avro.SchemaNode) {
+	switch l := Logical(n.LogicalType); {
+	case l == Decimal && (t.Kind == Bytes || t.Kind == Fixed):
+		t.annotateDecimal(n.Scale)
+	case l == BigDecimal && t.Kind == Bytes, l == Duration && t.Kind == Fixed && t.Size == 12, l == TimeMillis && t.Kind == Int,
+		t.Kind == Long && (l == TimeMicros || l == LocalMillis || l == LocalMicros || l == LocalNanos):
+		t.Logical = l
+	default:
+		name, _ := n.Props["connect.name"].(string)
+		parameters, _ := n.Props["connect.parameters"].(map[string]any)
+		t.annotateConnect(cmp.Or(name, t.Name), parameters["scale"])
 	}
 }
 

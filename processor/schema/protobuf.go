@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/bufbuild/protocompile/parser"
@@ -16,14 +18,25 @@ import (
 // maxNesting bounds the brackets that a Protobuf file may have open at once: the parser's later steps recurse.
 const maxNesting = 200
 
-func parseProtobufFile(f File) (*descriptorpb.FileDescriptorProto, error) {
-	// Confluent's clients register a descriptor in base64, and Apicurio returns it unchanged. No source text is base64: it
-	// has a semicolon or a brace.
+// descriptorOf returns the descriptor that a file holds in base64, or nil. Confluent's clients register one, and Apicurio returns it
+// unchanged. No source text is base64: it has a semicolon or a brace.
+func descriptorOf(f File) *descriptorpb.FileDescriptorProto {
 	if b, err := base64.StdEncoding.DecodeString(f.Text); err == nil && len(b) > 0 {
 		if d := new(descriptorpb.FileDescriptorProto); (proto.UnmarshalOptions{RecursionLimit: maxNesting}).Unmarshal(b, d) == nil {
-			return d, nil
+			return d
 		}
 	}
+	return nil
+}
+
+func parseProtobufFile(f File) (*descriptorpb.FileDescriptorProto, error) {
+	if d := descriptorOf(f); d != nil {
+		return d, nil
+	}
+	return parseText(f, true)
+}
+
+func parseText(f File, validate bool) (*descriptorpb.FileDescriptorProto, error) {
 	open := 0
 	for _, c := range []byte(f.Text) {
 		if c == '{' {
@@ -40,31 +53,74 @@ func parseProtobufFile(f File) (*descriptorpb.FileDescriptorProto, error) {
 	if err != nil {
 		return nil, err
 	}
-	result, err := parser.ResultFromAST(tree, true, handler)
+	result, err := parser.ResultFromAST(tree, validate, handler)
 	if err != nil {
 		return nil, err
 	}
 	return result.FileDescriptorProto(), nil
 }
 
+// since2024 finds what edition 2024 adds to the syntax of 2023, outside of texts and comments. None of it changes a record's bytes.
+var since2024 = regexp.MustCompile(`\bedition\s*=\s*["']2024["']|\b(?:export|local)\s+(?:message|enum)\s+\w+\s*\{|\bimport\s+option\b|` +
+	`"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|//[^\n]*|(?s:/\*.*?\*/)`)
+
+// parseFlawedFile is parseProtobufFile for a file that may break the rules of protoc, as the texts that registries print do.
+func parseFlawedFile(f File) (*descriptorpb.FileDescriptorProto, error) {
+	if d, err := parseProtobufFile(f); err == nil {
+		return d, nil
+	}
+	f.Text = since2024.ReplaceAllStringFunc(f.Text, func(s string) string {
+		switch {
+		case strings.HasPrefix(s, "edition"):
+			return `edition = "2023"`
+		case strings.HasPrefix(s, "import"):
+			return "import"
+		}
+		return strings.TrimPrefix(strings.TrimPrefix(s, "export"), "local")
+	})
+	return parseText(f, false)
+}
+
 // Imports returns the names of the files that a Protobuf file imports, or none if it can't be read.
 func Imports(f File) []string {
 	defer func() { _ = recover() }() // Parse reports it
-	d, _ := parseProtobufFile(f)
+	d, _ := parseFlawedFile(f)
 	return d.GetDependency()
 }
 
 // parseProtobuf resolves names itself, and leaves types that no file defines Unknown. The library's linker would need every
 // import, including those for options, which registries and jobs seldom have.
-func parseProtobuf(files []File) (top []*Type, err error) {
-	l := linker{named: maps.Clone(wellKnown)}
+func parseProtobuf(files []File, version uint16, lenient bool) ([]*Type, error) {
+	l, parse := linker{named: maps.Clone(wellKnown), version: version}, parseProtobufFile
+	if lenient {
+		parse = parseFlawedFile
+	}
+	if version == 1 {
+		return l.link(files, parse)
+	}
+	l.named = maps.Clone(knownTypes())
+	top, err := l.link(files, parse)
+	for _, m := range l.messages {
+		m.t.annotateMessage(knownTypes()[m.t.Name])
+	}
+	return top, err
+}
+
+// link returns the top-level messages of the last file.
+func (l *linker) link(files []File, parse func(File) (*descriptorpb.FileDescriptorProto, error)) (top []*Type, err error) {
+	tops := make(map[string][]*Type)
 	for _, f := range files {
-		d, err := parseProtobufFile(f)
+		d, err := parse(f)
 		if err != nil {
 			return nil, err
 		}
-		explicit := d.GetSyntax() != "proto3" && presence(d.GetOptions()) != "IMPLICIT"
-		top = l.declare(d.GetPackage(), d.GetMessageType(), d.GetEnumType(), explicit)
+		in := fileTraits{text: descriptorOf(f) == nil, explicit: d.GetSyntax() != "proto3" && presence(d.GetOptions()) != "IMPLICIT"}
+		top = l.declare(d.GetPackage(), d.GetMessageType(), d.GetEnumType(), in)
+		// For Java's clients a file that only passes on another has that one's messages.
+		if public := d.GetPublicDependency(); l.version > 1 && top == nil && len(public) == 1 && uint(public[0]) < uint(len(d.GetDependency())) {
+			top = tops[d.GetDependency()[public[0]]]
+		}
+		tops[f.Name] = top
 	}
 	for _, m := range l.messages {
 		for _, f := range m.GetField() {
@@ -90,8 +146,14 @@ func presence(of options) string {
 	if p := of.GetFeatures().GetFieldPresence(); p != 0 {
 		return p.String()
 	}
+	return spelledOption(of, "features", "field_presence")
+}
+
+// spelledOption returns the identifier that a text gives as the value of an option.
+func spelledOption(of options, name ...string) string {
+	same := func(p *descriptorpb.UninterpretedOption_NamePart, name string) bool { return p.GetNamePart() == name }
 	for _, o := range of.GetUninterpretedOption() {
-		if parts := o.GetName(); len(parts) == 2 && parts[0].GetNamePart() == "features" && parts[1].GetNamePart() == "field_presence" {
+		if slices.EqualFunc(o.GetName(), name, same) {
 			return o.GetIdentifierValue()
 		}
 	}
@@ -101,15 +163,22 @@ func presence(of options) string {
 type linker struct {
 	named    map[string]*Type
 	messages []declared
+	version  uint16
+}
+
+// fileTraits is what holds for all messages of a file.
+type fileTraits struct {
+	text     bool // it is no descriptor
+	explicit bool // it distinguishes unset fields from zero values
 }
 
 type declared struct {
 	*descriptorpb.DescriptorProto
-	t        *Type
-	explicit bool // its file distinguishes unset fields from zero values
+	fileTraits
+	t *Type
 }
 
-func (l *linker) declare(scope string, messages []*descriptorpb.DescriptorProto, enums []*descriptorpb.EnumDescriptorProto, explicit bool) (out []*Type) {
+func (l *linker) declare(scope string, messages []*descriptorpb.DescriptorProto, enums []*descriptorpb.EnumDescriptorProto, in fileTraits) (out []*Type) {
 	add := func(kind Kind, name string) *Type {
 		t := &Type{Kind: kind, Name: strings.TrimPrefix(scope+"."+name, ".")}
 		if wellKnown[t.Name] == nil {
@@ -125,9 +194,11 @@ func (l *linker) declare(scope string, messages []*descriptorpb.DescriptorProto,
 	}
 	for _, m := range messages {
 		t := add(Record, m.GetName())
-		l.messages = append(l.messages, declared{m, t, explicit})
-		t.Nested = l.declare(t.Name, m.GetNestedType(), m.GetEnumType(), explicit)
+		l.messages = append(l.messages, declared{m, in, t})
+		t.Nested = l.declare(t.Name, m.GetNestedType(), m.GetEnumType(), in)
 		if m.GetOptions().GetMapEntry() {
+			t.Kind, t.implied = Map, in.text
+		} else if spelledOption(m.GetOptions(), "map_entry") == "true" { // as Confluent's registry has printed maps
 			t.Kind = Map
 		}
 		out = append(out, t)
@@ -144,7 +215,8 @@ func (l *linker) field(m declared, f *descriptorpb.FieldDescriptorProto) Field {
 	if own := presence(f.GetOptions()); own != "" {
 		out.Optional = own != "IMPLICIT"
 	}
-	if kind, ok := scalarKinds[f.GetType()]; ok && f.Type != nil {
+	group := l.version > 1 && f.GetType() == descriptorpb.FieldDescriptorProto_TYPE_GROUP
+	if kind, ok := scalarKinds[f.GetType()]; ok && f.Type != nil && !group {
 		out.Type = &Type{Kind: kind}
 	} else {
 		out.Type = l.find(m.t.Name, f.GetTypeName())
@@ -174,19 +246,3 @@ func (l *linker) find(scope, name string) *Type {
 	}
 	return &Type{Kind: Unknown, Name: name}
 }
-
-// wellKnown are the types of google.protobuf that need no file.
-var wellKnown = func() map[string]*Type {
-	all := make(map[string]*Type)
-	add := func(name string, logical Logical, fields ...Field) {
-		all["google.protobuf."+name] = &Type{Kind: Record, Name: "google.protobuf." + name, Logical: logical, Fields: fields}
-	}
-	parts := []Field{{Name: "seconds", Number: 1, Type: &Type{Kind: Long}}, {Name: "nanos", Number: 2, Type: &Type{Kind: Int}}}
-	add("Timestamp", Timestamp, parts...)
-	add("Duration", "", parts...)
-	for name, kind := range map[string]Kind{"Double": Double, "Float": Float, "Int64": Long, "UInt64": Uint64, "Int32": Int, "UInt32": Uint32,
-		"Bool": Bool, "String": String, "Bytes": Bytes} {
-		add(name+"Value", Wrapper, Field{Name: "value", Number: 1, Type: &Type{Kind: kind}})
-	}
-	return all
-}()

@@ -6,14 +6,18 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/watershed-db/watershed/keyspace/lists"
+	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
 // Bounds of a schema together with everything that it refers to.
 const (
 	MaxBytes = 4 << 20
-	MaxFiles = 100
+	MaxFiles = 100 // of a job
+	// MaxReferences bounds the files of a registry's schema.
+	MaxReferences = 1000
 )
 
 // Format is the language of a schema.
@@ -36,22 +40,58 @@ func (f Format) String() string {
 // File is the text of a schema under the name by which others refer to it.
 type File struct{ Name, Text string }
 
+// Newest is the newest version of how schemas are read. Jobs pin it as format.avro and format.protobuf. Version 2 knows more logical types, and
+// more Protobuf types that need no file.
+const Newest = 2
+
 // Schema is a parsed schema. It is immutable and safe for concurrent use.
 type Schema struct {
 	Format Format
 	Files  []File // those that it refers to, then its own
 	// Types are the one type of an Avro schema, or the top-level messages of a Protobuf file in order.
 	Types []*Type
+
+	first func() *Schema // as version 1 reads it; nil if it is that one
 }
 
-// Parse reads the last of files, which may refer to those before it.
-func Parse(format Format, files []File) (s *Schema, err error) {
+// Parse reads the last of files, which may refer to those before it, with the newest version. It overlooks the flaws that Java's clients overlook.
+func Parse(format Format, files []File) (*Schema, error) {
+	s, err := parse(format, files, Newest, true)
+	if err != nil {
+		return nil, err
+	}
+	s.first = sync.OnceValue(func() *Schema {
+		first, err := parse(format, files, 1, true)
+		if err != nil {
+			return s // no build has ever read it otherwise
+		}
+		return first
+	})
+	return s, nil
+}
+
+// ParseFirst reads the schema of a job that has pinned version 1. Every build must refuse the same files for it, so it overlooks nothing.
+func ParseFirst(format Format, files []File) (*Schema, error) { return parse(format, files, 1, false) }
+
+// First returns a writer's schema for a job that has pinned version 1.
+func (s *Schema) First() *Schema {
+	if s.first == nil || mutant.On("schema-version-forgotten") {
+		return s
+	}
+	return s.first()
+}
+
+func parse(format Format, files []File, version uint16, lenient bool) (s *Schema, err error) {
 	size := 0
 	for _, f := range files {
 		size += len(f.Text)
 	}
-	if len(files) == 0 || len(files) > MaxFiles || size > MaxBytes {
-		return nil, fmt.Errorf("%d files with %d bytes: want 1 to %d with at most %d", len(files), size, MaxFiles, MaxBytes)
+	most := MaxFiles
+	if lenient {
+		most = MaxReferences
+	}
+	if len(files) == 0 || len(files) > most || size > MaxBytes {
+		return nil, fmt.Errorf("%d files with %d bytes: want 1 to %d with at most %d", len(files), size, most, MaxBytes)
 	}
 	// The parsers are libraries and the text comes from outside: a bug in them must not crash the process.
 	defer func() {
@@ -59,11 +99,11 @@ func Parse(format Format, files []File) (s *Schema, err error) {
 			s, err = nil, fmt.Errorf("%s cannot be read: %v", files[len(files)-1].Name, r)
 		}
 	}()
-	s = &Schema{Format: format, Files: files}
+	s, lenient = &Schema{Format: format, Files: files}, lenient && !mutant.On("flawed-schema-refused")
 	if format == Avro {
-		s.Types, err = parseAvro(files)
+		s.Types, err = parseAvro(files, version, lenient)
 	} else {
-		s.Types, err = parseProtobuf(files)
+		s.Types, err = parseProtobuf(files, version, lenient)
 	}
 	if err != nil {
 		return nil, err
@@ -98,39 +138,22 @@ const (
 	Fixed64
 	Sfixed32
 	Sfixed64
-	Unknown // a Protobuf type that none of the files defines, or a group
+	Unknown // a Protobuf type that none of the files defines, or in version 1 a group
 )
 
 // kindNames are part of hashes that are stored.
 var kindNames = []string{"null", "boolean", "int", "long", "float", "double", "bytes", "string", "fixed", "enum", "record", "array", "map",
 	"union", "uint32", "uint64", "sint32", "sint64", "fixed32", "fixed64", "sfixed32", "sfixed64", "unknown"}
 
-// Logical says what the values of a type stand for.
-type Logical string
-
-// The logical types that change a value. All others are read as the type that they annotate.
-const (
-	Decimal         Logical = "decimal"
-	UUID            Logical = "uuid" // of a Fixed
-	Date            Logical = "date"
-	TimestampMillis Logical = "timestamp-millis"
-	TimestampMicros Logical = "timestamp-micros"
-	TimestampNanos  Logical = "timestamp-nanos"
-	Timestamp       Logical = "timestamp" // google.protobuf.Timestamp
-	Wrapper         Logical = "wrapper"   // google.protobuf.Int64Value and the like
-)
-
-// Instant reports whether values are points in time.
-func (l Logical) Instant() bool { return strings.HasPrefix(string(l), string(Timestamp)) }
-
 // Type is a type of a schema. Types may refer to themselves.
 type Type struct {
-	Kind    Kind
-	Logical Logical
-	Name    string   // in full, of a Record, Enum, Fixed or Unknown
-	Aliases []string // Avro
-	Size    int      // of a Fixed
-	Scale   int      // of a Decimal
+	Kind      Kind
+	Logical   Logical
+	Name      string   // in full, of a Record, Enum, Fixed or Unknown
+	Aliases   []string // Avro
+	Size      int      // of a Fixed
+	Scale     int      // of a Decimal
+	Precision int      // of a Decimal that is valid in Avro; no part of hashes, since reading does not use it
 
 	Fields   []Field // of a Record; key and value of a Protobuf Map
 	Nested   []*Type // the messages that a Protobuf message declares, in order
@@ -139,6 +162,8 @@ type Type struct {
 	Symbols  []string
 	Numbers  []int32 // of the Symbols of a Protobuf Enum
 	Fallback string  // Avro: the symbol that replaces those an Enum lacks; "" if there is none
+
+	implied bool // of a Protobuf Map: the text has map<K, V>, and does not declare the entry's message
 }
 
 // Field is a field of a Record.
@@ -158,7 +183,7 @@ type Field struct {
 // String names the type for messages.
 func (t *Type) String() string {
 	switch {
-	case t.Name != "" && t.Logical != Decimal:
+	case t.Name != "" && !t.Logical.IsDecimal():
 		return t.Name
 	case t.Logical != "":
 		return string(t.Logical)
@@ -174,6 +199,14 @@ func (t *Type) Field(name string) *Field {
 		return &t.Fields[i]
 	}
 	return nil
+}
+
+// Tagged reports whether Avro's JSON encoding names this branch of a union with a tag.
+func (t *Type) Tagged(tag string) bool {
+	if t.Name != "" {
+		return tag == t.Name || tag == short(t.Name)
+	}
+	return tag == kindNames[t.Kind] || strings.HasPrefix(tag, kindNames[t.Kind]+".")
 }
 
 // Answers reports whether a writer's named type matches this one, by name or alias, ignoring the namespace.

@@ -11,6 +11,9 @@ import (
 // Each is the path element that means every element of an array. No field has this name.
 const Each = ""
 
+// Count ends a path to an array in place of Each, if only the number of its elements is wanted. No field has this name either.
+const Count = "."
+
 // Want is a field that a job reads, or a step on the path to such fields.
 type Want struct {
 	Name    string
@@ -28,13 +31,15 @@ func NewWant(paths [][]string) *Want {
 		for _, name := range path {
 			w = w.grow(name)
 		}
-		w.Slot = slot
+		if len(path) == 0 || path[len(path)-1] != Count {
+			w.Slot = slot
+		}
 	}
 	return root
 }
 
 func (w *Want) grow(name string) *Want {
-	if name == Each {
+	if name == Each || name == Count {
 		if w.Item == nil {
 			w.Item = &Want{Path: w.Path, Slot: -1}
 		}
@@ -46,6 +51,9 @@ func (w *Want) grow(name string) *Want {
 	}
 	return w.Members[i]
 }
+
+// Nothing reports whether nothing is read at or below w.
+func (w *Want) Nothing() bool { return w.Slot < 0 && w.Members == nil && w.Item == nil }
 
 // Slots returns the slots at and below w.
 func (w *Want) Slots() (slots []int) {
@@ -72,6 +80,9 @@ func (t *Type) Find(path []string) (types []*Type, found int, names []string) {
 			switch {
 			case name == Each && t.Kind == Array, name != Each && t.ByName():
 				next = alternatives(next, t.Items)
+			case t.Within(name) != nil:
+				within, _, _ := t.Find(t.Within(name))
+				next = append(next, within...)
 			case t.Kind == Record:
 				for _, f := range t.Fields {
 					if names = append(names, f.Name); f.Name == name {

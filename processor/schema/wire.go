@@ -31,24 +31,42 @@ func AppendHeader(b []byte, format Format, id int32, indexes []int) []byte {
 }
 
 // TypeOf returns the type of a record with this schema's id, and what follows its header. t is nil if the header names no message of the schema.
-func (s *Schema) TypeOf(record []byte) (t *Type, body []byte) {
+//
+// Clients disagree on the indexes of nested messages. t is by the count of those that go by the descriptor, where each map has a message for its
+// entries. written is by the count of Java's, which know only the messages that the text declares.
+func (s *Schema) TypeOf(record []byte) (t, written *Type, body []byte) {
 	body = record[HeaderSize:]
 	if s.Format == Avro {
-		return s.Types[0], body
+		return s.Types[0], s.Types[0], body
 	}
 	count, n := binary.Varint(body)
 	if n <= 0 || count < 0 || len(s.Types) == 0 {
-		return nil, nil
+		return nil, nil, nil
 	}
-	t, body = s.Types[0], body[n:]
-	for types := s.Types; count > 0; count-- {
+	t, written, body = s.Types[0], s.Types[0], body[n:]
+	for all, declared := s.Types, s.Types; count > 0; count-- {
 		i, n := binary.Varint(body)
-		if n <= 0 || i < 0 || i >= int64(len(types)) {
-			return nil, nil
+		if n <= 0 || i < 0 {
+			return nil, nil, nil
 		}
-		t, types, body = types[i], types[i].Nested, body[n:]
+		t, all = nth(all, i, true)
+		written, declared = nth(declared, i, false)
+		body = body[n:]
 	}
-	return t, body
+	return t, written, body
+}
+
+// nth returns a message by its index, and those that it declares.
+func nth(types []*Type, i int64, countImplied bool) (*Type, []*Type) {
+	for _, t := range types {
+		if t.implied && !countImplied {
+			continue
+		}
+		if i--; i < 0 {
+			return t, t.Nested
+		}
+	}
+	return nil, nil
 }
 
 // Registered is the schema that an id permanently stands for.

@@ -13,7 +13,7 @@ import (
 // maxOmissionReason bounds the bytes of an Omission's reason.
 const maxOmissionReason = 400
 
-// Omission is a record that was left out as late, implausible or invalid.
+// Omission is a record that was left out as late, implausible or invalid. With the outcome Counted it is one that was taken with a doubt.
 type Omission struct {
 	Source  crdt.Source
 	Offset  int64
@@ -38,10 +38,12 @@ type lastOmitted [crdt.Outcomes]struct {
 // tell passes the records that were left out to the feeder.
 func (l *lastOmitted) tell(f *feeder, s crdt.Source) {
 	for _, last := range l {
-		if last.Outcome == crdt.Counted || last.Outcome == crdt.Filtered {
+		switch {
+		case last.Reason == "":
 			continue
-		}
-		if last.Outcome != crdt.Invalid {
+		case last.Outcome == crdt.Counted || last.Outcome == crdt.Filtered:
+			last.Outcome = crdt.Counted
+		case last.Outcome != crdt.Invalid:
 			last.Reason += fmt.Sprintf(" (its time is %s)", time.UnixMilli(last.Time).UTC().Format(time.RFC3339Nano))
 		}
 		f.omit(s, last.offset, last.Outcome, last.Reason)
@@ -63,7 +65,11 @@ func (f *feeder) omit(s crdt.Source, offset int64, outcome crdt.Outcome, reason 
 	}
 	f.mu.Unlock()
 	if !again && f.omissions.Due(fmt.Sprint(kind)) {
-		f.logger.Warn("a record is left out; at most one of each outcome is logged each minute", "outcome", outcome.String(),
+		what := "a record is left out"
+		if outcome == crdt.Counted {
+			what = "a record may not count as the job means it to"
+		}
+		f.logger.Warn(what+"; at most one of each outcome is logged each minute", "outcome", outcome.String(),
 			"source", s.String(), "offset", offset, "reason", reason)
 	}
 }

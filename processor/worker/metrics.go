@@ -9,6 +9,7 @@ import (
 // Metrics are a worker's counters.
 type Metrics struct {
 	records   [crdt.Outcomes]prometheus.Counter
+	doubtful  prometheus.Counter
 	flushes   prometheus.Counter
 	refused   prometheus.Counter
 	throttled prometheus.Counter
@@ -33,6 +34,8 @@ type Metrics struct {
 // NewMetrics returns a worker's metrics, registered with r unless it is nil.
 func NewMetrics(r prometheus.Registerer) *Metrics {
 	m := &Metrics{
+		doubtful: prometheus.NewCounter(prometheus.CounterOpts{Name: "watershed_worker_doubtful_records_total",
+			Help: "Counted and filtered records that may not count as their job means them to, such as Debezium's updates without before."}),
 		flushes: prometheus.NewCounter(prometheus.CounterOpts{Name: "watershed_worker_flushes_total",
 			Help: "Advances that shards have accepted."}),
 		refused: prometheus.NewCounter(prometheus.CounterOpts{Name: "watershed_worker_refused_total",
@@ -78,7 +81,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		m.records[o] = records.WithLabelValues(crdt.Outcome(o).String())
 	}
 	if r != nil {
-		r.MustRegister(records, m.flushes, m.refused, m.throttled, m.resumed, m.parked, m.stopped, m.aside, m.memory, m.schemaWaits,
+		r.MustRegister(records, m.doubtful, m.flushes, m.refused, m.throttled, m.resumed, m.parked, m.stopped, m.aside, m.memory, m.schemaWaits,
 			m.answered, m.polls, m.refusals, m.underWay, m.asking, m.unanswered, m.waiting, m.piped, m.retried, m.pipeWaits)
 	}
 	return m

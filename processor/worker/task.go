@@ -342,6 +342,9 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 		counts[v.Outcome]++
 		if v.Reason != "" && t.only < 0 {
 			last[v.Outcome].offset, last[v.Outcome].Decision = r.Offset, v
+			if v.Outcome == crdt.Counted || v.Outcome == crdt.Filtered {
+				t.f.w.metrics.doubtful.Inc()
+			}
 		}
 		if v.Expired {
 			t.f.expire(s.ID, r.Offset)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/watershed-db/watershed/crdt"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/coordinator"
 )
@@ -31,10 +32,12 @@ func tellLeftOut(j *watershedv1.Job, status func(*watershedv1.SourcePoint) coord
 	byKind := func(a, b kind) int { return cmp.Or(cmp.Compare(a.input, b.input), cmp.Compare(a.outcome, b.outcome)) }
 	for _, k := range slices.SortedFunc(maps.Keys(latest), byKind) {
 		l := latest[k]
-		j.LeftOut = append(j.LeftOut, l)
+		what := "records may not count as the job means them to"
+		if l.GetOutcome() != crdt.Counted.String() { // which stands for a doubt
+			j.LeftOut, what = append(j.LeftOut, l), "records are left out as "+l.GetOutcome()
+		}
 		if now.Sub(time.UnixMilli(l.GetReadMs())) < leftOutWarnsFor {
-			j.Warnings = append(j.Warnings, fmt.Sprintf("records are left out as %s; the latest is %s offset %d: %s", l.GetOutcome(), l.GetSource(),
-				l.GetOffset(), l.GetReason()))
+			j.Warnings = append(j.Warnings, fmt.Sprintf("%s; the latest is %s offset %d: %s", what, l.GetSource(), l.GetOffset(), l.GetReason()))
 		}
 	}
 }

@@ -33,3 +33,13 @@ func TestAJobShowsTheLatestRecordOfEachOutcomeAndWarnsOfRecentOnes(t *testing.T)
 		t.Errorf("warnings: %q", j.GetWarnings())
 	}
 }
+
+func TestADoubtIsAWarningAndNotLeftOut(t *testing.T) {
+	j, now := &watershedv1.Job{Sources: []*watershedv1.JobSource{{}}}, time.Unix(1_000_000, 0)
+	tellLeftOut(j, func(*watershedv1.SourcePoint) coordinator.SourceStatus {
+		return coordinator.SourceStatus{LeftOut: []*watershedv1.LeftOut{{Outcome: "counted", Source: "a/t/0", Offset: 7, Reason: "why", ReadMs: now.UnixMilli()}}}
+	}, now)
+	if want := "records may not count as the job means them to; the latest is a/t/0 offset 7: why"; j.GetLeftOut() != nil || !slices.Equal(j.GetWarnings(), []string{want}) {
+		t.Errorf("got %v", j)
+	}
+}

@@ -1,0 +1,152 @@
+package processor
+
+import (
+	"encoding/base64"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// Why a job that takes back old values does not follow its table.
+const (
+	noBefore      = "an update has no before, so its old values are not taken back: the table needs REPLICA IDENTITY FULL, or its database's like"
+	partialBefore = "a delete's before lacks fields that the job reads, so its values are not taken back: the table needs REPLICA IDENTITY FULL, or its database's like"
+	keyMoves      = "an update moves a row to another key, and its old values stay in the old key's aggregates: a change counts for one key only"
+	whereMoves    = "an update moves a row into or out of where, so its old values are taken back wrongly or not at all: put the condition into the aggregates"
+	truncated     = "the table is truncated, and its rows stay in the aggregates"
+)
+
+// unavailable is what Debezium writes for a large value that an update has left unchanged.
+const unavailable = "__debezium_unavailable_value"
+
+// oldRow finds what the job's fields were before an update. Nothing in it decides a record's outcome.
+type oldRow struct {
+	decoder decode.Decoder // nil if row is that of the side, which has read these fields with the others
+	row     *decode.Row
+	slots   []int // by field of the job, or -1
+}
+
+// oldPath returns where a field of the row lies before an update, or nil.
+func oldPath(in *job.Input, f job.Field) []string {
+	path := in.Path(f, job.After)
+	if len(path) < 2 || path[0] != string(job.After) || f.Item || f.Array {
+		return nil
+	}
+	return append([]string{string(job.Before)}, path[1:]...)
+}
+
+// newOldRow adds the old fields to those of a JSON decoder, where that can't make a record invalid. With a schema it could, so these get a decoder of
+// their own.
+func newOldRow(in *job.Input, layout decode.Layout, prefix []string, paths *wanted) (old *oldRow, err error) {
+	old = new(oldRow)
+	if in.Encoding != nil {
+		paths = new(wanted)
+	}
+	for _, f := range in.Fields {
+		slot := -1
+		if path := oldPath(in, f); path != nil {
+			slot = paths.slot(slices.Concat(prefix, path))
+		}
+		old.slots = append(old.slots, slot)
+	}
+	if in.Encoding != nil {
+		old.row = decode.NewRow(len(*paths))
+		old.decoder, err = newBinary(in, layout, *paths)
+	}
+	return old, err
+}
+
+// doubtChange says in the looker's row what the job may get wrong about the change that it has just read.
+func (k *looker) doubtChange(value []byte) {
+	if mutant.On("changes-not-doubted") {
+		return
+	}
+	why := k.doubtTexts()
+	switch op := k.view.op; {
+	case why != "":
+	case op == "d":
+		why = k.doubtDelete()
+	case op == "u" && k.view.last.old != nil:
+		why = k.doubtUpdate(k.view.last.old, value)
+	}
+	if why != "" {
+		k.row.Doubt(why)
+	}
+}
+
+// doubtTexts finds texts that stand for something else.
+func (k *looker) doubtTexts() string {
+	for i, v := range k.row.Values {
+		if v.Kind() != crdt.KindText {
+			continue
+		}
+		switch f, s := &k.input.Fields[i], v.Text(); {
+		case s == unavailable:
+			return f.Name + " is Debezium's placeholder for a large value that has not changed: the table needs REPLICA IDENTITY FULL"
+		case f.Number && k.input.Format == job.JSON && likeDecimalBytes(s):
+			return f.Name + " is compared as a text, and looks like a decimal in base64: set decimal.handling.mode=string, or schemas.enable=true"
+		}
+	}
+	return ""
+}
+
+// likeDecimalBytes reports whether a text is the padded base64 of at most 16 bytes.
+func likeDecimalBytes(s string) bool {
+	var buffer [18]byte
+	if len(s) > 24 || !strings.HasSuffix(s, "=") {
+		return false
+	}
+	_, err := base64.StdEncoding.Decode(buffer[:], []byte(s))
+	return err == nil
+}
+
+// doubtDelete finds a delete that seems to have only its primary key.
+func (k *looker) doubtDelete() string {
+	reads, has := false, false
+	for i, f := range k.input.Fields {
+		null := k.row.Values[i].IsNull()
+		if f.OfBefore() {
+			reads, has = true, has || !null
+		}
+		if null && k.input.Process == nil && slices.Contains(k.input.KeyFields, i) && !f.OfEnvelope() && f.Own == 0 && !f.Item {
+			return partialBefore
+		}
+	}
+	if reads && !has {
+		return partialBefore
+	}
+	return ""
+}
+
+func (k *looker) doubtUpdate(old *oldRow, value []byte) string {
+	if old.decoder != nil && old.decoder.Decode(value, old.row) != nil {
+		return ""
+	}
+	was, has := append(k.view.was[:0], k.row.Values...), false
+	k.view.was = was
+	for i, slot := range old.slots {
+		if slot >= 0 && old.row.States[slot] != decode.Absent {
+			was[i], has = old.row.Values[slot], true
+		}
+		has = has || k.input.Fields[i].OfBefore() && k.row.States[i] != decode.Absent
+	}
+	differs := func(p *job.Program) bool {
+		now, _ := p.Eval(k.row.Values) // an error is null here, and the record's outcome tells of it
+		then, _ := p.Eval(was)
+		return now != then && (p != k.input.Where || now.Bool() != then.Bool()) && crdt.Compare(now, then) != 0
+	}
+	switch {
+	case !has:
+		return noBefore
+	case !k.input.Undoes || k.input.Explode != "":
+	case k.input.Where != nil && differs(k.input.Where):
+		return whereMoves
+	case slices.ContainsFunc(k.input.Key, differs):
+		return keyMoves
+	}
+	return ""
+}

@@ -1,0 +1,237 @@
+package processor
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor/encode"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/schema"
+)
+
+// numbered is a registry whose ids count from 1.
+type numbered []*schema.Schema
+
+func (n numbered) Known(id int32) (schema.Registered, bool) {
+	return schema.Registered{Schema: n[id-1]}, true
+}
+
+// trial runs records through a job with one source and one key, as a shard format has it.
+type trial struct {
+	t       *testing.T
+	job     *job.Job
+	op      *Operator
+	schemas numbered
+	cell    *crdt.Cell
+}
+
+func newTrial(t *testing.T, format uint32, source string, schemas ...string) *trial {
+	t.Helper()
+	file := fmt.Appendf(nil, "name: j\nwindow: {global: true}\nsources: [{topic: t, max_future: none, %s}]", source)
+	j, err := job.ParsePinned("job", file, job.BuiltinsAt(format))
+	if err == nil { // nodes have only what the job has pinned
+		j, err = job.ParsePinned("job", file, j.Builtins())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := &trial{t: t, job: j, cell: crdt.NewCell(j.Schema())}
+	for _, text := range schemas {
+		s, err := schema.Parse(j.Inputs[0].Encoding.Format, []schema.File{{Name: "r.proto", Text: text}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.schemas = append(r.schemas, s)
+	}
+	layout := DeclaredLayout(&j.Inputs[0])
+	layout.Writers = r.schemas
+	if r.op, err = NewOperator(j, viewed, layout, crdt.FirstPoint(viewed, 0)); err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+// take judges a JSON object, written with the schema of an id if that is not 0.
+func (r *trial) take(id int32, object string) Decision {
+	r.t.Helper()
+	value := []byte(object)
+	if id > 0 {
+		s := r.schemas[id-1]
+		convert, err := encode.FromJSON(s, s.Types[0])
+		if err == nil {
+			value, err = convert(schema.AppendHeader(nil, s.Format, id, []int{0}), value)
+		}
+		if err != nil {
+			r.t.Fatal(err)
+		}
+	}
+	at := crdt.Order{Source: &viewed, Offset: r.op.point.Offset}
+	v, err := r.op.Judge(&log.Record{Offset: at.Offset, Value: value})
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	rows := []madeRow{{args: r.op.own.args}}
+	if r.op.own.made != nil {
+		rows = r.op.own.made.rows
+	}
+	for i := 0; i < len(rows) && v.Outcome == crdt.Counted; i++ {
+		for a, arg := range rows[i].args {
+			r.cell.Add(a, arg, at)
+		}
+	}
+	return v
+}
+
+func (r *trial) want(results string) {
+	r.t.Helper()
+	var got []string
+	for a := range r.cell.Columns() {
+		got = append(got, string(r.cell.Result(a).AppendJSON(nil)))
+	}
+	if strings.Join(got, " ") != results {
+		r.t.Errorf("%s: got %s, want %s", r.job.File, got, results)
+	}
+}
+
+func avroOf(fields string) string { return `{"type":"record","name":"R","fields":[` + fields + `]}` }
+
+const anyTime = "time: {field: $offset, unit: ms}, "
+
+func TestElementsCountAlthoughNothingReadsThem(t *testing.T) {
+	for format, schemas := range map[string][]string{
+		"json":     nil,
+		"avro":     {avroOf(`{"name":"items","type":["null",{"type":"array","items":"double"}]}`)},
+		"protobuf": {`syntax = "proto3"; message R { repeated double items = 1; }`},
+	} {
+		source := anyTime + "key: [$partition], explode: items, aggregates: {n: count()}, format: " + format
+		r := newTrial(t, 7, source, schemas...)
+		for _, object := range []string{`{"items":[1,"NaN"]}`, `{"items":[]}`, `{"items":[3]}`} {
+			r.take(int32(len(schemas)), object)
+		}
+		r.want("3")
+		if old := newTrial(t, 6, source, schemas...).job.Warnings(); !strings.Contains(strings.Join(old, "\n"), "every record is invalid") {
+			t.Errorf("a job of format 6 is warned of %q", old)
+		}
+	}
+}
+
+func TestFirstAndLastGoByTheOrderOfElements(t *testing.T) {
+	const source = anyTime + "format: json, key: [$partition], explode: a, aggregates: {f: first(a), l: last(a), n: count(a)}"
+	for format, want := range map[uint32]string{7: "5 3 4", 6: "1 9 4"} {
+		r := newTrial(t, format, source)
+		r.take(0, `{"a":[null,5,9,1,3,null]}`)
+		r.want(want)
+	}
+	r := newTrial(t, 7, anyTime+"format: json, key: [a.k], explode: a, aggregates: {l: last(a.n)}")
+	r.take(0, `{"a":[{"k":1,"n":7},{"k":2,"n":8},{"k":1,"n":6}]}`)
+	if rows := r.op.own.made.rows; !rows[0].args[0].IsNull() || rows[1].args[0] != crdt.Int(8) || rows[2].args[0] != crdt.Int(6) {
+		t.Errorf("each key has a last element of its own: %v", rows)
+	}
+}
+
+const changes = anyTime + "envelope: debezium-with-deletes, "
+
+func TestDebeziumsTextsCompareAsNumbers(t *testing.T) {
+	const source = changes + `format: json, key: [$partition], aggregates: {hi: max(n), lo: min(n), last: last(n), joined: 'last(n + n)', code: max(code),
+		rises: 'sum(n > ($envelope.before.n ?? "0") ? 1 : 0)'}`
+	for format, want := range map[uint32]string{7: `100.5 9.9 "100.50" "100.50100.50" "007" 2`, 6: `"9.90" "100.50" "100.50" "100.50100.50" "007" 1`} {
+		r := newTrial(t, format, source)
+		r.take(0, `{"op":"c","after":{"n":"9.90","code":"007"}}`)
+		r.take(0, `{"op":"u","before":{"n":"9.90"},"after":{"n":"100.50","code":"007"}}`)
+		r.want(want)
+	}
+	r := newTrial(t, 7, changes+"format: json, where: 'n > 10', key: [n], aggregates: {total: sum(n)}")
+	r.take(0, `{"op":"c","after":{"n":"9.90"}}`)
+	r.take(0, `{"op":"c","after":{"n":"10.25"}}`)
+	r.take(0, `{"schema":{"type":"struct","fields":[{"field":"after","type":"struct","fields":[
+		{"field":"n","type":"bytes","name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"1"}}]}]},"payload":{"op":"c","after":{"n":"A94="}}}`)
+	r.want("109.25")
+}
+
+func TestTextsThatAreComparedWronglyAreDoubted(t *testing.T) {
+	for _, c := range [][3]string{
+		{anyTime, `{"n":"9.90"}`, "max(n) compares texts that spell numbers"},
+		{anyTime, `{"n":"2024-03-05"}`, ""},
+		{changes, `{"op":"c","after":{"n":"A94="}}`, "n is compared as a text, and looks like a decimal in base64"},
+		{changes, `{"op":"u","after":{"n":"__debezium_unavailable_value"}}`, "n is Debezium's placeholder"},
+		{changes, `{"op":"u","after":{"n":"Bern"}}`, ""},
+	} {
+		v := newTrial(t, 7, c[0]+"format: json, key: [$partition], aggregates: {hi: max(n)}").take(0, c[1])
+		if v.Outcome != crdt.Counted || !strings.HasPrefix(v.Reason, c[2]) || c[2] == "" && v.Reason != "" {
+			t.Errorf("%s: %+v, want %q", c[1], v, c[2])
+		}
+	}
+}
+
+func TestChangesThatASumDoesNotFollowAreDoubted(t *testing.T) {
+	const source = changes + `key: [k], where: 'k != "shut"', aggregates: {n: 'sum(($envelope.after.n ?? 0) - ($envelope.before.n ?? 0))'}, format: `
+	const row = `{"type":"record","name":"V","fields":[{"name":"k","type":["null","string"]},{"name":"n","type":["null","int"]}]}`
+	envelope := avroOf(`{"name":"op","type":"string"},{"name":"before","type":["null",` + row + `]},{"name":"after","type":["null","V"]}`)
+	for _, format := range []uint32{6, 7} {
+		for id, r := range []*trial{newTrial(t, format, source+"json"), newTrial(t, format, source+"avro", envelope)} {
+			for _, c := range [][4]string{
+				{"c", `null`, `{"k":"a","n":1}`, ""},
+				{"u", `{"k":"a","n":1}`, `{"k":"a","n":2}`, ""},
+				{"u", `null`, `{"k":"a","n":3}`, noBefore},
+				{"u", `{"k":"a","n":null}`, `{"k":"a","n":2}`, ""},
+				{"u", `{"k":"a","n":2}`, `{"k":"b","n":2}`, keyMoves},
+				{"u", `{"k":"b","n":2}`, `{"k":"shut","n":2}`, whereMoves},
+				{"d", `{"k":null,"n":null}`, `null`, partialBefore},
+				{"d", `{"k":"a","n":2}`, `null`, ""},
+				{"t", `null`, `null`, truncated},
+				{"c", `null`, `{"k":"a","n":1}`, ""},
+			} {
+				if v := r.take(int32(id), fmt.Sprintf(`{"op":%q,"before":%s,"after":%s}`, c[0], c[1], c[2])); v.Reason != c[3] {
+					t.Errorf("%s, format %d, %s: %+v", r.job.Inputs[0].Format, format, c, v)
+				}
+			}
+		}
+	}
+	counts := newTrial(t, 7, changes+"format: json, key: [k], aggregates: {n: count()}")
+	for _, before := range []string{`null`, `{"k":"a"}`} {
+		if v := counts.take(0, `{"op":"u","before":`+before+`,"after":{"k":"b"}}`); v.Reason != "" {
+			t.Errorf("a job that counts changes hears %q", v.Reason)
+		}
+	}
+}
+
+func timesOf(name string) string {
+	return avroOf(`{"name":"t","type":{"type":"long","connect.name":"io.debezium.time.` + name + `"}},{"name":"f","type":"float"}`)
+}
+
+func TestAChangedUnitWithoutASchemaIsDoubted(t *testing.T) {
+	for aggregate, want := range map[string]string{"count()": "", "max(t)": "t was local-timestamp-millis and is local-timestamp-micros now"} {
+		r := newTrial(t, 7, "format: avro, time: {field: t, unit: us}, key: [f], aggregates: {v: "+aggregate+"}", timesOf("Timestamp"), timesOf("MicroTimestamp"))
+		one, two := r.take(1, `{"t":5000,"f":0}`), r.take(2, `{"t":5000000,"f":0}`)
+		if one.Time != 5000 || two.Time != 5000 || one.Reason != "" || !strings.HasPrefix(two.Reason, want) || want == "" && two.Reason != "" {
+			t.Errorf("%s: %+v, then %+v", aggregate, one, two)
+		}
+	}
+}
+
+func TestALocalTimestampIsOfTheJobsZone(t *testing.T) {
+	r := newTrial(t, 7, "format: avro, time: {field: t, zone: Europe/Zurich}, key: [f], aggregates: {v: count()}", timesOf("MicroTimestamp"))
+	if v := r.take(1, `{"t":7200000000,"f":0}`); v.Time != 3_600_000 {
+		t.Errorf("%+v", v)
+	}
+}
+
+// TestARunningJobReadsAsItDid has the values and the hash that builds of format 6 make.
+func TestARunningJobReadsAsItDid(t *testing.T) {
+	r := newTrial(t, 6, "format: avro, time: {field: t, unit: ms}, key: [$partition], aggregates: {f: max(f)}", timesOf("MicroTimestamp"))
+	v := r.take(1, `{"t":5000,"f":0.1}`)
+	r.want("0.10000000149011612")
+	if hash := fmt.Sprintf("%x", r.op.own.written); v.Time != 5000 || hash != "6635dc02beecf830a809fb48d923230c" {
+		t.Errorf("%+v with the schema %s", v, hash)
+	}
+	flawed := fmt.Sprintf("name: j\nwindow: {global: true}\nschemas: {r.avsc: %q}\nsources: [{topic: t, format: avro, schema: r.avsc, %skey: [a], aggregates: {n: count()}}]",
+		avroOf(`{"name":"a","type":"int","default":"0"}`), anyTime)
+	for format, refused := range map[uint32]bool{6: true, 7: false} {
+		if _, err := job.ParsePinned("job", []byte(flawed), job.BuiltinsAt(format)); (err != nil) != refused {
+			t.Errorf("a flawed schema in format %d: %v", format, err)
+		}
+	}
+}

@@ -1,0 +1,58 @@
+package processor
+
+import (
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/processor/decode"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/processor/schema"
+)
+
+// textExtremes returns, by aggregate, what to say if a min or max of a field takes a text that spells a number. A CSV file's columns
+// have a declared type or none, so nothing is said of them.
+func textExtremes(in *job.Input, ops []crdt.Op, programs []*job.Program) []*decode.Remark {
+	remarks := make([]*decode.Remark, len(ops))
+	for i, op := range ops {
+		if op != crdt.OpMin && op != crdt.OpMax || in.Format == job.CSV || in.Process != nil {
+			continue
+		}
+		if f, ok := programs[i].Bare(); ok {
+			remarks[i] = &decode.Remark{Doubt: fmt.Sprintf("%s(%s) compares texts that spell numbers as texts, so 9 comes after 10: "+
+				"write %[1]s(float(%[2]s)), or %[1]s(string(%[2]s)) if that is meant", op, in.Fields[f].Name)}
+		}
+	}
+	return remarks
+}
+
+// unitWatch notices fields whose unit of time changes within a source. That happens where the job's schema does not fix a unit.
+type unitWatch struct {
+	last  *decode.Remark
+	units []schema.Logical // by field
+}
+
+// doubt returns why the record of a remark may not count as the job means it to, or "".
+func (w *unitWatch) doubt(in *job.Input, r *decode.Remark) string {
+	if r == w.last || mutant.On("doubts-unsaid") {
+		return ""
+	}
+	if w.units == nil {
+		w.units = make([]schema.Logical, len(in.Fields))
+	}
+	why := r.Doubt
+	for f, unit := range r.Units {
+		was := w.units[f]
+		if unit == "" || f == in.Time.Field && !in.Time.Shared { // an event time is read by its own unit
+			continue
+		}
+		if w.units[f] = unit; was != "" && was.Unit() != unit.Unit() {
+			why = fmt.Sprintf("%s was %s and is %s now, and its numbers count as they are written: a schema of the job's own would fix one unit",
+				in.Fields[f].Name, was, unit)
+		}
+	}
+	if r.Doubt == "" {
+		w.last = r
+	}
+	return why
+}

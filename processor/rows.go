@@ -1,0 +1,34 @@
+package processor
+
+import (
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+)
+
+// keepOrder makes first and last go by the order of a record's rows. A cell knows only the place of the record, so among the rows of
+// one key only that one keeps its argument that the aggregate is to take.
+func (k *looker) keepOrder(rows []madeRow) {
+	if !k.input.OrdersRows || len(rows) < 2 || mutant.On("rows-ordered-by-value") {
+		return
+	}
+	holder := make(map[string]int, len(rows)) // by key: the row whose argument stands so far
+	for a, op := range k.ops {
+		if op != crdt.OpFirst && op != crdt.OpLast {
+			continue
+		}
+		clear(holder)
+		for i, row := range rows {
+			if row.args[a].IsNull() {
+				continue
+			}
+			earlier, taken := holder[string(row.key)]
+			if taken && op == crdt.OpFirst {
+				row.args[a] = crdt.Null()
+				continue
+			}
+			if holder[string(row.key)] = i; taken {
+				rows[earlier].args[a] = crdt.Null()
+			}
+		}
+	}
+}
