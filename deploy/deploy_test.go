@@ -58,3 +58,22 @@ func TestWhatIsWatchedIsInTheRunbook(t *testing.T) {
 		}
 	}
 }
+
+func TestTheUnitLetsProcessorsRunAndEndAlone(t *testing.T) {
+	lines := strings.Split(read(t, "watershed.service"), "\n")
+	for line, want := range map[string]bool{"MemoryDenyWriteExecute=yes": false, "OOMPolicy=continue": true, "KillMode=mixed": true, "SystemCallErrorNumber=EPERM": true} {
+		if slices.Contains(lines, line) != want {
+			t.Errorf("it has %s: %t", line, !want)
+		}
+	}
+}
+
+// TestOnlyTheNodesOwnServiceHasUnreadyPods: publishNotReadyAddresses also keeps pods that are terminating.
+func TestOnlyTheNodesOwnServiceHasUnreadyPods(t *testing.T) {
+	all := read(t, "kubernetes/base/services.yaml") + "---\n" + read(t, "kubernetes/two-regions/link/link.yaml")
+	for object := range strings.SplitSeq(all, "---\n") {
+		if strings.Contains(object, "publishNotReadyAddresses: true") != strings.Contains(object, "name: watershed-nodes\n") {
+			t.Error(object)
+		}
+	}
+}

@@ -153,6 +153,9 @@ func (s *statefulSet) inside(p *pod, text string) string {
 		return p.ports[port]
 	})
 	for _, m := range s.spec.Containers[0].Mounts {
+		if m.Path == "/tmp" { // the machine's own stands for it
+			continue
+		}
 		folder, ok := p.volumes[m.Name]
 		if !ok {
 			if folder, ok = s.volumes[m.Name]; !ok {

@@ -7,7 +7,7 @@ resources:
   - services.yaml
   - budget.yaml
   - network.yaml
-configMapGenerator: # its name has a hash of the file, so a change restarts the pods one by one
+configMapGenerator: # its name has a hash of the file, so update.sh sees a change
   - name: watershed
     files: [node.yaml]
 images:

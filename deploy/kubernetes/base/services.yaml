@@ -14,14 +14,13 @@ spec:
     - {name: grpc, port: 7401, targetPort: grpc}
     - {name: http, port: 7402, targetPort: http}
 ---
-# The address for clients: watershed:7401.
+# The address for clients: watershed:7401. It has only ready pods: publishNotReadyAddresses would keep those that are stopping too.
 apiVersion: v1
 kind: Service
 metadata:
   name: watershed
   labels: {app.kubernetes.io/name: watershed}
 spec:
-  publishNotReadyAddresses: true # one shard without a leader makes every pod unready, while all other shards serve
   selector: {app.kubernetes.io/name: watershed}
   ports:
     - {name: grpc, port: 7401, targetPort: grpc}

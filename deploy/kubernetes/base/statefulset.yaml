@@ -13,6 +13,8 @@ spec:
   replicas: 3
   serviceName: watershed-nodes
   podManagementPolicy: Parallel # no pod is ready without a majority, so none may wait for another
+  # With Parallel, a RollingUpdate deletes a pod while a lower one is down, which leaves no majority. update.sh replaces the pods.
+  updateStrategy: {type: OnDelete, rollingUpdate: null} # null removes what a RollingUpdate has left
   minReadySeconds: 10 # until then the other nodes may send their probes to the pod's old IP address
   # A node keeps its name, and comes back with its volume. Deleting the volumes of a majority loses the region.
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
@@ -80,7 +82,7 @@ spec:
               sleep: {seconds: 5} # for Services and load balancers to drop the pod
           resources:
             requests: {cpu: "1", memory: 2Gi}
-            limits: {memory: 2Gi} # no CPU limit: a throttled leader misses its heartbeats
+            limits: {memory: 2Gi} # add what processors take; no CPU limit: a throttled leader misses its heartbeats
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -90,7 +92,10 @@ spec:
             - {name: config, mountPath: /etc/watershed/config, readOnly: true}
             - {name: tls, mountPath: /etc/watershed/tls, readOnly: true} # no subPath: such a mount is never updated
             - {name: access, mountPath: /etc/watershed/access, readOnly: true}
+            - {name: tmp, mountPath: /tmp} # for the sockets of processors
       volumes:
+        - name: tmp
+          emptyDir: {}
         - name: config
           configMap: {name: watershed}
         - name: tls
