@@ -21,26 +21,14 @@ const (
 	// maxRun is how many failures in a row an earlier record can vouch for. Its answer may come from a cache, or all new records may
 	// have a form that the function does not know.
 	maxRun = 10
+	// rowlessAfter is how long a function must give no row to count as one that never does.
+	rowlessAfter = 10 * time.Minute
 )
 
 // Witness remembers a record that a pipe's function has answered. The sources of a pipe share one. The zero value is empty.
 type Witness struct {
 	record atomic.Pointer[sheet.Sheet]
 	gives  atomic.Bool // the function has been seen to give a row
-}
-
-// last returns the last record of an answer which shows that the function works, or -1. A filtered record does so only for a function
-// that never gives a row: others may filter before they call their service.
-func (w *Witness) last(a *sheet.Answer) int {
-	if _, rows := a.Size(); rows > 0 {
-		w.gives.Store(true)
-	}
-	for record := a.Records() - 1; record >= 0; record-- {
-		if from, to := a.Rows(record); a.Refused(record) == "" && (from < to || !w.gives.Load()) {
-			return record
-		}
-	}
-	return -1
 }
 
 // Retrier decides whether an error that the function's author has not classified is the record's fault. It is, if the record fails again
@@ -54,8 +42,9 @@ type Retrier struct {
 
 	run    int           // records in a row that have gone aside
 	paused time.Duration // lately; it shrinks as time passes
-	seen   time.Time
-	later  Later // the last one that was answered
+	began  time.Time     // of the first poll,
+	seen   time.Time     // and of the latest
+	later  Later         // the last one that was answered
 }
 
 // Later is a record that the source has not reached.
@@ -67,6 +56,9 @@ type Later struct {
 // Settle asks again about the doubtful refusals in the answer to a poll, and returns the final answer. It fails with a sheet.Fault, for the
 // first record that has to wait, if nothing shows that the function works.
 func (r *Retrier) Settle(ctx context.Context, now time.Time, p *Poll, a *sheet.Answer) (*sheet.Answer, error) {
+	if r.began.IsZero() {
+		r.began = now
+	}
 	r.paused, r.seen = max(0, r.paused-now.Sub(r.seen)/pauseShare), now
 	for try := 0; try < retries && len(a.Doubtful()) > 0 && !mutant.On("pipe-takes-the-first-error"); try++ {
 		if try == 1 { // one more call mends most errors, and costs no call about another record
@@ -87,7 +79,7 @@ func (r *Retrier) Settle(ctx context.Context, now time.Time, p *Poll, a *sheet.A
 		}
 		a = a.Amend(again)
 	}
-	if last := r.Witness.last(a); last >= 0 {
+	if last := r.last(a); last >= 0 {
 		r.run = 0
 		r.Witness.record.Store(p.asked.Copy(last))
 	}
@@ -95,9 +87,24 @@ func (r *Retrier) Settle(ctx context.Context, now time.Time, p *Poll, a *sheet.A
 	return a, nil
 }
 
+// last returns the last record of an answer which shows that the function works, or -1. A filtered record does so only for a function
+// that never gives a row: others may filter before they call their service.
+func (r *Retrier) last(a *sheet.Answer) int {
+	if _, rows := a.Size(); rows > 0 {
+		r.Witness.gives.Store(true)
+	}
+	rowless := !r.Witness.gives.Load() && r.seen.Sub(r.began) >= rowlessAfter
+	for record := a.Records() - 1; record >= 0; record-- {
+		if from, to := a.Rows(record); a.Refused(record) == "" && (from < to || rowless) {
+			return record
+		}
+	}
+	return -1
+}
+
 // trailing returns the doubtful records after the last one that was answered.
 func (r *Retrier) trailing(a *sheet.Answer) []int {
-	i, _ := slices.BinarySearch(a.Doubtful(), r.Witness.last(a))
+	i, _ := slices.BinarySearch(a.Doubtful(), r.last(a))
 	return a.Doubtful()[i:]
 }
 
@@ -108,7 +115,7 @@ func (r *Retrier) vouch(ctx context.Context, p *Poll, a *sheet.Answer) error {
 		return nil
 	}
 	run, known := r.run+len(trailing), r.Witness.record.Load()
-	if last := r.Witness.last(a); last >= 0 {
+	if last := r.last(a); last >= 0 {
 		run, known = len(trailing), p.asked.Copy(last)
 	}
 	if known != nil && (run <= maxRun || mutant.On("pipe-trusts-an-old-answer")) && r.answers(ctx, known) {
@@ -131,5 +138,5 @@ func (r *Retrier) vouch(ctx context.Context, p *Poll, a *sheet.Answer) error {
 // answers reports whether the function works for a record. The answer is dropped.
 func (r *Retrier) answers(ctx context.Context, record *sheet.Sheet) bool {
 	a, err := r.Call(ctx, record)
-	return err == nil && r.Witness.last(a) == 0
+	return err == nil && r.last(a) == 0
 }

@@ -108,7 +108,7 @@ func TestARecordGoesAsideOnlyWhileOthersSucceed(t *testing.T) {
 		"an outage within a poll":                     {"aa↓a", "aa", "..waits"},
 		"an outage after a poll":                      {"aa ↓", "", "aa waits"},
 		"an outage among filtered records":            {"a ↓faf", "f", "a waits"},
-		"a function that never gives rows":            {"fxf x", "", "- -"},
+		"the same from the start":                     {"↓faf", "f", "waits"},
 		"a first record that fails":                   {"x", "", "waits"},
 		"a first record that fails before a good one": {"x", "xa", "-"},
 		"all new records fail":                        {"a " + many, "x", "a waits"},
@@ -142,5 +142,14 @@ func TestSteadyBadRecordsCostATenthOfTheTime(t *testing.T) {
 	}
 	if all := s.now.Sub(time.Unix(0, 0)); s.slept > allPauses+all/pauseShare || s.slept < all/pauseShare/2 {
 		t.Errorf("pauses of %s within %s", s.slept, all)
+	}
+}
+
+func TestAFunctionThatNeverGivesRowsGoesOnAfterAWhile(t *testing.T) {
+	s := newService()
+	first := s.poll("fxf")
+	s.now = s.now.Add(rowlessAfter)
+	if later := s.poll("fxf"); first != ".waits" || later != "-" {
+		t.Errorf("%q at first, and %q later", first, later)
 	}
 }

@@ -232,18 +232,21 @@ func TestATopicIsIdleWhenItsPipeIsThrough(t *testing.T) {
 	b.await("their flags are taken back", func() bool { return len(b.region.shards[0].idle) == 0 })
 }
 
-// failing is a function that raises an unknown error for the offsets below a number, and answers no row for the others.
+// failing is a function that raises an unknown error for the offsets below a number, and gives a row for the others.
 type failing struct{ below *atomic.Int64 }
 
 func (f failing) Call(_ context.Context, _ *job.Process, asked *sheet.Sheet) (*sheet.Answer, error) {
 	var refusals []sheet.Refusal
+	column, rows := sheet.Column{}, make([]uint32, asked.Rows)
 	for row := range asked.Rows {
 		id := asked.Value(row, 0).Text()
 		if offset, _ := strconv.ParseInt(id[strings.LastIndex(id, "/")+1:], 10, 64); offset < f.below.Load() {
 			refusals = append(refusals, sheet.Refusal{Record: uint32(row), Reason: "OperationalError", Doubtful: true})
+		} else {
+			column.Texts, rows[row] = append(column.Texts, id), 1
 		}
 	}
-	return sheet.NewAnswer([]sheet.Field{{Name: "k", Type: sheet.Text}}, asked.Rows, make([]sheet.Column, 1), make([]uint32, asked.Rows), refusals)
+	return sheet.NewAnswer([]sheet.Field{{Name: "k", Type: sheet.Text}}, asked.Rows, []sheet.Column{column}, rows, refusals)
 }
 
 func TestAPipeWaitsWhileAllRecordsFailAndGoesOnWhenALaterOneSucceeds(t *testing.T) {
