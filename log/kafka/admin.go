@@ -281,6 +281,9 @@ func (c *Client) Widen(ctx context.Context, topic string, partitions int32, mess
 			return fmt.Errorf("give topic %s %d partitions: %w", topic, partitions, err)
 		}
 	}
+	if messageBytes == 0 {
+		return nil
+	}
 	settings, err := c.Settings(ctx, topic)
 	if err != nil {
 		return err

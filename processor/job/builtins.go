@@ -62,6 +62,7 @@ var builtins = []struct {
 	{"sink.filtered", 1, 5},
 	{"sink.global", 1, 5},
 	{"sink.kafka.format", 1, 5},
+	{"sink.kafka.partition_by", 1, 7},
 	{"sink.postgres", 1, 5},
 	{"sink.session", 1, 5},
 	{"sink.webhook", 1, 5},

@@ -41,6 +41,9 @@ func (j *Job) SinkPins() []Pinned {
 		if k, ok := s.(KafkaSink); ok && k.Format != 0 {
 			used[kafkaFormatPin] = 1
 		}
+		if k, ok := s.(KafkaSink); ok && k.PartitionBy != "" {
+			used[kafkaPartitionPin] = 1
+		}
 	}
 	j.emissionPins(used)
 	return sortedPins(used)

@@ -17,6 +17,8 @@ type KafkaSink struct {
 	Topic string
 	// Format is that of rows. It is zero if the file names none: then they are JSON.
 	Format Format `json:",omitempty"`
+	// PartitionBy says what chooses a row's partition: "key" or "shard". It is empty if the file names none: then the key does.
+	PartitionBy string `json:",omitempty"`
 }
 
 // Kind implements Sink.
@@ -33,13 +35,27 @@ func (e Emit) Topics() (topics []string) {
 // HasSchema reports whether rows are Avro or Protobuf, in Confluent's wire format.
 func (s KafkaSink) HasSchema() bool { return s.Format == Avro || s.Format == Protobuf }
 
-// kafkaFormatPin is what a job pins whose Kafka sinks name a format.
-const kafkaFormatPin = SinkPin + "kafka.format"
+// ByShard reports whether each shard writes to the partition of its own number, in time order.
+func (s KafkaSink) ByShard() bool { return s.PartitionBy == "shard" }
+
+// TopicsByShard returns those of Topics that need a partition for each shard.
+func (e Emit) TopicsByShard() (topics []string) {
+	for _, s := range e.Sinks {
+		if k, ok := s.(KafkaSink); ok && k.ByShard() {
+			topics = append(topics, k.Topic)
+		}
+	}
+	return topics
+}
+
+// What a job pins whose Kafka sinks have a format, or a partition_by.
+const kafkaFormatPin, kafkaPartitionPin = SinkPin + "kafka.format", SinkPin + "kafka.partition_by"
 
 func (p *parser) kafkaSink(n *yaml.Node, what string) Sink {
-	m := p.Fields(n, what, "topic", "format")
+	m := p.Fields(n, what, "topic", "format", "partition_by")
 	s := KafkaSink{Topic: p.writtenTopic(n, m, what)}
 	s.Format = Format(slices.Index(formatNames, p.choice(m["format"], what+".format", "json", "avro", "protobuf")))
+	s.PartitionBy = p.choice(m["partition_by"], what+".partition_by", "key", "shard")
 	if f := m["format"]; s.HasSchema() {
 		p.checkSchemaNames(f.Value, s.Format)
 	}

@@ -41,6 +41,17 @@ func topicsOf(j *job.Job) (list []string) {
 	return slices.Compact(list)
 }
 
+// narrow returns warnings about topics that lack a partition for some shard.
+func narrow(j *job.Job, known map[string]Topic, shards int, region crdt.RegionID) (out []string) {
+	for _, topic := range j.Emit.TopicsByShard() {
+		if n := int(known[topic].Partitions); n > 0 && n < shards {
+			out = append(out, fmt.Sprintf("topic %s of emit.sinks has too few partitions in %s: %d, and partition_by: shard needs %d, one for each shard: "+
+				"the rows of the other shards wait until it has them", topic, region, n, shards))
+		}
+	}
+	return out
+}
+
 // unwritable returns warnings about outputs of a job that can't be written to.
 func unwritable(j *job.Job, known map[string]Topic, region crdt.RegionID) (out []string) {
 	for _, o := range outputsOf(j) {

@@ -58,3 +58,17 @@ func TestAJobThatReadsItsOwnRows(t *testing.T) {
 		t.Errorf("applied before: %v", err)
 	}
 }
+
+func TestATopicByShardNeedsAPartitionForEach(t *testing.T) {
+	j, err := job.Parse("job", jobFile("emit: {sinks: [{kafka: {topic: rows, partition_by: shard}}, {kafka: {topic: keyed}}]}\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	known := map[string]Topic{"rows": {Partitions: 4}, "keyed": {Partitions: 1}}
+	if got := narrow(j, known, 4, "a"); got != nil {
+		t.Errorf("with enough partitions: %q", got)
+	}
+	if got := narrow(j, known, 8, "a"); len(got) != 1 || !strings.Contains(got[0], "4, and partition_by: shard needs 8") {
+		t.Errorf("with too few: %q", got)
+	}
+}

@@ -86,7 +86,7 @@ func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
 		if !fresh && len(liveSources(reg, id)) > 0 {
 			continue // a new job does not wait for the next look, new partitions do
 		}
-		c.notes.judge(id, problems(j, known, read, c.o.Region))
+		c.notes.judge(id, append(problems(j, known, read, c.o.Region), narrow(j, known, c.o.Shards.Shards(), c.o.Region)...))
 		if err := c.decideJob(ctx, reg, id, j, known, read); err != nil && ctx.Err() == nil {
 			c.notes.warn(id, "the first points of a job's sources are not decided; trying again", "job", j.Name, "error", err)
 			c.topics.clear()
@@ -262,6 +262,7 @@ func (c *Coordinator) Check(ctx context.Context, j *job.Job) (warnings []string,
 	if err != nil {
 		c.o.Logger.Debug("it is not known what MirrorMaker 2 copies here", "error", err) // its names for the region's topics are still checked
 	}
+	warnings = append(warnings, narrow(j, known, c.o.Shards.Shards(), c.o.Region)...)
 	return slices.Concat(problems(j, known, nil, c.o.Region), copied(j, all, maker, c.o.Region, c.o.Members), warnings), nil
 }
 

@@ -85,12 +85,14 @@ type Folding struct {
 	holds   chan *hold
 	runners sync.Map // by generation, for Due
 	maxRows int      // bytes that a batch of keys may give
+
+	commitBytes, orderedBytes uint64 // the constants, but in tests
 }
 
 // New returns the folding of a shard.
 func New(c Config) *Folding {
 	c.Logger = c.Logger.Named("fold").With("shard", c.Replica.Config().Shard)
-	return &Folding{c: c, holds: make(chan *hold), maxRows: maxWaiting}
+	return &Folding{c: c, holds: make(chan *hold), maxRows: maxWaiting, commitBytes: commitBytes, orderedBytes: orderedBytes}
 }
 
 // Run folds while this node leads the shard: until ctx ends. It may be called again when it has returned.

@@ -107,6 +107,11 @@ type rig struct {
 
 func newRig(t *testing.T) *rig {
 	t.Helper()
+	return newRigOf(t, file)
+}
+
+func newRigOf(t *testing.T, file string) *rig {
+	t.Helper()
 	fatal := func(err error) { t.Errorf("fatal: %v", err) }
 	r := &rig{t: t, id: registry.GenerationOf(1, 1), operators: map[crdt.RegionID]*processor.Operator{}}
 	r.why.Store("")

@@ -131,7 +131,7 @@ func (s *sender) turn(ctx context.Context) (pause time.Duration, err error) {
 		s.close()
 		return 0, s.unsure
 	}
-	full := end.Bytes-s.at.Bytes >= commitBytes
+	full := end.Bytes-s.at.Bytes >= s.commitBytes
 	s.reach(end)
 	if s.name != job.RefusalsOutlet {
 		s.c.Metrics.rows.WithLabelValues(s.job.Name).Add(float64(len(rows)))
@@ -145,11 +145,15 @@ func (s *sender) turn(ctx context.Context) (pause time.Duration, err error) {
 // next returns the rows of the next transaction, with the position and the cursor after them.
 func (s *sender) next(confirmed election.Position) (rows []job.Row, end foldlog.Position, cursor string, err error) {
 	err = s.viewing(confirmed, func(v *foldlog.View) error {
-		for end = s.at; end.Chunks < v.Written.Chunks && end.Bytes-s.at.Bytes < commitBytes; {
+		cut := s.cutter(v)
+		for end = s.at; cut.more(); {
 			c, by, ok, err := v.Chunk(end.Chunks)
 			if !ok {
 				s.unsure = errors.Join(fmt.Errorf("chunk %d of the rows is gone", end.Chunks), err)
 				return s.unsure
+			}
+			if !cut.take(&c) {
+				break
 			}
 			for i := range c.Rows {
 				if c.Rows[i].Refusal != (s.name == job.RefusalsOutlet) {
@@ -162,6 +166,9 @@ func (s *sender) next(confirmed election.Position) (rows []job.Row, end foldlog.
 				rows = append(rows, row)
 			}
 			end, cursor = c.End, fmt.Sprintf(cursorForm, end.Chunks, uint64(by.Epoch), uint64(by.Position))
+		}
+		if cut.sort(rows); cut.split && s.complaints.Due("order") {
+			s.logger.Warn("a step of a fold has too many rows to sort, so they are in time order only in parts", "limit_bytes", s.orderedBytes)
 		}
 		return nil
 	})

@@ -49,18 +49,21 @@ func (s *Server) checkSinks(file string, j *job.Job) (problems, warnings []strin
 			}
 		}
 	}
-	return problems, warnings
+	return problems, append(warnings, disorders(j, others)...)
 }
 
-// besideOthers lists the targets that a live job shares with others.
+// besideOthers lists the targets that a live job shares with others, and the topics between them that are not in time order.
 func (s *Server) besideOthers(name string) (warnings []string) {
 	live, others := s.neighbours(name)
-	for i := 0; live != nil && i < len(others) && len(warnings) < maxNeighbourWarnings; i++ {
+	if live == nil {
+		return nil
+	}
+	for i := 0; i < len(others) && len(warnings) < maxNeighbourWarnings; i++ {
 		for _, o := range live.Overlaps(others[i], s.place) {
 			warnings = append(warnings, o.Text)
 		}
 	}
-	return warnings
+	return append(warnings, disorders(live, others)...)
 }
 
 func (s *Server) place(sink job.Sink) string {

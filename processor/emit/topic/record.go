@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -18,8 +19,8 @@ import (
 // The buffer for the next rows allows each row the size of the last ones plus rowSlack bytes, up to maxRowGuess.
 const rowSlack, maxRowGuess = 8, 4096
 
-// appendMessages makes a record of each row for each topic. Its key is the JSON of the row's key and chooses the partition, so the rows of
-// one identity keep their order. Its value is the row, its headers are job, generation (hexadecimal) and epoch.
+// appendMessages makes a record of each row for each topic. Its key is the JSON of the row's key. That or the shard chooses the partition, so
+// the rows of one identity keep their order. Its value is the row, its headers are job, generation (hexadecimal) and epoch.
 func (o *outlet) appendMessages(messages []kafka.Message, rows []job.Row) []kafka.Message {
 	j := o.spec.Job
 	headers := []crdt.Header{
@@ -34,11 +35,14 @@ func (o *outlet) appendMessages(messages []kafka.Message, rows []job.Row) []kafk
 		var value, key []byte
 		b, value, key = printer.Append(b, &rows[i])
 		for k, to := range o.sinks {
+			m := kafka.Message{Topic: to.Topic, Partition: kafka.AnyPartition, Key: key, Value: value, Headers: headers}
 			if to.HasSchema() {
-				messages = append(messages, o.formats.message(k, to, key, &rows[i], headers))
-				continue
+				m = o.formats.message(k, to, key, &rows[i], headers)
 			}
-			messages = append(messages, kafka.Message{Topic: to.Topic, Partition: kafka.AnyPartition, Key: key, Value: value, Headers: headers})
+			if to.ByShard() && !mutant.On("shards-share-partitions") {
+				m.Partition = int32(o.spec.Shard)
+			}
+			messages = append(messages, m)
 		}
 	}
 	o.rowBytes = min(len(b)/max(len(rows), 1)+rowSlack, maxRowGuess)

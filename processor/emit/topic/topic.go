@@ -64,13 +64,17 @@ func (k *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 	return o, nil
 }
 
-// check refuses a topic that does not exist, and registers the rows' schemas. Any other problem is left to the first write,
-// whose error says more.
+// check refuses a topic that does not exist or lacks the shard's partition, and registers the rows' schemas. Any other problem is left to
+// the first write, whose error says more.
 func (o *outlet) check(ctx context.Context) error {
 	for _, s := range o.sinks {
 		found, err := o.opener.client.Describe(ctx, s.Topic)
-		if t := found[s.Topic]; err == nil && t.Refused == nil && t.Partitions == 0 {
+		switch t := found[s.Topic]; {
+		case err == nil && t.Refused == nil && t.Partitions == 0:
 			return fmt.Errorf("%w: topic %s does not exist (UNKNOWN_TOPIC_OR_PARTITION): create it", emit.ErrShape, s.Topic)
+		case s.ByShard() && t.Partitions > 0 && uint32(t.Partitions) <= o.spec.Shard:
+			return fmt.Errorf("%w: topic %s has no partition %d, where shard %[3]d writes with partition_by: shard: give it a partition for each shard",
+				emit.ErrShape, s.Topic, o.spec.Shard)
 		}
 	}
 	return o.register(ctx)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -161,5 +162,26 @@ func TestAnyNumberOfOutletsSend(t *testing.T) {
 	rows := 0
 	if err := outlets[0].(emit.Reader).Sent(ctx, func(emit.Sent) { rows++ }); err != nil || rows != len(outlets) {
 		t.Errorf("the topic has %d rows of %d outlets: %v", rows, len(outlets), err)
+	}
+}
+
+func TestAShardWritesToItsOwnPartition(t *testing.T) {
+	k, _ := newKafka(t)
+	s := spec(t)
+	s.Sinks = []job.Sink{job.KafkaSink{Topic: "wide", PartitionBy: "shard"}}
+	if _, err := k.client.CreateTopic(t.Context(), "wide", int32(s.Shard)+1, 1, nil); err != nil {
+		t.Fatal(err)
+	}
+	o, rows := open(t, k, s), slices.Concat(row(1), row(2), row(3), row(4), row(5), row(6))
+	if err := errors.Join(o.Write(t.Context(), rows), o.Commit(t.Context(), "1")); err != nil {
+		t.Fatal(err)
+	}
+	own := log.Partition{Topic: "wide", Index: int32(s.Shard)}
+	if spans, err := k.client.Spans(t.Context(), "wide"); err != nil || spans[own].End < int64(len(rows)) {
+		t.Errorf("the partitions hold %v, %v", spans, err)
+	}
+	s.Shard++
+	if _, err := k.Open(t.Context(), s); !errors.Is(err, emit.ErrShape) || !strings.Contains(err.Error(), "has no partition 4") {
+		t.Errorf("a shard without a partition: %v", err)
 	}
 }

@@ -2,6 +2,7 @@ package dev
 
 import (
 	"testing"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -9,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/processor/job"
 )
 
 // For a moment, a Kafka that has just started has no brokers for a topic.
@@ -47,5 +49,28 @@ func TestATopicWaitsForTheBrokers(t *testing.T) {
 	}
 	if settings, err := client.Settings(t.Context(), "orders"); err != nil || settings["retention.ms"] != "-1" {
 		t.Errorf("records are dropped after %q ms, %v", settings["retention.ms"], err)
+	}
+}
+
+func TestATopicByShardGetsAPartitionForEach(t *testing.T) {
+	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "old"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cluster.Close()
+	j, err := job.Parse("job", []byte(`{name: a, window: {tumbling: 1m}, sources: [{topic: in, format: json, time: at, key: [k], aggregates: {n: count()}}],
+  emit: {sinks: [{kafka: {topic: old, partition_by: shard}}, {kafka: {topic: new, partition_by: shard}}, {kafka: {topic: keyed}}]}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := &Deployment{layout: &layout{Shards: 5}, options: Options{Partitions: 2, ReadyWithin: time.Hour, Logger: hclog.NewNullLogger(),
+		Kafka: map[string][]string{"a": cluster.ListenAddrs()}}}
+	if err := d.makeTopics(t.Context(), &regionLayout{Name: "a"}, []jobFile{{job: j}}); err != nil {
+		t.Fatal(err)
+	}
+	for topic, want := range map[string]int{"old": 5, "new": 5, "keyed": 2} {
+		if got := len(cluster.PartitionInfos(topic)); got != want {
+			t.Errorf("topic %s has %d partitions, want %d", topic, got, want)
+		}
 	}
 }

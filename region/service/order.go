@@ -1,0 +1,88 @@
+package service
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// disorders returns warnings about rows that go from one job to another out of time order, where j is one of the two, or a pipe between them.
+func disorders(j *job.Job, others []*job.Job) (warnings []string) {
+	writers := writersOf(append(slices.Clone(others), j))
+	for _, reader := range append([]*job.Job{j}, others...) {
+		for i := range reader.Inputs {
+			if !mindsOrder(reader, &reader.Inputs[i]) {
+				continue
+			}
+			topic := reader.Inputs[i].Topic
+			way := feeding(topic, writers)
+			if reader != j && !slices.Contains(way, j) {
+				continue
+			}
+			if why := disorder(topic, way); why != "" && len(warnings) < maxNeighbourWarnings {
+				warnings = append(warnings, fmt.Sprintf("job %s reads topic %s, which is not in time order, so many of its records may be late: %s",
+					reader.Name, topic, why))
+			}
+		}
+	}
+	return slices.Compact(warnings)
+}
+
+// writersOf returns the jobs and pipes that write rows, by topic.
+func writersOf(all []*job.Job) map[string][]*job.Job {
+	writers := make(map[string][]*job.Job)
+	for _, j := range all {
+		topics := j.Emit.Topics()
+		if j.Pipe != nil {
+			topics = []string{j.Pipe.To}
+		}
+		for _, topic := range topics {
+			writers[topic] = append(writers[topic], j)
+		}
+	}
+	return writers
+}
+
+// mindsOrder reports whether the rows of another job can be late for an input. A record's timestamp is when its row was sent.
+func mindsOrder(j *job.Job, in *job.Input) bool {
+	return j.Pipe == nil && (j.Fold != nil || j.Window.Kind != keyspace.Global) && in.Fields[in.Time.Field].Own != job.OwnTimestamp
+}
+
+// feeding returns the jobs and pipes whose rows reach a topic. A pipe keeps partitions and their order, so it counts with what it reads.
+func feeding(topic string, writers map[string][]*job.Job) (way []*job.Job) {
+	for topics := []string{topic}; len(topics) > 0; topics = topics[1:] {
+		for _, w := range writers[topics[0]] {
+			if slices.Contains(way, w) {
+				continue
+			}
+			if way = append(way, w); w.Pipe != nil {
+				topics = append(topics, w.Inputs[0].Topic)
+			}
+		}
+	}
+	return way
+}
+
+// disorder says why the rows that reach a topic are out of time order, and what to do; "" if they are in order.
+func disorder(topic string, way []*job.Job) string {
+	topics := []string{topic}
+	var first *job.Job
+	for _, w := range way {
+		if w.Pipe != nil {
+			topics = append(topics, w.Inputs[0].Topic)
+			continue
+		}
+		for _, to := range w.Emit.Topics() {
+			if slices.Contains(topics, to) && !slices.Contains(w.Emit.TopicsByShard(), to) {
+				return fmt.Sprintf("the shards of job %s write to all partitions of %s, each at its own pace; give that sink partition_by: shard", w.Name, to)
+			}
+		}
+		if first != nil {
+			return fmt.Sprintf("it gets the rows of the jobs %s and %s, each at its own pace; give each a topic of its own", first.Name, w.Name)
+		}
+		first = w
+	}
+	return ""
+}
