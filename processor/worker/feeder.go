@@ -74,6 +74,7 @@ type stood struct {
 	heard  time.Time // when the last record came
 
 	unanswered bool // it waits for its function
+	fails      bool // waits is an error
 }
 
 // expiry counts a source's records that were counted when their windows were gone. A record that is read again counts once.
@@ -350,7 +351,7 @@ func (f *feeder) report(out []Report) []Report {
 			Expired: f.mu.expired[s].records, Omitted: f.omittedLocked(s), Answered: f.mu.answered[key{int(s.Input), partition(s)}]}
 		if at, ok := f.mu.at[s]; ok {
 			r.Offset, r.Read, r.LogEnd, r.Idle, r.Waits = at.offset, at.read.Beyond(at.offset), at.end, at.idle, at.waits
-			r.Unanswered = at.unanswered
+			r.Unanswered, r.Fails = at.unanswered, at.fails || at.unanswered
 		}
 		f.accuseLocked(&r)
 		out = append(out, r)

@@ -105,7 +105,7 @@ func (p *piping) note(asked time.Time, end log.End, known bool) bool {
 	reads, trouble := p.mu.reads, p.mu.trouble != ""
 	switch {
 	case trouble:
-		at.unanswered = p.mu.unanswered
+		at.unanswered, at.fails = p.mu.unanswered, true
 	case reads:
 		at.idle, at.waits = p.mu.rest(now) == idle, cmp.Or(p.slow(), p.mu.waits(now))
 	default:

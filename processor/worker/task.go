@@ -447,9 +447,9 @@ func (t *task) note(offsets map[crdt.Source]int64) {
 		switch {
 		case t.f.copied():
 		case !s.open && s.shut != "":
-			at.waits = unreadable(s.shut)
+			at.waits, at.fails = unreadable(s.shut), true
 		case s.trouble != "" && s.state == awake: // in other states all is taken
-			at.waits = unreadable(s.trouble)
+			at.waits, at.fails = unreadable(s.trouble), true
 		case !s.open:
 			at.waits = "its log can't be read yet"
 		case t.askers[int(s.ID.Input)].waits() != "":

@@ -122,6 +122,7 @@ type Report struct {
 	Reads      bool   // the log fits and is being read
 	Stopped    string // why the source can't be worked: its log does not fit the point
 	Answered   int64  // the offset that its function has reached within a long poll
+	Fails      bool   // Waits is an error
 	Unanswered bool   // it waits for its function
 	Suspect    *int64 // the offset of a record that is proved to end the processor; nil for none
 	// Omitted has the latest record of the source's input with each outcome that leaves it out, if that record is of this source.

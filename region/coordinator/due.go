@@ -67,7 +67,7 @@ func dueSource(g *shard.Generation, at shard.SourceState, work SourceStatus, rea
 	if work.Offset <= at.Point.Offset { // else answers only add to what is not flushed
 		s.Steps += work.Answered
 	}
-	s.Queue, s.Fails = string(g.ID[:])+work.Worker, !work.Reads || !told
+	s.Queue, s.Fails = string(g.ID[:])+work.Worker, work.Worker == "" || work.Fails
 	switch {
 	case work.Worker == "":
 		s.Cause = "no worker reads it"

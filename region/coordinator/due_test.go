@@ -28,7 +28,9 @@ func TestASourceIsDueIfItsLogMayHaveMoreThanTheShard(t *testing.T) {
 		{"its function hangs", reading(SourceStatus{Offset: 5, Waits: "no answer"}), 9, "5: worker w says: no answer"},
 		{"its worker reads, and flushes nothing", reading(SourceStatus{Offset: 9, Read: 9}), 9,
 			"5: worker w has read to offset 9, but that has not reached shard 0"},
-		{"its broker hangs", reading(SourceStatus{Offset: 5, LogEnd: 5, Waits: "no end"}), unknown, "5, fails: worker w says: no end"},
+		{"its broker hangs", reading(SourceStatus{Offset: 5, LogEnd: 5, Waits: "no end"}), unknown, "5: worker w says: no end"},
+		{"its log is opened in turn", SourceStatus{Worker: "w", Offset: 5, Waits: "not yet"}, 9, "5: worker w says: not yet"},
+		{"its log can't be opened", SourceStatus{Worker: "w", Offset: 5, Waits: "denied", Fails: true}, 9, "5, fails: worker w says: denied"},
 		{"the broker of another partition hangs", reading(SourceStatus{Offset: 5, Idle: true}), unknown, ""},
 	} {
 		s, due := dueSource(&shard.Generation{}, shard.SourceState{Point: crdt.Point{Offset: 5}}, c.work, Reach{End: max(c.end, 0)}, c.end != unknown)

@@ -59,6 +59,7 @@ type SourceStatus struct {
 	Suspect  *int64                 // the offset of a record that is proved to end the processor; nil for none
 	LeftOut  []*watershedv1.LeftOut // see regionv1.SourceReport; nobody changes them
 	Answered int64                  // the offset that its function has reached within a long poll
+	Fails    bool                   // Waits is an error
 }
 
 // Work serves a worker's session on the leader of shard 0. On other nodes it redirects the worker there.
@@ -180,7 +181,7 @@ func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.Worke
 		task := Task{crdt.GenerationID(sr.GetGeneration()), source}
 		known := c.take(task, SourceStatus{name, sr.GetLogEnd(), sr.GetOffset(), max(sr.GetRead(), sr.GetOffset()), sr.GetIdle(),
 			shorten(sr.GetWaits()), sr.GetStopped(),
-			source.Region != c.o.Region, sr.GetReads(), sr.GetExpired(), sr.Suspect, leftOut(source, sr.GetLeftOut()), sr.GetAnswered()})
+			source.Region != c.o.Region, sr.GetReads(), sr.GetExpired(), sr.Suspect, leftOut(source, sr.GetLeftOut()), sr.GetAnswered(), sr.GetFails()})
 		if known && sr.GetUnanswered() {
 			c.unanswered(name, task)
 		}

@@ -2265,6 +2265,7 @@ type SourceReport struct {
 	Unanswered    bool                   `protobuf:"varint,12,opt,name=unanswered,proto3" json:"unanswered,omitempty"`         // it waits for its function
 	LeftOut       []*v1.LeftOut          `protobuf:"bytes,13,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"` // those of the worker's latest that are of this source; they don't name it
 	Answered      int64                  `protobuf:"varint,14,opt,name=answered,proto3" json:"answered,omitempty"`             // the offset that its function has reached within a long poll
+	Fails         bool                   `protobuf:"varint,15,opt,name=fails,proto3" json:"fails,omitempty"`                   // waits is an error
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2395,6 +2396,13 @@ func (x *SourceReport) GetAnswered() int64 {
 		return x.Answered
 	}
 	return 0
+}
+
+func (x *SourceReport) GetFails() bool {
+	if x != nil {
+		return x.Fails
+	}
+	return false
 }
 
 type Assignment struct {
@@ -3346,7 +3354,7 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"takesParts\"D\n" +
 	"\x0eWorkerFunction\x12\x1c\n" +
 	"\tsignature\x18\x01 \x01(\tR\tsignature\x12\x14\n" +
-	"\x05build\x18\x02 \x01(\tR\x05build\"\x98\x03\n" +
+	"\x05build\x18\x02 \x01(\tR\x05build\"\xae\x03\n" +
 	"\fSourceReport\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\fR\n" +
@@ -3366,7 +3374,8 @@ const file_watershed_region_v1_region_proto_rawDesc = "" +
 	"unanswered\x18\f \x01(\bR\n" +
 	"unanswered\x120\n" +
 	"\bleft_out\x18\r \x03(\v2\x15.watershed.v1.LeftOutR\aleftOut\x12\x1a\n" +
-	"\banswered\x18\x0e \x01(\x03R\bansweredB\n" +
+	"\banswered\x18\x0e \x01(\x03R\banswered\x12\x14\n" +
+	"\x05fails\x18\x0f \x01(\bR\x05failsB\n" +
 	"\n" +
 	"\b_suspect\"\x8f\x01\n" +
 	"\n" +
