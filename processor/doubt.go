@@ -37,22 +37,23 @@ func (w *unitWatch) doubt(in *job.Input, r *decode.Remark) string {
 	if r == w.last || mutant.On("doubts-unsaid") {
 		return ""
 	}
+	if r.Doubt != "" {
+		return r.Doubt // a later record tells of the units
+	}
 	if w.units == nil {
 		w.units = make([]schema.Logical, len(in.Fields))
 	}
-	why := r.Doubt
+	why := ""
 	for f, unit := range r.Units {
 		was := w.units[f]
 		if unit == "" || f == in.Time.Field && !in.Time.Shared { // an event time is read by its own unit
 			continue
 		}
 		if w.units[f] = unit; was != "" && was.Unit() != unit.Unit() {
-			why = fmt.Sprintf("%s was %s and is %s now, and its numbers count as they are written: a schema of the job's own would fix one unit",
+			why = fmt.Sprintf("%s was %s and is %s now, and its numbers count as they are written",
 				in.Fields[f].Name, was, unit)
 		}
 	}
-	if r.Doubt == "" {
-		w.last = r
-	}
+	w.last = r
 	return why
 }

@@ -316,6 +316,11 @@ func (e *Encoding) items(prefix string, in *Input, meaning func(name, format str
 	if in.Envelope != NoEnvelope {
 		paths = append(paths, OpPath)
 	}
+	if in.CountsItems && !e.Confluent { // only the type of packed elements says how many there are
+		for _, image := range []Image{After, Before} {
+			paths = append(paths, append(in.Path(in.Fields[0], image), schema.Count))
+		}
+	}
 	var layout schema.Hash
 	if e.Format == schema.Avro && !e.Confluent {
 		layout = e.Type.Written()
