@@ -37,7 +37,7 @@ var additions = []addition{
 	{cases: []string{"rides-bridged-sessions", "sales-days", "sales-totals"}, // and sinksTrial has all kinds of sinks
 		trials: []func(*upgrading) trial{envelopeTrial, avroTrial, foldTrial}},
 	{trials: []func(*upgrading) trial{expiredTrial}},
-	{trials: []func(*upgrading) trial{}},
+	{trials: []func(*upgrading) trial{elementsTrial}},
 }
 
 // applyTo creates topics of one partition in both regions, and has the old build apply a job or a pipe.
@@ -206,6 +206,15 @@ func envelopeTrial(u *upgrading) trial {
 		"aggregates: {pieces: count(), offsets: sum($offset)}",
 		line: func(n int) string {
 			return fmt.Sprintf(`{"op":%q,"after":{"items":[{"sku":%d},{"sku":%d}]}}`, []string{"c", "u", "d"}[n%3], n%7, n%5)
+		}}.trial(u)
+}
+
+// elementsTrial has a decimal in a text, and elements whose order is not that of their values.
+func elementsTrial(u *upgrading) trial {
+	return likeRun{name: "elements", source: "format: json, envelope: debezium, explode: items, time: $timestamp, key: [shop], " +
+		"aggregates: {dearest: max(price), head: first(items), tail: last(items)}",
+		line: func(n int) string {
+			return fmt.Sprintf(`{"op":"c","after":{"shop":%d,"price":"%d.50","items":[9,%d,1]}}`, n%3, n, n%5)
 		}}.trial(u)
 }
 
