@@ -16,6 +16,7 @@ import (
 func (d *database) create(columns string) {
 	d.query(`DROP SCHEMA public CASCADE; CREATE SCHEMA public; CREATE EXTENSION citext; CREATE DOMAIN price AS numeric(10,2);
 		CREATE DOMAIN small AS bigint CHECK (VALUE < 10); CREATE SEQUENCE beyond START 40000;
+		CREATE COLLATION caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
 		CREATE TABLE out (` + own + ", " + columns + ", UNIQUE NULLS NOT DISTINCT (window_start, window_end, k))")
 }
 
@@ -43,7 +44,7 @@ func equalKeys(d *database) {
 		"uuid": {crdt.Text(strings.ToUpper(id)), crdt.Text(id)}, "citext": {crdt.Text("Bo"), crdt.Text("bo")},
 		"integer": {crdt.Text("042"), crdt.Int(42)}, "text": {crdt.Int(42), crdt.Text("42")}, "varchar(9)": {crdt.Text("true"), crdt.Bool(true)},
 		"char(3)": {crdt.Text("a"), crdt.Text("a ")}, "numeric": {crdt.Text("1.50"), crdt.Float(1.5)},
-		"date": {crdt.Text("2024-05-01T08:00:00Z"), crdt.Text("2024-05-01T09:00:00Z")},
+		"date": {crdt.Text("2024-05-01T08:00:00Z"), crdt.Text("2024-05-01T09:00:00Z")}, "text COLLATE caseless": {crdt.Text("Bo"), crdt.Text("bo")},
 	} {
 		d.create("k " + typ + ", n bigint")
 		d.must(d.send(spec, keyed(keys[0], 2), keyed(keys[1], 1)))

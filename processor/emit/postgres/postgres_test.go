@@ -328,7 +328,7 @@ func allAtOnce(d *database) {
 	for shard := range shards {
 		spec := emittest.Spec(d, counts, out)
 		spec.Shard = uint32(shard)
-		go func() { errs <- emittest.Send(d.T, node, spec, "1", count(fmt.Sprint(shard), 1)) }()
+		go func() { errs <- emittest.Send(d.T, node, spec, "1", keyed(crdt.Int(int64(shard)), 1)) }()
 	}
 	for range shards {
 		if err := <-errs; err != nil {
