@@ -87,7 +87,7 @@ var may = map[string][]string{
 	"region/replica":         {"crdt", "crdt/table", "keyspace", "region/group", "region/limit", "region/registry", "region/shard", "region/tables"},
 	"region/router":          {"crdt", "keyspace", "proto", "region/group", "region/limit", "region/replica", "region/shard", "region/tables"},
 	"region/peer":            {"region/internal/stall", "crdt", "crdt/table", "keyspace", "processor/job", "proto", "region/group", "region/limit", "region/router", "region/registry", "region/outbox", "region/shard", "region/staging", "region/tables", "region/members"},
-	"region/peer/peertest":   {"crdt", "processor/job", "proto", "region/group", "region/limit", "region/peer", "region/replica", "region/registry", "region/shard"},
+	"region/peer/peertest":   {"crdt", "processor/job", "proto", "region/group", "region/limit", "region/peer", "region/replica", "region/registry", "region/router", "region/shard"},
 	"region/metrics":         {"crdt", "failover/election", "keyspace", "region/owner", "region/peer", "region/replica", "region/router", "region/shard", "region/tables"},
 	"region/trace":           {"crdt", "internal/redial", "log", "processor"},
 	"region/upkeep":          {"crdt", "crdt/table", "region/peer", "region/registry", "region/shard", "region/tables"},
