@@ -48,7 +48,7 @@ func newPeers(env *Env, check time.Duration, queue *limit.Limit, prove peer.Prov
 		id.Members = append(id.Members, peer.Member{Region: crdt.RegionID(r.Name), Number: r.Member, Addresses: r.GRPC, Witness: r.Witness})
 	}
 	p := &peers{env: env, check: check, id: id, links: peer.NewLinks().Secure(env.Guard.DialOptions), logger: env.Logger.Named("peer"),
-		prove: prove, began: time.Now()}
+		prove: peer.InTurns(prove), began: time.Now()}
 	p.directory = peer.NewDirectory(id)
 	p.shards = make([]atomic.Pointer[peer.Shard], c.Shards)
 	p.server = peer.NewServer(id, func(n uint32) (*peer.Shard, group.Member) {
@@ -137,7 +137,7 @@ func (p *peers) lag(id keyspace.ShardID) []*watershedv1.PeerLag {
 		}
 		out = append(out, &watershedv1.PeerLag{
 			Region: string(v.Region), Reachable: !slices.Contains(unreachable, v.Region), SilentMs: time.Since(v.Heard).Milliseconds(),
-			RecordsBehind: v.Behind, TablesBehind: v.Tables, LevelMs: level,
+			RecordsBehind: v.Behind, TablesBehind: v.Tables, LevelMs: level, Unproved: v.Unproved,
 		})
 	}
 	return out

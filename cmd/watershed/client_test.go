@@ -36,8 +36,9 @@ func TestOutputs(t *testing.T) {
 		"table-get-owned": "table get drivers owned", "table-scan": "table scan visits", "table-scan-none": "table scan other",
 		"source-show": "source show", "source-show-one": "source show eu-west/rides/0", "source-show-topic": "source show us-east/rides", "source-seal": "source seal us-east/rides/1", "source-seal-topic": "source seal us-east/rides", "source-seal-runs": "source seal us-east/rides/0 --from 3", "source-show-none": "source show us-east/other/0",
 		"owner-show": "owner show --shard 0", "owner-flip": "owner flip --to eu-west --shard 0", "owner-flip-done": "owner flip --to eu-west --shard 1",
-		"owner-force": "owner force --to ap-south --shard 1 --yes",
-		"table-drop":  "table drop drivers", "table-drop-none": "table drop other",
+		"owner-force":   "owner force --to ap-south --shard 1 --yes",
+		"region-resync": "region resync us-east", "region-resync-none": "region resync eu-west",
+		"table-drop": "table drop drivers", "table-drop-none": "table drop other",
 	}
 	for name, command := range commands {
 		t.Run(name, func(t *testing.T) {

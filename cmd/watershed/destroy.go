@@ -21,6 +21,7 @@ var destroying = map[string]string{
 	"savepoint delete":  "deletes savepoint %s",
 	"node remove":       "removes node %s from its region",
 	"region remove":     "removes region %s for good",
+	"region resync":     "replaces what region %s holds by the other regions' state, without proof",
 	"source seal":       "seals source %s in every region",
 	"conflicts discard": "discards the acknowledged write %s",
 }

@@ -279,3 +279,10 @@ func (n *fakeNode) SealSource(_ context.Context, in *watershedv1.SealSourceReque
 	return &watershedv1.SealSourceResponse{Missing: []string{"ap-south"},
 		Sources: []*watershedv1.SealedSource{{Source: in.GetSource(), End: 4, Incarnation: 1, Whole: 4}}}, nil
 }
+
+func (n *fakeNode) ResyncRegion(_ context.Context, in *watershedv1.ResyncRegionRequest) (*watershedv1.ResyncRegionResponse, error) {
+	if in.GetRegion() == "us-east" {
+		return &watershedv1.ResyncRegionResponse{Shards: []uint32{0, 1}}, nil
+	}
+	return &watershedv1.ResyncRegionResponse{}, nil
+}

@@ -17,10 +17,10 @@ import (
 func newRegion() *cobra.Command {
 	return group(&cobra.Command{
 		Use:   "region",
-		Short: "Found, list, add and remove regions",
+		Short: "Found, list, add, remove and resync regions",
 		Example: "  watershed region list --endpoint 127.0.0.1:7001\n" +
 			"  watershed region remove eu-west --endpoint 127.0.0.1:7001",
-	}, newRegionFound(), newRegionList(), newRegionAdd(), newRegionCheck(), newRegionRemove())
+	}, newRegionFound(), newRegionList(), newRegionAdd(), newRegionCheck(), newRegionRemove(), newRegionResync())
 }
 
 // membershipJSON is a region in the output of `region list`.

@@ -90,7 +90,8 @@ type lagJSON struct {
 	Region    string `json:"region"`
 	Reachable bool   `json:"reachable"`
 	Silent    int64  `json:"silent_ms"`
-	Behind    *int64 `json:"records_behind"` // null if unknown
+	Behind    *int64 `json:"records_behind"`     // null if unknown
+	Unproved  string `json:"unproved,omitempty"` // why the region's state is not taken
 }
 
 func newTopologyJSON(t *watershedv1.TopologyResponse) topologyJSON {
@@ -108,7 +109,7 @@ func newTopologyJSON(t *watershedv1.TopologyResponse) topologyJSON {
 		for _, s := range r.GetShards() {
 			shard := shardJSON{s.GetShard(), s.GetLeader(), s.GetTerm(), s.GetAppliedIndex(), s.GetOwner(), s.GetEpoch(), []lagJSON{}, s.GetVoters()}
 			for _, l := range s.GetLag() {
-				shard.Lag = append(shard.Lag, lagJSON{l.GetRegion(), l.GetReachable(), l.GetSilentMs(), known(l.GetRecordsBehind())})
+				shard.Lag = append(shard.Lag, lagJSON{l.GetRegion(), l.GetReachable(), l.GetSilentMs(), known(l.GetRecordsBehind()), l.GetUnproved()})
 			}
 			region.Shards = append(region.Shards, shard)
 		}
@@ -159,7 +160,15 @@ func topologyTables(w io.Writer, t *watershedv1.TopologyResponse) error {
 		return err
 	}
 	fmt.Fprintln(w)
-	return shards.Flush()
+	if err := shards.Flush(); err != nil {
+		return err
+	}
+	for _, r := range t.GetRegions() {
+		if why := unproved(r); why != "" {
+			fmt.Fprintf(w, "\nregion %s: %s\n", output.Printable(r.GetName()), why)
+		}
+	}
+	return nil
 }
 
 // lags says how far a shard is behind each other region.

@@ -3,6 +3,7 @@ package worker
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -127,5 +128,11 @@ func TestWhatALogLeadsTo(t *testing.T) {
 		if err != nil || got != want {
 			t.Errorf("to %v: %v, %v", to, got, err)
 		}
+	}
+	defer func(d time.Duration) { silentLog = d }(silentLog)
+	silentLog = 100 * time.Millisecond
+	_, err := Leads(t.Context(), Cluster{b.client}, s.ID, end, crdt.Mark{Offset: 51}, hclog.NewNullLogger())
+	if err == nil || !strings.Contains(err.Error(), "has yielded no record") {
+		t.Errorf("beyond the log's end: %v", err)
 	}
 }

@@ -1,8 +1,11 @@
 package worker
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -12,8 +15,11 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
+// silentLog is how long a log that is read for a proof may yield no record. Tests shorten it.
+var silentLog = 30 * time.Second
+
 // Leads reads a source's log from one mark and reports whether it meets a later one: whether a region at that mark has read
-// the same records. If the log does not reach that far yet, Leads waits until ctx ends.
+// the same records. It fails if the log does not reach that far, and gets no further for a while.
 func Leads(ctx context.Context, from Log, s crdt.Source, start, to crdt.Mark, logger hclog.Logger) (bool, error) {
 	at := start
 	var h crdt.Hasher
@@ -73,6 +79,7 @@ func LeadsAsking(ctx context.Context, from Log, j *job.Job, functions processor.
 			}
 			next += len(b.Records)
 		}
+		feed.Flush(0) // only the point matters, and the cells of hours of a log would not fit in memory
 		p, _ := feed.Point(s)
 		at = p.Mark()
 		return beyond || at.Offset >= to.Offset, nil
@@ -87,8 +94,12 @@ func follow(ctx context.Context, from Log, s crdt.Source, start crdt.Mark, logge
 		return err
 	}
 	defer r.Close()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	silence := time.AfterFunc(silentLog, func() { cancel(fmt.Errorf("the log of %v has yielded no record for %v", s, silentLog)) })
+	defer silence.Stop()
 	if err := r.Assign(ctx, log.Position{Partition: partition(s), Offset: start.Offset})[0]; err != nil {
-		return err
+		return cmp.Or(context.Cause(ctx), err)
 	}
 	for enough, err := take(nil); !enough; {
 		if err != nil {
@@ -96,14 +107,19 @@ func follow(ctx context.Context, from Log, s crdt.Source, start crdt.Mark, logge
 		}
 		batches, polled := r.Poll(ctx, pollLimit)
 		if polled != nil {
-			return polled
+			return cmp.Or(context.Cause(ctx), polled)
 		}
 		for i := range batches {
 			if err := batches[i].Err; err != nil {
 				return err
 			}
 		}
+		if !slices.ContainsFunc(batches, func(b log.Batch) bool { return len(b.Records) > 0 }) {
+			continue
+		}
+		silence.Stop() // a function may take long
 		enough, err = take(batches)
+		silence.Reset(silentLog)
 	}
 	return nil
 }

@@ -27,9 +27,11 @@ const (
 	pipePace, firstPipePoll = time.Second, 16
 	// cursorEvery is how often a cursor is committed that has moved over records without rows.
 	cursorEvery = time.Second
-	// renewEvery is how often a cursor is committed that has not moved. Kafka forgets it after offsets.retention.minutes, by default 7 days.
-	renewEvery = time.Hour
 )
+
+// renewEvery is how often a cursor is committed that has not moved. Kafka forgets it after offsets.retention.minutes, by default 7 days.
+// Tests shorten it.
+var renewEvery = time.Hour
 
 var errUnanswered = errors.New("its function has not answered")
 

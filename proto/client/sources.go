@@ -41,3 +41,11 @@ func (c *Client) Sources(ctx context.Context) ([]*watershedv1.RegionSources, err
 func (c *Client) SealSource(ctx context.Context, in *watershedv1.SealSourceRequest) (*watershedv1.SealSourceResponse, error) {
 	return ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.SealSource, in)
 }
+
+// ResyncRegion lets a region that is behind take the other regions' states without proof of a common history. It returns the
+// shards that waited for such a proof, before they have taken the states. It is safe to repeat.
+func (c *Client) ResyncRegion(ctx context.Context, region string) (shards []uint32, err error) {
+	out, err := ask(ctx, c, whole, watershedv1.NewClusterServiceClient, watershedv1.ClusterServiceClient.ResyncRegion,
+		&watershedv1.ResyncRegionRequest{Region: region})
+	return out.GetShards(), err
+}

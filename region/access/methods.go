@@ -96,6 +96,7 @@ var Methods = map[string]Row{
 	cluster + "Flip":            {Least: secure.Operator, From: members},
 	cluster + "Force":           {Least: secure.Operator, From: members},
 	cluster + "RemoveRegion":    {Least: secure.Operator, From: members},
+	cluster + "ResyncRegion":    {Least: secure.Operator, From: Holder},
 	cluster + "DiscardConflict": {Least: secure.Operator, From: members},
 	cluster + "ReplayConflict":  {Least: secure.Operator, From: Holder | Removed},
 

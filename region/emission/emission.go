@@ -92,8 +92,9 @@ type Emission struct {
 	holds   chan *hold
 	ended   chan struct{} // signalled when a runner has ended
 	reasons reasons
-	runners sync.Map // by name, for Due
-	back    int      // rows that one command has taken back: maxBack, less in tests
+	runners sync.Map      // by name, for Due
+	back    int           // rows that one command has taken back: maxBack, less in tests
+	renew   time.Duration // renewEvery, less in tests
 }
 
 // New returns the emission of a shard.
@@ -109,7 +110,7 @@ func New(c Config) *Emission {
 	if c.Others == nil {
 		c.Others = nobody{}
 	}
-	return &Emission{c: c, holds: make(chan *hold), ended: make(chan struct{}, 1), reasons: reasons{tell: c.Tell}, back: maxBack}
+	return &Emission{c: c, holds: make(chan *hold), ended: make(chan struct{}, 1), reasons: reasons{tell: c.Tell}, back: maxBack, renew: renewEvery}
 }
 
 // Run emits while this node leads the shard: until ctx ends. Each outlet has a goroutine of its own, so that a slow

@@ -121,10 +121,10 @@ func (r *runner) run(ctx context.Context) {
 		}
 		if r.there.over(g) {
 			r.there, r.cursor.Behind = nil, false
-			r.committed = r.committed.Add(-renewEvery) // so that the sink is told
+			r.committed = r.committed.Add(-r.e.renew) // so that the sink is told
 		}
 		plan, open := next(g)
-		look := lookEvery
+		look := min(lookEvery, r.e.renew)
 		if plan != nil {
 			if left := time.Until(r.planned.Add(r.pace(g, plan))); left > 0 {
 				plan, look = nil, min(look, left)
@@ -228,7 +228,7 @@ func (r *runner) wide(g *shard.Generation) bool {
 }
 
 // old says that the sink's cursor is to be written again.
-func (r *runner) old() bool { return !r.committed.IsZero() && time.Since(r.committed) >= renewEvery }
+func (r *runner) old() bool { return !r.committed.IsZero() && time.Since(r.committed) >= r.e.renew }
 
 // idle waits for a change.
 func (r *runner) idle(ctx context.Context, changed <-chan struct{}, most time.Duration) bool {
@@ -367,7 +367,7 @@ func (r *runner) begin(ctx context.Context) error {
 		r.stored = c
 	}
 	if r.cursor = c; r.committed.IsZero() { // nobody says how old it is
-		r.committed = time.Now().Add(time.Hour - renewEvery)
+		r.committed = time.Now().Add(min(time.Hour-r.e.renew, 0))
 	}
 	return nil
 }

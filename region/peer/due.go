@@ -45,8 +45,10 @@ func (p *puller) due(list []stall.Sight, st *shard.State, now time.Time) []stall
 				continue
 			}
 			_, chunks, _ := g.Staged(src.Region)
-			s := stall.Sight{Part: stall.Part{Work: work, Source: src}, Done: here.Offset, Due: there.Offset, Steps: int64(chunks), Queue: region,
-				Cause: failed[originKey{g.ID, src.Region}]}
+			s := stall.Sight{Part: stall.Part{Work: work, Source: src}, Done: here.Offset, Due: there.Offset, Steps: int64(chunks), Queue: region}
+			if err := failed[originKey{g.ID, src.Region}]; err != nil {
+				s.Cause = "its state was not taken: " + err.Error()
+			}
 			if p.isStopped(g.ID, src) {
 				s.Cause = "the two regions hold different histories of it"
 			} else if silent && s.Cause == "" {
@@ -79,9 +81,9 @@ func dueTables(list []stall.Sight, t *tables.State, tips table.Tips, region stri
 func (p *puller) noteJoin(key originKey, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	gone := func(key originKey, _ string) bool { return p.replica.State().Generation(key.generation) == nil }
+	gone := func(key originKey, _ error) bool { return p.replica.State().Generation(key.generation) == nil }
 	if delete(p.in.failed, key); err != nil {
 		maps.DeleteFunc(p.in.failed, gone)
-		p.in.failed[key] = "its state was not taken: " + err.Error()
+		p.in.failed[key] = err
 	}
 }

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,7 +38,12 @@ func (j *joining) check(have crdt.Frontier) (err error) {
 		if err != nil {
 			return fmt.Errorf("%w: an unconfirmed source can't be decoded", ErrProtocol)
 		}
-		return fmt.Errorf("%w: %v at offset %d (%d sources)", errUnconfirmed, src, have[src].Offset, n)
+		why := errProving
+		if !j.head.Proving {
+			why = fmt.Errorf("%.400s; if the log can't prove it any more, run: watershed region resync %s",
+				cmp.Or(j.head.Why, "its build reads no log beyond its marks: upgrade it first"), j.shard.o.Self)
+		}
+		return fmt.Errorf("%w: %v at offset %d (%d sources): %w", errUnconfirmed, src, have[src].Offset, n, why)
 	}
 	for src := range j.to {
 		if src.Region != j.key.origin {

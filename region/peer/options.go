@@ -69,7 +69,7 @@ type Options struct {
 	Stopped func(ctx context.Context, s *shard.SourceStopped)
 	// Prove reports whether a source's log, or the region's copy of it, leads from one mark of a generation to a later one.
 	// Before one region's state replaces another's, it confirms points that this region never passed. By default it
-	// confirms nothing.
+	// confirms nothing. It is called for many sources at once, see InTurns, and must end by itself if the log stays silent.
 	Prove  Prover
 	Timing Timing
 	// Vouched means that the shard reports to peers only while Vouch allows it, because its idle flags may date from before
@@ -95,7 +95,7 @@ type Timing struct {
 	FirstPause, LastPause time.Duration
 	// Patience is how long an origin that another peer should level is left behind before its state is taken: 1 s.
 	Patience time.Duration
-	// Again is how long after a state join that could not be made the next one is tried: 5 s.
+	// Again is how long after a state join that could not be made the next one is tried, and how long one waits for proofs: 5 s.
 	Again time.Duration
 	// JoinRest is how long a state join rests after a chunk at most, to leave the shard's log to others: 50 ms.
 	JoinRest time.Duration

@@ -2,87 +2,195 @@ package peer
 
 import (
 	"context"
+	"errors"
+	"maps"
 	"sync"
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/region/shard"
 )
 
 const (
-	// proveWithin bounds the reading of logs for one state join: from the mark before a point to the point is one batch.
+	// proveWithin is the longest that a request for a state waits for proofs. Those that take longer go on without it.
 	proveWithin = 5 * time.Second
-	// proveAtOnce is how many logs are read at a time.
-	proveAtOnce = 8
+	// proveAtOnce is how many logs a node reads at a time.
+	proveAtOnce = 16
+	// restFactor says how much longer than a failed proof took its next try is put off.
+	restFactor = 10
+	// longestProofRest bounds that time.
+	longestProofRest = time.Minute
 )
 
-// way is a stretch of log that must be verified to show that a receiver's point is on this shard's history.
-type way struct {
-	source   crdt.Source
-	known    bool // there is a mark that it begins at
-	from, to crdt.Mark
-}
-
-// unproved returns the sources whose ways no log confirms.
-func (s *Shard) unproved(ctx context.Context, id crdt.GenerationID, ways []way) (open []crdt.Source) {
-	if len(ways) == 0 {
+// InTurns returns a Prover that reads only a few logs at a time, for all shards of a node.
+func InTurns(prove Prover) Prover {
+	if prove == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, proveWithin)
-	defer cancel()
-	proved := make([]bool, len(ways))
 	turns := make(chan struct{}, proveAtOnce)
-	var proving sync.WaitGroup
-	for i, w := range ways {
-		if !w.known || s.o.Prove == nil {
-			continue
+	return func(ctx context.Context, id crdt.GenerationID, source crdt.Source, from, to crdt.Mark) (bool, error) {
+		select {
+		case turns <- struct{}{}:
+		case <-ctx.Done():
+			return false, ctx.Err()
 		}
-		proving.Go(func() {
-			turns <- struct{}{}
-			defer func() { <-turns }()
-			var err error
-			if proved[i], err = s.o.Prove(ctx, id, w.source, w.from, w.to); err != nil {
-				s.logger.Warn("a region's point can't be looked for in the log", "source", w.source, "offset", w.to.Offset, "error", err)
-			}
-		})
+		defer func() { <-turns }()
+		return prove(ctx, id, source, from, to)
 	}
-	proving.Wait()
-	for i, w := range ways {
-		if !proved[i] {
-			open = append(open, w.source)
-		}
-	}
-	return open
 }
 
-// Ahead lists the sources of a generation in which another region is ahead of this shard. If a region that may be up has
-// not reported yet, all sources count, unless settled says that it would have reported.
-func (s *Shard) Ahead(id crdt.GenerationID, settled bool) (list []crdt.Source) {
-	g := s.o.Replica.State().Generation(id)
-	if g == nil {
-		return nil
+// claim says that a region's point lies on this shard's history. Only the log can confirm it.
+type claim struct {
+	source crdt.Source
+	mark   crdt.Mark
+	copy   uint32 // of the origin, once a log is sealed: an Install may then bring another history
+}
+
+// way is a claim, and this shard's marks near it.
+type way struct {
+	claim
+	shard.Near
+}
+
+var (
+	errProving      = errors.New("the log is being read")
+	errOtherHistory = errors.New("the log shows that the histories differ")
+	errNoProver     = errors.New("no log can be read")
+)
+
+// follow reads the log between the claimed mark and one of this shard's. It returns nil if one leads to the other.
+func (w *way) follow(ctx context.Context, prove Prover, id crdt.GenerationID) error {
+	if prove == nil {
+		return errNoProver
 	}
-	seen := map[crdt.Source]bool{}
-	add := func(src crdt.Source) {
-		if !seen[src] {
-			seen[src] = true
-			list = append(list, src)
+	same, err := false, errNoProver
+	if w.Before != nil { // less than one batch
+		same, err = prove(ctx, id, w.source, *w.Before, w.mark)
+	}
+	if err != nil && w.After != nil && !mutant.On("proof-needs-an-earlier-mark") { // of any length, but the log's newer part
+		same, err = prove(ctx, id, w.source, w.mark, *w.After)
+	}
+	if err == nil && !same {
+		return errOtherHistory
+	}
+	return err
+}
+
+// proof is the reading of a log for a claim.
+type proof struct {
+	claim
+	cancel context.CancelFunc
+	done   chan struct{} // closed when the current try has ended
+	// By proofs.mu:
+	err   error     // nil if the claim is confirmed; errProving until the first try has ended
+	again time.Time // not before
+}
+
+type proofOf struct {
+	asker      crdt.RegionID
+	generation crdt.GenerationID
+	source     crdt.Source
+}
+
+// proofs remembers one proof for each other region and source, during a leadership. A proof outlasts the request that began
+// it, since hours of a log, or the logs of hundreds of sources, take longer to read than a request may wait.
+type proofs struct {
+	prove   Prover
+	running sync.WaitGroup
+
+	mu  sync.Mutex
+	ctx context.Context // of the leadership; nil outside of one
+	of  map[proofOf]*proof
+}
+
+// run allows proofs until ctx ends.
+func (p *proofs) run(ctx context.Context) {
+	p.mu.Lock()
+	p.ctx, p.of = ctx, map[proofOf]*proof{}
+	p.mu.Unlock()
+	<-ctx.Done()
+	p.mu.Lock()
+	p.ctx, p.of = nil, nil
+	p.mu.Unlock()
+	p.running.Wait()
+}
+
+// begin returns the proofs of ways, and a channel for each that is closed when its current try has ended. It starts those
+// that are new, or have failed a while ago.
+func (p *proofs) begin(st *shard.State, asker crdt.RegionID, id crdt.GenerationID, ways []way) (list []*proof, done []chan struct{}) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	maps.DeleteFunc(p.of, func(key proofOf, x *proof) bool {
+		if st.Generation(key.generation) != nil {
+			return false
 		}
-	}
-	for _, p := range s.Peers() {
+		x.cancel()
+		return true
+	})
+	for _, w := range ways {
+		key := proofOf{asker, id, w.source}
+		x := p.of[key]
 		switch {
-		case p.Connected:
-			if told := p.Told[id]; told != nil {
-				for src, point := range told.Frontier {
-					if own, ok := g.SourceState(src); ok && point.Offset > own.Point.Offset {
-						add(src)
-					}
-				}
+		case p.ctx == nil:
+			list = append(list, &proof{claim: w.claim, err: errProving})
+			continue
+		case x == nil || x.claim != w.claim || mutant.On("proofs-forgotten"):
+			if x != nil {
+				x.cancel()
 			}
-		case !settled:
-			for src := range g.Points() {
-				add(src)
-			}
+			x = &proof{claim: w.claim, err: errProving}
+			p.of[key] = x
+			p.try(x, id, w)
+		case x.err != nil && clock.Closed(x.done) && !time.Now().Before(x.again):
+			p.try(x, id, w)
+		}
+		list, done = append(list, x), append(done, x.done)
+	}
+	return list, done
+}
+
+// try starts reading the log for a proof. The caller holds the lock.
+func (p *proofs) try(x *proof, id crdt.GenerationID, w way) {
+	ctx, cancel := context.WithCancel(p.ctx)
+	done, began := make(chan struct{}), time.Now()
+	x.cancel, x.done = cancel, done
+	p.running.Go(func() {
+		defer close(done)
+		defer cancel()
+		err := w.follow(ctx, p.prove, id)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		x.err, x.again = err, time.Now().Add(min(restFactor*time.Since(began), longestProofRest))
+	})
+}
+
+// doubt is a source whose claim is not confirmed, and why.
+type doubt struct {
+	source crdt.Source
+	why    error
+}
+
+// doubts waits for the proofs of ways until ctx ends, and lists those that have not succeeded. Failed ones come before
+// those that are still on their first try.
+func (p *proofs) doubts(ctx context.Context, st *shard.State, asker crdt.RegionID, id crdt.GenerationID, ways []way) []doubt {
+	list, done := p.begin(st, asker, id, ways)
+	for _, c := range done {
+		if clock.Await(ctx, c) != nil {
+			break
 		}
 	}
-	return list
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var failed, open []doubt
+	for _, x := range list {
+		switch {
+		case errors.Is(x.err, errProving):
+			open = append(open, doubt{x.source, x.err})
+		case x.err != nil:
+			failed = append(failed, doubt{x.source, x.err})
+		}
+	}
+	return append(failed, open...)
 }

@@ -54,8 +54,8 @@ type puller struct {
 		connected bool
 		level     time.Time
 		stopped   map[crdt.GenerationID]map[crdt.Source]bool
-		ended     string               // why the last stream ended
-		failed    map[originKey]string // why the last state join did
+		ended     string              // why the last stream ended
+		failed    map[originKey]error // why the last state join did
 	}
 }
 
@@ -104,7 +104,7 @@ func (p *puller) begin(now time.Time) {
 	defer p.mu.Unlock()
 	p.in.book, p.in.heard, p.in.answered, p.in.connected = newBook(), now, now, false
 	p.in.stopped = map[crdt.GenerationID]map[crdt.Source]bool{}
-	p.in.ended, p.in.failed = "", map[originKey]string{}
+	p.in.ended, p.in.failed = "", map[originKey]error{}
 }
 
 // run keeps a stream to the peer's leader until ctx ends.
@@ -304,6 +304,7 @@ func (p *puller) view(st *shard.State) View {
 	for _, sources := range p.in.stopped {
 		v.Stopped = slices.AppendSeq(v.Stopped, maps.Keys(sources))
 	}
+	v.Unproved = p.unproved(st)
 	p.mu.Unlock()
 	slices.SortFunc(v.Stopped, crdt.CompareSources)
 	v.Entries, v.Bytes, v.Joined, v.Gaps = p.entries.Load(), p.bytes.Load(), p.joined.Load(), p.gaps.Load()

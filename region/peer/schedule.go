@@ -197,7 +197,7 @@ func (o *schedule) stored() ([]shard.PeerEntry, uint64, error) {
 		return nil, 0, err
 	case !complete:
 		o.beyond = true
-		return nil, snap.Index - min(snap.Index, shard.KeptPeerEntries), nil
+		return nil, snap.Index - min(snap.Index, o.replica.Config().PeerReach()), nil
 	case len(list) == maxScan:
 		return list, list[maxScan-1].Index, nil
 	}

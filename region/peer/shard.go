@@ -22,6 +22,7 @@ type Shard struct {
 	pullers []*puller
 	joining sync.Mutex // held by the state join in progress: one at a time
 	vouched vouched
+	proofs  proofs
 	reign   atomic.Pointer[reign]
 }
 
@@ -30,6 +31,7 @@ func New(o Options) *Shard {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	o.Timing = o.Timing.withDefaults()
 	s := &Shard{o: o, logger: o.Logger.With("shard", o.Replica.Config().Shard)}
+	s.proofs.prove = o.Prove
 	s.teller = &teller{replica: o.Replica, every: o.Timing.Summaries}
 	self, _ := o.member(o.Self)
 	for _, m := range o.Members {
@@ -50,11 +52,11 @@ func (s *Shard) Run(ctx context.Context) {
 	s.reign.Store(s.newReign(now))
 	defer s.reign.Store(nil)
 	var running sync.WaitGroup
+	running.Go(func() { s.proofs.run(ctx) })
 	for _, p := range s.pullers {
 		running.Go(func() { p.run(ctx) })
 	}
 	running.Wait()
-	<-ctx.Done()
 }
 
 // Joining reports whether a state join is in progress: a copy that is open while none is was abandoned.
@@ -101,6 +103,8 @@ type View struct {
 	// Refusals counts state joins that were refused because the local points could not be confirmed to be on the peer's
 	// history. An operator should investigate.
 	Refusals uint64
+	// Unproved says why a state of the peer is not taken, while the peer has not confirmed the local points; otherwise "".
+	Unproved string
 	// Early counts operations on tables that wait, since their stamps lie too far ahead of this region's clock: one of the
 	// two regions has a wrong clock.
 	Early uint64

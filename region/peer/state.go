@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -34,10 +35,10 @@ func (s *Server) State(req *peerv1.StateRequest, stream grpc.ServerStreamingServ
 	if err != nil || len(req.Generation) != len(crdt.GenerationID{}) {
 		return s.refused.note("protocol", fmt.Sprintf("region %s asks for a state with a malformed request", req.Hello.Region))
 	}
-	return router.Status(s.state(sh, crdt.GenerationID(req.Generation), crdt.RegionID(req.Group), have, stream), s.address)
+	return router.Status(s.state(sh, crdt.RegionID(req.Hello.Region), crdt.GenerationID(req.Generation), crdt.RegionID(req.Group), have, stream), s.address)
 }
 
-func (s *Server) state(sh *Shard, id crdt.GenerationID, region crdt.RegionID, have crdt.Frontier,
+func (s *Server) state(sh *Shard, asker crdt.RegionID, id crdt.GenerationID, region crdt.RegionID, have crdt.Frontier,
 	stream grpc.ServerStreamingServer[peerv1.StateChunk]) (err error) {
 	snap, err := sh.o.Replica.Snapshot()
 	if err != nil {
@@ -52,8 +53,12 @@ func (s *Server) state(sh *Shard, id crdt.GenerationID, region crdt.RegionID, ha
 	if err != nil {
 		return err
 	}
-	for _, src := range sh.unproved(stream.Context(), id, open) {
-		head.Unconfirmed = append(head.Unconfirmed, crdt.AppendSource(nil, src))
+	waiting, cancel := context.WithTimeout(stream.Context(), min(sh.o.Timing.Again, proveWithin))
+	defer cancel()
+	for i, d := range sh.proofs.doubts(waiting, snap.State, asker, id, open) {
+		if head.Unconfirmed = append(head.Unconfirmed, crdt.AppendSource(nil, d.source)); i == 0 {
+			head.Why, head.Proving = strings.ToValidUTF8(d.why.Error(), "?"), errors.Is(d.why, errProving)
+		}
 	}
 	if err := stream.Send(&peerv1.StateChunk{Head: head}); err != nil {
 		return err
@@ -79,13 +84,18 @@ func stateHead(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID, 
 		case p.Mark() == own.Mark():
 			continue
 		}
-		before, known, err := snap.Before(g, src, p.Offset)
+		near, err := snap.Near(g, src, p.Offset)
 		if err != nil {
 			return nil, nil, err
 		}
-		if before != p.Mark() && !snap.Seals().Stands(src) && !mutant.On("join-unconfirmed") {
-			open = append(open, way{src, known, before, p.Mark()})
+		if near.Before != nil && *near.Before == p.Mark() || snap.Seals().Stands(src) || mutant.On("join-unconfirmed") {
+			continue
 		}
+		w := way{claim{source: src, mark: p.Mark()}, near}
+		if snap.Seals().Any() {
+			w.copy = g.Copy(region)
+		}
+		open = append(open, w)
 	}
 	return head, open, nil
 }
@@ -93,15 +103,20 @@ func stateHead(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID, 
 var errUnconfirmed = errors.New("the peer can't tell whether this shard's points lie on its history")
 
 // join fetches a peer's state of an origin, stages it through the shard's own log, and switches to it. It returns
-// errUnconfirmed if that might replace one history with another. have holds the shard's points that matter.
-func (p *puller) join(ctx context.Context, conn *link, key originKey, have crdt.Frontier) (err error) {
+// errUnconfirmed if that might replace one history with another. have holds the shard's points that matter. If
+// unproved is set, the peer is not asked to confirm them.
+func (p *puller) join(ctx context.Context, conn *link, key originKey, have crdt.Frontier, unproved bool) (err error) {
 	p.shard.joining.Lock()
 	defer p.shard.joining.Unlock()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	claimed := have
+	if unproved {
+		claimed = nil
+	}
 	stream, err := peerv1.NewPeerServiceClient(conn).State(ctx, &peerv1.StateRequest{
 		Hello: p.shard.o.Hello(p.replica.Config().Shard), Generation: key.generation[:], Group: string(key.origin),
-		Have: crdt.AppendFrontier(nil, have),
+		Have: crdt.AppendFrontier(nil, claimed),
 	})
 	if err != nil {
 		return fmt.Errorf("ask for state: %w", err)

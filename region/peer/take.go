@@ -342,6 +342,7 @@ func (s *session) level(ctx context.Context, g *shard.Generation, told *Summary,
 	late.again = now.Add(s.timing.Again)
 	stop := s.keepSaying(ctx)
 	have := crdt.Frontier{}
+	unproved := waived(s.replica.State(), g.ID, at)
 	if s.replica.State().Seals().Outranks(told.of(key.origin), at) { // nothing here counts
 		s.logger.Warn("an origin's state is replaced by one that has more of a sealed log", "generation", fmt.Sprintf("%x", key.generation),
 			"origin", key.origin, "was", at, "is", told.of(key.origin))
@@ -352,19 +353,24 @@ func (s *session) level(ctx context.Context, g *shard.Generation, told *Summary,
 			}
 		}
 	}
-	err := s.join(ctx, s.conn, key, have)
+	err := s.join(ctx, s.conn, key, have, unproved)
 	stop()
 	s.noteJoin(key, err)
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
+	case errors.Is(err, errProving):
+		s.logger.Info("an origin is behind until the peer has read the log", "job", g.Name, "origin", key.origin, "reason", err)
 	case errors.Is(err, errUnconfirmed):
 		s.refusals.Add(1)
-		s.logger.Error("an origin is behind and is not catching up", "generation", fmt.Sprintf("%x", key.generation), "origin", key.origin, "error", err)
+		s.logger.Error("an origin is behind and is not catching up", "job", g.Name, "generation", fmt.Sprintf("%x", key.generation),
+			"origin", key.origin, "error", err)
 	case err != nil:
 		s.logger.Warn("an origin's state was not taken", "generation", fmt.Sprintf("%x", key.generation), "origin", key.origin, "error", err)
 	default:
-		delete(s.behind, key)
+		if delete(s.behind, key); unproved {
+			s.logger.Warn("took an origin's state without proof, as an operator has allowed", "job", g.Name, "origin", key.origin)
+		}
 	}
 	return nil
 }

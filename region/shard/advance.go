@@ -159,8 +159,7 @@ func (a *applier) move(g *Generation, s crdt.Source, to crdt.Point) {
 		return
 	}
 	if st.Point.Mark() != to.Mark() || st.Kept == 0 {
-		a.keep(g, s, st.Kept, to.Mark())
-		st.Kept++
+		a.keep(g, &st, to.Mark())
 	}
 	st.Point, st.Idle = to, false
 	origin.put(st)

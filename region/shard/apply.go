@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -34,6 +35,8 @@ type Config struct {
 	// Witnesses are the other regions that are witnesses. The registry records their removal; otherwise the shard ignores
 	// them.
 	Witnesses []crdt.RegionID
+	// Marks and PeerEntries replace KeptMarks and KeptPeerEntries in tests.
+	Marks, PeerEntries uint64
 }
 
 // Check fails if the configuration contradicts itself.
@@ -194,8 +197,11 @@ const (
 // KeptPeerEntries is how many indexes back the peer entries reach. A peer that is further behind takes the state instead.
 const KeptPeerEntries = 1 << 20
 
-// peerEntryStride is how many indexes apart old peer entries are cleared.
-const peerEntryStride = 1 << 12
+// PeerReach returns how many indexes back the peer entries reach.
+func (c *Config) PeerReach() uint64 { return cmp.Or(c.PeerEntries, KeptPeerEntries) }
+
+// peerEntryClears is how often old peer entries are cleared within that many indexes.
+const peerEntryClears = 1 << 8
 
 // forPeers marks this command as one that other regions want.
 func (a *applier) forPeers(k PeerEntryKind) {
@@ -225,20 +231,12 @@ func (a *applier) finish() {
 	if a.headChanged {
 		a.Set(reachKey(), registry.AppendRegions([]byte{registry.RecordVersion}, a.st.Unreachable))
 	}
-	if a.index%peerEntryStride == 0 && a.index > KeptPeerEntries {
-		a.Clear(keyspace.PeerEntryKey(0), keyspace.PeerEntryKey(a.index-KeptPeerEntries))
+	if reach := a.cfg.PeerReach(); a.index%max(reach/peerEntryClears, 1) == 0 && a.index > reach {
+		a.Clear(keyspace.PeerEntryKey(0), keyspace.PeerEntryKey(a.index-reach))
 	}
 }
 
 // moved writes a source's record.
 func (a *applier) moved(g *Generation, st SourceState) {
 	a.Set(sourceKey(g.ID, st.Source), st.append(make([]byte, 0, 160)))
-}
-
-// keep writes a mark among the last KeptMarks of its source.
-func (a *applier) keep(g *Generation, s crdt.Source, n uint64, m crdt.Mark) {
-	a.Set(keptKey(g.ID, s, n), registry.AppendMark(nil, m))
-	if n >= KeptMarks {
-		a.Set(keptKey(g.ID, s, n-KeptMarks), nil)
-	}
 }

@@ -77,6 +77,7 @@ const (
 	KindOutlet
 	KindEnterVerdict
 	KindTellVerdicts
+	KindPinMarks
 	kindEnd // one above the greatest
 )
 

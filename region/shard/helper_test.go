@@ -262,6 +262,6 @@ func newCheck(m *Machine) *Check {
 
 // stood reports whether a shard has stood at a mark of a source, as far back as marks are kept.
 func stood(s *Snapshot, g *Generation, sm SourceMark) (bool, error) {
-	m, ok, err := s.Before(g, sm.Source, sm.Mark.Offset)
-	return ok && m == sm.Mark, err
+	near, err := s.Near(g, sm.Source, sm.Mark.Offset)
+	return near.Before != nil && *near.Before == sm.Mark, err
 }

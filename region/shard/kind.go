@@ -112,6 +112,7 @@ var rules = [Kinds]rule{
 	KindOutlet:           ruleFor(5, "outlet", func(a *applier, c *outbox.For) { a.onOutlet(c.Outlet, c.Command) }),
 	KindEnterVerdict:     ruleFor(verdict.Format, "enter_verdict", (*applier).enterVerdict),
 	KindTellVerdicts:     ruleFor(verdict.Format, "tell_verdicts", (*applier).tellVerdicts),
+	KindPinMarks:         ruleFor(PinFormat, "pin_marks", (*applier).pinMarks),
 }
 
 // kinds has the kind of each type of command.

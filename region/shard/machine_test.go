@@ -260,17 +260,6 @@ func TestMarksAreBounded(t *testing.T) {
 	}
 }
 
-// TestKeptMarksAreBounded: the mark that falls out of the last KeptMarks goes in the same command.
-func TestKeptMarksAreBounded(t *testing.T) {
-	a := &applier{}
-	g, s := &Generation{ID: registry.GenerationOf(1, 1)}, sourceOf("a", 0)
-	a.keep(g, s, KeptMarks-1, crdt.Mark{})
-	a.keep(g, s, KeptMarks, crdt.Mark{})
-	if n := len(a.Sets); n != 3 || a.Sets[2].Value != nil || string(a.Sets[2].Key) != string(keptKey(g.ID, s, 0)) {
-		t.Fatalf("writes %q", a.Sets)
-	}
-}
-
 func TestValidate(t *testing.T) {
 	cfg := Config{Self: "a", Regions: []crdt.RegionID{"a", "b"}, Shards: 4, Owner: true}
 	key := ""

@@ -48,10 +48,6 @@ const (
 	nameStopped    = 't'
 )
 
-// KeptMarks is how many of a source's past marks are kept. They prove that another region's lower point lies on the same
-// history.
-const KeptMarks = 1 << 16
-
 func name(kind byte, parts ...[]byte) []byte {
 	return keyspace.MetaKey(append([][]byte{{kind}}, parts...)...)
 }
@@ -150,8 +146,11 @@ func (st SourceState) append(b []byte) []byte {
 	if st.First != nil {
 		b = registry.AppendPoint(b, *st.First)
 	}
-	if b = appendUvarint(wire.AppendBool(b, st.Idle), st.Kept); st.Expired > 0 {
+	if b = appendUvarint(wire.AppendBool(b, st.Idle), st.Kept); st.Expired > 0 || len(st.Pins) > 0 {
 		b = appendUvarint(b, st.Expired)
+	}
+	if len(st.Pins) > 0 {
+		b = wire.AppendList(b, st.Pins, Pin.append)
 	}
 	return b
 }
@@ -165,5 +164,8 @@ func (st *SourceState) read(r *registry.Reader) {
 	}
 	if st.Idle, st.Kept = r.Bool(), r.Uvarint(); r.Err == nil && len(r.B) > 0 {
 		st.Expired = r.Uvarint()
+	}
+	if r.Err == nil && len(r.B) > 0 {
+		st.Pins = readPins(r)
 	}
 }

@@ -3,7 +3,6 @@ package shard
 import (
 	"errors"
 	"fmt"
-	"sort"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
@@ -56,38 +55,6 @@ func (s *Snapshot) DirtyRows(g *Generation, limit int) ([]outbox.DirtyRow, error
 	return g.Outbox.DirtyRows(s.view, g.ID, limit)
 }
 
-// Before returns the greatest mark at or below an offset that the shard has passed in a source. ok is false if no mark is
-// kept that far back, or the shard has not reached the offset. Before an origin is replaced, this confirms that the lower
-// points are on the same history.
-func (s *Snapshot) Before(g *Generation, source crdt.Source, offset int64) (m crdt.Mark, ok bool, err error) {
-	st, ok := g.SourceState(source)
-	if !ok || offset > st.Point.Offset {
-		return m, false, nil
-	}
-	first := st.Kept - min(st.Kept, KeptMarks)
-	at := func(n uint64) (m crdt.Mark) {
-		if err != nil {
-			return m
-		}
-		value, found, e := s.view.Get(keptKey(g.ID, source, n))
-		if err = e; err == nil && !found {
-			err = fmt.Errorf("%w: mark %d of %v is missing", registry.ErrState, n, source)
-		}
-		if err == nil {
-			r := readerOf(value)
-			m = r.Mark()
-			err = r.Done()
-		}
-		return m
-	}
-	above := sort.Search(int(st.Kept-first), func(i int) bool { return at(first+uint64(i)).Offset > offset })
-	if err != nil || above == 0 {
-		return m, false, err
-	}
-	m = at(first + uint64(above) - 1)
-	return m, err == nil, err
-}
-
 // PeerEntry names a command that other regions want, by its index in the shard's log.
 type PeerEntry struct {
 	Index uint64
@@ -116,7 +83,7 @@ func readPeerEntry(index uint64, value []byte) (PeerEntry, error) {
 // PeerEntriesAfter lists, in order, at most limit of the commands above an index that other regions want. Complete is false
 // if entries that far back are gone: then the origin's state has to be taken.
 func (s *Snapshot) PeerEntriesAfter(index uint64, limit int) (list []PeerEntry, complete bool, err error) {
-	if s.Index > KeptPeerEntries && index < s.Index-KeptPeerEntries {
+	if reach := s.cfg.PeerReach(); s.Index > reach && index < s.Index-reach {
 		return nil, false, nil
 	}
 	err = s.view.Scan(keyspace.PeerEntryKey(index+1), keyspace.PeerEntryKey(s.Index+1), func(key, value []byte) bool {

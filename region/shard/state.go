@@ -78,9 +78,10 @@ type SourceState struct {
 	Point  crdt.Point
 	First  *crdt.Point // where it began; nil if the source came by a state join and nobody has said yet
 	Idle   bool        // flagged idle at Point
-	Kept   uint64      // how many marks of it were ever kept; the last KeptMarks of them are in the store
+	Kept   uint64      // how many marks of it were ever kept; the store has the latest and the pinned ones
 	// Expired counts the expired records that this region's workers have read of it, since ExpiryFormat.
 	Expired uint64
+	Pins    []Pin // by region, since PinFormat; replaced, never changed
 }
 
 // Unread reports whether the source is still at its first point.

@@ -50,6 +50,8 @@ const (
 	// steadyFor is how long a shard must have been led without a break for a new leader to trust the idle flags of its own
 	// region's sources: earlier leaders have by then cleared the stale ones.
 	steadyFor = 30 * time.Second
+	// pinRounds is how many rounds apart the pins are looked at.
+	pinRounds = 10
 )
 
 // Run maintains a shard until ctx ends. Call it while this node leads the shard.
@@ -62,6 +64,7 @@ func Run(ctx context.Context, o Options) {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	logger := o.Logger.With("shard", o.Replica.Config().Shard)
 	d := &Decider{UnreachableAfter: o.UnreachableAfter, CheckEvery: o.CheckEvery}
+	pins, pinned := &pinner{replica: o.Replica}, time.Time{}
 	away := o.Steady != nil && o.Steady() < steadyFor
 	last := time.Now().Round(0) // by the wall clock: the runtime's own one stands still while the machine sleeps
 	for pause := time.Duration(0); clock.Sleep(ctx, pause); pause = clock.Next(o.Every) {
@@ -76,6 +79,9 @@ func Run(ctx context.Context, o Options) {
 		if err == nil {
 			o.Peers.Vouch(now, o.UnreachableAfter)
 			err = once(ctx, o, d, logger)
+		}
+		if err == nil && time.Since(pinned) >= pinRounds*o.Every {
+			pinned, err = time.Now(), pin(ctx, o, pins)
 		}
 		if err != nil && ctx.Err() == nil {
 			logger.Debug("upkeep failed", "error", err)
@@ -98,6 +104,19 @@ func forget(ctx context.Context, o Options) error {
 		}
 	}
 	return nil
+}
+
+// pin brings the other regions' pins up to date.
+func pin(ctx context.Context, o Options, p *pinner) error {
+	ctx, cancel := context.WithTimeout(ctx, o.UnreachableAfter/2) // or Run would mistake the wait for a pause
+	defer cancel()
+	list, err := p.commands(o.Peers.Peers())
+	for _, c := range list {
+		if _, err := o.Replica.Propose(ctx, c); err != nil {
+			return err
+		}
+	}
+	return err
 }
 
 // once looks at the shard and proposes what is to be done.

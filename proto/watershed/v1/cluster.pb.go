@@ -982,6 +982,7 @@ type PeerLag struct {
 	RecordsBehind int64                  `protobuf:"varint,4,opt,name=records_behind,json=recordsBehind,proto3" json:"records_behind,omitempty"` // records the peer's shard has applied and this one has not; -1: unknown
 	TablesBehind  uint64                 `protobuf:"varint,5,opt,name=tables_behind,json=tablesBehind,proto3" json:"tables_behind,omitempty"`    // the same for entries of tables that every region writes
 	LevelMs       int64                  `protobuf:"varint,6,opt,name=level_ms,json=levelMs,proto3" json:"level_ms,omitempty"`                   // since this shard was last known to be caught up with the peer's; -1: never
+	Unproved      string                 `protobuf:"bytes,7,opt,name=unproved,proto3" json:"unproved,omitempty"`                                 // why the peer's state is not taken, while nothing proves that both have read the same records
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1058,6 +1059,101 @@ func (x *PeerLag) GetLevelMs() int64 {
 	return 0
 }
 
+func (x *PeerLag) GetUnproved() string {
+	if x != nil {
+		return x.Unproved
+	}
+	return ""
+}
+
+type ResyncRegionRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Region        string                 `protobuf:"bytes,1,opt,name=region,proto3" json:"region,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResyncRegionRequest) Reset() {
+	*x = ResyncRegionRequest{}
+	mi := &file_watershed_v1_cluster_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResyncRegionRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResyncRegionRequest) ProtoMessage() {}
+
+func (x *ResyncRegionRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_cluster_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResyncRegionRequest.ProtoReflect.Descriptor instead.
+func (*ResyncRegionRequest) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *ResyncRegionRequest) GetRegion() string {
+	if x != nil {
+		return x.Region
+	}
+	return ""
+}
+
+type ResyncRegionResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Shards        []uint32               `protobuf:"varint,1,rep,packed,name=shards,proto3" json:"shards,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResyncRegionResponse) Reset() {
+	*x = ResyncRegionResponse{}
+	mi := &file_watershed_v1_cluster_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResyncRegionResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResyncRegionResponse) ProtoMessage() {}
+
+func (x *ResyncRegionResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_watershed_v1_cluster_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResyncRegionResponse.ProtoReflect.Descriptor instead.
+func (*ResyncRegionResponse) Descriptor() ([]byte, []int) {
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *ResyncRegionResponse) GetShards() []uint32 {
+	if x != nil {
+		return x.Shards
+	}
+	return nil
+}
+
 type RebuildRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`             // the node whose replicas to rebuild; "": the answering node
@@ -1069,7 +1165,7 @@ type RebuildRequest struct {
 
 func (x *RebuildRequest) Reset() {
 	*x = RebuildRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[14]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1081,7 +1177,7 @@ func (x *RebuildRequest) String() string {
 func (*RebuildRequest) ProtoMessage() {}
 
 func (x *RebuildRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[14]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1094,7 +1190,7 @@ func (x *RebuildRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RebuildRequest.ProtoReflect.Descriptor instead.
 func (*RebuildRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RebuildRequest) GetNode() string {
@@ -1127,7 +1223,7 @@ type RebuildResponse struct {
 
 func (x *RebuildResponse) Reset() {
 	*x = RebuildResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[15]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1139,7 +1235,7 @@ func (x *RebuildResponse) String() string {
 func (*RebuildResponse) ProtoMessage() {}
 
 func (x *RebuildResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[15]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1152,7 +1248,7 @@ func (x *RebuildResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RebuildResponse.ProtoReflect.Descriptor instead.
 func (*RebuildResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RebuildResponse) GetShards() []uint32 {
@@ -1172,7 +1268,7 @@ type RaiseRequest struct {
 
 func (x *RaiseRequest) Reset() {
 	*x = RaiseRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[16]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1184,7 +1280,7 @@ func (x *RaiseRequest) String() string {
 func (*RaiseRequest) ProtoMessage() {}
 
 func (x *RaiseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[16]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1197,7 +1293,7 @@ func (x *RaiseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseRequest.ProtoReflect.Descriptor instead.
 func (*RaiseRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RaiseRequest) GetFormat() uint32 {
@@ -1222,7 +1318,7 @@ type RaiseResponse struct {
 
 func (x *RaiseResponse) Reset() {
 	*x = RaiseResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[17]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1234,7 +1330,7 @@ func (x *RaiseResponse) String() string {
 func (*RaiseResponse) ProtoMessage() {}
 
 func (x *RaiseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[17]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1247,7 +1343,7 @@ func (x *RaiseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseResponse.ProtoReflect.Descriptor instead.
 func (*RaiseResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 type CheckpointRequest struct {
@@ -1259,7 +1355,7 @@ type CheckpointRequest struct {
 
 func (x *CheckpointRequest) Reset() {
 	*x = CheckpointRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[18]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1271,7 +1367,7 @@ func (x *CheckpointRequest) String() string {
 func (*CheckpointRequest) ProtoMessage() {}
 
 func (x *CheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[18]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1284,7 +1380,7 @@ func (x *CheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointRequest.ProtoReflect.Descriptor instead.
 func (*CheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CheckpointRequest) GetSavepoint() string {
@@ -1303,7 +1399,7 @@ type CheckpointResponse struct {
 
 func (x *CheckpointResponse) Reset() {
 	*x = CheckpointResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[19]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1315,7 +1411,7 @@ func (x *CheckpointResponse) String() string {
 func (*CheckpointResponse) ProtoMessage() {}
 
 func (x *CheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[19]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1328,7 +1424,7 @@ func (x *CheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointResponse.ProtoReflect.Descriptor instead.
 func (*CheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CheckpointResponse) GetCheckpoint() *Checkpoint {
@@ -1346,7 +1442,7 @@ type CheckpointsRequest struct {
 
 func (x *CheckpointsRequest) Reset() {
 	*x = CheckpointsRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[20]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1358,7 +1454,7 @@ func (x *CheckpointsRequest) String() string {
 func (*CheckpointsRequest) ProtoMessage() {}
 
 func (x *CheckpointsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[20]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1371,7 +1467,7 @@ func (x *CheckpointsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointsRequest.ProtoReflect.Descriptor instead.
 func (*CheckpointsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 type CheckpointsResponse struct {
@@ -1385,7 +1481,7 @@ type CheckpointsResponse struct {
 
 func (x *CheckpointsResponse) Reset() {
 	*x = CheckpointsResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[21]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1397,7 +1493,7 @@ func (x *CheckpointsResponse) String() string {
 func (*CheckpointsResponse) ProtoMessage() {}
 
 func (x *CheckpointsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[21]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1410,7 +1506,7 @@ func (x *CheckpointsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointsResponse.ProtoReflect.Descriptor instead.
 func (*CheckpointsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *CheckpointsResponse) GetCheckpoints() []*Checkpoint {
@@ -1443,7 +1539,7 @@ type DeleteSavepointRequest struct {
 
 func (x *DeleteSavepointRequest) Reset() {
 	*x = DeleteSavepointRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[22]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1455,7 +1551,7 @@ func (x *DeleteSavepointRequest) String() string {
 func (*DeleteSavepointRequest) ProtoMessage() {}
 
 func (x *DeleteSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[22]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1468,7 +1564,7 @@ func (x *DeleteSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteSavepointRequest.ProtoReflect.Descriptor instead.
 func (*DeleteSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DeleteSavepointRequest) GetSavepoint() string {
@@ -1486,7 +1582,7 @@ type DeleteSavepointResponse struct {
 
 func (x *DeleteSavepointResponse) Reset() {
 	*x = DeleteSavepointResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[23]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1498,7 +1594,7 @@ func (x *DeleteSavepointResponse) String() string {
 func (*DeleteSavepointResponse) ProtoMessage() {}
 
 func (x *DeleteSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[23]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1511,7 +1607,7 @@ func (x *DeleteSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteSavepointResponse.ProtoReflect.Descriptor instead.
 func (*DeleteSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 // Checkpoint is a consistent cut over all shards of a region.
@@ -1530,7 +1626,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[24]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1542,7 +1638,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[24]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1555,7 +1651,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Checkpoint) GetId() uint64 {
@@ -1621,7 +1717,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[25]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1633,7 +1729,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[25]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1646,7 +1742,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ErrorDetail) GetLeader() string {
@@ -1693,7 +1789,7 @@ type CheckRegionRequest struct {
 
 func (x *CheckRegionRequest) Reset() {
 	*x = CheckRegionRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[26]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1705,7 +1801,7 @@ func (x *CheckRegionRequest) String() string {
 func (*CheckRegionRequest) ProtoMessage() {}
 
 func (x *CheckRegionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[26]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1718,7 +1814,7 @@ func (x *CheckRegionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRegionRequest.ProtoReflect.Descriptor instead.
 func (*CheckRegionRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *CheckRegionRequest) GetRegion() string {
@@ -1737,7 +1833,7 @@ type CheckRegionResponse struct {
 
 func (x *CheckRegionResponse) Reset() {
 	*x = CheckRegionResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[27]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1749,7 +1845,7 @@ func (x *CheckRegionResponse) String() string {
 func (*CheckRegionResponse) ProtoMessage() {}
 
 func (x *CheckRegionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[27]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1762,7 +1858,7 @@ func (x *CheckRegionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRegionResponse.ProtoReflect.Descriptor instead.
 func (*CheckRegionResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *CheckRegionResponse) GetLost() []string {
@@ -1783,7 +1879,7 @@ type RemoveRegionRequest struct {
 
 func (x *RemoveRegionRequest) Reset() {
 	*x = RemoveRegionRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[28]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1795,7 +1891,7 @@ func (x *RemoveRegionRequest) String() string {
 func (*RemoveRegionRequest) ProtoMessage() {}
 
 func (x *RemoveRegionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[28]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1808,7 +1904,7 @@ func (x *RemoveRegionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegionRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRegionRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RemoveRegionRequest) GetRegion() string {
@@ -1842,7 +1938,7 @@ type RemoveRegionResponse struct {
 
 func (x *RemoveRegionResponse) Reset() {
 	*x = RemoveRegionResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[29]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1854,7 +1950,7 @@ func (x *RemoveRegionResponse) String() string {
 func (*RemoveRegionResponse) ProtoMessage() {}
 
 func (x *RemoveRegionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[29]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1867,7 +1963,7 @@ func (x *RemoveRegionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRegionResponse.ProtoReflect.Descriptor instead.
 func (*RemoveRegionResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RemoveRegionResponse) GetLost() []string {
@@ -1893,7 +1989,7 @@ type AddRegionRequest struct {
 
 func (x *AddRegionRequest) Reset() {
 	*x = AddRegionRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[30]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1905,7 +2001,7 @@ func (x *AddRegionRequest) String() string {
 func (*AddRegionRequest) ProtoMessage() {}
 
 func (x *AddRegionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[30]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1918,7 +2014,7 @@ func (x *AddRegionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRegionRequest.ProtoReflect.Descriptor instead.
 func (*AddRegionRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *AddRegionRequest) GetRegion() string {
@@ -1937,7 +2033,7 @@ type AddRegionResponse struct {
 
 func (x *AddRegionResponse) Reset() {
 	*x = AddRegionResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[31]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1949,7 +2045,7 @@ func (x *AddRegionResponse) String() string {
 func (*AddRegionResponse) ProtoMessage() {}
 
 func (x *AddRegionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[31]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1962,7 +2058,7 @@ func (x *AddRegionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRegionResponse.ProtoReflect.Descriptor instead.
 func (*AddRegionResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *AddRegionResponse) GetMissing() []string {
@@ -1981,7 +2077,7 @@ type OwnershipRequest struct {
 
 func (x *OwnershipRequest) Reset() {
 	*x = OwnershipRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[32]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1993,7 +2089,7 @@ func (x *OwnershipRequest) String() string {
 func (*OwnershipRequest) ProtoMessage() {}
 
 func (x *OwnershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[32]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2006,7 +2102,7 @@ func (x *OwnershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipRequest.ProtoReflect.Descriptor instead.
 func (*OwnershipRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *OwnershipRequest) GetShard() uint32 {
@@ -2025,7 +2121,7 @@ type OwnershipResponse struct {
 
 func (x *OwnershipResponse) Reset() {
 	*x = OwnershipResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[33]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2037,7 +2133,7 @@ func (x *OwnershipResponse) String() string {
 func (*OwnershipResponse) ProtoMessage() {}
 
 func (x *OwnershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[33]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2050,7 +2146,7 @@ func (x *OwnershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipResponse.ProtoReflect.Descriptor instead.
 func (*OwnershipResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *OwnershipResponse) GetRegions() []*ShardOwnership {
@@ -2084,7 +2180,7 @@ type ShardOwnership struct {
 
 func (x *ShardOwnership) Reset() {
 	*x = ShardOwnership{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[34]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2096,7 +2192,7 @@ func (x *ShardOwnership) String() string {
 func (*ShardOwnership) ProtoMessage() {}
 
 func (x *ShardOwnership) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[34]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2109,7 +2205,7 @@ func (x *ShardOwnership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardOwnership.ProtoReflect.Descriptor instead.
 func (*ShardOwnership) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ShardOwnership) GetRegion() string {
@@ -2216,7 +2312,7 @@ type OwnershipTurn struct {
 
 func (x *OwnershipTurn) Reset() {
 	*x = OwnershipTurn{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[35]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2228,7 +2324,7 @@ func (x *OwnershipTurn) String() string {
 func (*OwnershipTurn) ProtoMessage() {}
 
 func (x *OwnershipTurn) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[35]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2241,7 +2337,7 @@ func (x *OwnershipTurn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipTurn.ProtoReflect.Descriptor instead.
 func (*OwnershipTurn) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *OwnershipTurn) GetEpoch() uint64 {
@@ -2277,7 +2373,7 @@ type HeldState struct {
 
 func (x *HeldState) Reset() {
 	*x = HeldState{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[36]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2289,7 +2385,7 @@ func (x *HeldState) String() string {
 func (*HeldState) ProtoMessage() {}
 
 func (x *HeldState) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[36]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2302,7 +2398,7 @@ func (x *HeldState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldState.ProtoReflect.Descriptor instead.
 func (*HeldState) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *HeldState) GetRows() uint64 {
@@ -2339,7 +2435,7 @@ type OwnershipMember struct {
 
 func (x *OwnershipMember) Reset() {
 	*x = OwnershipMember{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[37]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2351,7 +2447,7 @@ func (x *OwnershipMember) String() string {
 func (*OwnershipMember) ProtoMessage() {}
 
 func (x *OwnershipMember) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[37]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2364,7 +2460,7 @@ func (x *OwnershipMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnershipMember.ProtoReflect.Descriptor instead.
 func (*OwnershipMember) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *OwnershipMember) GetMember() uint32 {
@@ -2412,7 +2508,7 @@ type FlipRequest struct {
 
 func (x *FlipRequest) Reset() {
 	*x = FlipRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[38]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2424,7 +2520,7 @@ func (x *FlipRequest) String() string {
 func (*FlipRequest) ProtoMessage() {}
 
 func (x *FlipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[38]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2437,7 +2533,7 @@ func (x *FlipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlipRequest.ProtoReflect.Descriptor instead.
 func (*FlipRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{38}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *FlipRequest) GetShard() uint32 {
@@ -2469,7 +2565,7 @@ type FlipResponse struct {
 
 func (x *FlipResponse) Reset() {
 	*x = FlipResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[39]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2481,7 +2577,7 @@ func (x *FlipResponse) String() string {
 func (*FlipResponse) ProtoMessage() {}
 
 func (x *FlipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[39]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2494,7 +2590,7 @@ func (x *FlipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlipResponse.ProtoReflect.Descriptor instead.
 func (*FlipResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{39}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *FlipResponse) GetFrom() string {
@@ -2559,7 +2655,7 @@ type FlipCertificate struct {
 
 func (x *FlipCertificate) Reset() {
 	*x = FlipCertificate{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[40]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2571,7 +2667,7 @@ func (x *FlipCertificate) String() string {
 func (*FlipCertificate) ProtoMessage() {}
 
 func (x *FlipCertificate) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[40]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2584,7 +2680,7 @@ func (x *FlipCertificate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlipCertificate.ProtoReflect.Descriptor instead.
 func (*FlipCertificate) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{40}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *FlipCertificate) GetGiven() *HeldState {
@@ -2626,7 +2722,7 @@ type ForceRequest struct {
 
 func (x *ForceRequest) Reset() {
 	*x = ForceRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[41]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2638,7 +2734,7 @@ func (x *ForceRequest) String() string {
 func (*ForceRequest) ProtoMessage() {}
 
 func (x *ForceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[41]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2651,7 +2747,7 @@ func (x *ForceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceRequest.ProtoReflect.Descriptor instead.
 func (*ForceRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{41}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ForceRequest) GetShard() uint32 {
@@ -2689,7 +2785,7 @@ type ForceResponse struct {
 
 func (x *ForceResponse) Reset() {
 	*x = ForceResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[42]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2701,7 +2797,7 @@ func (x *ForceResponse) String() string {
 func (*ForceResponse) ProtoMessage() {}
 
 func (x *ForceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[42]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2714,7 +2810,7 @@ func (x *ForceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForceResponse.ProtoReflect.Descriptor instead.
 func (*ForceResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{42}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ForceResponse) GetWithout() []string {
@@ -2771,7 +2867,7 @@ type ConflictsRequest struct {
 
 func (x *ConflictsRequest) Reset() {
 	*x = ConflictsRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[43]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2783,7 +2879,7 @@ func (x *ConflictsRequest) String() string {
 func (*ConflictsRequest) ProtoMessage() {}
 
 func (x *ConflictsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[43]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2796,7 +2892,7 @@ func (x *ConflictsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsRequest.ProtoReflect.Descriptor instead.
 func (*ConflictsRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{43}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ConflictsRequest) GetId() string {
@@ -2838,7 +2934,7 @@ type ConflictsResponse struct {
 
 func (x *ConflictsResponse) Reset() {
 	*x = ConflictsResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[44]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2850,7 +2946,7 @@ func (x *ConflictsResponse) String() string {
 func (*ConflictsResponse) ProtoMessage() {}
 
 func (x *ConflictsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[44]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2863,7 +2959,7 @@ func (x *ConflictsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConflictsResponse.ProtoReflect.Descriptor instead.
 func (*ConflictsResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{44}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ConflictsResponse) GetConflicts() []*Conflict {
@@ -2915,7 +3011,7 @@ type Conflict struct {
 
 func (x *Conflict) Reset() {
 	*x = Conflict{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[45]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2927,7 +3023,7 @@ func (x *Conflict) String() string {
 func (*Conflict) ProtoMessage() {}
 
 func (x *Conflict) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[45]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2940,7 +3036,7 @@ func (x *Conflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conflict.ProtoReflect.Descriptor instead.
 func (*Conflict) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{45}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Conflict) GetId() string {
@@ -3087,7 +3183,7 @@ type DiscardConflictRequest struct {
 
 func (x *DiscardConflictRequest) Reset() {
 	*x = DiscardConflictRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[46]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3099,7 +3195,7 @@ func (x *DiscardConflictRequest) String() string {
 func (*DiscardConflictRequest) ProtoMessage() {}
 
 func (x *DiscardConflictRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[46]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3112,7 +3208,7 @@ func (x *DiscardConflictRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardConflictRequest.ProtoReflect.Descriptor instead.
 func (*DiscardConflictRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{46}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *DiscardConflictRequest) GetId() string {
@@ -3146,7 +3242,7 @@ type DiscardConflictResponse struct {
 
 func (x *DiscardConflictResponse) Reset() {
 	*x = DiscardConflictResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[47]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3158,7 +3254,7 @@ func (x *DiscardConflictResponse) String() string {
 func (*DiscardConflictResponse) ProtoMessage() {}
 
 func (x *DiscardConflictResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[47]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3171,7 +3267,7 @@ func (x *DiscardConflictResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardConflictResponse.ProtoReflect.Descriptor instead.
 func (*DiscardConflictResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{47}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *DiscardConflictResponse) GetRegions() []string {
@@ -3199,7 +3295,7 @@ type ReplayConflictRequest struct {
 
 func (x *ReplayConflictRequest) Reset() {
 	*x = ReplayConflictRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[48]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3211,7 +3307,7 @@ func (x *ReplayConflictRequest) String() string {
 func (*ReplayConflictRequest) ProtoMessage() {}
 
 func (x *ReplayConflictRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[48]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3224,7 +3320,7 @@ func (x *ReplayConflictRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayConflictRequest.ProtoReflect.Descriptor instead.
 func (*ReplayConflictRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{48}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ReplayConflictRequest) GetId() string {
@@ -3260,7 +3356,7 @@ type ReplayConflictResponse struct {
 
 func (x *ReplayConflictResponse) Reset() {
 	*x = ReplayConflictResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[49]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3272,7 +3368,7 @@ func (x *ReplayConflictResponse) String() string {
 func (*ReplayConflictResponse) ProtoMessage() {}
 
 func (x *ReplayConflictResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[49]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3285,7 +3381,7 @@ func (x *ReplayConflictResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayConflictResponse.ProtoReflect.Descriptor instead.
 func (*ReplayConflictResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{49}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ReplayConflictResponse) GetApplied() bool {
@@ -3326,7 +3422,7 @@ type SourcesRequest struct {
 
 func (x *SourcesRequest) Reset() {
 	*x = SourcesRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[50]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3338,7 +3434,7 @@ func (x *SourcesRequest) String() string {
 func (*SourcesRequest) ProtoMessage() {}
 
 func (x *SourcesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[50]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3351,7 +3447,7 @@ func (x *SourcesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourcesRequest.ProtoReflect.Descriptor instead.
 func (*SourcesRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{50}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *SourcesRequest) GetRegion() string {
@@ -3377,7 +3473,7 @@ type SourcesResponse struct {
 
 func (x *SourcesResponse) Reset() {
 	*x = SourcesResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[51]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3389,7 +3485,7 @@ func (x *SourcesResponse) String() string {
 func (*SourcesResponse) ProtoMessage() {}
 
 func (x *SourcesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[51]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3402,7 +3498,7 @@ func (x *SourcesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourcesResponse.ProtoReflect.Descriptor instead.
 func (*SourcesResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{51}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SourcesResponse) GetRegions() []*RegionSources {
@@ -3425,7 +3521,7 @@ type RegionSources struct {
 
 func (x *RegionSources) Reset() {
 	*x = RegionSources{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[52]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3437,7 +3533,7 @@ func (x *RegionSources) String() string {
 func (*RegionSources) ProtoMessage() {}
 
 func (x *RegionSources) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[52]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3450,7 +3546,7 @@ func (x *RegionSources) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegionSources.ProtoReflect.Descriptor instead.
 func (*RegionSources) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{52}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *RegionSources) GetRegion() string {
@@ -3493,7 +3589,7 @@ type SealSourceRequest struct {
 
 func (x *SealSourceRequest) Reset() {
 	*x = SealSourceRequest{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[53]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3505,7 +3601,7 @@ func (x *SealSourceRequest) String() string {
 func (*SealSourceRequest) ProtoMessage() {}
 
 func (x *SealSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[53]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3518,7 +3614,7 @@ func (x *SealSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealSourceRequest.ProtoReflect.Descriptor instead.
 func (*SealSourceRequest) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{53}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *SealSourceRequest) GetSource() string {
@@ -3559,7 +3655,7 @@ type SealSourceResponse struct {
 
 func (x *SealSourceResponse) Reset() {
 	*x = SealSourceResponse{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[54]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3571,7 +3667,7 @@ func (x *SealSourceResponse) String() string {
 func (*SealSourceResponse) ProtoMessage() {}
 
 func (x *SealSourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[54]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3584,7 +3680,7 @@ func (x *SealSourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealSourceResponse.ProtoReflect.Descriptor instead.
 func (*SealSourceResponse) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{54}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SealSourceResponse) GetSources() []*SealedSource {
@@ -3617,7 +3713,7 @@ type SealedSource struct {
 
 func (x *SealedSource) Reset() {
 	*x = SealedSource{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[55]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3629,7 +3725,7 @@ func (x *SealedSource) String() string {
 func (*SealedSource) ProtoMessage() {}
 
 func (x *SealedSource) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[55]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3642,7 +3738,7 @@ func (x *SealedSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealedSource.ProtoReflect.Descriptor instead.
 func (*SealedSource) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{55}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SealedSource) GetSource() string {
@@ -3712,7 +3808,7 @@ type SealedPipe struct {
 
 func (x *SealedPipe) Reset() {
 	*x = SealedPipe{}
-	mi := &file_watershed_v1_cluster_proto_msgTypes[56]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3724,7 +3820,7 @@ func (x *SealedPipe) String() string {
 func (*SealedPipe) ProtoMessage() {}
 
 func (x *SealedPipe) ProtoReflect() protoreflect.Message {
-	mi := &file_watershed_v1_cluster_proto_msgTypes[56]
+	mi := &file_watershed_v1_cluster_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3737,7 +3833,7 @@ func (x *SealedPipe) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SealedPipe.ProtoReflect.Descriptor instead.
 func (*SealedPipe) Descriptor() ([]byte, []int) {
-	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{56}
+	return file_watershed_v1_cluster_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SealedPipe) GetPipe() string {
@@ -3836,14 +3932,19 @@ const file_watershed_v1_cluster_proto_rawDesc = "" +
 	"\x06voters\x18\t \x03(\tR\x06voters\x12\x18\n" +
 	"\amembers\x18\n" +
 	" \x03(\tR\amembers\x12\x16\n" +
-	"\x06format\x18\b \x01(\rR\x06format\"\xc3\x01\n" +
+	"\x06format\x18\b \x01(\rR\x06format\"\xdf\x01\n" +
 	"\aPeerLag\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\tR\x06region\x12\x1c\n" +
 	"\treachable\x18\x02 \x01(\bR\treachable\x12\x1b\n" +
 	"\tsilent_ms\x18\x03 \x01(\x03R\bsilentMs\x12%\n" +
 	"\x0erecords_behind\x18\x04 \x01(\x03R\rrecordsBehind\x12#\n" +
 	"\rtables_behind\x18\x05 \x01(\x04R\ftablesBehind\x12\x19\n" +
-	"\blevel_ms\x18\x06 \x01(\x03R\alevelMs\"R\n" +
+	"\blevel_ms\x18\x06 \x01(\x03R\alevelMs\x12\x1a\n" +
+	"\bunproved\x18\a \x01(\tR\bunproved\"-\n" +
+	"\x13ResyncRegionRequest\x12\x16\n" +
+	"\x06region\x18\x01 \x01(\tR\x06region\".\n" +
+	"\x14ResyncRegionResponse\x12\x16\n" +
+	"\x06shards\x18\x01 \x03(\rR\x06shards\"R\n" +
 	"\x0eRebuildRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06shards\x18\x02 \x03(\rR\x06shards\x12\x14\n" +
@@ -4043,7 +4144,7 @@ const file_watershed_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"SealedPipe\x12\x12\n" +
 	"\x04pipe\x18\x01 \x01(\tR\x04pipe\x12\x16\n" +
-	"\x06offset\x18\x02 \x01(\x03R\x06offset2\x83\r\n" +
+	"\x06offset\x18\x02 \x01(\x03R\x06offset2\xda\r\n" +
 	"\x0eClusterService\x12I\n" +
 	"\bTopology\x12\x1d.watershed.v1.TopologyRequest\x1a\x1e.watershed.v1.TopologyResponse\x12C\n" +
 	"\aAddNode\x12\x1c.watershed.v1.AddNodeRequest\x1a\x1a.watershed.v1.NodeResponse\x12R\n" +
@@ -4066,7 +4167,8 @@ const file_watershed_v1_cluster_proto_rawDesc = "" +
 	"\aSources\x12\x1c.watershed.v1.SourcesRequest\x1a\x1d.watershed.v1.SourcesResponse\x12R\n" +
 	"\vCheckRegion\x12 .watershed.v1.CheckRegionRequest\x1a!.watershed.v1.CheckRegionResponse\x12U\n" +
 	"\fRemoveRegion\x12!.watershed.v1.RemoveRegionRequest\x1a\".watershed.v1.RemoveRegionResponse\x12L\n" +
-	"\tAddRegion\x12\x1e.watershed.v1.AddRegionRequest\x1a\x1f.watershed.v1.AddRegionResponse\x12O\n" +
+	"\tAddRegion\x12\x1e.watershed.v1.AddRegionRequest\x1a\x1f.watershed.v1.AddRegionResponse\x12U\n" +
+	"\fResyncRegion\x12!.watershed.v1.ResyncRegionRequest\x1a\".watershed.v1.ResyncRegionResponse\x12O\n" +
 	"\n" +
 	"SealSource\x12\x1f.watershed.v1.SealSourceRequest\x1a .watershed.v1.SealSourceResponseBBZ@github.com/watershed-db/watershed/proto/watershed/v1;watershedv1b\x06proto3"
 
@@ -4082,7 +4184,7 @@ func file_watershed_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_watershed_v1_cluster_proto_rawDescData
 }
 
-var file_watershed_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
+var file_watershed_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
 var file_watershed_v1_cluster_proto_goTypes = []any{
 	(*TopologyRequest)(nil),         // 0: watershed.v1.TopologyRequest
 	(*TopologyResponse)(nil),        // 1: watershed.v1.TopologyResponse
@@ -4098,52 +4200,54 @@ var file_watershed_v1_cluster_proto_goTypes = []any{
 	(*Damage)(nil),                  // 11: watershed.v1.Damage
 	(*Shard)(nil),                   // 12: watershed.v1.Shard
 	(*PeerLag)(nil),                 // 13: watershed.v1.PeerLag
-	(*RebuildRequest)(nil),          // 14: watershed.v1.RebuildRequest
-	(*RebuildResponse)(nil),         // 15: watershed.v1.RebuildResponse
-	(*RaiseRequest)(nil),            // 16: watershed.v1.RaiseRequest
-	(*RaiseResponse)(nil),           // 17: watershed.v1.RaiseResponse
-	(*CheckpointRequest)(nil),       // 18: watershed.v1.CheckpointRequest
-	(*CheckpointResponse)(nil),      // 19: watershed.v1.CheckpointResponse
-	(*CheckpointsRequest)(nil),      // 20: watershed.v1.CheckpointsRequest
-	(*CheckpointsResponse)(nil),     // 21: watershed.v1.CheckpointsResponse
-	(*DeleteSavepointRequest)(nil),  // 22: watershed.v1.DeleteSavepointRequest
-	(*DeleteSavepointResponse)(nil), // 23: watershed.v1.DeleteSavepointResponse
-	(*Checkpoint)(nil),              // 24: watershed.v1.Checkpoint
-	(*ErrorDetail)(nil),             // 25: watershed.v1.ErrorDetail
-	(*CheckRegionRequest)(nil),      // 26: watershed.v1.CheckRegionRequest
-	(*CheckRegionResponse)(nil),     // 27: watershed.v1.CheckRegionResponse
-	(*RemoveRegionRequest)(nil),     // 28: watershed.v1.RemoveRegionRequest
-	(*RemoveRegionResponse)(nil),    // 29: watershed.v1.RemoveRegionResponse
-	(*AddRegionRequest)(nil),        // 30: watershed.v1.AddRegionRequest
-	(*AddRegionResponse)(nil),       // 31: watershed.v1.AddRegionResponse
-	(*OwnershipRequest)(nil),        // 32: watershed.v1.OwnershipRequest
-	(*OwnershipResponse)(nil),       // 33: watershed.v1.OwnershipResponse
-	(*ShardOwnership)(nil),          // 34: watershed.v1.ShardOwnership
-	(*OwnershipTurn)(nil),           // 35: watershed.v1.OwnershipTurn
-	(*HeldState)(nil),               // 36: watershed.v1.HeldState
-	(*OwnershipMember)(nil),         // 37: watershed.v1.OwnershipMember
-	(*FlipRequest)(nil),             // 38: watershed.v1.FlipRequest
-	(*FlipResponse)(nil),            // 39: watershed.v1.FlipResponse
-	(*FlipCertificate)(nil),         // 40: watershed.v1.FlipCertificate
-	(*ForceRequest)(nil),            // 41: watershed.v1.ForceRequest
-	(*ForceResponse)(nil),           // 42: watershed.v1.ForceResponse
-	(*ConflictsRequest)(nil),        // 43: watershed.v1.ConflictsRequest
-	(*ConflictsResponse)(nil),       // 44: watershed.v1.ConflictsResponse
-	(*Conflict)(nil),                // 45: watershed.v1.Conflict
-	(*DiscardConflictRequest)(nil),  // 46: watershed.v1.DiscardConflictRequest
-	(*DiscardConflictResponse)(nil), // 47: watershed.v1.DiscardConflictResponse
-	(*ReplayConflictRequest)(nil),   // 48: watershed.v1.ReplayConflictRequest
-	(*ReplayConflictResponse)(nil),  // 49: watershed.v1.ReplayConflictResponse
-	(*SourcesRequest)(nil),          // 50: watershed.v1.SourcesRequest
-	(*SourcesResponse)(nil),         // 51: watershed.v1.SourcesResponse
-	(*RegionSources)(nil),           // 52: watershed.v1.RegionSources
-	(*SealSourceRequest)(nil),       // 53: watershed.v1.SealSourceRequest
-	(*SealSourceResponse)(nil),      // 54: watershed.v1.SealSourceResponse
-	(*SealedSource)(nil),            // 55: watershed.v1.SealedSource
-	(*SealedPipe)(nil),              // 56: watershed.v1.SealedPipe
-	(*SourcePoint)(nil),             // 57: watershed.v1.SourcePoint
-	(*Value)(nil),                   // 58: watershed.v1.Value
-	(*Job)(nil),                     // 59: watershed.v1.Job
+	(*ResyncRegionRequest)(nil),     // 14: watershed.v1.ResyncRegionRequest
+	(*ResyncRegionResponse)(nil),    // 15: watershed.v1.ResyncRegionResponse
+	(*RebuildRequest)(nil),          // 16: watershed.v1.RebuildRequest
+	(*RebuildResponse)(nil),         // 17: watershed.v1.RebuildResponse
+	(*RaiseRequest)(nil),            // 18: watershed.v1.RaiseRequest
+	(*RaiseResponse)(nil),           // 19: watershed.v1.RaiseResponse
+	(*CheckpointRequest)(nil),       // 20: watershed.v1.CheckpointRequest
+	(*CheckpointResponse)(nil),      // 21: watershed.v1.CheckpointResponse
+	(*CheckpointsRequest)(nil),      // 22: watershed.v1.CheckpointsRequest
+	(*CheckpointsResponse)(nil),     // 23: watershed.v1.CheckpointsResponse
+	(*DeleteSavepointRequest)(nil),  // 24: watershed.v1.DeleteSavepointRequest
+	(*DeleteSavepointResponse)(nil), // 25: watershed.v1.DeleteSavepointResponse
+	(*Checkpoint)(nil),              // 26: watershed.v1.Checkpoint
+	(*ErrorDetail)(nil),             // 27: watershed.v1.ErrorDetail
+	(*CheckRegionRequest)(nil),      // 28: watershed.v1.CheckRegionRequest
+	(*CheckRegionResponse)(nil),     // 29: watershed.v1.CheckRegionResponse
+	(*RemoveRegionRequest)(nil),     // 30: watershed.v1.RemoveRegionRequest
+	(*RemoveRegionResponse)(nil),    // 31: watershed.v1.RemoveRegionResponse
+	(*AddRegionRequest)(nil),        // 32: watershed.v1.AddRegionRequest
+	(*AddRegionResponse)(nil),       // 33: watershed.v1.AddRegionResponse
+	(*OwnershipRequest)(nil),        // 34: watershed.v1.OwnershipRequest
+	(*OwnershipResponse)(nil),       // 35: watershed.v1.OwnershipResponse
+	(*ShardOwnership)(nil),          // 36: watershed.v1.ShardOwnership
+	(*OwnershipTurn)(nil),           // 37: watershed.v1.OwnershipTurn
+	(*HeldState)(nil),               // 38: watershed.v1.HeldState
+	(*OwnershipMember)(nil),         // 39: watershed.v1.OwnershipMember
+	(*FlipRequest)(nil),             // 40: watershed.v1.FlipRequest
+	(*FlipResponse)(nil),            // 41: watershed.v1.FlipResponse
+	(*FlipCertificate)(nil),         // 42: watershed.v1.FlipCertificate
+	(*ForceRequest)(nil),            // 43: watershed.v1.ForceRequest
+	(*ForceResponse)(nil),           // 44: watershed.v1.ForceResponse
+	(*ConflictsRequest)(nil),        // 45: watershed.v1.ConflictsRequest
+	(*ConflictsResponse)(nil),       // 46: watershed.v1.ConflictsResponse
+	(*Conflict)(nil),                // 47: watershed.v1.Conflict
+	(*DiscardConflictRequest)(nil),  // 48: watershed.v1.DiscardConflictRequest
+	(*DiscardConflictResponse)(nil), // 49: watershed.v1.DiscardConflictResponse
+	(*ReplayConflictRequest)(nil),   // 50: watershed.v1.ReplayConflictRequest
+	(*ReplayConflictResponse)(nil),  // 51: watershed.v1.ReplayConflictResponse
+	(*SourcesRequest)(nil),          // 52: watershed.v1.SourcesRequest
+	(*SourcesResponse)(nil),         // 53: watershed.v1.SourcesResponse
+	(*RegionSources)(nil),           // 54: watershed.v1.RegionSources
+	(*SealSourceRequest)(nil),       // 55: watershed.v1.SealSourceRequest
+	(*SealSourceResponse)(nil),      // 56: watershed.v1.SealSourceResponse
+	(*SealedSource)(nil),            // 57: watershed.v1.SealedSource
+	(*SealedPipe)(nil),              // 58: watershed.v1.SealedPipe
+	(*SourcePoint)(nil),             // 59: watershed.v1.SourcePoint
+	(*Value)(nil),                   // 60: watershed.v1.Value
+	(*Job)(nil),                     // 61: watershed.v1.Job
 }
 var file_watershed_v1_cluster_proto_depIdxs = []int32{
 	9,  // 0: watershed.v1.TopologyResponse.regions:type_name -> watershed.v1.Region
@@ -4154,66 +4258,68 @@ var file_watershed_v1_cluster_proto_depIdxs = []int32{
 	8,  // 5: watershed.v1.Region.placement:type_name -> watershed.v1.Placement
 	11, // 6: watershed.v1.Node.damaged:type_name -> watershed.v1.Damage
 	13, // 7: watershed.v1.Shard.lag:type_name -> watershed.v1.PeerLag
-	24, // 8: watershed.v1.CheckpointResponse.checkpoint:type_name -> watershed.v1.Checkpoint
-	24, // 9: watershed.v1.CheckpointsResponse.checkpoints:type_name -> watershed.v1.Checkpoint
-	57, // 10: watershed.v1.ErrorDetail.points:type_name -> watershed.v1.SourcePoint
-	34, // 11: watershed.v1.OwnershipResponse.regions:type_name -> watershed.v1.ShardOwnership
-	37, // 12: watershed.v1.ShardOwnership.members:type_name -> watershed.v1.OwnershipMember
-	35, // 13: watershed.v1.ShardOwnership.turns:type_name -> watershed.v1.OwnershipTurn
-	36, // 14: watershed.v1.OwnershipTurn.state:type_name -> watershed.v1.HeldState
-	40, // 15: watershed.v1.FlipResponse.certificate:type_name -> watershed.v1.FlipCertificate
-	36, // 16: watershed.v1.FlipCertificate.given:type_name -> watershed.v1.HeldState
-	36, // 17: watershed.v1.FlipCertificate.taken:type_name -> watershed.v1.HeldState
-	45, // 18: watershed.v1.ConflictsResponse.conflicts:type_name -> watershed.v1.Conflict
-	58, // 19: watershed.v1.Conflict.key:type_name -> watershed.v1.Value
-	52, // 20: watershed.v1.SourcesResponse.regions:type_name -> watershed.v1.RegionSources
-	59, // 21: watershed.v1.RegionSources.jobs:type_name -> watershed.v1.Job
-	55, // 22: watershed.v1.SealSourceResponse.sources:type_name -> watershed.v1.SealedSource
-	56, // 23: watershed.v1.SealedSource.pipes:type_name -> watershed.v1.SealedPipe
+	26, // 8: watershed.v1.CheckpointResponse.checkpoint:type_name -> watershed.v1.Checkpoint
+	26, // 9: watershed.v1.CheckpointsResponse.checkpoints:type_name -> watershed.v1.Checkpoint
+	59, // 10: watershed.v1.ErrorDetail.points:type_name -> watershed.v1.SourcePoint
+	36, // 11: watershed.v1.OwnershipResponse.regions:type_name -> watershed.v1.ShardOwnership
+	39, // 12: watershed.v1.ShardOwnership.members:type_name -> watershed.v1.OwnershipMember
+	37, // 13: watershed.v1.ShardOwnership.turns:type_name -> watershed.v1.OwnershipTurn
+	38, // 14: watershed.v1.OwnershipTurn.state:type_name -> watershed.v1.HeldState
+	42, // 15: watershed.v1.FlipResponse.certificate:type_name -> watershed.v1.FlipCertificate
+	38, // 16: watershed.v1.FlipCertificate.given:type_name -> watershed.v1.HeldState
+	38, // 17: watershed.v1.FlipCertificate.taken:type_name -> watershed.v1.HeldState
+	47, // 18: watershed.v1.ConflictsResponse.conflicts:type_name -> watershed.v1.Conflict
+	60, // 19: watershed.v1.Conflict.key:type_name -> watershed.v1.Value
+	54, // 20: watershed.v1.SourcesResponse.regions:type_name -> watershed.v1.RegionSources
+	61, // 21: watershed.v1.RegionSources.jobs:type_name -> watershed.v1.Job
+	57, // 22: watershed.v1.SealSourceResponse.sources:type_name -> watershed.v1.SealedSource
+	58, // 23: watershed.v1.SealedSource.pipes:type_name -> watershed.v1.SealedPipe
 	0,  // 24: watershed.v1.ClusterService.Topology:input_type -> watershed.v1.TopologyRequest
 	2,  // 25: watershed.v1.ClusterService.AddNode:input_type -> watershed.v1.AddNodeRequest
 	3,  // 26: watershed.v1.ClusterService.FoundRegion:input_type -> watershed.v1.FoundRegionRequest
 	5,  // 27: watershed.v1.ClusterService.DrainNode:input_type -> watershed.v1.DrainNodeRequest
 	6,  // 28: watershed.v1.ClusterService.RemoveNode:input_type -> watershed.v1.RemoveNodeRequest
-	16, // 29: watershed.v1.ClusterService.Raise:input_type -> watershed.v1.RaiseRequest
-	18, // 30: watershed.v1.ClusterService.Checkpoint:input_type -> watershed.v1.CheckpointRequest
-	20, // 31: watershed.v1.ClusterService.Checkpoints:input_type -> watershed.v1.CheckpointsRequest
-	22, // 32: watershed.v1.ClusterService.DeleteSavepoint:input_type -> watershed.v1.DeleteSavepointRequest
-	14, // 33: watershed.v1.ClusterService.Rebuild:input_type -> watershed.v1.RebuildRequest
-	32, // 34: watershed.v1.ClusterService.Ownership:input_type -> watershed.v1.OwnershipRequest
-	38, // 35: watershed.v1.ClusterService.Flip:input_type -> watershed.v1.FlipRequest
-	41, // 36: watershed.v1.ClusterService.Force:input_type -> watershed.v1.ForceRequest
-	43, // 37: watershed.v1.ClusterService.Conflicts:input_type -> watershed.v1.ConflictsRequest
-	46, // 38: watershed.v1.ClusterService.DiscardConflict:input_type -> watershed.v1.DiscardConflictRequest
-	48, // 39: watershed.v1.ClusterService.ReplayConflict:input_type -> watershed.v1.ReplayConflictRequest
-	50, // 40: watershed.v1.ClusterService.Sources:input_type -> watershed.v1.SourcesRequest
-	26, // 41: watershed.v1.ClusterService.CheckRegion:input_type -> watershed.v1.CheckRegionRequest
-	28, // 42: watershed.v1.ClusterService.RemoveRegion:input_type -> watershed.v1.RemoveRegionRequest
-	30, // 43: watershed.v1.ClusterService.AddRegion:input_type -> watershed.v1.AddRegionRequest
-	53, // 44: watershed.v1.ClusterService.SealSource:input_type -> watershed.v1.SealSourceRequest
-	1,  // 45: watershed.v1.ClusterService.Topology:output_type -> watershed.v1.TopologyResponse
-	7,  // 46: watershed.v1.ClusterService.AddNode:output_type -> watershed.v1.NodeResponse
-	4,  // 47: watershed.v1.ClusterService.FoundRegion:output_type -> watershed.v1.FoundRegionResponse
-	7,  // 48: watershed.v1.ClusterService.DrainNode:output_type -> watershed.v1.NodeResponse
-	7,  // 49: watershed.v1.ClusterService.RemoveNode:output_type -> watershed.v1.NodeResponse
-	17, // 50: watershed.v1.ClusterService.Raise:output_type -> watershed.v1.RaiseResponse
-	19, // 51: watershed.v1.ClusterService.Checkpoint:output_type -> watershed.v1.CheckpointResponse
-	21, // 52: watershed.v1.ClusterService.Checkpoints:output_type -> watershed.v1.CheckpointsResponse
-	23, // 53: watershed.v1.ClusterService.DeleteSavepoint:output_type -> watershed.v1.DeleteSavepointResponse
-	15, // 54: watershed.v1.ClusterService.Rebuild:output_type -> watershed.v1.RebuildResponse
-	33, // 55: watershed.v1.ClusterService.Ownership:output_type -> watershed.v1.OwnershipResponse
-	39, // 56: watershed.v1.ClusterService.Flip:output_type -> watershed.v1.FlipResponse
-	42, // 57: watershed.v1.ClusterService.Force:output_type -> watershed.v1.ForceResponse
-	44, // 58: watershed.v1.ClusterService.Conflicts:output_type -> watershed.v1.ConflictsResponse
-	47, // 59: watershed.v1.ClusterService.DiscardConflict:output_type -> watershed.v1.DiscardConflictResponse
-	49, // 60: watershed.v1.ClusterService.ReplayConflict:output_type -> watershed.v1.ReplayConflictResponse
-	51, // 61: watershed.v1.ClusterService.Sources:output_type -> watershed.v1.SourcesResponse
-	27, // 62: watershed.v1.ClusterService.CheckRegion:output_type -> watershed.v1.CheckRegionResponse
-	29, // 63: watershed.v1.ClusterService.RemoveRegion:output_type -> watershed.v1.RemoveRegionResponse
-	31, // 64: watershed.v1.ClusterService.AddRegion:output_type -> watershed.v1.AddRegionResponse
-	54, // 65: watershed.v1.ClusterService.SealSource:output_type -> watershed.v1.SealSourceResponse
-	45, // [45:66] is the sub-list for method output_type
-	24, // [24:45] is the sub-list for method input_type
+	18, // 29: watershed.v1.ClusterService.Raise:input_type -> watershed.v1.RaiseRequest
+	20, // 30: watershed.v1.ClusterService.Checkpoint:input_type -> watershed.v1.CheckpointRequest
+	22, // 31: watershed.v1.ClusterService.Checkpoints:input_type -> watershed.v1.CheckpointsRequest
+	24, // 32: watershed.v1.ClusterService.DeleteSavepoint:input_type -> watershed.v1.DeleteSavepointRequest
+	16, // 33: watershed.v1.ClusterService.Rebuild:input_type -> watershed.v1.RebuildRequest
+	34, // 34: watershed.v1.ClusterService.Ownership:input_type -> watershed.v1.OwnershipRequest
+	40, // 35: watershed.v1.ClusterService.Flip:input_type -> watershed.v1.FlipRequest
+	43, // 36: watershed.v1.ClusterService.Force:input_type -> watershed.v1.ForceRequest
+	45, // 37: watershed.v1.ClusterService.Conflicts:input_type -> watershed.v1.ConflictsRequest
+	48, // 38: watershed.v1.ClusterService.DiscardConflict:input_type -> watershed.v1.DiscardConflictRequest
+	50, // 39: watershed.v1.ClusterService.ReplayConflict:input_type -> watershed.v1.ReplayConflictRequest
+	52, // 40: watershed.v1.ClusterService.Sources:input_type -> watershed.v1.SourcesRequest
+	28, // 41: watershed.v1.ClusterService.CheckRegion:input_type -> watershed.v1.CheckRegionRequest
+	30, // 42: watershed.v1.ClusterService.RemoveRegion:input_type -> watershed.v1.RemoveRegionRequest
+	32, // 43: watershed.v1.ClusterService.AddRegion:input_type -> watershed.v1.AddRegionRequest
+	14, // 44: watershed.v1.ClusterService.ResyncRegion:input_type -> watershed.v1.ResyncRegionRequest
+	55, // 45: watershed.v1.ClusterService.SealSource:input_type -> watershed.v1.SealSourceRequest
+	1,  // 46: watershed.v1.ClusterService.Topology:output_type -> watershed.v1.TopologyResponse
+	7,  // 47: watershed.v1.ClusterService.AddNode:output_type -> watershed.v1.NodeResponse
+	4,  // 48: watershed.v1.ClusterService.FoundRegion:output_type -> watershed.v1.FoundRegionResponse
+	7,  // 49: watershed.v1.ClusterService.DrainNode:output_type -> watershed.v1.NodeResponse
+	7,  // 50: watershed.v1.ClusterService.RemoveNode:output_type -> watershed.v1.NodeResponse
+	19, // 51: watershed.v1.ClusterService.Raise:output_type -> watershed.v1.RaiseResponse
+	21, // 52: watershed.v1.ClusterService.Checkpoint:output_type -> watershed.v1.CheckpointResponse
+	23, // 53: watershed.v1.ClusterService.Checkpoints:output_type -> watershed.v1.CheckpointsResponse
+	25, // 54: watershed.v1.ClusterService.DeleteSavepoint:output_type -> watershed.v1.DeleteSavepointResponse
+	17, // 55: watershed.v1.ClusterService.Rebuild:output_type -> watershed.v1.RebuildResponse
+	35, // 56: watershed.v1.ClusterService.Ownership:output_type -> watershed.v1.OwnershipResponse
+	41, // 57: watershed.v1.ClusterService.Flip:output_type -> watershed.v1.FlipResponse
+	44, // 58: watershed.v1.ClusterService.Force:output_type -> watershed.v1.ForceResponse
+	46, // 59: watershed.v1.ClusterService.Conflicts:output_type -> watershed.v1.ConflictsResponse
+	49, // 60: watershed.v1.ClusterService.DiscardConflict:output_type -> watershed.v1.DiscardConflictResponse
+	51, // 61: watershed.v1.ClusterService.ReplayConflict:output_type -> watershed.v1.ReplayConflictResponse
+	53, // 62: watershed.v1.ClusterService.Sources:output_type -> watershed.v1.SourcesResponse
+	29, // 63: watershed.v1.ClusterService.CheckRegion:output_type -> watershed.v1.CheckRegionResponse
+	31, // 64: watershed.v1.ClusterService.RemoveRegion:output_type -> watershed.v1.RemoveRegionResponse
+	33, // 65: watershed.v1.ClusterService.AddRegion:output_type -> watershed.v1.AddRegionResponse
+	15, // 66: watershed.v1.ClusterService.ResyncRegion:output_type -> watershed.v1.ResyncRegionResponse
+	56, // 67: watershed.v1.ClusterService.SealSource:output_type -> watershed.v1.SealSourceResponse
+	46, // [46:68] is the sub-list for method output_type
+	24, // [24:46] is the sub-list for method input_type
 	24, // [24:24] is the sub-list for extension type_name
 	24, // [24:24] is the sub-list for extension extendee
 	0,  // [0:24] is the sub-list for field type_name
@@ -4226,17 +4332,17 @@ func file_watershed_v1_cluster_proto_init() {
 	}
 	file_watershed_v1_job_proto_init()
 	file_watershed_v1_state_proto_init()
-	file_watershed_v1_cluster_proto_msgTypes[28].OneofWrappers = []any{}
-	file_watershed_v1_cluster_proto_msgTypes[43].OneofWrappers = []any{}
-	file_watershed_v1_cluster_proto_msgTypes[50].OneofWrappers = []any{}
-	file_watershed_v1_cluster_proto_msgTypes[53].OneofWrappers = []any{}
+	file_watershed_v1_cluster_proto_msgTypes[30].OneofWrappers = []any{}
+	file_watershed_v1_cluster_proto_msgTypes[45].OneofWrappers = []any{}
+	file_watershed_v1_cluster_proto_msgTypes[52].OneofWrappers = []any{}
+	file_watershed_v1_cluster_proto_msgTypes[55].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_watershed_v1_cluster_proto_rawDesc), len(file_watershed_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   57,
+			NumMessages:   59,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -39,6 +39,7 @@ const (
 	ClusterService_CheckRegion_FullMethodName     = "/watershed.v1.ClusterService/CheckRegion"
 	ClusterService_RemoveRegion_FullMethodName    = "/watershed.v1.ClusterService/RemoveRegion"
 	ClusterService_AddRegion_FullMethodName       = "/watershed.v1.ClusterService/AddRegion"
+	ClusterService_ResyncRegion_FullMethodName    = "/watershed.v1.ClusterService/ResyncRegion"
 	ClusterService_SealSource_FullMethodName      = "/watershed.v1.ClusterService/SealSource"
 )
 
@@ -103,6 +104,9 @@ type ClusterServiceClient interface {
 	RemoveRegion(ctx context.Context, in *RemoveRegionRequest, opts ...grpc.CallOption) (*RemoveRegionResponse, error)
 	// AddRegion admits a region that is listed in the nodes' files, or cancels a region's pending removal.
 	AddRegion(ctx context.Context, in *AddRegionRequest, opts ...grpc.CallOption) (*AddRegionResponse, error)
+	// ResyncRegion lets a region take the other regions' states without proof that what it holds now lies on their
+	// histories. It returns before the states are taken, and changes nothing unless a shard waits for such a proof.
+	ResyncRegion(ctx context.Context, in *ResyncRegionRequest, opts ...grpc.CallOption) (*ResyncRegionResponse, error)
 	// SealSource ends the incarnation of a log that can't be resumed, at the furthest point that any region holds, and begins
 	// the next one. It fails with FAILED_PRECONDITION while the log is being read or if a majority of the regions does not
 	// answer. For a log that is already sealed and has resumed, it returns the same answer again.
@@ -317,6 +321,16 @@ func (c *clusterServiceClient) AddRegion(ctx context.Context, in *AddRegionReque
 	return out, nil
 }
 
+func (c *clusterServiceClient) ResyncRegion(ctx context.Context, in *ResyncRegionRequest, opts ...grpc.CallOption) (*ResyncRegionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ResyncRegionResponse)
+	err := c.cc.Invoke(ctx, ClusterService_ResyncRegion_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *clusterServiceClient) SealSource(ctx context.Context, in *SealSourceRequest, opts ...grpc.CallOption) (*SealSourceResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SealSourceResponse)
@@ -388,6 +402,9 @@ type ClusterServiceServer interface {
 	RemoveRegion(context.Context, *RemoveRegionRequest) (*RemoveRegionResponse, error)
 	// AddRegion admits a region that is listed in the nodes' files, or cancels a region's pending removal.
 	AddRegion(context.Context, *AddRegionRequest) (*AddRegionResponse, error)
+	// ResyncRegion lets a region take the other regions' states without proof that what it holds now lies on their
+	// histories. It returns before the states are taken, and changes nothing unless a shard waits for such a proof.
+	ResyncRegion(context.Context, *ResyncRegionRequest) (*ResyncRegionResponse, error)
 	// SealSource ends the incarnation of a log that can't be resumed, at the furthest point that any region holds, and begins
 	// the next one. It fails with FAILED_PRECONDITION while the log is being read or if a majority of the regions does not
 	// answer. For a log that is already sealed and has resumed, it returns the same answer again.
@@ -461,6 +478,9 @@ func (UnimplementedClusterServiceServer) RemoveRegion(context.Context, *RemoveRe
 }
 func (UnimplementedClusterServiceServer) AddRegion(context.Context, *AddRegionRequest) (*AddRegionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method AddRegion not implemented")
+}
+func (UnimplementedClusterServiceServer) ResyncRegion(context.Context, *ResyncRegionRequest) (*ResyncRegionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ResyncRegion not implemented")
 }
 func (UnimplementedClusterServiceServer) SealSource(context.Context, *SealSourceRequest) (*SealSourceResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SealSource not implemented")
@@ -846,6 +866,24 @@ func _ClusterService_AddRegion_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ClusterService_ResyncRegion_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ResyncRegionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServiceServer).ResyncRegion(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClusterService_ResyncRegion_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServiceServer).ResyncRegion(ctx, req.(*ResyncRegionRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _ClusterService_SealSource_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(SealSourceRequest)
 	if err := dec(in); err != nil {
@@ -950,6 +988,10 @@ var ClusterService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "AddRegion",
 			Handler:    _ClusterService_AddRegion_Handler,
+		},
+		{
+			MethodName: "ResyncRegion",
+			Handler:    _ClusterService_ResyncRegion_Handler,
 		},
 		{
 			MethodName: "SealSource",

@@ -44,6 +44,7 @@ type Options struct {
 	// Queue bounds what waits for pullers in every region; see peer.NewServer.
 	Queue   *limit.Limit
 	Prove   peer.Prover // of every region
+	Marks   uint64      // see shard.Config
 	Vouched bool        // see peer.Options
 	// Lead runs beside the pulling while a region leads its shard.
 	Lead   func(ctx context.Context, r *Region)
@@ -106,10 +107,10 @@ func (w *World) start(name string, names []string, l net.Listener, o Options) *R
 		members = append(members, m.Region)
 	}
 	slices.Sort(members)
-	r.open(shard.Config{Self: r.Name, Regions: members, Shards: 1, Owner: name == names[0]}, o)
+	r.open(shard.Config{Self: r.Name, Regions: members, Shards: 1, Owner: name == names[0], Marks: o.Marks}, o)
 	links := peer.NewLinks(grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(o.MaxMessage)))
 	r.Shard = peer.New(peer.Options{Identity: r.ID, Replica: r.Replica, Links: links, Timing: o.Timing, Vouched: o.Vouched,
-		Logger: o.Logger.Named(name), Prove: o.Prove, Stopped: func(_ context.Context, s *shard.SourceStopped) { r.Stopped <- s }})
+		Logger: o.Logger.Named(name), Prove: peer.InTurns(o.Prove), Stopped: func(_ context.Context, s *shard.SourceStopped) { r.Stopped <- s }})
 	r.Replica.Lead(r.Shard.Run)
 	if o.Lead != nil {
 		r.Replica.Lead(func(ctx context.Context) { o.Lead(ctx, r) })

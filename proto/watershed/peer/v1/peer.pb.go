@@ -683,6 +683,8 @@ type StateHead struct {
 	Unconfirmed   [][]byte               `protobuf:"bytes,3,rep,name=unconfirmed,proto3" json:"unconfirmed,omitempty"` // sources for which the receiver's point is not known to lie on this history
 	AppliedIndex  uint64                 `protobuf:"varint,4,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
 	Declared      bool                   `protobuf:"varint,5,opt,name=declared,proto3" json:"declared,omitempty"`
+	Why           string                 `protobuf:"bytes,6,opt,name=why,proto3" json:"why,omitempty"`          // the first of those sources is unconfirmed; older builds don't say
+	Proving       bool                   `protobuf:"varint,7,opt,name=proving,proto3" json:"proving,omitempty"` // no proof has failed, and the logs are still being read: ask again
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -748,6 +750,20 @@ func (x *StateHead) GetAppliedIndex() uint64 {
 func (x *StateHead) GetDeclared() bool {
 	if x != nil {
 		return x.Declared
+	}
+	return false
+}
+
+func (x *StateHead) GetWhy() string {
+	if x != nil {
+		return x.Why
+	}
+	return ""
+}
+
+func (x *StateHead) GetProving() bool {
+	if x != nil {
+		return x.Proving
 	}
 	return false
 }
@@ -2259,13 +2275,15 @@ const file_watershed_peer_v1_peer_proto_rawDesc = "" +
 	"StateChunk\x120\n" +
 	"\x04head\x18\x01 \x01(\v2\x1c.watershed.peer.v1.StateHeadR\x04head\x12\x14\n" +
 	"\x05cells\x18\x02 \x01(\fR\x05cells\x12\x10\n" +
-	"\x03end\x18\x03 \x01(\bR\x03end\"\xa4\x01\n" +
+	"\x03end\x18\x03 \x01(\bR\x03end\"\xd0\x01\n" +
 	"\tStateHead\x12\x1a\n" +
 	"\bfrontier\x18\x01 \x01(\fR\bfrontier\x12\x18\n" +
 	"\ahorizon\x18\x02 \x01(\x12R\ahorizon\x12 \n" +
 	"\vunconfirmed\x18\x03 \x03(\fR\vunconfirmed\x12#\n" +
 	"\rapplied_index\x18\x04 \x01(\x04R\fappliedIndex\x12\x1a\n" +
-	"\bdeclared\x18\x05 \x01(\bR\bdeclared\"?\n" +
+	"\bdeclared\x18\x05 \x01(\bR\bdeclared\x12\x10\n" +
+	"\x03why\x18\x06 \x01(\tR\x03why\x12\x18\n" +
+	"\aproving\x18\a \x01(\bR\aproving\"?\n" +
 	"\rTablesRequest\x12.\n" +
 	"\x05hello\x18\x01 \x01(\v2\x18.watershed.peer.v1.HelloR\x05hello\"h\n" +
 	"\vTablesChunk\x121\n" +
