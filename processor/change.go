@@ -27,8 +27,11 @@ const unavailable = "__debezium_unavailable_value"
 type oldRow struct {
 	decoder decode.Decoder // nil if row is that of the side, which has read these fields with the others
 	row     *decode.Row
-	slots   []int // by field of the job, or -1
+	fields  []oldField // those that key and where may read
+	named   []int      // the job's fields that it names as $envelope.before.NAME
 }
+
+type oldField struct{ field, slot int }
 
 // oldPath returns where a field of the row lies before an update, or nil.
 func oldPath(in *job.Input, f job.Field) []string {
@@ -46,18 +49,24 @@ func newOldRow(in *job.Input, layout decode.Layout, prefix []string, paths *want
 	if in.Encoding != nil {
 		paths = new(wanted)
 	}
-	for _, f := range in.Fields {
-		slot := -1
-		if path := oldPath(in, f); path != nil {
-			slot = paths.slot(slices.Concat(prefix, path))
+	for i, f := range in.Fields {
+		if f.OfBefore() {
+			old.named = append(old.named, i)
 		}
-		old.slots = append(old.slots, slot)
+		if path := oldPath(in, f); path != nil && in.Undoes && (in.Where != nil || slices.Contains(in.KeyFields, i) || !allBare(in.Key)) {
+			old.fields = append(old.fields, oldField{i, paths.slot(slices.Concat(prefix, path))})
+		}
 	}
 	if in.Encoding != nil {
 		old.row = decode.NewRow(len(*paths))
 		old.decoder, err = newBinary(in, layout, *paths)
 	}
 	return old, err
+}
+
+// allBare reports whether each expression is a field alone.
+func allBare(programs []*job.Program) bool {
+	return !slices.ContainsFunc(programs, func(p *job.Program) bool { _, bare := p.Bare(); return !bare })
 }
 
 // doubtChange says in the looker's row what the job may get wrong about the change that it has just read.
@@ -80,11 +89,9 @@ func (k *looker) doubtChange(value []byte) {
 
 // doubtTexts finds texts that stand for something else.
 func (k *looker) doubtTexts() string {
-	for i, v := range k.row.Values {
-		if v.Kind() != crdt.KindText {
-			continue
-		}
-		switch f, s := &k.input.Fields[i], v.Text(); {
+	for i := range k.row.Values {
+		switch f, s := &k.input.Fields[i], k.row.Values[i].Text(); {
+		case s == "":
 		case s == unavailable:
 			return f.Name + " is Debezium's placeholder for a large value that has not changed: the table needs REPLICA IDENTITY FULL"
 		case f.Number && k.input.Format == job.JSON && likeDecimalBytes(s):
@@ -126,13 +133,27 @@ func (k *looker) doubtUpdate(old *oldRow, value []byte) string {
 	if old.decoder != nil && old.decoder.Decode(value, old.row) != nil {
 		return ""
 	}
-	was, has := append(k.view.was[:0], k.row.Values...), false
-	k.view.was = was
-	for i, slot := range old.slots {
-		if slot >= 0 && old.row.States[slot] != decode.Absent {
-			was[i], has = old.row.Values[slot], true
+	has, same := false, true
+	for _, f := range old.named {
+		has = has || k.row.States[f] != decode.Absent
+	}
+	for _, f := range old.fields {
+		if old.row.States[f.slot] != decode.Absent {
+			has, same = true, same && old.row.Values[f.slot] == k.row.Values[f.field]
 		}
-		has = has || k.input.Fields[i].OfBefore() && k.row.States[i] != decode.Absent
+	}
+	switch {
+	case !has && len(old.named)+len(old.fields) > 0:
+		return noBefore
+	case same || k.input.Explode != "":
+		return ""
+	}
+	was := append(k.view.was[:0], k.row.Values...)
+	k.view.was = was
+	for _, f := range old.fields {
+		if old.row.States[f.slot] != decode.Absent {
+			was[f.field] = old.row.Values[f.slot]
+		}
 	}
 	differs := func(p *job.Program) bool {
 		now, _ := p.Eval(k.row.Values) // an error is null here, and the record's outcome tells of it
@@ -140,9 +161,6 @@ func (k *looker) doubtUpdate(old *oldRow, value []byte) string {
 		return now != then && (p != k.input.Where || now.Bool() != then.Bool()) && crdt.Compare(now, then) != 0
 	}
 	switch {
-	case !has:
-		return noBefore
-	case !k.input.Undoes || k.input.Explode != "":
 	case k.input.Where != nil && differs(k.input.Where):
 		return whereMoves
 	case slices.ContainsFunc(k.input.Key, differs):

@@ -235,3 +235,20 @@ func TestARunningJobReadsAsItDid(t *testing.T) {
 		}
 	}
 }
+
+func BenchmarkChange(b *testing.B) {
+	j, err := job.Parse("job", []byte(`{name: j, window: {global: true}, sources: [{topic: t, format: json, envelope: debezium-with-deletes,
+time: {field: $envelope.source.ts_ms, unit: ms}, max_future: none, key: [k], aggregates: {n: 'sum(($envelope.after.n ?? 0) - ($envelope.before.n ?? 0))'}}]}`))
+	if err != nil {
+		b.Fatal(err)
+	}
+	o, err := NewOperator(j, viewed, DeclaredLayout(&j.Inputs[0]), crdt.FirstPoint(viewed, 0))
+	r := log.Record{Value: []byte(`{"op":"u","before":{"id":1,"k":"Bern","n":100},"after":{"id":1,"k":"Bern","n":130},"source":{"table":"t","ts_ms":1709629200000}}`)}
+	for err == nil && b.Loop() {
+		_, err = o.Judge(&r)
+		r.Offset++
+	}
+	if err != nil {
+		b.Fatal(err)
+	}
+}
