@@ -8,9 +8,23 @@ import (
 	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
-// mayClaim reports whether the member may own: it is a copy, and if it wins, it holds all that is confirmed.
+// mayClaim reports whether the member may own: if it wins, it holds all that is confirmed. That is so for a copy. One that is
+// behind or has lost entries must hold as much as every other member with data: else nobody could follow an only copy that
+// was started from old disks.
 func (x *step) mayClaim() bool {
-	return x.config().copies(x.Record.Self) && len(x.Record.Control) < MaxControl && !x.Record.forgetful()
+	self, ok := x.config().Find(x.Record.Self)
+	if !ok || self.Role != Data || self.Joining || len(x.Record.Control) >= MaxControl {
+		return false
+	}
+	return !self.Behind && !x.Record.forgetful() || x.allData(func(p peer) bool { return p.would == willing })
+}
+
+// allData reports whether something holds for all other voters with data.
+func (x *step) allData(holds func(peer) bool) bool {
+	return !slices.ContainsFunc(x.peers, func(p peer) bool {
+		m := x.member(p.id)
+		return m.Role == Data && m.votes() && !holds(p)
+	})
 }
 
 // free reports whether a promise to a candidate would break no lease: neither one that this member granted, nor its own if it is the
@@ -29,7 +43,7 @@ func (x *step) free(candidate MemberID, released Epoch) bool {
 func (x *step) ask() {
 	x.waitForOwner()
 	x.released = 0
-	x.canvass(Asking, max(x.Record.Promised, x.seen).Next(x.Record.Self), 0)
+	x.canvass(Asking, x.next(), 0)
 }
 
 // inquire makes a member that may not claim, such as a witness, still ask the others when it hears of no owner. It has no
@@ -68,6 +82,7 @@ func (x *step) count() {
 	votes := 1 + lists.Count(x.peers, func(p peer) bool { return p.voted && c.votes(p.id) })
 	switch {
 	case votes < c.Majority():
+	case !c.copies(x.Record.Self) && !x.allData(func(p peer) bool { return p.voted }) && !mutant.On("behind-wins-by-a-majority"):
 	case x.phase == Asking:
 		x.canvass(Claiming, x.epoch, 0)
 	default:
@@ -101,6 +116,10 @@ func (x *step) voted(m Message) {
 	if p != nil {
 		p.would = answerOf(m)
 	}
+	if p != nil && x.Checking() && m.Epoch == x.check.epoch {
+		x.checked(p, m)
+		return
+	}
 	match := x.phase == Asking && m.Kind == PreVote || x.phase == Claiming && m.Kind == Vote
 	if p == nil || p.lost || !match || m.Epoch != x.epoch || !m.OK {
 		return
@@ -114,8 +133,13 @@ func (x *step) begin() {
 	last := x.Record.LastID()
 	first := EntryID{x.epoch, last.Position + 1}
 	x.phase, x.confirmed, x.first, x.flip = Owning, x.Record.Confirmed, first.Position, flip{}
-	x.write(Write{Prev: last, Control: []Control{{first, x.config()}}, Last: first.Position})
-	x.forced = nil
+	c := x.config()
+	if self, _ := c.Find(x.Record.Self); self.Behind {
+		self.Behind = false
+		c = c.with(self)
+	}
+	x.write(Write{Prev: last, Control: []Control{{first, c}}, Last: first.Position})
+	x.forced, x.leap = nil, 0
 	x.listen(x.now)
 	x.restart(first.Position)
 	x.note(Note{Kind: NoteBegan, Epoch: x.epoch, Released: x.released, EntryID: first})
@@ -144,31 +168,6 @@ func (x *step) raise(above Epoch) error {
 	x.seen = max(x.seen, above)
 	x.canvass(Claiming, max(x.Record.Promised, x.seen).Next(x.Record.Self), 0)
 	return nil
-}
-
-// ownsAlone reports whether the member owns the shard and is the only voter.
-func (x *step) ownsAlone() bool {
-	voters, _ := x.config().count()
-	return x.phase == Owning && voters == 1
-}
-
-// MaxLeap bounds Anew.Leap.
-const MaxLeap = 1 << 8
-
-// anew moves an owner to a later epoch, if it is the only voter. It needs no vote, so it skips the promise before its first
-// entry. Between the two its region would not own the shard, and would resend all rows afterwards.
-func (x *step) anew(leap uint64) {
-	if !x.ownsAlone() || !x.mayClaim() || mutant.On("alone-under-its-old-epoch") {
-		return
-	}
-	next := EpochOf(max(x.Record.Promised, x.seen).Counter()+leap, x.Record.Self)
-	x.follow()
-	if mutant.On("anew-by-a-promise") {
-		x.canvass(Claiming, next, 0)
-		return
-	}
-	x.epoch = next
-	x.begin()
 }
 
 // alone reports whether no other member could own, by the configuration in force and by the one that is confirmed.

@@ -23,7 +23,7 @@ type Member struct {
 	Role Role
 	// Joining members are sent everything and have no part in any decision.
 	Joining bool
-	// Behind members vote, but no write waits for them and they may not own: they lack what was confirmed without them.
+	// Behind members vote, but no write waits for them and they may lack what was confirmed without them; see mayClaim.
 	Behind bool
 	// Region names the region whose incarnation the member is, at most MaxRegion bytes; "" in tests that need no regions.
 	Region string

@@ -42,10 +42,16 @@ type (
 	// in force.
 	Raise struct{ Above Epoch }
 	// Anew reports that this node leads for the first time since it started, so the region's disks may be an old image.
-	// Nobody would tell an owner that is the only voter, so it moves to a later epoch: under the old one, others may hold
-	// entries that it has forgotten. It may have forgotten epochs too, so it skips Leap counters, drawn at random from 1 to
-	// MaxLeap.
+	// An owner acknowledges nothing until a majority of the voters has confirmed its record. Unless all members say that they
+	// hold nothing more, it moves to a later epoch. It may have forgotten epochs too, so it skips Leap counters, drawn at
+	// random from 1 to MaxLeap.
 	Anew struct{ Leap uint64 }
+	// Renew moves an owner to an epoch above one of its own, because a sink has rows of that epoch that it has forgotten.
+	// That takes a majority of the voters. Leap is as in Anew.
+	Renew struct {
+		Above Epoch
+		Leap  uint64
+	}
 	// Distrust says that the node's clock can't be trusted. Its region should choose another leader.
 	Distrust struct{}
 )
@@ -59,12 +65,15 @@ func (Add) event()      {}
 func (Remove) event()   {}
 func (Raise) event()    {}
 func (Anew) event()     {}
+func (Renew) event()    {}
 func (Distrust) event() {}
 
 // Reasons why an event was rejected.
 var (
 	// ErrFlipping says that a planned flip is in progress.
 	ErrFlipping = errors.New("ownership is being handed over")
+	// ErrChecking says that the owner waits for the voters; see Anew and Renew.
+	ErrChecking = errors.New("a majority of the regions has yet to confirm that this one still owns the shard")
 	// ErrFull says that too many entries wait to be confirmed.
 	ErrFull = errors.New("too many entries wait for other regions")
 	// ErrBusy says that a change of members, or the epoch itself, isn't recorded yet.
@@ -111,7 +120,7 @@ type Effects struct {
 	// Messages are sent once the commands are applied.
 	Messages []Message
 	// Proved are messages that may be sent only after the node has also proved that it still leads its region's group. A
-	// deposed leader's grant binds nobody, and its region may hold what it lacks.
+	// deposed leader's grant binds nobody, and its region may hold more than it says.
 	Proved []Message
 	// Wrote is where the entries of Propose went, or that of Add.
 	Wrote Range
@@ -134,7 +143,7 @@ const (
 	NoteConfig                         // the configuration is now State.Record.Config
 	NoteRemoved                        // was removed
 	NoteDistrusted                     // takes no part because of its clock
-	NoteBroken                         // refused to truncate confirmed entries
+	NoteBroken                         // holds confirmed entries that the owner lacks
 	NoteLost                           // Member holds the log only up to EntryID, though it had more: its disks are an old image
 )
 

@@ -4,6 +4,12 @@ import "github.com/watershed-db/watershed/keyspace/mutant"
 
 // lead is what an owner does at every tick.
 func (x *step) lead() {
+	if x.Checking() {
+		x.askCheck()
+		x.askLeases() // so that nobody claims meanwhile
+		x.decide()
+		return
+	}
 	if x.flip.to != 0 && x.now >= x.flip.deadline {
 		x.note(Note{Kind: NoteFlipBack, Epoch: x.epoch, Member: x.flip.to})
 		x.flip = flip{}
@@ -60,7 +66,7 @@ func (x *step) granted(m Message) {
 		if !p.leased || p.stamp < stamp {
 			p.leased, p.stamp = true, stamp
 		}
-	case !m.OK && m.Promised > x.epoch && x.config().votes(m.From):
+	case !m.OK && m.Promised > x.epoch && m.Promised != x.check.epoch && x.config().votes(m.From):
 		x.overtaken()
 	}
 }

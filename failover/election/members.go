@@ -11,7 +11,7 @@ import (
 // settled reports whether a change of members may be begun: the last control entry is of the owner's epoch and agreed on.
 func (x *step) settled() bool {
 	last := len(x.Record.Control) - 1
-	return x.phase == Owning && x.Record.Control[last].EntryID.Epoch == x.epoch && x.agreed(last)
+	return x.phase == Owning && !x.Checking() && x.Record.Control[last].EntryID.Epoch == x.epoch && x.agreed(last)
 }
 
 // lives reports whether a member was heard from lately.
@@ -58,8 +58,12 @@ func (x *step) reconfigure() {
 // readmit readmits members that have lost acknowledged entries because their disks are an old image, and reports whether it
 // began a change. Such a member may have forgotten its promises too. So the others first agree that it takes part in no
 // decision. Nothing then depends on it, and it is sent everything, like a new member.
+//
+// Of two voters there are no others, and no decision was made without this owner. There the member counts again under the
+// next epoch.
 func (x *step) readmit() bool {
 	c := x.config()
+	voters, _ := c.count()
 	for i := range x.peers {
 		p := &x.peers[i]
 		m, ok := c.Find(p.id)
@@ -68,6 +72,9 @@ func (x *step) readmit() bool {
 		case !p.lost || !ok:
 		case m.Joining:
 			*p = peer{id: p.id, next: x.Record.Last + 1, heard: p.heard}
+		case c.Majority() == voters && !mutant.On("one-of-two-lost-for-good"):
+			x.beginCheck(x.next(), true)
+			return true
 		default:
 			m.Joining, m.Behind = true, false
 			if next := c.with(m); x.agrees(c) && x.carries(next) {

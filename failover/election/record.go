@@ -254,7 +254,7 @@ func (r *Record) shares(w Write) bool {
 }
 
 // parted reports whether an owner's entries differ from confirmed entries that were since dropped here; their epochs can't
-// be above those of later entries. That happens only to an owner that was alone and has forgotten entries. No command
+// be above those of later entries. That happens only after a member has forgotten entries. No command
 // depends on it, so older builds reach the same state.
 func (r *Record) parted(w Write) bool {
 	last := r.entryIDAt(r.Confirmed)

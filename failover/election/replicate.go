@@ -21,6 +21,8 @@ func (x *step) propose(n Position) {
 		x.out.Refused = &NotOwnerError{owner, epoch}
 	case x.flip.to != 0:
 		x.out.Refused = ErrFlipping
+	case x.Checking():
+		x.out.Refused = ErrChecking
 	case n == 0:
 	case n > x.set.Unconfirmed || r.Last-x.confirmed > x.set.Unconfirmed-n:
 		x.out.Refused = ErrFull
@@ -140,7 +142,7 @@ func (x *step) entries(m Message) {
 	ack := Message{Kind: Ack, To: m.From, Epoch: m.Epoch, Stamp: m.Stamp, Led: m.Led}
 	if r.parted(m.Write) {
 		x.note(Note{Kind: NoteBroken, Epoch: m.Epoch, EntryID: r.LastID()})
-		x.parted(m, ack)
+		x.parted(ack)
 		return
 	}
 	switch x.command(Command{Kind: Append, Write: m.Write}).Code {
@@ -148,7 +150,7 @@ func (x *step) entries(m Message) {
 		x.send(ack)
 		return
 	case Broken:
-		x.parted(m, ack)
+		x.parted(ack)
 		return
 	case Gap:
 		if m.Epoch < r.Promised {
@@ -167,16 +169,15 @@ func (x *step) entries(m Message) {
 	x.send(ack)
 }
 
-// parted handles a member whose confirmed entries differ from the owner's. The owner confirmed alone, on disks that are an
-// old image. In its configuration this member has no vote, so it rejoins as a new one. If the entries don't include the
-// configuration, it asks for the state, which does.
-func (x *step) parted(m Message, ack Message) {
-	n := len(m.Write.Control)
+// parted handles a member whose confirmed entries differ from the owner's: the owner, or one who elected it, was started
+// from an old image of its disks. The member rejoins as a new one, which puts those entries into its ledger. An owner of
+// an epoch that is over is only refused.
+func (x *step) parted(refusal Message) {
 	switch {
 	case x.phase == Out:
-	case n == 0:
-		x.send(ack)
-	case !m.Write.Control[n-1].Config.copies(x.Record.Self):
+	case refusal.Epoch < x.Record.Promised || mutant.On("parted-and-stays"):
+		x.send(refusal)
+	default:
 		x.leave()
 	}
 }
@@ -203,8 +204,8 @@ func (x *step) installed(m Message) {
 	if r.Base == founded && r.Confirmed == 0 && m.Epoch >= r.entryIDAt(founded).Epoch {
 		x.command(r.Affirm(founded, m.Epoch)) // a region that was added holds nothing that could be lost
 	}
-	if m.EntryID.Position <= r.Confirmed && m.EntryID.Epoch > r.entryIDAt(r.Confirmed).Epoch {
-		x.parted(m, ack)
+	if r.parted(Write{Prev: m.EntryID, Control: m.Write.Control}) {
+		x.parted(ack)
 		return
 	}
 	c := Command{Kind: Install, Epoch: m.Epoch, Control: m.Write.Control[0], EntryID: m.EntryID}
@@ -236,12 +237,12 @@ func (r *Record) agree(limit EntryID) EntryID {
 // acked handles a peer's report of what it holds.
 func (x *step) acked(m Message) {
 	p := x.peer(m.From)
-	if x.phase != Owning || m.Epoch != x.epoch || p == nil || p.lost {
+	if x.phase != Owning || m.Epoch != x.epoch || p == nil || p.lost || x.Checking() {
 		return
 	}
 	switch {
 	case m.OK && m.EntryID.Epoch == x.epoch && m.EntryID.Position > x.Record.Last:
-		x.surpassed(m.EntryID)
+		x.surpassed()
 	case m.OK:
 		if m.EntryID.Position > p.match {
 			p.match, p.moved, p.known = m.EntryID.Position, x.now, x.now
@@ -258,7 +259,7 @@ func (x *step) acked(m Message) {
 		if x.config().votes(m.From) {
 			x.overtaken()
 		} else if m.Promised.Owner() == x.Record.Self { // by an epoch of its own that it has forgotten
-			x.anew(1)
+			x.skip(1)
 		}
 	case m.Stamp == p.asked && m.Led == x.led: // else it is old
 		p.next = x.Record.agree(m.EntryID).Position + 1
@@ -272,20 +273,6 @@ func (x *step) acked(m Message) {
 		}
 		x.sendEntries(p)
 	}
-}
-
-// forgetful reports whether the member has found that its log lacks what it had confirmed as the owner, and follows nobody
-// yet who has it.
-func (r Record) forgetful() bool { return r.Promised > 0 && r.Promised.Owner() == 0 }
-
-// surpassed gives the epoch up because another member holds more of it than this one, its owner. So this region runs on an
-// old image of its disks, and would write other entries at positions it has already used. It promises an epoch that belongs
-// to nobody, and claims none until it follows another owner.
-func (x *step) surpassed(held EntryID) {
-	x.note(Note{Kind: NoteLost, Epoch: x.epoch, EntryID: x.Record.LastID(), Member: x.Record.Self})
-	x.follow()
-	x.command(Command{Kind: Promise, Epoch: max(x.Record.Promised, x.seen).Next(0)})
-	x.waitForOwner()
 }
 
 // advance advances the confirmed position. An entry counts when the last control entry at or before it is of the owner's

@@ -64,7 +64,8 @@ func (sc *scenario) printf(format string, args ...any) { fmt.Fprintf(&sc.out, fo
 //	lead 1                             another node leads region 1, from what its group holds
 //	image 1 | restore 1                keep what region 1's disks hold; they hold that again
 //	skew 1 by=5ms                      the clock of region 1's leader jumps
-//	propose 1 n=3 | flip 1 to=2 | force 2 remove=(1,3) | cost 2 remove=1 | add 1 role=data [instead=3] | remove 1 member=3 | raise 1 above=7 of=3 | anew 1 | distrust 1
+//	propose 1 n=3 | flip 1 to=2 | force 2 remove=(1,3) | cost 2 remove=1 | add 1 role=data [instead=3] | remove 1 member=3 | raise 1 above=7 of=3 | distrust 1
+//	anew 1 [leap=9] | renew 1          its node leads for the first time; a sink has rows that it has forgotten
 //	rejoin 1 as=4                      region 1 comes back as member 4
 //	show                               every region: who it takes for owner, what it holds, whether it serves
 func (sc *scenario) run() {
@@ -262,7 +263,9 @@ func (sc *scenario) order() {
 	case "raise":
 		sc.step(n, Raise{EpochOf(uint64(sc.int("above")), MemberID(sc.int("of")))})
 	case "anew":
-		sc.step(n, Anew{Leap: 1})
+		sc.step(n, Anew{Leap: uint64(max(1, sc.int("leap")))})
+	case "renew":
+		sc.step(n, Renew{Above: n.record.Promised, Leap: 1})
 	case "distrust":
 		sc.step(n, Distrust{})
 	default:

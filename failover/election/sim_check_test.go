@@ -14,6 +14,7 @@ import (
 //   - an owner that serves knows all that was acknowledged with `quorum`
 //   - who owns by a planned flip has all that its predecessor acknowledged, `region` writes too
 //   - what was acknowledged and is in nobody's log is in a ledger (I10)
+//   - an owner on old disks whose successor a majority knows of acknowledges nothing
 //   - what a region's group applies is what its leader expected
 //   - once faults end, an owner confirms writes again, and every member counts again though clients write on
 type checks struct {
@@ -25,10 +26,13 @@ type checks struct {
 	tops      map[Epoch]simAck // the highest `region` acknowledgement of each epoch
 	restored  bool
 	forced    bool
-	forgot    bool         // a region that was alone was started from old disks
-	lost      map[int]bool // acknowledged with `region`, on disks that are gone
-	serving   *simRegion
-	resumed   Position // what was confirmed when faults ended
+	forgot    bool // a region that was alone was started from old disks
+	// amnesia: a region has its full part with old disks, so a majority with it may lack what was confirmed. That must reach a ledger.
+	amnesia bool
+	deposed *simRegion   // on old disks that own an epoch that a majority knows to be over
+	lost    map[int]bool // acknowledged with `region`, on disks that are gone
+	serving *simRegion
+	resumed Position // what was confirmed when faults ended
 }
 
 type simAck struct {
@@ -53,6 +57,12 @@ func (w *world) check() {
 			continue
 		}
 		w.confirmed(r, &n.state)
+		if w.amnesia {
+			if n.state.Serves(n.clock(w.now)) {
+				w.serving = r
+			}
+			continue
+		}
 		if !n.state.Serves(n.clock(w.now)) {
 			continue
 		}
@@ -78,7 +88,7 @@ func (w *world) confirmed(r *simRegion, s *State) {
 		w.broken("region %d confirms %d of %d entries", r.index, p, len(r.log))
 	}
 	at := min(int(p), len(w.committed)) - 1
-	if r.log[at] != w.committed[at] {
+	if r.log[at] != w.committed[at] && !w.amnesia {
 		w.broken("region %d confirms another entry at %d than was confirmed", r.index, at+1)
 	}
 	if int(p) > len(w.committed) {
@@ -114,7 +124,7 @@ func (w *world) written(r *simRegion, c Command, src []simEntry) {
 
 // cutOff looks at an entry that is about to be cut off.
 func (w *world) cutOff(r *simRegion, c Command, p int) {
-	if c.Kind == Append && p <= len(w.committed) && w.committed[p-1] == r.log[p-1] {
+	if c.Kind == Append && p <= len(w.committed) && w.committed[p-1] == r.log[p-1] && !w.amnesia {
 		w.broken("region %d cuts off %d, which is confirmed", r.index, p)
 	}
 }
@@ -136,18 +146,19 @@ func (w *world) notes(n *simNode, list []Note) {
 				w.broken("epoch %v begins in region %d, and began in %d", note.Epoch, r.index, other)
 			}
 			w.began[note.Epoch] = r.index
-			if !w.contains(r, note.Epoch) && !w.forced { // one who was left out may begin, and confirms nothing
+			if !w.contains(r, note.Epoch) && !w.forced && !w.amnesia { // one who was left out may begin, and confirms nothing
 				w.broken("region %d begins epoch %v without what was confirmed up to %d", r.index, note.Epoch, len(w.committed))
 			}
 		case NoteFlipDone:
 			top, ok := w.tops[note.Released]
-			if ok && (int(top.entryID.Position) > len(r.log) || r.log[top.entryID.Position-1].chain != top.chain) {
+			if ok && !w.amnesia && (int(top.entryID.Position) > len(r.log) || r.log[top.entryID.Position-1].chain != top.chain) {
 				w.broken("region %d takes over from epoch %v without %v, which was acknowledged", r.index, note.Released, top.entryID)
 			}
 		case NoteRemoved:
 			r.homeless, r.leader, r.zombie = true, nil, nil
 		case NoteBroken:
-			if w.forgot {
+			if w.forgot || w.amnesia {
+				w.stats["parted"]++
 				continue // by an owner that has forgotten it: it comes back as a new member
 			}
 			w.broken("region %d was asked to cut off what is confirmed", r.index)
@@ -159,6 +170,9 @@ func (w *world) notes(n *simNode, list []Note) {
 func (w *world) acknowledge(n *simNode, x simWrite) {
 	a := simAck{x.id, x.entryID, n.region.log[x.entryID.Position-1].chain}
 	w.acks = append(w.acks, a)
+	if n.region == w.deposed && n.region.oblivious {
+		w.broken("region %d acknowledges %v on old disks", n.region.index, x.entryID)
+	}
 	if x.quorum {
 		w.stats["quorum"]++
 		w.quorum = max(w.quorum, x.entryID.Position)
@@ -202,13 +216,18 @@ func (w *world) somewhere(a simAck, but *simRegion) bool {
 	return false
 }
 
-// finish ends all faults, and looks for what was acknowledged. live: an owner must confirm writes again.
-func (w *world) finish(live bool) {
+// audit looks for what was acknowledged.
+func (w *world) audit() {
 	for _, a := range w.acks {
 		if !w.lost[a.id] && !w.somewhere(a, nil) {
 			w.broken("write %d, acknowledged at %v, is in no log and no ledger", a.id, a.entryID)
 		}
 	}
+}
+
+// finish ends all faults, and looks for what was acknowledged. live: an owner must confirm writes again.
+func (w *world) finish(live bool) {
+	w.audit()
 	if !live {
 		return
 	}
@@ -222,7 +241,7 @@ func (w *world) finish(live bool) {
 			w.start(r)
 		}
 		r.zombie = nil
-		if !r.homeless && (!r.oblivious || w.elects(r)) {
+		if !r.homeless {
 			voices++
 		}
 	}
@@ -235,7 +254,11 @@ func (w *world) finish(live bool) {
 	w.push(simEvent{at: w.now, kind: 'c'})
 	for end := w.now + 4*time.Second; w.now < end && (len(w.committed) < before+40 || w.left() != ""); {
 		w.event()
+		if w.now > end-3*time.Second {
+			w.admit()
+		}
 	}
+	w.audit()
 	if len(w.committed) < before+40 {
 		w.broken("%d entries are confirmed in 4 s without a fault", len(w.committed)-before)
 	}
@@ -243,18 +266,6 @@ func (w *world) finish(live bool) {
 		w.broken("after 4 s without a fault %s", left)
 	}
 	w.stats["recovered"]++
-}
-
-// elects reports whether the others have a majority without a region, by what each holds.
-func (w *world) elects(without *simRegion) bool {
-	for _, r := range w.regions {
-		c := r.record.Config()
-		voters, _ := c.count()
-		if r != without && c.votes(without.record.Self) && voters <= c.Majority() {
-			return false
-		}
-	}
-	return true
 }
 
 // left says which members don't count yet by the configuration of whoever serves, "" where all do.

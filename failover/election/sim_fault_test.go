@@ -181,7 +181,11 @@ func (w *world) starting(r *simRegion) bool {
 }
 
 // teaches reports whether a message reaches an oblivious region.
-func (w *world) teaches(m Message) bool {
+func (w *world) teaches(r *simRegion, m Message) bool {
+	if n := r.leader; n != nil && n.state.phase == Owning && m.Kind != PreClaim && m.Kind != Claim && m.Kind != Ask && m.Kind != Handover &&
+		m.Kind != Entries && m.Kind != StateAt {
+		return true // the answers to what it asks as the owner
+	}
 	if m.Kind != Entries && m.Kind != StateAt {
 		return m.Kind == Removed
 	}
@@ -227,13 +231,13 @@ func (w *world) image(r *simRegion) {
 		return
 	}
 	w.trace("region %d is restored from an old image", r.index)
-	w.restored = true
+	w.restored, r.restored = true, true
 	w.lose(r)
 	r.record, r.log = r.old.record, r.old.log
 	w.crash(r)
 	r.zombie = nil
 	if !mutant.On("restored-under-its-old-number") {
-		// An owner would continue under its own epoch, and number other writes as it did before. Alone it would serve at once.
+		// An owner that nobody tells is played by oldOwner.
 		r.oblivious, r.since = w.pick(2) && !r.record.Owns() && r.record.Config().Majority() > 1, w.now
 		r.homeless = !r.oblivious
 	}

@@ -76,7 +76,8 @@ func TestSimulation(t *testing.T) {
 	}
 	group.Wait()
 	t.Log(total)
-	for _, what := range []string{"served", "quorum", "region", "flip-done", "flip-back", "began", "cut", "force", "rejoined", "noticed", "lost", "forgot"} {
+	for _, what := range []string{"served", "quorum", "region", "flip-done", "flip-back", "began", "cut", "force", "rejoined", "noticed", "lost", "forgot",
+		"old owner", "deposed owner", "parted"} {
 		if to-from >= 4000 && total[what] == 0 && !t.Failed() {
 			t.Errorf("%d schedules, and never: %s", to-from, what)
 		}
@@ -100,7 +101,10 @@ func simulate(seed uint64, stats map[string]int) (err error) {
 	for n := 40 + w.rng.IntN(360); n > 0; n-- {
 		w.event()
 	}
-	w.finish(seed%8 == 0)
+	if seed%4 == 1 {
+		w.oldOwner()
+	}
+	w.finish(seed%8 < 2)
 	return nil
 }
 
@@ -140,6 +144,7 @@ type simRegion struct {
 	// owner alone, until nothing is lacking, or until the others have agreed to do without it.
 	oblivious bool
 	since     time.Duration
+	restored  bool // from old disks, so each of its leaders leads for the first time
 }
 
 // simImage is what a region's disks held once.
@@ -204,7 +209,9 @@ type world struct {
 	oneWay  time.Duration // of every message, where it isn't 0
 	apart   time.Duration // by how much clocks differ at the start
 	faults  time.Duration
-	nextID  int
+	// restarts: leaders are often the first since their node started, and the old disks are mostly an owner's
+	restarts bool
+	nextID   int
 	checks
 }
 
@@ -212,7 +219,7 @@ var simShapes = [][]Role{{Data, Data}, {Data, Data, Witness}, {Data, Data, Witne
 	{Data, Data, Data, Witness}, {Data, Data, Data, Witness, Witness}}
 
 func newWorld(seed uint64, stats map[string]int) *world {
-	w := &world{rng: rand.New(rand.NewPCG(seed, 11)), stats: stats, set: simSettings(), tick: simTick}
+	w := &world{rng: rand.New(rand.NewPCG(seed, 11)), stats: stats, set: simSettings(), tick: simTick, restarts: seed%2 == 1}
 	shape := simShapes[w.rng.IntN(len(simShapes))]
 	w.loss = []int{0, 20, 150}[w.rng.IntN(3)]
 	w.late = []time.Duration{400 * time.Microsecond, 8 * time.Millisecond}[w.rng.IntN(2)]
@@ -257,19 +264,12 @@ func (w *world) start(r *simRegion) {
 	n.state = Lead(r.record, w.set, uint64(w.seq), n.clock(w.now))
 	r.leader = n
 	w.push(simEvent{at: w.now + w.within(w.tick), kind: 't', node: n})
-	if r.forgot || w.pick(2) { // it leads for the first time
-		w.step(n, Anew{Leap: w.leap(r)}, nil)
-		r.forgot = r.forgot && r.leader != n
-	}
-}
-
-// leap draws an Anew.Leap. Chance alone keeps a region from epochs that it has forgotten: they are skipped here.
-func (w *world) leap(r *simRegion) uint64 {
-	for {
-		leap := 1 + w.rng.Uint64N(MaxLeap)
-		if _, began := w.began[EpochOf(r.record.Promised.Counter()+leap, r.record.Self)]; !began {
-			return leap
+	if r.forgot || w.pick(2) || r.restored { // it leads for the first time
+		voters, _ := r.record.Config().count()
+		if leap := w.leap(r); w.restarts || r.restored || voters == 1 {
+			w.step(n, Anew{Leap: leap}, nil)
 		}
+		r.forgot = r.forgot && r.leader != n
 	}
 }
 
@@ -335,7 +335,7 @@ func (w *world) event() {
 		if !n.alive() {
 			return
 		}
-		if n.region.oblivious && !w.notices(n.region) {
+		if n.region.oblivious && n.state.phase != Owning && !w.notices(n.region) {
 			w.push(simEvent{at: w.now + w.tick, kind: 't', node: n})
 			return
 		}
@@ -348,7 +348,7 @@ func (w *world) event() {
 		w.push(simEvent{at: w.now + w.tick*9/10 + w.within(w.tick/5), kind: 't', node: n})
 	case 'm':
 		r := w.regions[e.to]
-		if r.oblivious && !w.teaches(e.msg) {
+		if r.oblivious && !w.teaches(r, e.msg) {
 			return
 		}
 		if n := r.leader; n != nil && n.paused <= w.now {
@@ -448,7 +448,7 @@ func (w *world) apply(r *simRegion, c Command, src []simEntry, own Range) {
 		return
 	}
 	keep := len(r.log)
-	if out.Aside && w.forgot { // the whole state is kept for the ledger
+	if out.Aside && (w.forgot || w.amnesia) { // the whole state is kept for the ledger
 		for p := 1; p <= len(r.log) && (out.Cut.Empty() || p < int(out.Cut.From)); p++ {
 			if e := r.log[p-1]; e.id != 0 && !stands(src, p, e) {
 				r.ledger = append(r.ledger, e)

@@ -27,21 +27,23 @@ func (s Phase) String() string {
 
 // peer is what a leader knows of another member.
 type peer struct {
-	id     MemberID
-	voted  bool          // for the claim in progress
-	match  Position      // it holds the log up to here: told under the current epoch
-	next   Position      // the first entry to send it
-	asked  time.Duration // when it was sent something last; 0 for not yet
-	known  time.Duration // when match moved last
-	moved  time.Duration // when it did, or the entries behind it were sent
-	sent   Position      // the confirmed position last sent to it
-	told   Position      // and that it has
-	heard  time.Duration // when it was last heard of; at first when this leader began to listen
-	would  answer        // whether it would vote for this member, since an owner was heard of last
-	lost   bool          // it has lost what it said it had, and counts for nothing
-	leased bool
-	stamp  time.Duration // it has granted a lease that was asked for then
-	round  round
+	id       MemberID
+	voted    bool          // for the claim in progress
+	match    Position      // it holds the log up to here: told under the current epoch
+	next     Position      // the first entry to send it
+	asked    time.Duration // when it was sent something last; 0 for not yet
+	known    time.Duration // when match moved last
+	moved    time.Duration // when it did, or the entries behind it were sent
+	sent     Position      // the confirmed position last sent to it
+	told     Position      // and that it has
+	heard    time.Duration // when it was last heard of; at first when this leader began to listen
+	spoke    bool          // it was heard of by this leader
+	answered bool          // the check in progress
+	would    answer        // whether it would vote for this member, since an owner was heard of last
+	lost     bool          // it has lost what it said it had, and counts for nothing
+	leased   bool
+	stamp    time.Duration // it has granted a lease that was asked for then
+	round    round
 }
 
 // round is one round of catching a member up: to where the log ended when the round began. Zero before the first.
@@ -92,6 +94,8 @@ type State struct {
 	first     Position // of an owner: nothing is served until this entry of its epoch is confirmed
 	peers     []peer   // ascending, without self
 	flip      flip
+	check     check
+	leap      uint64 // how many epochs a claim skips, while the member may have forgotten some; see Anew
 
 	claimAt  time.Duration // when to claim if nothing is heard
 	held     Epoch         // the epoch that a lease was granted to
@@ -166,7 +170,7 @@ func (s *State) member(id MemberID) Member {
 func (s *State) restart(next Position) {
 	for i := range s.peers {
 		p := &s.peers[i]
-		*p = peer{id: p.id, voted: p.voted, heard: p.heard, next: next}
+		*p = peer{id: p.id, voted: p.voted, heard: p.heard, spoke: p.spoke, next: next}
 	}
 }
 
@@ -238,7 +242,7 @@ func (s *State) Serves(now time.Duration) bool {
 // begun reports whether the owner knows what is confirmed: an entry of its own epoch is, and so is all that was there when
 // this node began to lead. Before that its log may hold what will be cut off, and its reads may lack what was acknowledged.
 func (s *State) begun() bool {
-	if s.phase != Owning || s.Record.Promised != s.epoch {
+	if s.phase != Owning || s.Record.Promised != s.epoch || s.Checking() {
 		return false
 	}
 	return s.confirmed >= s.first || mutant.On("serves-before-an-entry-of-its-own")

@@ -44,6 +44,8 @@ func (s State) Step(e Event, now time.Duration) (State, Effects) {
 		x.out.Refused = x.raise(e.Above)
 	case Anew:
 		x.anew(e.Leap)
+	case Renew:
+		x.out.Refused = x.renew(e)
 	case Distrust:
 		x.follow()
 		x.phase = Out
@@ -69,7 +71,8 @@ func (x *step) note(n Note) { x.out.Notes = append(x.out.Notes, n) }
 
 func (x *step) send(m Message) {
 	m.From, m.Promised, m.Number = x.Record.Self, x.Record.Promised, x.config().Number
-	if m.Kind == Grant && m.OK || m.Kind == Ack && !m.OK {
+	checks := m.Kind == PreVote && m.To == m.Promised.Owner() // see check
+	if m.OK && (m.Kind == Grant || checks) || m.Kind == Ack && !m.OK {
 		x.out.Proved = append(x.out.Proved, m)
 		return
 	}
@@ -99,6 +102,9 @@ func (r Record) changed(to *Record) bool {
 }
 
 func (x *step) tick() {
+	if x.leap > 0 && x.phase != Owning {
+		x.greet()
+	}
 	switch {
 	case x.phase == Owning:
 		x.lead()
@@ -116,12 +122,12 @@ func (x *step) tick() {
 func (x *step) receive(m Message) {
 	x.seen = max(x.seen, m.Promised)
 	if p := x.peer(m.From); p != nil {
-		p.heard = x.now
+		p.heard, p.spoke = x.now, true
 	}
 	owns := m.Kind == Entries || m.Kind == StateAt
 	switch {
 	case m.Kind == Removed:
-	case x.forgot(m.From) && owns && m.Number > x.config().Number:
+	case owns && m.Number > x.config().Number && (x.forgot(m.From) || x.ownsAlone() && m.Epoch > x.epoch):
 		x.leave() // that member was made the owner, so what was done here since is void
 		return
 	case x.forgot(m.From) && !owns && m.Promised > 0 && m.Promised < x.epoch, x.confirmedConfig().removed(m.From):
@@ -184,7 +190,7 @@ func (x *step) follow() {
 	if x.phase == Owning {
 		x.note(Note{Kind: NoteEnded, Epoch: x.epoch})
 	}
-	x.phase, x.epoch, x.released, x.flip = Following, 0, 0, flip{}
+	x.phase, x.epoch, x.released, x.flip, x.check = Following, 0, 0, flip{}, check{}
 	if x.forced != nil {
 		x.forced = nil
 		x.listen(x.now)
