@@ -177,6 +177,7 @@ type standing struct {
 }
 
 func (s *standing) Config() *shard.Config { return &shard.Config{} }
+func (s *standing) State() *shard.State   { return new(shard.State) }
 func (s *standing) Status() group.Status  { return group.Status{Role: s.role} }
 
 // TestAWriteWaitsForANewLeader: a node that leads the shard's group takes the writes that come before it drives the owned log, and

@@ -203,7 +203,7 @@ func (l *leading) work(ctx context.Context) error {
 			return err
 		}
 	}
-	if l.flipping != nil || l.between() {
+	if l.flipping != nil || l.between() || l.state.Checking() {
 		return nil
 	}
 	return l.propose(ctx)
@@ -258,6 +258,9 @@ func (l *leading) stepFor(ctx context.Context, e election.Event, now time.Durati
 	results, err := l.log(ctx, out.Commands, entries)
 	if err != nil {
 		return out, nil, err
+	}
+	if l.state.Unsure() && !next.Unsure() {
+		l.sure.Store(true)
 	}
 	l.state = next
 	l.show()

@@ -125,6 +125,8 @@ func (l *leading) obey(ctx context.Context, o *order) error {
 		return l.takeIn(ctx, o)
 	case o.leave != "":
 		return l.leaveOut(ctx, o)
+	case o.above > 0 && o.above.Owner() == l.state.Record.Self:
+		return l.renew(ctx, o)
 	case o.above > 0:
 		return l.raise(ctx, o)
 	case o.cost || o.force:

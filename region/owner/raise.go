@@ -7,14 +7,34 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 )
 
-// Raise makes this region own the shard with an epoch above one that was found in a sink. That is for the only region of a
-// deployment that holds data, when it was restored from before that epoch and nobody is left who owned it. It fails with
-// election.ErrNotAlone if another region may be alive, even one that was left out by force and not removed.
+// Raise makes this region own the shard with an epoch above one that was found in a sink.
+//
+// An epoch of its own takes a majority of the voters: Raise fails with election.ErrChecking until they have answered. Another
+// member's is for the only region of a deployment that holds data, when it was restored from before that epoch and nobody is
+// left who owned it. That fails with election.ErrNotAlone if another region may be alive, even one that was left out by force
+// and not removed.
 func (s *Shard) Raise(ctx context.Context, above election.Epoch) error {
-	if len(s.o.Replica.State().Members(s.o.Replica.Config())) > 1 {
+	st := s.o.Replica.State()
+	if above.Owner() != st.Ownership().Record.Self && len(st.Members(s.o.Replica.Config())) > 1 {
 		return fmt.Errorf("shard %d: %w", s.id, election.ErrNotAlone)
 	}
 	return s.give(ctx, &order{above: above})
+}
+
+// renew moves the owner above an epoch of its own.
+func (l *leading) renew(ctx context.Context, o *order) error {
+	out, _, err := l.stepFor(ctx, election.Renew{Above: o.above, Leap: leap()}, l.o.Clock.Now(), nil)
+	switch {
+	case err != nil:
+		o.finish(election.Note{}, err)
+	case out.Refused != nil:
+		o.finish(election.Note{}, l.orderRefused(out.Refused))
+	case l.state.Record.Promised <= o.above:
+		o.finish(election.Note{}, l.checking())
+	default:
+		o.finish(election.Note{}, nil)
+	}
+	return err
 }
 
 func (l *leading) raise(ctx context.Context, o *order) error {

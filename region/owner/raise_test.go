@@ -54,7 +54,7 @@ func TestALoneOwnerBeginsAnew(t *testing.T) {
 	for _, started := range []bool{false, true} {
 		led := a.current()
 		if started {
-			a.anew.Store(false)
+			a.sure.Store(false)
 		}
 		w.clocks["a"].setTrusted(false)
 		awaitThat(t, "the end of a leadership", func() bool { return a.current() != led })

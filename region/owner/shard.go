@@ -119,7 +119,8 @@ type Shard struct {
 	logger hclog.Logger
 	stats  stats
 	said   sync.Once   // that the region was removed
-	anew   atomic.Bool // whether an owner that is alone was told that its disks may be an old copy, since this node was started
+	sure   atomic.Bool // since this node was started, election.Anew has run its course
+	enters atomic.Bool // see MayEnter
 
 	mu    sync.Mutex
 	now   *leading     // nil while this node does not lead
@@ -132,7 +133,9 @@ func New(o Options) *Shard {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	o.Tail = cmp.Or(o.Tail, defaultTail)
 	id := o.Replica.Config().Shard
-	return &Shard{o: o, id: id, logger: o.Logger.With("shard", id), wake: make(chan struct{}, 1)}
+	s := &Shard{o: o, id: id, logger: o.Logger.With("shard", id), wake: make(chan struct{}, 1)}
+	s.enters.Store(o.Replica.State().Index == 0) // an empty folder is no old copy
+	return s
 }
 
 const (
@@ -191,12 +194,12 @@ func (s *Shard) reign(ctx context.Context, attempt uint64) error {
 		cancel()
 		l.end()
 	}()
-	if !s.anew.Load() && len(s.o.Replica.State().Members(s.o.Replica.Config())) > 1 { // else no other region can hold what was forgotten
+	if !s.sure.Load() && len(s.o.Replica.State().Members(s.o.Replica.Config())) > 1 { // else no other region can hold what was forgotten
 		if err := l.step(ctx, election.Anew{Leap: leap()}, l.last, nil); err != nil {
 			return err
 		}
 	}
-	s.anew.Store(true)
+	s.sure.Store(!l.state.Unsure())
 	s.begin(l)
 	return l.run(ctx)
 }

@@ -66,10 +66,13 @@ func (s *Shard) Write(ctx context.Context, entry []byte, quorum bool) ([]byte, e
 	case <-w.ended:
 		return w.out, w.err
 	case <-ctx.Done():
-		if l.withdraw(w) {
-			return nil, fmt.Errorf("%w: %w", group.ErrUnavailable, context.Cause(ctx))
+		switch {
+		case !l.withdraw(w):
+			return nil, fmt.Errorf("%w: %w", group.ErrIndefinite, context.Cause(ctx))
+		case l.shown.Load().Checking():
+			return nil, fmt.Errorf("%w: %w", s.checking(), context.Cause(ctx))
 		}
-		return nil, fmt.Errorf("%w: %w", group.ErrIndefinite, context.Cause(ctx))
+		return nil, fmt.Errorf("%w: %w", group.ErrUnavailable, context.Cause(ctx))
 	}
 }
 

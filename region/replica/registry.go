@@ -26,11 +26,19 @@ func (r *Replica) HoldRegistry(ctx context.Context) (release func(), err error) 
 	return func() { r.entries.Release(entriesAtOnce) }, nil
 }
 
+// GuardRegistry makes each command that adds a registry entry wait for may, and fail with it.
+func (r *Replica) GuardRegistry(may func(context.Context) error) { r.mayEnter.Store(&may) }
+
 // enters makes a command that adds a registry entry wait while the registry is held, and counts it as in flight until done
 // is called.
 func (r *Replica) enters(ctx context.Context, k shard.Kind) (done func(), err error) {
 	if !slices.Contains(entering, k) {
 		return func() {}, nil
+	}
+	if may := r.mayEnter.Load(); may != nil {
+		if err := (*may)(ctx); err != nil {
+			return nil, err
+		}
 	}
 	if err := r.entries.Acquire(ctx, 1); err != nil {
 		return nil, fmt.Errorf("shard %d: %w: the registry is being handed over: %w", r.id, group.ErrUnavailable, err)

@@ -64,8 +64,9 @@ type Replica struct {
 	watchers watchers
 	outcomes codeCounts
 	waits    waits
-	hasRoom  func() error        // nil: always
-	entries  *semaphore.Weighted // see HoldRegistry
+	hasRoom  func() error                                // nil: always
+	entries  *semaphore.Weighted                         // see HoldRegistry
+	mayEnter atomic.Pointer[func(context.Context) error] // see GuardRegistry
 
 	quit    chan struct{}
 	closing sync.Once

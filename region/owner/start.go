@@ -1,0 +1,71 @@
+package owner
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/region/group"
+)
+
+// MayEnter returns nil when this node may propose an entry of the registry. After a start the disks may be an old copy: then
+// another region may own the registry, or hold entries whose numbers this one would use again. So the owner waits for the
+// other regions once. Of two voters it goes on without a silent one, as in any network cut, since that can't take over by itself.
+func (s *Shard) MayEnter(ctx context.Context) error {
+	if s.enters.Load() || mutant.On("registry-of-old-disks") {
+		return nil
+	}
+	within, cancel := context.WithTimeout(ctx, s.o.Settings.ClaimAfter+s.o.Settings.Lease)
+	defer cancel()
+	for {
+		st := s.o.Replica.State()
+		if !st.Owns() || !s.o.Replica.Status().Leads() {
+			return nil // the proposal fails, and says where to go
+		}
+		if l := s.current(); l != nil && !l.shown.Load().Checking() {
+			break
+		}
+		if clock.Sleep(within, registryPause) {
+			continue
+		}
+		if c := st.Ownership().Record.Config(); ctx.Err() != nil || len(c.Members) > c.Majority() {
+			return s.checking()
+		}
+		break
+	}
+	for _, region := range s.o.Replica.State().Members(s.o.Replica.Config()) {
+		if err := s.recoverRegistry(ctx, region); err != nil {
+			return err
+		}
+	}
+	s.enters.Store(true)
+	return nil
+}
+
+// recoverRegistry waits until this region has the later entries of another one's registry, if that one answers.
+func (s *Shard) recoverRegistry(ctx context.Context, region crdt.RegionID) error {
+	if region == s.o.Replica.Config().Self {
+		return nil
+	}
+	ask, cancel := context.WithTimeout(ctx, s.o.Settings.Lease)
+	epoch, position, err := s.o.Regions.Registry(ask, region)
+	cancel()
+	for err == nil {
+		st := s.o.Replica.State()
+		if last, held := st.Registry().Last(); !st.Owns() || epoch < last || position <= held {
+			break
+		}
+		if !clock.Sleep(ctx, registryPause) {
+			return fmt.Errorf("shard %d: %w: region %s has entries of the registry that this one lacks", s.id, group.ErrUnavailable, region)
+		}
+	}
+	return ctx.Err()
+}
+
+// checking is the error of a call that has to wait until the voters have confirmed the owner.
+func (s *Shard) checking() error {
+	return fmt.Errorf("shard %d: %w: %w", s.id, group.ErrUnavailable, election.ErrChecking)
+}
