@@ -108,6 +108,16 @@ func (c cursor) above(o cursor) bool {
 	return c.Index > o.Index
 }
 
+// lastEpoch returns the highest epoch of the cursors that were found in a sink, 0 for none.
+func lastEpoch(found []string) (epoch uint64) {
+	for _, s := range found {
+		if c, err := parseCursor(s); err == nil {
+			epoch = max(epoch, c.Epoch)
+		}
+	}
+	return epoch
+}
+
 // stand decides how a shard's leader continues from the cursors it found in a sink, once all other writers are fenced. It
 // continues from cursor c; with begin, c must be written first. With ErrNewerEpoch, c is the cursor that was found. It is a
 // pure function.
@@ -130,7 +140,8 @@ func stand(st *shard.State, g *shard.Generation, found []string) (c cursor, begi
 	if o.Open != nil {
 		next.N--
 	}
-	next.Behind = last != nil && last.Member == mine && (last.Behind || last.N > o.Last)
+	forgotten := last != nil && last.Member == mine && (last.N > o.Last || last.Index > st.Index)
+	next.Behind = forgotten || last != nil && last.Member == mine && last.Behind
 	switch {
 	case last == nil && o.Open != nil && len(found) == 0:
 		return c, false, ErrCursorLost
@@ -138,7 +149,7 @@ func stand(st *shard.State, g *shard.Generation, found []string) (c cursor, begi
 		return next, true, nil
 	case last.Epoch > next.Epoch && !mutant.On("old-epoch-accepted"):
 		return *last, false, fmt.Errorf("%w: %v, not %v", ErrNewerEpoch, election.Epoch(last.Epoch), st.Epoch())
-	case last.Member == mine && last.N > o.Last:
+	case forgotten:
 		return next, true, nil
 	case last.Member == mine && o.Open != nil && last.N == o.Last:
 		return *last, false, nil // the open batch is there, whoever sent it

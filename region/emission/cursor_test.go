@@ -46,7 +46,10 @@ func TestStand(t *testing.T) {
 	m := newMachine(t)
 	st := m.State()
 	epoch, mine := uint64(st.Epoch()), st.Ownership().Incarnation
-	of := func(e uint64, n uint64) string { return cursor{Epoch: e, Member: mine, N: n, Index: n}.String() }
+	of := func(e uint64, n uint64) string {
+		return cursor{Epoch: e, Member: mine, N: n, Index: min(n, st.Index)}.String()
+	}
+	later := cursor{Epoch: epoch, Member: mine, N: 4, Index: st.Index + 1}.String()
 	other := cursor{Epoch: epoch, Member: mine + 1, N: 4, Index: 9}.String()
 	for name, c := range map[string]struct {
 		found []string
@@ -55,18 +58,19 @@ func TestStand(t *testing.T) {
 		begin bool
 		err   error
 	}{
-		"nothing yet":                    {nil, false, 4, true, nil},
-		"lost while a batch is open":     {nil, true, 0, false, ErrCursorLost},
-		"set back by an operator":        {[]string{""}, true, 3, true, nil},
-		"the open batch is not there":    {[]string{of(epoch, 3)}, true, 3, false, nil},
-		"the open batch is there":        {[]string{of(epoch, 4)}, true, 4, false, nil},
-		"it is there under an old epoch": {[]string{of(epoch-1<<16, 4)}, true, 4, false, nil},
-		"an old epoch":                   {[]string{of(epoch-1<<16, 4)}, false, 4, true, nil},
-		"a newer epoch":                  {[]string{of(epoch+1<<16, 4)}, true, 0, false, ErrNewerEpoch},
-		"a state that is behind":         {[]string{of(epoch, 5)}, true, 3, true, nil},
-		"a state that is behind still":   {[]string{strings.Replace(of(epoch, 3), " 3 ", " 3 0", 1)}, true, 3, false, nil},
-		"numbers of a former region":     {[]string{other}, true, 3, true, nil},
-		"two topics":                     {[]string{of(epoch, 3), of(epoch, 4)}, true, 4, false, nil},
+		"nothing yet":                     {nil, false, 4, true, nil},
+		"lost while a batch is open":      {nil, true, 0, false, ErrCursorLost},
+		"set back by an operator":         {[]string{""}, true, 3, true, nil},
+		"the open batch is not there":     {[]string{of(epoch, 3)}, true, 3, false, nil},
+		"the open batch is there":         {[]string{of(epoch, 4)}, true, 4, false, nil},
+		"it is there under an old epoch":  {[]string{of(epoch-1<<16, 4)}, true, 4, false, nil},
+		"an old epoch":                    {[]string{of(epoch-1<<16, 4)}, false, 4, true, nil},
+		"a newer epoch":                   {[]string{of(epoch+1<<16, 4)}, true, 0, false, ErrNewerEpoch},
+		"a state that is behind":          {[]string{of(epoch, 5)}, true, 3, true, nil},
+		"a state that is behind still":    {[]string{strings.Replace(of(epoch, 3), " 3 ", " 3 0", 1)}, true, 3, false, nil},
+		"a state that is behind the view": {[]string{later}, true, 3, true, nil},
+		"numbers of a former region":      {[]string{other}, true, 3, true, nil},
+		"two topics":                      {[]string{of(epoch, 3), of(epoch, 4)}, true, 4, false, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := *st.Generation(m.id)

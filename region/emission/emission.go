@@ -28,7 +28,7 @@ import (
 // Owner is the owned log of the shard; *owner.Shard is one.
 type Owner interface {
 	// Raise makes the region own the shard with an epoch above one that a sink holds. It fails while another region may own the shard
-	// by that epoch.
+	// by that epoch and, for an epoch of this region, until a majority of the voters has agreed.
 	Raise(ctx context.Context, above election.Epoch) error
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -182,11 +183,13 @@ type back struct {
 	key        []byte
 }
 
-// retractHidden retracts rows that `having` no longer passes and that another region may have sentbecause it does not know
+// retractHidden retracts rows that `having` no longer passes and that another region may have sent because it does not know
 // of this owner yet. If there are many, it retracts the first ones, and the next call continues.
+//
+// It leaves out those that this epoch has retracted. Where it does not know them, it begins a new epoch.
 func (r *runner) retractHidden(ctx context.Context, st *shard.State, shown int64) error {
 	c := &outbox.Inherit{Generation: r.id, Epoch: st.Epoch(), Step: outbox.InheritShown, Shown: shown}
-	last, size, enough := back{}, 0, errors.New("enough")
+	last, size, enough, unknown := back{}, 0, errors.New("enough"), errors.New("unknown")
 	err := r.reading(func(snap *shard.Snapshot, g *shard.Generation) error {
 		span := job.Span{From: g.Outbox.Theirs, To: min(shown, g.Outbox.Partial), Hidden: true}
 		if g.Job.Window.Kind == keyspace.Session { // a part of one that ends later may have been sent
@@ -201,6 +204,13 @@ func (r *runner) retractHidden(ctx context.Context, st *shard.State, shown int64
 			if !row.Hidden || done || row.Start >= shown {
 				return nil
 			}
+			switch {
+			case mutant.On("retracted-twice"):
+			case r.retracted.has(idOf(g.Job, row), rank{revision: row.Revision}):
+				return nil
+			case (r.retracted == nil || row.End <= r.retracted.after) && r.e.owner != nil && r.back.epoch != c.Epoch:
+				return unknown // but not between two pieces: the next epoch would begin with the first one again
+			}
 			c.Dirty = append(c.Dirty, outbox.DirtyRowOf(g.Job, row))
 			if size += len(row.Key); size < inheritBytes && len(c.Dirty) < r.e.back {
 				return nil
@@ -209,6 +219,9 @@ func (r *runner) retractHidden(ctx context.Context, st *shard.State, shown int64
 			return enough
 		})
 	})
+	if errors.Is(err, unknown) {
+		return r.renew(ctx, st)
+	}
 	if err == nil || errors.Is(err, enough) {
 		if len(c.Dirty) > 0 { // not all is sent there any more: should the dirty rows be forgotten, a scan must find what they name
 			r.own.end = min(r.own.end, c.Dirty[0].End-1)

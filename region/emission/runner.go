@@ -35,6 +35,7 @@ type runner struct {
 	cursor    cursor        // the last batch that the sinks have
 	stored    cursor        // the last one that this runner has committed
 	there     *there        // what they have, where the state does not know it
+	retracted *there        // what was retracted under the cursor's epoch; nil where this runner does not know all of it
 	committed time.Time     // when the cursor was last written or read
 	planned   time.Time     // when the last plan was made
 	scanning  time.Duration // what the last search for sessions took
@@ -137,6 +138,9 @@ func (r *runner) run(ctx context.Context) {
 			continue
 		}
 		err := r.step(ctx, st, g, plan)
+		if errors.Is(err, errRenewed) {
+			continue
+		}
 		if err == nil {
 			if g.Outbox.Open == nil || r.written(g) { // a sink that opens may still refuse the batch
 				r.hold(r.stranger(nil))
@@ -259,7 +263,7 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.Generation,
 	case r.stale(st, g) && !r.written(g):
 		r.release() // the next claim raises the epoch in the sink first
 		return nil
-	case r.wide(g) && g.Outbox.Pending < r.e.back/2: // else those that wait go first
+	case r.wide(g) && !r.stale(st, g) && g.Outbox.Pending < r.e.back/2: // else those that wait go first
 		return r.retractHidden(ctx, st, r.e.c.Others.Shown(g))
 	case r.old():
 		return r.write(ctx, r.cursor)
@@ -346,17 +350,13 @@ func (r *runner) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, reads := r.outlet.(emit.Reader); c.Behind && !reads {
-		r.logger.Warn("the region's state is an old copy: resending rows that the sink may already have", "job", g.Name)
-		c.Behind = false
+	last := lastEpoch(found)
+	if last < uint64(st.Epoch()) {
+		r.retracted = &there{rows: map[rowID]rank{}, most: maxRetracted, after: crdt.MinTime}
 	}
 	if c.Behind && r.there == nil {
-		r.logger.Warn("the region's state is an old copy: its sink is asked which rows it has", "job", g.Name)
-		if r.there, err = read(ctx, r.outlet, r.e.c.Replica.Config(), g); err != nil {
-			if ctx.Err() != nil {
-				return err
-			}
-			r.logger.Warn("resending rows that the sinks may already have", "job", g.Name, "error", err)
+		if c.Behind, err = r.recall(ctx, st, g, last); err != nil {
+			return err
 		}
 	}
 	if begin {
@@ -372,11 +372,13 @@ func (r *runner) begin(ctx context.Context) error {
 	return nil
 }
 
-// raise makes the region own the shard above the epoch that a member left in the sink, if nobody can own it by that epoch
-// any more. If that member is this region, its state is an old copy, and it must hear from the other regions first.
+// raise makes the region own the shard above the epoch that a member left in the sink: one of its own that it has forgotten,
+// or one that nobody can own any more. If the region left it there as another member of the owned log, its state is an old copy,
+// and it must hear from the other regions first.
 func (r *runner) raise(ctx context.Context, st *shard.State, found election.Epoch, by election.MemberID) error {
 	newer := fmt.Errorf("%w: %v, not %v", ErrNewerEpoch, found, st.Epoch())
-	if r.e.owner == nil || by == st.Ownership().Incarnation {
+	own := st.Ownership()
+	if r.e.owner == nil || by == own.Incarnation && found.Owner() != own.Record.Self {
 		return newer
 	}
 	if err := r.e.owner.Raise(ctx, found); err != nil {
@@ -399,6 +401,7 @@ func (r *runner) write(ctx context.Context, c cursor) error {
 // commit commits what was written to the sinks, together with the cursor.
 func (r *runner) commit(ctx context.Context, c cursor) error {
 	if err := r.outlet.Commit(ctx, c.String()); err != nil {
+		r.retracted = nil // the sink may have the batch or not
 		r.release()
 		return err
 	}

@@ -68,13 +68,14 @@ func (r *runner) batch(ctx context.Context) error {
 		if !g.Reached(r.own.at) { // a log was sealed below: what it held beyond was sent, and counts no more
 			r.own.end, r.own.at = crdt.MinTime, nil
 		}
-		w := &writer{ctx: ctx, outlet: r.outlet, g: g, cursor: r.cursor, there: r.there, settled: g.Settled(r.own.end, r.own.at)}
+		w := &writer{ctx: ctx, outlet: r.outlet, g: g, cursor: r.cursor, there: r.there, retracted: r.retracted, settled: g.Settled(r.own.end, r.own.at)}
 		r.steps.Begin(g.Outbox.Last)
 		w.gathered, w.steps = spareRows.Get().(*gathered), &r.steps
 		defer w.gathered.free()
 		defer r.tell(w, snap.Index, time.Now())
 		w.exposed = r.exposed == g.Outbox.Last
 		if err := w.send(snap); err != nil {
+			r.retracted = nil // it has those of this batch
 			r.release()
 			return err
 		}
@@ -174,8 +175,8 @@ type writer struct {
 	g      *shard.Generation
 	cursor cursor // of the batch; before send, of the last one
 	// settled is the window end up to which everything was sent for good under the current epoch, as this leader knows.
-	settled int64
-	there   *there
+	settled          int64
+	there, retracted *there
 	// exposed says that readers may have seen an earlier try of this batch, so that what has gone since must be retracted. Those
 	// rows are dirty. blind says that there are more dirty rows than the batch lists: then every hidden row is retracted.
 	exposed, blind bool
@@ -287,20 +288,23 @@ func (w *writer) retract(row *job.Row) error { return w.put(*row, true) }
 
 // takeBack retracts a hidden row that the sink was found to hold, or may hold, though the state does not know that it was sent.
 func (w *writer) takeBack(row *job.Row) error {
-	if !w.blind && (w.there == nil || !w.there.knows(w.idOf(row))) {
+	if !w.blind && (w.there == nil || !w.there.knows(idOf(w.g.Job, row))) {
 		return nil
 	}
 	return w.retract(row)
 }
 
-func (w *writer) idOf(row *job.Row) rowID {
-	return rowID{start: row.Start, end: row.End, key: hashKey(w.g.Job.AppendKey(nil, row.KeyValues))}
+func idOf(j *job.Job, row *job.Row) rowID {
+	return rowID{start: row.Start, end: row.End, key: hashKey(j.AppendKey(nil, row.KeyValues))}
 }
 
 // put gathers a copy of a row, unless the sink is known to have it.
 func (w *writer) put(row job.Row, retracted bool) error {
 	row.Hidden = retracted
-	if w.there != nil && w.there.has(w.idOf(&row), rankOf(w.cursor.Epoch, row.Revision, row.Complete || row.Hidden)) {
+	if retracted && w.retracted != nil {
+		w.retracted.see(idOf(w.g.Job, &row), rank{revision: row.Revision})
+	}
+	if w.there != nil && w.there.has(idOf(w.g.Job, &row), rankOf(w.cursor.Epoch, row.Revision, row.Complete || row.Hidden)) {
 		return nil
 	}
 	if w.sent == 0 && len(w.rows) == 0 { // from here on there will be a transaction

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -19,6 +20,12 @@ import (
 
 // maxThere bounds the rows that are remembered of a sink.
 const maxThere = 1 << 20
+
+// maxRetracted bounds the retractions that a runner remembers.
+const maxRetracted = 1 << 12
+
+// errNoReader says that a sink's rows can't be read back.
+var errNoReader = errors.New("the sink does not say which rows it has")
 
 // errTooMany says that a sink holds more rows than are remembered.
 var errTooMany = errors.New("the sink has too many rows to remember those of all windows")
@@ -109,11 +116,46 @@ func elsewhere(c *shard.Config, object []byte) bool {
 	}
 }
 
+// recall keeps a region whose state is an old copy from repeating a version that its sink has. It reports whether it could
+// read which those are. Otherwise the rows must come under a higher epoch than last, that of the sink's cursor.
+func (r *runner) recall(ctx context.Context, st *shard.State, g *shard.Generation, last uint64) (bool, error) {
+	if g.Job.Emit.EveryRegion {
+		last = 0 // its epoch is not this region's to raise
+	}
+	t, err := read(ctx, r.outlet, r.e.c.Replica.Config(), g)
+	switch {
+	case err == nil:
+		r.logger.Warn("the region's state is an old copy: rows that its sink has are left out", "job", g.Name)
+	case ctx.Err() != nil:
+		return false, err
+	case last == uint64(st.Epoch()) && r.e.owner != nil && !mutant.On("old-rows-in-their-epoch"):
+		if err := r.renew(ctx, st); err != nil {
+			return false, fmt.Errorf("the region's state is an old copy: %w", err)
+		}
+		return false, errRenewed
+	default:
+		r.logger.Warn("the region's state is an old copy: resending rows that the sink may already have", "job", g.Name, "error", err)
+	}
+	r.there = t
+	return err == nil, nil
+}
+
+// errRenewed ends a step that has raised the epoch.
+var errRenewed = errors.New("the region sends under a new epoch")
+
+// renew makes the region own the shard by a higher epoch, so that the rows which it sends again are new versions.
+func (r *runner) renew(ctx context.Context, st *shard.State) error {
+	if err := r.e.owner.Raise(ctx, st.Epoch()); err != nil {
+		return fmt.Errorf("%w by a new epoch: %w", errNoQuorum, err)
+	}
+	return nil
+}
+
 // read returns what the sinks hold of a shard's rows of a generation.
 func read(ctx context.Context, outlet emit.Outlet, c *shard.Config, g *shard.Generation) (*there, error) {
 	sink, ok := outlet.(emit.Reader)
 	if !ok || mutant.On("forgets-what-it-sent") {
-		return nil, nil
+		return nil, errNoReader
 	}
 	t := &there{rows: map[rowID]rank{}, most: maxThere, after: g.Horizon, last: g.Horizon} // up to there the shard has nothing that it could send
 	err := sink.Sent(ctx, func(row emit.Sent) {

@@ -42,7 +42,7 @@ type Owner interface {
 	Confirmed() (election.Position, error)
 	// Write appends an entry and returns its ownedtable.Result; with quorum, when it is confirmed.
 	Write(ctx context.Context, entry []byte, quorum bool) ([]byte, error)
-	// Raise gives the only remaining region an epoch for the shard above one that a sink holds.
+	// Raise gives the region an epoch for the shard above one that a sink holds: one of its own, or any if no other region remains.
 	Raise(ctx context.Context, above election.Epoch) error
 }
 

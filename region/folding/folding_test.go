@@ -426,3 +426,27 @@ func TestAStepIsPartedByKeys(t *testing.T) {
 	r.lead(s)
 	r.expect(1000, s)
 }
+
+// A region on old disks folds events again whose rows the sink has. It sends them only under a higher epoch, and leaves none out
+// although it has written another chunk at the entry that the sink's cursor names.
+func TestForgottenRowsComeUnderAHigherEpoch(t *testing.T) {
+	t.Parallel()
+	r, s := newRig(t), &sink{}
+	r.bring("a", some(0, 5, 3, 0)...)
+	r.pass(999)
+	_, stop := r.lead(s)
+	r.expect(999, s)
+	stop()
+
+	old, again := newRig(t), &sink{cursors: s.cursors}
+	old.bring("a", some(0, 20, 3, 0)...)
+	old.pass(999)
+	old.lead(again)
+	old.folded(999)
+	old.await("a higher epoch to be asked for", func() bool { return old.above.Load() > 0 || len(again.taken()) > 0 })
+	if n, epoch := len(again.taken()), old.State().Epoch(); n > 0 || old.above.Load() != uint64(epoch) {
+		t.Fatalf("%d rows are sent under epoch %v, and it asks for one above %d", n, epoch, old.above.Load())
+	}
+	old.takeOver()
+	old.expect(999, again)
+}

@@ -99,6 +99,7 @@ type rig struct {
 	alone     atomic.Bool  // no other region confirms
 	gone      atomic.Bool  // the job
 	why       atomic.Value
+	above     atomic.Uint64 // the epoch that it was asked to rise above
 
 	mu      sync.Mutex
 	entries [][]byte
@@ -181,7 +182,10 @@ func (r *rig) pass(time int) {
 
 func (r *rig) Linearizable(context.Context) error { return nil }
 
-func (r *rig) Raise(context.Context, election.Epoch) error { return election.ErrNotAlone }
+func (r *rig) Raise(_ context.Context, above election.Epoch) error {
+	r.above.Store(uint64(above))
+	return election.ErrChecking
+}
 
 func (r *rig) Confirmed() (election.Position, error) {
 	r.asked.Add(1)

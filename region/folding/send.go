@@ -25,6 +25,8 @@ const (
 	// cursorForm is a sink's cursor: the last chunk that it has, and the entry which wrote that. The entry distinguishes it
 	// from a chunk with the same number in a lost history.
 	cursorForm = "fold 1 %d %d %d"
+	// bytesForm follows it with the bytes of all rows so far, since old disks may write another chunk at the same entry.
+	bytesForm = " %d"
 )
 
 // sender sends a fold's confirmed rows through one outlet.
@@ -53,6 +55,9 @@ func (r *runner) sender(name string) *sender {
 }
 
 var errNotAsked = errors.New("the sink has not said yet which rows it has")
+
+// errForgotten ends a sender. The next epoch has another.
+var errForgotten = fmt.Errorf("%w, the sink has rows that the region has forgotten, so they are sent again under a higher epoch", errSoon)
 
 func (s *sender) run(ctx context.Context) {
 	defer close(s.ended)
@@ -165,7 +170,7 @@ func (s *sender) next(confirmed election.Position) (rows []job.Row, end foldlog.
 				}
 				rows = append(rows, row)
 			}
-			end, cursor = c.End, fmt.Sprintf(cursorForm, end.Chunks, uint64(by.Epoch), uint64(by.Position))
+			end, cursor = c.End, fmt.Sprintf(cursorForm+bytesForm, end.Chunks, uint64(by.Epoch), uint64(by.Position), c.End.Bytes)
 		}
 		if cut.sort(rows); cut.split && s.complaints.Due("order") {
 			s.logger.Warn("a step of a fold has too many rows to sort, so they are in time order only in parts", "limit_bytes", s.orderedBytes)
@@ -197,12 +202,19 @@ func (s *sender) open(ctx context.Context) error {
 		return err
 	}
 	s.outlet = outlet
+	var forgotten election.Epoch
 	// A leader that was deposed before it took the outlet must not keep it; one deposed later loses it to the next one.
 	if err = s.c.Replica.Linearizable(ctx); err == nil {
 		var cursors []string
 		if cursors, err = outlet.Cursors(ctx); err == nil {
-			err = s.viewing(held, func(v *foldlog.View) error { return s.resume(v, cursors) })
+			err = s.viewing(held, func(v *foldlog.View) (err error) {
+				forgotten, err = s.resume(v, cursors)
+				return err
+			})
 		}
+	}
+	if err == nil && forgotten >= s.epoch && !mutant.On("fold-rows-in-their-epoch") {
+		err = errors.Join(errForgotten, s.owner.Raise(ctx, forgotten))
 	}
 	if err != nil {
 		s.close()
@@ -210,29 +222,33 @@ func (s *sender) open(ctx context.Context) error {
 	return err
 }
 
-// resume continues from the position recorded in the owned log or from the sink's cursors, whichever is further.
-func (s *sender) resume(v *foldlog.View, cursors []string) error {
+// resume continues from the position recorded in the owned log or from the sink's cursors, whichever is further. If a cursor
+// names a chunk that the log has lost, as with old disks, it returns the epoch that wrote it.
+func (s *sender) resume(v *foldlog.View, cursors []string) (forgotten election.Epoch, err error) {
 	sent, err := v.Sent()
 	if err != nil {
-		return err
+		return 0, err
 	}
 	s.looked = 0
 	s.reach(sent.Of(s.name))
 	for _, text := range cursors {
-		var number uint64
+		var number, bytes uint64
 		var by election.EntryID
-		if _, err := fmt.Sscanf(text, cursorForm, &number, &by.Epoch, &by.Position); err != nil || mutant.On("fold-cursor-ignored") {
+		n, _ := fmt.Sscanf(text, cursorForm+bytesForm, &number, &by.Epoch, &by.Position, &bytes) // earlier builds write no bytes
+		if n < 3 || mutant.On("fold-cursor-ignored") {
 			continue // the sink keeps none, or an operator has set it back
 		}
 		c, wrote, ok, err := v.Chunk(number)
-		if err != nil {
-			return err
-		}
-		if ok && wrote == by {
+		switch {
+		case err != nil:
+			return 0, err
+		case ok && wrote == by && (n == 3 || bytes == c.End.Bytes):
 			s.reach(c.End)
+		case number >= s.at.Chunks:
+			forgotten = max(forgotten, by.Epoch)
 		}
 	}
-	return nil
+	return forgotten, nil
 }
 
 // reach records that the sink has the rows before a position.
