@@ -47,7 +47,7 @@ func TestStand(t *testing.T) {
 	st := m.State()
 	epoch, mine := uint64(st.Epoch()), st.Ownership().Incarnation
 	of := func(e uint64, n uint64) string {
-		return cursor{Epoch: e, Member: mine, N: n, Index: min(n, st.Index)}.String()
+		return cursor{Epoch: e, Member: mine, N: n, Index: n - 2}.String()
 	}
 	later := cursor{Epoch: epoch, Member: mine, N: 4, Index: st.Index + 1}.String()
 	other := cursor{Epoch: epoch, Member: mine + 1, N: 4, Index: 9}.String()
