@@ -290,7 +290,8 @@ func (n *Node) doubled(ctx context.Context, id keyspace.ShardID) bool {
 	if err != nil {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, seatWithin)
+	// A slow answer must not pass for none. An address that is gone refuses at once, or delays the node's entry by this much.
+	ctx, cancel := context.WithTimeout(ctx, 5*seatWithin)
 	defer cancel()
 	view, _ := regionv1.NewShardServiceClient(conn).Observe(ctx, &regionv1.ObserveRequest{Deployment: c.Deployment})
 	return slices.ContainsFunc(view.GetGroups(), func(g *regionv1.GroupView) bool { return g.GetShard() == uint32(id) && g.GetLast() > 0 })

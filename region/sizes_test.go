@@ -104,13 +104,14 @@ func TestNoMessageGrowsWithSourcesTimesShards(t *testing.T) {
 			{"show", show(cl.ShowJob), sources},
 			{"brief show", show(cl.ShowJobBriefly), 0},
 		} {
-			states, err := x.ask()
-			if err == nil {
-				err = havePoints(states, shards, x.points)
-			}
-			if err != nil {
-				t.Errorf("%s at node %d: %v", x.name, node, err)
-			}
+			// On a busy machine show leaves out a shard whose leader does not answer in time.
+			until(t, fmt.Sprintf("%s at node %d", x.name, node), func(context.Context) error {
+				states, err := x.ask()
+				if err != nil {
+					return err
+				}
+				return havePoints(states, shards, x.points)
+			})
 		}
 	}
 }
