@@ -27,6 +27,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/jepsen/port"
 	"github.com/watershed-db/watershed/log/embedded"
 )
@@ -67,7 +68,8 @@ func ok(t *testing.T, err error) {
 
 // TestARelease builds one for this machine, and looks at all of it.
 func TestARelease(t *testing.T) {
-	if testing.Short() || runtime.GOOS != "linux" {
+	long.Test(t, "it builds a release")
+	if runtime.GOOS != "linux" {
 		t.Skip("it builds a release, on Linux")
 	}
 	dist := t.TempDir()

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/jepsen/s3"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
@@ -107,9 +108,15 @@ func newClusters(t *testing.T, size, shards int, regions ...string) []*cluster {
 	return newClustersWith(t, size, shards, nil, regions...)
 }
 
+// sample names the tests of whole nodes that also run without the long ones.
+var sample = []string{"TestJobs", "TestTwoRegions", "TestSelections", "TestWatch", "TestTableValues", "TestOwnedWritesAreRefused", "TestAnOldCopyOfAFolder"}
+
 // newClustersWith starts one whose nodes have other options.
 func newClustersWith(t *testing.T, size, shards int, adjust func(*Options), regions ...string) []*cluster {
 	t.Helper()
+	if !slices.Contains(sample, t.Name()) {
+		long.Test(t, "it runs whole nodes")
+	}
 	out := make([]*cluster, len(regions))
 	ports := make([][]Listeners, len(regions))
 	var members []config.Region

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/demo"
+	"github.com/watershed-db/watershed/internal/long"
 )
 
 // commandVar makes this process run a command line instead of the tests, since commands start further processes of their own.
@@ -30,9 +31,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestDemo(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes half a minute")
-	}
+	long.Test(t, "the demo takes half a minute")
 	t.Setenv(commandVar, "1")
 	t.Setenv("TMPDIR", t.TempDir())
 	out, stderr, status := watershed(t, "demo", "--duration", "20s", "--rate", "400", "--output", "json")
@@ -53,9 +52,7 @@ func TestDemo(t *testing.T) {
 
 // An interrupt ends the demo at once, and nothing is left.
 func TestDemoIsInterrupted(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+	long.Test(t, "it starts the demo")
 	t.Setenv(commandVar, "1")
 	t.Setenv("TMPDIR", t.TempDir())
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/jepsen/cases"
 	"github.com/watershed-db/watershed/jepsen/oracle"
 )
@@ -55,6 +56,7 @@ func TestRunAgreesWithTheOracle(t *testing.T) {
 				t.Parallel()
 				c := c
 				if split {
+					long.Test(t, "the oracle works the case out a second time")
 					c = cases.Split(c, "us-east", "eu-west")
 				}
 				agrees(t, c)

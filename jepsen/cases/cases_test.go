@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/jepsen/oracle"
 )
 
@@ -34,8 +35,8 @@ func TestCountsAddUpToTheRecords(t *testing.T) {
 	for _, c := range All() {
 		t.Run(c.Name, func(t *testing.T) {
 			t.Parallel()
-			if recorded := strings.HasPrefix(c.Name, "wiki") || strings.HasPrefix(c.Name, "pickups"); recorded && testing.Short() {
-				t.Skip("the oracle takes seconds over recorded data")
+			if strings.HasPrefix(c.Name, "wiki") || strings.HasPrefix(c.Name, "pickups") {
+				long.Test(t, "the oracle takes seconds over recorded data")
 			}
 			ins, err := c.Inputs()
 			if errors.Is(err, ErrNoData) {

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/jepsen/child"
 	"github.com/watershed-db/watershed/jepsen/s3"
 )
@@ -81,12 +82,10 @@ var build = sync.OnceValues(func() (string, error) {
 	return path, nil
 })
 
-// binary returns the path of the watershed under test; the test is skipped by -short.
+// binary returns the path of the watershed under test; that makes the test a long one.
 func binary(t testing.TB) string {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("drives processes")
-	}
+	long.Test(t, "it drives processes")
 	path, err := build()
 	if err != nil {
 		t.Fatal(err)

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"github.com/watershed-db/watershed/internal/long"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -46,7 +47,7 @@ func TestEveryFormatHasACommitAndAUse(t *testing.T) {
 		if !named && format < newest {
 			t.Errorf("docs/upgrade.md names no commit for format %d", format)
 		}
-		if named && !testing.Short() {
+		if named && long.Wanted() {
 			inHistory(t, commit)
 		}
 	}

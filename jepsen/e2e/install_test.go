@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"github.com/watershed-db/watershed/internal/long"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,9 +16,7 @@ const module = "github.com/watershed-db/watershed"
 // repository stands in for the one on GitHub, and the module cache for the proxy.
 func TestGoInstall(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("builds everything once more")
-	}
+	long.Test(t, "it builds everything once more")
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)

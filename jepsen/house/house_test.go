@@ -33,6 +33,7 @@ var may = map[string][]string{
 	"keyspace/table":    {"crdt", "crdt/table", "keyspace", "strict"},
 	"log":               {"crdt"},
 	"strict":            {},
+	"internal/long":     {},
 	"internal/redial":   {},
 
 	"processor":         {"processor/schema", "crdt", "keyspace", "log", "processor/job", "processor/decode", "processor/sheet", "processor/zone"},
@@ -129,7 +130,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"keyspace/clock", "keyspace/durable", "keyspace/lists", "keyspace/mutant", "keyspace/prefetch", "keyspace/stack"}
+var everywhere = []string{"internal/long", "keyspace/clock", "keyspace/durable", "keyspace/lists", "keyspace/mutant", "keyspace/prefetch", "keyspace/stack"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/jepsen/child"
 	"github.com/watershed-db/watershed/jepsen/port"
 	"github.com/watershed-db/watershed/keyspace/clock"
@@ -43,12 +44,10 @@ type Server struct {
 	process  *child.Process
 }
 
-// Serve starts a server until the test ends. It skips the test in short mode and where PostgreSQL is not installed.
+// Serve starts a server until the test ends. That makes the test a long one. It is skipped where PostgreSQL is not installed.
 func Serve(t testing.TB) *Server {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("runs a server")
-	}
+	long.Test(t, "it runs PostgreSQL")
 	s, err := Start(t.Context())
 	if errors.Is(err, ErrMissing) {
 		t.Skip("NOT TESTED AGAINST A REAL DATABASE: " + err.Error())

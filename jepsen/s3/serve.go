@@ -2,6 +2,7 @@ package s3
 
 import (
 	"fmt"
+	"github.com/watershed-db/watershed/internal/long"
 	"os"
 	"strings"
 	"testing"
@@ -9,12 +10,10 @@ import (
 
 // Serve starts a server over an empty bucket with a proxy in front, both until the test ends. Unless the environment has
 // the server's credentials, it puts them there for the test, which then must not be parallel; SetCredentials does so for
-// all tests of a package. It skips the test in short mode and where no server can be run.
+// all tests of a package. That makes the test a long one. It is skipped where no server can be run.
 func Serve(t testing.TB) (*Server, *Proxy) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("runs a server")
-	}
+	long.Test(t, "it builds and runs an S3 server")
 	if ok, reason := Available(); !ok {
 		t.Skip("NOT TESTED AGAINST A REAL S3 SERVER: " + reason)
 	}

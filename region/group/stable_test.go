@@ -11,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"go.etcd.io/bbolt"
 )
 
@@ -79,7 +80,7 @@ func TestAFlippedByteInTheStableStoreIsFound(t *testing.T) {
 	whole := must(os.ReadFile(path))
 	flipped := filepath.Join(t.TempDir(), "stable.db")
 	found, step := 0, 1
-	if testing.Short() {
+	if !long.Wanted() {
 		step = 7
 	}
 	used := len(bytes.TrimRight(whole, "\x00"))

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -17,9 +18,7 @@ import (
 // python runs a program in a folder and checks what it prints. WATERSHED_PYTHON names the interpreter that has the readers.
 func python(t *testing.T, dir, program, want string) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("runs Python")
-	}
+	long.Test(t, "it runs Python")
 	cmd := exec.CommandContext(t.Context(), cmp.Or(os.Getenv("WATERSHED_PYTHON"), "python3"), "-c", program)
 	var stderr bytes.Buffer
 	cmd.Dir, cmd.Stderr = dir, &stderr
