@@ -68,11 +68,12 @@ func TestTheUnitLetsProcessorsRunAndEndAlone(t *testing.T) {
 	}
 }
 
-// TestOnlyTheNodesOwnServiceHasUnreadyPods: publishNotReadyAddresses also keeps pods that are terminating.
-func TestOnlyTheNodesOwnServiceHasUnreadyPods(t *testing.T) {
+// TestOnlyServicesForNodesHaveUnreadyPods: publishNotReadyAddresses also keeps pods that are terminating.
+func TestOnlyServicesForNodesHaveUnreadyPods(t *testing.T) {
 	all := read(t, "kubernetes/base/services.yaml") + "---\n" + read(t, "kubernetes/two-regions/link/link.yaml")
 	for object := range strings.SplitSeq(all, "---\n") {
-		if strings.Contains(object, "publishNotReadyAddresses: true") != strings.Contains(object, "name: watershed-nodes\n") {
+		forNodes := strings.Contains(object, "name: watershed-nodes\n") || strings.Contains(object, "type: LoadBalancer\n")
+		if strings.Contains(object, "publishNotReadyAddresses: true") != forNodes {
 			t.Error(object)
 		}
 	}

@@ -13,6 +13,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/watershed-db/watershed/internal/long"
+	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 // controlPlane is Kubernetes' API server with its controllers, on loopback. It has no kubelet: a test sets the status of pods.
@@ -94,7 +97,7 @@ func (c *controlPlane) await(want string, args ...string) {
 // until waits until a text ends with another.
 func (c *controlPlane) until(want string, look func() string) {
 	c.t.Helper()
-	for end := time.Now().Add(2 * time.Minute); !strings.HasSuffix(look(), want); time.Sleep(300 * time.Millisecond) {
+	for end := time.Now().Add(2 * time.Minute); !strings.HasSuffix(look(), want); clock.Sleep(c.t.Context(), 300*time.Millisecond) {
 		if time.Now().After(end) {
 			c.t.Fatalf("waited for %q, and have %q", want, look())
 		}
@@ -109,6 +112,7 @@ func (c *controlPlane) setReady(pod, status string) {
 }
 
 func TestAnUpdateTakesNoPodWhileAnotherIsDown(t *testing.T) {
+	long.Test(t, "it runs Kubernetes' API server")
 	c := startControlPlane(t)
 	manifests, err := exec.Command("kubectl", "kustomize", "kubernetes/base").Output()
 	ok(t, err)

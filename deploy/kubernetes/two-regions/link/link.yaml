@@ -1,4 +1,4 @@
-# The address of this region for other regions. Any ready node will do: it passes calls on to the shard's leader.
+# The address of this region for other regions. Any node will do: it passes calls on to the shard's leader.
 apiVersion: v1
 kind: Service
 metadata:
@@ -12,6 +12,9 @@ metadata:
 spec:
   type: LoadBalancer
   loadBalancerSourceRanges: [10.0.0.0/8] # the networks of your clusters, here and below
+  # Regions ask each other before they are founded, and one shard without a leader must not cut off the others. This also keeps a
+  # terminating pod here until it is gone: a region that reaches it connects again.
+  publishNotReadyAddresses: true
   selector: {app.kubernetes.io/name: watershed}
   ports:
     - {name: grpc, port: 7401, targetPort: grpc}
