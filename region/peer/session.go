@@ -34,6 +34,7 @@ type session struct {
 	*puller
 	conn   *link
 	stream grpc.BidiStreamingClient[peerv1.PullRequest, peerv1.PullResponse]
+	watch  *watchdog
 	silent atomic.Bool // it was given up for its silence
 	book   *book       // of this stream; by puller.mu
 	news   uint64      // how often the peer told summaries; by puller.mu
@@ -82,6 +83,7 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 		cancel()
 	})
 	defer watch.stop()
+	s.watch = watch
 	if s.stream, err = peerv1.NewPeerServiceClient(s.conn).Pull(ctx); err != nil {
 		return false, fmt.Errorf("pull: %w", err)
 	}
@@ -124,9 +126,11 @@ func (s *session) say(m *peerv1.PullRequest) error {
 }
 
 // keepSaying sends keepalives while the working goroutine is busy, because a peer that hears nothing ends the stream. The
-// working goroutine must call stop before it sends anything itself.
+// working goroutine must call stop before it sends anything itself. Meanwhile the peer may be silent for longer.
 func (s *session) keepSaying(ctx context.Context) (stop func()) {
+	s.watch.allow(joinPatience * s.timing.Silence)
 	return clock.Beside(ctx, func(ctx context.Context) {
+		defer s.watch.allow(s.timing.Silence)
 		for clock.Sleep(ctx, sayEvery) {
 			if s.say(&peerv1.PullRequest{}) != nil {
 				return // what ended the stream is what receiving finds

@@ -17,6 +17,9 @@ const (
 	busyBytes = 64 << 10
 	// maxBusyRounds bounds how many times its patience a stream waits on a busy connection, since the bytes may all belong to others.
 	maxBusyRounds = 40
+	// joinPatience is how many times as long streams may be silent during a state join. Merging a large cell can hold up a loaded
+	// sender for seconds, and every new try would make it merge the cell again.
+	joinPatience = 10
 )
 
 // countedConn counts the bytes that arrive.
@@ -42,11 +45,11 @@ func (l *link) dial(ctx context.Context, address string) (net.Conn, error) {
 // watchdog gives up a stream that brings no message in time. It waits longer while the connection is busy: a large message, or
 // one that shares a slow link with those of other shards, would otherwise be given up at every try.
 type watchdog struct {
-	link     *link
-	patience time.Duration
-	giveUp   func()
+	link   *link
+	giveUp func()
 
 	mu       sync.Mutex
+	patience time.Duration
 	timer    *time.Timer
 	received int64 // by the link, when the timer was set
 	rounds   int   // left
@@ -67,6 +70,14 @@ func (w *watchdog) heard() {
 	defer w.mu.Unlock()
 	w.received, w.rounds = w.link.received.Load(), maxBusyRounds
 	w.timer.Reset(w.patience)
+}
+
+// allow sets the patience, from now on.
+func (w *watchdog) allow(patience time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.patience = patience
+	w.timer.Reset(patience)
 }
 
 func (w *watchdog) stop() {

@@ -138,7 +138,9 @@ func (p *puller) join(ctx context.Context, conn *link, key originKey, have crdt.
 			p.abandon(ctx, c, &shard.StageAbandon{Generation: key.generation, Origin: key.origin, Copy: c.Number})
 		}
 	}()
-	if err := j.fill(ctx, c, func() (*peerv1.StateChunk, error) { return receiveWithin(conn, stream, cancel, p.timing.Silence) }); err != nil {
+	if err := j.fill(ctx, c, func() (*peerv1.StateChunk, error) {
+		return receiveWithin(conn, stream, cancel, joinPatience*p.timing.Silence)
+	}); err != nil {
 		return err
 	}
 	return j.install(ctx, c, have)
