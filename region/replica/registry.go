@@ -4,15 +4,11 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 
+	"github.com/watershed-db/watershed/keyspace/mutant"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/shard"
 )
-
-// entering lists the commands that add an entry to the registry.
-var entering = []shard.Kind{shard.KindJobApply, shard.KindJobApplyTagged, shard.KindJobDelete, shard.KindRegisterTable,
-	shard.KindUnregisterTable, shard.KindChangeRegion, shard.KindSealLog}
 
 // entriesAtOnce is the semaphore's total weight, large enough to impose no limit.
 const entriesAtOnce = math.MaxInt64
@@ -31,8 +27,8 @@ func (r *Replica) GuardRegistry(may func(context.Context) error) { r.mayEnter.St
 
 // enters makes a command that adds a registry entry wait while the registry is held, and counts it as in flight until done
 // is called.
-func (r *Replica) enters(ctx context.Context, k shard.Kind) (done func(), err error) {
-	if !slices.Contains(entering, k) {
+func (r *Replica) enters(ctx context.Context, c shard.Command) (done func(), err error) {
+	if _, ok := c.(shard.Entering); !ok || mutant.On("entries-pass-a-hold") {
 		return func() {}, nil
 	}
 	if may := r.mayEnter.Load(); may != nil {

@@ -235,7 +235,7 @@ func (r *Replica) propose(ctx context.Context, c shard.Command, raw []byte) (sha
 	if err != nil {
 		return shard.Result{}, fmt.Errorf("shard %d: %w", r.id, err)
 	}
-	done, err := r.enters(ctx, shard.KindOf(raw))
+	done, err := r.enters(ctx, c)
 	if err != nil {
 		return shard.Result{}, err
 	}

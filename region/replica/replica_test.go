@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/region/outbox"
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/verdict"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -147,7 +148,9 @@ func TestProposeRefusesWhatIsMalformed(t *testing.T) {
 // What a client enters into the registry waits while that is held, in whatever command it comes.
 func TestNothingEntersARegistryThatIsHeld(t *testing.T) {
 	r := alone(t, t.TempDir())
-	propose(t, r, &shard.Raise{Format: 2})
+	for format := uint32(2); format <= verdict.Format; format++ {
+		propose(t, r, &shard.Raise{Format: format})
+	}
 	release, err := r.HoldRegistry(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -155,7 +158,9 @@ func TestNothingEntersARegistryThatIsHeld(t *testing.T) {
 	defer release()
 	j, epoch := add(t), uint64(r.State().Epoch())
 	apply := shard.JobApply{Epoch: epoch, Name: j.Name, File: j.File, Meaning: j.Meaning}
-	for _, c := range []shard.Command{&apply, &shard.JobApplyTagged{JobApply: apply, Tag: registry.Tag{1}}, &shard.JobDelete{Epoch: epoch, Name: j.Name}} {
+	opened := registry.Verdict{Generation: j.ID, Source: crdt.Source{Region: "a", Topic: "events"}, Finding: registry.Open}
+	for _, c := range []shard.Command{&apply, &shard.JobApplyTagged{JobApply: apply, Tag: registry.Tag{1}}, &shard.JobDelete{Epoch: epoch, Name: j.Name},
+		&verdict.Enter{Epoch: epoch, Verdict: opened}} {
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		_, err := r.Propose(ctx, c)
 		cancel()

@@ -29,7 +29,7 @@ func (c *ChangeRegion) ReadBody(r *registry.Reader) {
 }
 
 func (a *applier) changeRegion(c *ChangeRegion) {
-	if !a.ownsRegistry() {
+	if !a.ownsRegistry(c) {
 		return
 	}
 	now, known := a.st.registry.Region(c.Region)

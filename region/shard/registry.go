@@ -15,6 +15,20 @@ import (
 	"github.com/watershed-db/watershed/region/verdict"
 )
 
+// Entering is a command by which the owner adds an entry to the registry. A flip holds all of them back.
+type Entering interface {
+	Command
+	// SetEpoch names the epoch by which the region owns the registry.
+	SetEpoch(epoch uint64)
+}
+
+func (c *JobApply) SetEpoch(epoch uint64)        { c.Epoch = epoch }
+func (c *JobDelete) SetEpoch(epoch uint64)       { c.Epoch = epoch }
+func (c *RegisterTable) SetEpoch(epoch uint64)   { c.Epoch = epoch }
+func (c *UnregisterTable) SetEpoch(epoch uint64) { c.Epoch = epoch }
+func (c *ChangeRegion) SetEpoch(epoch uint64)    { c.Epoch = epoch }
+func (c *SealLog) SetEpoch(epoch uint64)         { c.Epoch = epoch }
+
 // JobApplyTagged is a JobApply whose job gets a tag, if it is a new one.
 type JobApplyTagged struct {
 	JobApply
@@ -67,8 +81,9 @@ func (a *applier) holdsRegistry() bool {
 	return a.cfg.Shard == 0
 }
 
-// ownsRegistry ends the command unless this shard and region write the registry.
-func (a *applier) ownsRegistry() bool {
+// ownsRegistry ends the command unless this shard and region write the registry. It takes the command so that only an
+// Entering one compiles.
+func (a *applier) ownsRegistry(Entering) bool {
 	if a.holdsRegistry() && !a.st.Owns() {
 		a.end(Elsewhere, "another region owns the registry")
 	}
@@ -88,7 +103,7 @@ func (a *applier) entered(r *registry.Registry, e registry.Entry) {
 }
 
 func (a *applier) jobApply(c *JobApply, tag registry.Tag) {
-	if !a.ownsRegistry() {
+	if !a.ownsRegistry(c) {
 		return
 	}
 	r := a.editRegistry()
@@ -113,7 +128,7 @@ func (a *applier) jobApply(c *JobApply, tag registry.Tag) {
 }
 
 func (a *applier) jobDelete(c *JobDelete) {
-	if !a.ownsRegistry() {
+	if !a.ownsRegistry(c) {
 		return
 	}
 	r := a.editRegistry()
@@ -199,7 +214,7 @@ func (a *applier) sourceResumed(c *SourceResumed) {
 }
 
 func (a *applier) tableApply(c *RegisterTable) {
-	if !a.ownsRegistry() {
+	if !a.ownsRegistry(c) {
 		return
 	}
 	r := a.st.registry
@@ -222,7 +237,7 @@ func (a *applier) tableApply(c *RegisterTable) {
 }
 
 func (a *applier) tableDrop(c *UnregisterTable) {
-	if !a.ownsRegistry() {
+	if !a.ownsRegistry(c) {
 		return
 	}
 	live, ok := a.st.registry.Table(c.Name)

@@ -20,7 +20,7 @@ func (c *SealLog) AppendBody(b []byte) []byte { return c.Seal.AppendTo(appendUva
 func (c *SealLog) ReadBody(r *registry.Reader) { c.Epoch, c.Seal = r.Uvarint(), r.Seal() }
 
 func (a *applier) sealLog(c *SealLog) {
-	if !a.ownsRegistry() {
+	if !a.ownsRegistry(c) {
 		return
 	}
 	r, seal := a.st.registry, c.Seal

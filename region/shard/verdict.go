@@ -8,7 +8,7 @@ import (
 )
 
 func (a *applier) enterVerdict(c *verdict.Enter) {
-	if !a.ownsRegistry() {
+	if !a.ownsRegistry(c) {
 		return
 	}
 	switch e, err := c.Entry(a.st.registry); {

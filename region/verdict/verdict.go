@@ -34,6 +34,9 @@ type Enter struct {
 	Verdict registry.Verdict
 }
 
+// SetEpoch names the epoch by which the region owns the registry.
+func (c *Enter) SetEpoch(epoch uint64) { c.Epoch = epoch }
+
 // AppendBody appends the command's encoding.
 func (c *Enter) AppendBody(b []byte) []byte {
 	return c.Verdict.AppendTo(binary.AppendUvarint(b, c.Epoch))

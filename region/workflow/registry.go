@@ -22,7 +22,6 @@ import (
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
-	"github.com/watershed-db/watershed/region/verdict"
 )
 
 const (
@@ -97,37 +96,29 @@ func (w *Runner) Enter(ctx context.Context, command shard.Command) (shard.Result
 	if err := w.Calls.CatchUp(ctx); err != nil {
 		return shard.Result{}, err
 	}
-	epoch := uint64(w.Router.State(0).Epoch())
+	entering, ok := command.(shard.Entering)
+	if !ok {
+		return shard.Result{}, status.Errorf(codes.InvalidArgument, "a %T is not a registry command", command)
+	}
+	entering.SetEpoch(uint64(w.Router.State(0).Epoch()))
 	switch c := command.(type) {
 	case *shard.JobApply:
 		j, err := job.ParsePinned(c.Name, c.File, c.Pinned)
 		if err != nil || j.Name != c.Name || j.Meaning() != c.Meaning {
 			return shard.Result{}, status.Error(codes.InvalidArgument, "the job file does not mean what the command says")
 		}
-		c.Epoch = epoch
 		if w.Router.State(0).Format >= 2 {
 			named := &shard.JobApplyTagged{JobApply: *c}
 			_, _ = rand.Read(named.Tag[:]) // never fails
 			command = named
 		}
-	case *shard.JobDelete:
-		c.Epoch = epoch
 	case *shard.RegisterTable:
 		d, err := table.Parse(c.Def.Name, c.File)
 		if err != nil || d != c.Def {
 			return shard.Result{}, status.Error(codes.InvalidArgument, "the table's file does not mean what the command says")
 		}
-		c.Epoch = epoch
-	case *shard.UnregisterTable:
-		c.Epoch = epoch
-	case *shard.ChangeRegion:
-		c.Epoch = epoch
-	case *shard.SealLog:
-		c.Epoch = epoch
-	case *verdict.Enter:
-		c.Epoch = epoch
-	default:
-		return shard.Result{}, status.Errorf(codes.InvalidArgument, "a %T is not a registry command", command)
+	case *shard.JobApplyTagged: // its file would go unchecked
+		return shard.Result{}, status.Error(codes.InvalidArgument, "only the owner of the registry gives a job its tag")
 	}
 	result, err := w.Router.Propose(ctx, 0, command)
 	if err == nil && result.Code == shard.Elsewhere {
