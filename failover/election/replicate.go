@@ -234,6 +234,12 @@ func (r *Record) agree(limit EntryID) EntryID {
 	return EntryID{}
 }
 
+// lacks reports whether a member that may agree with this log up to an entry can't hold it up to a position: its log is shorter, or
+// has entries of an earlier epoch there.
+func (r *Record) lacks(agreed EntryID, held Position) bool {
+	return agreed.Position < held || held >= r.Base && agreed.Epoch < r.entryIDAt(held).Epoch && !mutant.On("lost-only-if-shorter")
+}
+
 // acked handles a peer's report of what it holds.
 func (x *step) acked(m Message) {
 	p := x.peer(m.From)
@@ -265,7 +271,7 @@ func (x *step) acked(m Message) {
 		p.next = x.Record.agree(m.EntryID).Position + 1
 		if p.match > 0 { // something was lost on the way
 			p.next = p.match + 1
-			p.lost = m.EntryID.Position < p.match && m.Stamp > p.known
+			p.lost = x.Record.lacks(m.EntryID, p.match) && m.Stamp > p.known
 		}
 		if p.lost { // it asks for entries it had acknowledged, so it has forgotten its promises too
 			x.note(Note{Kind: NoteLost, Epoch: x.epoch, EntryID: m.EntryID, Member: p.id})

@@ -252,11 +252,18 @@ func (w *world) finish(live bool) {
 	w.resumed = Position(before)
 	w.oneWay = w.late // in order, as a stream brings them
 	w.push(simEvent{at: w.now, kind: 'c'})
-	for end := w.now + 4*time.Second; w.now < end && (len(w.committed) < before+40 || w.left() != ""); {
-		w.event()
-		if w.now > end-3*time.Second {
-			w.admit()
+	settle := func() {
+		for end := w.now + 4*time.Second; w.now < end && (len(w.committed) < before+40 || w.left() != ""); {
+			w.event()
+			if w.now > end-3*time.Second {
+				w.admit()
+			}
 		}
+	}
+	settle()
+	if len(w.committed) < before+40 && w.needsOperator() {
+		w.forceAlone()
+		settle()
 	}
 	w.audit()
 	if len(w.committed) < before+40 {

@@ -124,3 +124,60 @@ func (w *world) admit() {
 		}
 	}
 }
+
+// needsOperator reports whether old disks have left one of the two states that only a force ends: a member was being removed, or
+// so many members hold another history that the rest are no majority.
+func (w *world) needsOperator() bool {
+	return w.amnesia && slices.ContainsFunc(w.regions, func(r *simRegion) bool {
+		c := r.record.Config()
+		stays := func(id MemberID) bool {
+			return slices.ContainsFunc(w.regions, func(o *simRegion) bool { return o.record.Self == id && !o.homeless })
+		}
+		removes := slices.ContainsFunc(w.regions, func(o *simRegion) bool { return len(o.record.Config().Members) < len(c.Members) })
+		return !r.homeless && (removes || !c.most(stays))
+	})
+}
+
+// forceAlone makes the owner, or else the region with the most data, leave out all others.
+func (w *world) forceAlone() {
+	var best *simRegion
+	for _, r := range w.regions {
+		self, member := r.record.Config().Find(r.record.Self)
+		if member && self.Role == Data && !r.homeless && (best == nil || best.record.LastID().Less(r.record.LastID())) {
+			best = r
+		}
+	}
+	if n := w.owner(); n != nil {
+		best = n.region
+	}
+	var others []MemberID
+	for _, m := range best.record.Config().Members {
+		if m.ID != best.record.Self {
+			others = append(others, m.ID)
+		}
+	}
+	w.forced = true
+	w.stats["forced after old disks"]++
+	if out := w.order(best.leader, Force{Remove: others}); out.Refused != nil {
+		w.broken("region %d can't force: %v", best.index, out.Refused)
+	}
+}
+
+// An owner's old disks hold more entries of its own epoch than it has acknowledged of the next one.
+func TestAMemberWithOtherEntriesCountsAsLost(t *testing.T) {
+	for _, seed := range []uint64{40321, 41241, 52369} {
+		stats := map[string]int{}
+		if err := simulate(seed, stats); err != nil || stats["lost"] == 0 || stats["forced after old disks"] > 0 {
+			t.Errorf("seed %d: %v, %v", seed, err, stats)
+		}
+	}
+}
+
+func TestAForceEndsWhatOldDisksLeaveWithoutAnOwner(t *testing.T) {
+	for _, seed := range []uint64{18473, 73313, 74937} {
+		stats := map[string]int{}
+		if err := simulate(seed, stats); err != nil || stats["forced after old disks"] != 1 || stats["recovered"] != 1 {
+			t.Errorf("seed %d: %v, %v", seed, err, stats)
+		}
+	}
+}
