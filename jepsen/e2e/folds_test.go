@@ -371,5 +371,5 @@ func foldsInOneRegion(t *testing.T, flags ...string) {
 	m.refusedOnce(east)
 	watershed(t, nil, append([]string{"query", "mixes"}, m.endpoint(east)...)...).refused(t, 1, "has a fold, whose rows go to its sinks alone")
 	other := strings.NewReplacer("name: mixes", "name: other", "version: 1", "version: 2").Replace(fmt.Sprintf(mixesJob, "]"))
-	watershed(t, nil, append([]string{"job", "apply", writeJob(t, other)}, m.endpoint(east)...)...).refused(t, 1, "can't call numbers.mixes", "version: 2")
+	watershed(t, nil, append([]string{"job", "apply", writeJob(t, other)}, m.endpoint(east)...)...).refused(t, 1, "can't call numbers.mixes", "the job asks for 2")
 }
