@@ -48,6 +48,7 @@ func portOf(t *testing.T, addr string) int {
 }
 
 func TestDialSaysThatNobodyAnswers(t *testing.T) {
+	t.Parallel()
 	var out bytes.Buffer
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
@@ -174,6 +175,7 @@ func TestConfigValidate(t *testing.T) {
 // TestProducerOutlivesItsBroker writes while the broker stops and starts. The log has the records of every successful call,
 // and the producer recovers by itself.
 func TestProducerOutlivesItsBroker(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	b, err := embedded.Start(embedded.Config{DataDir: dir, Ports: []int{port.For(t)}})
 	if err != nil {
@@ -218,6 +220,7 @@ func TestProducerOutlivesItsBroker(t *testing.T) {
 
 // TestPooledRecordsStay polls compressed batches in small portions, and checks that no record changes before the next poll.
 func TestPooledRecordsStay(t *testing.T) {
+	t.Parallel()
 	b, err := embedded.Start(embedded.Config{})
 	if err != nil {
 		t.Fatal(err)

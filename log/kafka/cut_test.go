@@ -51,6 +51,7 @@ type restartable struct {
 }
 
 func TestCutLogEmbedded(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	config := embedded.Config{DataDir: dir, Ports: []int{port.For(t)}}
 	b, err := embedded.Start(config)

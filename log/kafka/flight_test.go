@@ -59,6 +59,7 @@ func TestARefusedBatchFailsItsTransaction(t *testing.T) {
 }
 
 func TestAWriterFollowsLeadersThatMove(t *testing.T) {
+	t.Parallel()
 	withBothProtocols(t, 3, func(t *testing.T, fake *kfake.Cluster, c *cluster) {
 		topic := c.topic(t, 3)
 		tr := c.transactor(t, topic)

@@ -105,6 +105,7 @@ func TestSilenceProvesNothing(t *testing.T) {
 
 // A single answer that a log begins after what was read may be wrong: no source stops because of one answer.
 func TestWhereALogBeginsIsAskedAgain(t *testing.T) {
+	t.Parallel()
 	broker, err := kfake.NewCluster(kfake.NumBrokers(1))
 	if err != nil {
 		t.Fatal(err)

@@ -313,6 +313,7 @@ func failAnywhere(t *testing.T, versions *kversion.Versions, early bool, request
 
 // A coordinator that does not answer delays a writer only as long as allowed, and one that refuses the writer says so.
 func TestACoordinatorThatHangsOrRefuses(t *testing.T) {
+	t.Parallel()
 	fake, err := kfake.NewCluster(kfake.NumBrokers(1))
 	check(t, "start a broker", err)
 	t.Cleanup(fake.Close)

@@ -205,6 +205,7 @@ func (r *region) committed(t *testing.T, p log.Partition) (n int) {
 // TestCopyIsTheOrigin: transactions, some of them aborted, are written while mirrors stop and start, and while two run at the
 // same time. The copy has each committed record once.
 func TestCopyIsTheOrigin(t *testing.T) {
+	t.Parallel()
 	a, b := newRegion(t, "us-east"), newRegion(t, "eu-west")
 	const partitions = 2
 	a.topic(t, "rides", partitions)
@@ -231,6 +232,7 @@ func TestCopyIsTheOrigin(t *testing.T) {
 
 // TestNothingGoesRound: mirrors in both directions do not copy copies, even if they are told to.
 func TestNothingGoesRound(t *testing.T) {
+	t.Parallel()
 	a, b := newRegion(t, "us-east"), newRegion(t, "eu-west")
 	a.topic(t, "rides", 1)
 	a.produce(t, "rides", 1, 10, kgo.TryCommit)
@@ -259,6 +261,7 @@ func TestNothingGoesRound(t *testing.T) {
 // TestTopicMadeAgain: if a topic is deleted and created again, only its own copy stops. When the mirror gets the new id, the
 // copy continues with the new topic, and both can be read.
 func TestTopicMadeAgain(t *testing.T) {
+	t.Parallel()
 	a, b := newRegion(t, "us-east"), newRegion(t, "eu-west")
 	old, other := log.Partition{Topic: "rides"}, log.Partition{Topic: "pings"}
 	for _, p := range []log.Partition{old, other} {
@@ -310,6 +313,7 @@ func TestTopicMadeAgain(t *testing.T) {
 
 // TestCopyMadeAnew: if a copy's topic is deleted, the running mirror creates it again from what the origin holds.
 func TestCopyMadeAnew(t *testing.T) {
+	t.Parallel()
 	a, b := newRegion(t, "us-east"), newRegion(t, "eu-west")
 	a.topic(t, "rides", 1)
 	a.produce(t, "rides", 1, 20, kgo.TryCommit)
@@ -325,6 +329,7 @@ func TestCopyMadeAnew(t *testing.T) {
 
 // TestPartitionsFollow: partitions that are added to the origin during copying are copied too.
 func TestPartitionsFollow(t *testing.T) {
+	t.Parallel()
 	a, b := newRegion(t, "us-east"), newRegion(t, "eu-west")
 	a.topic(t, "rides", 1)
 	a.produce(t, "rides", 1, 10, kgo.TryCommit)
@@ -347,6 +352,7 @@ func TestPartitionsFollow(t *testing.T) {
 
 // TestWhatStandsInACopyBinds: a mirror continues a copy only while the origin is the log that was copied.
 func TestWhatStandsInACopyBinds(t *testing.T) {
+	t.Parallel()
 	a := newRegion(t, "us-east")
 	p := log.Partition{Topic: "rides"}
 	a.topic(t, p.Topic, 1)

@@ -197,6 +197,7 @@ func TestProgressIsToldOnce(t *testing.T) {
 // TestAnotherProgramsCopy: records that MirrorMaker 2 writes under the name of a copy are not a copy. The reader finds that
 // out without reading all of them, and a mirror adds nothing to them. A few records of other programs do not harm a copy.
 func TestAnotherProgramsCopy(t *testing.T) {
+	t.Parallel()
 	a, b := newRegion(t, "us-east"), newRegion(t, "eu-west")
 	p := log.Partition{Topic: "rides"}
 	a.topic(t, p.Topic, 1)

@@ -57,6 +57,7 @@ func stateOf(m *Mirror) State {
 // begun. All get the same content, whichever mirrors are killed meanwhile, and continue with the origin when it is back. None
 // of the records returns to the origin as a new one.
 func TestACopyGoesOnFromAnother(t *testing.T) {
+	t.Parallel()
 	a, b, c, d := newRegion(t, "us-east"), newRegion(t, "eu-west"), newRegion(t, "ap-south"), newRegion(t, "af-north")
 	const partitions = 2
 	a.topic(t, "rides", partitions)
@@ -119,6 +120,7 @@ func TestACopyGoesOnFromAnother(t *testing.T) {
 // TestCopiesOfTwoHistories: a copy does not continue from another one that has a different record at its end. It says so until
 // the origin is back and decides.
 func TestCopiesOfTwoHistories(t *testing.T) {
+	t.Parallel()
 	a, b, c := newRegion(t, "us-east"), newRegion(t, "eu-west"), newRegion(t, "ap-south")
 	p := log.Partition{Topic: "rides"}
 	a.topic(t, p.Topic, 1)

@@ -12,6 +12,7 @@ import (
 
 // A stopped source continues by itself when its log fits again, but only if it fits the most advanced shard.
 func TestALogThatFitsAgain(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, 2)
 	source, other := b.sources[0].ID, b.sources[1].ID
 	b.start()
@@ -71,6 +72,7 @@ func TestALogThatFitsAgain(t *testing.T) {
 
 // The log has to fit the least advanced shard too: otherwise its source would continue, and be stopped again at once.
 func TestALogThatFitsTheFurthestShardAlone(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, 2)
 	b.produce(10, event)
 	s := b.sources[0]

@@ -120,6 +120,7 @@ func TestFunctionsCountOnce(t *testing.T) {
 
 // TestASourceWaitsForItsFunction: while nothing answers, no point moves, the source is not idle, and says why.
 func TestASourceWaitsForItsFunction(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, 2)
 	f := &twice{}
 	b.file, b.functions = strings.Replace(askingJob, "idle_after: 1s", "idle_after: 10ms", 1), f
@@ -145,6 +146,7 @@ func TestASourceWaitsForItsFunction(t *testing.T) {
 
 // TestASourceSaysThatItsFunctionHangs long before the call fails.
 func TestASourceSaysThatItsFunctionHangs(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, 1)
 	b.file, b.functions = askingJob, &twice{calls: 1, gate: make(chan struct{})}
 	b.start()
@@ -190,6 +192,7 @@ func (b *bench) hasTimeToFlush() {
 
 // TestHalfAComparisonIsDropped: what a function has answered before it fell silent is not flushed where it may differ from what a shard has taken.
 func TestHalfAComparisonIsDropped(t *testing.T) {
+	t.Parallel()
 	f := &twice{}
 	b := oneAhead(t, f)
 	f.set(func() { f.mark, f.calls, f.last = "changed without its version", 0, 1 })
@@ -211,6 +214,7 @@ func TestHalfAComparisonIsDropped(t *testing.T) {
 // TestAnotherAnswerIsFoundFirst: the sources of a worker whose function answers differently than the one before wait before any shard has taken
 // something of that, and go on when it answers as before.
 func TestAnotherAnswerIsFoundFirst(t *testing.T) {
+	t.Parallel()
 	f := &twice{}
 	b := oneAhead(t, f)
 	gate := make(chan struct{})

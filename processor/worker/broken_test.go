@@ -84,6 +84,7 @@ func TestWhatWasReadOfABrokenLogIsTaken(t *testing.T) {
 
 // A log was cut to an end that is below one shard's point, and above another's. New records do not pass for the lost ones.
 func TestALogThatWasCutBetweenShards(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, 2)
 	b.produce(20, event)
 	far := b.region.shards[1]
@@ -106,6 +107,7 @@ func TestALogThatWasCutBetweenShards(t *testing.T) {
 
 // A log that can't be read on, without proof that it is another one, is retried again and again. Its source gives the reason.
 func TestASourceSaysWhyItsLogCantBeRead(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, 1)
 	why := errors.New("batch at offset 1: unknown compression 7")
 	b.feed(cutLog{partition(b.sources[0].ID), why})

@@ -46,6 +46,7 @@ func (b *bench) expiredAside() map[string]int {
 // Horizons rise while records are on their way, answers are lost, and the worker is replaced. Each record that a shard drops is counted once, and
 // is in the side output once, although later records were written there before it.
 func TestEveryDroppedRecordIsAsideAndCounted(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, 3)
 	b.file, b.region.refuse = lateJob, 0.2
 	b.start()

@@ -59,6 +59,7 @@ func TestSourcesThatComeFromAnotherRegionHoldUpNoOther(t *testing.T) {
 
 // Sources of a lost region are read from the copy of their log, and never count as idle.
 func TestALostRegionsSources(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, 2)
 	b.produce(200, event)
 	var lost []Source

@@ -126,6 +126,7 @@ func testIdleFlagsGo(t *testing.T, read int64) {
 // An idle flag stays when a task begins again, as long as the log confirms it. It goes when the log is written to, even if
 // nothing can be read.
 func TestAnIdleFlagStandsWhileTheLogVouchesForIt(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, 2)
 	quick, slow := b.sources[0].ID, b.sources[1].ID
 	b.flag(slow)
@@ -143,6 +144,7 @@ func TestAnIdleFlagStandsWhileTheLogVouchesForIt(t *testing.T) {
 
 // A topic that is written in transactions ends with markers. Its sources are read to the end, have no lag, and become idle.
 func TestTransactionalSourcesBecomeIdle(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, 2)
 	writer, err := kafka.NewTransactor(t.Context(), b.client, "writer", hclog.NewNullLogger())
 	if err != nil {

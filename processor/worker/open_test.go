@@ -13,6 +13,7 @@ import (
 // If a log's cluster sends nothing, because of a quota or slow remote storage, the worker waits for it. The source is not
 // stopped and not idle, and holds up no other.
 func TestALogThatIsSilentIsWaitedFor(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, 2)
 	b.produce(10, event)
 	silent, other := b.sources[0].ID, b.sources[1].ID

@@ -163,6 +163,7 @@ func TestAPipePassesOverARecordThatEndsItsProcessor(t *testing.T) {
 
 // TestAPipeWithoutItsCursorWaits and does not write everything again. It goes on when its file says so.
 func TestAPipeWithoutItsCursorWaits(t *testing.T) {
+	t.Parallel()
 	b, _ := newPipeBench(t, 2)
 	b.start()
 	b.produce(20, event)
@@ -194,6 +195,7 @@ func TestAPipeWithoutItsCursorWaits(t *testing.T) {
 
 // TestASourceOfAPipeWaitsAlone: one has no partition to write to. It says so and is not idle, and the other one is written and idle.
 func TestASourceOfAPipeWaitsAlone(t *testing.T) {
+	t.Parallel()
 	b, _ := newPipeBench(t, 1)
 	b.start()
 	defer b.stop()
@@ -210,6 +212,7 @@ func TestASourceOfAPipeWaitsAlone(t *testing.T) {
 
 // TestATopicIsIdleWhenItsPipeIsThrough: the pipe's word counts only as far as the pipe's own log still ends there.
 func TestATopicIsIdleWhenItsPipeIsThrough(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, 1)
 	b.file = strings.Replace(jobFile, "idle_after: 1s", "idle_after: 10ms", 1)
 	b.start()
@@ -250,6 +253,7 @@ func (f failing) Call(_ context.Context, _ *job.Process, asked *sheet.Sheet) (*s
 }
 
 func TestAPipeWaitsWhileAllRecordsFailAndGoesOnWhenALaterOneSucceeds(t *testing.T) {
+	t.Parallel()
 	b, _ := newPipeBench(t, 2)
 	f := failing{new(atomic.Int64)}
 	f.below.Store(40)

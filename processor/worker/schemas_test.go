@@ -46,6 +46,7 @@ func registryOf(t *testing.T, name string, highest int32) (*registry, processor.
 // TestASourceWaitsForItsSchema: with the registry down at the start and in the middle, no point moves, the source is not idle, and says why. Then
 // every record counts.
 func TestASourceWaitsForItsSchema(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, 2)
 	r, catalogs := registryOf(t, "Event", 0)
 	b.file, b.catalogs = strings.NewReplacer("idle_after: 1s", "idle_after: 10ms", "json", "avro").Replace(jobFile), catalogs

@@ -70,6 +70,7 @@ func TestARecordWaitsForItsVerdict(t *testing.T) {
 
 // TestAPipeWaitsAtARecordWithoutAnAnswer: it writes what comes before, and goes on when its file leaves the record out.
 func TestAPipeWaitsAtARecordWithoutAnAnswer(t *testing.T) {
+	t.Parallel()
 	b, _ := newPipeBench(t, 2)
 	b.file, b.functions = strings.Replace(pipeFile, "$id: text", "k: text", 1), &poisoned{}
 	b.produce(100, onePoison)

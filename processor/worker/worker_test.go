@@ -373,6 +373,7 @@ func (b *bench) withoutOne(offset int64) func() bool {
 }
 
 func TestAShardThatIsDownHoldsUpNobodyAndIsCaughtUp(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, 3)
 	b.memory = 1024 // so that reading soon waits for it
 	b.start()
@@ -393,6 +394,7 @@ func TestAShardThatIsDownHoldsUpNobodyAndIsCaughtUp(t *testing.T) {
 
 // A shard that answers, and takes nothing, as where disks are full, is fed alone until it takes something: it would hold up the others again.
 func TestAShardThatOnlyAnswersStaysBehind(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, 3)
 	b.memory = 1024
 	b.region.deaf = map[int]bool{1: true}
@@ -415,6 +417,7 @@ func TestAShardThatOnlyAnswersStaysBehind(t *testing.T) {
 
 // What a shard that is left behind had gathered takes no memory any more, also where nothing else is on its way: the others are read on for.
 func TestAShardThatIsLeftBehindFreesItsMemory(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, 3)
 	b.memory = 1024
 	b.start()
@@ -437,6 +440,7 @@ func TestAShardThatIsLeftBehindFreesItsMemory(t *testing.T) {
 // TestAShardThatGoesDownAgainKeepsNoMemory: the shard fails again while a task catches it up that has used up the worker's
 // memory.
 func TestAShardThatGoesDownAgainKeepsNoMemory(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, 3)
 	b.memory = 1024
 	b.start()
@@ -462,6 +466,7 @@ func TestAShardThatGoesDownAgainKeepsNoMemory(t *testing.T) {
 
 // Shards hear which sources are idle, and hear it again, since they forget it when their region was away.
 func TestSilentSourcesAreIdleAtTheirPoint(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, 2)
 	b.start()
 	defer func() { b.stop() }()
@@ -553,6 +558,7 @@ func TestWhatIsAsideIsWrittenOnce(t *testing.T) {
 }
 
 func TestALogThatDoesNotFitStopsItsSourceAlone(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, 2)
 	b.produce(10, event)
 	bad := b.sources[0].ID
@@ -583,6 +589,7 @@ func (later) RetryAfter() time.Duration { return 20 * time.Millisecond }
 // TestARegionThatIsFullLosesNothing: if no shard accepts anything, none holds up another, and none is left behind to be fed
 // alone.
 func TestARegionThatIsFullLosesNothing(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, 3)
 	b.memory = 512
 	b.region.full = true
@@ -639,6 +646,7 @@ func (w *Worker) feederOf(g crdt.GenerationID) *feeder {
 }
 
 func TestAdvancesThatAreTooLargeAreMadeSmaller(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, 1)
 	b.region.most = 2000
 	many := func(i int) string { return fmt.Sprintf(`{"ts":%d,"k":"key-%d"}`, 1000+i, i) }

@@ -400,6 +400,7 @@ func (m *machine) join(r crdt.RegionID, w int64) {
 
 // However long the keys of changed rows are, each change is sent once.
 func TestChangesOfLongKeysAreSentOnce(t *testing.T) {
+	t.Parallel()
 	m, s := newMachine(t), &sink{}
 	defer start(m, s)()
 	m.advance("a", "x", 5, 15)

@@ -268,6 +268,7 @@ func (p *pair) checkLastOf(outlet string) {
 // However often the shard is handed over as planned, while records come, late ones too, and writers die: each version of a row is in
 // one region's topic, once, and the last one is what the shard holds.
 func TestPlannedFlipsRepeatNothing(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			p := newPair(t, seed)
@@ -295,6 +296,7 @@ func TestPlannedFlipsRepeatNothing(t *testing.T) {
 // A region that takes the shard over while the owner is cut off, and sends on, can't know what that has sent: versions may repeat. The
 // last of each row, by epoch first, is what the shard holds anyway, and what having hides is taken back.
 func TestTakeoversOfAnOwnerThatSendsOn(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			p := newPair(t, seed)

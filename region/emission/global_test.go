@@ -56,6 +56,7 @@ func TestAGlobalWindowCounts(t *testing.T) {
 }
 
 func TestAGlobalWindowKeepsItsPace(t *testing.T) {
+	t.Parallel()
 	m := newMachineOf(t, withWindow("{global: true, every: 1h}", "true"))
 	r := &runner{e: New(Config{Replica: m})}
 	pace := func() time.Duration {

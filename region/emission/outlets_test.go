@@ -119,6 +119,7 @@ func (r *running) floor() int64 {
 // A sink that is down stops no other one, is named, gathers nothing for the windows that close meanwhile, keeps them from expiring, and
 // catches up.
 func TestASinkThatIsDownCatchesUp(t *testing.T) {
+	t.Parallel()
 	for down, up := range map[string]string{table: job.KafkaKind, job.KafkaKind: table} {
 		t.Run(down, func(t *testing.T) {
 			failing, working := &sink{}, &sink{}

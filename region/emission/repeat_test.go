@@ -75,6 +75,7 @@ func TestForgottenRowsComeUnderAHigherEpoch(t *testing.T) {
 // The former owner reports how far it has sent after this one has retracted a row. Only the other hidden row is retracted then. A
 // leader that does not know what its predecessor has retracted begins a new epoch.
 func TestARetractionIsSentOnceInAnEpoch(t *testing.T) {
+	t.Parallel()
 	sessions := strings.Replace(lateFile, "tumbling: 10ms", "session: 10ms", 1)
 	for name, file := range map[string]string{"windows": lateFile, "sessions": sessions} {
 		for _, replaced := range []bool{false, true} {

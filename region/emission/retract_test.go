@@ -81,6 +81,7 @@ func TestManyRowsAreTakenBack(t *testing.T) {
 // Rows that are to be taken back stand in windows that were settled long ago, and are taken back although the shard forgets that they
 // were marked before they are sent: a scan of what was sent passes settled windows over.
 func TestWhatIsTakenBackIsNotForgotten(t *testing.T) {
+	t.Parallel()
 	for name, forget := range map[string]func(m *machine){
 		"one mark too many": func(m *machine) {
 			a := crdt.Advance{Generation: m.id, Origin: "a"}

@@ -23,6 +23,7 @@ func withWindow(window, having string) string {
 }
 
 func TestABridgeRetractsBothSessions(t *testing.T) {
+	t.Parallel()
 	m, s := newMachineOf(t, withWindow("{session: 10ms}", "true")), &sink{}
 	defer start(m, s)()
 	m.advance("a", "x", 101, 110)

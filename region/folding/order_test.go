@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/watershed-db/watershed/internal/long"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -15,6 +16,7 @@ var fileByShard = strings.Replace(file, "topic: out", "topic: out, partition_by:
 // Steps have several chunks and are larger than a usual transaction. Entries and commits fail, so the sender sees unfinished steps, and
 // several finished ones at once.
 func TestRowsByShardAreSentInTimeOrder(t *testing.T) {
+	long.Test(t, "each row is a commit of its own, and many fail")
 	t.Parallel()
 	r, s, rng := newRigOf(t, fileByShard), &sink{}, rand.New(rand.NewPCG(5, 6))
 	r.fails = func() bool { return rng.IntN(12) == 0 }

@@ -10,6 +10,7 @@ import (
 )
 
 func TestWhatAPeerHoldsIsDueUntilTheShardHasIt(t *testing.T) {
+	t.Parallel()
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	j, source, b := begin(t, w), peertest.Source("a", 0), w.Region("b")
 	isDue := func(what string, match func(stall.Sight) bool) {

@@ -13,6 +13,7 @@ import (
 // A region whose disks may be old gives no numbers before every region that answers has told what it holds of them, however long that takes;
 // one that says nothing is not waited for.
 func TestNoNumbersBeforeThoseWhoAnswerHaveTold(t *testing.T) {
+	t.Parallel()
 	const silence = 300 * time.Millisecond
 	w := peertest.New(t, peertest.Options{Vouched: true}, "a", "b")
 	beginTables(t, w)

@@ -303,6 +303,7 @@ func TestTheLeaderIsFollowed(t *testing.T) {
 
 // However ways are cut and logs truncated, all regions end alike, and with every record once.
 func TestRandomCuts(t *testing.T) {
+	t.Parallel()
 	w := peertest.New(t, peertest.Options{Group: func(c *group.Config) { c.TrailingEntries = 1 },
 		Timing: peer.Timing{Again: 100 * time.Millisecond, Patience: 200 * time.Millisecond}}, "a", "b", "c")
 	j := begin(t, w)

@@ -112,6 +112,7 @@ func (l late) Write(line []byte) (int, error) {
 
 // TestTheNextLeaderOfWhatARemovedRegionHad: what an earlier leader has taken did not come too late when its session has ended since.
 func TestTheNextLeaderOfWhatARemovedRegionHad(t *testing.T) {
+	t.Parallel()
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	beginTables(t, w)
 	ra, rb, one := w.Region("a"), w.Region("b"), newSession(1)

@@ -63,6 +63,7 @@ func cellsOf(t *testing.T, r *peertest.Region, j *peertest.Job) (all []byte) {
 }
 
 func TestACellLargerThanAMessageConverges(t *testing.T) {
+	t.Parallel()
 	w := peertest.New(t, peertest.Options{MaxMessage: smallMessage, Group: func(c *group.Config) { c.TrailingEntries = 1 }}, "a", "b")
 	w.Between("a", "b", (*peertest.Proxy).Cut)
 	j, a, b := visitors(t, w), w.Region("a"), w.Region("b")
@@ -118,6 +119,7 @@ func manySources(t *testing.T, w *peertest.World) (jobs []*peertest.Job) {
 }
 
 func TestSummariesLargerThanAMessageArrive(t *testing.T) {
+	t.Parallel()
 	w := peertest.New(t, peertest.Options{MaxMessage: maxEntries}, "a", "b")
 	w.Between("a", "b", (*peertest.Proxy).Cut)
 	jobs := manySources(t, w)
@@ -131,6 +133,7 @@ func TestSummariesLargerThanAMessageArrive(t *testing.T) {
 }
 
 func TestAPullerOfAnOlderBuildGetsTheSummariesWhole(t *testing.T) {
+	t.Parallel()
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	w.Between("a", "b", (*peertest.Proxy).Cut)
 	jobs := manySources(t, w)
@@ -167,6 +170,7 @@ func TestALargeEntryTravelsAlone(t *testing.T) {
 
 // The entry takes at least 640 ms, and a stream waits 300 ms for a message.
 func TestAMessageMayTakeLongOnASlowLink(t *testing.T) {
+	t.Parallel()
 	w := peertest.New(t, peertest.Options{Timing: peer.Timing{Silence: 300 * time.Millisecond, Heartbeat: 50 * time.Millisecond}}, "a", "b")
 	w.Between("a", "b", func(p *peertest.Proxy) { p.Throttle(10 * time.Millisecond) })
 	j := visitors(t, w)

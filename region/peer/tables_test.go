@@ -197,6 +197,7 @@ func TestTablesOfATruncatedLog(t *testing.T) {
 
 // An operation whose stamp lies too far ahead waits until it does not any more, and so does what comes behind it.
 func TestTablesFarAhead(t *testing.T) {
+	t.Parallel()
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	beginTables(t, w)
 	ra, rb := w.Region("a"), w.Region("b")
