@@ -37,7 +37,7 @@ var additions = []addition{
 	{cases: []string{"rides-bridged-sessions", "sales-days", "sales-totals"}, // and sinksTrial has all kinds of sinks
 		trials: []func(*upgrading) trial{envelopeTrial, avroTrial, foldTrial}},
 	{trials: []func(*upgrading) trial{expiredTrial}},
-	{trials: []func(*upgrading) trial{elementsTrial}},
+	{trials: []func(*upgrading) trial{elementsTrial, syntaxTrial}},
 }
 
 // applyTo creates topics of one partition in both regions, and has the old build apply a job or a pipe.
@@ -216,6 +216,17 @@ func elementsTrial(u *upgrading) trial {
 		line: func(n int) string {
 			return fmt.Sprintf(`{"op":"c","after":{"shop":%d,"price":"%d.50","items":[9,%d,1]}}`, n%3, n, n%5)
 		}}.trial(u)
+}
+
+// syntaxTrial has an alias, and a list beyond the limits of an expression.
+func syntaxTrial(u *upgrading) trial {
+	var ids []string
+	for n := range 3000 {
+		ids = append(ids, fmt.Sprint(3*n))
+	}
+	return likeRun{name: "syntax", source: "format: json, time: {field: n, unit: ms}, key: [who], aggregates: {total: &sum sum(n), again: *sum}, " +
+		"where: 'n in [" + strings.Join(ids, ", ") + "]'",
+		line: func(n int) string { return fmt.Sprintf(`{"n":%d,"who":%d}`, n, n%7) }}.trial(u)
 }
 
 func avroTrial(u *upgrading) trial {
