@@ -125,11 +125,27 @@ func TestAWaiverHoldsOnlyForItsPoints(t *testing.T) {
 	o := newOutage(t, 2, func(context.Context, crdt.GenerationID, crdt.Source, crdt.Mark, crdt.Mark) (bool, error) {
 		return false, log.ErrRecordsGone
 	})
-	for range 2 {
+	for number := range 2 {
 		o.cut()
 		o.awaitReason("records are gone; if the log can't prove it any more, run: watershed region resync b")
-		o.b.Must(peer.Waiver(o.job.ID, o.b.Replica.State().Generation(o.job.ID).OriginPoints("a")))
+		o.b.Must(peer.Waiver(o.job.ID, "a", number, o.b.Replica.State().Generation(o.job.ID).OriginPoints("a")))
 		o.AwaitAlike(o.job)
 		o.Await("the reason to go", func() bool { return o.b.Shard.Peers()[0].Unproved == "" })
 	}
+}
+
+// One source is stuck. Another one, which was quiet during the outage, moves between the operator's command and the next join.
+func TestAWaiverHoldsWhileOtherSourcesMove(t *testing.T) {
+	o := newOutage(t, 2, func(context.Context, crdt.GenerationID, crdt.Source, crdt.Mark, crdt.Mark) (bool, error) {
+		return false, log.ErrRecordsGone
+	})
+	o.sources = 1
+	o.cut()
+	o.awaitReason("records are gone")
+	points := func() crdt.Frontier { return o.b.Replica.State().Generation(o.job.ID).OriginPoints("a") }
+	waiver, quiet := peer.Waiver(o.job.ID, "a", 0, points()), peertest.Source("a", 1)
+	o.a.Must(o.job.Step(quiet, "x", 1, 2, "k"))
+	o.Await("the other source to move", func() bool { return points()[quiet].Offset == 2 })
+	o.b.Must(waiver)
+	o.AwaitAlike(o.job)
 }

@@ -103,17 +103,13 @@ func stateHead(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID, 
 var errUnconfirmed = errors.New("the peer can't tell whether this shard's points lie on its history")
 
 // join fetches a peer's state of an origin, stages it through the shard's own log, and switches to it. It returns
-// errUnconfirmed if that might replace one history with another. have holds the shard's points that matter. If
-// unproved is set, the peer is not asked to confirm them.
-func (p *puller) join(ctx context.Context, conn *link, key originKey, have crdt.Frontier, unproved bool) (err error) {
+// errUnconfirmed if that might replace one history with another. have holds the shard's points that matter.
+// The peer is asked to confirm those in claimed.
+func (p *puller) join(ctx context.Context, conn *link, key originKey, have, claimed crdt.Frontier) (err error) {
 	p.shard.joining.Lock()
 	defer p.shard.joining.Unlock()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	claimed := have
-	if unproved {
-		claimed = nil
-	}
 	stream, err := peerv1.NewPeerServiceClient(conn).State(ctx, &peerv1.StateRequest{
 		Hello: p.shard.o.Hello(p.replica.Config().Shard), Generation: key.generation[:], Group: string(key.origin),
 		Have: crdt.AppendFrontier(nil, claimed),

@@ -342,7 +342,6 @@ func (s *session) level(ctx context.Context, g *shard.Generation, told *Summary,
 	late.again = now.Add(s.timing.Again)
 	stop := s.keepSaying(ctx)
 	have := crdt.Frontier{}
-	unproved := waived(s.replica.State(), g.ID, at)
 	if s.replica.State().Seals().Outranks(told.of(key.origin), at) { // nothing here counts
 		s.logger.Warn("an origin's state is replaced by one that has more of a sealed log", "generation", fmt.Sprintf("%x", key.generation),
 			"origin", key.origin, "was", at, "is", told.of(key.origin))
@@ -353,7 +352,8 @@ func (s *session) level(ctx context.Context, g *shard.Generation, told *Summary,
 			}
 		}
 	}
-	err := s.join(ctx, s.conn, key, have, unproved)
+	claimed := toProve(s.replica.State(), key, have)
+	err := s.join(ctx, s.conn, key, have, claimed)
 	stop()
 	s.noteJoin(key, err)
 	switch {
@@ -368,7 +368,8 @@ func (s *session) level(ctx context.Context, g *shard.Generation, told *Summary,
 	case err != nil:
 		s.logger.Warn("an origin's state was not taken", "generation", fmt.Sprintf("%x", key.generation), "origin", key.origin, "error", err)
 	default:
-		if delete(s.behind, key); unproved {
+		delete(s.behind, key)
+		if len(claimed) < len(have) {
 			s.logger.Warn("took an origin's state without proof, as an operator has allowed", "job", g.Name, "origin", key.origin)
 		}
 	}

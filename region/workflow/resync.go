@@ -61,9 +61,15 @@ func (w *Runner) waive(ctx context.Context, id keyspace.ShardID) error {
 			}
 			origins[src.Region][src] = p
 		}
-		for _, points := range origins {
-			if _, err := w.Router.Propose(ctx, id, peer.Waiver(j.Generation, points)); err != nil {
-				return err
+		for origin, points := range origins {
+			for number := 0; ; number++ { // the shard refuses a number that an earlier resync has taken
+				res, err := w.Router.Propose(ctx, id, peer.Waiver(j.Generation, origin, number, points))
+				if err != nil {
+					return err
+				}
+				if res.Code.Accepted() {
+					break
+				}
 			}
 		}
 	}
