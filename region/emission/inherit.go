@@ -208,8 +208,10 @@ func (r *runner) retractHidden(ctx context.Context, st *shard.State, shown int64
 			case mutant.On("retracted-twice"):
 			case r.retracted.has(idOf(g.Job, row), rank{revision: row.Revision}):
 				return nil
-			case (r.retracted == nil || row.End <= r.retracted.after) && r.e.owner != nil && r.back.epoch != c.Epoch:
-				return unknown // but not between two pieces: the next epoch would begin with the first one again
+			case (r.retracted == nil || row.End <= r.retracted.after) && r.e.owner != nil && r.back.epoch == 0:
+				// But not between two pieces, under whichever epoch: the next one begins with the first piece again, so two outlets
+				// would raise the epoch in turn for ever.
+				return unknown
 			}
 			c.Dirty = append(c.Dirty, outbox.DirtyRowOf(g.Job, row))
 			if size += len(row.Key); size < inheritBytes && len(c.Dirty) < r.e.back {
