@@ -8,7 +8,6 @@ import (
 // An old copy is asked for its vote by a member that it doesn't know, since that was added after the copy was made. It asks that one about
 // itself first, as any other, and gives no vote.
 func TestAnOldCopyIsAskedByAStranger(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 2, nil)
 	c.propose("a")
 	for i := range c.nodes {
@@ -32,7 +31,6 @@ func TestAnOldCopyIsAskedByAStranger(t *testing.T) {
 // All nodes of a group were replaced since their configurations were written, so that none names another one. After a power cut they find each
 // other by the addresses in the group's log, and exchange votes.
 func TestMembersThatNoConfigurationNames(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 3, func(cfg *Config) {
 		cfg.Counted = func(string) (number uint64, known bool) { return 1, true }
 		cfg.Behind = func(_ string, number uint64) bool { return number > 1 }

@@ -128,7 +128,6 @@ func TestALeaderBehindItsLogRefuses(t *testing.T) {
 // A follower whose machine is behind takes no more entries than its bound and what one message holds, goes on following, and
 // gets the rest when it has caught up.
 func TestAFollowerBehindItsLogHoldsEntriesOff(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 3, func(cfg *Config) { cfg.MaxBacklog = 4 << 10 })
 	lead := c.leader()
 	behind := (lead + 1) % 3

@@ -202,7 +202,6 @@ func TestADamagedEntryIsNotApplied(t *testing.T) {
 // TestRebuiltReplicaVotesForNobodyWhoLacksWhatItForgot: only n0 and n1 have the last command when n1 is rebuilt and n0
 // is away. n1 and n2 are a majority, but must not elect one of them.
 func TestRebuiltReplicaVotesForNobodyWhoLacksWhatItForgot(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.propose("before")
 	c.leader()

@@ -103,7 +103,6 @@ func TestFollowerNamesTheLeader(t *testing.T) {
 }
 
 func TestNoMajority(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 3, nil)
 	leader := c.leader()
 	group := c.nodes[leader].group

@@ -110,7 +110,6 @@ func TestAnHeirInStepComesFirst(t *testing.T) {
 
 // Where nobody leads for long, a call ends anyway, and says so.
 func TestACallWithoutALeaderEnds(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 3, nil)
 	leader := c.leader()
 	last := c.nodes[(leader+1)%3].group

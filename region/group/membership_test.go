@@ -175,7 +175,6 @@ func TestChangesForAnotherConfigurationAreRefused(t *testing.T) {
 
 // TestMembershipSurvives has members come with a snapshot and with the log, and be the same after a restart.
 func TestMembershipSurvives(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 3, func(cfg *Config) { cfg.TrailingEntries = 1 })
 	i := c.enter("n3")
 	c.alter(AddNonvoter, i)

@@ -12,7 +12,6 @@ import (
 // TestDeposedLeaderDoesNotRead cuts a leader off whose lease is long: the others elect another one and write, while it still
 // takes itself for the leader. It must not answer.
 func TestDeposedLeaderDoesNotRead(t *testing.T) {
-	t.Parallel()
 	const lease = 4 * time.Second
 	c := newCluster(t, 3, func(cfg *Config) { cfg.HeartbeatTimeout, cfg.LeaderLeaseTimeout = lease, lease })
 	c.nodes[0].group.Campaign()
@@ -69,7 +68,6 @@ func TestDeposedLeaderDoesNotRead(t *testing.T) {
 
 // TestFollowerReadWaits: a replica that is asked for a state at an index has it when it says so.
 func TestFollowerReadWaits(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 3, nil)
 	c.propose("first")
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -124,7 +122,6 @@ func TestTheLogIsReadOnce(t *testing.T) {
 // One member after the other is killed and comes back, the leader among them. Whoever answers a read has every command that was acknowledged before
 // it: by asking the others, and by the word of a member that has just come back.
 func TestReadsAfterRestarts(t *testing.T) {
-	t.Parallel()
 	c := newCluster(t, 3, nil)
 	for round := range 9 {
 		command := fmt.Sprintf("%d.", round)

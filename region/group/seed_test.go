@@ -9,7 +9,6 @@ import (
 // TestSeed: a group that was given a checkpoint to begin with continues from it, on every member, also after restarts; one
 // that has run is left alone.
 func TestSeed(t *testing.T) {
-	t.Parallel()
 	old := newCluster(t, 1, nil)
 	for i := range 20 {
 		old.propose(fmt.Sprintf("old%d", i))

@@ -388,7 +388,6 @@ func TestAnOlderNodeGetsTheWholeSnapshot(t *testing.T) {
 // TestASlowSnapshotIsNotOvertaken sends a snapshot so slowly that the log is cut far past it meanwhile, but for what is kept
 // for that member: it is sent one snapshot and no other.
 func TestASlowSnapshotIsNotOvertaken(t *testing.T) {
-	t.Parallel()
 	c, behind := lag(t, func(cfg *Config) { cfg.SnapshotRate = 400 << 10 }, (*cluster).start)
 	leader := c.leader()
 	lead := c.nodes[leader]
