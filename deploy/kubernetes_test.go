@@ -21,7 +21,8 @@ func TestTheManifestsAreValid(t *testing.T) {
 	schemas := writeSchemas(t, api)
 	conform := func(manifests []byte) (string, error) {
 		cmd := exec.Command("kubeconform", "-strict", "-summary", "-schema-location", schemas+"/{{.ResourceKind}}{{.KindSuffix}}.json")
-		cmd.Stdin = bytes.NewReader(manifests)
+		// To kubectl a null removes a field, which the schemas don't know.
+		cmd.Stdin = bytes.NewReader(bytes.ReplaceAll(manifests, []byte("    rollingUpdate: null\n"), nil))
 		said, err := cmd.CombinedOutput()
 		return string(said), err
 	}
