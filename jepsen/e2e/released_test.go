@@ -249,6 +249,20 @@ func (u *upgrading) roll(build string) {
 	u.sameChains(east, west)
 }
 
+// rolledBack returns a program that starts the old build as an operator does who goes back: without the field pass_env in a node's
+// file, which today's dev writes.
+func (u *upgrading) rolledBack() string {
+	path := filepath.Join(u.t.TempDir(), "old")
+	const script = `#!/bin/sh
+if [ "$1" = node ]; then
+  awk '$1 == "pass_env:" { gone = 1; next } !(gone && $1 == "-" && NF == 2) { gone = 0; print }' "$3" >"$3.old" && mv "$3.old" "$3"
+fi
+exec '%s' "$@"
+`
+	noError(u.t, os.WriteFile(path, fmt.Appendf(nil, script, u.old), 0o700))
+	return path
+}
+
 // upgradeFrom: what the build of a format has stored is whole with the present build; both work side by side in a region and between
 // regions, in every order, and each one's command line with the other's nodes; and all goes on when the newest format comes into force.
 func upgradeFrom(t *testing.T, format int, additions []addition, killed bool) {
@@ -261,7 +275,7 @@ func upgradeFrom(t *testing.T, format int, additions []addition, killed bool) {
 		u.writeAll(u.old, west, "second")
 	})
 	u.opensWhole(killed)
-	u.step(1, func() { u.roll(u.old) })
+	u.step(1, func() { u.roll(u.rolledBack()) })
 	u.step(2, func() { u.roll(u.now) })
 	if in, said := u.inForce(u.now, east); in != format {
 		t.Errorf("a deployment that began with format %d is raised without being told: %s", format, said)
