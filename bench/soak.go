@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/internal/clock"
 )
 
 // gauges are what a soak looks at, by the name in /metrics; disk is added to them.

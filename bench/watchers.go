@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/watershed-db/watershed/failover/workload"
-	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/internal/clock"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 

@@ -3,7 +3,7 @@ package crdt
 import (
 	"fmt"
 
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // SplitCell cuts an encoded cell into cells that add up to it, and calls each with them until it returns false. It cuts between

@@ -3,7 +3,7 @@ package crdt
 import (
 	"math/bits"
 
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Tallies describes the compact form of a schema's cells. A tally is a few words without pointers, all zero when empty, and

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/long"
-	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 // controlPlane is Kubernetes' API server with its controllers, on loopback. It has no kubelet: a test sets the status of pods.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Tumbling, hopping and cumulative windows begin and end on a regular grid of wall-clock time, which is in ms like event

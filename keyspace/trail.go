@@ -2,7 +2,7 @@ package keyspace
 
 import (
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Lookup returns the encoded cells that origins hold in a slot. The caller may keep them, but must not change them.

@@ -9,8 +9,8 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace/mutant"
-	"github.com/watershed-db/watershed/keyspace/prefetch"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/prefetch"
 )
 
 // Batch gathers what records contribute to one shard: a cell for each slot they touched. It is not safe for concurrent

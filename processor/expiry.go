@@ -2,7 +2,7 @@ package processor
 
 import (
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // expiry is the horizon by which a feed judges one shard's records. It rises only while it passes no slot that the shard has yet to accept. So

@@ -2,7 +2,7 @@ package processor
 
 import (
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // keepOrder makes first and last go by the order of a record's rows. A cell knows only the place of the record, so among the rows of

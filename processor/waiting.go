@@ -3,7 +3,7 @@ package processor
 import (
 	"unsafe"
 
-	"github.com/watershed-db/watershed/keyspace/prefetch"
+	"github.com/watershed-db/watershed/internal/prefetch"
 )
 
 // ahead is how many records' time the processor gets to bring one piece of memory.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/durable"
+	"github.com/watershed-db/watershed/internal/durable"
 )
 
 // An old copy of a data folder is moved into a subfolder, since a volume's own folder can't be renamed. Everything moves to

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/region/shard"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/watershed-db/watershed/keyspace/durable"
-	"github.com/watershed-db/watershed/keyspace/lists"
+	"github.com/watershed-db/watershed/internal/durable"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/region/config"
 )
 

@@ -3,7 +3,7 @@ package region
 import (
 	"context"
 
-	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/region/probe"
 )
 

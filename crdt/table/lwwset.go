@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // LWWSet is a set in which the last write of each element decides, by stamp. It keeps a removal's stamp until every region

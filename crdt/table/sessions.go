@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Limits bound what a shard accepts from clients. What peers send was checked in their region and is always accepted.

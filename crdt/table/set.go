@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/keyspace/lists"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Set is an observed-remove set: the inserts that are in it, and which inserts it has ever seen. An insert that was seen

@@ -8,7 +8,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // ErrActor marks an actor that has already written. Its number can't be reused for another history.

@@ -9,7 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/watershed-db/watershed/strict"
+	"github.com/watershed-db/watershed/internal/strict"
 )
 
 // Bounds of a file.

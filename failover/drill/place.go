@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/watershed-db/watershed/keyspace/lists"
-	"github.com/watershed-db/watershed/strict"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
 )
 
 // Place is the deployment that a drill is to play in.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/lists"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // Findings are what the end of a drill has shown.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/watershed-db/watershed/keyspace/lists"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // mayClaim reports whether the member may own: if it wins, it holds all that is confirmed. That is so for a copy. One that is

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/watershed-db/watershed/keyspace/lists"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // Role is what a member does.

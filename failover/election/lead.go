@@ -1,6 +1,6 @@
 package election
 
-import "github.com/watershed-db/watershed/keyspace/mutant"
+import "github.com/watershed-db/watershed/internal/mutant"
 
 // lead is what an owner does at every tick.
 func (x *step) lead() {

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/lists"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // settled reports whether a change of members may be begun: the last control entry is of the owner's epoch and agreed on.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Control is an entry that decides who takes part: the first of an epoch, or a change of configuration. Witnesses hold only

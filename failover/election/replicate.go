@@ -3,7 +3,7 @@ package election
 import (
 	"slices"
 
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // write appends to the owner's own log.

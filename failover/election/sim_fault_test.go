@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // crash ends the region's leader; another node leads some time later. The old one may go on for a while.

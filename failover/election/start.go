@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // MaxLeap bounds Anew.Leap.

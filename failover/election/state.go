@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/lists"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Phase is where a member is in the life of an epoch.

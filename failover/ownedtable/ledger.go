@@ -6,7 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // MaxReason bounds an operator's reason for discarding a ledger entry, in bytes.

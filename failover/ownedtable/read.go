@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/keyspace/lists"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // Rows reads stored values at one moment.

@@ -3,7 +3,7 @@ package ownedtable
 import (
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // MaxStepKey bounds the keys of a Step: eight bytes followed by a client's key. Their rows never expire, so nothing more is

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/failover/drill"
-	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/proto/client"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/failover/drill"
-	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/proto/client"
 )
 

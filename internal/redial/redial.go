@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Client is like http.Client, and follows no redirects: they would let a server choose where secrets go. It is safe for concurrent use.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/internal/clock"
 )
 
 // Process is a program that a test has started.

@@ -24,26 +24,26 @@ var may = map[string][]string{
 	"crdt/wire":         {},
 	"crdt/table":        {"crdt", "crdt/wire"},
 	"keyspace":          {"crdt"},
-	"keyspace/clock":    {},
-	"keyspace/durable":  {},
-	"keyspace/lists":    {},
-	"keyspace/prefetch": {},
-	"keyspace/mutant":   {},
-	"keyspace/stack":    {},
-	"keyspace/table":    {"crdt", "crdt/table", "keyspace", "strict"},
+	"internal/clock":    {},
+	"internal/durable":  {},
+	"internal/lists":    {},
+	"internal/prefetch": {},
+	"internal/mutant":   {},
+	"internal/stack":    {},
+	"keyspace/table":    {"crdt", "crdt/table", "keyspace", "internal/strict"},
 	"log":               {"crdt"},
-	"strict":            {},
+	"internal/strict":   {},
 	"internal/long":     {},
 	"internal/redial":   {},
 
 	"processor":         {"processor/schema", "crdt", "keyspace", "log", "processor/job", "processor/decode", "processor/sheet", "processor/zone"},
 	"processor/fold":    {"crdt", "crdt/wire", "keyspace", "processor/job"},
 	"processor/sheet":   {"crdt"},
-	"processor/job":     {"processor/schema", "crdt", "keyspace", "processor/zone", "strict"},
+	"processor/job":     {"processor/schema", "crdt", "keyspace", "processor/zone", "internal/strict"},
 	"processor/decode":  {"processor/schema", "crdt", "processor/zone"},
 	"processor/zone":    {},
 	"processor/pipe":    {"crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet"},
-	"processor/bounded": {"processor/fold", "processor/dump", "processor/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "strict"},
+	"processor/bounded": {"processor/fold", "processor/dump", "processor/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict"},
 	"processor/worker":  {"processor/decode", "crdt", "keyspace", "crdt/wire", "log", "processor", "processor/job", "processor/pipe", "processor/sheet"},
 	"processor/emit":    {"internal/redial", "processor/catalog", "processor/decode", "processor/encode", "processor/schema", "crdt", "keyspace", "log", "processor/job"},
 
@@ -59,7 +59,7 @@ var may = map[string][]string{
 	"processor/sdk/go":      {"proto"},
 
 	"region":                    {"crdt", "crdt/table", "failover/election", "keyspace", "proto", "processor/emit", "processor/fold", "processor/job", "region/..."},
-	"region/config":             {"crdt", "strict", "region/checkpoint/objects", "region/secure"},
+	"region/config":             {"crdt", "internal/strict", "region/checkpoint/objects", "region/secure"},
 	"region/checkpoint":         {"region/checkpoint/objects"},
 	"region/checkpoint/objects": {"internal/redial"},
 	"region/campaign":           {},
@@ -102,10 +102,10 @@ var may = map[string][]string{
 
 	"failover/election":   {"crdt/wire"},
 	"failover/ownedtable": {"crdt/table", "crdt/wire", "failover/election"},
-	"failover/drill":      {"strict"},
+	"failover/drill":      {"internal/strict"},
 	"failover/workload":   {"failover/drill", "log", "proto", "proto/client"},
 
-	"cmd/watershed": {"processor/catalog", "processor/dump", "processor/schema", "crdt", "failover/drill", "log", "processor", "processor/bounded", "processor/conformance", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region", "region/config", "strict",
+	"cmd/watershed": {"processor/catalog", "processor/dump", "processor/schema", "crdt", "failover/drill", "log", "processor", "processor/bounded", "processor/conformance", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region", "region/config", "internal/strict",
 		"cmd/watershed/...", "region/access", "region/secure"},
 	"cmd/watershed/internal/demo": {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev",
 		"cmd/watershed/internal/output", "cmd/watershed/internal/player"},
@@ -130,7 +130,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"internal/long", "keyspace/clock", "keyspace/durable", "keyspace/lists", "keyspace/mutant", "keyspace/prefetch", "keyspace/stack"}
+var everywhere = []string{"internal/long", "internal/clock", "internal/durable", "internal/lists", "internal/mutant", "internal/prefetch", "internal/stack"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}
@@ -252,14 +252,14 @@ func allows(entry, room string) bool {
 }
 
 func TestBannedImports(t *testing.T) {
-	pure := []string{"crdt", "crdt/table", "keyspace/mutant", "processor/job", "processor/decode", "region/placement", "region/shard", "region/tables", "region/outbox", "region/ownedlog",
+	pure := []string{"crdt", "crdt/table", "internal/mutant", "processor/job", "processor/decode", "region/placement", "region/shard", "region/tables", "region/outbox", "region/ownedlog",
 		"failover/election", "failover/ownedtable"}
 	for _, s := range sources(t) {
 		for _, path := range s.imports() {
 			if path == "log" || path == "log/slog" {
 				t.Errorf("%s imports %q: log through go-hclog", s.path, path)
 			}
-			clocked := path == "math/rand" || path == "math/rand/v2" || path == "net" || path == module+"keyspace/durable"
+			clocked := path == "math/rand" || path == "math/rand/v2" || path == "net" || path == module+"internal/durable"
 			if clocked && !s.test() && slices.Contains(pure, s.room()) {
 				t.Errorf("%s imports %q: the core is pure", s.path, path)
 			}

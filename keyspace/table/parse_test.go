@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/strict"
+	"github.com/watershed-db/watershed/internal/strict"
 )
 
 const drivers = `name: drivers

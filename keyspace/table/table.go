@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/strict"
 )
 
 const (

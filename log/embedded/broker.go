@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/watershed-db/watershed/keyspace/durable"
+	"github.com/watershed-db/watershed/internal/durable"
 )
 
 var (

@@ -10,7 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/watershed-db/watershed/keyspace/durable"
+	"github.com/watershed-db/watershed/internal/durable"
 )
 
 // FormerID is the id that all embedded brokers once had, so it identifies none of them.

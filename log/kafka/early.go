@@ -3,7 +3,7 @@ package kafka
 import (
 	"context"
 
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // early is a cursor that is sent ahead of its records. Its error is set when done is closed.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // lender lends the numbered connections to one broker, each for one produce request. A broker answers a connection's requests in order, so

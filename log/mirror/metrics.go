@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace/lists"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // Mirrors are the mirrors of one process. They export its metrics and serve its health page.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/internal/clock"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 

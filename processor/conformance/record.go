@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/watershed-db/watershed/keyspace/lists"
+	"github.com/watershed-db/watershed/internal/lists"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 

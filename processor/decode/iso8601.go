@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Clock says how version 2 reads event times: texts as ISO 8601 writes them, or in a layout, local ones in a zone; and numbers of a

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/schema"
 )
 

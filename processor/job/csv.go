@@ -11,7 +11,7 @@ import (
 	"golang.org/x/text/encoding/htmlindex"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/strict"
+	"github.com/watershed-db/watershed/internal/strict"
 )
 
 // CSVOptions say how a CSV source writes its records. Options that are not given are detected in a file, and follow RFC

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // maxWholeDigits bounds the digits of an integer that SpellsDecimal takes. A longer one is an id, and would lose digits as a number.

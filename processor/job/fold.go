@@ -8,8 +8,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/strict"
 )
 
 // Fold is a user's function that gets each key's events in the order of their times, with a state and timers. A job with one has no

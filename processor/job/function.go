@@ -12,8 +12,8 @@ import (
 	"github.com/expr-lang/expr/ast"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace/lists"
-	"github.com/watershed-db/watershed/strict"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
 )
 
 // function is one built-in of expressions. Running jobs pin its version, so a change of what it computes is a new row of builtins.

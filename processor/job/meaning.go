@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/watershed-db/watershed/keyspace/lists"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // item is one thing that a job file says, in a form that does not depend on how it is written.

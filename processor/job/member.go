@@ -5,7 +5,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/watershed-db/watershed/strict"
+	"github.com/watershed-db/watershed/internal/strict"
 )
 
 // This file reads members that several parts of a job file have.

@@ -7,7 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/watershed-db/watershed/strict"
+	"github.com/watershed-db/watershed/internal/strict"
 )
 
 // sqlisms lists operators that people bring from other languages, with their equivalents here.

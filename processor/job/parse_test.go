@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/strict"
 )
 
 // sample is the job file of the contract, less what is not supported yet.

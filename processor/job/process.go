@@ -9,9 +9,9 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace/lists"
-	"github.com/watershed-db/watershed/keyspace/mutant"
-	"github.com/watershed-db/watershed/strict"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/strict"
 )
 
 // MaxProcessFields bounds the arguments of a user's function, and the fields that it gives.

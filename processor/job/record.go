@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/schema"
-	"github.com/watershed-db/watershed/strict"
 )
 
 // Own names what a record has besides its value.

@@ -4,7 +4,7 @@ import (
 	"github.com/expr-lang/expr/ast"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace/lists"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // RowType is what the job file determines about the values in a column of rows. Every column may also hold null.

@@ -11,8 +11,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/schema"
-	"github.com/watershed-db/watershed/strict"
 )
 
 // Encoding says how the records of an Avro or Protobuf source are written.

@@ -9,7 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/watershed-db/watershed/keyspace/lists"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // Sink is where rows go: an item of emit.sinks. Each kind is a type of its own, whose exported fields hold all that the file says.

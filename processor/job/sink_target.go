@@ -8,7 +8,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/watershed-db/watershed/strict"
+	"github.com/watershed-db/watershed/internal/strict"
 )
 
 var targetPattern = regexp.MustCompile(`^[A-Za-z0-9._-]{1,63}$`)

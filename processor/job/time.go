@@ -7,8 +7,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/zone"
-	"github.com/watershed-db/watershed/strict"
 )
 
 // Time says where a record's event time is and how it is written: a number of a unit since 1970-01-01 UTC, or a text in a

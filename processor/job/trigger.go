@@ -5,8 +5,8 @@ import (
 	"strconv"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/strict"
 )
 
 // Trigger says when rows of a global window are sent. At most one of its fields is set; with none they are never sent. It changes no

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/watershed-db/watershed/keyspace/lists"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Bounds of a schema together with everything that it refers to.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // bearable returns how long reading waits for a shard that takes nothing before the shard is left behind. others are the times

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
 // gatherFor is the longest time that a shard's records gather while their logs have more.

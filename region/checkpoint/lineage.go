@@ -8,7 +8,7 @@ import (
 	"os"
 	"sync"
 
-	"github.com/watershed-db/watershed/keyspace/durable"
+	"github.com/watershed-db/watershed/internal/durable"
 )
 
 // Lineage records, in a file on the node, which history of the region the node's state belongs to. Names and numbers can be

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/lists"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/region/checkpoint/objects"
 )
 

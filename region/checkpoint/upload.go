@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/lists"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/region/checkpoint/objects"
 )
 

@@ -3,7 +3,7 @@ package coordinator
 import (
 	"google.golang.org/protobuf/proto"
 
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 )
 

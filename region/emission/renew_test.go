@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/internal/clock"
 )
 
 // Kafka forgets a cursor that nobody commits for a week.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/internal/clock"
 )
 
 const (

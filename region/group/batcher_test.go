@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/internal/clock"
 )
 
 // TestAsManyAreWaitedForAsCameLast checks which sender ends the wait.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/internal/clock"
 )
 
 // beat sends the heartbeats of all groups at the same moments, on all nodes whose clocks agree. The main cost of an idle

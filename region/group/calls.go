@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/internal/clock"
 )
 
 // calls counts Raft calls in progress. Raft never answers calls that are still queued when it shuts down, so a group first

@@ -12,7 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/watershed-db/watershed/keyspace/lists"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // Host is what a node's groups share: the lock on its folder, the listener, the log and the stable store.

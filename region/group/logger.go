@@ -8,7 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/internal/clock"
 )
 
 // pebbleLogger forwards Pebble's messages. What is fatal to Pebble poisons the stores.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/internal/clock"
 )
 
 // position is how far a machine has applied the log. It may be used by any goroutine.

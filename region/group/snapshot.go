@@ -15,7 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
-	"github.com/watershed-db/watershed/keyspace/lists"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // Folders of a group, next to each other on one file system.

@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 	"go.etcd.io/bbolt"
 
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // stableStore holds terms and votes of all groups of a node: an election makes a few small writes. The store reads everything when it

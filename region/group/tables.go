@@ -15,7 +15,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/internal/clock"
 )
 
 // The files of a snapshot travel beside Raft, on a connection of their own. Then Raft's own message installs the snapshot and names the

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/watershed-db/watershed/keyspace/stack"
+	"github.com/watershed-db/watershed/internal/stack"
 )
 
 const (

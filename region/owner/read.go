@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group"
 )
 

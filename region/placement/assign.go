@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/watershed-db/watershed/keyspace/lists"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // ErrTooFew says that fewer nodes are left than a shard has replicas.

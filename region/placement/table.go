@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/watershed-db/watershed/keyspace/lists"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // Version is the version of an encoded Table.

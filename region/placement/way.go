@@ -3,8 +3,8 @@ package placement
 import (
 	"slices"
 
-	"github.com/watershed-db/watershed/keyspace/lists"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Heard is what a node that holds nothing has heard of another one of its configuration, ever since it started.

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // An envelope carries a Packet or a Room from a node that signs. Version 1:

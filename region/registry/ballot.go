@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
 // Ballot collects the regions' answers to a proposed seal. Each has promised to take no more of the log, and reported its

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/region/group"
 )
 

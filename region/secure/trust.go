@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 const (

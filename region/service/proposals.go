@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/watershed-db/watershed/keyspace/clock"
-	"github.com/watershed-db/watershed/keyspace/stack"
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/stack"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // sameHistory reports whether two points at one offset can belong to one log. A source that has ended keeps its offset and

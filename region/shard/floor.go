@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
 // Floor returns the highest horizon that this region allows for a generation; its peers are told of it. A horizon is proposed

@@ -3,7 +3,7 @@ package shard
 import (
 	"fmt"
 
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/tables"

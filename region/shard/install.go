@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // stagedOrigin returns the generation and origin of a staging command, for editing. It returns nil if it has ended the

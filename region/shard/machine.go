@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/keyspace/mutant"
 )
 
 // ErrDiverged marks a replica whose state differs from that of a Check's proposer after the same commands. The replica

@@ -2,7 +2,7 @@ package tables
 
 import (
 	"github.com/watershed-db/watershed/crdt/table"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Summary is what another region has told of its copy of the shard's tables, at one moment.

@@ -6,7 +6,7 @@ import (
 	"maps"
 
 	"github.com/watershed-db/watershed/crdt/table"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 )
 

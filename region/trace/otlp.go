@@ -17,8 +17,8 @@ import (
 	"golang.org/x/net/http/httpguts"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/redial"
-	"github.com/watershed-db/watershed/keyspace/clock"
 )
 
 // HeadersVariable is the environment variable with headers for the collector, as all OpenTelemetry programs read it.

@@ -2,7 +2,7 @@ package upkeep
 
 import (
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Comparison is the result of comparing the replicas' hash chains at one index.

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace/prefetch"
+	"github.com/watershed-db/watershed/internal/prefetch"
 	"github.com/watershed-db/watershed/log"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/watershed-db/watershed/keyspace/durable"
+	"github.com/watershed-db/watershed/internal/durable"
 	"github.com/watershed-db/watershed/region/checkpoint/objects"
 )
 

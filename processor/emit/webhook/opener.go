@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/redial"
-	"github.com/watershed-db/watershed/keyspace/clock"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"

@@ -6,7 +6,7 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Invalid marks an error as the record's fault: the record goes aside, and is not asked about again. It returns nil for nil.

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/internal/clock"
 )
 
 // pace spreads bytes over time. A body waits before it is sent, so a body is a burst.

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/watershed-db/watershed/keyspace/durable"
+	"github.com/watershed-db/watershed/internal/durable"
 )
 
 // ErrRunning says that another `watershed dev` runs on the folder.

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/clock"
+	"github.com/watershed-db/watershed/internal/clock"
 )
 
 // spawner starts child processes from a single thread that lives until close. The system treats the end of the thread that

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/watershed-db/watershed/keyspace/clock"
-	"github.com/watershed-db/watershed/keyspace/mutant"
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/region"
 )

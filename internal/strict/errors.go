@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/watershed-db/watershed/keyspace/lists"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // MaxErrors bounds how many errors of a file are reported at once.
