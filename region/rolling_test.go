@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/proto/client"
-	"github.com/watershed-db/watershed/region/secure"
 )
 
 // counting increments a counter that all regions write, and puts its count into an owned table, until it is stopped.

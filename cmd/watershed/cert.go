@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/watershed-db/watershed/region/secure"
+	"github.com/watershed-db/watershed/internal/secure"
 )
 
 func newCert() *cobra.Command {

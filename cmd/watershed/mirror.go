@@ -20,6 +20,7 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/parts"
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/log/mirror"
@@ -27,7 +28,6 @@ import (
 	"github.com/watershed-db/watershed/proto/client"
 	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/secure"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/secure"
 )
 
 func newToken() *cobra.Command {

@@ -2,5 +2,5 @@
 //
 // A Guard belongs to one process. It watches the process's certificate and the file of tokens, and authorises each call by
 // its headers, before the message is read. The table in methods.go has a row for each gRPC method; a method without a row
-// is refused to everyone. region/secure identifies the other end of a connection.
+// is refused to everyone. internal/secure identifies the other end of a connection.
 package access

@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/secure"
 )
 
 // lookEvery is how often the files are read, and how often open connections and streams are checked again.

@@ -1,6 +1,6 @@
 package access
 
-import "github.com/watershed-db/watershed/region/secure"
+import "github.com/watershed-db/watershed/internal/secure"
 
 // Row says who may call a method. Nodes of this region may call every method that has a row.
 type Row struct {

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/region/secure"
+	"github.com/watershed-db/watershed/internal/secure"
 )
 
 // The ports, as logs and metrics name them.

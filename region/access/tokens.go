@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/secure"
 )
 
 // tokenPrefix lets secret scanners recognise a token.

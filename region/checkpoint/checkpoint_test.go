@@ -13,7 +13,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/watershed-db/watershed/region/checkpoint/objects"
+	"github.com/watershed-db/watershed/internal/objects"
 )
 
 func TestOnlyNewTablesAreSent(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/watershed-db/watershed/region/checkpoint/objects"
+	"github.com/watershed-db/watershed/internal/objects"
 )
 
 // ErrForeign says that a prefix holds something that is not this region's.

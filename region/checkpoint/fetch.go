@@ -24,7 +24,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/durable"
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/region/checkpoint/objects"
+	"github.com/watershed-db/watershed/internal/objects"
 )
 
 var (

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/watershed-db/watershed/region/checkpoint/objects"
+	"github.com/watershed-db/watershed/internal/objects"
 )
 
 // Follower keeps a region's newest checkpoint on the disk of a node that may have to replace the region. When it does, Fetch

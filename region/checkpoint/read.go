@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/watershed-db/watershed/region/checkpoint/objects"
+	"github.com/watershed-db/watershed/internal/objects"
 )
 
 // newest returns the highest number under prefix, or 0 if there is none.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/region/checkpoint/objects"
+	"github.com/watershed-db/watershed/internal/objects"
 )
 
 // kept is a cut with what a sweep needs to know about it.

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/region/checkpoint/objects"
+	"github.com/watershed-db/watershed/internal/objects"
 )
 
 var (

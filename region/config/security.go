@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/secure"
+	"github.com/watershed-db/watershed/internal/secure"
 )
 
 // Security is the TLS of a process's own ports, and of its connections to nodes.

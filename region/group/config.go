@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/region/secure"
+	"github.com/watershed-db/watershed/internal/secure"
 )
 
 // Member is one node of a region as its Raft groups know it. A node whose disk was lost has forgotten its votes, and could

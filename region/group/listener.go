@@ -15,7 +15,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/region/secure"
+	"github.com/watershed-db/watershed/internal/secure"
 )
 
 const (

@@ -13,12 +13,12 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/metrics"
 	"github.com/watershed-db/watershed/region/placement"
 	"github.com/watershed-db/watershed/region/router"
-	"github.com/watershed-db/watershed/region/secure"
 )
 
 // Pages serves a node's HTTP port: / lists the pages /metrics, /healthz, /readyz and /debug/pprof.

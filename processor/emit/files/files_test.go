@@ -20,11 +20,11 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/jepsen/s3"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/checkpoint/objects"
 )
 
 // lake is a target of that name.

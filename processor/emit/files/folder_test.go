@@ -12,10 +12,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/checkpoint/objects"
 )
 
 // freezing is a store whose process stands still in the middle of a Replace, while meanwhile runs.

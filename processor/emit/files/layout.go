@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/checkpoint/objects"
 )
 
 // schema is what all files below a path have in common, so that they can be read as one table.

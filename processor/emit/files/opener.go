@@ -12,9 +12,9 @@ import (
 	"path/filepath"
 	"sync"
 
+	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/checkpoint/objects"
 )
 
 // store is what an outlet needs from a target. The methods are those of objects.S3, with its errors. Replace and Upload wait for

@@ -14,9 +14,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/watershed-db/watershed/internal/objects"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/checkpoint/objects"
 )
 
 // maxGathered is about how many bytes of rows an outlet holds. With more, it stages files before the batch ends.

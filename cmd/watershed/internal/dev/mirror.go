@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/secure"
 )
 
 // mirrorHeartbeat is how often a copy gets its origin's end in a dev deployment.
