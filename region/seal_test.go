@@ -15,8 +15,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/coordinator"
-	"github.com/watershed-db/watershed/region/registry"
-	"github.com/watershed-db/watershed/region/seals"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/state/seals"
 	"github.com/watershed-db/watershed/region/shard"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // A new job has a random part in what it is called in Kafka, the same one in all regions, but where an earlier format is in force: there

@@ -13,9 +13,9 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/state/verdict"
 	"github.com/watershed-db/watershed/region/shard"
-	"github.com/watershed-db/watershed/region/verdict"
 )
 
 // Shards gives access to the region's shards. router.Router implements it.

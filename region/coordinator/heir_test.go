@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/registry"
-	"github.com/watershed-db/watershed/region/seals"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/state/seals"
 	"github.com/watershed-db/watershed/region/shard"
 )
 

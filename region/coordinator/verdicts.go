@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // Suspects lists the records that workers have proved to end their processors, as cases to open.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/region/outbox"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
 func TestCursorText(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/watershed-db/watershed/region/outbox"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
 )
 

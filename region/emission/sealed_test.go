@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/registry"
-	"github.com/watershed-db/watershed/region/seals"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/state/seals"
 	"github.com/watershed-db/watershed/region/shard"
 )
 

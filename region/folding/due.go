@@ -9,8 +9,8 @@ import (
 
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/foldlog"
 	"github.com/watershed-db/watershed/region/internal/stall"
+	"github.com/watershed-db/watershed/region/internal/state/foldlog"
 	"github.com/watershed-db/watershed/region/shard"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/foldlog"
+	"github.com/watershed-db/watershed/region/internal/state/foldlog"
 )
 
 // orderedBytes bounds the rows that are sorted in memory. It is below maxWaiting, where a step would wait for its own rows to be sent.

@@ -19,8 +19,8 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/foldlog"
 	"github.com/watershed-db/watershed/region/internal/stall"
+	"github.com/watershed-db/watershed/region/internal/state/foldlog"
 	"github.com/watershed-db/watershed/region/shard"
 )
 

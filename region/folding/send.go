@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/foldlog"
+	"github.com/watershed-db/watershed/region/internal/state/foldlog"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/region/members"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/members"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/limit"
-	"github.com/watershed-db/watershed/region/ownedlog"
 )
 
 const (

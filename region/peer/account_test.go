@@ -8,8 +8,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/region/outbox"
-	"github.com/watershed-db/watershed/region/ownedlog"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/peer/peertest"
 	"github.com/watershed-db/watershed/region/shard"
 )

@@ -7,9 +7,9 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/region/internal/stall"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/shard"
-	"github.com/watershed-db/watershed/region/tables"
 )
 
 // Due lists what other regions have reported and the shard lacks. Only their reports and the shard's state decide that. A region

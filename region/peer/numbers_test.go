@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/peer/peertest"
-	"github.com/watershed-db/watershed/region/tables"
 )
 
 // A region whose disks may be old gives no numbers before every region that answers has told what it holds of them, however long that takes;

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
 

@@ -13,12 +13,12 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/region/members"
+	"github.com/watershed-db/watershed/region/internal/state/members"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/peer/peertest"
-	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/shard"
-	"github.com/watershed-db/watershed/region/tables"
 )
 
 // TestARemovedRegionHearsOfIt: the owner was cut off while the other region removed it. The first refusal is enough for its shard to stand

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/tables"
+	"github.com/watershed-db/watershed/region/internal/state/tables"
 )
 
 // Shard runs one shard's exchange with its peers in other regions. It is safe for concurrent use.

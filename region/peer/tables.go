@@ -11,10 +11,10 @@ import (
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/clock"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
+	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/staging"
-	"github.com/watershed-db/watershed/region/tables"
 )
 
 // MaxAhead is how far ahead of this region's clock the stamp of an operation from another region may be. An operation

@@ -9,10 +9,10 @@ import (
 	"github.com/watershed-db/watershed/crdt/table"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/peer/peertest"
 	"github.com/watershed-db/watershed/region/shard"
-	"github.com/watershed-db/watershed/region/tables"
 )
 
 var tableLimits = table.Limits{MaxAhead: time.Hour.Milliseconds(), Open: 100, Gaps: 100}

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/region/group"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
 

@@ -14,10 +14,10 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/group"
-	"github.com/watershed-db/watershed/region/outbox"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/state/verdict"
 	"github.com/watershed-db/watershed/region/shard"
-	"github.com/watershed-db/watershed/region/verdict"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -2,9 +2,9 @@ package replica
 
 import (
 	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/shard"
-	"github.com/watershed-db/watershed/region/tables"
 )
 
 // admits returns a command's encoding for the log, with the region's actor added to a table write. It fails if the region

@@ -17,9 +17,9 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/shard"
-	"github.com/watershed-db/watershed/region/tables"
 )
 
 func address(node string) string { return node + ":1" }

@@ -16,10 +16,10 @@ import (
 	crdttable "github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/keyspace/table"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
-	"github.com/watershed-db/watershed/region/tables"
 )
 
 // sessionLife is how long writers' sessions last, by the clock of the region that opened them.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/region/outbox"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // Account is a former owner's report to the next owner of the rows it has sent for a generation: all rows of windows that

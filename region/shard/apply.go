@@ -12,8 +12,8 @@ import (
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/ownedlog"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // Config says which shard this is. It must be the same on all replicas and for the life of the shard. Found and Owner are only

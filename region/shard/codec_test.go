@@ -13,11 +13,11 @@ import (
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/members"
-	"github.com/watershed-db/watershed/region/outbox"
-	"github.com/watershed-db/watershed/region/ownedlog"
-	"github.com/watershed-db/watershed/region/registry"
-	"github.com/watershed-db/watershed/region/tables"
+	"github.com/watershed-db/watershed/region/internal/state/members"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/state/tables"
 )
 
 // examples holds a command of every kind.

@@ -3,7 +3,7 @@ package shard
 import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // Bounds of commands, beside those of the registry. Decoding refuses more with ErrCommand.

@@ -2,7 +2,7 @@
 
 package shard
 
-import "github.com/watershed-db/watershed/region/registry"
+import "github.com/watershed-db/watershed/region/internal/state/registry"
 
 // This file makes the build after this one, for tests of upgrades: it knows one more format, which has one more kind of
 // command, without effect.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // TestNewerIsRefused: whatever a newer build has written is refused, and the message says both versions.

@@ -2,7 +2,7 @@ package shard
 
 import (
 	"github.com/watershed-db/watershed/crdt/table"
-	"github.com/watershed-db/watershed/region/tables"
+	"github.com/watershed-db/watershed/region/internal/state/tables"
 )
 
 // Grows reports whether a command makes the state grow. The others free space or are needed to free it: horizons,

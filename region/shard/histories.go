@@ -4,7 +4,7 @@ import (
 	"bytes"
 
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // Registries are copied like Raft logs: two that hold the same entry, by epoch and position, are identical up to it. They

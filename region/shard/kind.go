@@ -4,11 +4,11 @@ import (
 	"reflect"
 	"strconv"
 
-	"github.com/watershed-db/watershed/region/outbox"
-	"github.com/watershed-db/watershed/region/ownedlog"
-	"github.com/watershed-db/watershed/region/registry"
-	"github.com/watershed-db/watershed/region/tables"
-	"github.com/watershed-db/watershed/region/verdict"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/state/tables"
+	"github.com/watershed-db/watershed/region/internal/state/verdict"
 )
 
 // rule describes a kind of command.
@@ -29,7 +29,7 @@ func ruleFor[C any, P command[C]](format byte, name string, apply func(a *applie
 	return rule{format, name, func() Command { return P(new(C)) }, func(a *applier, c Command) { apply(a, c.(P)) }}
 }
 
-// onTables is ruleFor of a command that region/tables applies.
+// onTables is ruleFor of a command that region/internal/state/tables applies.
 func onTables[C any, P command[C]](format byte, name string, apply func(s *tables.Step, c P)) rule {
 	return ruleFor(format, name, func(a *applier, c P) {
 		s := a.st.tables.Step(a)
@@ -39,7 +39,7 @@ func onTables[C any, P command[C]](format byte, name string, apply func(s *table
 	})
 }
 
-// onOwnedLog is ruleFor of a command that region/ownedlog applies.
+// onOwnedLog is ruleFor of a command that region/internal/state/ownedlog applies.
 func onOwnedLog[C any, P command[C]](apply func(s *ownedlog.Step, c P)) rule {
 	return ruleFor(1, "", func(a *applier, c P) {
 		a.end(Applied, "")

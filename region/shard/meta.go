@@ -6,8 +6,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/outbox"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // Small values of the store, by the first byte of their names:
@@ -21,15 +21,15 @@ import (
 //	'k' generation region                     head of an origin
 //	'p' generation source                     state of a source
 //	'h' generation source count (8)          a mark the source stood at
-//	'd' ..., 'D' ...                          of region/outbox
+//	'd' ..., 'D' ...                          of region/internal/state/outbox
 //	'r' position (8)                          registry entry
 //	'c' generation source                     first point, decided here, and the topic's id
 //	't' generation source                     why the source was stopped
-//	'b' ..., 'w' ...                          of region/tables
-//	'o' ...                                   of region/ownedlog
-//	'e'                                       of region/members
+//	'b' ..., 'w' ...                          of region/internal/state/tables
+//	'o' ...                                   of region/internal/state/ownedlog
+//	'e'                                       of region/internal/state/members
 //	'V'                                       the verdicts that the shard was told of
-//	's', 'x' ...                              of region/seals
+//	's', 'x' ...                              of region/internal/state/seals
 //
 // Integers in names are big-endian; window ends have their sign bit inverted.
 const (

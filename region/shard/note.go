@@ -5,7 +5,7 @@ import (
 	"maps"
 
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // MaxNote bounds the value of a Note in bytes.

@@ -3,7 +3,7 @@ package shard
 import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/region/outbox"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
 )
 
 // Emits reports whether this region sends the rows of a generation to sinks by an outbox. A fold has none.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
-	"github.com/watershed-db/watershed/region/members"
-	"github.com/watershed-db/watershed/region/ownedlog"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/members"
+	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // ChangeRegion records a region's new stage in the registry. It is accepted only in the region that owns shard 0.

@@ -10,9 +10,9 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/members"
-	"github.com/watershed-db/watershed/region/ownedlog"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/members"
+	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // regionWorld is a shard whose job has a source in each of its regions.

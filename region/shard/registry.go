@@ -8,11 +8,11 @@ import (
 	"github.com/watershed-db/watershed/crdt/wire"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace/table"
-	"github.com/watershed-db/watershed/region/members"
-	"github.com/watershed-db/watershed/region/registry"
-	"github.com/watershed-db/watershed/region/seals"
-	"github.com/watershed-db/watershed/region/tables"
-	"github.com/watershed-db/watershed/region/verdict"
+	"github.com/watershed-db/watershed/region/internal/state/members"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/state/seals"
+	"github.com/watershed-db/watershed/region/internal/state/tables"
+	"github.com/watershed-db/watershed/region/internal/state/verdict"
 )
 
 // Entering is a command by which the owner adds an entry to the registry. A flip holds all of them back.

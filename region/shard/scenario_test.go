@@ -17,7 +17,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write what the scenarios print into their files")

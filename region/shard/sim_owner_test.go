@@ -11,9 +11,9 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/outbox"
-	"github.com/watershed-db/watershed/region/ownedlog"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/outbox"
+	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // TestOwnerSimulation has two regions take records, late ones too, and each other's, of a job whose rows the shard's owner alone

@@ -11,8 +11,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
-	"github.com/watershed-db/watershed/region/registry"
-	"github.com/watershed-db/watershed/region/seals"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/state/seals"
 )
 
 var sealSeeds = flag.String("sim.seal.seeds", "0:150", "first and one past the last seed of TestSealSimulation")

@@ -15,8 +15,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
-	"github.com/watershed-db/watershed/region/registry"
-	"github.com/watershed-db/watershed/region/tables"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/state/tables"
 )
 
 // TestTableSimulation plays a shard of tables that all regions write, over real Machines: sessions that retry in

@@ -7,8 +7,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt/table"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
-	"github.com/watershed-db/watershed/region/registry"
-	"github.com/watershed-db/watershed/region/tables"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/state/tables"
 )
 
 // tableExamples holds a command of every kind on tables.

@@ -3,8 +3,8 @@ package shard
 import (
 	"errors"
 
-	"github.com/watershed-db/watershed/region/registry"
-	"github.com/watershed-db/watershed/region/verdict"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/state/verdict"
 )
 
 func (a *applier) enterVerdict(c *verdict.Enter) {

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/region/registry"
-	"github.com/watershed-db/watershed/region/verdict"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/state/verdict"
 )
 
 func verdictExamples() []Command {

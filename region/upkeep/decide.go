@@ -8,10 +8,10 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/peer"
-	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/shard"
-	"github.com/watershed-db/watershed/region/tables"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/region/group"
-	"github.com/watershed-db/watershed/region/members"
+	"github.com/watershed-db/watershed/region/internal/state/members"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/peer/peertest"
-	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/upkeep"
 )

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/shard"
-	"github.com/watershed-db/watershed/region/tables"
 )
 
 // SessionLife is how long the shard takes operations of a client's session on tables that all regions write: longer

@@ -7,8 +7,8 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
 	tabledef "github.com/watershed-db/watershed/keyspace/table"
+	"github.com/watershed-db/watershed/region/internal/state/tables"
 	"github.com/watershed-db/watershed/region/shard"
-	"github.com/watershed-db/watershed/region/tables"
 )
 
 // tablesOf decides as member 1, with what is to be merged, and returns what of it is about tables.

@@ -20,7 +20,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace/table"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/ownedlog"
+	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
 )

@@ -19,8 +19,8 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/owner"
-	"github.com/watershed-db/watershed/region/registry"
 	"github.com/watershed-db/watershed/region/router"
 )
 

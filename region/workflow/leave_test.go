@@ -13,7 +13,7 @@ import (
 
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // TestWhatARegionLacks: another one is removed without a word only where each shard was found to hold all of it just now.

@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // This file finds out what would be lost with a region that is removed.

@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // A log of region b was reset. A majority agrees on where the old one ends: at the greatest point that any region tells. Who was silent is

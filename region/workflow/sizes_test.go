@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/router"
 )
 

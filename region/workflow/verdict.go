@@ -16,12 +16,12 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/registry"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/internal/state/verdict"
 	"github.com/watershed-db/watershed/region/shard"
-	"github.com/watershed-db/watershed/region/verdict"
 )
 
-// This file makes the regions agree on records that crash their processor; region/verdict has the rules.
+// This file makes the regions agree on records that crash their processor; region/internal/state/verdict has the rules.
 
 const (
 	// hearEvery is the pause between two looks for cases, and hearWithin bounds the work on one.

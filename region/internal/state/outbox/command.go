@@ -1,0 +1,123 @@
+package outbox
+
+import (
+	"encoding/binary"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+// Plan opens batch N of the outbox: rows of all windows whose end is above the cursor, up to To.
+type Plan struct {
+	Generation crdt.GenerationID
+	N          uint64 // one more than the last plan's
+	Partial    bool   // rows go out marked incomplete, up to the partial watermark
+	To         int64
+}
+
+// Done closes plan N, whose rows were made from one view at Index.
+type Done struct {
+	Generation crdt.GenerationID
+	N          uint64
+	Index      uint64
+	Dirty      []DirtyRow // which dirty rows the batch covered; their own Index is not used
+}
+
+// DirtyRow is a window and key whose row changed after it was planned or sent. The Key of a session ends with its start; see Session.
+type DirtyRow struct {
+	End   int64
+	Key   []byte
+	Index uint64 // the applied index of the last change
+}
+
+// InheritStep says what an Inherit does.
+type InheritStep uint8
+
+// The steps. The numbers are stored on disk.
+const (
+	// InheritCursors begins with the cursors of the former owner's Account: from here on changes are marked.
+	InheritCursors InheritStep = iota + 1
+	// InheritDirty takes dirty rows over.
+	InheritDirty
+	// InheritEnd takes the last ones over, and lets the region send.
+	InheritEnd
+	// InheritNothing gives up: the region sends everything above the horizon.
+	InheritNothing
+	// InheritShown notes, of a region that sends, that another one may have sent rows up to Shown.
+	InheritShown
+)
+
+// Inherit takes over what was sent by other regions, before an owner sends, or beside it (InheritShown). The shard must be
+// at or above At, and have taken the cursors over at index Since, if ever.
+type Inherit struct {
+	Generation           crdt.GenerationID
+	Epoch                election.Epoch // the owner's, which must still be current
+	Step                 InheritStep
+	Since                uint64
+	Full, Partial, Shown int64
+	At                   []crdt.SourcePoint
+	Dirty                []DirtyRow
+}
+
+// Unsent closes plan N, of which no sink holds anything, when the region has stopped sending.
+type Unsent struct {
+	Generation crdt.GenerationID
+	N          uint64
+}
+
+// Of returns the generation that the command is about.
+func (c *Plan) Of() crdt.GenerationID    { return c.Generation }
+func (c *Done) Of() crdt.GenerationID    { return c.Generation }
+func (c *Inherit) Of() crdt.GenerationID { return c.Generation }
+func (c *Unsent) Of() crdt.GenerationID  { return c.Generation }
+
+func (c *Plan) AppendBody(b []byte) []byte {
+	return binary.AppendVarint(wire.AppendBool(binary.AppendUvarint(append(b, c.Generation[:]...), c.N), c.Partial), c.To)
+}
+
+func (c *Plan) ReadBody(r *registry.Reader) {
+	c.Generation, c.N, c.Partial, c.To = r.Take16(), r.Uvarint(), r.Bool(), r.Varint()
+}
+
+func (c *Done) AppendBody(b []byte) []byte {
+	return appendDirty(binary.AppendUvarint(binary.AppendUvarint(append(b, c.Generation[:]...), c.N), c.Index), c.Dirty)
+}
+
+func (c *Done) ReadBody(r *registry.Reader) {
+	c.Generation, c.N, c.Index, c.Dirty = r.Take16(), r.Uvarint(), r.Uvarint(), readDirty(r)
+}
+
+func (c *Inherit) AppendBody(b []byte) []byte {
+	b = binary.AppendUvarint(append(b, c.Generation[:]...), uint64(c.Epoch))
+	b = binary.AppendUvarint(append(b, byte(c.Step)), c.Since)
+	b = binary.AppendVarint(binary.AppendVarint(binary.AppendVarint(b, c.Full), c.Partial), c.Shown)
+	return appendDirty(registry.AppendSourcePoints(b, c.At), c.Dirty)
+}
+
+func (c *Inherit) ReadBody(r *registry.Reader) {
+	c.Generation, c.Epoch, c.Step, c.Since = r.Take16(), election.Epoch(r.Uvarint()), InheritStep(r.Byte()), r.Uvarint()
+	c.Full, c.Partial, c.Shown = r.Varint(), r.Varint(), r.Varint()
+	c.At, c.Dirty = r.SourcePoints(), readDirty(r)
+	if c.Step < InheritCursors || c.Step > InheritShown {
+		r.Fail("step %d", c.Step)
+	}
+	if c.Full == crdt.MaxTime || c.Partial < c.Full {
+		r.Fail("cursors %d and %d", c.Full, c.Partial)
+	}
+}
+
+func (c *Unsent) AppendBody(b []byte) []byte {
+	return binary.AppendUvarint(append(b, c.Generation[:]...), c.N)
+}
+
+func (c *Unsent) ReadBody(r *registry.Reader) { c.Generation, c.N = r.Take16(), r.Uvarint() }
+
+func appendDirty(b []byte, list []DirtyRow) []byte {
+	return wire.AppendList(b, list, func(m DirtyRow, b []byte) []byte { return wire.AppendBytes(binary.AppendVarint(b, m.End), m.Key) })
+}
+
+func readDirty(r *registry.Reader) []DirtyRow {
+	return wire.List(&r.Reader, MaxDirty, func() DirtyRow { return DirtyRow{End: r.Varint(), Key: r.Bytes(MaxDirtyKey)} }, nil)
+}

@@ -1,0 +1,174 @@
+// Package outbox tracks which of a generation's rows still have to be sent to the sinks. It holds cursors and dirty rows
+// (those that changed after they were sent), never the rows' values. It is pure: the shard's machine passes it commands in
+// order, and stores what they write.
+package outbox
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+// MaxDirty bounds the dirty rows of a generation. One more, and the cursors go back below the oldest dirty row instead: everything above
+// them is sent again, and sinks skip what they have.
+const MaxDirty = 1 << 16
+
+// State is the outbox of one outlet of a generation. In a region that does not emit the job the cursors don't move; one
+// that emitted it before keeps marking changes for the region that took over.
+type State struct {
+	// Outlet is the name of the outlet, "" for Kafka's.
+	Outlet string
+	// Full is the cursor: windows that end at or below it were sent complete. Those that end above it, up to Partial,
+	// were sent incomplete. Partial is never below Full.
+	Full, Partial int64
+	// Shown is the window end up to which anyone may have sent rows, never below Partial. Rows of windows between the cursors and
+	// Shown are retracted if `having` no longer passes them. Theirs is the part that other regions may have sent, as far as this
+	// one, as the owner, knows.
+	Shown, Theirs int64
+	// From names the former owner while this region waits for its Account and sends nothing. Since is the index at which the former
+	// owner's cursors were taken over, 0 before that. See Inherit.
+	From  crdt.RegionID
+	Since uint64
+	// Until is the epoch that took over from this region, if this region has an Account of what it had sent until then; else 0.
+	Until election.Epoch
+	// Last is the number of the last plan; Open says that it was not done yet.
+	Last uint64
+	Open *OpenPlan
+
+	dirty *dirtySet // shared by all versions of the generation: only the applying goroutine may look inside
+	// Pending is the number of dirty rows, Oldest the lowest window end among them.
+	Pending int
+	Oldest  int64
+}
+
+// New returns the outbox of a generation of which nothing was sent.
+func New() State {
+	return State{Full: crdt.MinTime, Partial: crdt.MinTime, Shown: crdt.MinTime, Theirs: crdt.MinTime,
+		dirty: &dirtySet{map[window]uint64{}, map[int64]int{}}}
+}
+
+// OpenPlan is a batch in progress.
+type OpenPlan struct {
+	Partial bool
+	To      int64
+	Index   uint64 // of the Plan: its rows are made from a view at or above it
+}
+
+// Sent returns the window end up to which nothing is left to send. The horizon waits for it.
+func (o *State) Sent() int64 {
+	if o.From != "" {
+		return crdt.MinTime
+	}
+	if o.Pending > 0 {
+		return min(o.Full, below(o.Oldest))
+	}
+	return o.Full
+}
+
+// below returns the time before a window end.
+func below(end int64) int64 {
+	if end == crdt.MinTime || end == crdt.MaxTime {
+		return end
+	}
+	return end - 1
+}
+
+// dirtySet holds the dirty rows of a generation: window end and key to the applied index of the last change.
+type dirtySet struct {
+	index map[window]uint64
+	ends  map[int64]int // dirty rows of each window end
+}
+
+// window is a window of one key.
+type window struct {
+	end int64
+	key string
+}
+
+func (m *dirtySet) put(k window, index uint64) {
+	if _, ok := m.index[k]; !ok {
+		m.ends[k.end]++
+	}
+	m.index[k] = index
+}
+
+func (m *dirtySet) delete(k window) {
+	delete(m.index, k)
+	if m.ends[k.end]--; m.ends[k.end] == 0 {
+		delete(m.ends, k.end)
+	}
+}
+
+// Note updates the figures from the dirty rows.
+func (o *State) Note() {
+	o.Pending, o.Oldest = len(o.dirty.index), 0
+	if o.Pending > 0 {
+		o.Oldest = slices.Min(slices.Collect(maps.Keys(o.dirty.ends)))
+	}
+}
+
+// nameOf is the name prefix of this package's small values. A generation, a window end (8 bytes, sign bit inverted) and a
+// key follow it. The value is the index of the last change.
+const nameOf = 'd'
+
+// Key returns the name prefix of the dirty rows of a generation's Kafka outlet, or of all generations if none is given.
+func Key(id ...byte) []byte { return keyspace.MetaKey([]byte{nameOf}, id) }
+
+func (o *State) dirtyKey(id crdt.GenerationID, end int64, key string) []byte {
+	return append(binary.BigEndian.AppendUint64(o.Key(id), uint64(end)^1<<63), key...)
+}
+
+// Load loads a stored dirty row, given the part of its name after the generation.
+func (o *State) Load(name, value *registry.Reader) {
+	end := int64(name.Fixed64() ^ 1<<63)
+	o.dirty.put(window{end, string(name.Rest())}, value.Uvarint())
+}
+
+// DirtyRows lists the dirty rows in a view of the store, in order of window end and key, at most limit.
+func (o *State) DirtyRows(view *keyspace.View, id crdt.GenerationID, limit int) ([]DirtyRow, error) {
+	var list []DirtyRow
+	var bad error
+	from, to := keyspace.PrefixRange(o.Key(id))
+	err := view.Scan(from, to, func(key, value []byte) bool {
+		index, n := binary.Uvarint(value)
+		if rest := key[len(from):]; n > 0 && len(rest) >= 8 && len(list) < limit {
+			end := int64(binary.BigEndian.Uint64(rest) ^ 1<<63)
+			list = append(list, DirtyRow{end, append([]byte{}, rest[8:]...), index})
+			return true
+		}
+		if n <= 0 {
+			bad = fmt.Errorf("%w: dirty row %x", registry.ErrState, key)
+		}
+		return false
+	})
+	return list, errors.Join(err, bad)
+}
+
+// Append appends all but the dirty rows.
+func (o *State) Append(b []byte) []byte {
+	b = binary.AppendUvarint(binary.AppendVarint(binary.AppendVarint(b, o.Full), o.Partial), o.Last)
+	b = wire.AppendBool(b, o.Open != nil)
+	if o.Open != nil {
+		b = binary.AppendUvarint(binary.AppendVarint(wire.AppendBool(b, o.Open.Partial), o.Open.To), o.Open.Index)
+	}
+	b = wire.AppendBytes(binary.AppendVarint(binary.AppendVarint(b, o.Shown), o.Theirs), o.From)
+	return binary.AppendUvarint(binary.AppendUvarint(b, o.Since), uint64(o.Until))
+}
+
+// Read decodes what Append wrote.
+func (o *State) Read(r *registry.Reader) {
+	o.Full, o.Partial, o.Last = r.Varint(), r.Varint(), r.Uvarint()
+	if r.Bool() {
+		o.Open = &OpenPlan{r.Bool(), r.Varint(), r.Uvarint()}
+	}
+	o.Shown, o.Theirs = r.Varint(), r.Varint()
+	o.From, o.Since, o.Until = r.Region(), r.Uvarint(), election.Epoch(r.Uvarint())
+}

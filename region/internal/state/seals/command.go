@@ -1,0 +1,74 @@
+package seals
+
+import (
+	"maps"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+// Store receives the writes of a command. A nil value deletes.
+type Store interface{ Set(key, value []byte) }
+
+// Hold makes the shard take no more of a log until it learns the log's seal, so the greatest point that its region reports
+// stays the greatest.
+type Hold struct{ Log crdt.Source }
+
+func (c *Hold) AppendBody(b []byte) []byte { return crdt.AppendSource(b, c.Log) }
+
+func (c *Hold) ReadBody(r *registry.Reader) { c.Log = r.Log() }
+
+// Hold returns the state after the command, s itself for a duplicate.
+func (s *State) Hold(store Store, c *Hold) *State {
+	if s.Held(c.Log) {
+		return s
+	}
+	next := &State{at: s.at, of: s.of, held: map[crdt.Source]bool{c.Log: true}}
+	maps.Copy(next.held, s.held)
+	store.Set(heldKey(c.Log), []byte{registry.RecordVersion})
+	return next
+}
+
+// Tell tells the shard all seals, as the registry stood at its last entry about one.
+type Tell struct {
+	At    crdt.GenerationID // that entry's id
+	Seals []registry.Seal   // in order of log
+}
+
+// NewTell returns the command that tells shards about seals.
+func NewTell(r *registry.Registry) *Tell { return &Tell{r.SealAt(), r.Seals()} }
+
+func (c *Tell) AppendBody(b []byte) []byte {
+	return wire.AppendList(append(b, c.At[:]...), c.Seals, registry.Seal.AppendTo)
+}
+
+func (c *Tell) ReadBody(r *registry.Reader) {
+	c.At = r.Take16()
+	c.Seals = wire.List(&r.Reader, registry.MaxSources, r.Seal, func(a, b registry.Seal) int { return crdt.CompareSources(a.Log, b.Log) })
+}
+
+func (c *Tell) state() *State {
+	s := &State{at: c.At, of: make(map[crdt.Source]*registry.Seal, len(c.Seals)), held: map[crdt.Source]bool{}}
+	for i := range c.Seals {
+		s.of[c.Seals[i].Log] = &c.Seals[i]
+	}
+	return s
+}
+
+// Tell returns the state after the command, s itself for a duplicate. A seal ends the promise on its log.
+func (s *State) Tell(store Store, c *Tell) *State {
+	if !s.Before(c.At) {
+		return s
+	}
+	next := c.state()
+	maps.Copy(next.held, s.held)
+	for i := range c.Seals { // in order: the shard's hash chain covers the writes
+		if log := c.Seals[i].Log; next.held[log] {
+			delete(next.held, log)
+			store.Set(heldKey(log), nil)
+		}
+	}
+	store.Set(toldKey(), c.AppendBody([]byte{registry.RecordVersion}))
+	return next
+}
