@@ -40,7 +40,7 @@ regions:
 #    member: 3
 #    grpc: ["tie1.example.org:7401"]
 #    witness: true
-#    added: false              # true for a region that is added to a running deployment: docs/regions.md. Default: false
+#    added: false              # true for a region that is added to a running deployment: docs/operations/regions.md. Default: false
 
 # The region that owns the shards of a new deployment, the same in all files. The owner sends rows, and keeps the registry of
 # jobs. Later the regions agree on the owner (`watershed owner show | flip | force`). Default: the first of `regions`.
@@ -65,7 +65,7 @@ nodes:
 # - false: it founds the region with the others in `nodes`, as described above.
 # - true: it joins a running region. `nodes` lists the node itself and some of the region's nodes, and the node waits until
 # `watershed node add` has admitted it.
-# - auto: for nodes that share this file and are restarted automatically, as in docs/kubernetes.md. Those in `nodes` found the region
+# - auto: for nodes that share this file and are restarted automatically, as in docs/operations/kubernetes.md. Those in `nodes` found the region
 # only after `watershed region found`. Any other node adds itself. A removed node keeps running, and is not ready.
 #join: auto
 
@@ -78,7 +78,7 @@ nodes:
 #  grpc: "0.0.0.0:7401"        # clients, other nodes and other regions
 #  http: "0.0.0.0:7402"        # /metrics /healthz /readyz /debug/pprof
 
-# TLS on all ports, and towards other nodes (docs/security.md). Without this section the ports take plain text, whoever reaches them
+# TLS on all ports, and towards other nodes (docs/operations/security.md). Without this section the ports take plain text, whoever reaches them
 # may do everything, and the node warns of it unless it listens only on loopback. The files may be replaced while the node runs.
 #tls:
 #  mode: require               # off | accept | prefer | require. A running deployment goes through the last three in order. No default
@@ -97,7 +97,7 @@ nodes:
 kafka:
   brokers: ["127.0.0.1:9092"] # at least one; the node learns the others from it
 #  client_id: watershed        # this client's name in brokers' logs and quotas. Default: watershed
-#  disable_bypass: true        # the client library decodes all records itself, which is slower (docs/production.md). Default: false
+#  disable_bypass: true        # the client library decodes all records itself, which is slower (docs/operations/production.md). Default: false
 #  tls:                        # leave out for unencrypted connections
 #    ca: /etc/watershed/ca.pem           # authorities to trust. Default: the system's
 #    cert: /etc/watershed/client.pem     # the client's certificate, with key; leave out both for none
@@ -118,7 +118,7 @@ kafka:
 # part of it. Default: no limit; a busy node then takes about 100MiB for each shard.
 #memory: 2GiB
 
-# Schema registries with Confluent's API, for Avro and Protobuf (docs/formats.md). All nodes of a region need the same list.
+# Schema registries with Confluent's API, for Avro and Protobuf (docs/guides/formats.md). All nodes of a region need the same list.
 #schema_registries:
 #  - url: https://schemas.us-east.example.org   # Apicurio: https://HOST/apis/ccompat/v7
 #    regions: [us-east]        # whose topics hold this registry's ids. Default: this node's region. A region that may continue another's
@@ -138,7 +138,7 @@ kafka:
 #worker:
 #  memory: 256MiB              # limit for its memory; near it, the worker fetches less. 16MiB or more. Default: 256MiB
 #  flush_interval: 40ms        # how long records gather before they go to the shards; longer if flushes take long or logs have more records,
-                              # shorter if they close a window or are being read (docs/jobs.md). Not set: 40ms, or 200ms while nobody would notice
+                              # shorter if they close a window or are being read (docs/reference/jobs.md). Not set: 40ms, or 200ms while nobody would notice
 #  empty_interval: 1s          # how often a shard hears of progress in a source that did not touch its keys. Default: 1s
 
 # Programs with functions that jobs call (`process` in a job's source). Put them on every node of every region, in one build: use
@@ -155,13 +155,13 @@ kafka:
 # Where jobs may send rows, beside Kafka. A job names a target, never an address. Every node of every region that sends needs the same
 # names. Secrets are named, env:NAME or file:PATH, and are read again after each failure.
 #targets:
-#  postgres:                   # docs/postgres.md
+#  postgres:                   # docs/guides/postgres.md
 #    - name: warehouse
 #      dsn: file:/run/secrets/warehouse  # holds postgres://USER:PASSWORD@HOST/DATABASE?sslmode=verify-full
-#  files:                      # docs/files.md
+#  files:                      # docs/guides/files.md
 #    - name: lake
 #      url: s3://lake/streams  # as for checkpoints, or the absolute path of a folder that all nodes share
-#  webhook:                    # docs/webhook.md
+#  webhook:                    # docs/guides/webhook.md
 #    - name: alerts
 #      url: https://alerts.example.com/rows  # or the name of a secret that holds the URL
 #      authorization: env:ALERTS_AUTH        # holds the header's value, such as "Bearer TOKEN". Default: none
@@ -209,7 +209,7 @@ kafka:
 #  fixed_addresses: false
 
 # Each shard is owned by one region, which sends rows, writes the registry of jobs (shard 0) and accepts the writes of owned
-# tables. Use the same values in all regions. docs/ownership.md explains them.
+# tables. Use the same values in all regions. docs/operations/ownership.md explains them.
 #ownership:
   # How long another region is bound by its promise, and so how long an owner that is cut off keeps answering. Never reduce it to
   # less than half of its value at once.
@@ -231,9 +231,9 @@ kafka:
 #  rate: 64MiB                 # limit for this node's uploads per second. Default: no limit
 #  restore: latest             # what a node without data begins with: an id, a savepoint's name or latest. Leave it out to
                               # begin empty. A restored region needs a new member number in every region's files, see above
-#  alone: false                # true only if every region is lost, for the first one to be restored: docs/restore.md. Default: false
+#  alone: false                # true only if every region is lost, for the first one to be restored: docs/operations/restore.md. Default: false
 
-# Traces of single records, from Kafka to the sinks: docs/traces.md. Without this section there are none.
+# Traces of single records, from Kafka to the sinks: docs/operations/traces.md. Without this section there are none.
 #traces:
 #  endpoint: "http://collector.example.org:4318"  # an OTLP/HTTP collector. Without a path: /v1/traces
 #  one_in: 10000               # one in this many offsets of a partition is traced; the same on all nodes of all regions. Default: 10000

@@ -90,7 +90,7 @@ func TestARelease(t *testing.T) {
 
 	t.Run("checksums", func(t *testing.T) { checkSums(t, dist) })
 	t.Run("archive", func(t *testing.T) {
-		for _, want := range []string{"LICENSE", "docs/install.md", "man/watershed-job-apply.1", "completion/watershed.bash", "node.yaml", "watershed.service"} {
+		for _, want := range []string{"LICENSE", "docs/operations/install.md", "man/watershed-job-apply.1", "completion/watershed.bash", "node.yaml", "watershed.service"} {
 			if !slices.Contains(names, name+"/"+want) {
 				t.Errorf("%s is not in the archive", want)
 			}
@@ -264,7 +264,7 @@ func TestTheServiceIsValid(t *testing.T) {
 	}
 	unit := read(t, "watershed.service")
 	if !strings.Contains(unit, "ExecStart=/usr/local/bin/watershed node --config /etc/watershed/node.yaml\n") {
-		t.Error("it starts something else than docs/install.md installs")
+		t.Error("it starts something else than docs/operations/install.md installs")
 	}
 	file := filepath.Join(t.TempDir(), "watershed.service")
 	ok(t, os.WriteFile(file, []byte(strings.Replace(unit, "/usr/local/bin/watershed", "/bin/true", 1)), 0o644))

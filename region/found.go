@@ -99,7 +99,7 @@ func (n *Node) checkNew(ctx context.Context, without []string) error {
 	self, _ := c.Member(c.Region)
 	existed := func(says string) error {
 		return status.Errorf(codes.FailedPrecondition, "region %s has existed as member %d, %s. An empty region under that number would "+
-			"break its promises: restore it under a new one, see docs/restore.md", c.Region, self.Member, says)
+			"break its promises: restore it under a new one, see docs/operations/restore.md", c.Region, self.Member, says)
 	}
 	if n.objects != nil {
 		within, cancel := context.WithTimeout(ctx, storeWithin)

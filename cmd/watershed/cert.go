@@ -17,7 +17,7 @@ func newCert() *cobra.Command {
 		Use:   "cert",
 		Short: "Make an authority and certificates for TLS",
 		Long: "Make the files that TLS needs, if you have no issuer of your own: one authority, and a certificate for each node.\n" +
-			"People usually get tokens instead (`watershed token`). docs/security.md explains both.",
+			"People usually get tokens instead (`watershed token`). docs/operations/security.md explains both.",
 		Example: "  watershed cert authority --out authority\n" +
 			"  watershed cert node --authority authority --deployment rides --region us-east --node us-east-1 --out us-east-1",
 	}, newCertAuthority(), newCertNode(), newCertClient())

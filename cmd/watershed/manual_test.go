@@ -17,8 +17,9 @@ func TestTheManualsCommandsExist(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	below, _ := filepath.Glob("../../docs/*/*.md")
 	n := 0
-	for _, page := range append(pages, "../../README.md") {
+	for _, page := range append(append(pages, below...), "../../README.md") {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)

@@ -62,7 +62,7 @@ func printRegions(w io.Writer, f output.Format, list []membershipJSON) error {
 func newRegionAdd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "add REGION", Short: "Admit a region that is in the nodes' configuration files",
-		Long: "Admit a region. It must be in the configuration files of all nodes first, with `added: true` (docs/regions.md).\n" +
+		Long: "Admit a region. It must be in the configuration files of all nodes first, with `added: true` (docs/operations/regions.md).\n" +
 			"From then on windows wait for it, so start its nodes at once. Adding a region that is leaving cancels its\n" +
 			"removal.",
 		Example: "  watershed region add ap-south --endpoint 127.0.0.1:7001",

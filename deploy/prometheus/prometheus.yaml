@@ -7,7 +7,7 @@ global:  # with the default of a minute each, alerts come two minutes later
 scrape_configs:
   - job_name: watershed
     params: {old: ["no"]}  # leave out the series that newer ones have replaced
-    # With TLS (docs/security.md). The targets' names must be among the --host names of their certificates.
+    # With TLS (docs/operations/security.md). The targets' names must be among the --host names of their certificates.
     # scheme: https
     # tls_config: {ca_file: /etc/prometheus/watershed/ca.crt}
     # authorization: {credentials_file: /etc/prometheus/watershed/token}

@@ -1,5 +1,5 @@
 # How the balance of each branch has moved, from the changes that Debezium reads from a table of accounts.
-# It needs the old row in each change, and accounts that never change their branch: see docs/formats.md.
+# It needs the old row in each change, and accounts that never change their branch: see docs/guides/formats.md.
 name: balances
 sources:
   - topic: bank.public.accounts

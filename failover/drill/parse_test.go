@@ -123,7 +123,7 @@ func TestShippedDrills(t *testing.T) {
 
 // The file that the documentation shows is one.
 func TestDocumentedDrill(t *testing.T) {
-	text, err := os.ReadFile("../../docs/drills.md")
+	text, err := os.ReadFile("../../docs/operations/drills.md")
 	if err != nil {
 		t.Fatal(err)
 	}

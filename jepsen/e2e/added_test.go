@@ -48,7 +48,7 @@ func (l *lone) write(regions ...*lone) {
 	}
 }
 
-// TestRegionsAreAdded: one that holds data and a witness come to two that run, as docs/regions.md says. The first takes over what
+// TestRegionsAreAdded: one that holds data and a witness come to two that run, as docs/operations/regions.md says. The first takes over what
 // there is, its own records count in all of them, and it can own shards; with the witness there are four that vote, until it goes again.
 func TestRegionsAreAdded(t *testing.T) {
 	t.Parallel()

@@ -49,11 +49,11 @@ func firstRecord(t *testing.T, d *deployment, topic string) *kgo.Record {
 	return nil
 }
 
-// TestFormatsPage runs the commands of docs/formats.md. Then the topic's schema changes, and a consumer reads the rows.
+// TestFormatsPage runs the commands of docs/guides/formats.md. Then the topic's schema changes, and a consumer reads the rows.
 func TestFormatsPage(t *testing.T) {
 	t.Parallel()
 	registry := cmp.Or(os.Getenv(realRegistry), fakeRegistry(t))
-	page := openPage(t, "formats.md", "", "REGISTRY="+registry)
+	page := openPage(t, "guides/formats.md", "", "REGISTRY="+registry)
 	var d *deployment
 	said := page.run(func(line string) bool {
 		if !strings.HasPrefix(line, "watershed dev --data") {

@@ -67,7 +67,7 @@ func oneRegion(t *testing.T) *statefulSet {
 	return newStatefulSet(t, "base", t.TempDir(), map[string]string{"kafka.example.org:9092": kafka.ListenAddrs()[0], "shards: 8": "shards: 3"})
 }
 
-// TestAStatefulSetLives: docs/kubernetes.md, under writes.
+// TestAStatefulSetLives: docs/operations/kubernetes.md, under writes.
 func TestAStatefulSetLives(t *testing.T) {
 	t.Parallel()
 	s := oneRegion(t)

@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/s3"
 )
 
-// TestAllRegionsAreLost: two regions and a witness are gone with their disks, and are restored as docs/restore.md says; their Kafkas are left. The first
+// TestAllRegionsAreLost: two regions and a witness are gone with their disks, and are restored as docs/operations/restore.md says; their Kafkas are left. The first
 // one continues alone, which is refused while another region answers, and emits again. The second one is taken in, keeps aside what only its checkpoint
 // has, and emits as well when it owns the shards: above the rows that it had sent by epochs which the first one's checkpoint knows nothing of. A new
 // witness is taken in.
@@ -76,7 +76,7 @@ func TestAllRegionsAreLost(t *testing.T) {
 	}
 	tie.entry = strings.Replace(tie.entry, "}", ", added: true}", 1)
 	load.only(kept)
-	page := readProcedure(t, "restore.md", "When every region is lost", map[string]string{"E": a.grpc})
+	page := readProcedure(t, "operations/restore.md", "When every region is lost", map[string]string{"E": a.grpc})
 	page.says("`checkpoints.alone: true` besides `checkpoints.restore`", "`added: true`")
 	a.write(a, b, tie)
 	a.start()

@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/jepsen/s3"
 )
 
-// The procedures of docs/restore.md and docs/regions.md, with the commands as they are printed there, while events and writes continue.
+// The procedures of docs/operations/restore.md and docs/operations/regions.md, with the commands as they are printed there, while events and writes continue.
 // They end with every event in every region, and every write that was acknowledged.
 
 // scene is a deployment of regions of one node each, with an object store.
@@ -91,14 +91,14 @@ func (l *lone) renumber(from, to int) {
 	l.entry = strings.Replace(l.entry, fmt.Sprintf("member: %d", from), fmt.Sprintf("member: %d", to), 1)
 }
 
-// TestAnOwnerIsRestored: docs/restore.md, as the operator of two regions follows it whose owner has lost its disks; he gives some commands
+// TestAnOwnerIsRestored: docs/operations/restore.md, as the operator of two regions follows it whose owner has lost its disks; he gives some commands
 // too early, and some twice.
 func TestAnOwnerIsRestored(t *testing.T) {
 	t.Parallel()
 	s, a, b := newScene(t)
 	load := newBustle(t, s.kafkas, a.grpc, b.grpc)
 	load.goesOn()
-	keep := readProcedure(t, "restore.md", "Keeping checkpoints", s.as(a))
+	keep := readProcedure(t, "operations/restore.md", "Keeping checkpoints", s.as(a))
 	keep.must("watershed checkpoint now")
 	keep.must("watershed savepoint create")
 	if list := keep.must("watershed checkpoint list"); !strings.Contains(list, "before-upgrade") {
@@ -108,14 +108,14 @@ func TestAnOwnerIsRestored(t *testing.T) {
 	a.lose()
 	readProcedure(t, "runbook.md", "Nobody owns a shard", s.as(b)).must("watershed owner show")
 
-	owner := readProcedure(t, "restore.md", "One of several regions", s.as(b, "OTHER", west, "REGION", east))
+	owner := readProcedure(t, "operations/restore.md", "One of several regions", s.as(b, "OTHER", west, "REGION", east))
 	owner.must("watershed job list")
 	owner.until("watershed owner force", west+" to be the owner", without(east))
 	owner.until("watershed owner show", "all shards to be served", serves(west))
 	owner.must("watershed owner force") // twice: nothing is left to be forced
 	load.goesOn()
 
-	disks := readProcedure(t, "restore.md", "A region that has lost its disks", s.as(b))
+	disks := readProcedure(t, "operations/restore.md", "A region that has lost its disks", s.as(b))
 	disks.must("watershed region list")
 	disks.must("watershed owner show")
 	a.renumber(1, 4)
@@ -134,13 +134,13 @@ func TestAnOwnerIsRestored(t *testing.T) {
 	load.whole(a.grpc, b.grpc)
 }
 
-// TestAStandbyTakesOver: docs/restore.md, for a region that owns nothing and whose checkpoints a standby has followed.
+// TestAStandbyTakesOver: docs/operations/restore.md, for a region that owns nothing and whose checkpoints a standby has followed.
 func TestAStandbyTakesOver(t *testing.T) {
 	t.Parallel()
 	s, a, b := newScene(t)
 	load := newBustle(t, s.kafkas, a.grpc, b.grpc)
 	load.goesOn()
-	standby := readProcedure(t, "restore.md", "A standby", s.as(a))
+	standby := readProcedure(t, "operations/restore.md", "A standby", s.as(a))
 	next := newLone(t, west, 5, "", b.kafka)
 	next.more = b.more
 	next.write(a, next)
@@ -159,7 +159,7 @@ func TestAStandbyTakesOver(t *testing.T) {
 	next.write(s.all...)
 	next.start()
 	// He has begun with the last step: nothing is lost by that, and the first one helps still.
-	several := readProcedure(t, "restore.md", "One of several regions", s.as(a, "OTHER", east, "REGION", west))
+	several := readProcedure(t, "operations/restore.md", "One of several regions", s.as(a, "OTHER", east, "REGION", west))
 	several.until("watershed owner force", east+" to go on alone", without(west))
 	several.until("watershed owner show", "the standby to be taken in", func(said string) bool {
 		return serves(east)(said) && strings.Count(said, `"region":"`+west+`","state":"copy"`) == 4
@@ -170,7 +170,7 @@ func TestAStandbyTakesOver(t *testing.T) {
 	load.whole(a.grpc, next.grpc)
 }
 
-// TestRegionsComeAndGo: docs/regions.md. A region is added, owns everything for a while and is removed again; then one is lost, removed by
+// TestRegionsComeAndGo: docs/operations/regions.md. A region is added, owns everything for a while and is removed again; then one is lost, removed by
 // force, and comes back.
 func TestRegionsComeAndGo(t *testing.T) {
 	t.Parallel()
@@ -178,7 +178,7 @@ func TestRegionsComeAndGo(t *testing.T) {
 	load := newBustle(t, s.kafkas, a.grpc)
 	load.goesOn()
 
-	add := readProcedure(t, "regions.md", "Add a region", s.as(a, "REGION", "ap-south"))
+	add := readProcedure(t, "operations/regions.md", "Add a region", s.as(a, "REGION", "ap-south"))
 	add.says("- {name: ap-south, member: 3, grpc: [", ", added: true}")
 	c := s.region("ap-south", 3, ", added: true")
 	s.files(a, b)
@@ -192,7 +192,7 @@ func TestRegionsComeAndGo(t *testing.T) {
 	})
 	add.must("watershed topology")
 
-	gone := readProcedure(t, "regions.md", "Remove a region for good", s.as(a, "REGION", "ap-south", "OTHER", "ap-south"))
+	gone := readProcedure(t, "operations/regions.md", "Remove a region for good", s.as(a, "REGION", "ap-south", "OTHER", "ap-south"))
 	gone.until("watershed owner flip", "the new region to own all", func(string) bool { return true })
 	gone.run("watershed region remove").refused(t, 1, "it owns shards 0, 1")
 	load.send("ap-south", nil)
@@ -218,7 +218,7 @@ func TestRegionsComeAndGo(t *testing.T) {
 	}
 	load.goesOn()
 	b.start()
-	back := readProcedure(t, "regions.md", "A removed region comes back", map[string]string{"E": b.grpc, "R": b.grpc, "ID": "0/1@1/1"})
+	back := readProcedure(t, "operations/regions.md", "A removed region comes back", map[string]string{"E": b.grpc, "R": b.grpc, "ID": "0/1@1/1"})
 	back.until("watershed owner show", "it to hear that it was removed", func(said string) bool { return strings.Contains(said, `"standing":"removed"`) })
 	back.must("watershed conflicts list")
 	back.run("watershed conflicts replay").refused(t, 1) // nothing is in the ledger: all was held by both

@@ -99,7 +99,7 @@ func newStatefulSet(t testing.TB, folder, desk string, outside map[string]string
 func makeSecrets(t testing.TB, desk, region string) map[string]string {
 	t.Helper()
 	_, err := os.Stat(filepath.Join(desk, "tokens.yaml"))
-	for _, line := range printed(sections(t, "kubernetes.md")["Install a region"]) {
+	for _, line := range printed(sections(t, "operations/kubernetes.md")["Install a region"]) {
 		if err == nil && !strings.Contains(line, east) {
 			continue
 		}
@@ -294,7 +294,7 @@ var podCommand = regexp.MustCompile(`(?m)^kubectl exec watershed-0 -- watershed 
 // podProcedure returns a function that runs the next `kubectl exec` of a section of the manual. All of them have to be run.
 func (s *statefulSet) podProcedure(title string) (next func() string) {
 	s.t.Helper()
-	commands := podCommand.FindAllStringSubmatch(sections(s.t, "kubernetes.md")[title], -1)
+	commands := podCommand.FindAllStringSubmatch(sections(s.t, "operations/kubernetes.md")[title], -1)
 	s.t.Cleanup(func() {
 		if len(commands) > 0 && !s.t.Failed() {
 			s.t.Errorf("%s: nobody has run %s", title, commands[0][0])

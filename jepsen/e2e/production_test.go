@@ -121,7 +121,7 @@ func (x *terminal) beside(block string) *child.Tail {
 	return said
 }
 
-// firstDayKafka returns the variables of docs/production.md that tell of Kafka, and clients that may do everything. With real Kafka,
+// firstDayKafka returns the variables of docs/operations/production.md that tell of Kafka, and clients that may do everything. With real Kafka,
 // us-east has a broker that enforces ACLs, and Kafka's own tools set it up.
 func firstDayKafka(x *terminal) (variables string, clients map[string]*kgo.Client) {
 	t := x.t
@@ -172,10 +172,10 @@ func firstDayHosts(t *testing.T) (hosts []string) {
 	return hosts
 }
 
-// TestAFirstDayInProduction runs docs/production.md. Each machine is a folder and a loopback address.
+// TestAFirstDayInProduction runs docs/operations/production.md. Each machine is a folder and a loopback address.
 func TestAFirstDayInProduction(t *testing.T) {
 	t.Parallel()
-	x := newTerminal(t, "production.md")
+	x := newTerminal(t, "operations/production.md")
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip(err)
 	}
@@ -253,10 +253,10 @@ func TestAFirstDayInProduction(t *testing.T) {
 	}
 }
 
-// TestTheSecurityPage runs the commands of docs/security.md, and has a node that runs meanwhile use what they make.
+// TestTheSecurityPage runs the commands of docs/operations/security.md, and has a node that runs meanwhile use what they make.
 func TestTheSecurityPage(t *testing.T) {
 	t.Parallel()
-	x := newTerminal(t, "security.md")
+	x := newTerminal(t, "operations/security.md")
 	x.run(x.blocks("Certificates")...)
 	x.run(x.blocks("Tokens")...)
 	fake, _ := broker(t, "")

@@ -73,7 +73,7 @@ func (r *reference) run(special func(line string) bool) map[string]string {
 // TestJobsAndTablesPages: the examples of both pages are a job and a table, and their commands work on them.
 func TestJobsAndTablesPages(t *testing.T) {
 	t.Parallel()
-	jobs := openPage(t, "jobs.md", "job.yaml")
+	jobs := openPage(t, "reference/jobs.md", "job.yaml")
 	jobs.file("requests.jsonl", `{"ts":1709629200000,"fare":3.5,"lat":40.74,"lon":-73.98}`+"\n")
 	jobs.file("pings.csv", "ts;driver_id;lat;lon\n2024-03-05 10:00:05;d1;40,74;-73,98\n")
 	described := func(line string) bool { // by a program that needs no package of Python
@@ -91,11 +91,11 @@ func TestJobsAndTablesPages(t *testing.T) {
 	d := startDev(t, filepath.Join(t.TempDir(), "try"), "--nodes", "1", "--shards", "2", "--job", "../../examples/surge/surge.yaml")
 	endpoint := "WATERSHED_ENDPOINT=" + d.Regions[east].GRPC[0]
 	watershed(t, nil, append([]string{"job", "apply", "../../examples/formats/registry.yaml"}, d.endpoint(east)...)...).refused(t, 1, "has no schema registry")
-	openPage(t, "tables.md", "table.yaml", endpoint).run(nil)
+	openPage(t, "reference/tables.md", "table.yaml", endpoint).run(nil)
 	if tables := d.tables(east); !strings.Contains(tables, "drivers:owned") {
 		t.Errorf("the tables are %s", tables)
 	}
-	openPage(t, "sinks.md", "", endpoint).run(func(line string) bool {
+	openPage(t, "guides/sinks.md", "", endpoint).run(func(line string) bool {
 		if line != "watershed job show JOB" && line != "watershed explain JOB" {
 			return strings.Contains(line, "--endpoint E") // askInstead plays these
 		}
@@ -108,7 +108,7 @@ func TestJobsAndTablesPages(t *testing.T) {
 func TestOwnershipPage(t *testing.T) {
 	t.Parallel()
 	d := startDev(t, filepath.Join(t.TempDir(), "try"), "--regions", "us-east,eu-west", "--nodes", "1", "--shards", "2") // as it says
-	r := openPage(t, "ownership.md", "", "WATERSHED_ENDPOINT="+d.Regions[west].GRPC[0])
+	r := openPage(t, "operations/ownership.md", "", "WATERSHED_ENDPOINT="+d.Regions[west].GRPC[0])
 	forced := 0
 	signal := func(s syscall.Signal) {
 		if err := syscall.Kill(d.Regions[east].PIDs[0], s); err != nil {
@@ -143,7 +143,7 @@ func TestOwnershipPage(t *testing.T) {
 // TestDrillsPage plays the drills that the page plays.
 func TestDrillsPage(t *testing.T) {
 	t.Parallel()
-	r := openPage(t, "drills.md", "")
+	r := openPage(t, "operations/drills.md", "")
 	for line, said := range r.run(nil) {
 		if !strings.Contains(said, "passed") && !strings.Contains(said, `"ok":true,"started"`) {
 			t.Errorf("%s: %s", line, said)

@@ -125,9 +125,9 @@ func TestSinksThroughKills(t *testing.T) {
 	askInstead(t, c.members[0].grpc, flow)
 }
 
-// askInstead runs the commands that docs/sinks.md gives to those who need no sink.
+// askInstead runs the commands that docs/guides/sinks.md gives to those who need no sink.
 func askInstead(t *testing.T, endpoint string, flow *flow) {
-	p := readProcedure(t, "sinks.md", "When you need no sink", map[string]string{"E": endpoint, "JOB": "kills", "PART": "k", "VALUE": "k1", "AGGREGATE": "total"})
+	p := readProcedure(t, "guides/sinks.md", "When you need no sink", map[string]string{"E": endpoint, "JOB": "kills", "PART": "k", "VALUE": "k1", "AGGREGATE": "total"})
 	if rows := p.must("watershed query JOB --key"); !strings.Contains(rows, `"k":"k1"`) || strings.Contains(rows, `"k":"k2"`) {
 		t.Errorf("the rows of one key are %s", rows)
 	}

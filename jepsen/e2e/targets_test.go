@@ -83,7 +83,7 @@ func TestPostgresPage(t *testing.T) {
 		t.Skip("NOT TRIED: psql is not installed")
 	}
 	server.Query(t, "CREATE TABLE rides (cell text)")
-	d, read := tryIt(t, "postgres.md", "postgres://USER:PASSWORD@HOST/DATABASE", server.DSN())
+	d, read := tryIt(t, "guides/postgres.md", "postgres://USER:PASSWORD@HOST/DATABASE", server.DSN())
 	awaitShown(t, d, "it lacks the column")
 	server.Query(t, "DROP TABLE rides")
 	awaitTwoMinutes(t, read)
@@ -91,7 +91,7 @@ func TestPostgresPage(t *testing.T) {
 
 func TestFilesPage(t *testing.T) {
 	t.Parallel()
-	d, read := tryIt(t, "files.md")
+	d, read := tryIt(t, "guides/files.md")
 	typo := writeJob(t, strings.Replace(eventJob, "{global: true}", "{tumbling: 1m}\nemit: {sinks: [{files: {target: leak}}]}", 1))
 	if r := watershed(t, nil, append([]string{"job", "apply", typo}, d.endpoint("local")...)...); !strings.Contains(string(r.stdout)+string(r.stderr), "only lake") {
 		t.Errorf("nobody warns of a target that is not there: %s%s", r.stdout, r.stderr)
@@ -122,7 +122,7 @@ func TestWebhookPage(t *testing.T) {
 		}
 	}))
 	t.Cleanup(endpoint.Close)
-	d, _ := tryIt(t, "webhook.md", "http://HOST:PORT", endpoint.URL)
+	d, _ := tryIt(t, "guides/webhook.md", "http://HOST:PORT", endpoint.URL)
 	awaitShown(t, d, "the endpoint answers 503")
 	mu.Lock()
 	down = false

@@ -85,7 +85,7 @@ func TestARecordIsTraced(t *testing.T) {
 	c := &collector{traces: map[string]map[string]span{}}
 	server := httptest.NewServer(c)
 	t.Cleanup(server.Close)
-	page := printed(sections(t, "traces.md")["Turn them on"])
+	page := printed(sections(t, "operations/traces.md")["Turn them on"])
 	_, flags, _ := strings.Cut(page[0], "surge.yaml ")
 	d := startDev(t, t.TempDir(), append(strings.Fields(strings.Replace(flags, "http://127.0.0.1:4318", server.URL, 1)), "--nodes", "1", "--shards", "2")...)
 	tr := newTraffic(t, d, nil, "events", "rows")

@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// TestTablesPage holds docs/tables.md to the parser: its example is a table, and its tables have the fields and types that are taken.
+// TestTablesPage holds docs/reference/tables.md to the parser: its example is a table, and its tables have the fields and types that are taken.
 func TestTablesPage(t *testing.T) {
-	text, err := os.ReadFile("../../docs/tables.md")
+	text, err := os.ReadFile("../../docs/reference/tables.md")
 	if err != nil {
 		t.Fatal(err)
 	}

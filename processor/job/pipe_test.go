@@ -75,9 +75,9 @@ func TestWhatAPipeMayChange(t *testing.T) {
 	}
 }
 
-// TestPipesPage: the example of docs/pipes.md is a pipe.
+// TestPipesPage: the example of docs/guides/pipes.md is a pipe.
 func TestPipesPage(t *testing.T) {
-	text, err := os.ReadFile("../../docs/pipes.md")
+	text, err := os.ReadFile("../../docs/guides/pipes.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -104,7 +104,7 @@ func TestWhichSinksTakeAFold(t *testing.T) {
 // Each kind's page has the fields that are taken, and no others.
 func TestPagesOfSinks(t *testing.T) {
 	for _, kind := range []string{"postgres", "files", "webhook"} {
-		page, err := os.ReadFile("../../docs/" + kind + ".md")
+		page, err := os.ReadFile("../../docs/guides/" + kind + ".md")
 		if err != nil {
 			t.Fatal(err)
 		}

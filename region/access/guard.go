@@ -135,7 +135,7 @@ func (g *Guard) Identity() *secure.Identity { return g.id }
 func (g *Guard) WarnOfPlainText(listening ...net.Addr) {
 	for _, a := range listening {
 		if tcp, ok := a.(*net.TCPAddr); ok && g.Mode() == secure.Unset && !tcp.IP.IsLoopback() {
-			g.o.Logger.Warn("the ports take plain text, and whoever reaches them may do everything: configure tls (docs/security.md), "+
+			g.o.Logger.Warn("the ports take plain text, and whoever reaches them may do everything: configure tls (docs/operations/security.md), "+
 				"or say `tls: {mode: off}`", "address", a.String())
 			return
 		}

@@ -40,7 +40,7 @@ func (k *checker) security(s *Security, a *Access) {
 	if s != nil {
 		_, err := secure.ParseMode(string(s.Mode))
 		k.refuse(err != nil, "tls.mode", "require for a new deployment; for one that runs accept, then prefer, then require, each in all "+
-			"regions before the next (docs/security.md); or off", "is %q", s.Mode)
+			"regions before the next (docs/operations/security.md); or off", "is %q", s.Mode)
 		for _, f := range [...]struct{ path, file string }{{"tls.ca", s.CA}, {"tls.cert", s.Cert}, {"tls.key", s.Key}} {
 			k.refuse(s.Mode.TakesTLS() && f.file == "", f.path, "a PEM file", "is missing")
 		}

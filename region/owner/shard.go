@@ -89,7 +89,7 @@ var (
 	ErrNoLease = errors.New("the owner region has no lease: too few other regions answer")
 	// ErrRemoved says that the region was removed from the deployment: it has no part in the owned log any more.
 	ErrRemoved = errors.New("this region was removed from the deployment for good: it owns nothing, takes nothing and sends nothing any more; " +
-		"what only it had is in its ledger: watershed conflicts list (docs/regions.md)")
+		"what only it had is in its ledger: watershed conflicts list (docs/operations/regions.md)")
 	// ErrClock says that the node's clock is not trusted.
 	ErrClock = errors.New("this node's clock is not trusted")
 	// ErrNothingLost says that a force was requested although all members are responding.

@@ -1,4 +1,4 @@
-# One region of three nodes. docs/kubernetes.md says how to install and run it.
+# One region of three nodes. docs/operations/kubernetes.md says how to install and run it.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: watershed

@@ -70,7 +70,7 @@ timestamp[us, tz=UTC]
 
 // The queries and the program of the manual run as they are printed.
 func TestThePageReadsTheFiles(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/files.md")
+	page, err := os.ReadFile("../../../docs/guides/files.md")
 	if err != nil {
 		t.Fatal(err)
 	}
