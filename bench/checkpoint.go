@@ -66,11 +66,13 @@ func measureCheckpoint(ctx context.Context, args []string) error {
 
 // live measures a region that runs.
 func (c *checkpoints) live(ctx context.Context, watershed, jobs string, events, change int64) (err error) {
-	if c.deployment, err = deploy(ctx, watershed, usualShards, "--checkpoints", c.url); err != nil {
+	c.deployment, err = deploy(ctx, watershed, usualShards, "--checkpoints", c.url)
+	if err != nil {
 		return err
 	}
 	defer c.stop()
-	if c.patient, err = client.New(c.grpc, client.WithPatience(10*time.Minute)); err != nil {
+	c.patient, err = client.New(c.grpc, client.WithPatience(10*time.Minute))
+	if err != nil {
 		return err
 	}
 	defer c.patient.Close()

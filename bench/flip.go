@@ -59,7 +59,8 @@ func measureFlips(ctx context.Context, args []string) error {
 	}
 	defer d.stop()
 	w := &flips{d: d, every: *every, settle: 4**delay + 4**every, took: make([]time.Duration, d.shards)}
-	if w.table, w.keys, err = d.table(ctx, "flips", "owned", *durability); err != nil {
+	w.table, w.keys, err = d.table(ctx, "flips", "owned", *durability)
+	if err != nil {
 		return err
 	}
 	stop := w.write(ctx)

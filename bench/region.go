@@ -90,13 +90,16 @@ func fill(ctx context.Context, watershed, jobs string, shards int, events int64,
 	r.idle = rest.cores()
 	c := newLaden(keys, 0)
 	c.deployment, c.profiles = d, profiles
-	if r.usage, err = c.fill(ctx, jobs, events); err != nil {
+	r.usage, err = c.fill(ctx, jobs, events)
+	if err != nil {
 		return r, err
 	}
-	if r.flushes, err = d.counter(ctx, "watershed_worker_flushes_total"); err != nil {
+	r.flushes, err = d.counter(ctx, "watershed_worker_flushes_total")
+	if err != nil {
 		return r, err
 	}
-	if r.judged, err = d.counter(ctx, "watershed_worker_records_total"); err != nil {
+	r.judged, err = d.counter(ctx, "watershed_worker_records_total")
+	if err != nil {
 		return r, err
 	}
 	r.bytes, err = d.bytes()

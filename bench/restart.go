@@ -20,7 +20,8 @@ type laden struct {
 // newLaden returns one without a deployment yet, each of whose events adds pad bytes to the state, besides what it counts.
 func newLaden(keys, pad int) laden {
 	c := laden{rides: newRides(1, keys, false), job: "fill.yaml"}
-	if c.rides.pad = pad; pad > 0 {
+	c.rides.pad = pad
+	if pad > 0 {
 		c.job = "fat.yaml"
 	}
 	return c
@@ -39,7 +40,8 @@ func measureRestart(ctx context.Context, args []string) (err error) {
 	_ = f.Parse(args) // exits by itself
 	before := load()
 	c := newLaden(*keys, *pad)
-	if c.deployment, err = deployOn(ctx, *watershed, *on, usualShards); err != nil {
+	c.deployment, err = deployOn(ctx, *watershed, *on, usualShards)
+	if err != nil {
 		return err
 	}
 	defer c.stop()

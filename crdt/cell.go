@@ -239,7 +239,8 @@ func (a *acc) addPlaced(v Value, at Order) {
 	if d >= 0 {
 		return
 	}
-	if h.at = at; v.kind == KindText && h.v.kind == KindText && v.text == h.v.text {
+	h.at = at
+	if v.kind == KindText && h.v.kind == KindText && v.text == h.v.text {
 		return
 	}
 	h.v = v.Clone()

@@ -294,7 +294,8 @@ func (a *acc) mergePlaced(r *reader) {
 	v := r.value()
 	at := Order{Time: r.Varint(), Offset: r.Varint()}
 	if h, ok := a.ext.(*held); ok {
-		if at.Source = h.at.Source; r.takeSame(at.Source) {
+		at.Source = h.at.Source
+		if r.takeSame(at.Source) {
 			a.addPlaced(v, at)
 			return
 		}

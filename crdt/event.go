@@ -69,12 +69,14 @@ func decodeEvent(member []byte, likely *Source) (e Event, err error) {
 	v, _, err := CutKey(member)
 	r := open([]byte(v.text))
 	r.Check(err)
-	if e.Source = likely; likely == nil || !r.takeSame(likely) {
+	e.Source = likely
+	if likely == nil || !r.takeSame(likely) {
 		s := r.source()
 		e.Source = &s
 	}
 	e.Offset, e.Number, e.Time = int64(r.Fixed64()), r.Uint32(), r.Varint()
-	if e.Place = e.Time + int64(r.Uvarint()); e.Place < e.Time {
+	e.Place = e.Time + int64(r.Uvarint())
+	if e.Place < e.Time {
 		r.Fail("place out of range")
 	}
 	e.Values = v.text[len(v.text)-len(r.Rest()):]

@@ -49,7 +49,8 @@ func union(sets [][]byte, each func(key []byte)) {
 	var heap []*setCursor // the least key first
 	for _, b := range sets {
 		c := &setCursor{from: open(b)}
-		if c.keys = newKeys(&c.from); c.next(&c.from) {
+		c.keys = newKeys(&c.from)
+		if c.next(&c.from) {
 			heap = append(heap, c)
 		}
 	}

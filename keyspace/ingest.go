@@ -112,7 +112,8 @@ func (f *files) open() (*sstable.Writer, error) {
 // end finishes and syncs the current file, if there is one.
 func (f *files) end() error {
 	w := f.writer
-	if f.writer = nil; w == nil {
+	f.writer = nil
+	if w == nil {
 		return nil
 	}
 	return w.Close()

@@ -108,7 +108,8 @@ func (it *Iter) gather() bool {
 	}
 	if it.db.ok && it.db.time == time && bytes.Equal(it.db.tail, it.tail) {
 		it.sum.push(it.db.take())
-		if it.err = it.db.err; it.err != nil {
+		it.err = it.db.err
+		if it.err != nil {
 			return false
 		}
 	}
@@ -183,15 +184,18 @@ func (c *tableCursor) first() { c.enter(0) }
 
 // enter moves to the first slot of times[at].
 func (c *tableCursor) enter(at int) {
-	if c.at, c.i = at, 0; c.valid() {
-		if c.run, c.err = c.of[at].merged(); c.err != nil {
+	c.at, c.i = at, 0
+	if c.valid() {
+		c.run, c.err = c.of[at].merged()
+		if c.err != nil {
 			c.at = len(c.times)
 		}
 	}
 }
 
 func (c *tableCursor) next() {
-	if c.i++; c.i == len(c.run.summands) {
+	c.i++
+	if c.i == len(c.run.summands) {
 		c.enter(c.at + 1)
 	}
 }
@@ -202,7 +206,8 @@ func (c *tableCursor) seek(time int64, tail []byte) {
 	if !found || !c.valid() {
 		return
 	}
-	if c.i = c.run.search(tail); c.i == len(c.run.summands) {
+	c.i = c.run.search(tail)
+	if c.i == len(c.run.summands) {
 		c.enter(at + 1)
 	}
 }

@@ -121,7 +121,8 @@ func (m *merging) add(cell []byte) error {
 		if err != nil {
 			return err
 		}
-		if m.sum, err = crdt.DecodeCell(o.cell); err != nil {
+		m.sum, err = crdt.DecodeCell(o.cell)
+		if err != nil {
 			return fmt.Errorf("%w: %w", ErrCorrupt, err)
 		}
 		m.one = nil

@@ -135,7 +135,8 @@ type adder struct {
 
 func (a *adder) add(o operand) (err error) {
 	a.hi = o.hi
-	switch a.parts++; {
+	a.parts++
+	switch {
 	case a.parts == 1:
 		a.first = o
 		return nil
@@ -182,7 +183,8 @@ func mergeRuns(runs []run) (run, error) {
 			if err := sum.add(r.operand(h.at)); err != nil {
 				return run{}, fmt.Errorf("add to slot %x: %w", tail, err)
 			}
-			if h.at++; h.at < len(r.summands) {
+			h.at++
+			if h.at < len(r.summands) {
 				h.tail = r.tail(h.at)
 			} else {
 				*h, next = next[len(next)-1], next[:len(next)-1]

@@ -76,7 +76,8 @@ func (f *pacedFile) ReadAt(p []byte, at int64) (int, error) {
 		return 0, f.err
 	}
 	n, err := f.File.ReadAt(p, at)
-	if f.err = f.pace(f.ctx, n); f.err != nil {
+	f.err = f.pace(f.ctx, n)
+	if f.err != nil {
 		return n, f.err
 	}
 	return n, err

@@ -113,7 +113,8 @@ func Open(o Options) (*Store, error) {
 	}
 	s := &Store{opts: o, wake: make(chan struct{}, 1), broken: make(chan struct{}), quit: make(chan struct{})}
 	s.mu.changed = sync.NewCond(&s.mu.Mutex)
-	if s.lock, err = lockDir(o.FS, o.Dir); err != nil {
+	s.lock, err = lockDir(o.FS, o.Dir)
+	if err != nil {
 		return nil, err
 	}
 	e, err := openCurrent(o.FS, o.Dir, s.engineOptions())

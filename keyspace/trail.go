@@ -93,7 +93,8 @@ func (t *Trail) Run(time, limit int64) (Run, bool) {
 		r.Tail += gap
 		s = t.at(r.Tail)
 	}
-	if r.End = s.last + gap; r.End > limit {
+	r.End = s.last + gap
+	if r.End > limit {
 		return r, false
 	}
 	for s = t.at(time); t.Near(r.Head-gap, s.first, s.last); s = t.at(r.Head) {

@@ -184,7 +184,8 @@ func (b *Batch) find(hash uint32, s *crdt.Slot) int {
 	copy(b.key(head), s.Key)
 	b.table[i] = uint64(hash)<<32 | uint64(head)
 	b.bytes += tableShare + 8*size
-	if b.slots++; 2*b.slots > len(b.table) {
+	b.slots++
+	if 2*b.slots > len(b.table) {
 		b.grow()
 	}
 	if b.short == nil {

@@ -48,7 +48,8 @@ func newTrial(t *testing.T, format uint32, source string, schemas ...string) *tr
 	}
 	layout := DeclaredLayout(&j.Inputs[0])
 	layout.Writers = r.schemas
-	if r.op, err = NewOperator(j, viewed, layout, crdt.FirstPoint(viewed, 0)); err != nil {
+	r.op, err = NewOperator(j, viewed, layout, crdt.FirstPoint(viewed, 0))
+	if err != nil {
 		t.Fatal(err)
 	}
 	return r

@@ -49,7 +49,8 @@ func (w *unitWatch) doubt(in *job.Input, r *decode.Remark) string {
 		if unit == "" || f == in.Time.Field && !in.Time.Shared { // an event time is read by its own unit
 			continue
 		}
-		if w.units[f] = unit; was != "" && was.Unit() != unit.Unit() {
+		w.units[f] = unit
+		if was != "" && was.Unit() != unit.Unit() {
 			why = fmt.Sprintf("%s was %s and is %s now, and its numbers count as they are written",
 				in.Fields[f].Name, was, unit)
 		}

@@ -33,7 +33,8 @@ func (k *looker) explode(l *look) (crdt.Outcome, string) {
 			}
 		}
 		passes, reason := k.element(&one)
-		if l.key = one.key[:0]; reason != "" && !mutant.On("elements-judged-alone") {
+		l.key = one.key[:0]
+		if reason != "" && !mutant.On("elements-judged-alone") {
 			return crdt.Invalid, fmt.Sprintf("%s[%d]: %s", k.input.Explode, i, reason)
 		}
 		if !passes {

@@ -108,7 +108,8 @@ func (f *Feed) Add(source crdt.Source, layout decode.Layout, points []crdt.Point
 		return crdt.Point{}, err
 	}
 	s.lookUpTo(f.parked)
-	if s.op, err = NewOperator(f.job, source, layout, least); err != nil {
+	s.op, err = NewOperator(f.job, source, layout, least)
+	if err != nil {
 		return crdt.Point{}, err
 	}
 	f.sources = slices.Insert(f.sources, i, s)

@@ -52,7 +52,8 @@ func newLooker(j *job.Job, source crdt.Source, layout decode.Layout) (k looker, 
 		k.ops, k.programs = append(k.ops, a.Op), append(k.programs, a.Arg)
 	}
 	k.textExtremes = textExtremes(in, k.ops, k.programs)
-	if k.time, err = newClock(in.Time); err != nil {
+	k.time, err = newClock(in.Time)
+	if err != nil {
 		return k, err
 	}
 	if needsView(in) {
@@ -105,7 +106,8 @@ func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 		return v
 	}
 	v.Time = et
-	if v.Reason = k.implausible(et, r.Timestamp); v.Reason != "" {
+	v.Reason = k.implausible(et, r.Timestamp)
+	if v.Reason != "" {
 		v.Outcome = crdt.Implausible
 		l.moves = mutant.On("future-moves-watermark")
 		return v
@@ -131,15 +133,18 @@ func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 		}
 	}
 	if k.call != nil {
-		if v.Reason = k.ask(); v.Reason == "" {
+		v.Reason = k.ask()
+		if v.Reason == "" {
 			v.Outcome = crdt.Counted
 		}
 		return v
 	}
-	if v.Reason = k.key(l); v.Reason != "" {
+	v.Reason = k.key(l)
+	if v.Reason != "" {
 		return v
 	}
-	if v.Reason = k.arguments(l); v.Reason != "" {
+	v.Reason = k.arguments(l)
+	if v.Reason != "" {
 		return v
 	}
 	v.Outcome = crdt.Counted

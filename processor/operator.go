@@ -111,7 +111,8 @@ func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 		watermark = max(before, v.Time-o.input.Bound)
 	}
 	if v.Outcome == crdt.Counted {
-		if o.place = v.Time; o.folds {
+		o.place = v.Time
+		if o.folds {
 			o.place = max(v.Time, before) // so no event of a fold is too late, and the log alone decides where it stands
 		}
 		if slot, class, ok := o.window.Place(o.place, before); ok {

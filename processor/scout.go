@@ -43,7 +43,8 @@ func (r Reader) Scout() (*Scout, error) {
 		layout.Dialect.Decimals = s.decimals
 	}
 	var err error
-	if s.looker, err = newLooker(r.feed.job, r.fed.source, layout); err != nil {
+	s.looker, err = newLooker(r.feed.job, r.fed.source, layout)
+	if err != nil {
 		return nil, err
 	}
 	s.had, s.lacks = make([]bool, len(s.row.States)), len(s.row.States)
@@ -68,7 +69,8 @@ func (s *Scout) Look(records []log.Record, to *Looked) {
 	args := len(s.ops)
 	to.looks = slices.Grow(to.looks[:0], len(records))[:len(records)]
 	to.args = slices.Grow(to.args[:0], args*len(records))[:args*len(records)]
-	if to.bytes = to.bytes[:0]; cap(to.bytes) > keepBytes {
+	to.bytes = to.bytes[:0]
+	if cap(to.bytes) > keepBytes {
 		to.bytes = nil
 	}
 	clear(to.args)
@@ -150,7 +152,8 @@ func (r Reader) ReadAll(records []log.Record, tell func(*log.Record, Decision)) 
 	s := r.fed
 	if s.scout == nil {
 		var err error
-		if s.scout, err = r.Scout(); err != nil {
+		s.scout, err = r.Scout()
+		if err != nil {
 			return err
 		}
 	}

@@ -93,7 +93,8 @@ func newView(in *job.Input, source crdt.Source, layout decode.Layout) (v *view, 
 			if in.Envelope == job.NoEnvelope && wrapped+before > 0 {
 				continue
 			}
-			if v.sides[wrapped][before], err = newSide(in, layout, prefix, image); err != nil {
+			v.sides[wrapped][before], err = newSide(in, layout, prefix, image)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -131,7 +132,8 @@ func newSide(in *job.Input, layout decode.Layout, prefix []string, image job.Ima
 		slot(slices.Concat(prefix, in.Path(in.Fields[0], image), []string{schema.Count}))
 	}
 	if image == job.After && in.Envelope != job.NoEnvelope && (in.Undoes || slices.ContainsFunc(in.Fields, job.Field.OfBefore)) {
-		if s.old, err = newOldRow(in, layout, prefix, &paths); err != nil {
+		s.old, err = newOldRow(in, layout, prefix, &paths)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -180,7 +182,8 @@ func (s *side) remarked() *decode.Remark {
 // see decodes a record into the looker's row, and notes which schema it was read with.
 func (k *looker) see(r *log.Record, l *look) error {
 	v := k.view
-	if l.written = (crdt.Hash{}); r.Oversized {
+	l.written = (crdt.Hash{})
+	if r.Oversized {
 		return errOversized
 	}
 	if v.input.Envelope != job.NoEnvelope && (r.Value == nil || v.input.SpelledTombstones && isTombstone(r.Value)) {
@@ -208,7 +211,8 @@ func (k *looker) see(r *log.Record, l *look) error {
 			k.row.Values[i], k.row.States[i] = v.own(f, r)
 		}
 	}
-	if k.row.Remark = v.last.remarked(); v.input.Envelope != job.NoEnvelope {
+	k.row.Remark = v.last.remarked()
+	if v.input.Envelope != job.NoEnvelope {
 		k.doubtChange(r.Value)
 	}
 	return nil

@@ -26,7 +26,8 @@ func (w *waiting) next() *contribution { return w.at(w.came) }
 func (w *waiting) push() (grown int) {
 	c := w.next()
 	prefetch.Bytes(unsafe.Pointer(&c.batch.table[c.hash>>c.batch.shift]), 8)
-	if w.came++; w.came-w.guessed > ahead {
+	w.came++
+	if w.came-w.guessed > ahead {
 		w.guess()
 	}
 	if w.guessed-w.reached > ahead {
@@ -63,7 +64,8 @@ func (w *waiting) guess() {
 		at = (at + 1) & (len(b.table) - 1)
 		t = b.table[at]
 	}
-	if c.guess = uint32(t); t != 0 {
+	c.guess = uint32(t)
+	if t != 0 {
 		prefetch.Bytes(unsafe.Pointer(&b.words[c.guess-1]), 8*(1+b.keyAt)+len(c.slot.Key))
 	}
 }

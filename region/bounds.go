@@ -31,7 +31,8 @@ func (n *Node) openBounds() (err error) {
 	if stat == nil {
 		stat = limit.StatFS
 	}
-	if n.disk, err = limit.NewDisk(c.Data, uint64(c.Store.MinFree), stat, n.o.Logger.Named("disk")); err != nil {
+	n.disk, err = limit.NewDisk(c.Data, uint64(c.Store.MinFree), stat, n.o.Logger.Named("disk"))
+	if err != nil {
 		return err
 	}
 	n.bounds.Mention("disk_free_bytes", n.disk.Floor, n.disk.Free, n.disk.Refused)

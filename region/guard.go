@@ -16,7 +16,8 @@ import (
 
 // openGuard reads the node's certificate and tokens. Connections to other nodes are made by them from here on.
 func (n *Node) openGuard() (err error) {
-	if n.env.Guard, err = access.OfNode(n.o.Config, n.o.Logger.Named("access")); err != nil {
+	n.env.Guard, err = access.OfNode(n.o.Config, n.o.Logger.Named("access"))
+	if err != nil {
 		return err
 	}
 	n.env.Conns.Secure(n.o.Config.Region, n.env.Guard.DialOptions)
@@ -27,13 +28,17 @@ func (n *Node) openGuard() (err error) {
 // listen opens the gRPC and HTTP ports.
 func (n *Node) listen() (err error) {
 	c, l := n.o.Config, n.o.Listeners
-	if n.grpc = l.GRPC; n.grpc == nil {
-		if n.grpc, err = service.Listen("grpc", c.Listen.GRPC); err != nil {
+	n.grpc = l.GRPC
+	if n.grpc == nil {
+		n.grpc, err = service.Listen("grpc", c.Listen.GRPC)
+		if err != nil {
 			return err
 		}
 	}
-	if n.http = l.HTTP; n.http == nil {
-		if n.http, err = service.Listen("http", c.Listen.HTTP); err != nil {
+	n.http = l.HTTP
+	if n.http == nil {
+		n.http, err = service.Listen("http", c.Listen.HTTP)
+		if err != nil {
 			return err
 		}
 	}

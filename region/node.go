@@ -161,7 +161,8 @@ func Open(o Options) (node *Node, err error) {
 	if err := n.openGuard(); err != nil {
 		return nil, err
 	}
-	if n.lock, err = openFolder(o.Config); err != nil {
+	n.lock, err = openFolder(o.Config)
+	if err != nil {
 		return nil, err
 	}
 	if err := n.checkAge(context.Background()); err != nil {
@@ -176,7 +177,8 @@ func Open(o Options) (node *Node, err error) {
 	if err := n.listen(); err != nil {
 		return nil, err
 	}
-	if n.founding, err = founding(o.Config); err != nil {
+	n.founding, err = founding(o.Config)
+	if err != nil {
 		return nil, err
 	}
 	n.local = router.NewLocal(o.Config.Shards)
@@ -280,7 +282,8 @@ func (n *Node) wire() (err error) {
 		Functions: n.o.Parts.Functions, Folds: n.o.Parts.Folds, Targets: n.o.Parts.checkSink, Awaits: n.entry.awaits, Found: n.found,
 		Places: n.o.Parts.placeOf, Guard: n.env.Guard, ProbeKey: n.prober.Key(), Stalls: n.openStalls(first, leads),
 	}
-	if o.Checkpoints, err = n.keepCheckpoints(); err != nil {
+	o.Checkpoints, err = n.keepCheckpoints()
+	if err != nil {
 		return err
 	}
 	n.owners = newOwners(n.env, n.peers, n.o.Clock)

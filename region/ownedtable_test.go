@@ -67,7 +67,8 @@ func TestOwnedTables(t *testing.T) {
 				firsts++
 			}
 			again := from[1-there].write(1-node, in)
-			if out.Again = true; !proto.Equal(again, out) {
+			out.Again = true
+			if !proto.Equal(again, out) {
 				t.Errorf("%s, step %d, tried again: %v, was %v", durability, i, again, out)
 			}
 			for region := range from {

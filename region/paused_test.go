@@ -36,7 +36,8 @@ func (c *pausedClock) Now() time.Duration {
 	c.mu.Lock()
 	now := time.Since(start) + c.leapt
 	if c.in != "" && called(c.in) {
-		if c.left--; c.left < 0 {
+		c.left--
+		if c.left < 0 {
 			c.in, c.thaw = "", make(chan struct{})
 			close(c.frozen)
 		}

@@ -20,7 +20,8 @@ func (n *Node) openProbe() (err error) {
 	if !n.env.Guard.Mode().TakesPlain() {
 		o.KeyOf = n.probeKey
 	}
-	if n.prober, err = probe.Open(o); err != nil {
+	n.prober, err = probe.Open(o)
+	if err != nil {
 		return err
 	}
 	n.metrics.Now.MustRegister(n.prober)

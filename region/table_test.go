@@ -52,14 +52,16 @@ func (s scribe) prepare(i int, key string, in *watershedv1.WriteRequest) *waters
 	var read *watershedv1.GetValueResponse
 	until(s.t, "read", func(ctx context.Context) (err error) {
 		ask := &watershedv1.GetValueRequest{Table: s.table, Key: in.GetKey()}
-		if ask.Element = in.GetAdd(); ask.Element == nil {
+		ask.Element = in.GetAdd()
+		if ask.Element == nil {
 			ask.Element = in.GetRemove()
 		}
 		read, err = state.GetValue(ctx, ask)
 		return err
 	})
 	in.Observed = read.GetObserved()
-	if in.Time = uint64(session.GetSession().GetBornMs()) << 16; read.GetTime() >= in.Time {
+	in.Time = uint64(session.GetSession().GetBornMs()) << 16
+	if read.GetTime() >= in.Time {
 		in.Time = read.GetTime() + 1
 	}
 	return in

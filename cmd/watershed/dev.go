@@ -25,6 +25,15 @@ const devHelp = "Run every region on this machine. Each node is a process of its
 	"ports and all its state. A node process that dies stays dead until `watershed dev restart NODE`. Missing topics of\n" +
 	"jobs are created, also of those that are applied later."
 
+var devOrders = []devOrder{
+	{"restart", "Restart a node of a running deployment, or start it again if it has died", "%s runs again"},
+	{"kill", "Kill a node's process at once; it stays dead until it is restarted", "%s is killed; `watershed dev restart` starts it again"},
+	{"pause", "Suspend a node's process until it is resumed", "%s is paused; `watershed dev resume` continues it"},
+	{"resume", "Continue a paused process", "%s continues"},
+	{"cut", "Cut the network between two regions of a running deployment", "%s can't reach each other; `watershed dev heal` reconnects them"},
+	{"heal", "Reconnect two regions", "%s can reach each other"},
+}
+
 func newDev() *cobra.Command {
 	var o dev.Options
 	var kafka, processors, targets []string
@@ -38,7 +47,8 @@ func newDev() *cobra.Command {
 			"  watershed dev restart us-east-2 --data ./rides",
 		Args: exactArgs(0),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			if o.Kafka, err = dev.ParseKafka(kafka); err != nil {
+			o.Kafka, err = dev.ParseKafka(kafka)
+			if err != nil {
 				return usageError{err}
 			}
 			for _, name := range []string{"nodes", "shards", "partitions"} { // 0 would mean the default
@@ -49,7 +59,8 @@ func newDev() *cobra.Command {
 			if err := addToDev(&o, processors, targets); err != nil {
 				return err
 			}
-			if o.SchemaRegistries, err = registry.registries(); err != nil {
+			o.SchemaRegistries, err = registry.registries()
+			if err != nil {
 				return err
 			}
 			o.Partitions = int32(min(partitions, dev.MaxPartitions+1))
@@ -82,14 +93,7 @@ func newDev() *cobra.Command {
 	o.LogBytes = dev.DefaultLogBytes
 	f.Var(&o.Memory, "memory", "limit for each node's process, 256MiB or more; 0B for none")
 	f.Var(&o.LogBytes, "log-bytes", "how much a shard's Raft log keeps for nodes that lag behind")
-	for _, order := range []devOrder{
-		{"restart", "Restart a node of a running deployment, or start it again if it has died", "%s runs again"},
-		{"kill", "Kill a node's process at once; it stays dead until it is restarted", "%s is killed; `watershed dev restart` starts it again"},
-		{"pause", "Suspend a node's process until it is resumed", "%s is paused; `watershed dev resume` continues it"},
-		{"resume", "Continue a paused process", "%s continues"},
-		{"cut", "Cut the network between two regions of a running deployment", "%s can't reach each other; `watershed dev heal` reconnects them"},
-		{"heal", "Reconnect two regions", "%s can reach each other"},
-	} {
+	for _, order := range devOrders {
 		cmd.AddCommand(order.command(&o.Data))
 	}
 	cmd.AddCommand(newDevEndpoint(&o.Data))

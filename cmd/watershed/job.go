@@ -128,7 +128,8 @@ func (k registered) validateHere(files []string, texts [][]byte) []validation {
 		if err != nil {
 			v.Problems = strings.Split(err.Error(), "\n")
 		}
-		if v.Valid = err == nil; v.Valid {
+		v.Valid = err == nil
+		if v.Valid {
 			v.Warnings = append(v.Warnings, j.Warnings()...)
 		}
 		out[i] = v

@@ -146,7 +146,8 @@ func newPipeShow() *cobra.Command {
 			return fmt.Errorf("show %s: %w", args[0], err)
 		}
 		p := newPipeJSON(answer)
-		if p.File = string(answer.GetFile()); f != output.Table {
+		p.File = string(answer.GetFile())
+		if f != output.Table {
 			return output.Object(cmd.OutOrStdout(), f, p)
 		}
 		warn(cmd, p.Pipe, p.Warnings)

@@ -74,7 +74,8 @@ func (o *encodeOptions) open(ctx context.Context, path, topic string) (produced,
 	e := new(encoded)
 	var indexes []int
 	if container {
-		if e.Reader, err = dump.Open(path, schema.Avro, nil, nil); err == nil && e.Schema == nil {
+		e.Reader, err = dump.Open(path, schema.Avro, nil, nil)
+		if err == nil && e.Schema == nil {
 			_ = e.Close() // nothing was written
 			err = fmt.Errorf("%s is no Avro container file", path)
 		}

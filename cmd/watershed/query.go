@@ -72,10 +72,12 @@ func (o *queryOptions) request(job string) (*watershedv1.ScanRequest, error) {
 		return nil, err
 	}
 	s.Closed = o.closed
-	if s.FromMs, err = timeFlag("--from", o.from); err != nil {
+	s.FromMs, err = timeFlag("--from", o.from)
+	if err != nil {
 		return nil, err
 	}
-	if s.ToMs, err = timeFlag("--to", o.to); err != nil {
+	s.ToMs, err = timeFlag("--to", o.to)
+	if err != nil {
 		return nil, err
 	}
 	switch o.consistency {
@@ -205,7 +207,8 @@ func (p *rowPrinter) add(row *watershedv1.Row) error {
 		}
 	}
 	var err error
-	if p.line, err = p.enc.AppendJSON(p.line, row, p.format == output.JSON); err != nil {
+	p.line, err = p.enc.AppendJSON(p.line, row, p.format == output.JSON)
+	if err != nil {
 		return err
 	}
 	if p.format == output.Lines {

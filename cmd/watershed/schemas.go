@@ -59,7 +59,8 @@ func (o *registryFlags) registries() (list []config.SchemaRegistry, err error) {
 		}
 		if o.ca != "" {
 			r.TLS = new(config.TLS)
-			if r.TLS.CA, err = filepath.Abs(o.ca); err != nil {
+			r.TLS.CA, err = filepath.Abs(o.ca)
+			if err != nil {
 				return nil, fmt.Errorf("--schema-registry-ca: %w", err)
 			}
 		}

@@ -158,7 +158,8 @@ func newSourceSeal() *cobra.Command {
 	cmd.Flags().BoolVar(&in.LeaveCopies, "leave-copies", false, "do not first read records that only other regions' copies of the log hold")
 	cmd.Flags().BoolVar(&in.Lost, "lost", false, "seal without the log's region if it does not answer; its log continues when it is back")
 	return calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
-		if in.Source = args[0]; cmd.Flags().Changed("from") {
+		in.Source = args[0]
+		if cmd.Flags().Changed("from") {
 			in.From = &from
 		}
 		answer, err := c.SealSource(ctx, &in)

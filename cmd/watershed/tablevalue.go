@@ -205,7 +205,8 @@ type valueJSON struct {
 }
 
 func newValueJSON(v *watershedv1.TableValue) (out valueJSON, err error) {
-	if out.Key, err = output.Value(v.GetKey()); err != nil {
+	out.Key, err = output.Value(v.GetKey())
+	if err != nil {
 		return out, err
 	}
 	switch kind := v.GetKind().(type) {

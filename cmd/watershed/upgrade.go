@@ -89,7 +89,8 @@ func newUpgradeJSON(t *watershedv1.TopologyResponse) upgradeJSON {
 			out.Others = append(out.Others, x)
 			continue
 		}
-		if out.Nodes = x.Nodes; x.InForce != nil {
+		out.Nodes = x.Nodes
+		if x.InForce != nil {
 			out.InForce = *x.InForce
 		}
 	}

@@ -56,7 +56,8 @@ func BenchmarkApply(b *testing.B) {
 			if t.stamped() {
 				o.Time = TimeAt(o.ID.Session.Born + int64(i))
 			}
-			if o.Observed = nil; t == TypeSet {
+			o.Observed = nil
+			if t == TypeSet {
 				o.Observed = v.(*Set).Inserts(o.Data)
 			}
 			s.Add(o.ID)

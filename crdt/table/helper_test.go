@@ -107,7 +107,8 @@ func genOp(of Type, id ID, before map[ID]*Op) *rapid.Generator[*Op] {
 		case TypeUpDown:
 			o.Kind, o.Amount = Increment, rapid.OneOf(rapid.Int64Range(-2, 2), rapid.Int64Range(-1<<56, 1<<56)).Draw(t, "amount")
 		case TypeRegister:
-			if o.Kind = rapid.SampledFrom([]Kind{Assign, Clear}).Draw(t, "kind"); o.Kind == Assign {
+			o.Kind = rapid.SampledFrom([]Kind{Assign, Clear}).Draw(t, "kind")
+			if o.Kind == Assign {
 				o.Data = []byte(rapid.SampledFrom([]string{"", "a", "b"}).Draw(t, "data"))
 			}
 		case TypeSet, TypeLWWSet:

@@ -83,7 +83,8 @@ func (s *Sessions) Load(b []byte) error {
 	if p.key.Born < s.ids.floor || n > 0 && s.ids.sessions[n-1].key.Compare(p.key) >= 0 {
 		return fmt.Errorf("sessions: %w: session %s out of order", crdt.ErrEncoding, p.key)
 	}
-	if s.ids.sessions = append(s.ids.sessions, p); p.key.Born >= s.closed {
+	s.ids.sessions = append(s.ids.sessions, p)
+	if p.key.Born >= s.closed {
 		s.open++
 	}
 	return nil

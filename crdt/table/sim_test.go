@@ -267,7 +267,8 @@ func (w *world) newOp(c *client, r *region) *simOp {
 	}
 	if of.stamped() {
 		var err error
-		if op.Time, err = c.clock.Next(w.now + c.skew); err != nil || op.Time.Millis() < c.session.Born {
+		op.Time, err = c.clock.Next(w.now + c.skew)
+		if err != nil || op.Time.Millis() < c.session.Born {
 			return nil
 		}
 	}
@@ -372,7 +373,8 @@ func (w *world) cutOrHeal(i int) {
 	if w.now-r.cutAt > 7*day {
 		w.count("cut for a week")
 	}
-	if r.cutAt = 0; r.removed {
+	r.cutAt = 0
+	if r.removed {
 		w.takeBack(i)
 	}
 }
@@ -435,7 +437,8 @@ func (w *world) sameBytes(what string) {
 // finish heals all, and compares before and after the floor has passed everything.
 func (w *world) finish() {
 	for i, r := range w.regions {
-		if r.skew = 0; r.cutAt != 0 {
+		r.skew = 0
+		if r.cutAt != 0 {
 			w.cutOrHeal(i)
 		}
 	}

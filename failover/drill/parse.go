@@ -288,7 +288,8 @@ func (p *parser) wait(s *Step, n *yaml.Node) {
 	}
 	s.Within = p.duration(m["within"].Value, "wait.within", defaultWithin)
 	if b := m["by"]; b.Given() {
-		if s.By, _ = p.Text(b.Value, "wait.by", "a region"); s.Until != Owned && s.Until != "" {
+		s.By, _ = p.Text(b.Value, "wait.by", "a region")
+		if s.Until != Owned && s.Until != "" {
 			p.Fail(b.Key, "by with until: owned only", "wait.by has no meaning with until: %s", s.Until)
 		}
 	}

@@ -60,7 +60,8 @@ func exampleLeases() Leases {
 	l := Leases{}
 	for i, m := range exampleMessages() {
 		m.Stamp, m.Term = 3*time.Hour, time.Second
-		if m.Kind = Grant; !l.Put(ShardID(i), m) {
+		m.Kind = Grant
+		if !l.Put(ShardID(i), m) {
 			panic("a grant does not fit")
 		}
 	}

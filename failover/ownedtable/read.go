@@ -33,7 +33,8 @@ func Read(rows Rows) (*Reader, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read owned rows: %w", err)
 	}
-	if r.local, err = decodeLocal(b); err != nil {
+	r.local, err = decodeLocal(b)
+	if err != nil {
 		return nil, err
 	}
 	if b, err = r.get(string(keyHead)); err == nil {
@@ -259,7 +260,8 @@ func (r *Reader) Turns() ([]Turn, error) {
 		if err := d.Done(); err != nil {
 			return nil, fmt.Errorf("turn: %w", err)
 		}
-		if t.Head, err = decodeHead(head); err != nil {
+		t.Head, err = decodeHead(head)
+		if err != nil {
 			return nil, err
 		}
 		list = append(list, t)

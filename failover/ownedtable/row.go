@@ -127,7 +127,8 @@ func decodeRow(b []byte) (Row, error) {
 	f := d.flags(flagDeleted | flagExpires)
 	r := Row{Version: d.entryID(), deleted: f&flagDeleted != 0}
 	if f&flagExpires != 0 {
-		if r.Expires = int64(d.UvarintTo(MaxMillis + MaxTTL)); r.Expires == 0 || r.deleted {
+		r.Expires = int64(d.UvarintTo(MaxMillis + MaxTTL))
+		if r.Expires == 0 || r.deleted {
 			d.Fail("row that expires at %d", r.Expires)
 		}
 	}

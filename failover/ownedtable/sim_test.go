@@ -181,7 +181,8 @@ func (w *world) op() Op {
 			w.t.Fatal(err)
 		}
 		if w.rng.IntN(3) == 0 {
-			if op.Dropped, err = o.store.read(w.t).TableRows(simTables[1]); err != nil {
+			op.Dropped, err = o.store.read(w.t).TableRows(simTables[1])
+			if err != nil {
 				w.t.Fatal(err)
 			}
 		}

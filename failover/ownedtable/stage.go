@@ -29,14 +29,19 @@ func (s staged) append(b []byte) []byte {
 }
 
 func (s *staged) read(d *reader) {
-	if s.copy = d.Uint32(); s.copy == 0 {
+	s.copy = d.Uint32()
+	if s.copy == 0 {
 		return
 	}
 	s.entryID, s.digest, s.chunks, s.whole = d.entryID(), d.Take16(), d.Uint32(), d.Bool()
-	var err error
-	if b := d.Bytes(1 << 8); b == nil {
+	b := d.Bytes(1 << 8)
+	if b == nil {
 		d.Fail("no head")
-	} else if s.head, err = decodeHead(b); err != nil {
+		return
+	}
+	var err error
+	s.head, err = decodeHead(b)
+	if err != nil {
 		d.Fail("%v", err)
 	}
 }

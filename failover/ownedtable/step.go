@@ -26,7 +26,8 @@ func (o *Op) appendStep(b []byte) []byte {
 
 func (r *reader) step(o *Op) {
 	o.Table, o.Key = r.Take16(), r.optional(MaxStepKey)
-	switch o.Expect.Kind = ExpectKind(r.Byte()); o.Expect.Kind {
+	o.Expect.Kind = ExpectKind(r.Byte())
+	switch o.Expect.Kind {
 	case Anything, Absent:
 	case AtVersion:
 		o.Expect.Version = r.entryID()

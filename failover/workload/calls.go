@@ -56,7 +56,8 @@ func Calls(ctx context.Context, pace Pace, call func(n int) error) iter.Seq[Call
 		for n := 0; ctx.Err() == nil; n++ {
 			c := Call{N: n, Began: time.Now()}
 			c.Err = call(n)
-			if c.Took = time.Since(c.Began); !yield(c) {
+			c.Took = time.Since(c.Began)
+			if !yield(c) {
 				return
 			}
 			clock.Sleep(ctx, pace(c))

@@ -45,7 +45,8 @@ func (b *Burst) Arrive(step func()) {
 	if step != nil {
 		b.steps = append(b.steps, step)
 	}
-	if b.left--; b.left <= 0 {
+	b.left--
+	if b.left <= 0 {
 		b.endLocked()
 		return
 	}

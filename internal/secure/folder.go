@@ -65,10 +65,12 @@ func (f Folder) read() (h holdings, err error) {
 	if err != nil {
 		return h, err
 	}
-	if h.authorities, err = parseAuthorities(f.path(CAFile), ca); err != nil {
+	h.authorities, err = parseAuthorities(f.path(CAFile), ca)
+	if err != nil {
 		return h, err
 	}
-	if h.token, err = f.readToken(); err != nil {
+	h.token, err = f.readToken()
+	if err != nil {
 		return h, err
 	}
 	nodes, err := f.optional(NodesFile)

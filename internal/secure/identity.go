@@ -60,7 +60,8 @@ func Load(o Options) (id *Identity, err error) {
 	}
 	id = &Identity{o: o, conns: map[*conn]struct{}{}}
 	id.refusals.Every, id.hourly.Every, id.ended.Every = time.Minute, time.Hour, time.Hour
-	if id.keys, err = Watch(id.parse, o.CA, o.Cert, o.Key); err != nil {
+	id.keys, err = Watch(id.parse, o.CA, o.Cert, o.Key)
+	if err != nil {
 		return nil, fmt.Errorf("tls: %w", err)
 	}
 	return id, nil
@@ -72,15 +73,18 @@ func (id *Identity) parse(contents [][]byte) (k *keys, err error) {
 	if id.keys != nil { // with another trust domain this process would be cut off from all others
 		k.names.Trust = id.keys.Get().names.Trust
 	}
-	if k.authorities, err = parseAuthorities(o.CA, contents[0]); err != nil {
+	k.authorities, err = parseAuthorities(o.CA, contents[0])
+	if err != nil {
 		return nil, err
 	}
 	var chain []*x509.Certificate
-	if k.own, chain, err = parsePair(o.Cert, o.Key, contents[1], contents[2]); err != nil {
+	k.own, chain, err = parsePair(o.Cert, o.Key, contents[1], contents[2])
+	if err != nil {
 		return nil, err
 	}
 	for _, use := range [...]x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
-		if k.name, _, err = k.judge(chain, use, o.Now()); err != nil {
+		k.name, _, err = k.judge(chain, use, o.Now())
+		if err != nil {
 			return nil, fmt.Errorf("%s: %w", o.Cert, err)
 		}
 	}

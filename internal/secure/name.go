@@ -81,7 +81,8 @@ func ParseName(uri string) (Name, error) {
 	}
 	n := Name{Trust: parts[0], Deployment: parts[2], Region: parts[3], Role: Role(parts[4])}
 	if len(parts) == 6 {
-		if n.Name = parts[5]; n.Name == "" {
+		n.Name = parts[5]
+		if n.Name == "" {
 			return refuse("it ends with a slash")
 		}
 	}

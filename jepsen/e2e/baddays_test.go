@@ -315,7 +315,8 @@ func TestABrokenLogPipeEndsNoNode(t *testing.T) {
 	}
 	cmd := exec.Command(binary(t), "node", "--config", n.config())
 	cmd.Stdout, cmd.Stderr, cmd.Env = end, end, environment()
-	if n.process, err = child.Start(cmd); err != nil {
+	n.process, err = child.Start(cmd)
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { n.process.Stop(stopWithin) })

@@ -39,7 +39,8 @@ func newBustle(t testing.TB, kafkas map[string]*kgo.Client, endpoints ...string)
 	}
 	b := &bustle{t: t, kafkas: kafkas}
 	var err error
-	if b.writes, err = client.New(endpoints); err != nil {
+	b.writes, err = client.New(endpoints)
+	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())

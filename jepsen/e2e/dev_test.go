@@ -77,7 +77,8 @@ func (d *deployment) start(flags ...string) {
 	cmd.Stdout, cmd.Stderr = d.output, d.output
 	cmd.Env = environment()
 	var err error
-	if d.process, err = child.Start(cmd); err != nil {
+	d.process, err = child.Start(cmd)
+	if err != nil {
 		d.t.Fatal(err)
 	}
 	await(d.t, readyWithin, "the deployment to be ready", func() (bool, string) {

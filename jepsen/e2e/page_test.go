@@ -97,7 +97,8 @@ func TestEveryProcedureIsPlayed(t *testing.T) {
 func readProcedure(t testing.TB, page, title string, as map[string]string) *procedure {
 	t.Helper()
 	p := &procedure{t: t, title: page + ": " + title, text: sections(t, page)[title], env: shellEnvironment(t), as: as, ran: map[string]bool{}}
-	if p.commands = printed(p.text); len(p.commands) == 0 {
+	p.commands = printed(p.text)
+	if len(p.commands) == 0 {
 		t.Fatalf("%s has no commands", p.title)
 	}
 	t.Cleanup(func() {

@@ -36,12 +36,14 @@ func newLoad(t testing.TB, name, prefix, extra string, regions ...string) *load 
 		t.Fatal(err)
 	}
 	l := &load{Case: cases.Split(c, regions...), job: name, file: c.Job(), topics: map[string]string{}}
-	if l.logs, err = l.Logs(); errors.Is(err, cases.ErrNoData) {
+	l.logs, err = l.Logs()
+	if errors.Is(err, cases.ErrNoData) {
 		return nil
 	} else if err != nil {
 		t.Fatal(err)
 	}
-	if l.oracle, err = l.Oracle(); err != nil {
+	l.oracle, err = l.Oracle()
+	if err != nil {
 		t.Fatal(err)
 	}
 	text := string(l.file)

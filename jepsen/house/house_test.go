@@ -58,7 +58,7 @@ var may = map[string][]string{
 	"processor/conformance": {"proto"},
 	"processor/sdk/go":      {"proto"},
 
-	"region":                        {"crdt", "crdt/table", "failover/election", "keyspace", "proto", "processor/emit", "processor/fold", "processor/job", "region/..."},
+	"region":                        {"internal/objects", "crdt", "crdt/table", "failover/election", "keyspace", "proto", "processor/emit", "processor/fold", "processor/job", "region/..."},
 	"region/config":                 {"crdt", "internal/strict", "internal/objects", "internal/secure"},
 	"region/checkpoint":             {"internal/objects"},
 	"internal/objects":              {"internal/redial"},

@@ -145,7 +145,8 @@ func (b *Broker) run(ctx context.Context) error {
 	b.output = new(child.Tail)
 	cmd.Stdout, cmd.Stderr = b.output, b.output
 	var err error
-	if b.process, err = child.Start(cmd); err != nil {
+	b.process, err = child.Start(cmd)
+	if err != nil {
 		return fmt.Errorf("start kafka: %w", err)
 	}
 	if err := b.awaitReady(ctx); err != nil {

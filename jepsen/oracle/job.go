@@ -84,10 +84,12 @@ func parseJob(text []byte, exprs map[string]Expr) (*job, error) {
 		}
 		r.time(&in, s.Time)
 		in.outOfOrderness = r.millis(s.OutOfOrderness, "0s")
-		if in.futureKnown = s.MaxFuture != "none"; in.futureKnown {
+		in.futureKnown = s.MaxFuture != "none"
+		if in.futureKnown {
 			in.maxFuture = r.millis(s.MaxFuture, "1h")
 		}
-		if in.pastKnown = s.MaxPast != ""; in.pastKnown {
+		in.pastKnown = s.MaxPast != ""
+		if in.pastKnown {
 			in.maxPast = r.millis(s.MaxPast, "")
 		}
 		if s.Where != "" {

@@ -81,13 +81,16 @@ func start(ctx context.Context, fill func(*Server) error) (_ *Server, err error)
 	if s.bin == "" {
 		return nil, ErrMissing
 	}
-	if s.as, err = unprivileged(); err != nil {
+	s.as, err = unprivileged()
+	if err != nil {
 		return nil, err
 	}
-	if s.dir, err = os.MkdirTemp("", "postgres"); err != nil {
+	s.dir, err = os.MkdirTemp("", "postgres")
+	if err != nil {
 		return nil, err
 	}
-	if s.port, err = port.Reserve(); err == nil {
+	s.port, err = port.Reserve()
+	if err == nil {
 		err = s.own(s.dir)
 	}
 	if err == nil {

@@ -151,7 +151,8 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 	output := new(child.Tail)
 	cmd.Stdout, cmd.Stderr = output, output
-	if s.process, err = child.Start(cmd); err != nil {
+	s.process, err = child.Start(cmd)
+	if err != nil {
 		return fmt.Errorf("start S3 server: %w", err)
 	}
 	deadline := time.Now().Add(readyWithin)

@@ -105,7 +105,8 @@ const fetchBytes = 64 << 20
 
 // finish ends what the broker of the folder had begun when it was killed.
 func (b *Broker) finish(dir string, logger hclog.Logger) (err error) {
-	if b.decisions, err = openDecisions(filepath.Join(filepath.Dir(dir), "decision.json"), logger); err != nil {
+	b.decisions, err = openDecisions(filepath.Join(filepath.Dir(dir), "decision.json"), logger)
+	if err != nil {
 		return err
 	}
 	decided, err := b.decisions.read()

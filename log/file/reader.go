@@ -147,7 +147,8 @@ func newReader(path string, f io.ReadCloser, options Options) (*Reader, error) {
 	if unpacker != nil {
 		r.closers = append(r.closers, unpacker)
 	}
-	if r.src, err = toUTF8(src, options.Encoding); err != nil {
+	r.src, err = toUTF8(src, options.Encoding)
+	if err != nil {
 		_ = r.closers.Close() // the first error counts
 		return nil, &Error{Path: path, Line: 1, Err: err}
 	}

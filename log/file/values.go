@@ -90,7 +90,8 @@ func (v *values) end(win []byte) int {
 		if v.text {
 			switch c {
 			case '\\':
-				if v.at++; v.at >= len(win) {
+				v.at++
+				if v.at >= len(win) {
 					v.at--
 					return -1
 				}
@@ -105,7 +106,8 @@ func (v *values) end(win []byte) int {
 		case '{', '[':
 			v.depth++
 		case '}', ']':
-			if v.depth--; v.depth <= 0 {
+			v.depth--
+			if v.depth <= 0 {
 				if v.depth < 0 { // the array's end, after something that is not an object
 					return max(v.at, 1)
 				}

@@ -127,7 +127,8 @@ func (t *Transactor) moved(ctx context.Context, beside []string, cursor string) 
 		t.cursors = map[string]string{CursorTopic: cursor}
 		return
 	}
-	if t.failed++; t.failed == removeTries {
+	t.failed++
+	if t.failed == removeTries {
 		t.client.logger.Warn("old cursors can't be removed: lag tools show them as lag", "group", t.id, "topics", slices.Sorted(maps.Keys(old)),
 			"error", err)
 	}

@@ -51,7 +51,8 @@ func (e *early) await(ctx context.Context) {
 // takeEarly returns the early cursor, or nil, and forgets it. If it has no answer when ctx ends, it fails.
 func (t *Transactor) takeEarly(ctx context.Context) *early {
 	e := t.early
-	if t.early = nil; e != nil {
+	t.early = nil
+	if e != nil {
 		e.await(ctx)
 		e.cancel()
 		<-e.done

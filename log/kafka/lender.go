@@ -63,7 +63,8 @@ func (l *lender) giveBack(n *loan, failed bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.free = append(l.free, n.connection)
-	if l.held[n.topics]--; l.held[n.topics] == 0 {
+	l.held[n.topics]--
+	if l.held[n.topics] == 0 {
 		delete(l.held, n.topics)
 	}
 	if delete(l.failing, n.topics); failed {

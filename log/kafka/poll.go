@@ -151,7 +151,8 @@ func (r *Reader) takeBatch(f *fetched, limit int) (err error) {
 			return fmt.Errorf("%w: %w", log.ErrDoubtful, err)
 		}
 		plain := b.Payload()
-		if f.decoded = nil; b.Compression() != kgo.CodecNone {
+		f.decoded = nil
+		if b.Compression() != kgo.CodecNone {
 			if plain, err = r.decompressor.Decompress(plain, b.Compression()); err != nil {
 				return fmt.Errorf("decompress the batch at offset %d: %w", b.First(), err)
 			}
@@ -164,7 +165,8 @@ func (r *Reader) takeBatch(f *fetched, limit int) (err error) {
 	if len(r.records) > had {
 		f.of.next = r.records[len(r.records)-1].Offset + 1
 	}
-	if f.open = f.batch.More(); !f.open && f.decoded != nil {
+	f.open = f.batch.More()
+	if !f.open && f.decoded != nil {
 		r.plain, r.decoded = append(r.plain, f.decoded), r.decoded+len(f.decoded)
 	}
 	return err

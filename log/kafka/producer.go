@@ -182,7 +182,8 @@ func (c *call) promise(rec *kgo.Record, err error) {
 			close(c.open)
 		}
 	}
-	if c.mu.left--; c.mu.left == 0 {
+	c.mu.left--
+	if c.mu.left == 0 {
 		close(c.done)
 	}
 }

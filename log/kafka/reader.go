@@ -129,7 +129,8 @@ func NewReader(client *Client, config ReaderConfig, logger hclog.Logger) (*Reade
 		kgo.WithPools(r.pool),
 		kgo.KeepControlRecords(), // without them, a log that retention has emptied up to a marker would seem to have lost records
 	)
-	if r.cl, err = kgo.NewClient(opts...); err != nil {
+	r.cl, err = kgo.NewClient(opts...)
+	if err != nil {
 		return nil, fmt.Errorf("kafka %s: %w", client.config, err)
 	}
 	r.decompressor = r.cl.OptValue(kgo.WithDecompressor).(kgo.Decompressor) // it has the pool, and the bound on a batch

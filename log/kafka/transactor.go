@@ -97,7 +97,8 @@ func newTransactor(ctx context.Context, client *Client, id string, fill, largest
 
 // claim gets a new epoch, and so fences every other producer of the id.
 func (t *Transactor) claim(ctx context.Context) (err error) {
-	if t.cl, err = t.shared.next(); err != nil {
+	t.cl, err = t.shared.next()
+	if err != nil {
 		return err
 	}
 	return concurrently(ctx, func() error {
@@ -233,7 +234,8 @@ func (t *Transactor) end(ctx context.Context, commit bool) error {
 	}
 	for _, r := range t.routes {
 		for i := range r.partitions {
-			if r.partitions[i].added = false; renewed {
+			r.partitions[i].added = false
+			if renewed {
 				r.partitions[i].sequence = 0
 			}
 		}

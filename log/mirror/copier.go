@@ -128,7 +128,8 @@ func (c *copier) run(ctx context.Context) {
 // tell records a state for all partitions that are not stopped.
 func (c *copier) tell(state State, err error) {
 	note := func(s *Status) {
-		if s.State, s.Err, s.Via = state, err, ""; state == Relaying {
+		s.State, s.Err, s.Via = state, err, ""
+		if state == Relaying {
 			s.Via = c.feed.region()
 		}
 	}

@@ -235,7 +235,8 @@ func (c Copies) entries(ctx context.Context, p log.Partition, from, limit int64)
 				out.foreign++
 			}
 		}
-		if out.next = next; len(out.entries) > 0 {
+		out.next = next
+		if len(out.entries) > 0 {
 			return out, nil
 		}
 		if next <= from {

@@ -170,7 +170,8 @@ func parseCopyRecord(r *log.Record) (e copyRecord, ok bool, err error) {
 		}
 		e.from, e.next, e.record = p.from, p.offset+1, *r
 		e.record.Offset, e.record.Timestamp = p.offset, p.timestamp
-		if e.record.Headers = r.Headers[: n-2 : n-2]; n == 2 {
+		e.record.Headers = r.Headers[: n-2 : n-2]
+		if n == 2 {
 			e.record.Headers = nil
 		}
 	case MarkHeader:

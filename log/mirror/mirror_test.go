@@ -41,7 +41,8 @@ func newRegion(t testing.TB, name crdt.RegionID) *region {
 	r.start(t)
 	t.Cleanup(func() { r.broker.Close() })
 	var err error
-	if r.Client, err = kafka.Dial(t.Context(), kafka.Config{Brokers: r.addrs}, hclog.NewNullLogger()); err != nil {
+	r.Client, err = kafka.Dial(t.Context(), kafka.Config{Brokers: r.addrs}, hclog.NewNullLogger())
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(r.Client.Close)
@@ -52,7 +53,8 @@ func newRegion(t testing.TB, name crdt.RegionID) *region {
 func (r *region) start(t testing.TB) {
 	t.Helper()
 	var err error
-	if r.broker, err = embedded.Start(r.config); err != nil {
+	r.broker, err = embedded.Start(r.config)
+	if err != nil {
 		t.Fatal(err)
 	}
 	r.addrs = r.broker.Addrs()

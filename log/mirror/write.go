@@ -110,7 +110,8 @@ func (c *copier) write(ctx context.Context, reader feedReader, writer *kafka.Tra
 		}
 		t.records += len(messages) - before
 		t.took[b.Index] += int64(len(messages) - before)
-		if t.next[b.Index] = tape.next; !c.relays() { // records of a copy don't say when the end was heard of
+		t.next[b.Index] = tape.next
+		if !c.relays() { // records of a copy don't say when the end was heard of
 			c.ends[b.Index] = end{b.End, now}
 		}
 		if t.failed[b.Index] == nil {

@@ -188,7 +188,8 @@ func (c *crew) next(ctx context.Context, first bool) (l *lot) {
 		l.err = errEnd
 	}
 	l.number, r.ended = r.next, l.err != nil
-	if r.next++; !r.ended && r.members < maxCrew {
+	r.next++
+	if !r.ended && r.members < maxCrew {
 		select {
 		case <-c.run.spare:
 			r.members++
@@ -207,7 +208,8 @@ func (c *crew) hand(l *lot) {
 	t := &c.taking
 	t.Lock()
 	defer t.Unlock()
-	if t.looked[l.number] = l; t.busy {
+	t.looked[l.number] = l
+	if t.busy {
 		return
 	}
 	t.busy = true

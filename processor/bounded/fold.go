@@ -103,12 +103,14 @@ func (f *Folded) take(r *Run, w *fold.Work) {
 	f.rows = append(f.rows, w.Rows...)
 	for _, x := range w.Refusals {
 		if x.Event == nil {
-			if f.timers.refused++; f.timers.refused == 1 {
+			f.timers.refused++
+			if f.timers.refused == 1 {
 				f.timers.first = x
 			}
 			continue
 		}
-		if f.Refused.Events++; f.Refused.Events > 1 {
+		f.Refused.Events++
+		if f.Refused.Events > 1 {
 			continue
 		}
 		f.Refused.Reason = fmt.Sprintf("%s refused record %d: %s", f.job.Fold.Call(), x.Event.Offset+1, x.Reason)

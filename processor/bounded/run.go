@@ -75,12 +75,14 @@ func OpenFile(in Input, sources []*job.Input) (File, error) {
 	if sources[0].Format == job.CSV {
 		known := processor.KnownOfFile(sources)
 		var err error
-		if options.Encoding, err = decode.Encoding(known.Dialect.Encoding); err != nil {
+		options.Encoding, err = decode.Encoding(known.Dialect.Encoding)
+		if err != nil {
 			return nil, err
 		}
 		options.Format = file.CSV
 		options.Recognize = func(beginning []byte) (f file.Framing, err error) {
-			if o.shape, err = decode.Recognize(beginning, known); err != nil {
+			o.shape, err = decode.Recognize(beginning, known)
+			if err != nil {
 				return f, err
 			}
 			d := &o.shape.Dialect
@@ -88,7 +90,8 @@ func OpenFile(in Input, sources []*job.Input) (File, error) {
 		}
 	}
 	var err error
-	if o.Reader, err = file.Open(in.File, options); err != nil {
+	o.Reader, err = file.Open(in.File, options)
+	if err != nil {
 		return nil, openError(in.File, err)
 	}
 	return o, nil

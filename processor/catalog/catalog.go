@@ -108,7 +108,8 @@ func (c *Catalog) fetch(ctx context.Context, id int32) (r schema.Registered, siz
 		return r, 0, err
 	}
 	// Another build may read what this one can't, so this decides nothing either.
-	if r.Schema, err = schema.Parse(format, files); err != nil {
+	r.Schema, err = schema.Parse(format, files)
+	if err != nil {
 		return r, 0, fmt.Errorf("what %s tells is no schema of %s: %.300s", c.name, format, err)
 	}
 	for _, f := range files {

@@ -184,10 +184,12 @@ func (t *trial) play(ctx context.Context, f *processorv1.Function, orders []orde
 	for first, requests := 0, 0; first < len(orders) || slices.ContainsFunc(k.Timers, due); first += int(k.Events) {
 		last := min(first+most, len(orders))
 		r := scriptRequest(f, orders[first:last])
-		if r.Keys[0].State, r.Keys[0].Timers = k.State, k.Timers; last < len(orders) {
+		r.Keys[0].State, r.Keys[0].Timers = k.State, k.Timers
+		if last < len(orders) {
 			r.Keys[0].End = max(orders[last].time, orders[last].place)
 		}
-		if r.Past = past; past > 0 && first > 0 {
+		r.Past = past
+		if past > 0 && first > 0 {
 			r.Keys[0].Touched = new(max(orders[first-1].time, orders[first-1].place))
 		}
 		response, err := t.fold(ctx, r)

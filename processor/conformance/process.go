@@ -52,7 +52,8 @@ func start(command []string) (*process, error) {
 	p.cmd.Stdout, p.cmd.Stderr = &p.output, &p.output
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	p.cmd.WaitDelay = time.Second // for children of its own that keep its output open
-	if p.input, err = p.cmd.StdinPipe(); err == nil {
+	p.input, err = p.cmd.StdinPipe()
+	if err == nil {
 		err = p.cmd.Start()
 	}
 	if err != nil {

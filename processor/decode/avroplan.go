@@ -52,7 +52,8 @@ func (all *avroPlans) plan(writer, reader *schema.Type, want *schema.Want) *avro
 		}
 		return p
 	}
-	if p.reader = resolve(writer, reader); p.reader == nil && mutant.On("misfit-is-read") {
+	p.reader = resolve(writer, reader)
+	if p.reader == nil && mutant.On("misfit-is-read") {
 		p.reader = writer
 	}
 	switch {
@@ -61,7 +62,8 @@ func (all *avroPlans) plan(writer, reader *schema.Type, want *schema.Want) *avro
 	case writer.Logical == schema.BrokenDecimal && want.Slot >= 0:
 		p.misfit = fmt.Errorf("field %s is a %s", want.Path, writer.Logical)
 	case (writer.Kind == schema.Int || writer.Kind == schema.Long) && want.Slot >= 0:
-		if p.units = newTimeUnits(writer.Logical, p.reader.Logical, all.first); p.units.result != "" && !all.first {
+		p.units = newTimeUnits(writer.Logical, p.reader.Logical, all.first)
+		if p.units.result != "" && !all.first {
 			all.remark = all.remark.withUnit(want.Slot, p.units.result)
 		}
 	case writer.Kind == schema.Record:

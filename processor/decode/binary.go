@@ -176,7 +176,8 @@ func isObject(record []byte) bool {
 
 // read decodes what follows the header of a record.
 func (d *Binary) read(writer *schema.Type, previous *plan, record []byte, start int, row *Row) error {
-	if d.plan = previous; previous == nil || previous.writer != writer {
+	d.plan = previous
+	if previous == nil || previous.writer != writer {
 		d.plan = d.planOf(writer)
 	}
 	row.Reset()
@@ -206,8 +207,11 @@ func (d *Binary) planOf(writer *schema.Type) *plan {
 		all := avroPlans{made: make(map[avroPlace]*avroPlan), first: d.First}
 		p.avro = all.plan(writer, reader, d.want)
 		p.remark = all.remark
-	} else if p.message = (protoPlanner{d.First}).message(writer, reader, d.want); !reader.Answers(writer) {
-		p.message.misfit = misfit(d.want, writer, reader)
+	} else {
+		p.message = protoPlanner{d.First}.message(writer, reader, d.want)
+		if !reader.Answers(writer) {
+			p.message.misfit = misfit(d.want, writer, reader)
+		}
 	}
 	d.plans[writer] = p
 	return p

@@ -120,10 +120,12 @@ func (d *Connect) planOf(b []byte) *connectPlan {
 		return d.last
 	}
 	text := b[at:d.skip(b, at)]
-	if d.last = d.plans[string(text)]; d.last != nil {
+	d.last = d.plans[string(text)]
+	if d.last != nil {
 		return d.last
 	}
-	if d.size += len(text); d.size > maxConnectBytes {
+	d.size += len(text)
+	if d.size > maxConnectBytes {
 		clear(d.plans)
 		d.size = len(text)
 	}

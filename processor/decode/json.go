@@ -286,7 +286,8 @@ func (d *JSON) add(b []byte, s *nameSet, n name) bool {
 		}
 	}
 	s.filter |= bit
-	if d.names = append(d.names, n); len(d.names)-s.base == manyNames {
+	d.names = append(d.names, n)
+	if len(d.names)-s.base == manyNames {
 		s.many = make(map[string]struct{}, 2*manyNames)
 		for _, o := range d.names[s.base:] {
 			s.many[string(d.bytesOf(b, o))] = struct{}{}

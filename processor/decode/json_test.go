@@ -245,7 +245,8 @@ func slowValue(d *jsontext.Decoder, path string, fields map[string]field, member
 	case '"':
 		f.value = crdt.Text(tok.String())
 	case '0':
-		if f.value, err = slowNumber(tok.String()); err != nil {
+		f.value, err = slowNumber(tok.String())
+		if err != nil {
 			f = field{crdt.Unusable("a number beyond the range of a float"), Unusable}
 		}
 	case '{', '[':

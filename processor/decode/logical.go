@@ -113,7 +113,8 @@ func newTimeUnits(writer, reader schema.Logical, first bool) timeUnits {
 	if from, to := writer.Unit().Nanos, u.result.Unit().Nanos; to > 0 {
 		u.times, u.by = max(1, from/to), max(1, to/from)
 	}
-	if u.state = stateOf(u.result); reader.Instant() {
+	u.state = stateOf(u.result)
+	if reader.Instant() {
 		u.state = Instant
 	}
 	return u

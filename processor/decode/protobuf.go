@@ -13,7 +13,8 @@ import (
 
 // enter sets the fields of a message to their defaults.
 func (s *scan) enter(m *message) {
-	if m.entered = true; m.misfit != nil {
+	m.entered = true
+	if m.misfit != nil {
 		s.fail(m.misfit)
 	}
 	for _, f := range m.fields {

@@ -56,7 +56,8 @@ func (p protoPlanner) message(writer, reader *schema.Type, want *schema.Want) *m
 			m.misfit = fmt.Errorf("field %s has the number %d, and in the job's schema %d", w.Path, moved.Number, r.Number)
 		}
 		f := p.field(m, written, r.Type, w)
-		if f.number, f.optional = r.Number, r.Optional; reader.Logical != schema.Dynamic { // whose fields share a slot
+		f.number, f.optional = r.Number, r.Optional
+		if reader.Logical != schema.Dynamic { // whose fields share a slot
 			f.rivals = reader.Rivals(r)
 		}
 		m.fields = append(m.fields, f)
@@ -77,7 +78,8 @@ func (p protoPlanner) field(m *message, writer, reader *schema.Type, want *schem
 	}
 	switch reader.Kind {
 	case schema.Record:
-		if f.message = p.message(writer, reader, want); isValue(reader.Logical) && want.Slot >= 0 {
+		f.message = p.message(writer, reader, want)
+		if isValue(reader.Logical) && want.Slot >= 0 {
 			f.value = writer
 		}
 		if reader.Logical == schema.Wrapper && want.Slot >= 0 {

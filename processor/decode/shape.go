@@ -55,7 +55,8 @@ func (s *shape) at(i int) *shapeMember {
 // miss hears of a record that did not keep to the shape. The first becomes the shape, and later one in sixteen: to learn
 // costs more than to look names up.
 func (s *shape) miss(b []byte, names []name, root *node) {
-	if s.misses++; s.misses%16 == 1 {
+	s.misses++
+	if s.misses%16 == 1 {
 		s.learn(b, names, root)
 	}
 }

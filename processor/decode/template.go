@@ -74,7 +74,8 @@ var _ [1 << pieceShift]byte = [unsafe.Sizeof(piece{})]byte{}
 func (d *JSON) byTemplate(b []byte) bool {
 	t := &d.template
 	from := unsafe.SliceData(b)
-	if t.opaque = 0; len(b) == 0 {
+	t.opaque = 0
+	if len(b) == 0 {
 		return false
 	}
 	// Memory is mapped by the page, so what lies behind the record in its last page can be loaded. It never makes a record fit.
@@ -121,14 +122,16 @@ func (d *JSON) byTemplate(b []byte) bool {
 
 // fitted counts a record that fitted.
 func (t *template) fitted() {
-	if t.credit++; t.credit >= maxCredit {
+	t.credit++
+	if t.credit >= maxCredit {
 		t.credit, t.paused = maxCredit, 0
 	}
 }
 
 // missed counts a record of that size that did not fit.
 func (t *template) missed(size int) {
-	if t.credit -= 1 + wasteCost*t.opaque/(size+1); t.credit < 0 {
+	t.credit -= 1 + wasteCost*t.opaque/(size+1)
+	if t.credit < 0 {
 		t.drop()
 	}
 }
@@ -142,13 +145,15 @@ func (t *template) drop() {
 // scanned hears of a valid record while there is no template, and makes one of it if the pause is over.
 func (d *JSON) scanned(b []byte) {
 	t := &d.template
-	if t.pause--; t.pause >= 0 || !hasVectors || len(b) > smallRecord {
+	t.pause--
+	if t.pause >= 0 || !hasVectors || len(b) > smallRecord {
 		return
 	}
 	l := learner{d: d, b: b}
 	l.object(skipSpace(b, 0)+1, &d.root, 1)
 	l.cut(len(b), thenEnd, pieceValue{})
-	if t.credit = firstCredit; len(t.pieces) > maxPieces {
+	t.credit = firstCredit
+	if len(t.pieces) > maxPieces {
 		t.drop()
 	}
 }
@@ -195,7 +200,8 @@ func (l *learner) cut(end int, then uint8, v pieceValue) {
 		s := piece{then: thenText, length: 0, doubt: firstDoubt}
 		n := copy(s.text[:], l.b[l.done:end])
 		s.size, s.mask = uint32(n), uint32(uint64(1)<<n-1)
-		if l.done += n; l.done == end {
+		l.done += n
+		if l.done == end {
 			s.then = then
 		}
 		t.pieces, t.values = append(t.pieces, s), append(t.values, v)

@@ -36,7 +36,8 @@ func (r *Reader) openContainer(in *bufio.Reader) error {
 	if err != nil {
 		return fmt.Errorf("its header: %w", whole(err))
 	}
-	if r.Schema, err = schema.Parse(schema.Avro, []schema.File{{Name: "its schema", Text: meta["avro.schema"]}}); err != nil {
+	r.Schema, err = schema.Parse(schema.Avro, []schema.File{{Name: "its schema", Text: meta["avro.schema"]}})
+	if err != nil {
 		return err
 	}
 	switch name := meta["avro.codec"]; name {
@@ -120,10 +121,12 @@ func (c *container) next(b []byte) (_ []byte, null bool, err error) {
 }
 
 func (c *container) nextBlock() (err error) {
-	if c.left, err = binary.ReadVarint(c.in); err != nil {
+	c.left, err = binary.ReadVarint(c.in)
+	if err != nil {
 		return err
 	}
-	if c.block, err = c.sized(maxBlock); err != nil {
+	c.block, err = c.sized(maxBlock)
+	if err != nil {
 		return err
 	}
 	marker, err := take(c.in, nil, markerSize, markerSize)
@@ -134,7 +137,8 @@ func (c *container) nextBlock() (err error) {
 		return errors.New("a block is damaged: the file's marker does not follow it")
 	}
 	if codec, ok := c.codec.(ocf.BoundedDecompressor); ok {
-		if c.block, err = codec.DecompressBounded(c.block, maxBlock); err != nil {
+		c.block, err = codec.DecompressBounded(c.block, maxBlock)
+		if err != nil {
 			return fmt.Errorf("a block is damaged: %s", err.Error())
 		}
 	}

@@ -104,12 +104,14 @@ func OpenJSON(path string, s *schema.Schema, t *schema.Type) (*Reader, error) {
 // Read implements log.Reader.
 func (r *Reader) Read(dst []log.Record) (n int, _ error) {
 	r.lines = r.lines[:0]
-	if r.bytes = r.bytes[:0]; r.bytes == nil {
+	r.bytes = r.bytes[:0]
+	if r.bytes == nil {
 		r.bytes = make([]byte, 0, 1<<16) // so that an empty record is not null
 	}
 	for ; n < len(dst) && r.err == nil && len(r.bytes) < readBytes; n++ {
 		b, null, err := r.next(r.bytes)
-		if r.err = err; err != nil {
+		r.err = err
+		if err != nil {
 			if err != io.EOF { //nolint:errorlint // the end is never wrapped
 				r.err = fmt.Errorf("read %s: record %d: %w", r.path, r.offset+1, err)
 			}

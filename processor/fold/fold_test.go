@@ -94,7 +94,8 @@ type sdk struct {
 }
 
 func (s *sdk) Fold(_ context.Context, j *job.Job, parts []fold.Part) (replies []fold.Reply, err error) {
-	if s.lost = !s.lost && s.rng.IntN(10) == 0; s.lost {
+	s.lost = !s.lost && s.rng.IntN(10) == 0
+	if s.lost {
 		return nil, fold.ErrNoAnswer
 	}
 	left, value, taken := 1+s.rng.IntN(20), make([]crdt.Value, 1), 0
@@ -123,12 +124,14 @@ func (s *sdk) Fold(_ context.Context, j *job.Job, parts []fold.Part) (replies []
 				if s.kills != 0 && value[0].Int() == s.kills {
 					return nil, fold.ErrNoAnswer
 				}
-				if r.Taken++; !k.call("", value[0].Int(), e.Time, e.Place) {
+				r.Taken++
+				if !k.call("", value[0].Int(), e.Time, e.Place) {
 					r.Refusals = append(r.Refusals, fold.Refusal{Event: e, Reason: "thirteen"})
 				}
 			}
 		}
-		if r.Rows = k.rows; k.sum != 0 {
+		r.Rows = k.rows
+		if k.sum != 0 {
 			r.State = strconv.AppendInt(nil, k.sum, 10)
 		}
 		for name, at := range k.timers {
@@ -278,7 +281,8 @@ func (s *shard) step(end int64) error {
 		return err
 	}
 	for _, w := range work {
-		if s.held[string(w.Key)] = w.Append(nil); w.Empty() {
+		s.held[string(w.Key)] = w.Append(nil)
+		if w.Empty() {
 			delete(s.held, string(w.Key))
 		}
 		s.refusals = append(s.refusals, w.Refusals...)
@@ -368,7 +372,8 @@ func TestOnlyWhatEndsTheProcessorIsPassedOver(t *testing.T) {
 	for seed := range uint64(100) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		all, s := logs(rng), newShard(t, rng)
-		if s.sdk.kills, s.sdk.court = 13, s.sdk; seed%2 == 1 {
+		s.sdk.kills, s.sdk.court = 13, s.sdk
+		if seed%2 == 1 {
 			s.sdk.deadly = "far"
 		}
 		s.play(rng, all, 3, 200_000)

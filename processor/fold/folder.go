@@ -94,7 +94,8 @@ func (f *Folder) Fold(ctx context.Context, work []*Work, end int64) error {
 			f.warnOfTimers(of[i])
 			s.suspects -= max(replies[i].Taken, 1)
 		}
-		if s.failed = 0; s.suspects <= 0 {
+		s.failed = 0
+		if s.suspects <= 0 {
 			s.most = callEvents
 		}
 	}
@@ -133,7 +134,8 @@ func (s *search) narrow(key *Work, first *Part, events int) {
 		s.most, s.suspects = max(events/shrink, 1), events
 		return
 	}
-	if s.failed++; key != s.key || first.End > s.until {
+	s.failed++
+	if key != s.key || first.End > s.until {
 		s.key, s.until = key, first.End
 	}
 }

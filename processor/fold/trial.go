@@ -36,7 +36,8 @@ const maxOthers = 3
 func (f *Folder) try(ctx context.Context, work []*Work, c Case, end int64) ([]Reply, error) {
 	for _, w := range work[1:] {
 		if p := f.part(w, 1, end); p != nil {
-			if c.Others = append(c.Others, p.First()); len(c.Others) == maxOthers {
+			c.Others = append(c.Others, p.First())
+			if len(c.Others) == maxOthers {
 				break
 			}
 		}
@@ -50,7 +51,8 @@ func (f *Folder) try(ctx context.Context, work []*Work, c Case, end int64) ([]Re
 	}
 	p := &c.Suspect
 	r := Reply{Taken: len(p.Events), State: p.State}
-	if r.Timers = p.Timers; r.Taken > 0 {
+	r.Timers = p.Timers
+	if r.Taken > 0 {
 		r.Refusals = []Refusal{{Event: &p.Events[0], Time: p.Events[0].Place, Reason: err.Error()}}
 	}
 	for len(r.Timers) > 0 && max(r.Timers[0].At, p.Touched) < p.End {

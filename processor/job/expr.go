@@ -258,7 +258,8 @@ var allNames = func() conf.FunctionsTable {
 
 func (c *compiler) fail(n ast.Node, expected, format string, args ...any) {
 	c.wrong = true
-	if c.told++; c.told > maxTold {
+	c.told++
+	if c.told > maxTold {
 		return
 	}
 	line, column := c.p.Place(c.at, n.Location().From)

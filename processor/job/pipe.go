@@ -159,7 +159,8 @@ func (p *parser) takesID(process *yaml.Node) {
 		} else if given == nil || given.Value != recordID {
 			continue
 		}
-		if p.ids = append(p.ids, name); typ.Value != Text.String() {
+		p.ids = append(p.ids, name)
+		if typ.Value != Text.String() {
 			p.Fail(typ, "text", "%s is taken as %s", recordID, strict.Shorten(typ.Value))
 		}
 	}

@@ -170,7 +170,8 @@ func (m *maker) make(start, end int64, key []byte, cell *crdt.Cell) error {
 	keys, rest := len(j.KeyNames), key
 	var err error
 	for i := range keys {
-		if m.record[i], rest, err = crdt.CutKey(rest); err != nil {
+		m.record[i], rest, err = crdt.CutKey(rest)
+		if err != nil {
 			return fmt.Errorf("make rows: read key: %w", err)
 		}
 	}

@@ -140,17 +140,20 @@ func (p *parser) encoding(m map[string]strict.Pair, what string, in *Input) {
 		return
 	}
 	e := &Encoding{Format: schema.Avro, Confluent: !m["schema"].Given(), First: p.job.versions.of("format."+in.Format.String()) == 1}
-	if in.Encoding = e; in.Format == Protobuf {
+	in.Encoding = e
+	if in.Format == Protobuf {
 		e.Format = schema.Protobuf
 	}
 	if f := m["framing"]; f.Given() {
 		framing, ok := p.Choice(f.Value, what+".framing", "confluent", "none")
-		if e.Confluent = framing != "none"; ok && !e.Confluent && !m["schema"].Given() {
+		e.Confluent = framing != "none"
+		if ok && !e.Confluent && !m["schema"].Given() {
 			p.Fail(f.Value, "schema: FILE beside it", "%s.framing is none, so records don't name their schema", what)
 		}
 	}
 	if u := m["unframed"]; u.Given() {
-		if _, e.JSON = p.Choice(u.Value, what+".unframed", "json"); !e.Confluent {
+		_, e.JSON = p.Choice(u.Value, what+".unframed", "json")
+		if !e.Confluent {
 			p.Fail(u.Key, "unframed with framing: confluent only", "%s has no framing that could tell its records from JSON", what)
 		}
 	}
@@ -165,11 +168,13 @@ func (p *parser) encoding(m map[string]strict.Pair, what string, in *Input) {
 	if at == nil {
 		return
 	}
-	if e.Schema = p.schema(m["schema"].Value, what+".schema", e); e.Schema == nil {
+	e.Schema = p.schema(m["schema"].Value, what+".schema", e)
+	if e.Schema == nil {
 		return
 	}
 	var err error
-	if e.Type, _, err = e.Schema.Root(message); err != nil {
+	e.Type, _, err = e.Schema.Root(message)
+	if err != nil {
 		p.Fail(at, "message: NAME", "%s: %v", what, err)
 	}
 }

@@ -57,13 +57,15 @@ func (p *parser) filesSink(n *yaml.Node, what string) Sink {
 	if f := m["path"]; f.Given() {
 		const expected = "up to four names of letters, digits, dots, dashes and underscores that begin with a letter or digit, such as rides/surge"
 		var ok bool
-		if s.Path, ok = p.Text(f.Value, what+".path", expected); ok && !filesPath().MatchString(s.Path) {
+		s.Path, ok = p.Text(f.Value, what+".path", expected)
+		if ok && !filesPath().MatchString(s.Path) {
 			p.Fail(f.Value, expected, "%s.path is %q", what, strict.Shorten(s.Path))
 		}
 	}
 	s.Parquet = p.choice(m["format"], what+".format", "parquet", "jsonl") != "jsonl"
 	if f := m["every"]; f.Given() {
-		if s.Every, _ = p.Duration(f.Value, what+".every", 100); s.Every > maxEvery {
+		s.Every, _ = p.Duration(f.Value, what+".every", 100)
+		if s.Every > maxEvery {
 			p.Fail(f.Value, "at most 1h", "%s.every is %s", what, strict.FormatDuration(s.Every))
 		}
 	}
@@ -73,7 +75,8 @@ func (p *parser) filesSink(n *yaml.Node, what string) Sink {
 	} else if f.Given() {
 		s.Types = p.fileTypes(f.Value, what+".types", columns)
 	}
-	if s.Store = store; !named {
+	s.Store = store
+	if !named {
 		return nil
 	}
 	return s

@@ -44,7 +44,8 @@ func (p *parser) postgresSink(n *yaml.Node, what string) Sink {
 		p.Fail(dsn.Key, "one of them", "%s has both target and dsn", what)
 	case dsn.Given():
 		const expected = "env:NAME or file:PATH"
-		if s.DSN, ok = p.Text(dsn.Value, what+".dsn", expected); ok && !secretName().MatchString(s.DSN) {
+		s.DSN, ok = p.Text(dsn.Value, what+".dsn", expected)
+		if ok && !secretName().MatchString(s.DSN) {
 			p.Fail(dsn.Value, expected, "%s.dsn is not the name of a secret", what) // and the value is not quoted: it may be the secret
 			ok = false
 		}
@@ -63,7 +64,8 @@ func (p *parser) postgresSink(n *yaml.Node, what string) Sink {
 		p.Fail(table, expected, "%s.table is %q", what, strict.Shorten(name))
 		return nil
 	}
-	if s.Table = parts[len(parts)-1]; len(parts) == 2 {
+	s.Table = parts[len(parts)-1]
+	if len(parts) == 2 {
 		s.Schema = parts[0]
 	}
 	columns := p.flatColumns(n, what)

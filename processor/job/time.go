@@ -83,7 +83,8 @@ func (p *parser) timeForm(m map[string]strict.Pair, what string, t *Time) {
 			p.Fail(layout.Key, "unit or layout", "%s has both unit and layout", what)
 		}
 		l, ok := p.Text(layout.Value, what+".layout", "a layout such as 2006-01-02 15:04:05")
-		if t.Layout = l; ok && !layoutOK(l, t.Reader) {
+		t.Layout = l
+		if ok && !layoutOK(l, t.Reader) {
 			p.Fail(layout.Value, "a layout of Go's reference time with year, month and day, such as 2006-01-02 15:04:05",
 				"%s.layout is %q", what, strict.Shorten(l))
 		}
@@ -109,7 +110,8 @@ func (p *parser) zone(m strict.Pair, layout, unit bool, what string, t *Time) {
 		p.Later(m.Value, fmt.Sprintf("%s: %s", what+".zone", strict.Shorten(z)), "UTC")
 		return
 	}
-	if t.Zone = z; !zone.Known(z) {
+	t.Zone = z
+	if !zone.Known(z) {
 		p.Fail(m.Value, expected, "%s.zone is %q%s", what, strict.Shorten(z), strict.DidYouMean(z, zone.Names()))
 	}
 }

@@ -67,7 +67,8 @@ func (p *parser) lengths(n *yaml.Node, m map[string]strict.Pair) {
 		return
 	}
 	var ok, ok2 bool
-	if w.Size, ok = p.Duration(size, "window."+w.Kind.String(), 1); !sliced {
+	w.Size, ok = p.Duration(size, "window."+w.Kind.String(), 1)
+	if !sliced {
 		return
 	}
 	if !every.Given() {

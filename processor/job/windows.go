@@ -52,7 +52,8 @@ func (b *growing) add(slot crdt.Slot, cell []byte) error {
 // close makes the rows of the windows whose slices have come.
 func (b *growing) close() error {
 	keys := b.keys
-	if b.keys = nil; keys == nil {
+	b.keys = nil
+	if keys == nil {
 		return nil
 	}
 	w := b.job.Window

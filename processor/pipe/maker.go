@@ -82,7 +82,8 @@ func (m *Maker) Look(records []log.Record) *Poll {
 	for i := range records {
 		f := &p.fates[i]
 		var err error
-		if f.outcome, f.kept, err = m.look(&records[i], takes); err != nil {
+		f.outcome, f.kept, err = m.look(&records[i], takes)
+		if err != nil {
 			f.outcome, f.reason = crdt.Invalid, err.Error()
 		}
 		if why, ok := m.Passed[records[i].Offset]; ok {
@@ -155,7 +156,8 @@ func (m *Maker) Make(at crdt.Point, p *Poll, answer *sheet.Answer, send func([]k
 		r, f := &p.records[i], p.fates[i]
 		if f.outcome == crdt.Counted {
 			from, to := answer.Rows(asked)
-			if f.reason = answer.Refused(asked); f.reason != "" {
+			f.reason = answer.Refused(asked)
+			if f.reason != "" {
 				f.outcome, to = crdt.Invalid, from
 			} else if from == to {
 				f.outcome = crdt.Filtered

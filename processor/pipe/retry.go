@@ -67,7 +67,8 @@ func (r *Retrier) Settle(ctx context.Context, now time.Time, p *Poll, a *sheet.A
 			}
 		}
 		pause := min(firstPause<<try, allPauses-r.paused)
-		if r.paused += pause; !r.Sleep(ctx, pause) {
+		r.paused += pause
+		if !r.Sleep(ctx, pause) {
 			return nil, ctx.Err()
 		}
 		again, err := r.Call(ctx, p.asked.Pick(a.Doubtful()))

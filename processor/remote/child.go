@@ -41,7 +41,8 @@ type child struct {
 func launch(cfg *Config) (*child, error) {
 	c := &child{output: &lines{tell: cfg.Output}, ended: make(chan struct{})}
 	var err error
-	if c.folder, err = os.MkdirTemp("", "ws"); err == nil && len(c.folder) > maxSocket-2 {
+	c.folder, err = os.MkdirTemp("", "ws")
+	if err == nil && len(c.folder) > maxSocket-2 {
 		os.Remove(c.folder)
 		c.folder, err = os.MkdirTemp("/tmp", "ws")
 	}
@@ -54,7 +55,8 @@ func launch(cfg *Config) (*child, error) {
 	c.cmd.Stdout, c.cmd.Stderr = c.output, c.output
 	c.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	c.cmd.WaitDelay = time.Second // for descendants that keep its output open
-	if c.input, err = c.cmd.StdinPipe(); err == nil {
+	c.input, err = c.cmd.StdinPipe()
+	if err == nil {
 		err = c.cmd.Start()
 	}
 	if err != nil {

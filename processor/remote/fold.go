@@ -180,7 +180,8 @@ func readFolded(r *processorv1.FoldResponse, gives []sheet.Field, parts []fold.P
 	replies, row := make([]fold.Reply, len(r.Keys)), 0
 	for i, k := range r.Keys {
 		reply := &replies[i]
-		if reply.Refusals, err = refusalsOf(k, &parts[i]); err != nil {
+		reply.Refusals, err = refusalsOf(k, &parts[i])
+		if err != nil {
 			return nil, err
 		}
 		reply.Taken, reply.State = int(k.GetEvents()), k.GetState()

@@ -62,7 +62,8 @@ func (p *Processor) prove(ctx context.Context, function string, recorded bool, t
 		return false, ctx.Err()
 	}
 	lately := slices.DeleteFunc(p.passed[function], func(at time.Time) bool { return time.Since(at) > time.Hour })
-	if p.passed[function] = lately; recorded && len(lately) >= maxPassed && !mutant.On("verdict-for-every-event") {
+	p.passed[function] = lately
+	if recorded && len(lately) >= maxPassed && !mutant.On("verdict-for-every-event") {
 		return false, fmt.Errorf("%d others have ended it within an hour, so it is taken for broken", len(lately))
 	}
 	cfg := p.cfg

@@ -70,7 +70,8 @@ func (all avroTypes) convert(n *avro.SchemaNode, namespace string) (*Type, error
 	t := &Type{Kind: Kind(kind), Size: n.Size, Symbols: n.Symbols, Fallback: n.EnumDefault}
 	t.annotate(n)
 	if t.Kind == Record || t.Kind == Enum || t.Kind == Fixed {
-		if t.Name, t.Aliases = n.Name, n.Aliases; n.Namespace != "" && !strings.Contains(n.Name, ".") {
+		t.Name, t.Aliases = n.Name, n.Aliases
+		if n.Namespace != "" && !strings.Contains(n.Name, ".") {
 			t.Name = n.Namespace + "." + n.Name
 		}
 		all.named[t.Name], namespace = t, t.Name[:max(0, strings.LastIndexByte(t.Name, '.'))]

@@ -115,7 +115,8 @@ func (t *Type) annotateConnect(name string, scale any) {
 // annotateDecimal makes t a decimal. Its scale is a number, or a text that spells one.
 func (t *Type) annotateDecimal(scale any) {
 	n, err := strconv.Atoi(fmt.Sprint(scale))
-	if t.Logical, t.Scale = Decimal, n; err != nil || n < -MaxScale || n > MaxScale {
+	t.Logical, t.Scale = Decimal, n
+	if err != nil || n < -MaxScale || n > MaxScale {
 		t.Logical, t.Scale = BrokenDecimal, 0
 	}
 }

@@ -46,14 +46,16 @@ type Answer struct {
 // counts as refused.
 func NewAnswer(gives []Field, records int, columns []Column, rows []uint32, refusals []Refusal) (*Answer, error) {
 	a := &Answer{rows: &Sheet{Fields: gives, Columns: columns}, refusals: make(map[int]string)}
-	if a.ends = make([]int32, 0, records); rows == nil {
+	a.ends = make([]int32, 0, records)
+	if rows == nil {
 		for i := range records {
 			a.ends = append(a.ends, int32(i+1))
 		}
 		a.rows.Rows = records
 	}
 	for _, n := range rows {
-		if a.rows.Rows += int(n); a.rows.Rows > math.MaxInt32 {
+		a.rows.Rows += int(n)
+		if a.rows.Rows > math.MaxInt32 {
 			return nil, fmt.Errorf("%w: more rows than any batch has", ErrShape)
 		}
 		a.ends = append(a.ends, int32(a.rows.Rows))

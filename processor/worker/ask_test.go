@@ -53,7 +53,8 @@ func (f *twice) Call(ctx context.Context, _ *job.Process, asked *sheet.Sheet) (*
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.calls++; f.down || f.last > 0 && f.calls > f.last || f.fails > 0 && f.calls%f.fails == 0 {
+	f.calls++
+	if f.down || f.last > 0 && f.calls > f.last || f.fails > 0 && f.calls%f.fails == 0 {
 		return nil, errors.New("it has crashed")
 	}
 	gives := sheet.New([]sheet.Field{{Name: "k", Type: sheet.Text}})

@@ -69,7 +69,8 @@ func readInput(ctx context.Context, r Reader, input int, ask *asker, out chan<- 
 		}
 		f := fetched{input: input, batches: batches, ack: make(chan struct{})}
 		if ask != nil {
-			if f.looked, err = ask.look(ctx, batches); ctx.Err() != nil {
+			f.looked, err = ask.look(ctx, batches)
+			if ctx.Err() != nil {
 				return nil
 			} else if err != nil {
 				return err

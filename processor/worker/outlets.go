@@ -84,7 +84,8 @@ func (a *outlets) writeTo(ctx context.Context, o *outlet, id string, list []side
 			return err
 		}
 		o.t = t
-		if o.cursor, err = written(ctx, t, list[0].stream); err != nil {
+		o.cursor, err = written(ctx, t, list[0].stream)
+		if err != nil {
 			return err
 		}
 	}

@@ -98,7 +98,8 @@ func (f *feeder) passLocked(passed map[crdt.Source][]int64) {
 			delete(f.mu.suspects, s)
 		}
 	}
-	if f.mu.passed = passed; changed {
+	f.mu.passed = passed
+	if changed {
 		f.againLocked()
 	}
 }

@@ -455,7 +455,8 @@ func (t *task) note(offsets map[crdt.Source]int64) {
 		case t.askers[int(s.ID.Input)].waits() != "":
 			at.waits, at.unanswered = t.askers[int(s.ID.Input)].waits(), true
 		default:
-			if at.waits = s.waits(t.judged); t.askers[int(s.ID.Input)] != nil && s.taken < s.end.Committed {
+			at.waits = s.waits(t.judged)
+			if t.askers[int(s.ID.Input)] != nil && s.taken < s.end.Committed {
 				at.waits = cmp.Or(t.askers[int(s.ID.Input)].slow(), at.waits)
 			}
 		}

@@ -51,7 +51,8 @@ func (w *Worker) Unflushed(ctx context.Context, shard int, generation crdt.Gener
 
 // reach notes that a poll has reached the end of its log.
 func (t *task) reach(now time.Time) {
-	if t.reached = now; t.only < 0 {
+	t.reached = now
+	if t.only < 0 {
 		t.f.reached.Store(&now)
 	}
 }

@@ -69,14 +69,16 @@ func (s *Scan) open(ctx, opening context.Context, part time.Duration, in *waters
 }
 
 func (s *Scan) begin(ctx context.Context, in *watershedv1.ScanRequest, cc *grpc.ClientConn) (err error) {
-	if s.stream, err = watershedv1.NewStateServiceClient(cc).Scan(ctx, in); err != nil {
+	s.stream, err = watershedv1.NewStateServiceClient(cc).Scan(ctx, in)
+	if err != nil {
 		return err
 	}
 	first, err := s.stream.Recv()
 	if err != nil {
 		return brokeOff(err)
 	}
-	if s.columns = first.GetColumns(); s.columns == nil {
+	s.columns = first.GetColumns()
+	if s.columns == nil {
 		return status.Error(codes.Internal, "the node's answer does not begin with its columns")
 	}
 	return nil

@@ -218,7 +218,8 @@ func (t *Table) once(ctx context.Context, in *watershedv1.WriteRequest, element 
 	if err != nil {
 		return nil, err
 	}
-	if in.TableId = info.id[:]; info.stamped() || info.set() {
+	in.TableId = info.id[:]
+	if info.stamped() || info.set() {
 		ask := &watershedv1.GetValueRequest{Table: t.name, Key: in.GetKey()}
 		if info.set() {
 			ask.Element = element
@@ -232,13 +233,15 @@ func (t *Table) once(ctx context.Context, in *watershedv1.WriteRequest, element 
 		}
 		in.Observed = read.GetObserved()
 		if info.stamped() {
-			if in.Time, err = s.stamp(read.GetTime()); err != nil {
+			in.Time, err = s.stamp(read.GetTime())
+			if err != nil {
 				return nil, err
 			}
 		}
 	}
 	k := sequenceKey{table.ShardOf(info.id, crdt.Text(in.GetKey().GetText()).AppendKey(nil), info.shards), info.owned()}
-	if in.Sequence, err = s.next(ctx, k); err != nil {
+	in.Sequence, err = s.next(ctx, k)
+	if err != nil {
 		return nil, err
 	}
 	defer s.done(k, in.GetSequence())

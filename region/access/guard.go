@@ -66,7 +66,8 @@ func Open(o Options) (g *Guard, err error) {
 			rules = append(rules, secure.Rule{URI: n.Name, Role: n.Role, Region: n.Region})
 		}
 		if a.Tokens != "" {
-			if g.tokens, err = watchTokens(a.Tokens); err != nil {
+			g.tokens, err = watchTokens(a.Tokens)
+			if err != nil {
 				return nil, fmt.Errorf("access.tokens: %w", err)
 			}
 		}

@@ -66,7 +66,8 @@ func newFleet(t *testing.T, size int) *fleet {
 		members = append(members, group.Member{ID: n.ID, Address: n.Raft})
 	}
 	var err error
-	if f.table, err = placement.Found(all[:3], shards, 3); err != nil {
+	f.table, err = placement.Found(all[:3], shards, 3)
+	if err != nil {
 		t.Fatal(err)
 	}
 	layout := LayoutOf(f.table)

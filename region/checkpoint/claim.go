@@ -106,7 +106,8 @@ func claim(ctx context.Context, store objects.Store, s *Scope, own *Lineage, vou
 	want := regionIdentity{Version: FormatVersion, Region: s.Region, Member: s.Member}
 	key := place(s.Region).identity()
 	if have == nil {
-		if want.Lineage, err = own.begin(); err != nil {
+		want.Lineage, err = own.begin()
+		if err != nil {
 			return "", err
 		}
 		_, err = store.Create(ctx, key, encode(want))

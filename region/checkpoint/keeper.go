@@ -327,7 +327,8 @@ func (k *Keeper) upload(ctx context.Context, now bool) (parts []Part, failed []e
 		u := k.note.Shards[i]
 		o := Order{Shard: i, Term: u.Term, Look: now, Lineage: k.lineage}
 		if now {
-			if o.Least, errs[i] = k.o.Nodes.Acknowledged(ctx, i); errs[i] != nil {
+			o.Least, errs[i] = k.o.Nodes.Acknowledged(ctx, i)
+			if errs[i] != nil {
 				return
 			}
 		}

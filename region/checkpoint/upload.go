@@ -176,7 +176,8 @@ func (u *Uploader) upload(ctx context.Context, s *uploading, o Order) (Part, err
 			return partOf(b, s.sum), nil
 		}
 	}
-	if m.Files, err = s.files(dir); err != nil {
+	m.Files, err = s.files(dir)
+	if err != nil {
 		return Part{}, err
 	}
 	began := u.o.Now()
@@ -224,7 +225,8 @@ func (u *Uploader) learn(ctx context.Context, s *uploading, o Order) error {
 		}
 		s.base, s.there = nil, nil
 		if number > 0 {
-			if s.base, s.sum, err = readManifest(ctx, u.o.Store, u.place.manifest(o.Shard, number)); err != nil {
+			s.base, s.sum, err = readManifest(ctx, u.o.Store, u.place.manifest(o.Shard, number))
+			if err != nil {
 				return err
 			}
 		}

@@ -94,7 +94,8 @@ func (t Token) CheckName() error {
 type Time struct{ time.Time }
 
 func (t *Time) parse(text string) (err error) {
-	if t.Time, err = time.Parse(time.DateOnly, text); err != nil {
+	t.Time, err = time.Parse(time.DateOnly, text)
+	if err != nil {
 		t.Time, err = time.Parse(time.RFC3339, text)
 	}
 	return err

@@ -21,7 +21,8 @@ type LogState struct {
 // CopyEnd returns how far this region's copy of another region's log goes. ok is false if there is none. Any node can answer.
 func (c *Coordinator) CopyEnd(ctx context.Context, log crdt.Source) (end int64, ok bool, err error) {
 	topicID, last := "", log
-	if last.Incarnation--; log.Incarnation > 0 {
+	last.Incarnation--
+	if log.Incarnation > 0 {
 		if seal := c.registry().Seal(last); seal != nil {
 			topicID = seal.TopicID
 		}

@@ -91,7 +91,8 @@ func parseCursor(s string) (c cursor, err error) {
 		return c, nil
 	}
 	c.Bounded = true
-	if c.End, err = strconv.ParseInt(f[5], 10, 64); err != nil {
+	c.End, err = strconv.ParseInt(f[5], 10, 64)
+	if err != nil {
 		return c, fmt.Errorf("cursor %q: %w", s, err)
 	}
 	if k, err := hex.DecodeString(f[6]); err != nil || copy(c.Key[:], k) != len(c.Key) || len(k) != len(c.Key) {

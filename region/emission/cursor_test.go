@@ -74,7 +74,8 @@ func TestStand(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := *st.Generation(m.id)
-			if g.Outbox.Last = 4; c.open {
+			g.Outbox.Last = 4
+			if c.open {
 				g.Outbox.Open = &outbox.OpenPlan{}
 			}
 			got, begin, err := stand(st, &g, c.found)

@@ -25,7 +25,8 @@ func (e *Emission) Due() (list []stall.Sight) {
 			if !due {
 				continue
 			}
-			if s.Cause = e.reasons.of(name{whole.ID, outlet}); !st.Emits(whole) {
+			s.Cause = e.reasons.of(name{whole.ID, outlet})
+			if !st.Emits(whole) {
 				s.Cause = "no region is known to own the shard"
 			}
 			if r, runs := e.runners.Load(name{whole.ID, outlet}); runs && !mutant.On("long-batch-stalls") {

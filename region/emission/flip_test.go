@@ -57,7 +57,8 @@ func newPairOf(t *testing.T, seed uint64, file string) *pair {
 	p.world = peertest.New(t, peertest.Options{Lead: p.emit}, "a", "b")
 	p.owner, p.times = p.world.Region("a"), map[string][]int64{}
 	var err error
-	if p.j, err = job.Parse("job", []byte(file)); err != nil {
+	p.j, err = job.Parse("job", []byte(file))
+	if err != nil {
 		t.Fatal(err)
 	}
 	for _, r := range p.world.Regions {

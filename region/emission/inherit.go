@@ -102,7 +102,8 @@ func (h *heir) take(ctx context.Context) error {
 	c := &outbox.Inherit{Step: outbox.InheritDirty, Since: begun}
 	size := 0
 	for _, m := range last.Dirty {
-		if c.Dirty, size = append(c.Dirty, m), size+len(m.Key)+8; size >= inheritBytes {
+		c.Dirty, size = append(c.Dirty, m), size+len(m.Key)+8
+		if size >= inheritBytes {
 			if _, err := h.propose(ctx, c); err != nil {
 				return err
 			}

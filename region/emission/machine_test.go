@@ -83,7 +83,8 @@ func newMachineOf(t *testing.T, file string) *machine {
 			t.Error(err)
 		}
 	})
-	if m.j, err = job.Parse("job", []byte(file)); err != nil {
+	m.j, err = job.Parse("job", []byte(file))
+	if err != nil {
 		t.Fatal(err)
 	}
 	m.must(&shard.AddGeneration{ID: m.id, Name: "counts", File: []byte(file), Meaning: m.j.Meaning(), Pinned: m.j.Builtins()})

@@ -95,7 +95,8 @@ func (m *Metrics) begin(job, sink string) {
 func (m *Metrics) end(job, sink string, jobGone, sinkGone bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.running[job][sink]--; m.running[job][sink] > 0 {
+	m.running[job][sink]--
+	if m.running[job][sink] > 0 {
 		return
 	}
 	if sinkGone {

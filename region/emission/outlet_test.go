@@ -16,7 +16,8 @@ func TestAWindowThatClosesDoesNotWaitForChanges(t *testing.T) {
 	if w, c := r.gathering(g, window, now), r.gathering(g, changes, now); w > 0 || c != gather {
 		t.Errorf("after a batch of changes a window waits %v, and more changes wait %v", w, c)
 	}
-	if r.closed = now; r.gathering(g, window, now) != gather {
+	r.closed = now
+	if r.gathering(g, window, now) != gather {
 		t.Error("the windows of a job that catches up are not gathered")
 	}
 	for _, r := range []*runner{{planned: now, closed: now, cut: true}, {planned: now, closed: now, cursor: cursor{Bounded: true}}} {

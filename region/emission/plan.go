@@ -113,7 +113,8 @@ type cutter struct {
 
 // see takes the next slot, and reports whether more are needed.
 func (c *cutter) see(slot crdt.Slot, _ []byte) bool {
-	if c.slots++; c.slots == 1 {
+	c.slots++
+	if c.slots == 1 {
 		c.first = slot.Time
 	}
 	switch {

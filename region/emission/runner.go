@@ -117,7 +117,8 @@ func (r *runner) run(ctx context.Context) {
 			r.fenced = 0
 			r.hold(nil)
 		}
-		if r.ended = false; g.Outbox.Sent() > r.own.end || r.own.epoch != st.Epoch() {
+		r.ended = false
+		if g.Outbox.Sent() > r.own.end || r.own.epoch != st.Epoch() {
 			r.own = sent{st.Epoch(), g.Outbox.Sent(), g.Points()}
 		}
 		if r.there.over(g) {
@@ -216,7 +217,8 @@ func (r *runner) finish(ctx context.Context, g *shard.Generation) error {
 			r.release()
 			return err
 		}
-		if r.cursor, _, err = stand(st, g, found); err != nil {
+		r.cursor, _, err = stand(st, g, found)
+		if err != nil {
 			return err
 		}
 	}
@@ -281,7 +283,8 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.Generation,
 		}
 		return nil // more may have come meanwhile
 	}
-	if r.planned = time.Now(); closes(g, plan) {
+	r.planned = time.Now()
+	if closes(g, plan) {
 		r.closed = r.planned
 	}
 	to := plan.To
@@ -355,7 +358,8 @@ func (r *runner) begin(ctx context.Context) error {
 		r.retracted = &there{rows: map[rowID]rank{}, most: maxRetracted, after: crdt.MinTime}
 	}
 	if c.Behind && r.there == nil {
-		if c.Behind, err = r.recall(ctx, st, g, last); err != nil {
+		c.Behind, err = r.recall(ctx, st, g, last)
+		if err != nil {
 			return err
 		}
 	}
@@ -366,7 +370,8 @@ func (r *runner) begin(ctx context.Context) error {
 		r.logger.Error(lostBatches, "job", g.Name, "last batch there", c.N, "last one committed", r.stored.N)
 		r.stored = c
 	}
-	if r.cursor = c; r.committed.IsZero() { // nobody says how old it is
+	r.cursor = c
+	if r.committed.IsZero() { // nobody says how old it is
 		r.committed = time.Now().Add(min(time.Hour-r.e.renew, 0))
 	}
 	return nil

@@ -79,7 +79,8 @@ func (r *runner) batch(ctx context.Context) error {
 			r.release()
 			return err
 		}
-		if r.scanning = w.scanning; g.Outbox.Open.To > begin(g, g.Outbox.Open.Partial) {
+		r.scanning = w.scanning
+		if g.Outbox.Open.To > begin(g, g.Outbox.Open.Partial) {
 			r.lastWindow = w.lastWindow
 		}
 		r.reportLost(g, w.lost)
@@ -203,11 +204,13 @@ func (w *writer) send(snap *shard.Snapshot) error {
 	if err != nil {
 		return err
 	}
-	if w.cursor.N, w.cursor.Index, w.cursor.Bounded = o.Last, snap.Index, !all; !all {
+	w.cursor.N, w.cursor.Index, w.cursor.Bounded = o.Last, snap.Index, !all
+	if !all {
 		last := dirty[len(dirty)-1]
 		w.cursor.End, w.cursor.Key = last.End, hashKey(last.Key)
 	}
-	if w.blind = w.exposed && !all; all { // else the batch covers dirty rows of these windows that are not listed here
+	w.blind = w.exposed && !all
+	if all { // else the batch covers dirty rows of these windows that are not listed here
 		from = max(from, w.settled)
 	}
 	switch {
@@ -232,7 +235,8 @@ func (w *writer) windows(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, fu
 		marked := max(o.Full, o.Partial) // above it, rows that `having` no longer passes are not dirty
 		end := from
 		err := snap.Rows(w.g, job.Span{From: from, To: o.Open.To, Hidden: o.Shown > marked || w.there != nil || w.blind}, func(row *job.Row) error {
-			if w.lastWindow++; row.End != end {
+			w.lastWindow++
+			if row.End != end {
 				end, w.lastWindow = row.End, 1
 			}
 			switch {

@@ -50,7 +50,8 @@ func (m *Metrics) begin(job string) {
 func (m *Metrics) end(job string, deleted bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.running[job]--; m.running[job] > 0 {
+	m.running[job]--
+	if m.running[job] > 0 {
 		return
 	}
 	if delete(m.running, job); deleted {

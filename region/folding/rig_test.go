@@ -364,7 +364,8 @@ func (o *outlet) Commit(_ context.Context, cursor string) error {
 	if o.writer != o || o.rig.failsLocked() {
 		return errFault
 	}
-	if o.rows, o.cursors, o.open = append(o.rows, o.open...), []string{cursor}, nil; o.rig.failsLocked() {
+	o.rows, o.cursors, o.open = append(o.rows, o.open...), []string{cursor}, nil
+	if o.rig.failsLocked() {
 		return errFault
 	}
 	return nil

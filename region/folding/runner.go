@@ -67,7 +67,8 @@ func (f *Folding) start(ctx context.Context, g *shard.Generation, epoch election
 	f.c.Metrics.begin(g.Job.Name)
 	ctx, r.cancel = context.WithCancel(ctx)
 	working, quiet := context.WithCancel(ctx)
-	if r.quiet = quiet; epoch == 0 {
+	r.quiet = quiet
+	if epoch == 0 {
 		r.tasks.Go(func() { r.abort(working) })
 		return r
 	}

@@ -111,7 +111,8 @@ func (s *sender) turn(ctx context.Context) (pause time.Duration, err error) {
 		return 0, err
 	}
 	if s.unsure != nil {
-		if s.unsure = s.open(ctx); s.unsure != nil {
+		s.unsure = s.open(ctx)
+		if s.unsure != nil {
 			return 0, s.unsure
 		}
 	}
@@ -132,7 +133,8 @@ func (s *sender) turn(ctx context.Context) (pause time.Duration, err error) {
 		s.looked = confirmed
 		return pollEvery, nil
 	}
-	if s.unsure = s.commit(ctx, rows, cursor); s.unsure != nil {
+	s.unsure = s.commit(ctx, rows, cursor)
+	if s.unsure != nil {
 		s.close()
 		return 0, s.unsure
 	}

@@ -113,7 +113,8 @@ func (s *stepper) step(ctx context.Context) error {
 		s.done = step.To
 	}
 	s.c.Metrics.events.WithLabelValues(s.job.Name).Add(float64(step.Events))
-	if s.level = s.level && step.Limit == nil; s.level || rows >= fewRows {
+	s.level = s.level && step.Limit == nil
+	if s.level || rows >= fewRows {
 		s.span = firstSpan
 	} else {
 		s.span = min(4*s.span, lastSpan)
@@ -134,7 +135,8 @@ func (s *stepper) plan(snap *shard.Snapshot, v *foldlog.View) (*fold.Step, error
 		return nil, nil
 	}
 	s.end, s.span, s.done = min(g.Partial, fold.LastTime+1), max(s.span, firstSpan), v.Done
-	if s.level = v.Open == nil && s.end <= v.Done.End; s.level {
+	s.level = v.Open == nil && s.end <= v.Done.End
+	if s.level {
 		if !s.lags(g) {
 			return nil, nil
 		}

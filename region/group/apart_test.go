@@ -18,7 +18,8 @@ func (c *cluster) comesBack(i int) {
 		c.t.Fatal(err)
 	}
 	c.nodes[i] = &node{host: host, toy: toy}
-	if c.nodes[i].group, err = host.Await(testShard, toy); err != nil {
+	c.nodes[i].group, err = host.Await(testShard, toy)
+	if err != nil {
 		c.t.Fatal(err)
 	}
 }

@@ -38,7 +38,8 @@ func (c *cluster) restartSlow(i int) *slow {
 	}
 	m := &slow{toy: toy}
 	c.nodes[i] = &node{host: host, toy: toy}
-	if c.nodes[i].group, err = host.Start(testShard, m); err != nil {
+	c.nodes[i].group, err = host.Start(testShard, m)
+	if err != nil {
 		c.t.Fatal(err)
 	}
 	return m

@@ -71,7 +71,8 @@ func (b *batcher) join(x *waiter, sender *clock.Burst) {
 func (b *batcher) release() {
 	b.mu.Lock()
 	all := b.waiting
-	if b.waiting = nil; b.late != nil {
+	b.waiting = nil
+	if b.late != nil {
 		b.late.Stop()
 		b.late = nil
 	}

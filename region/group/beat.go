@@ -57,13 +57,15 @@ func (b *beat) hurried() bool {
 func (b *beat) now() (done func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.mu.hurried++; b.mu.hurried == 1 {
+	b.mu.hurried++
+	if b.mu.hurried == 1 {
 		close(b.mu.hurry)
 	}
 	return func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		if b.mu.hurried--; b.mu.hurried == 0 {
+		b.mu.hurried--
+		if b.mu.hurried == 0 {
 			b.mu.hurry = make(chan struct{})
 		}
 	}

@@ -99,7 +99,8 @@ func (c *cluster) startWith(i int, cfg Config) {
 		c.t.Fatal(err)
 	}
 	c.nodes[i] = &node{host: host, toy: toy}
-	if c.nodes[i].group, err = host.Start(testShard, toy); err != nil {
+	c.nodes[i].group, err = host.Start(testShard, toy)
+	if err != nil {
 		c.t.Fatal(err)
 	}
 }

@@ -38,19 +38,22 @@ const memberDir = "group"
 func openMember(fsys vfs.FS) (m *member, err error) {
 	fatal := func(err error) { panic(err) }
 	m = &member{fs: fsys}
-	if m.logs, err = OpenLogStore("log", LogStoreConfig{FS: fsys, Fatal: fatal}); err != nil {
+	m.logs, err = OpenLogStore("log", LogStoreConfig{FS: fsys, Fatal: fatal})
+	if err != nil {
 		return nil, err
 	}
-	if m.log, err = m.logs.Shard(testShard); err != nil {
+	m.log, err = m.logs.Shard(testShard)
+	if err != nil {
 		return nil, err
 	}
 	store, err := keyspace.Open(keyspace.Options{Dir: "store", FS: fsys, Fatal: fatal})
 	if err != nil {
 		return nil, err
 	}
-	if m.machine, err = shard.Open(shard.Options{
+	m.machine, err = shard.Open(shard.Options{
 		Config: shard.Config{Shard: testShard, Shards: 16, Self: "a", Regions: []crdt.RegionID{"a"}}, Store: store, Fatal: fatal,
-	}); err != nil {
+	})
+	if err != nil {
 		return nil, err
 	}
 	snapshots, err := openSnapshotStore(fsys, memberDir)

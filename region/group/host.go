@@ -58,7 +58,8 @@ func open(cfg Config) (host *Host, err error) {
 	})}
 	h.book = newBook(cfg.Members)
 	h.mu.groups = make(map[uint32]*Group)
-	if h.lock, err = lockFolder(cfg.Dir); err != nil {
+	h.lock, err = lockFolder(cfg.Dir)
+	if err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -82,10 +83,12 @@ func open(cfg Config) (host *Host, err error) {
 		}()
 	}
 	logger := cfg.Logger.Named("log-store")
-	if h.logs, err = openLogStore(filepath.Join(cfg.Dir, "log"), cfg.logFS, cfg.LogMemory, logger, h.guard); err != nil {
+	h.logs, err = openLogStore(filepath.Join(cfg.Dir, "log"), cfg.logFS, cfg.LogMemory, logger, h.guard)
+	if err != nil {
 		return nil, err
 	}
-	if h.stable, err = openStableStore(filepath.Join(cfg.Dir, "stable.db"), h.guard); err != nil {
+	h.stable, err = openStableStore(filepath.Join(cfg.Dir, "stable.db"), h.guard)
+	if err != nil {
 		return nil, err
 	}
 	if err = syncDir(vfs.Default, cfg.Dir); err != nil {
@@ -98,10 +101,12 @@ func open(cfg Config) (host *Host, err error) {
 	h.listener = newListener(listener, self, h.book, cfg.Expelled, cfg.Logger.Named("raft"))
 	h.listener.identity = cfg.Identity
 	me, _ := cfg.member(cfg.NodeID)
-	if h.terms, err = newTerms(h.listener, me.Address, h.book, h.termOf); err != nil {
+	h.terms, err = newTerms(h.listener, me.Address, h.book, h.termOf)
+	if err != nil {
 		return nil, errors.Join(err, h.listener.close())
 	}
-	if h.trunks, err = newTrunks(h.listener, me.Address, cfg.TransportTimeout); err != nil {
+	h.trunks, err = newTrunks(h.listener, me.Address, cfg.TransportTimeout)
+	if err != nil {
 		return nil, errors.Join(err, h.terms.close(), h.listener.close())
 	}
 	h.ages = newAges(h.terms, &h.cfg)

@@ -203,12 +203,14 @@ func (l *ShardLog) load() error {
 	}
 	defer iter.Close()
 	if iter.First() {
-		if l.mu.first, err = logIndexOf(iter.Key()); err != nil {
+		l.mu.first, err = logIndexOf(iter.Key())
+		if err != nil {
 			return err
 		}
 	}
 	if iter.Last() {
-		if l.mu.last, err = logIndexOf(iter.Key()); err != nil {
+		l.mu.last, err = logIndexOf(iter.Key())
+		if err != nil {
 			return err
 		}
 		var entry raft.Log

@@ -98,7 +98,8 @@ func sumFiles(fsys vfs.FS, dir string, earlier []snapshotFile) ([]snapshotFile, 
 			f.Sum = was.Sum
 			continue
 		}
-		if f.Sum, err = sumFile(fsys, filepath.Join(dir, filepath.FromSlash(f.Name))); err != nil {
+		f.Sum, err = sumFile(fsys, filepath.Join(dir, filepath.FromSlash(f.Name)))
+		if err != nil {
 			return nil, err
 		}
 	}

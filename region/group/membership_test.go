@@ -41,7 +41,8 @@ func (c *cluster) join(i int, cfg Config) {
 		c.t.Fatal(err)
 	}
 	c.nodes[i] = &node{host: host, toy: toy}
-	if c.nodes[i].group, err = host.Join(testShard, toy); err != nil {
+	c.nodes[i].group, err = host.Join(testShard, toy)
+	if err != nil {
 		c.t.Fatal(err)
 	}
 }

@@ -85,7 +85,8 @@ func (n *notices) fire(to *notice) {
 	args.LeaderCommitIndex = min(commit, args.PrevLogEntry)
 	news := args.LeaderCommitIndex > to.told
 	to.told = max(to.told, args.LeaderCommitIndex)
-	if to.tries++; to.told < args.PrevLogEntry && to.tries < noticeTries {
+	to.tries++
+	if to.told < args.PrevLogEntry && to.tries < noticeTries {
 		to.timer.Reset(noticeAfter << to.tries)
 	}
 	id, target := to.id, to.target

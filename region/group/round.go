@@ -57,7 +57,8 @@ func (l *ShardLog) writeInRound(fill func(*pebble.Batch) error) error {
 		r = &round{batch: l.store.db.NewBatch(), due: make(chan struct{}, 1), done: make(chan struct{})}
 		rs.open = r
 	}
-	if r.logs = append(r.logs, l); r.err == nil {
+	r.logs = append(r.logs, l)
+	if r.err == nil {
 		r.err = fill(r.batch)
 	}
 	rs.mu.Unlock()
@@ -84,7 +85,8 @@ func (s *LogStore) finish(r *round) {
 		r.err = s.guard.fail(r.err)
 		return
 	}
-	if r.err = s.commit("store log entries", r.batch); r.err != nil || len(r.logs) < 2 {
+	r.err = s.commit("store log entries", r.batch)
+	if r.err != nil || len(r.logs) < 2 {
 		return
 	}
 	sends := new(clock.Burst) // leaders send their entries next

@@ -37,10 +37,12 @@ func startShard(t *testing.T, cfg Config) *shardNode {
 		t.Fatal(err)
 	}
 	n := &shardNode{machine: machine}
-	if n.host, err = Open(cfg); err != nil {
+	n.host, err = Open(cfg)
+	if err != nil {
 		t.Fatal(err)
 	}
-	if n.group, err = n.host.Start(testShard, machine); err != nil {
+	n.group, err = n.host.Start(testShard, machine)
+	if err != nil {
 		t.Fatal(err)
 	}
 	return n

@@ -157,7 +157,8 @@ func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 func (s *snapshotStore) release(id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.open[id]--; s.mu.open[id] == 0 {
+	s.mu.open[id]--
+	if s.mu.open[id] == 0 {
 		delete(s.mu.open, id)
 	}
 }

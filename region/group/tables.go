@@ -147,7 +147,8 @@ func (t *transport) install(id raft.ServerID, target raft.ServerAddress, args *r
 func (s *snapshotReader) manifest() ([]byte, error) {
 	if s.sums == nil { // an older build has made it
 		var err error
-		if s.sums, err = sumFiles(s.fs, s.dir, nil); err != nil {
+		s.sums, err = sumFiles(s.fs, s.dir, nil)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -41,7 +41,8 @@ func (x *trunked) transport(l *listener, shard uint32) *transport {
 		x.t.Fatal(err)
 	}
 	tr := newTransport(s, &Config{TransportTimeout: patience}, newGuard(patience, patience, nil), newTables(0), hclog.NewNullLogger())
-	if tr.inbox = make(chan raft.RPC); l == x.a {
+	tr.inbox = make(chan raft.RPC)
+	if l == x.a {
 		tr.trunks = x.trunks[0]
 	}
 	go tr.pass(&Backlog{most: 1 << 30}, func() uint64 { return 0 }, func(raft.RPC) bool { return false })

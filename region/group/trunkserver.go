@@ -67,7 +67,8 @@ func hand(calls []trunkCall, l *listener) []handedCall {
 	for i, c := range calls {
 		handed[i] = handedCall{id: c.id, response: make(chan raft.RPCResponse, 1)}
 		if to := l.streamOf(c.shard); to != nil && to.log != nil {
-			if handed[i].to = to; len(c.args.Entries) > 0 {
+			handed[i].to = to
+			if len(c.args.Entries) > 0 {
 				logs = append(logs, to.log)
 			}
 		}

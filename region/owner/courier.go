@@ -109,7 +109,8 @@ func (l *courier) take() *peerv1.OwnRequest {
 	}
 	out.Messages = append(out.Messages, l.mu.messages[:n]...)
 	l.mu.messages = l.mu.messages[n:]
-	if l.mu.bytes -= size; len(l.mu.messages) == 0 {
+	l.mu.bytes -= size
+	if len(l.mu.messages) == 0 {
 		l.mu.messages = nil
 	}
 	return out

@@ -73,7 +73,8 @@ func (l *leading) over(now time.Time) (op ownedtable.Op, more bool, err error) {
 		if !snap.Told().Dropped(table.ID(id)) {
 			continue
 		}
-		if op.Dropped, err = r.TableRows(id); err != nil || len(op.Dropped) > 0 {
+		op.Dropped, err = r.TableRows(id)
+		if err != nil || len(op.Dropped) > 0 {
 			return op, true, err
 		}
 	}

@@ -82,7 +82,8 @@ func (s *Shard) account(ctx context.Context, from crdt.RegionID, address string,
 		watch.heard()
 		if h := m.GetHead(); h != nil {
 			a.Full, a.Partial, a.Shown = h.Full, h.Partial, h.Shown
-			if a.Points, err = crdt.DecodeFrontier(h.Points); err != nil {
+			a.Points, err = crdt.DecodeFrontier(h.Points)
+			if err != nil {
 				return nil, fmt.Errorf("%w: %w", ErrProtocol, err)
 			}
 		}

@@ -115,10 +115,12 @@ func (f *feed) step(now time.Time) (more bool, err error) {
 			}
 		}
 		var cost int64
-		if m.Entries, cost, err = f.out.batch(f.credit); err != nil {
+		m.Entries, cost, err = f.out.batch(f.credit)
+		if err != nil {
 			return false, err
 		}
-		if f.credit -= cost; f.credit <= 0 {
+		f.credit -= cost
+		if f.credit <= 0 {
 			f.out.unload()
 		}
 		more = (more || len(f.out.ready) > 0) && f.credit > 0

@@ -30,7 +30,8 @@ func (j *joining) check(have crdt.Frontier) (err error) {
 	if j.head == nil {
 		return fmt.Errorf("%w: a state without a head", ErrProtocol)
 	}
-	if j.to, err = crdt.DecodeFrontier(j.head.Frontier); err != nil {
+	j.to, err = crdt.DecodeFrontier(j.head.Frontier)
+	if err != nil {
 		return fmt.Errorf("%w: %w", ErrProtocol, err)
 	}
 	if n := len(j.head.Unconfirmed); n > 0 {

@@ -309,7 +309,8 @@ func (p *puller) view(st *shard.State) View {
 	slices.SortFunc(v.Stopped, crdt.CompareSources)
 	v.Entries, v.Bytes, v.Joined, v.Gaps = p.entries.Load(), p.bytes.Load(), p.joined.Load(), p.gaps.Load()
 	v.Refusals, v.Early = p.refusals.Load(), p.early.Load()
-	if v.Behind = -1; !v.Level.IsZero() || len(v.Told) > 0 { // level with it, there may be no job to tell of
+	v.Behind = -1
+	if !v.Level.IsZero() || len(v.Told) > 0 { // level with it, there may be no job to tell of
 		v.Behind = recordsBehind(st, v.Told)
 	}
 	return v

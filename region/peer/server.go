@@ -174,7 +174,8 @@ func (in *intake) add(m *peerv1.PullRequest, err error) error {
 	default:
 		err = in.queue.Take(size)
 	}
-	if in.err = err; err == nil {
+	in.err = err
+	if err == nil {
 		in.list, in.size = append(in.list, m), in.size+size
 	}
 	return err

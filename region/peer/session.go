@@ -84,7 +84,8 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 	})
 	defer watch.stop()
 	s.watch = watch
-	if s.stream, err = peerv1.NewPeerServiceClient(s.conn).Pull(ctx); err != nil {
+	s.stream, err = peerv1.NewPeerServiceClient(s.conn).Pull(ctx)
+	if err != nil {
 		return false, fmt.Errorf("pull: %w", err)
 	}
 	first := &peerv1.PullRequest{Hello: s.shard.o.Hello(s.replica.Config().Shard), Cursor: s.cursor, Credit: Window, TakesParts: true}
@@ -235,7 +236,8 @@ func (s *session) dequeue() ([]item, error) {
 	s.queue.Lock()
 	defer s.queue.Unlock()
 	items := s.queue.items
-	if s.queue.items = nil; len(items) > 0 {
+	s.queue.items = nil
+	if len(items) > 0 {
 		return items, nil
 	}
 	return nil, s.queue.err

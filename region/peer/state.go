@@ -56,7 +56,8 @@ func (s *Server) state(sh *Shard, asker crdt.RegionID, id crdt.GenerationID, reg
 	waiting, cancel := context.WithTimeout(stream.Context(), min(sh.o.Timing.Again, proveWithin))
 	defer cancel()
 	for i, d := range sh.proofs.doubts(waiting, snap.State, asker, id, open) {
-		if head.Unconfirmed = append(head.Unconfirmed, crdt.AppendSource(nil, d.source)); i == 0 {
+		head.Unconfirmed = append(head.Unconfirmed, crdt.AppendSource(nil, d.source))
+		if i == 0 {
 			head.Why, head.Proving = strings.ToValidUTF8(d.why.Error(), "?"), errors.Is(d.why, errProving)
 		}
 	}

@@ -113,7 +113,8 @@ func decodeSummary(m *peerv1.Standing) (*Summary, error) {
 	}
 	s.Generation = crdt.GenerationID(m.Generation)
 	var err error
-	if s.Frontier, err = crdt.DecodeFrontier(m.Frontier); err != nil {
+	s.Frontier, err = crdt.DecodeFrontier(m.Frontier)
+	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrProtocol, err)
 	}
 	for _, name := range m.Declared {
@@ -194,7 +195,8 @@ func (b *book) take(list []*peerv1.Standing, index uint64) error {
 			s.Frontier = maps.Clone(old.Frontier)
 			maps.Copy(s.Frontier, moved)
 		}
-		if b.told[s.Generation] = s; len(b.told) > maxGenerations || len(s.Frontier) > maxSources {
+		b.told[s.Generation] = s
+		if len(b.told) > maxGenerations || len(s.Frontier) > maxSources {
 			return fmt.Errorf("%w: %d generations, %d sources in one", ErrProtocol, len(b.told), len(s.Frontier))
 		}
 	}
@@ -268,7 +270,8 @@ func (t *teller) takeFloors() (err error) {
 	defer func() { err = errors.Join(err, snap.Close()) }()
 	t.floors = map[crdt.GenerationID]int64{}
 	for _, g := range snap.Generations() {
-		if t.floors[g.ID], err = snap.Floor(g); err != nil {
+		t.floors[g.ID], err = snap.Floor(g)
+		if err != nil {
 			return fmt.Errorf("floor of %s: %w", g.Name, err)
 		}
 	}

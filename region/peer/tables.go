@@ -204,7 +204,8 @@ func (p *puller) joinTables(ctx context.Context, conn *link) (err error) {
 		return fmt.Errorf("%w: a state of tables without a head", ErrProtocol)
 	}
 	adopt := &tables.Adopt{Floor: first.Head.Floor}
-	if adopt.Tips, err = table.DecodeTips(first.Head.Marks); err != nil {
+	adopt.Tips, err = table.DecodeTips(first.Head.Marks)
+	if err != nil {
 		return fmt.Errorf("%w: %w", ErrProtocol, err)
 	}
 	c, err := staging.Begin(ctx, p.replica.Propose, &tables.Stage{})

@@ -227,7 +227,8 @@ func (s *session) look(ctx context.Context) error {
 			}
 		}
 	}
-	if s.even = level; level && !mutant.On("level-when-quiet") {
+	s.even = level
+	if level && !mutant.On("level-when-quiet") {
 		s.mu.Lock()
 		s.in.level = heard // also where more comes all the time
 		s.mu.Unlock()

@@ -83,7 +83,8 @@ func (w *world) set(table *Table) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	if w.table, err = Decode(b); err != nil {
+	w.table, err = Decode(b)
+	if err != nil {
 		w.t.Fatal(err)
 	}
 }
@@ -226,7 +227,8 @@ func (w *world) checkSpread() {
 		}
 	}
 	// No single move that zones allow would help.
-	if l.perZone = most; l.level() {
+	l.perZone = most
+	if l.level() {
 		w.t.Fatalf("not balanced: %v", l.load)
 	}
 }

@@ -104,7 +104,8 @@ func (d *Detector) pace(now time.Time, own []Candidacy) {
 	for _, p := range d.peers {
 		rests = rests && now.Sub(p.heard) < 3*d.timing.Interval
 	}
-	if d.own, d.pause = append(d.own[:0], own...), d.timing.Interval; rests {
+	d.own, d.pause = append(d.own[:0], own...), d.timing.Interval
+	if rests {
 		d.pause *= 2
 	}
 }

@@ -78,7 +78,8 @@ func Open(o Options) (*Prober, error) {
 		o.Timing = DefaultTiming()
 	}
 	p := &Prober{o: o, conn: o.Conn, identity: Identity(o.Deployment, o.Region), boot: rand.Uint64()}
-	if p.names.resolve = o.Resolve; o.Resolve == nil {
+	p.names.resolve = o.Resolve
+	if o.Resolve == nil {
 		p.names.resolve = resolve
 	}
 	p.names.peers, p.keys.of = map[string]*address{}, map[string]*peerKey{}

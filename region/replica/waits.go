@@ -43,7 +43,8 @@ func (r *Replica) WarnOfFold(id crdt.GenerationID, what string) {
 	if r.waits.warnings == nil {
 		r.waits.warnings = map[crdt.GenerationID]string{}
 	}
-	if r.waits.warnings[id] = what; what == "" {
+	r.waits.warnings[id] = what
+	if what == "" {
 		delete(r.waits.warnings, id)
 	}
 }

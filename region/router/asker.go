@@ -105,7 +105,8 @@ func (a *asker) run() {
 	for q := a.take(); q != nil; q = a.take() {
 		var err error
 		old := a.stream != nil // its failure may only mean that the node has restarted since
-		if q.answer, err = a.send(q); err != nil {
+		q.answer, err = a.send(q)
+		if err != nil {
 			a.end()
 			a.stream = nil
 		}
@@ -123,7 +124,8 @@ func (a *asker) take() *request {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	q := a.mu.next
-	if a.mu.next, a.mu.sent = nil, (time.Time{}); q != nil {
+	a.mu.next, a.mu.sent = nil, (time.Time{})
+	if q != nil {
 		a.mu.sent = time.Now()
 	}
 	return q
@@ -133,7 +135,8 @@ func (a *asker) send(q *request) (_ *regionv1.UnflushedResponse, err error) {
 	if a.stream == nil {
 		var ctx context.Context
 		ctx, a.end = context.WithCancel(context.Background())
-		if a.stream, err = regionv1.NewShardServiceClient(a.conn).Unflushed(ctx); err != nil {
+		a.stream, err = regionv1.NewShardServiceClient(a.conn).Unflushed(ctx)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -49,7 +49,8 @@ func DecodeResult(m *regionv1.Result) (shard.Result, error) {
 		r.Points = append(r.Points, crdt.SourcePoint{Source: s, Point: p})
 	}
 	var err error
-	if r.Sources, err = toSources(m.GetSources()); err != nil {
+	r.Sources, err = toSources(m.GetSources())
+	if err != nil {
 		return shard.Result{}, fmt.Errorf("decode result: %w", err)
 	}
 	return r, nil

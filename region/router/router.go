@@ -190,10 +190,12 @@ func toProgress(answer *regionv1.PointsResponse) (at Progress, err error) {
 	if answer.HorizonMs != nil {
 		at.Horizon = answer.GetHorizonMs()
 	}
-	if at.Points, err = crdt.DecodeFrontier(answer.GetFrontier()); err != nil {
+	at.Points, err = crdt.DecodeFrontier(answer.GetFrontier())
+	if err != nil {
 		return at, err
 	}
-	if at.Ahead, err = toSources(answer.GetAhead()); err != nil {
+	at.Ahead, err = toSources(answer.GetAhead())
+	if err != nil {
 		return at, err
 	}
 	at.Idle, err = toSources(answer.GetIdle())

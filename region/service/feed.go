@@ -319,7 +319,8 @@ func (f *feed) news() (t *changes, err error) {
 		return nil, nil
 	}
 	t = &changes{g: g, state: toShardState(f.replica, f.region, snap.State, g, false), bare: toShardState(f.replica, f.region, snap.State, g, true)}
-	if t.rows, err = f.changed(snap, g, dirty, closed); err != nil || len(t.rows) == 0 {
+	t.rows, err = f.changed(snap, g, dirty, closed)
+	if err != nil || len(t.rows) == 0 {
 		return nil, err
 	}
 	return t, nil

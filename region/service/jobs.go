@@ -285,11 +285,13 @@ func (s *Server) describe(e registry.Entry, states []*shard.State, stands map[ke
 		work := s.o.Coordinator.Status(coordinator.Task{Generation: e.Generation, Source: at.Source})
 		src.Worker, src.LogEnd, src.Waits, src.Stopped, src.Copied = work.Worker, work.LogEnd, work.Waits, work.Stopped, work.Copied
 		src.Troubled = !work.Reads && work.Waits != ""
-		if src.Expired = expired[at.Source]; states[0].Format < shard.ExpiryFormat {
+		src.Expired = expired[at.Source]
+		if states[0].Format < shard.ExpiryFormat {
 			src.Expired = work.Expired
 		}
-		src.Idle = src.Idle || out.Pipe && work.Idle                   // the shards keep no idle flags of a pipe
-		if src.Read = src.Point.GetOffset(); src.Read >= work.Offset { // transaction markers may follow the last record read
+		src.Idle = src.Idle || out.Pipe && work.Idle // the shards keep no idle flags of a pipe
+		src.Read = src.Point.GetOffset()
+		if src.Read >= work.Offset { // transaction markers may follow the last record read
 			src.Read = max(src.Read, work.Read)
 		}
 		for _, x := range stopped {
@@ -297,7 +299,8 @@ func (s *Server) describe(e registry.Entry, states []*shard.State, stands map[ke
 				src.Worker, src.Waits, src.Stopped = "", "", x.Reason
 			}
 		}
-		if src.Sealed = states[0].Registry().Seal(registry.LogOf(at.Source)) != nil; src.Sealed {
+		src.Sealed = states[0].Registry().Seal(registry.LogOf(at.Source)) != nil
+		if src.Sealed {
 			src.Worker, src.Waits, src.Stopped, src.Idle = "", "", "", false
 		}
 		out.Sources = append(out.Sources, src)

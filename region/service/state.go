@@ -55,7 +55,8 @@ func (s *Server) query(ctx context.Context, scan *watershedv1.ScanRequest) (*que
 		return q, nil
 	}
 	names := toColumns(g.Job).GetValues()
-	if q.by = slices.Index(names, scan.GetBy()); q.by < 0 {
+	q.by = slices.Index(names, scan.GetBy())
+	if q.by < 0 {
 		return nil, status.Errorf(codes.InvalidArgument, "%q is not a value of job %s, which has %q", scan.GetBy(), g.Job.Name, names)
 	}
 	if scan.GetTop() > MaxTop {

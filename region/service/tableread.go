@@ -152,7 +152,8 @@ func (s *Server) readKey(r *replica.Replica, snap *shard.Snapshot, id table.ID, 
 	answer := &watershedv1.GetValueResponse{
 		Region: s.o.Region, AppliedIndex: snap.Index, StalenessMs: r.Staleness().Milliseconds(),
 	}
-	if answer.Value, err = toTableValue(in.GetKey(), v); err != nil {
+	answer.Value, err = toTableValue(in.GetKey(), v)
+	if err != nil {
 		return nil, err
 	}
 	switch v := v.(type) {
@@ -224,7 +225,8 @@ func (s *Server) fill(ctx context.Context, d table.Def, c *tableCursor) (more bo
 		if c.page != nil {
 			c.in.From = c.page.GetNext()
 		}
-		if c.page, err = s.readTable(ctx, d, c.in); err != nil {
+		c.page, err = s.readTable(ctx, d, c.in)
+		if err != nil {
 			return false, s.o.Router.Status(err)
 		}
 		if len(c.page.GetKeys()) != len(c.page.GetValues()) {

@@ -119,7 +119,8 @@ func (s *Server) refusedWrite(name string, result shard.Result) error {
 
 // toOp converts a client's operation.
 func toOp(in *watershedv1.WriteRequest, of crdttable.Type) (op crdttable.Op, err error) {
-	if op.ID, err = toID(in.GetSession(), in.GetSequence()); err != nil {
+	op.ID, err = toID(in.GetSession(), in.GetSequence())
+	if err != nil {
 		return op, err
 	}
 	register := of == crdttable.TypeRegister

@@ -159,7 +159,8 @@ func (w *watch) run(ctx context.Context, begun chan<- struct{}) error {
 func (w *watch) told(t *changes) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.mu.rows += len(t.rows); w.mu.rows > maxQueued {
+	w.mu.rows += len(t.rows)
+	if w.mu.rows > maxQueued {
 		w.mu.all = true
 	}
 	if w.mu.all {

@@ -24,7 +24,8 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	if err != nil {
 		return nil, err
 	}
-	if st.Format, err = readFormat(format, known); err != nil {
+	st.Format, err = readFormat(format, known)
+	if err != nil {
 		return nil, err
 	}
 	id, known, err := v.Get(identityKey())
@@ -42,7 +43,8 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	if err != nil {
 		return nil, err
 	}
-	if st.own, err = readOwnership(cfg, own, known, st.Index); err != nil {
+	st.own, err = readOwnership(cfg, own, known, st.Index)
+	if err != nil {
 		return nil, err
 	}
 	st.restored = st.own.Incarnation != cfg.founding().Incarnation

@@ -188,7 +188,8 @@ func (s *Snapshot) Near(g *Generation, source crdt.Source, offset int64) (near N
 	for _, x := range st.stretches(s.cfg.Ring()) {
 		end := min(x.To, st.Kept)
 		above := x.From + uint64(sort.Search(int(end-x.From), func(i int) bool { return at(x.From+uint64(i)).Offset > offset }))
-		if near.Number = above; above < end {
+		near.Number = above
+		if above < end {
 			near.After = at(above)
 		}
 		if above > x.From {

@@ -162,7 +162,8 @@ func (st *SourceState) read(r *registry.Reader) {
 		p := r.Point()
 		st.First = &p
 	}
-	if st.Idle, st.Kept = r.Bool(), r.Uvarint(); r.Err == nil && len(r.B) > 0 {
+	st.Idle, st.Kept = r.Bool(), r.Uvarint()
+	if r.Err == nil && len(r.B) > 0 {
 		st.Expired = r.Uvarint()
 	}
 	if r.Err == nil && len(r.B) > 0 {

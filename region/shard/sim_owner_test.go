@@ -205,7 +205,8 @@ func (w *ownerWorld) flip() {
 // heal ends a cut behind which the other region has owned the shard: the former owner hears of it, or owns the shard again first.
 func (w *ownerWorld) heal() {
 	from, to, claimed := w.regions[w.owner], w.regions[1-w.owner], *w.claimed
-	if w.claimed = nil; w.rng.IntN(2) == 0 {
+	w.claimed = nil
+	if w.rng.IntN(2) == 0 {
 		from.own(claimed)
 		w.owner = 1 - w.owner
 		return
@@ -272,7 +273,8 @@ func (r *ownerRegion) gather() *sentBatch {
 	defer s.Close()
 	g := s.Generation(r.w.id).For(r.w.outlet)
 	o, b := g.Outbox, &sentBatch{index: s.Index, rows: map[simRow]sentVersion{}}
-	if b.marks, err = s.DirtyRows(g, outbox.MaxDirty); err != nil {
+	b.marks, err = s.DirtyRows(g, outbox.MaxDirty)
+	if err != nil {
 		r.w.t.Fatal(err)
 	}
 	err = s.Rows(g, job.Span{From: crdt.MinTime, To: o.Open.To, Hidden: true}, func(row *job.Row) error {
@@ -365,7 +367,8 @@ func (w *ownerWorld) finish() {
 			if v.epoch > last.epoch || v.epoch == last.epoch && v.revision > last.revision {
 				last = v
 			}
-			if v.epoch = 0; seen[v] && !w.takeovers {
+			v.epoch = 0
+			if seen[v] && !w.takeovers {
 				w.t.Errorf("%v is there twice: %+v", id, w.sent[id])
 			}
 			seen[v] = true

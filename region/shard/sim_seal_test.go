@@ -76,7 +76,8 @@ func (s *simSeals) isolate(x int) {
 		s.ask(b, w.rng.IntN(len(w.names)))
 	}
 	s.enter(b)
-	if w.cuts = map[[2]int]bool{}; w.chance(0.5) {
+	w.cuts = map[[2]int]bool{}
+	if w.chance(0.5) {
 		for _, sh := range w.shards[x] {
 			s.tell(sh)
 			sh.base = uint64(len(sh.raft))

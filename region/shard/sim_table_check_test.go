@@ -307,7 +307,8 @@ func (r *tableRegion) crash() {
 	if now := image(w.t, r.m); now != was {
 		w.t.Fatalf("%s: a replay differs from the first run:\n%s\n%s", r.name, now, was)
 	}
-	if r.drawn = 0; r.tables().Actor.Drawn() {
+	r.drawn = 0
+	if r.tables().Actor.Drawn() {
 		r.begin() // another leader
 	}
 }

@@ -152,7 +152,8 @@ func (w *world) judge(src crdt.Source, at crdt.Point, r simRec) (crdt.Point, sim
 		j.outcome = crdt.Invalid
 	default:
 		var ok bool
-		if j.time, j.class, ok = w.job.Window.Place(r.et, at.Watermark, w.job.Lateness); !ok {
+		j.time, j.class, ok = w.job.Window.Place(r.et, at.Watermark, w.job.Lateness)
+		if !ok {
 			j.outcome, j.time, j.class = crdt.Late, 0, 0
 		}
 	}

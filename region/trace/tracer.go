@@ -204,7 +204,8 @@ func (t *Tracer) sent(w *waiting, b Batch) {
 		if slices.Contains(w.sinks, sink) {
 			continue
 		}
-		if w.sinks = append(w.sinks, sink); b.Rows > 0 {
+		w.sinks = append(w.sinks, sink)
+		if b.Rows > 0 {
 			span := newSpan(w.trace, "send", parent+" send "+sink, parent, b.Began,
 				number("watershed.shard", int64(b.Shard)), text("watershed.sink", sink), number("watershed.rows", int64(b.Rows)))
 			span.Kind = tracepb.Span_SPAN_KIND_PRODUCER

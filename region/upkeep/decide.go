@@ -300,7 +300,8 @@ func (d *Decider) abandoned(s *Seen) (list []shard.Command) {
 			if !seen {
 				since = s.Now
 			}
-			if d.staged[key] = since; s.Now.Sub(since) >= stageAfter {
+			d.staged[key] = since
+			if s.Now.Sub(since) >= stageAfter {
 				list = append(list, &shard.StageAbandon{Generation: g.ID, Origin: region, Copy: n})
 			}
 		}

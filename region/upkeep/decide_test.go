@@ -94,7 +94,8 @@ func (b *bench) tell(i int, n int64, idle bool) {
 	s := peertest.Source(string(b.peers[i].Region), 0)
 	told := *b.peers[i].Told[b.job.ID]
 	told.Frontier = crdt.Frontier{s: peertest.Point(s, "x", n)}
-	if told.Idle = nil; idle {
+	told.Idle = nil
+	if idle {
 		told.Idle = []crdt.Source{s}
 	}
 	b.peers[i].Told = map[crdt.GenerationID]*peer.Summary{b.job.ID: &told}

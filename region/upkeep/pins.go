@@ -87,7 +87,8 @@ func (p *pinner) move(snap *shard.Snapshot, g *shard.Generation, sources []shard
 				}
 				found = lookup{point.Offset, near.Number}
 			}
-			if p.looked[key] = found; !pinned || found.number >= pin.At+ring/slack {
+			p.looked[key] = found
+			if !pinned || found.number >= pin.At+ring/slack {
 				c.Sources = append(c.Sources, shard.MarkNumber{Source: st.Source, Number: found.number})
 			}
 		case !pinned && st.Kept >= ring/2: // it may stand at any mark that is still here

@@ -128,10 +128,12 @@ func once(ctx context.Context, o Options, d *Decider, logger hclog.Logger) error
 	}
 	s.Members = s.State.Members(o.Replica.Config())
 	var err error
-	if s.Merge, err = nextMerge(o.Replica); err != nil {
+	s.Merge, err = nextMerge(o.Replica)
+	if err != nil {
 		return err
 	}
-	if s.Floors, err = o.Peers.Floors(); err != nil {
+	s.Floors, err = o.Peers.Floors()
+	if err != nil {
 		return err
 	}
 	s.Now = o.Now()

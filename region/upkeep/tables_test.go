@@ -16,7 +16,8 @@ func (b *bench) tablesOf() (list []shard.Command) {
 	b.t.Helper()
 	s := &Seen{Now: b.now, State: b.machine.State(), Peers: b.peers, Joining: b.joining, Actor: 1}
 	var err error
-	if s.Merge, err = nextMerge(b); err != nil {
+	s.Merge, err = nextMerge(b)
+	if err != nil {
 		b.t.Fatal(err)
 	}
 	list = b.d.tables(s)

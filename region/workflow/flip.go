@@ -223,12 +223,14 @@ func (w *Runner) certify(ctx context.Context, here Owner, shard uint32, to strin
 	defer cancel()
 	out := &watershedv1.FlipCertificate{}
 	var err error
-	if out.Given, err = stateAt(here, first); err != nil {
+	out.Given, err = stateAt(here, first)
+	if err != nil {
 		out.Note = fmt.Sprintf("region %s did not report what it held: %v", w.Region, err)
 		return out
 	}
 	for {
-		if out.Taken, err = w.stateElsewhere(ctx, shard, to, first); err == nil {
+		out.Taken, err = w.stateElsewhere(ctx, shard, to, first)
+		if err == nil {
 			out.Equal = bytes.Equal(out.Given.GetDigest(), out.Taken.GetDigest())
 			return out
 		}

@@ -203,7 +203,8 @@ func (w *Runner) seal(ctx context.Context, log crdt.Source, in *watershedv1.Seal
 		return nil, err
 	}
 	if now != nil {
-		if seal.First, err = begins(seal, now, in.From); err != nil {
+		seal.First, err = begins(seal, now, in.From)
+		if err != nil {
 			return nil, err
 		}
 		seal.TopicID = now.GetTopicId()
@@ -353,7 +354,8 @@ func (w *Runner) sealed(ctx context.Context, seal *registry.Seal, from *int64) (
 			return nil, err
 		}
 		next := *seal
-		if next.First, err = begins(seal, now, from); err != nil {
+		next.First, err = begins(seal, now, from)
+		if err != nil {
 			return nil, err
 		}
 		next.TopicID = now.GetTopicId()

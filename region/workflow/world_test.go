@@ -166,7 +166,8 @@ func (l *ownedLog) Turns() ([]ownedtable.Turn, error) {
 
 // Leave does what it should at every second try.
 func (l *ownedLog) Leave(context.Context, crdt.RegionID) error {
-	if l.busy = !l.busy; l.busy || l.err != nil {
+	l.busy = !l.busy
+	if l.busy || l.err != nil {
 		return cmp.Or(l.err, election.ErrBusy)
 	}
 	l.left++

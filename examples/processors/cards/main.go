@@ -25,7 +25,8 @@ func watch(c *card, event processor.Event[payment], out *processor.Out[alert]) e
 		out.Forget()
 		return nil
 	}
-	if c.Spent += p.Amount; c.Home == "" {
+	c.Spent += p.Amount
+	if c.Home == "" {
 		c.Home = p.Country
 	}
 	if p.Country != c.Home {

@@ -72,7 +72,8 @@ func (c *conn) Read(p []byte) (int, error) {
 	}
 	if len(c.ready) > 0 {
 		n := copy(p, c.ready)
-		if c.ready = c.ready[n:]; len(c.ready) == 0 {
+		c.ready = c.ready[n:]
+		if len(c.ready) == 0 {
 			c.ready = nil
 		}
 		return n, nil

@@ -239,11 +239,13 @@ func (d *dying) do(write func() error) error {
 	if d.before != nil {
 		d.before()
 	}
-	if d.left--; d.left < 0 {
+	d.left--
+	if d.left < 0 {
 		return errDead
 	}
 	err := write()
-	if d.left--; d.left < 0 {
+	d.left--
+	if d.left < 0 {
 		return errDead
 	}
 	return err

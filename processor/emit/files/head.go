@@ -76,7 +76,8 @@ func (o *outlet) load(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%s %w", o.headKey(), err)
 	}
-	if o.head, o.tag = h, tag; mutant.On("files-left-staged") {
+	o.head, o.tag = h, tag
+	if mutant.On("files-left-staged") {
 		return nil
 	}
 	return o.finish(ctx)

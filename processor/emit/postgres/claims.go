@@ -89,7 +89,8 @@ func (o *outlet) openClaims(ctx context.Context) error {
 	name := o.table.beside(c.name)
 	err := o.tx.QueryRow(ctx, `SELECT coalesce(bool_and(has_table_privilege(to_regclass($1), p)), has_schema_privilege($2, 'CREATE'))
 		FROM unnest('{SELECT,INSERT,UPDATE,DELETE}'::text[]) AS p`, name, o.table.schema).Scan(&c.usable)
-	if o.claims = c; err != nil {
+	o.claims = c
+	if err != nil {
 		return err
 	}
 	if !c.usable {

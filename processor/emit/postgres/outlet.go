@@ -76,7 +76,8 @@ func (o *outlet) begin(ctx context.Context) (err error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	if o.tx, err = o.pool.BeginTx(ctx, begin); err != nil {
+	o.tx, err = o.pool.BeginTx(ctx, begin)
+	if err != nil {
 		return err
 	}
 	return o.check(ctx, o.tx, "FOR UPDATE")

@@ -32,7 +32,8 @@ func TestRowsWithSchemas(t *testing.T) {
 	}))
 	defer server.Close()
 	var err error
-	if k.Registry, err = catalog.New(catalog.Config{URL: server.URL}); err != nil {
+	k.Registry, err = catalog.New(catalog.Config{URL: server.URL})
+	if err != nil {
 		t.Fatal(err)
 	}
 	defer k.Registry.Close()

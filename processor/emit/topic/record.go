@@ -56,7 +56,8 @@ func (o *outlet) sentOf(r *log.Record) (row emit.Sent, ours bool, err error) {
 		case "generation":
 			ours = string(h.Value) == hex.EncodeToString(o.spec.Generation[:])
 		case "epoch":
-			if row.Epoch, err = strconv.ParseUint(string(h.Value), 10, 64); err != nil {
+			row.Epoch, err = strconv.ParseUint(string(h.Value), 10, 64)
+			if err != nil {
 				return row, false, nil
 			}
 		}

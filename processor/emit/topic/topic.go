@@ -52,7 +52,8 @@ func (k *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 		o.sinks = append(o.sinks, sink)
 	}
 	var err error
-	if o.t, err = kafka.NewTransactor(ctx, k.client, spec.ID(), k.logger); err != nil {
+	o.t, err = kafka.NewTransactor(ctx, k.client, spec.ID(), k.logger)
+	if err != nil {
 		return nil, fenced(err)
 	}
 	if spec.Epoch > 0 {

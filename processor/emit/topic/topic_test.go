@@ -74,7 +74,8 @@ func row(k int) []job.Row {
 func TestRowsBecomeRecords(t *testing.T) {
 	k, addrs := newKafka(t)
 	s := spec(t, "out")
-	if s.Tag = "-0a"; s.ID() != "watershed-test-00000000000000000000000000000007-0a-3" {
+	s.Tag = "-0a"
+	if s.ID() != "watershed-test-00000000000000000000000000000007-0a-3" {
 		t.Errorf("the transactional id is %s", s.ID())
 	}
 	o := open(t, k, s)

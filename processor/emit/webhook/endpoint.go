@@ -38,7 +38,8 @@ type endpoint struct {
 func resolve(t Target, client *redial.Client) (_ *endpoint, err error) {
 	e := &endpoint{client: client, url: t.URL}
 	if secret := kafka.Secret(t.URL); secret.Validate() == nil {
-		if e.url, err = secret.Resolve(); err != nil {
+		e.url, err = secret.Resolve()
+		if err != nil {
 			return nil, err
 		}
 		if u, err := url.Parse(e.url); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
@@ -46,7 +47,8 @@ func resolve(t Target, client *redial.Client) (_ *endpoint, err error) {
 		}
 	}
 	if t.Authorization != "" {
-		if e.authorization, err = t.Authorization.Resolve(); err != nil {
+		e.authorization, err = t.Authorization.Resolve()
+		if err != nil {
 			return nil, err
 		}
 		if strings.ContainsFunc(e.authorization, func(r rune) bool { return r < ' ' || r == 0x7f }) {
@@ -58,7 +60,8 @@ func resolve(t Target, client *redial.Client) (_ *endpoint, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if e.key, err = base64.StdEncoding.DecodeString(strings.TrimPrefix(key, "whsec_")); err != nil || len(e.key) < 24 {
+		e.key, err = base64.StdEncoding.DecodeString(strings.TrimPrefix(key, "whsec_"))
+		if err != nil || len(e.key) < 24 {
 			return nil, fmt.Errorf("%s holds no key of 24 bytes or more in base64: openssl rand -base64 32 makes one", t.SigningKey)
 		}
 	}

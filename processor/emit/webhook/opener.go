@@ -74,7 +74,8 @@ func (o *Opener) endpoint(sink job.Sink) (*endpoint, error) {
 // rows are held.
 func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
 	out := &outlet{opener: o, spec: spec, sink: spec.Sinks[0].(job.WebhookSink)}
-	if out.progress = o.take(out.name()); spec.Epoch == 0 {
+	out.progress = o.take(out.name())
+	if spec.Epoch == 0 {
 		return out, nil
 	}
 	var err error

@@ -50,7 +50,8 @@ func receive(t *testing.T) *receiver {
 		body, _ := io.ReadAll(req.Body)
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if r.got = append(r.got, request{req.Header, string(body), time.Now()}); r.answer != nil {
+		r.got = append(r.got, request{req.Header, string(body), time.Now()})
+		if r.answer != nil {
 			r.answer(w, string(body))
 		}
 	}))

@@ -199,7 +199,8 @@ func (s *step[State, Record, Row]) call(e Event[Record], now int64) error {
 			return err
 		}
 	}
-	if s.state, s.timers = text, timers; bytes.Equal(text, s.zero) || string(text) == "{}" {
+	s.state, s.timers = text, timers
+	if bytes.Equal(text, s.zero) || string(text) == "{}" {
 		s.state = nil
 	}
 	if text != nil {

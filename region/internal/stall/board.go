@@ -71,7 +71,8 @@ func (b *Board) post(w *Watch, f findings) {
 	if b.found == nil {
 		b.found = map[*Watch]findings{}
 	}
-	if b.found[w] = f; len(f.stalls) == 0 {
+	b.found[w] = f
+	if len(f.stalls) == 0 {
 		delete(b.found, w)
 	}
 }

@@ -15,7 +15,8 @@ type Steps struct {
 func (s *Steps) Begin(piece uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.try = 0; piece != s.piece {
+	s.try = 0
+	if piece != s.piece {
 		s.piece, s.record = piece, 0
 	}
 }
@@ -24,7 +25,8 @@ func (s *Steps) Begin(piece uint64) {
 func (s *Steps) Step() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.try++; s.try > s.record {
+	s.try++
+	if s.try > s.record {
 		s.record, s.total = s.try, s.total+1
 	}
 }

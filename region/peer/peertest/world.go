@@ -152,7 +152,8 @@ func (r *Region) open(cfg shard.Config, o Options) {
 	if o.Group != nil {
 		o.Group(&gc)
 	}
-	if r.Host, err = group.Open(gc); err != nil {
+	r.Host, err = group.Open(gc)
+	if err != nil {
 		t.Fatal(err)
 	}
 	r.Replica, err = replica.Open(replica.Options{Shard: cfg, Dir: filepath.Join(dir, "shard"), Host: r.Host, Fatal: fatal,

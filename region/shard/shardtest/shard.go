@@ -25,7 +25,8 @@ func (s *Shard) Get(key []byte) ([]byte, bool) {
 
 // Set replaces or, with nil, removes a value.
 func (s *Shard) Set(key, value []byte) {
-	if s.Values[string(key)] = string(value); value == nil {
+	s.Values[string(key)] = string(value)
+	if value == nil {
 		delete(s.Values, string(key))
 	}
 }

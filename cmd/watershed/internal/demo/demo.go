@@ -135,7 +135,8 @@ func (r *run) start(ctx context.Context, o Options, dir string) (err error) {
 	if err != nil {
 		return err
 	}
-	if r.target, err = player.Of(ctx, r.deployment); err != nil {
+	r.target, err = player.Of(ctx, r.deployment)
+	if err != nil {
 		return err
 	}
 	r.regions = r.target.Place.Data()
@@ -144,7 +145,8 @@ func (r *run) start(ctx context.Context, o Options, dir string) (err error) {
 	endpoints := r.deployment.Endpoints()
 	for _, name := range r.regions {
 		e := endpoints.Regions[name]
-		if r.clients[name], err = client.New(e.GRPC); err != nil {
+		r.clients[name], err = client.New(e.GRPC)
+		if err != nil {
 			return err
 		}
 		r.brokers[name] = e.Kafka

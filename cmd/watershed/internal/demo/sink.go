@@ -60,7 +60,8 @@ func (l *sinkLog) take(rec *kgo.Record) error {
 		case "generation":
 			row.generation = string(h.Value)
 		case "epoch":
-			if row.epoch, err = strconv.ParseUint(string(h.Value), 10, 64); err != nil {
+			row.epoch, err = strconv.ParseUint(string(h.Value), 10, 64)
+			if err != nil {
 				return fmt.Errorf("epoch of row %s: %w", rec.Value, err)
 			}
 		}

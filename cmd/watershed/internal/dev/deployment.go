@@ -61,7 +61,8 @@ func Start(ctx context.Context, o Options) (*Deployment, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.Data, err = filepath.Abs(o.Data); err != nil {
+	o.Data, err = filepath.Abs(o.Data)
+	if err != nil {
 		return nil, fmt.Errorf("data folder: %w", err)
 	}
 	lock, err := lockFolder(o.Data)
@@ -82,7 +83,8 @@ func (d *Deployment) start(ctx context.Context) (err error) {
 	if err := os.Remove(endpointsFile(d.options.Data)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("remove old endpoints: %w", err)
 	}
-	if d.layout, err = openLayout(d.options); err != nil {
+	d.layout, err = openLayout(d.options)
+	if err != nil {
 		return err
 	}
 	if err := d.shareRegistries(); err != nil {
@@ -113,7 +115,8 @@ func (d *Deployment) start(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if d.control, err = serveControl(d); err != nil {
+	d.control, err = serveControl(d)
+	if err != nil {
 		return err
 	}
 	var following sync.WaitGroup

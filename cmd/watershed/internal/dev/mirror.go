@@ -43,7 +43,8 @@ func (d *Deployment) runMirror(pair [2]*regionLayout) error {
 	c.Endpoints = lists.Map(to.Nodes, func(n nodeLayout) string { return local(n.GRPC) })
 	dir := filepath.Join(d.options.Data, to.Name, name)
 	var err error
-	if c.TLS, c.Access, err = d.certify(dir, secure.Name{Region: secure.NoRegion, Role: secure.Reader, Name: name}); err != nil {
+	c.TLS, c.Access, err = d.certify(dir, secure.Name{Region: secure.NoRegion, Role: secure.Reader, Name: name})
+	if err != nil {
 		return fmt.Errorf("configure %s: %w", name, err)
 	}
 	file := filepath.Join(dir, "mirror.yaml")

@@ -38,7 +38,8 @@ func (d *Deployment) nodeConfig(r *regionLayout, n nodeLayout) config.Config {
 		Checkpoints: config.Checkpoints{URL: d.options.Checkpoints}, Processors: d.options.Processors, Targets: d.options.Targets,
 		Traces: d.options.Traces,
 	}
-	if c.Memory = d.options.Memory; c.Memory != 0 { // the sizes follow from it
+	c.Memory = d.options.Memory
+	if c.Memory != 0 { // the sizes follow from it
 		c.Worker.Memory, c.Store = 0, config.Store{}
 	}
 	if !r.Witness {
@@ -71,7 +72,8 @@ func (d *Deployment) writeConfig(r *regionLayout, n nodeLayout) (string, error) 
 	dir := d.nodeDir(r.Name, n.ID)
 	c := d.nodeConfig(r, n)
 	var err error
-	if c.TLS, c.Access, err = d.certify(dir, secure.Name{Region: r.Name, Role: secure.Node, Name: n.ID}); err != nil {
+	c.TLS, c.Access, err = d.certify(dir, secure.Name{Region: r.Name, Role: secure.Node, Name: n.ID})
+	if err != nil {
 		return "", fmt.Errorf("configure %s: %w", n.ID, err)
 	}
 	if err := c.Validate(); err != nil {

@@ -106,7 +106,8 @@ func (p *proxy) drop(c net.Conn) {
 func (p *proxy) setCut(cut bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.mu.cut = cut; cut {
+	p.mu.cut = cut
+	if cut {
 		p.resetAllLocked()
 	}
 }

@@ -10,7 +10,8 @@ import (
 // shareRegistries gives each schema registry its regions, and checks that the jobs have those they need.
 func (d *Deployment) shareRegistries() (err error) {
 	regions := d.layout.holders()
-	if d.options.SchemaRegistries, err = config.ShareSchemaRegistry(d.options.SchemaRegistries, regions); err != nil {
+	d.options.SchemaRegistries, err = config.ShareSchemaRegistry(d.options.SchemaRegistries, regions)
+	if err != nil {
 		return fmt.Errorf("%w: %w", ErrOptions, err)
 	}
 	for _, r := range d.options.SchemaRegistries {

@@ -35,8 +35,10 @@ func (d *Deployment) openAuthority() (err error) {
 		return nil
 	}
 	dir := filepath.Join(d.options.Data, "authority")
-	if d.authority, err = secure.LoadAuthority(dir); errors.Is(err, fs.ErrNotExist) {
-		if d.authority, err = secure.NewAuthority("watershed.local", secure.ValidFor(lifetime)); err == nil {
+	d.authority, err = secure.LoadAuthority(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		d.authority, err = secure.NewAuthority("watershed.local", secure.ValidFor(lifetime))
+		if err == nil {
 			err = d.authority.Save(dir)
 		}
 	}

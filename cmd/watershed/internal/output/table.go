@@ -54,7 +54,8 @@ func (t *TableWriter) AddTexts(cells []string) {
 		}
 		t.widths[i] = max(t.widths[i], utf8.RuneCountInString(row[i]))
 	}
-	if t.pending = append(t.pending, row); len(t.pending) >= maxPending {
+	t.pending = append(t.pending, row)
+	if len(t.pending) >= maxPending {
 		t.err = t.Flush()
 	}
 }

@@ -125,7 +125,8 @@ func (k *cluster) Maker(ctx context.Context, names []string) (coordinator.Maker,
 	}
 	copies, whole, err := maker.Copies(ctx, client, names)
 	for c := range copies {
-		if out.Copies = append(out.Copies, coordinator.MadeCopy(c)); !slices.Contains(out.From, c.From) {
+		out.Copies = append(out.Copies, coordinator.MadeCopy(c))
+		if !slices.Contains(out.From, c.From) {
 			out.From = append(out.From, c.From) // Kafka Connect runs this MirrorMaker
 		}
 	}

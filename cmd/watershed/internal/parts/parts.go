@@ -37,7 +37,8 @@ func New(c config.Config, logger hclog.Logger) *Node {
 	n := &Node{config: c, restarts: restarts, processors: startProcessors(c.Processors, restarts, logger.Named("processor")),
 		kafka: &cluster{config: KafkaConfig(c.Kafka), logger: logger.Named("kafka"), up: make(chan struct{})}}
 	var err error
-	if n.catalogs, err = NewCatalogs(c.SchemaRegistries, c.Region); err != nil { // the check of the configuration finds the same
+	n.catalogs, err = NewCatalogs(c.SchemaRegistries, c.Region)
+	if err != nil { // the check of the configuration finds the same
 		logger.Error("a schema registry can't be used; sources that need it wait", "error", err)
 	}
 	n.kafka.schemas = n.catalogs[c.RegionID()]

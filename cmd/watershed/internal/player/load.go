@@ -195,7 +195,8 @@ func (l *load) run(ctx, writing context.Context, w *writer, every time.Duration)
 		if since < 0 {
 			since = began
 		}
-		if w.acks = append(w.acks, c.Ack()); c.Err != nil {
+		w.acks = append(w.acks, c.Ack())
+		if c.Err != nil {
 			w.trouble.Store(&c.Err)
 		} else {
 			w.latest.Store(int64(began))

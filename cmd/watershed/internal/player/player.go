@@ -92,7 +92,8 @@ func (p *Player) step(ctx context.Context, s drill.Step) bool {
 	}
 	p.mu.Lock()
 	played := &p.mu.history.Steps[i]
-	if played.Ended, played.Note = p.now(), note; err != nil {
+	played.Ended, played.Note = p.now(), note
+	if err != nil {
 		played.Err = err.Error()
 	}
 	ended := *played

@@ -25,7 +25,8 @@ func (s *stage) hand(ctx context.Context, order string, to ...string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	o := order + " " + strings.Join(to, " ")
-	if s.told = append(s.told, o); o == s.fails {
+	s.told = append(s.told, o)
+	if o == s.fails {
 		return errors.New("it can't be done")
 	}
 	return ctx.Err()

@@ -106,7 +106,8 @@ func (p *piece) add(rows []fold.Row) {
 			p.entry(&p.whole, []ownedtable.Set{p.seal()})
 		}
 		if row.Time == p.head.Done.End && !mutant.On("fold-numbers-rows-again") {
-			if row.Number += p.from; p.stands {
+			row.Number += p.from
+			if p.stands {
 				p.head.Numbered = max(p.head.Numbered, row.Number+1)
 			}
 		}
@@ -128,7 +129,8 @@ func (p *piece) key(w *fold.Work, was before, end, forgetAfter int64) {
 	// Visiting a key too early is cheap and rare. So a timer that every event postpones does not move the key each time.
 	stays := was.stored && !w.Empty() && was.due >= end && (was.due <= now.due || mutant.On("fold-due-never-earlier"))
 	if was.stored {
-		if p.head.Keys--; !stays {
+		p.head.Keys--
+		if !stays {
 			p.set(dueKey(was.due, w.Key), nil)
 		}
 	}
@@ -152,7 +154,8 @@ func (p *piece) seal() ownedtable.Set {
 	at := p.chunk.End
 	p.chunk.End = Position{at.Chunks + 1, at.Rows, at.Bytes + uint64(p.rows)}
 	s := ownedtable.Set{Key: chunkKey(at.Chunks), Value: p.chunk.encode()}
-	if p.chunk.Rows, p.rows = nil, 0; mutant.On("fold-rows-before-their-keys") {
+	p.chunk.Rows, p.rows = nil, 0
+	if mutant.On("fold-rows-before-their-keys") {
 		p.whole.Written = p.chunk.End
 	}
 	return s
@@ -165,7 +168,8 @@ func (p *piece) end(to fold.Progress, next []byte) {
 	}
 	p.head.Written, p.head.Open, p.head.Next = p.chunk.End, &to, next
 	if next == nil {
-		if p.head.Done, p.head.Open = to, nil; !p.stands {
+		p.head.Done, p.head.Open = to, nil
+		if !p.stands {
 			p.head.Numbered = 0
 		}
 	}

@@ -98,7 +98,8 @@ func (v *View) Record(outlets []string, known map[string]Position) (op *ownedtab
 	}
 	next, changed := Sent{Removed: old.Removed, Outlets: map[string]Position{}}, false
 	for _, name := range outlets {
-		if next.Outlets[name] = old.Of(name); known[name].Chunks > old.Of(name).Chunks {
+		next.Outlets[name] = old.Of(name)
+		if known[name].Chunks > old.Of(name).Chunks {
 			next.Outlets[name], changed = known[name], true
 		}
 	}

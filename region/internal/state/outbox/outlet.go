@@ -97,7 +97,8 @@ func (c *For) AppendBody(b []byte) []byte {
 }
 
 func (c *For) ReadBody(r *registry.Reader) {
-	if c.Outlet = r.Text(MaxOutletName); c.Outlet == "" {
+	c.Outlet = r.Text(MaxOutletName)
+	if c.Outlet == "" {
 		r.Fail("an outlet without a name")
 	}
 	switch kind := r.Byte(); kind {

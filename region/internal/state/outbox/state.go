@@ -102,7 +102,8 @@ func (m *dirtySet) put(k window, index uint64) {
 
 func (m *dirtySet) delete(k window) {
 	delete(m.index, k)
-	if m.ends[k.end]--; m.ends[k.end] == 0 {
+	m.ends[k.end]--
+	if m.ends[k.end] == 0 {
 		delete(m.ends, k.end)
 	}
 }

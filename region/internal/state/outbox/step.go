@@ -179,7 +179,8 @@ func (s *Step) Succeed(former crdt.RegionID, self bool, format uint32) {
 
 // Cede makes a region that ceases to be the owner keep an account of what it has sent, for the next owner.
 func (s *Step) Cede() {
-	if s.Until = s.Epoch; s.From != "" {
+	s.Until = s.Epoch
+	if s.From != "" {
 		s.Until = 0 // it has sent nothing, and does not know what was
 	}
 	s.From, s.Since = "", 0

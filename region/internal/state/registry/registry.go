@@ -131,7 +131,8 @@ func (r *Reader) Entry() (e Entry) {
 	e.Op = op
 	e.Generation, e.Name, e.File = r.Take16(), r.Text(MaxName), r.Bytes(MaxFile)
 	if e.Op == TableAdded || e.Op == TableDropped {
-		if e.Table = r.Table(); e.Table.Name != e.Name {
+		e.Table = r.Table()
+		if e.Table.Name != e.Name {
 			r.Fail("an entry of table %q about %q", e.Table.Name, e.Name)
 		}
 		return e

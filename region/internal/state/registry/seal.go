@@ -107,7 +107,8 @@ func (r *Reader) Seal() (s Seal) {
 		s.Ends = append(s.Ends, e)
 	}
 	s.Whole, s.Silent = r.Varint(), r.Regions()
-	if s.First, s.TopicID = r.Varint(), r.Text(MaxTopicID); s.First < Undecided || s.Whole < 0 {
+	s.First, s.TopicID = r.Varint(), r.Text(MaxTopicID)
+	if s.First < Undecided || s.Whole < 0 {
 		r.Fail("a log that begins at %d", s.First)
 	}
 	return s

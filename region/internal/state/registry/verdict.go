@@ -54,7 +54,8 @@ func (v Verdict) AppendTo(b []byte) []byte {
 func (r *Reader) Verdict() (v Verdict) {
 	r.RecordVersion()
 	v.Generation, v.Source, v.Offset = r.Take16(), r.Source(), int64(r.UvarintTo(1<<63-1))
-	if v.Finding = Finding(r.Byte()); r.Err == nil && (v.Finding < Open || v.Finding > Dismissed) {
+	v.Finding = Finding(r.Byte())
+	if r.Err == nil && (v.Finding < Open || v.Finding > Dismissed) {
 		r.Fail("a verdict with the finding %d", v.Finding)
 	}
 	v.Case, v.Time, v.Reason = r.Take16(), r.Varint(), r.Text(MaxVerdictReason)

@@ -102,7 +102,8 @@ func (r *Reader) Mark() crdt.Mark {
 	offset := r.Uvarint()
 	m := crdt.Mark{Offset: int64(offset &^ hasAnswers), Chain: r.Take16()}
 	if offset&hasAnswers != 0 {
-		if m.Answers = r.Take16(); m.Answers == (crdt.Hash{}) {
+		m.Answers = r.Take16()
+		if m.Answers == (crdt.Hash{}) {
 			r.Fail("a mark without the answers that it tells of")
 		}
 	}

@@ -32,11 +32,13 @@ func (s View) Value(id tabledef.ID, of table.Type, key []byte) (table.Value, err
 	x := s.besideAt(row)
 	var r stored
 	var err error
-	if r.own, r.inOwn, err = s.rows.Get(nameOf(kindValue, row)); err != nil {
+	r.own, r.inOwn, err = s.rows.Get(nameOf(kindValue, row))
+	if err != nil {
 		return nil, err
 	}
 	if x != nil {
-		if r.beside, r.inBeside, err = s.rows.Get(nameOf(kindBeside, row)); err != nil {
+		r.beside, r.inBeside, err = s.rows.Get(nameOf(kindBeside, row))
+		if err != nil {
 			return nil, err
 		}
 	}
