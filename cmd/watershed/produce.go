@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/dev"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/file"
 	"github.com/watershed-db/watershed/log/kafka"
 )
@@ -117,7 +118,7 @@ func (o *produceOptions) produce(ctx context.Context, target, path string, stder
 
 // copyLines writes all records after the skipped ones, and returns how many the cluster has acknowledged.
 func (o *produceOptions) copyLines(ctx context.Context, in produced, out *kafka.Producer, topic string, partitions int32) (written int64, err error) {
-	var batch []kafka.Message
+	var batch []log.Message
 	size := 0
 	flush := func() error {
 		if err := out.Produce(ctx, batch); err != nil {
@@ -142,7 +143,7 @@ func (o *produceOptions) copyLines(ctx context.Context, in produced, out *kafka.
 			return written, errors.Join(fmt.Errorf("line %d is longer than %d bytes", in.Line(), file.DefaultMaxRecord), flush())
 		}
 		to := int32((rec.Offset - o.skip) % int64(partitions))
-		batch = append(batch, kafka.Message{Topic: topic, Partition: to, Value: append([]byte{}, rec.Value...)})
+		batch = append(batch, log.Message{Topic: topic, Partition: to, Value: append([]byte{}, rec.Value...)})
 		if size += len(rec.Value); len(batch) == produceRecords || size >= produceBytes {
 			if err := flush(); err != nil {
 				return written, err

@@ -393,7 +393,7 @@ func TestDevMirrors(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			err = p.Produce(t.Context(), []client.Message{{Topic: "rides", Value: []byte(region + what)}})
+			err = p.Produce(t.Context(), []log.Message{{Topic: "rides", Value: []byte(region + what)}})
 			p.Close()
 			if err != nil {
 				t.Fatal(err)

@@ -47,7 +47,7 @@ func (b *batch) free() {
 }
 
 // add copies a message into the batch.
-func (b *batch) add(m *Message, timestamp int64) {
+func (b *batch) add(m *log.Message, timestamp int64) {
 	if b.count == 0 {
 		b.first, b.last = timestamp, timestamp
 	}

@@ -19,10 +19,10 @@ import (
 func (c *cluster) largeBatches(t *testing.T, topic string, partitions int32, rounds int) (first []log.Position, records int) {
 	t.Helper()
 	producer, random := c.producer(t), rand.NewChaCha8([32]byte{})
-	var round []kafka.Message
+	var round []log.Message
 	for p := range partitions {
 		first = append(first, log.Position{Partition: log.Partition{Topic: topic, Index: p}})
-		round = append(round, kafka.Message{Topic: topic, Partition: p, Value: make([]byte, 20<<10)})
+		round = append(round, log.Message{Topic: topic, Partition: p, Value: make([]byte, 20<<10)})
 		_, _ = random.Read(round[p].Value) // never fails
 	}
 	for range rounds {

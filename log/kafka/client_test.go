@@ -28,6 +28,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/watershed-db/watershed/jepsen/port"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/embedded"
 	"github.com/watershed-db/watershed/log/kafka"
 )
@@ -107,7 +108,7 @@ func TestSASL(t *testing.T) {
 	}
 	t.Setenv("WATERSHED_TEST_PASSWORD", "hunter2")
 	t.Setenv("WATERSHED_TEST_WRONG", "hunter3")
-	dial := func(mechanism string, password kafka.Secret) error {
+	dial := func(mechanism string, password log.Secret) error {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		c, err := kafka.Dial(ctx, kafka.Config{Brokers: cluster.ListenAddrs(),
@@ -120,7 +121,7 @@ func TestSASL(t *testing.T) {
 	if err := dial("scram-sha-256", "env:WATERSHED_TEST_PASSWORD"); err != nil {
 		t.Error(err)
 	}
-	if err := dial("plain", kafka.Secret("file:"+file)); err != nil {
+	if err := dial("plain", log.Secret("file:"+file)); err != nil {
 		t.Error(err)
 	}
 	// kfake hangs up on a wrong password; Kafka says so.
@@ -191,7 +192,7 @@ func TestProducerOutlivesItsBroker(t *testing.T) {
 	}
 	defer p.Close()
 	write := func(v string) error {
-		return p.Produce(t.Context(), []kafka.Message{{Topic: topic, Value: []byte(v)}})
+		return p.Produce(t.Context(), []log.Message{{Topic: topic, Value: []byte(v)}})
 	}
 	if err := write("before"); err != nil {
 		t.Fatal(err)
@@ -231,9 +232,9 @@ func TestPooledRecordsStay(t *testing.T) {
 	const n = 5000
 	p := c.producer(t)
 	for from := 0; from < n; from += 500 {
-		messages := make([]kafka.Message, 500)
+		messages := make([]log.Message, 500)
 		for i := range messages {
-			messages[i] = kafka.Message{Topic: topic, Value: bytes.Repeat(fmt.Appendf(nil, "%06d,", from+i), 20)}
+			messages[i] = log.Message{Topic: topic, Value: bytes.Repeat(fmt.Appendf(nil, "%06d,", from+i), 20)}
 		}
 		if err := p.Produce(t.Context(), messages); err != nil {
 			t.Fatal(err)
@@ -299,7 +300,7 @@ func TestAPasswordThatChanges(t *testing.T) {
 	var clients []*kafka.Client
 	for _, mechanism := range []string{"plain", "scram-sha-256"} {
 		c, err := kafka.Dial(t.Context(), kafka.Config{Brokers: cluster.ListenAddrs(),
-			SASL: &kafka.SASL{Mechanism: mechanism, User: "app", Password: kafka.Secret("file:" + file)}}, hclog.NewNullLogger())
+			SASL: &kafka.SASL{Mechanism: mechanism, User: "app", Password: log.Secret("file:" + file)}}, hclog.NewNullLogger())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/watershed-db/watershed/log"
 )
 
 // dialTimeout bounds the time to open a connection.
@@ -54,10 +56,10 @@ type SASL struct {
 	// Mechanism is one of Mechanisms.
 	Mechanism string `yaml:"mechanism"`
 	// User and Password are for plain, scram-sha-256 and scram-sha-512.
-	User     string `yaml:"user,omitempty"`
-	Password Secret `yaml:"password,omitempty"`
+	User     string     `yaml:"user,omitempty"`
+	Password log.Secret `yaml:"password,omitempty"`
 	// Token is for oauthbearer. Whoever maintains it must write a new one before it expires. Extensions are sent with it.
-	Token      Secret            `yaml:"token,omitempty"`
+	Token      log.Secret        `yaml:"token,omitempty"`
 	Extensions map[string]string `yaml:"extensions,omitempty"`
 }
 

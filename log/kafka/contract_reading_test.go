@@ -15,7 +15,7 @@ import (
 
 func testRoundTrip(t *testing.T, c *cluster) {
 	topic := c.topic(t, 1)
-	want := []kafka.Message{
+	want := []log.Message{
 		{Topic: topic, Key: []byte("k"), Value: []byte("v"), Timestamp: 1447286400123,
 			Headers: []crdt.Header{{Key: "a", Value: []byte("1")}, {Key: "a", Value: []byte("2")}, {Key: "null"}}},
 		{Topic: topic, Key: nil, Value: []byte{}, Timestamp: 1},
@@ -158,13 +158,13 @@ func testBounds(t *testing.T, c *cluster) {
 	const n, size = 400, 10_000
 	p := c.producer(t)
 	for range n / 100 {
-		messages := make([]kafka.Message, 100)
+		messages := make([]log.Message, 100)
 		for i := range messages {
 			v := make([]byte, size)
 			for j := range v { // does not compress
 				v[j] = byte((i*size+j)*2654435761>>7) ^ byte(j*j>>3)
 			}
-			messages[i] = kafka.Message{Topic: topic, Value: v}
+			messages[i] = log.Message{Topic: topic, Value: v}
 		}
 		if err := p.Produce(t.Context(), messages); err != nil {
 			t.Fatal(err)

@@ -91,9 +91,9 @@ func (c *cluster) reader(t *testing.T, config kafka.ReaderConfig) *kafka.Reader 
 // produce writes n records to partition 0, with the values prefix0, prefix1, ...
 func (c *cluster) produce(t *testing.T, topic, prefix string, n int) {
 	t.Helper()
-	messages := make([]kafka.Message, n)
+	messages := make([]log.Message, n)
 	for i := range messages {
-		messages[i] = kafka.Message{Topic: topic, Value: fmt.Appendf(nil, "%s%d", prefix, i), Timestamp: 1000 + int64(i)}
+		messages[i] = log.Message{Topic: topic, Value: fmt.Appendf(nil, "%s%d", prefix, i), Timestamp: 1000 + int64(i)}
 	}
 	if err := c.producer(t).Produce(t.Context(), messages); err != nil {
 		t.Fatal(err)

@@ -54,15 +54,15 @@ func testAdmin(t *testing.T, c *cluster) {
 func testProduceRefused(t *testing.T, c *cluster) {
 	topic := c.topic(t, 1)
 	p := c.producer(t)
-	err := p.Produce(t.Context(), []kafka.Message{
+	err := p.Produce(t.Context(), []log.Message{
 		{Topic: topic, Value: []byte("good")}, {Topic: topic, Value: make([]byte, 40<<20)}})
 	if err == nil {
 		t.Fatal("40 MiB were taken")
 	}
-	if err := p.Produce(t.Context(), []kafka.Message{{Topic: topic, Partition: 7, Value: []byte("x")}}); err == nil {
+	if err := p.Produce(t.Context(), []log.Message{{Topic: topic, Partition: 7, Value: []byte("x")}}); err == nil {
 		t.Error("a partition that does not exist took a record")
 	}
-	if err := p.Produce(t.Context(), []kafka.Message{{Topic: topic, Value: []byte("after")}}); err != nil {
+	if err := p.Produce(t.Context(), []log.Message{{Topic: topic, Value: []byte("after")}}); err != nil {
 		t.Fatal(err)
 	}
 	r := c.reader(t, kafka.ReaderConfig{})
@@ -80,12 +80,12 @@ func testProduceCancelled(t *testing.T, c *cluster) {
 	p := c.producer(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	wantErr(t, p.Produce(ctx, []kafka.Message{{Topic: topic, Value: []byte("never")}}), context.Canceled)
-	if err := p.Produce(t.Context(), []kafka.Message{{Topic: topic, Value: []byte("after")}}); err != nil {
+	wantErr(t, p.Produce(ctx, []log.Message{{Topic: topic, Value: []byte("never")}}), context.Canceled)
+	if err := p.Produce(t.Context(), []log.Message{{Topic: topic, Value: []byte("after")}}); err != nil {
 		t.Fatal(err)
 	}
 	p.Close()
-	if err := p.Produce(t.Context(), []kafka.Message{{Topic: topic}}); err == nil {
+	if err := p.Produce(t.Context(), []log.Message{{Topic: topic}}); err == nil {
 		t.Error("a closed producer took a record")
 	}
 }

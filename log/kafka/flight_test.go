@@ -68,7 +68,7 @@ func TestAWriterFollowsLeadersThatMove(t *testing.T) {
 			for p := range int32(3) {
 				check(t, "move", fake.MoveTopicPartition(topic, p, (p+round*p)%3))
 				want = append(want, fmt.Sprint(round, p))
-				check(t, "queue", tr.Queue(t.Context(), []kafka.Message{{Topic: topic, Partition: p, Value: []byte(want[len(want)-1])}}))
+				check(t, "queue", tr.Queue(t.Context(), []log.Message{{Topic: topic, Partition: p, Value: []byte(want[len(want)-1])}}))
 			}
 			check(t, "produce", tr.Produce(t.Context(), nil))
 		}
@@ -148,11 +148,11 @@ func testTransactorWritesAsTheLibrary(t *testing.T, c *cluster) {
 	for range records {
 		r := anyRecord(rng)
 		r.Key = append([]byte{}, r.Key...) // without one, the partition is left to chance
-		m := kafka.Message{Topic: ours, Partition: kafka.AnyPartition, Timestamp: r.Timestamp.UnixMilli(), Key: r.Key, Value: r.Value}
+		m := log.Message{Topic: ours, Partition: log.AnyPartition, Timestamp: r.Timestamp.UnixMilli(), Key: r.Key, Value: r.Value}
 		for _, h := range r.Headers {
 			m.Headers = append(m.Headers, crdt.Header{Key: h.Key, Value: h.Value})
 		}
-		check(t, "queue", tr.Queue(t.Context(), []kafka.Message{m}))
+		check(t, "queue", tr.Queue(t.Context(), []log.Message{m}))
 		library.Produce(t.Context(), r, nil)
 	}
 	check(t, "commit", errors.Join(tr.CommitRecords(t.Context()), library.Flush(t.Context())))

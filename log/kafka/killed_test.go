@@ -70,7 +70,7 @@ func TestEmbeddedKilledWhileItCommits(t *testing.T) {
 		}
 		defer tr.Close()
 		for p := range int32(2) {
-			if err := tr.Produce(t.Context(), []kafka.Message{{Topic: "rows", Partition: p, Value: fmt.Appendf(nil, "%s%d", rows, p)}}); err != nil {
+			if err := tr.Produce(t.Context(), []log.Message{{Topic: "rows", Partition: p, Value: fmt.Appendf(nil, "%s%d", rows, p)}}); err != nil {
 				t.Fatal(err)
 			}
 		}

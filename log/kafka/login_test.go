@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/watershed-db/watershed/log"
 )
 
 func first(t *testing.T, s *SASL, broker string) string {
@@ -24,7 +26,7 @@ func first(t *testing.T, s *SASL, broker string) string {
 // A token is read again for each login, so nobody has to announce a new one.
 func TestATokenIsReadForEachLogin(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "token")
-	s := &SASL{Mechanism: oauthBearer, Token: Secret("file:" + file), Extensions: map[string]string{"logicalCluster": "one"}}
+	s := &SASL{Mechanism: oauthBearer, Token: log.Secret("file:" + file), Extensions: map[string]string{"logicalCluster": "one"}}
 	if _, err := s.mechanism(); err == nil || !strings.Contains(err.Error(), "sasl.token") {
 		t.Errorf("without a file: %v", err)
 	}

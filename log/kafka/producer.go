@@ -11,23 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
 )
-
-// AnyPartition lets the key choose the partition, as Kafka's own clients do. Records without a key are spread over partitions.
-const AnyPartition = -1
-
-// Message is a record to write.
-type Message struct {
-	Topic string
-	// Partition is where the record goes, or AnyPartition.
-	Partition int32
-	// Timestamp is in ms since the epoch; 0 means the time of writing.
-	Timestamp int64
-	// Key and Value are nil for null. Produce does not keep them after it returns.
-	Key, Value []byte
-	Headers    []crdt.Header
-}
 
 // ProducerConfig tunes a Producer. Zero fields get the defaults.
 type ProducerConfig struct {
@@ -114,7 +99,7 @@ func (p *Producer) giveUp(cl *kgo.Client) {
 
 // Produce writes messages and waits until all are acknowledged, one has failed, or ctx is done. After an error, any of them
 // may have been written. Produce uses nothing of messages after it returns.
-func (p *Producer) Produce(ctx context.Context, messages []Message) error {
+func (p *Producer) Produce(ctx context.Context, messages []log.Message) error {
 	if len(messages) == 0 {
 		return nil
 	}
@@ -128,7 +113,7 @@ func (p *Producer) Produce(ctx context.Context, messages []Message) error {
 	call := newCall(len(messages))
 	records := make([]kgo.Record, len(messages))
 	for i := range messages {
-		messages[i].into(&records[i])
+		fillRecord(&records[i], &messages[i])
 		cl.Produce(ctx, &records[i], call.promise)
 	}
 	select {
@@ -210,8 +195,8 @@ func (p *Producer) Close() {
 	}
 }
 
-// size returns an upper bound on the bytes that the message takes in a batch.
-func (m *Message) size() int {
+// sizeOf returns an upper bound on the bytes that the message takes in a batch.
+func sizeOf(m *log.Message) int {
 	const frame, header = 40, 10 // of varints at their longest
 	n := frame + len(m.Key) + len(m.Value)
 	for _, h := range m.Headers {
@@ -220,8 +205,8 @@ func (m *Message) size() int {
 	return n
 }
 
-// into fills the client's record, which shares the message's bytes.
-func (m *Message) into(rec *kgo.Record) {
+// fillRecord fills the client's record, which shares the message's bytes.
+func fillRecord(rec *kgo.Record, m *log.Message) {
 	rec.Topic, rec.Partition, rec.Key, rec.Value = m.Topic, m.Partition, m.Key, m.Value
 	if m.Timestamp != 0 {
 		rec.Timestamp = time.UnixMilli(m.Timestamp)

@@ -24,7 +24,7 @@ type route struct {
 	partitions []partitionState
 	byKey      kgo.TopicPartitioner
 	keyed      kgo.Record // what byKey is shown
-	keyless    int32      // where records without a key go in the next flight, or AnyPartition
+	keyless    int32      // where records without a key go in the next flight, or log.AnyPartition
 }
 
 // partitionState is what a Transactor knows of a partition.
@@ -37,7 +37,7 @@ type partitionState struct {
 
 // Produce adds messages to the open transaction, or begins one, and waits until all in-sync replicas have them. They count
 // once Commit has returned.
-func (t *Transactor) Produce(ctx context.Context, messages []Message) error {
+func (t *Transactor) Produce(ctx context.Context, messages []log.Message) error {
 	if err := t.Queue(ctx, messages); err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func (t *Transactor) Produce(ctx context.Context, messages []Message) error {
 
 // Queue is Produce without the wait, as long as no more than one flight is on its way. It copies the messages. A later call reports what
 // has failed meanwhile.
-func (t *Transactor) Queue(ctx context.Context, messages []Message) error {
+func (t *Transactor) Queue(ctx context.Context, messages []log.Message) error {
 	return t.step(ctx, func(ctx context.Context) error {
 		now := time.Now()
 		for i := range messages {
@@ -59,8 +59,8 @@ func (t *Transactor) Queue(ctx context.Context, messages []Message) error {
 }
 
 // queue adds a message to the next flight.
-func (t *Transactor) queue(ctx context.Context, m *Message, now time.Time) error {
-	size := m.size()
+func (t *Transactor) queue(ctx context.Context, m *log.Message, now time.Time) error {
+	size := sizeOf(m)
 	if size > t.largest {
 		return fmt.Errorf("produce to %s: a record of about %d bytes, at most %d are allowed: %w", m.Topic, size, t.largest, kerr.MessageTooLarge)
 	}
@@ -92,7 +92,7 @@ func (t *Transactor) queue(ctx context.Context, m *Message, now time.Time) error
 func (t *Transactor) route(ctx context.Context, topic string, partition int32) (*route, error) {
 	r := t.routes[topic]
 	if r == nil {
-		r = &route{byKey: kgo.StickyKeyPartitioner(nil).ForTopic(topic), keyless: AnyPartition}
+		r = &route{byKey: kgo.StickyKeyPartitioner(nil).ForTopic(topic), keyless: log.AnyPartition}
 	}
 	ctx, cancel := stepContext(ctx)
 	defer cancel()
@@ -115,7 +115,7 @@ func (t *Transactor) route(ctx context.Context, topic string, partition int32) (
 }
 
 // choose returns a message's partition. Records without a key stay together for one flight, in a partition with a leader if there is one.
-func (r *route) choose(m *Message) int32 {
+func (r *route) choose(m *log.Message) int32 {
 	n := int32(len(r.partitions))
 	switch {
 	case m.Partition >= 0:
@@ -123,7 +123,7 @@ func (r *route) choose(m *Message) int32 {
 	case m.Key != nil:
 		r.keyed.Key = m.Key
 		return int32(r.byKey.Partition(&r.keyed, int(n)))
-	case r.keyless == AnyPartition:
+	case r.keyless == log.AnyPartition:
 		r.keyless = rand.Int32N(n)
 		for tried := int32(1); tried < n && r.partitions[r.keyless].leader < 0; tried++ {
 			r.keyless = (r.keyless + 1) % n
@@ -142,7 +142,7 @@ func (t *Transactor) send(ctx context.Context) error {
 		p := &r.partitions[b.Index]
 		b.leader, b.sequence, b.known = p.leader, p.sequence, p.added || t.shared.implicit
 		p.sequence, p.added, p.queued = (p.sequence+b.count)&math.MaxInt32, true, nil // sequence numbers wrap around to 0
-		r.keyless, r.keyed.Key = AnyPartition, nil
+		r.keyless, r.keyed.Key = log.AnyPartition, nil
 	}
 	t.flight = t.depart(t.queued)
 	t.open, t.queued, t.bytes = true, nil, 0

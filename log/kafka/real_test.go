@@ -112,9 +112,9 @@ func TestRemoteStorage(t *testing.T) {
 		t.Fatal(err, made.Err)
 	}
 	for round := range rounds {
-		messages := make([]kafka.Message, each)
+		messages := make([]log.Message, each)
 		for i := range messages { // an hour later than those of the round before, they begin another segment
-			messages[i] = kafka.Message{Topic: topic, Value: fmt.Append(nil, i), Timestamp: int64(round+1) * 3_600_000}
+			messages[i] = log.Message{Topic: topic, Value: fmt.Append(nil, i), Timestamp: int64(round+1) * 3_600_000}
 		}
 		if err := c.producer(t).Produce(t.Context(), messages); err != nil {
 			t.Fatal(err)
@@ -176,8 +176,8 @@ func TestLoginsAndRights(t *testing.T) {
 		sasl  kafka.SASL
 		right string
 	}{
-		"password": {kafka.SASL{Mechanism: "plain", User: "app", Password: kafka.Secret("file:" + file)}, "hunter2"},
-		"token":    {kafka.SASL{Mechanism: "oauthbearer", Token: kafka.Secret("file:" + file)}, token},
+		"password": {kafka.SASL{Mechanism: "plain", User: "app", Password: log.Secret("file:" + file)}, "hunter2"},
+		"token":    {kafka.SASL{Mechanism: "oauthbearer", Token: log.Secret("file:" + file)}, token},
 	} {
 		config := kafka.Config{Brokers: []string{b.LoginAddr()}, SASL: &how.sasl}
 		secret("wrong")

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 )
 
@@ -68,9 +69,9 @@ func (c *cluster) committed(t *testing.T, topic string) (values []string) {
 	return values
 }
 
-func messages(topic string, values ...string) (list []kafka.Message) {
+func messages(topic string, values ...string) (list []log.Message) {
 	for _, v := range values {
-		list = append(list, kafka.Message{Topic: topic, Partition: kafka.AnyPartition, Key: []byte(v), Value: []byte(v)})
+		list = append(list, log.Message{Topic: topic, Partition: log.AnyPartition, Key: []byte(v), Value: []byte(v)})
 	}
 	return list
 }
@@ -205,11 +206,11 @@ func testTransactorTakesLargeRecords(t *testing.T, c *cluster) {
 	_, err := c.client.CreateTopic(t.Context(), large, 1, 1, map[string]string{"max.message.bytes": strconv.Itoa(3 << 20)})
 	check(t, "make a topic", err)
 	random := rand.NewChaCha8([32]byte{}) // so that it can't be compressed
-	list, committed := make([]kafka.Message, 2000), 0
+	list, committed := make([]log.Message, 2000), 0
 	for i := range list {
-		list[i] = kafka.Message{Topic: usual, Value: make([]byte, 1000)}
+		list[i] = log.Message{Topic: usual, Value: make([]byte, 1000)}
 		if i%1000 == 500 {
-			list[i] = kafka.Message{Topic: large, Value: make([]byte, 2<<20)}
+			list[i] = log.Message{Topic: large, Value: make([]byte, 2<<20)}
 		}
 		_, _ = random.Read(list[i].Value) // never fails
 	}

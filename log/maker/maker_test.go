@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/embedded"
 	"github.com/watershed-db/watershed/log/kafka"
 )
@@ -67,14 +68,14 @@ func TestCopies(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	note := func(key, value string) kafka.Message {
-		m := kafka.Message{Topic: topic, Key: []byte(key)}
+	note := func(key, value string) log.Message {
+		m := log.Message{Topic: topic, Key: []byte(key)}
 		if value != "" {
 			m.Value = []byte(value)
 		}
 		return m
 	}
-	var all []kafka.Message
+	var all []log.Message
 	for key := range notes {
 		all = append(all, note(key, `{"offset":5}`))
 	}

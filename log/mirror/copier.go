@@ -64,7 +64,7 @@ type copier struct {
 	still      int           // number of heartbeats without records
 	resting    rests
 
-	messages []kafka.Message // memory of the last write, to be used again
+	messages []log.Message // memory of the last write, to be used again
 }
 
 // stop is a partition that can't continue from what a region holds.

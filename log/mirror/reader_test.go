@@ -47,9 +47,9 @@ func writeTo(t *testing.T, client *kafka.Client, to log.Partition, entries ...lo
 		t.Fatal(err)
 	}
 	defer p.Close()
-	messages := make([]kafka.Message, len(entries))
+	messages := make([]log.Message, len(entries))
 	for i, e := range entries {
-		messages[i] = kafka.Message{Topic: to.Topic, Partition: to.Index, Key: e.Key, Value: e.Value, Headers: e.Headers}
+		messages[i] = log.Message{Topic: to.Topic, Partition: to.Index, Key: e.Key, Value: e.Value, Headers: e.Headers}
 	}
 	if err := p.Produce(t.Context(), messages); err != nil {
 		t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 )
 
@@ -30,7 +31,7 @@ func TestStandsByWhileAnyPartitionGrows(t *testing.T) {
 		newCopier(m, "rides").standBy(ctx)
 	}()
 	for end := time.Now().Add(500 * time.Millisecond); time.Now().Before(end); {
-		if err := writer.Produce(t.Context(), []kafka.Message{{Topic: Topic("us-east", "rides"), Partition: 1}}); err != nil {
+		if err := writer.Produce(t.Context(), []log.Message{{Topic: Topic("us-east", "rides"), Partition: 1}}); err != nil {
 			t.Fatal(err)
 		}
 		select {

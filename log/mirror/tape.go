@@ -8,7 +8,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 )
 
 // ErrCopy says that a topic is itself a copy. The mirror never copies copies, so that records can't go round in circles.
@@ -39,7 +38,7 @@ func resume(region crdt.RegionID, r Reach) *tape {
 }
 
 // record appends the entry for the origin's next record. The entry shares the record's bytes, and is valid until reset.
-func (t *tape) record(to []kafka.Message, r *log.Record) ([]kafka.Message, error) {
+func (t *tape) record(to []log.Message, r *log.Record) ([]log.Message, error) {
 	if t.isCopy(r) && !mutant.On("copy-of-a-copy") {
 		return to, fmt.Errorf("%w: its record at %d comes from %.100s", ErrCopy, r.Offset, r.Headers[len(r.Headers)-2].Value)
 	}
@@ -55,7 +54,7 @@ func (t *tape) record(to []kafka.Message, r *log.Record) ([]kafka.Message, error
 }
 
 // mark appends a mark which says that all offsets below next are copied or hold no record.
-func (t *tape) mark(to []kafka.Message, next, end, heard int64) []kafka.Message {
+func (t *tape) mark(to []log.Message, next, end, heard int64) []log.Message {
 	first := len(t.headers)
 	m := Progress{From: t.next, Next: max(t.next, next), End: max(end, next), Heard: heard, Offset: t.position, Last: t.last}
 	t.headers = append(t.headers, crdt.Header{Key: OriginHeader, Value: t.name},
@@ -73,8 +72,8 @@ func (t *tape) text(appendTo func([]byte) []byte) []byte {
 	return t.texts[first:len(t.texts):len(t.texts)]
 }
 
-func (t *tape) message(key, value []byte, firstHeader int) kafka.Message {
-	return kafka.Message{Topic: Topic(t.origin.Region, t.origin.Topic), Partition: t.origin.Index, Key: key, Value: value,
+func (t *tape) message(key, value []byte, firstHeader int) log.Message {
+	return log.Message{Topic: Topic(t.origin.Region, t.origin.Topic), Partition: t.origin.Index, Key: key, Value: value,
 		Headers: t.headers[firstHeader:len(t.headers):len(t.headers)]}
 }
 

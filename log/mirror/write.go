@@ -170,7 +170,7 @@ func (c *copier) elsewhere(ctx context.Context) error {
 
 // commit ends a transaction with a mark for each of its partitions.
 func (c *copier) commit(ctx context.Context, writer *kafka.Transactor, t *transaction) error {
-	var marks []kafka.Message
+	var marks []log.Message
 	for i, next := range t.next {
 		marks = c.tapes[i].mark(marks, next, c.ends[i].offset, c.ends[i].heard.UnixMilli())
 	}

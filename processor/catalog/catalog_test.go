@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/log"
 )
 
 func open(t *testing.T, c Config, serve http.HandlerFunc) *Catalog {
@@ -70,7 +70,7 @@ func TestReferencesAndRotatedPasswords(t *testing.T) {
 		"/subjects/money/versions/2": `{"schema":"{\"type\":\"record\",\"name\":\"x.M\",\"fields\":[{\"name\":\"cents\",\"type\":\"long\"}]}"}`,
 	}
 	file := filepath.Join(t.TempDir(), "password")
-	c := open(t, Config{User: "ana", Password: kafka.Secret("file:" + file)}, func(w http.ResponseWriter, r *http.Request) {
+	c := open(t, Config{User: "ana", Password: log.Secret("file:" + file)}, func(w http.ResponseWriter, r *http.Request) {
 		if user, password, _ := r.BasicAuth(); user != "ana" || password != "second" {
 			w.WriteHeader(http.StatusUnauthorized)
 			return

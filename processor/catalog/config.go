@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/schema"
 )
@@ -19,8 +20,8 @@ const answerWithin = 10 * time.Second
 type Config struct {
 	URL      string
 	User     string
-	Password kafka.Secret
-	Token    kafka.Secret
+	Password log.Secret
+	Token    log.Secret
 	TLS      *kafka.TLS // nil: the system's authorities, where the URL is https
 	// InvalidIDs lists ids that, according to the operator, no schema has or ever will have. Records that name one are
 	// invalid.

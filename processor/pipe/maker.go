@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sheet"
@@ -148,8 +147,8 @@ func (p *Poll) Offset(row int) int64 { return p.records[p.numbers[row]].Offset }
 // Make makes the messages for a poll that follows the point at, and returns the point after it. answer is the function's
 // answer to Asked, nil if nothing was asked. It hands the messages to send in parts, since each row repeats its record's
 // kept fields, and returns send's first error. They share bytes with the records.
-func (m *Maker) Make(at crdt.Point, p *Poll, answer *sheet.Answer, send func([]kafka.Message) error) (crdt.Point, error) {
-	var out []kafka.Message
+func (m *Maker) Make(at crdt.Point, p *Poll, answer *sheet.Answer, send func([]log.Message) error) (crdt.Point, error) {
+	var out []log.Message
 	asked, size := 0, 0
 	invalid, why := -1, ""
 	for i := range p.records {
@@ -174,7 +173,7 @@ func (m *Maker) Make(at crdt.Point, p *Poll, answer *sheet.Answer, send func([]k
 			asked++
 		}
 		if topic := m.job.SideOutputs.Invalid; f.outcome == crdt.Invalid && topic != "" {
-			out = append(out, m.message(r, topic, kafka.AnyPartition, r.Value, "reason", "invalid: "+f.reason[:min(len(f.reason), maxReason)]))
+			out = append(out, m.message(r, topic, log.AnyPartition, r.Value, "reason", "invalid: "+f.reason[:min(len(f.reason), maxReason)]))
 		}
 		if f.outcome == crdt.Invalid {
 			invalid, why = i, f.reason
@@ -201,8 +200,8 @@ func (m *Maker) value(kept []byte, answer *sheet.Answer, row int) []byte {
 }
 
 // message returns a message with the key, timestamp and headers of a record, and three more headers: source, offset and the one given.
-func (m *Maker) message(r *log.Record, topic string, partition int32, value []byte, header, text string) kafka.Message {
-	out := kafka.Message{Topic: topic, Partition: partition, Key: r.Key, Value: value, Headers: append(slices.Clip(r.Headers),
+func (m *Maker) message(r *log.Record, topic string, partition int32, value []byte, header, text string) log.Message {
+	out := log.Message{Topic: topic, Partition: partition, Key: r.Key, Value: value, Headers: append(slices.Clip(r.Headers),
 		crdt.Header{Key: "source", Value: []byte(m.source.String())},
 		crdt.Header{Key: "offset", Value: strconv.AppendInt(nil, r.Offset, 10)},
 		crdt.Header{Key: header, Value: []byte(text)})}

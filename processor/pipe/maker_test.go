@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
@@ -54,8 +53,8 @@ side_outputs: {invalid: {topic: bad}}
 	if err != nil {
 		t.Fatal(err)
 	}
-	var messages []kafka.Message
-	at, err := m.Make(crdt.FirstPoint(source, 10), poll, answer, func(part []kafka.Message) error {
+	var messages []log.Message
+	at, err := m.Make(crdt.FirstPoint(source, 10), poll, answer, func(part []log.Message) error {
 		if size := (len(part) - 1) * len(part[0].Value); size > partBytes {
 			t.Errorf("%d bytes of rows are held at once", size)
 		}

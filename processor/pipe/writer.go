@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -111,7 +112,7 @@ func begin(cursors map[string]string, s Start) (crdt.Point, error) {
 func (w *Writer) Point() crdt.Point { return w.at }
 
 // Write adds messages to the transaction.
-func (w *Writer) Write(ctx context.Context, messages []kafka.Message) error {
+func (w *Writer) Write(ctx context.Context, messages []log.Message) error {
 	return w.t.Produce(ctx, messages)
 }
 

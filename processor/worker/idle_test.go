@@ -151,9 +151,9 @@ func TestTransactionalSourcesBecomeIdle(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer writer.Close()
-	var messages []kafka.Message
+	var messages []log.Message
 	for i := range 10 {
-		messages = append(messages, kafka.Message{Topic: "events", Partition: int32(i % 2), Timestamp: 1000, Value: []byte(event(i))})
+		messages = append(messages, log.Message{Topic: "events", Partition: int32(i % 2), Timestamp: 1000, Value: []byte(event(i))})
 	}
 	if err := writer.Produce(t.Context(), messages); err != nil {
 		t.Fatal(err)

@@ -7,13 +7,14 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor"
 )
 
 // sideRecord is a record for a side output.
 type sideRecord struct {
-	kafka.Message
+	log.Message
 	stream  sideStream
 	offset  int64 // in the source
 	expired processor.Expired
@@ -89,7 +90,7 @@ func (a *outlets) writeTo(ctx context.Context, o *outlet, id string, list []side
 			return err
 		}
 	}
-	var messages []kafka.Message
+	var messages []log.Message
 	for i := range list {
 		if m := &list[i]; !o.cursor.has(m) || mutant.On("aside-twice") {
 			messages = append(messages, m.Message)

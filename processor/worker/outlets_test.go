@@ -9,7 +9,6 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 )
 
 // A job that is gone leaves no outlet.
@@ -41,7 +40,7 @@ func TestTwoDeploymentsPutAside(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer w.outlets.close()
-			m := sideRecord{Message: kafka.Message{Topic: "broken", Value: []byte(suffix)}, stream: sideStream{source: b.sources[0].ID}, offset: round}
+			m := sideRecord{Message: log.Message{Topic: "broken", Value: []byte(suffix)}, stream: sideStream{source: b.sources[0].ID}, offset: round}
 			if err := w.outlets.write(t.Context(), generation, suffix, []sideRecord{m}); err != nil {
 				t.Fatal(err)
 			}

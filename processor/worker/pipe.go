@@ -221,7 +221,7 @@ func (p *piping) pump(ctx context.Context, r Reader, maker *pipe.Maker, w *pipe.
 			return fmt.Errorf("%w: %w", errUnanswered, err)
 		}
 		messages := 0
-		if at, err = maker.Make(at, poll, answer, func(part []kafka.Message) error {
+		if at, err = maker.Make(at, poll, answer, func(part []log.Message) error {
 			messages += len(part)
 			return w.Write(ctx, part)
 		}); err != nil {

@@ -14,7 +14,6 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -81,7 +80,7 @@ func (s *side) add(feed *processor.Feed, src crdt.Source, rec *log.Record, v pro
 	if len(j.Inputs) > 1 { // two of them may read one topic, and judge a record differently
 		headers = append(headers, crdt.Header{Key: "input", Value: strconv.AppendInt(nil, int64(src.Input), 10)})
 	}
-	m := kafka.Message{Topic: topic, Partition: kafka.AnyPartition, Key: c.Key, Value: c.Value, Headers: headers}
+	m := log.Message{Topic: topic, Partition: log.AnyPartition, Key: c.Key, Value: c.Value, Headers: headers}
 	if rec.Timestamp != log.NoTimestamp {
 		m.Timestamp = rec.Timestamp
 	}
@@ -96,7 +95,7 @@ func (s *side) add(feed *processor.Feed, src crdt.Source, rec *log.Record, v pro
 }
 
 // sizeOf estimates the bytes that a message takes in memory.
-func sizeOf(m *kafka.Message) int64 {
+func sizeOf(m *log.Message) int64 {
 	const frame = 256 // a message and its headers without their contents
 	n := frame + len(m.Key) + len(m.Value)
 	for _, h := range m.Headers {

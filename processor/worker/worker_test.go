@@ -307,9 +307,9 @@ func (b *bench) produce(n int, value func(i int) string) {
 		b.t.Fatal(err)
 	}
 	defer p.Close()
-	var ms []kafka.Message
+	var ms []log.Message
 	for i := range n {
-		ms = append(ms, kafka.Message{Topic: "events", Partition: int32(i % 2), Timestamp: 1000, Value: []byte(value(i))})
+		ms = append(ms, log.Message{Topic: "events", Partition: int32(i % 2), Timestamp: 1000, Value: []byte(value(i))})
 	}
 	if err := p.Produce(context.Background(), ms); err != nil {
 		b.t.Fatal(err)
@@ -522,7 +522,7 @@ func TestWhatIsAsideIsWrittenOnce(t *testing.T) {
 		t.Helper()
 		var list []sideRecord
 		for i := from; i < to; i++ {
-			list = append(list, sideRecord{Message: kafka.Message{Topic: "broken", Value: []byte{byte(i)}}, stream: sideStream{source: b.sources[0].ID}, offset: i})
+			list = append(list, sideRecord{Message: log.Message{Topic: "broken", Value: []byte{byte(i)}}, stream: sideStream{source: b.sources[0].ID}, offset: i})
 		}
 		if err := w.outlets.write(t.Context(), generation, "", list); err != nil {
 			t.Fatal(err)
@@ -540,7 +540,7 @@ func TestWhatIsAsideIsWrittenOnce(t *testing.T) {
 	write(workers[0], 0, 3)
 	write(workers[0], 2, 4)
 	write(workers[1], 0, 5)
-	if err := workers[0].outlets.write(t.Context(), generation, "", []sideRecord{{Message: kafka.Message{Topic: "broken"}, stream: sideStream{source: b.sources[0].ID}, offset: 9}}); err == nil {
+	if err := workers[0].outlets.write(t.Context(), generation, "", []sideRecord{{Message: log.Message{Topic: "broken"}, stream: sideStream{source: b.sources[0].ID}, offset: 9}}); err == nil {
 		t.Error("a worker that was taken over from has written")
 	}
 	write(workers[0], 3, 6)

@@ -17,7 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -31,7 +31,7 @@ const (
 
 // Opener opens the outlets of a node. It is safe for concurrent use.
 type Opener struct {
-	targets map[string]kafka.Secret
+	targets map[string]log.Secret
 	rejects *emit.Rejects
 
 	mu    sync.Mutex
@@ -49,7 +49,7 @@ type pool struct {
 }
 
 // New returns an opener. targets maps the names of databases to the secrets that hold their DSNs.
-func New(targets map[string]kafka.Secret, rejects *emit.Rejects) *Opener {
+func New(targets map[string]log.Secret, rejects *emit.Rejects) *Opener {
 	return &Opener{targets: targets, rejects: rejects, pools: map[poolKey]*pool{}}
 }
 
@@ -88,8 +88,8 @@ func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 
 // secret returns the name of the secret with a sink's DSN. A job may name an environment variable, since only the operator
 // sets those. It may not name a file: someone other than the operator might be able to write one, and so choose the host.
-func (o *Opener) secret(sink job.PostgresSink) (kafka.Secret, error) {
-	named := kafka.Secret(sink.DSN)
+func (o *Opener) secret(sink job.PostgresSink) (log.Secret, error) {
+	named := log.Secret(sink.DSN)
 	switch {
 	case sink.DSN == "":
 		return emit.Lookup(o.targets, sink.Kind(), sink.Database)

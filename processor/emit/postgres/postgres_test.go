@@ -22,7 +22,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	server "github.com/watershed-db/watershed/jepsen/postgres"
-	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
@@ -57,7 +57,7 @@ func (d *database) must(err error) {
 func (d *database) connectAs(dsn string) { d.must(os.WriteFile(d.secret, []byte(dsn+"\n"), 0o600)) }
 
 func (d *database) opener() emit.Opener {
-	return New(map[string]kafka.Secret{"db": kafka.Secret("file:" + d.secret)}, d.rejects)
+	return New(map[string]log.Secret{"db": log.Secret("file:" + d.secret)}, d.rejects)
 }
 
 func (d *database) query(sql string) string {
@@ -408,7 +408,7 @@ func TestWhichSecretsAJobMayName(t *testing.T) {
 	t.Setenv("A_DSN", dsn)
 	t.Setenv("A_PASSWORD", "secret-2=x")
 	t.Setenv("BROKEN", "postgres://u:secret-3%zz@127.0.0.1:x/d")
-	o := New(map[string]kafka.Secret{"db": kafka.Secret("file:" + listed)}, nil)
+	o := New(map[string]log.Secret{"db": log.Secret("file:" + listed)}, nil)
 	for sink, want := range map[job.PostgresSink]string{
 		{Database: "db"}: "", {DSN: "env:A_DSN"}: "", {DSN: "file:" + listed}: "",
 		{Database: "bd"}: `has no "bd", only db`, {DSN: "file:" + other}: "is not the dsn of any", {DSN: "env:NOT_SET_AT_ALL"}: "is not set",

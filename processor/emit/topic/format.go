@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -56,12 +55,12 @@ func (o *outlet) register(ctx context.Context) error {
 }
 
 // message makes the record of a row for sink number i. If that fails, err says why.
-func (f *formats) message(i int, to job.KafkaSink, key []byte, row *job.Row, headers []crdt.Header) kafka.Message {
+func (f *formats) message(i int, to job.KafkaSink, key []byte, row *job.Row, headers []crdt.Header) log.Message {
 	value, err := f.rows[i].Append(append(make([]byte, 0, 128), f.headers[i]...), row)
 	if f.err == nil {
 		f.err = err
 	}
-	return kafka.Message{Topic: to.Topic, Partition: kafka.AnyPartition, Key: key, Value: value,
+	return log.Message{Topic: to.Topic, Partition: log.AnyPartition, Key: key, Value: value,
 		Headers: append(slices.Clip(headers), crdt.Header{Key: formatHeader, Value: []byte(to.Format.String())})}
 }
 

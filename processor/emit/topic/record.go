@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -21,7 +20,7 @@ const rowSlack, maxRowGuess = 8, 4096
 
 // appendMessages makes a record of each row for each topic. Its key is the JSON of the row's key. That or the shard chooses the partition, so
 // the rows of one identity keep their order. Its value is the row, its headers are job, generation (hexadecimal) and epoch.
-func (o *outlet) appendMessages(messages []kafka.Message, rows []job.Row) []kafka.Message {
+func (o *outlet) appendMessages(messages []log.Message, rows []job.Row) []log.Message {
 	j := o.spec.Job
 	headers := []crdt.Header{
 		{Key: "job", Value: []byte(j.Name)},
@@ -35,7 +34,7 @@ func (o *outlet) appendMessages(messages []kafka.Message, rows []job.Row) []kafk
 		var value, key []byte
 		b, value, key = printer.Append(b, &rows[i])
 		for k, to := range o.sinks {
-			m := kafka.Message{Topic: to.Topic, Partition: kafka.AnyPartition, Key: key, Value: value, Headers: headers}
+			m := log.Message{Topic: to.Topic, Partition: log.AnyPartition, Key: key, Value: value, Headers: headers}
 			if to.HasSchema() {
 				m = o.formats.message(k, to, key, &rows[i], headers)
 			}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -99,11 +100,11 @@ func (o *outlet) Cursors(ctx context.Context) ([]string, error) {
 	return slices.Sorted(maps.Values(found)), err
 }
 
-var spareMessages = sync.Pool{New: func() any { return new([]kafka.Message) }}
+var spareMessages = sync.Pool{New: func() any { return new([]log.Message) }}
 
 // Write implements emit.Outlet.
 func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
-	messages := spareMessages.Get().(*[]kafka.Message)
+	messages := spareMessages.Get().(*[]log.Message)
 	defer spareMessages.Put(messages)
 	*messages = o.appendMessages((*messages)[:0], rows)
 	defer clear(*messages)

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/redial"
-	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/log"
 )
 
 const (
@@ -37,7 +37,7 @@ type endpoint struct {
 
 func resolve(t Target, client *redial.Client) (_ *endpoint, err error) {
 	e := &endpoint{client: client, url: t.URL}
-	if secret := kafka.Secret(t.URL); secret.Validate() == nil {
+	if secret := log.Secret(t.URL); secret.Validate() == nil {
 		e.url, err = secret.Resolve()
 		if err != nil {
 			return nil, err

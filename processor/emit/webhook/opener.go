@@ -14,22 +14,22 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/redial"
-	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
 // Target is an endpoint of the node's configuration.
 type Target struct {
-	URL           string       // or the name of a secret that holds it
-	Authorization kafka.Secret // "": no such header
-	SigningKey    kafka.Secret // "": requests are not signed
+	URL           string     // or the name of a secret that holds it
+	Authorization log.Secret // "": no such header
+	SigningKey    log.Secret // "": requests are not signed
 }
 
 // Letters takes dead letters.
 type Letters interface {
 	// Send returns nil when the message is durable.
-	Send(ctx context.Context, m kafka.Message) error
+	Send(ctx context.Context, m log.Message) error
 	Close()
 }
 

@@ -16,7 +16,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -169,7 +169,7 @@ func backoff(first time.Duration, failures int) time.Duration {
 // giveUp writes a row to the dead-letter topic.
 func (o *outlet) giveUp(ctx context.Context, row *job.Row, id id, body []byte, tries int, why error) error {
 	header := func(key, value string) crdt.Header { return crdt.Header{Key: key, Value: []byte(value)} }
-	err := o.opener.letters.Send(ctx, kafka.Message{Topic: o.sink.DeadLetters, Partition: kafka.AnyPartition,
+	err := o.opener.letters.Send(ctx, log.Message{Topic: o.sink.DeadLetters, Partition: log.AnyPartition,
 		Key: o.spec.Job.AppendKey(nil, row.KeyValues), Value: body,
 		Headers: []crdt.Header{header("job", o.spec.Job.Name), header("target", o.sink.Target()), header("idempotency_key", id.String()),
 			header("attempts", strconv.Itoa(tries)), header("reason", why.Error())}})

@@ -18,7 +18,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
@@ -40,7 +40,7 @@ type receiver struct {
 	mu      sync.Mutex
 	answer  func(w http.ResponseWriter, body string) // nil: 200
 	got     []request
-	letters []kafka.Message
+	letters []log.Message
 	noTopic error
 }
 
@@ -60,7 +60,7 @@ func receive(t *testing.T) *receiver {
 	return r
 }
 
-func (r *receiver) Send(_ context.Context, m kafka.Message) error {
+func (r *receiver) Send(_ context.Context, m log.Message) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.noTopic == nil {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/failover/workload"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/log"
 )
 
 const (
@@ -108,9 +108,9 @@ func (s *source) run(ctx, writing context.Context, p workload.Log, rate float64)
 
 // write writes a batch to the log at the time now, and counts it.
 func (s *source) write(ctx context.Context, p workload.Log, now int64, batch []event) error {
-	messages := make([]kafka.Message, len(batch))
+	messages := make([]log.Message, len(batch))
 	for i, e := range batch {
-		messages[i] = kafka.Message{Topic: s.topic, Partition: s.partition, Timestamp: now, Value: e.body}
+		messages[i] = log.Message{Topic: s.topic, Partition: s.partition, Timestamp: now, Value: e.body}
 		if s.tally.take(e, now) == counted && e.marker {
 			s.probe.sent(windowEnd(e.time))
 		}

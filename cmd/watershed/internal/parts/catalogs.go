@@ -3,7 +3,7 @@ package parts
 import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/region/config"
@@ -16,7 +16,7 @@ type Catalogs map[crdt.RegionID]*catalog.Catalog
 func NewCatalogs(list []config.SchemaRegistry, own string) (Catalogs, error) {
 	all := make(Catalogs)
 	for _, r := range list {
-		settings := catalog.Config{URL: r.URL, User: r.User, Password: kafka.Secret(r.Password), Token: kafka.Secret(r.Token),
+		settings := catalog.Config{URL: r.URL, User: r.User, Password: log.Secret(r.Password), Token: log.Secret(r.Token),
 			TLS: KafkaConfig(config.Kafka{TLS: r.TLS}).TLS}
 		settings.InvalidIDs = lists.Map(r.InvalidIDs, func(id int) int32 { return int32(id) })
 		c, err := catalog.New(settings)

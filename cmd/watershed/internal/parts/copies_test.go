@@ -38,7 +38,7 @@ func copyOf(t *testing.T, life uint32, marks ...string) *kafka.Client {
 	defer p.Close()
 	origin := mirror.Origin{Region: "us-east", Partition: log.Partition{Topic: "rides"}, TopicID: log.TopicID{1}, Life: life}
 	for _, m := range marks {
-		if err := p.Produce(t.Context(), []kafka.Message{{Topic: topic, Headers: []crdt.Header{
+		if err := p.Produce(t.Context(), []log.Message{{Topic: topic, Headers: []crdt.Header{
 			{Key: mirror.OriginHeader, Value: origin.Append(nil)}, {Key: mirror.MarkHeader, Value: []byte(m)}}}}); err != nil {
 			t.Fatal(err)
 		}

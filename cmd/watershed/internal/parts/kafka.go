@@ -49,8 +49,8 @@ func KafkaConfig(c config.Kafka) kafka.Config {
 		out.TLS = &kafka.TLS{CA: c.TLS.CA, Cert: c.TLS.Cert, Key: c.TLS.Key, ServerName: c.TLS.ServerName}
 	}
 	if c.SASL != nil {
-		out.SASL = &kafka.SASL{Mechanism: c.SASL.Mechanism, User: c.SASL.User, Password: kafka.Secret(c.SASL.Password),
-			Token: kafka.Secret(c.SASL.Token), Extensions: c.SASL.Extensions}
+		out.SASL = &kafka.SASL{Mechanism: c.SASL.Mechanism, User: c.SASL.User, Password: log.Secret(c.SASL.Password),
+			Token: log.Secret(c.SASL.Token), Extensions: c.SASL.Extensions}
 	}
 	return out
 }

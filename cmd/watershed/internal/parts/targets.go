@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/files"
@@ -14,9 +15,9 @@ import (
 )
 
 func postgresOpener(t config.Targets, rejects *emit.Rejects) emit.Opener {
-	named := map[string]kafka.Secret{}
+	named := map[string]log.Secret{}
 	for _, p := range t.Postgres {
-		named[p.Name] = kafka.Secret(p.DSN)
+		named[p.Name] = log.Secret(p.DSN)
 	}
 	return postgres.New(named, rejects)
 }
@@ -32,7 +33,7 @@ func filesOpener(t config.Targets, rejects *emit.Rejects) emit.Opener {
 func webhookOpener(t config.Targets, k *cluster, rejects *emit.Rejects) emit.Opener {
 	named := map[string]webhook.Target{}
 	for _, w := range t.Webhook {
-		named[w.Name] = webhook.Target{URL: w.URL, Authorization: kafka.Secret(w.Authorization), SigningKey: kafka.Secret(w.SigningKey)}
+		named[w.Name] = webhook.Target{URL: w.URL, Authorization: log.Secret(w.Authorization), SigningKey: log.Secret(w.SigningKey)}
 	}
 	return webhook.New(named, &letters{kafka: k}, rejects)
 }
@@ -54,12 +55,12 @@ type letters struct {
 }
 
 // Send implements webhook.Letters.
-func (l *letters) Send(ctx context.Context, m kafka.Message) error {
+func (l *letters) Send(ctx context.Context, m log.Message) error {
 	p, err := l.connect()
 	if err != nil {
 		return err
 	}
-	return p.Produce(ctx, []kafka.Message{m})
+	return p.Produce(ctx, []log.Message{m})
 }
 
 func (l *letters) connect() (*kafka.Producer, error) {

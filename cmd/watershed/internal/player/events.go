@@ -11,7 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/failover/drill"
 	"github.com/watershed-db/watershed/failover/workload"
-	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
@@ -74,7 +74,7 @@ func (s *stream) create(ctx context.Context, p *Player) error {
 func (s *stream) writer(region string, writer int) func(context.Context, int) error {
 	return func(ctx context.Context, n int) error {
 		now := time.Now().UnixMilli()
-		err := s.logs[region].Produce(ctx, []kafka.Message{{
+		err := s.logs[region].Produce(ctx, []log.Message{{
 			Topic: s.name, Partition: int32(writer % 2), Timestamp: now,
 			Value: fmt.Appendf(nil, `{"ts":%d,"writer":"%d","number":%d}`, now, writer, n),
 		}})
