@@ -24,6 +24,7 @@ func TestReleasedFormatsKeepTheirVersions(t *testing.T) {
 		5: "envelope/1 explode/1 fold/1 format.avro/1 format.protobuf/1 pipe/1 record/1 sink.files/1 sink.filtered/1 sink.global/1 " +
 			"sink.kafka.format/1 sink.postgres/1 sink.session/1 sink.webhook/1 window/1",
 		6: "",
+		7: "connect/1 envelope/2 explode/2 fold/2 format.avro/2 format.protobuf/2 row_order/1 sink.kafka.partition_by/1 syntax.aliases/1 syntax.lists/1",
 	}
 	for format := uint32(1); int(format) < len(brought); format++ {
 		var got []string
