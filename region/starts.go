@@ -123,10 +123,10 @@ type notes struct {
 	number map[string]uint64 // by the name of the note
 }
 
-// counted returns the region's number for a node's folder, as this node knows it. After a crash, this node's state may lack
+// StartCount returns the region's number for a node's folder, as this node knows it. After a crash, this node's state may lack
 // entries of its log until a leader is elected. Those count too, committed or not, since a folder has its number before it
 // is proposed. The log may be long and is read once. Until that is done the node can't answer, and is asked again.
-func (n *Node) counted(node string) (number uint64, known bool) {
+func (n *Node) StartCount(node string) (number uint64, known bool) {
 	here := n.local.Get(0)
 	if here == nil || !n.notes.mu.TryLock() {
 		return 0, false
@@ -148,8 +148,8 @@ func (n *Node) counted(node string) (number uint64, known bool) {
 	return max(n.notes.number[name], carrier.StartsOf(here.State().Note(name), n.restored)), true // the state last: what was applied meanwhile is there
 }
 
-// behind reports whether this node's folder has a lower number than another node has of it.
-func (n *Node) behind(by string, number uint64) bool {
+// IsStale reports whether this node's folder has a lower number than another node has of it.
+func (n *Node) IsStale(by string, number uint64) bool {
 	mine := n.number.Load()
 	if number <= mine {
 		return false

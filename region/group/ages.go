@@ -15,8 +15,8 @@ import (
 )
 
 // A node that runs on an old copy of its disk has forgotten votes and entries, and nothing shows that. So the region's
-// state counts how often each node's folder was opened (Config.Counted). Before a node exchanges votes with another, it
-// asks for that node's count of its folder. If the count is higher than the folder's own (Config.Behind), it stops voting
+// state counts how often each node's folder was opened (StartCounter). Before a node exchanges votes with another, it
+// asks for that node's count of its folder. If the count is higher than the folder's own, it stops voting
 // and campaigning. Each node asks for itself, once per start; from then on it holds everything it acknowledges. The request
 // is sent as a term query for a group that does not exist, so older builds, which count nothing, answer 0.
 const (
@@ -33,6 +33,14 @@ var (
 	errOldCopy = errors.New("this node's folder is an old copy: it has no vote")
 	errUnheard = errors.New("the other node has not yet reported what it knows of this node's folder: no votes until then")
 )
+
+// StartCounter knows how often each node of the region has opened its data folder. Any goroutine may call it.
+type StartCounter interface {
+	// StartCount returns the region's count for a node's folder, as this node knows it. It may not be known yet.
+	StartCount(node string) (count uint64, known bool)
+	// IsStale gets the count that another node has for this node's folder, and reports whether the folder's own is lower.
+	IsStale(by string, count uint64) bool
+}
 
 // ages is what the other nodes have counted of this one.
 type ages struct {
@@ -54,7 +62,7 @@ type ages struct {
 func newAges(t *terms, cfg *Config) *ages {
 	a := &ages{terms: t, cfg: cfg, began: time.Now(), closed: make(chan struct{})}
 	a.mu.asking, a.mu.tried, a.mu.met = map[string]bool{}, map[string]bool{}, map[string]bool{}
-	if cfg.Behind != nil {
+	if cfg.Starts != nil {
 		a.running.Go(a.run)
 	}
 	return a
@@ -89,7 +97,7 @@ func (a *ages) ask(id string) {
 	answer := <-to
 	older := errors.Is(answer.err, refusal(refusedShard))
 	later := errors.Is(answer.err, errNotAsked) || answer.err == nil && answer.term == notCounted
-	old := answer.err == nil && !later && answer.term > 0 && a.cfg.Behind(id, answer.term) && !mutant.On("old-copy-votes")
+	old := answer.err == nil && !later && answer.term > 0 && a.cfg.Starts.IsStale(id, answer.term) && !mutant.On("old-copy-votes")
 	if old {
 		a.old.Store(true)
 	}
@@ -106,7 +114,7 @@ func (a *ages) ask(id string) {
 // met reports whether votes may be exchanged with a node right now: it has answered, and all others have, or had the time
 // to.
 func (a *ages) met(id string) bool {
-	if a.cfg.Behind == nil || id == a.cfg.NodeID {
+	if a.cfg.Starts == nil || id == a.cfg.NodeID {
 		return true
 	}
 	var awaited []string

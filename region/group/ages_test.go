@@ -5,6 +5,15 @@ import (
 	"time"
 )
 
+// fixedStarts is a StartCounter whose counts never change.
+type fixedStarts struct {
+	own uint64            // what this node's folder says
+	of  map[string]uint64 // what the region says, by node
+}
+
+func (s fixedStarts) StartCount(node string) (count uint64, known bool) { return s.of[node], true }
+func (s fixedStarts) IsStale(_ string, count uint64) bool               { return count > s.own }
+
 // An old copy is asked for its vote by a member that it doesn't know, since that was added after the copy was made. It asks that one about
 // itself first, as any other, and gives no vote.
 func TestAnOldCopyIsAskedByAStranger(t *testing.T) {
@@ -13,8 +22,7 @@ func TestAnOldCopyIsAskedByAStranger(t *testing.T) {
 	for i := range c.nodes {
 		c.kill(i)
 		c.configs[i].Members = c.configs[i].Members[i : i+1]
-		c.configs[i].Counted = func(node string) (number uint64, known bool) { return map[string]uint64{"n0": 1, "n1": 2}[node], true }
-		c.configs[i].Behind = func(_ string, number uint64) bool { return number > 1 }
+		c.configs[i].Starts = fixedStarts{own: 1, of: map[string]uint64{"n0": 1, "n1": 2}}
 	}
 	x := &c.configs[1]
 	x.HeartbeatTimeout, x.ElectionTimeout, x.LeaderLeaseTimeout = time.Hour, time.Hour, time.Hour // it asks for no votes itself
@@ -31,10 +39,7 @@ func TestAnOldCopyIsAskedByAStranger(t *testing.T) {
 // All nodes of a group were replaced since their configurations were written, so that none names another one. After a power cut they find each
 // other by the addresses in the group's log, and exchange votes.
 func TestMembersThatNoConfigurationNames(t *testing.T) {
-	c := newCluster(t, 3, func(cfg *Config) {
-		cfg.Counted = func(string) (number uint64, known bool) { return 1, true }
-		cfg.Behind = func(_ string, number uint64) bool { return number > 1 }
-	})
+	c := newCluster(t, 3, func(cfg *Config) { cfg.Starts = fixedStarts{own: 1, of: map[string]uint64{"n0": 1, "n1": 1, "n2": 1}} })
 	c.leader()
 	c.propose("a")
 	for i := range c.nodes {
@@ -51,10 +56,8 @@ func TestMembersThatNoConfigurationNames(t *testing.T) {
 // A member on an old copy may have forgotten the term at which it elected the current leader. The one before, who is cut off from that leader,
 // would read old values by its word: it gives none.
 func TestAnOldCopyVouchesForNobody(t *testing.T) {
-	c := newCluster(t, 3, func(cfg *Config) {
-		cfg.Counted = func(string) (number uint64, known bool) { return 2, true }
-		cfg.Behind = func(string, uint64) bool { return false }
-	})
+	counts := map[string]uint64{"n0": 2, "n1": 2, "n2": 2}
+	c := newCluster(t, 3, func(cfg *Config) { cfg.Starts = fixedStarts{own: 2, of: counts} })
 	c.propose("a")
 	lead := c.leader()
 	w := (lead + 1) % 3
@@ -67,7 +70,7 @@ func TestAnOldCopyVouchesForNobody(t *testing.T) {
 		return a > 0 && b > 0
 	})
 	c.kill(w)
-	c.configs[w].Behind = func(_ string, number uint64) bool { return number > 1 }
+	c.configs[w].Starts = fixedStarts{own: 1, of: counts}
 	c.start(w)
 	c.await("the old copy to be found, and to follow the leader", func() bool {
 		if a, b := says(); a > 0 || b > 0 {

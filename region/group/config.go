@@ -47,11 +47,8 @@ type Config struct {
 	// Expelled, if set, is called once when a node of the region says that this one was removed from it.
 	Expelled func()
 
-	// Counted, if set, returns the region's count for a node's folder, as this node knows it. It may not be known yet. See
-	// ages.go.
-	Counted func(node string) (number uint64, known bool)
-	// Behind, if set, gets another node's count for this node's folder, and reports whether the folder's own is lower.
-	Behind func(node string, number uint64) bool
+	// Starts, if set, lets the node find out that it runs on an old copy of its disk, and tell other nodes the same.
+	Starts StartCounter
 
 	Logger hclog.Logger // default: none
 	// Fatal is called with failures after which this process's log can't be trusted: a write or fsync that fails or hangs.

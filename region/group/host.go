@@ -148,10 +148,10 @@ func (h *Host) termOf(node string, shard uint32) uint64 {
 }
 
 func (h *Host) countOf(node string) uint64 {
-	if h.cfg.Counted == nil {
+	if h.cfg.Starts == nil {
 		return 0
 	}
-	number, known := h.cfg.Counted(node)
+	number, known := h.cfg.Starts.StartCount(node)
 	if !known {
 		return notCounted
 	}
