@@ -10,7 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/region/campaign"
+	"github.com/watershed-db/watershed/region/group/campaign"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/mutant"
-	"github.com/watershed-db/watershed/region/campaign"
+	"github.com/watershed-db/watershed/region/group/campaign"
 )
 
 // Timing says how quickly a Detector decides.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/watershed-db/watershed/region/campaign"
+	"github.com/watershed-db/watershed/region/group/campaign"
 )
 
 // world is three nodes of one region, whose detectors run on one clock and hear each other as the test lets them.

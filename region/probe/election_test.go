@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/watershed-db/watershed/region/campaign"
+	"github.com/watershed-db/watershed/region/group/campaign"
 )
 
 // voting is a group whose elections take a while, as Raft holds them: its members ask for votes when their detectors say so, or
