@@ -31,7 +31,7 @@ var may = map[string][]string{
 	"internal/mutant":   {},
 	"internal/stack":    {},
 	"keyspace/table":    {"crdt", "crdt/table", "keyspace", "internal/strict"},
-	"log":               {"crdt"},
+	"log":               {"crdt", "internal/secure"},
 	"internal/strict":   {},
 	"internal/long":     {},
 	"internal/redial":   {},
@@ -48,7 +48,7 @@ var may = map[string][]string{
 	"processor/emit":    {"internal/redial", "processor/catalog", "processor/decode", "processor/encode", "processor/schema", "crdt", "keyspace", "log", "processor/job"},
 
 	"processor/schema":  {},
-	"processor/catalog": {"log", "processor/schema"},
+	"processor/catalog": {"internal/secure", "log", "processor/schema"},
 	"processor/encode":  {"crdt", "processor/job", "processor/schema"},
 	"processor/dump":    {"log", "processor/decode", "processor/encode", "processor/schema"},
 
@@ -115,7 +115,7 @@ var may = map[string][]string{
 	"cmd/watershed/internal/link": {"crdt", "keyspace", "log", "processor/job", "processor/worker", "proto", "region/group", "region/router",
 		"region/shard"},
 	"cmd/watershed/internal/parts": {"processor", "processor/catalog", "crdt", "log", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/worker", "region",
-		"region/config", "region/coordinator", "region/router", "cmd/watershed/internal/link"},
+		"region/config", "region/coordinator", "region/router", "cmd/watershed/internal/link", "internal/secure"},
 
 	"deploy": {},
 

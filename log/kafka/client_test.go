@@ -27,6 +27,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/goleak"
 
+	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/jepsen/port"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/embedded"
@@ -151,7 +152,7 @@ func TestConfigValidate(t *testing.T) {
 	}{
 		"no brokers":   {func(c *kafka.Config) { c.Brokers = nil }, "brokers: at least one"},
 		"no port":      {func(c *kafka.Config) { c.Brokers = []string{"localhost"} }, `"localhost" is not HOST:PORT`},
-		"half a pair":  {func(c *kafka.Config) { c.TLS = &kafka.TLS{Cert: "c.pem"} }, "belong together"},
+		"half a pair":  {func(c *kafka.Config) { c.TLS = &secure.Dialer{Cert: "c.pem"} }, "belong together"},
 		"no mechanism": {func(c *kafka.Config) { c.SASL = &kafka.SASL{User: "u", Password: "env:X"} }, "sasl.mechanism"},
 		"no user":      {func(c *kafka.Config) { c.SASL = &kafka.SASL{Mechanism: "plain", Password: "env:X"} }, "sasl.user"},
 		"a password": {func(c *kafka.Config) {
@@ -359,7 +360,7 @@ func TestACertificateThatChanges(t *testing.T) {
 		return c
 	}
 	cluster := start()
-	c, err := kafka.Dial(t.Context(), kafka.Config{Brokers: cluster.ListenAddrs(), TLS: &kafka.TLS{CA: file}}, hclog.NewNullLogger())
+	c, err := kafka.Dial(t.Context(), kafka.Config{Brokers: cluster.ListenAddrs(), TLS: &secure.Dialer{CA: file}}, hclog.NewNullLogger())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,18 +4,15 @@ package kafka
 
 import (
 	"cmp"
-	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -30,25 +27,13 @@ type Config struct {
 	// Brokers are HOST:PORT of at least one broker. The client learns the others from it.
 	Brokers []string `yaml:"brokers"`
 	// TLS encrypts the connections; nil is plain text.
-	TLS *TLS `yaml:"tls,omitempty"`
+	TLS *secure.Dialer `yaml:"tls,omitempty"`
 	// SASL authenticates. Without it the client is anonymous, or with TLS known by its certificate.
 	SASL *SASL `yaml:"sasl,omitempty"`
 	// ClientID is the name of this client in brokers' logs and quotas. Default: watershed.
 	ClientID string `yaml:"client_id,omitempty"`
 	// DisableBypass leaves all of a fetch response to the client library; see package bypass.
 	DisableBypass bool `yaml:"disable_bypass,omitempty"`
-}
-
-// TLS names the files of a TLS connection. They are read again for each connection, so a certificate can be replaced at any
-// time.
-type TLS struct {
-	// CA is a PEM file of the authorities to trust. Default: the system's.
-	CA string `yaml:"ca,omitempty"`
-	// Cert and Key are PEM files of the client's certificate; both or neither.
-	Cert string `yaml:"cert,omitempty"`
-	Key  string `yaml:"key,omitempty"`
-	// ServerName is the name to verify instead of the broker's host.
-	ServerName string `yaml:"server_name,omitempty"`
 }
 
 // SASL says how a client logs in. Secrets are read again for each connection, and whenever a broker asks for them again.
@@ -110,7 +95,7 @@ func (c Config) options() ([]kgo.Opt, error) {
 		kgo.MetadataMaxAge(time.Minute),
 	}
 	if c.TLS != nil {
-		if _, err := c.TLS.load(); err != nil {
+		if err := c.TLS.Check(); err != nil {
 			return nil, fmt.Errorf("tls: %w", err)
 		}
 		opts = append(opts, kgo.Dialer(c.TLS.Dial))
@@ -123,36 +108,4 @@ func (c Config) options() ([]kgo.Opt, error) {
 		opts = append(opts, kgo.SASL(login))
 	}
 	return opts, nil
-}
-
-func (t *TLS) load() (*tls.Config, error) {
-	cfg := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.ServerName}
-	if t.CA != "" {
-		pem, err := os.ReadFile(t.CA)
-		if err != nil {
-			return nil, fmt.Errorf("read ca: %w", err)
-		}
-		cfg.RootCAs = x509.NewCertPool()
-		if !cfg.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("read ca: %s holds no PEM certificate", t.CA)
-		}
-	}
-	if t.Cert != "" {
-		pair, err := tls.LoadX509KeyPair(t.Cert, t.Key)
-		if err != nil {
-			return nil, fmt.Errorf("read client certificate: %w", err)
-		}
-		cfg.Certificates = []tls.Certificate{pair}
-	}
-	return cfg, nil
-}
-
-// Dial reads the files again and opens a connection.
-func (t *TLS) Dial(ctx context.Context, network, address string) (net.Conn, error) {
-	config, err := t.load()
-	if err != nil {
-		return nil, fmt.Errorf("tls: %w", err)
-	}
-	d := tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: config} // it verifies the host of the address unless ServerName is set
-	return d.DialContext(ctx, network, address)
 }

@@ -8,8 +8,8 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/schema"
 )
 
@@ -22,7 +22,7 @@ type Config struct {
 	User     string
 	Password log.Secret
 	Token    log.Secret
-	TLS      *kafka.TLS // nil: the system's authorities, where the URL is https
+	TLS      *secure.Dialer // nil: the system's authorities, where the URL is https
 	// InvalidIDs lists ids that, according to the operator, no schema has or ever will have. Records that name one are
 	// invalid.
 	InvalidIDs []int32

@@ -17,7 +17,7 @@ func NewCatalogs(list []config.SchemaRegistry, own string) (Catalogs, error) {
 	all := make(Catalogs)
 	for _, r := range list {
 		settings := catalog.Config{URL: r.URL, User: r.User, Password: log.Secret(r.Password), Token: log.Secret(r.Token),
-			TLS: KafkaConfig(config.Kafka{TLS: r.TLS}).TLS}
+			TLS: dialerOf(r.TLS)}
 		settings.InvalidIDs = lists.Map(r.InvalidIDs, func(id int) int32 { return int32(id) })
 		c, err := catalog.New(settings)
 		if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/embedded"
 	"github.com/watershed-db/watershed/log/kafka"
@@ -44,15 +45,20 @@ type cluster struct {
 
 // KafkaConfig converts a cluster's part of the configuration file.
 func KafkaConfig(c config.Kafka) kafka.Config {
-	out := kafka.Config{Brokers: c.Brokers, ClientID: c.ClientID, DisableBypass: c.DisableBypass}
-	if c.TLS != nil {
-		out.TLS = &kafka.TLS{CA: c.TLS.CA, Cert: c.TLS.Cert, Key: c.TLS.Key, ServerName: c.TLS.ServerName}
-	}
+	out := kafka.Config{Brokers: c.Brokers, ClientID: c.ClientID, TLS: dialerOf(c.TLS), DisableBypass: c.DisableBypass}
 	if c.SASL != nil {
 		out.SASL = &kafka.SASL{Mechanism: c.SASL.Mechanism, User: c.SASL.User, Password: log.Secret(c.SASL.Password),
 			Token: log.Secret(c.SASL.Token), Extensions: c.SASL.Extensions}
 	}
 	return out
+}
+
+// dialerOf converts the TLS settings of a cluster or a schema registry. It returns nil for none.
+func dialerOf(c *config.TLS) *secure.Dialer {
+	if c == nil {
+		return nil
+	}
+	return &secure.Dialer{CA: c.CA, Cert: c.Cert, Key: c.Key, ServerName: c.ServerName}
 }
 
 // connect waits until the cluster answers and accepts this node: secrets may be corrected in the meantime. It is called once.
