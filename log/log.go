@@ -1,6 +1,6 @@
 // Package log defines replayable logs: records, a reader's position in a partition, and the ways in which a log can turn
-// out to differ from the one read before. The implementations are in log/kafka and log/file; log/embedded is a broker for
-// development.
+// out to differ from the one read before. A Cluster holds a region's topics; log/kafka is one. A Reader reads a log that has an
+// end; log/file has those. log/embedded is a broker for development.
 package log
 
 import (

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/coordinator"
 )
@@ -49,11 +50,11 @@ func (f *fakeLogs) Names(context.Context) ([]string, error) { return []string{"e
 
 func (f *fakeLogs) Cluster(context.Context) (string, error) { return f.cluster, nil }
 
-func (f *fakeLogs) Describe(_ context.Context, topics ...string) (map[string]coordinator.Topic, error) {
-	out := map[string]coordinator.Topic{}
+func (f *fakeLogs) Describe(_ context.Context, topics ...string) (map[string]log.Topic, error) {
+	out := map[string]log.Topic{}
 	for _, t := range topics {
 		if t == "events" && f.partitions.Load() > 0 {
-			out[t] = coordinator.Topic{ID: "1", Partitions: f.partitions.Load(), LogAppendTime: true}
+			out[t] = log.Topic{ID: log.TopicID{1}, Partitions: f.partitions.Load(), LogAppendTime: true}
 		}
 	}
 	return out, nil
@@ -67,11 +68,11 @@ func (f *fakeLogs) Maker(context.Context, []string) (coordinator.Maker, error) {
 	return coordinator.Maker{}, nil
 }
 
-func (f *fakeLogs) Spans(_ context.Context, topics ...string) (map[coordinator.Partition]coordinator.Span, error) {
-	out := map[coordinator.Partition]coordinator.Span{}
+func (f *fakeLogs) Spans(_ context.Context, topics ...string) (map[log.Partition]log.Span, error) {
+	out := map[log.Partition]log.Span{}
 	for _, t := range topics {
 		for p := range f.partitions.Load() {
-			out[coordinator.Partition{Topic: t, Index: p}] = coordinator.Span{Start: 5, End: f.end.Load()}
+			out[log.Partition{Topic: t, Index: p}] = log.Span{Start: 5, End: f.end.Load()}
 		}
 	}
 	return out, nil

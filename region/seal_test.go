@@ -13,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/log"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -55,11 +56,11 @@ type madeAgain struct {
 	now *atomic.Bool
 }
 
-func (l madeAgain) Describe(ctx context.Context, topics ...string) (map[string]coordinator.Topic, error) {
+func (l madeAgain) Describe(ctx context.Context, topics ...string) (map[string]log.Topic, error) {
 	out, err := l.Logs.Describe(ctx, topics...)
 	for name, t := range out {
 		if l.now.Load() {
-			t.ID = "another"
+			t.ID = log.TopicID{2}
 			out[name] = t
 		}
 	}

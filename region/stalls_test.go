@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
@@ -34,7 +35,7 @@ type frozenLogs struct {
 	frozen *atomic.Bool
 }
 
-func (l frozenLogs) Spans(ctx context.Context, topics ...string) (map[coordinator.Partition]coordinator.Span, error) {
+func (l frozenLogs) Spans(ctx context.Context, topics ...string) (map[log.Partition]log.Span, error) {
 	if l.frozen.Load() {
 		return nil, context.DeadlineExceeded
 	}

@@ -314,7 +314,7 @@ func sameLog(t *testing.T, from, to *client.Client, region crdt.RegionID, p log.
 		r, err := copies.Reach(t.Context(), p)
 		return err == nil && r.Offset >= end, fmt.Sprintf("%+v, %v", r, err)
 	})
-	r, err := copies.NewReader(client.ReaderConfig{}, hclog.NewNullLogger())
+	r, err := copies.Open(hclog.NewNullLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -362,7 +362,7 @@ func committed(t *testing.T, c *client.Client, p log.Partition) (out []log.Recor
 		t.Fatal(err)
 	}
 	for at := spans[p].Start; at < spans[p].End; {
-		records, next, err := c.Fetch(t.Context(), p, at)
+		records, next, err := c.Fetch(t.Context(), p, at, 1)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -267,6 +267,22 @@ func TestBannedImports(t *testing.T) {
 	}
 }
 
+// Everything but the wiring and the tools reaches a cluster through log.Cluster.
+func TestOnlyWiringAndToolsImportKafka(t *testing.T) {
+	allowed := []string{"log/kafka", "log/embedded", "log/mirror", "cmd", "bench", "jepsen", "failover/workload"}
+	for _, s := range sources(t) {
+		if s.test() || slices.ContainsFunc(allowed, func(room string) bool { return within(s.room(), room) }) {
+			continue
+		}
+		for _, path := range s.imports() {
+			if within(path, module+"log/kafka") || within(path, module+"log/mirror") || within(path, module+"log/embedded") ||
+				within(path, "github.com/twmb/franz-go") && path != "github.com/twmb/franz-go/pkg/sr" { // the client of schema registries
+				t.Errorf("%s imports %s: use log.Cluster", s.path, path)
+			}
+		}
+	}
+}
+
 func TestThePureRoomsReadNoClock(t *testing.T) {
 	pure := []string{"crdt", "crdt/table", "processor", "processor/job", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable"}
 	for _, s := range sources(t) {

@@ -25,8 +25,6 @@ const (
 	// atFetchBytes is the limit for the answer. It must not take effect first: kfake then leaves out which transactions were
 	// aborted.
 	atBytes, atFetchBytes = 1, 64 << 20
-	// wholeBytes is the limit for the partition when a log is read from end to end.
-	wholeBytes = 1 << 20
 )
 
 var (
@@ -64,21 +62,9 @@ func (c *Client) At(ctx context.Context, p log.Partition, offset int64) (log.Rec
 	return out, err
 }
 
-// Fetch returns the committed records of the next batch or batches from offset on, and the offset to continue from. The caller
-// owns the records. There may be none, if the fetched batches hold only transaction markers or aborted records. At the log's
-// committed end there are none, and next is offset. Its errors are those of At.
-func (c *Client) Fetch(ctx context.Context, p log.Partition, offset int64) (records []log.Record, next int64, err error) {
-	return c.fetch(ctx, p, offset, atBytes)
-}
-
-// FetchMany is Fetch for reading a log from end to end: it returns as many batches as fit into a megabyte, where Fetch returns
-// one.
-func (c *Client) FetchMany(ctx context.Context, p log.Partition, offset int64) (records []log.Record, next int64, err error) {
-	return c.fetch(ctx, p, offset, wholeBytes)
-}
-
-func (c *Client) fetch(ctx context.Context, p log.Partition, offset int64, bytes int32) (records []log.Record, next int64, err error) {
-	err = c.ask(ctx, p, offset, bytes, func(fp *kgo.FetchPartition, after int64) error {
+// Fetch implements log.Cluster. Its errors are those of At.
+func (c *Client) Fetch(ctx context.Context, p log.Partition, offset int64, maxBytes int32) (records []log.Record, next int64, err error) {
+	err = c.ask(ctx, p, offset, maxBytes, func(fp *kgo.FetchPartition, after int64) error {
 		records, next = make([]log.Record, len(fp.Records)), after
 		var headers []crdt.Header
 		for i, r := range fp.Records {

@@ -55,7 +55,7 @@ func TestBrokersBehindOneAddress(t *testing.T) {
 		return &answer, nil, true
 	})
 
-	r := newCluster(t, fake.ListenAddrs()).reader(t, kafka.ReaderConfig{MaxPartitionBytes: 70 << 10})
+	r := newCluster(t, fake.ListenAddrs()).reader(t, kafka.ConsumerConfig{MaxPartitionBytes: 70 << 10})
 	check(t, "assign", errors.Join(r.Assign(t.Context(), first...)...))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -79,7 +79,7 @@ func TestTheBypassCanBeTurnedOff(t *testing.T) {
 		c.client, err = kafka.Dial(t.Context(), kafka.Config{Brokers: c.addrs, DisableBypass: off}, logger(t))
 		check(t, "dial", err)
 		t.Cleanup(c.client.Close)
-		r := c.reader(t, kafka.ReaderConfig{})
+		r := c.reader(t, kafka.ConsumerConfig{})
 		check(t, "assign", r.Assign(t.Context(), first...)[0])
 		readUntil(t, r, records)
 		if _, bypassed := r.Held(); (bypassed == 0) != off {

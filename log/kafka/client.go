@@ -26,7 +26,7 @@ const (
 // help.
 var ErrRefused = errors.New("the cluster refuses this client")
 
-// Client asks a cluster about its topics and reads single records. It is safe for concurrent use.
+// Client is a Kafka cluster as a log.Cluster. It also makes topics. It is safe for concurrent use.
 type Client struct {
 	config Config
 	logger hclog.Logger
@@ -102,7 +102,7 @@ func refused(err error) bool {
 	return false
 }
 
-// Close closes the client's connections, and those of its Transactors. Readers and Producers have their own.
+// Close closes the client's connections, and those of its Transactors. Consumers and Producers have their own.
 func (c *Client) Close() {
 	c.explicit.close()
 	c.implicit.close()

@@ -210,7 +210,7 @@ func TestProducerOutlivesItsBroker(t *testing.T) {
 			t.Fatal("the producer did not come back")
 		}
 	}
-	r := c.reader(t, kafka.ReaderConfig{})
+	r := c.reader(t, kafka.ConsumerConfig{})
 	if err := r.Assign(t.Context(), c.position(t, topic, 0, false))[0]; err != nil {
 		t.Fatal(err)
 	}
@@ -241,7 +241,7 @@ func TestPooledRecordsStay(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	r := c.reader(t, kafka.ReaderConfig{MaxBytes: 4 << 10, MaxPartitionBytes: 4 << 10})
+	r := c.reader(t, kafka.ConsumerConfig{MaxBytes: 4 << 10, MaxPartitionBytes: 4 << 10})
 	if err := r.Assign(t.Context(), c.position(t, topic, 0, false))[0]; err != nil {
 		t.Fatal(err)
 	}
@@ -268,7 +268,7 @@ func TestPollEndsWithItsContext(t *testing.T) {
 	}
 	defer b.Close()
 	c := newCluster(t, b.Addrs())
-	r := c.reader(t, kafka.ReaderConfig{})
+	r := c.reader(t, kafka.ConsumerConfig{})
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
 	if _, err := r.Poll(ctx, 1); !errors.Is(err, context.DeadlineExceeded) {

@@ -16,7 +16,7 @@ import (
 )
 
 // testLargeBatches writes large and small batches with every compression, in transactions of which some are aborted. A reader that
-// begins within a batch must return what Client.FetchMany does, which leaves all decoding to the library.
+// begins within a batch must return what Client.Fetch does, which leaves all decoding to the library.
 func testLargeBatches(t *testing.T, c *cluster) {
 	topic := c.topic(t, 1)
 	p, rng := log.Partition{Topic: topic}, rand.New(rand.NewPCG(1, 2))
@@ -52,14 +52,14 @@ func testLargeBatches(t *testing.T, c *cluster) {
 	defer cancel()
 	var want []log.Record
 	for at := int64(from); len(want) < committed-from; { // the last marker may still be on its way
-		records, next, err := c.client.FetchMany(ctx, p, at)
+		records, next, err := c.client.Fetch(ctx, p, at, 1<<20)
 		if err != nil {
 			t.Fatal(err)
 		}
 		want, at = append(want, records...), next
 	}
 
-	r := c.reader(t, kafka.ReaderConfig{MaxBytes: 150 << 10})
+	r := c.reader(t, kafka.ConsumerConfig{MaxBytes: 150 << 10})
 	if err := r.Assign(t.Context(), c.position(t, topic, from, true))[0]; err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ func testRetentionBehindMarkers(t *testing.T, c *cluster) {
 	c.transact(t, topic, kgo.TryCommit, "a", "b") // 0, 1, marker 2
 	c.transact(t, topic, kgo.TryAbort, "x")       // 3, marker 4
 	at, first := c.position(t, topic, 2, true), c.position(t, topic, 0, false)
-	running := c.reader(t, kafka.ReaderConfig{})
+	running := c.reader(t, kafka.ConsumerConfig{})
 	if err := running.Assign(t.Context(), first)[0]; err != nil {
 		t.Fatal(err)
 	}
@@ -25,7 +25,7 @@ func testRetentionBehindMarkers(t *testing.T, c *cluster) {
 	readToMarker(t, c, topic, at, 5)
 	c.deleteRecords(t, topic, 5)
 
-	restarted := c.reader(t, kafka.ReaderConfig{})
+	restarted := c.reader(t, kafka.ConsumerConfig{})
 	wantErr(t, restarted.Assign(t.Context(), at)[0], log.ErrRecordsGone)
 	behind := at
 	behind.Read = 4
@@ -35,7 +35,7 @@ func testRetentionBehindMarkers(t *testing.T, c *cluster) {
 		t.Fatal(err)
 	}
 	c.transact(t, topic, kgo.TryCommit, "c") // 5, marker 6
-	for name, r := range map[string]*kafka.Reader{"running": running, "restarted": restarted} {
+	for name, r := range map[string]*kafka.Consumer{"running": running, "restarted": restarted} {
 		if got := readUntil(t, r, 1); got[0].Offset != 5 || string(got[0].Value) != "c" {
 			t.Errorf("the %s reader got %q at %d, want c at 5", name, got[0].Value, got[0].Offset)
 		}
@@ -45,7 +45,7 @@ func testRetentionBehindMarkers(t *testing.T, c *cluster) {
 // readToMarker reads from a position until the reader reports that it has passed a marker.
 func readToMarker(t *testing.T, c *cluster, topic string, at log.Position, next int64) {
 	t.Helper()
-	r := c.reader(t, kafka.ReaderConfig{Progress: true})
+	r := c.reader(t, kafka.ConsumerConfig{})
 	if err := r.Assign(t.Context(), at)[0]; err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +75,7 @@ func testEmptyLogBeyondWhatWasRead(t *testing.T, c *cluster) {
 	first.Read = 2
 	c.produce(t, topic, "v", 1) // 2
 	c.deleteRecords(t, topic, 3)
-	r := c.reader(t, kafka.ReaderConfig{})
+	r := c.reader(t, kafka.ConsumerConfig{})
 	wantErr(t, r.Assign(t.Context(), at)[0], log.ErrRecordsGone)
 	wantErr(t, r.Assign(t.Context(), first)[0], log.ErrRecordsGone)
 }

@@ -25,7 +25,7 @@ func testRoundTrip(t *testing.T, c *cluster) {
 	if err := c.producer(t).Produce(t.Context(), want); err != nil {
 		t.Fatal(err)
 	}
-	r := c.reader(t, kafka.ReaderConfig{})
+	r := c.reader(t, kafka.ConsumerConfig{})
 	if err := r.Assign(t.Context(), c.position(t, topic, 0, false))[0]; err != nil {
 		t.Fatal(err)
 	}
@@ -42,7 +42,7 @@ func testRoundTrip(t *testing.T, c *cluster) {
 func testStartAtOffset(t *testing.T, c *cluster) {
 	topic := c.topic(t, 1)
 	c.produce(t, topic, "v", 10)
-	r := c.reader(t, kafka.ReaderConfig{})
+	r := c.reader(t, kafka.ConsumerConfig{})
 	if err := r.Assign(t.Context(), c.position(t, topic, 7, true))[0]; err != nil {
 		t.Fatal(err)
 	}
@@ -110,7 +110,7 @@ func testTransactions(t *testing.T, c *cluster) {
 	c.transact(t, topic, kgo.TryAbort, "x", "y")  // 3, 4, marker 5
 	c.transact(t, topic, kgo.TryCommit, "c")      // 6, marker 7
 	c.produce(t, topic, "d", 1)                   // 8
-	r := c.reader(t, kafka.ReaderConfig{})
+	r := c.reader(t, kafka.ConsumerConfig{})
 	if err := r.Assign(t.Context(), c.position(t, topic, 0, false))[0]; err != nil {
 		t.Fatal(err)
 	}
@@ -136,7 +136,7 @@ func testOpenTransaction(t *testing.T, c *cluster) {
 	topic := c.topic(t, 1)
 	c.produce(t, topic, "v", 2)
 	open := c.begin(t, topic, "later")
-	r := c.reader(t, kafka.ReaderConfig{})
+	r := c.reader(t, kafka.ConsumerConfig{})
 	if err := r.Assign(t.Context(), c.position(t, topic, 0, false))[0]; err != nil {
 		t.Fatal(err)
 	}
@@ -171,7 +171,7 @@ func testBounds(t *testing.T, c *cluster) {
 		}
 	}
 	const fetch = 256 << 10
-	r := c.reader(t, kafka.ReaderConfig{MaxBytes: fetch, MaxPartitionBytes: fetch})
+	r := c.reader(t, kafka.ConsumerConfig{MaxBytes: fetch, MaxPartitionBytes: fetch})
 	if err := r.Assign(t.Context(), c.position(t, topic, 0, false))[0]; err != nil {
 		t.Fatal(err)
 	}
@@ -198,7 +198,7 @@ func testReassign(t *testing.T, c *cluster) {
 	topic := c.topic(t, 1)
 	p := log.Partition{Topic: topic}
 	c.produce(t, topic, "v", 100)
-	r := c.reader(t, kafka.ReaderConfig{})
+	r := c.reader(t, kafka.ConsumerConfig{})
 	if err := r.Assign(t.Context(), c.position(t, topic, 0, false))[0]; err != nil {
 		t.Fatal(err)
 	}

@@ -78,9 +78,9 @@ func (c *cluster) producer(t *testing.T) *kafka.Producer {
 	return p
 }
 
-func (c *cluster) reader(t *testing.T, config kafka.ReaderConfig) *kafka.Reader {
+func (c *cluster) reader(t *testing.T, config kafka.ConsumerConfig) *kafka.Consumer {
 	t.Helper()
-	r, err := kafka.NewReader(c.client, config, logger(t))
+	r, err := kafka.NewConsumer(c.client, config, logger(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,7 +125,7 @@ func (c *cluster) position(t *testing.T, topic string, offset int64, hashed bool
 }
 
 // readUntil polls until it has n records, and returns copies of them.
-func readUntil(t *testing.T, r *kafka.Reader, n int) []log.Record {
+func readUntil(t *testing.T, r *kafka.Consumer, n int) []log.Record {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
@@ -148,13 +148,13 @@ func readUntil(t *testing.T, r *kafka.Reader, n int) []log.Record {
 }
 
 // awaitStop polls until a partition stops, and returns the number of records before that, and the reason.
-func awaitStop(t *testing.T, r *kafka.Reader) (int, error) {
+func awaitStop(t *testing.T, r *kafka.Consumer) (int, error) {
 	t.Helper()
 	return awaitStopOr(t, r, math.MaxInt)
 }
 
 // awaitStopOr is awaitStop, but also returns, without an error, when it has enough records.
-func awaitStopOr(t *testing.T, r *kafka.Reader, enough int) (int, error) {
+func awaitStopOr(t *testing.T, r *kafka.Consumer, enough int) (int, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
 	defer cancel()

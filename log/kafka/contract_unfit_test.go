@@ -55,7 +55,7 @@ func testRecordsGone(t *testing.T, c *cluster) {
 	c.produce(t, topic, "v", 20)
 	first, below, at := c.position(t, topic, 0, false), c.position(t, topic, 5, true), c.position(t, topic, 10, true)
 	c.deleteRecords(t, topic, 10)
-	r := c.reader(t, kafka.ReaderConfig{})
+	r := c.reader(t, kafka.ConsumerConfig{})
 	errs := r.Assign(t.Context(), first)
 	wantErr(t, errs[0], log.ErrRecordsGone)
 	errs = r.Assign(t.Context(), below)
@@ -77,7 +77,7 @@ func testRecordsGoWhileReading(t *testing.T, c *cluster) {
 	topic := c.topic(t, 1)
 	p := log.Partition{Topic: topic}
 	c.produce(t, topic, "v", 10)
-	r := c.reader(t, kafka.ReaderConfig{})
+	r := c.reader(t, kafka.ConsumerConfig{})
 	if err := r.Assign(t.Context(), c.position(t, topic, 0, false))[0]; err != nil {
 		t.Fatal(err)
 	}
@@ -104,7 +104,7 @@ func testRecordsGoWhileReading(t *testing.T, c *cluster) {
 func testTruncated(t *testing.T, c *cluster) {
 	topic := c.topic(t, 1)
 	c.produce(t, topic, "v", 10)
-	r := c.reader(t, kafka.ReaderConfig{})
+	r := c.reader(t, kafka.ConsumerConfig{})
 	pos := c.position(t, topic, 10, true)
 	pos.Offset = 20
 	wantErr(t, r.Assign(t.Context(), pos)[0], log.ErrTruncated)
@@ -155,7 +155,7 @@ func testTopicReplaced(t *testing.T, c *cluster) {
 	topic := c.topic(t, 1)
 	c.produce(t, topic, "v", 10)
 	pos := c.position(t, topic, 5, true)
-	r := c.reader(t, kafka.ReaderConfig{})
+	r := c.reader(t, kafka.ConsumerConfig{})
 	if err := r.Assign(t.Context(), pos)[0]; err != nil {
 		t.Fatal(err)
 	}
@@ -180,7 +180,7 @@ func testTopicReplaced(t *testing.T, c *cluster) {
 func testTopicMissing(t *testing.T, c *cluster) {
 	topic := c.topic(t, 1)
 	c.produce(t, topic, "v", 3)
-	r := c.reader(t, kafka.ReaderConfig{MissingAfter: time.Second})
+	r := c.reader(t, kafka.ConsumerConfig{MissingAfter: time.Second})
 	pos := c.position(t, topic, 0, false)
 	if err := r.Assign(t.Context(), pos)[0]; err != nil {
 		t.Fatal(err)
@@ -198,7 +198,7 @@ func testTopicMissingBesideAnother(t *testing.T, c *cluster) {
 	kept := gone + "-kept"
 	_, err := c.client.CreateTopic(t.Context(), kept, 1, 1, nil)
 	check(t, "make a topic", err)
-	r := c.reader(t, kafka.ReaderConfig{MissingAfter: time.Second})
+	r := c.reader(t, kafka.ConsumerConfig{MissingAfter: time.Second})
 	check(t, "assign", errors.Join(r.Assign(t.Context(), c.position(t, gone, 0, false), c.position(t, kept, 0, false))...))
 	for _, topic := range []string{gone, kept, kept, kept} { // from the second fetch on, the session stands for the idle topic
 		c.produce(t, topic, "v", 1)

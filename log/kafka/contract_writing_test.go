@@ -65,7 +65,7 @@ func testProduceRefused(t *testing.T, c *cluster) {
 	if err := p.Produce(t.Context(), []log.Message{{Topic: topic, Value: []byte("after")}}); err != nil {
 		t.Fatal(err)
 	}
-	r := c.reader(t, kafka.ReaderConfig{})
+	r := c.reader(t, kafka.ConsumerConfig{})
 	if err := r.Assign(t.Context(), c.position(t, topic, 0, false))[0]; err != nil {
 		t.Fatal(err)
 	}

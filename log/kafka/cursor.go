@@ -13,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/log"
 )
 
 // CursorTopic is a topic without records. Cursors are committed for it, so that no tool mistakes them for lagging
@@ -40,9 +41,20 @@ func (c *Client) KeepCursorsApart(ctx context.Context) error {
 	return nil
 }
 
-// Cursors returns the committed cursors by topic, for every topic that Commit was called with. It waits for a transaction that
-// is being ended, except for the first cursor beside a topic: Kafka does not list that until then. A new Transactor sees every cursor.
-func (t *Transactor) Cursors(ctx context.Context) (map[string]string, error) {
+// Cursors implements log.Transactor. They are sorted by topic.
+func (t *Transactor) Cursors(ctx context.Context) (list []log.Cursor, err error) {
+	if err := t.readCursors(ctx); err != nil {
+		return nil, err
+	}
+	for _, topic := range slices.Sorted(maps.Keys(t.cursors)) {
+		list = append(list, log.Cursor{Topic: topic, Text: t.cursors[topic]})
+	}
+	return list, nil
+}
+
+// readCursors sets t.cursors. It waits for a transaction that is being ended, except for the first cursor beside a topic: Kafka
+// does not list that until then. A new Transactor sees every cursor.
+func (t *Transactor) readCursors(ctx context.Context) error {
 	ctx, cancel := stepContext(ctx)
 	defer cancel()
 	var unstable error
@@ -60,9 +72,9 @@ func (t *Transactor) Cursors(ctx context.Context) (map[string]string, error) {
 		case kerr.IsRetriable(err) && clock.Sleep(ctx, concurrentPause): // the transaction is not ended yet, or the coordinator moves
 			continue
 		case unstable != nil && ctx.Err() != nil:
-			return nil, fmt.Errorf("read the cursor of %s: the cluster has not ended the previous transaction: %w", t.id, unstable)
+			return fmt.Errorf("read the cursor of %s: the cluster has not ended the previous transaction: %w", t.id, unstable)
 		case err != nil:
-			return nil, fmt.Errorf("read the cursor of %s: %w", t.id, asTransactorError(ctx, err))
+			return fmt.Errorf("read the cursor of %s: %w", t.id, asTransactorError(ctx, err))
 		}
 		t.cursors = map[string]string{}
 		found.Each(func(o kadm.OffsetResponse) {
@@ -70,7 +82,7 @@ func (t *Transactor) Cursors(ctx context.Context) (map[string]string, error) {
 				t.cursors[o.Topic] = o.Metadata
 			}
 		})
-		return maps.Clone(t.cursors), nil
+		return nil
 	}
 }
 
@@ -78,7 +90,7 @@ func (t *Transactor) Cursors(ctx context.Context) (map[string]string, error) {
 // overwritten: an old one must never outrank a newer one.
 func (t *Transactor) beside(ctx context.Context, topic string) ([]string, error) {
 	if t.cursors == nil {
-		if _, err := t.Cursors(ctx); err != nil {
+		if err := t.readCursors(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -107,8 +119,8 @@ func (t *Transactor) moved(ctx context.Context, beside []string, cursor string) 
 	if beside[0] != CursorTopic || len(t.cursors) == 1 || t.failed == removeTries {
 		return
 	}
-	found, err := t.Cursors(ctx) // waits until the transaction is ended: what it has still to write would come back
-	if err == nil && found[CursorTopic] != cursor {
+	err := t.readCursors(ctx) // waits until the transaction is ended: what it has still to write would come back
+	if err == nil && t.cursors[CursorTopic] != cursor {
 		return // another writer has taken over
 	}
 	old := make(kadm.TopicsSet)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 )
 
@@ -42,9 +43,19 @@ func (c *cluster) wantLag(t *testing.T, group string, lag int64, topics ...strin
 	}
 }
 
+// cursorsOf returns a writer's cursors by topic.
+func cursorsOf(t *testing.T, tr *kafka.Transactor) (map[string]string, error) {
+	list, err := tr.Cursors(t.Context())
+	found := map[string]string{}
+	for _, c := range list {
+		found[c.Topic] = c.Text
+	}
+	return found, err
+}
+
 func wantCursor(t *testing.T, tr *kafka.Transactor, topic, cursor string) {
 	t.Helper()
-	if found, err := tr.Cursors(t.Context()); err != nil || found[topic] != cursor {
+	if found, err := cursorsOf(t, tr); err != nil || found[topic] != cursor {
 		t.Errorf("the cursors are %q (%v), want %q beside %s", found, err, cursor, topic)
 	}
 }
@@ -56,7 +67,7 @@ func testCursorsApart(t *testing.T, c *cluster) {
 	write := func(tr *kafka.Transactor, value string) {
 		t.Helper()
 		check(t, "produce", tr.Produce(t.Context(), messages(topic, value)))
-		check(t, "commit", tr.Commit(t.Context(), topic, value))
+		check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: value}))
 	}
 	write(tr, "a")
 	c.wantLag(t, topic, 2, topic) // the record, and the marker of its transaction
@@ -70,7 +81,7 @@ func testCursorsApart(t *testing.T, c *cluster) {
 	write(tr, "b")
 	c.wantLag(t, topic, 0, kafka.CursorTopic)
 	wantCursor(t, tr, kafka.CursorTopic, "b")
-	check(t, "a cursor alone", tr.Commit(t.Context(), topic, "c"))
+	check(t, "a cursor alone", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "c"}))
 	c.wantLag(t, topic, 0, kafka.CursorTopic)
 
 	// A node that does not keep them apart continues from there, and leaves no older one behind.
@@ -98,10 +109,10 @@ func TestOldCursorsThatStay(t *testing.T) {
 	c := newCluster(t, fake.ListenAddrs())
 	topic := c.topic(t, 1)
 	tr := c.transactor(t, topic)
-	check(t, "commit", tr.Commit(t.Context(), topic, "1"))
+	check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "1"}))
 	check(t, "keep cursors apart", c.client.KeepCursorsApart(t.Context()))
 	for _, cursor := range []string{"2", "3"} {
-		check(t, "commit", tr.Commit(t.Context(), topic, cursor))
+		check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: cursor}))
 		for _, beside := range []string{topic, kafka.CursorTopic} {
 			wantCursor(t, tr, beside, cursor)
 		}
@@ -121,11 +132,11 @@ func TestOldCursorsAreRemovedLater(t *testing.T) {
 	c := newCluster(t, fake.ListenAddrs())
 	topic := c.topic(t, 1)
 	tr := c.transactor(t, topic)
-	check(t, "commit", tr.Commit(t.Context(), topic, "1"))
+	check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "1"}))
 	check(t, "keep cursors apart", c.client.KeepCursorsApart(t.Context()))
-	check(t, "commit", tr.Commit(t.Context(), topic, "2"))
+	check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "2"}))
 	c.wantLag(t, topic, 0, topic, kafka.CursorTopic)
-	check(t, "commit", tr.Commit(t.Context(), topic, "3"))
+	check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "3"}))
 	c.wantLag(t, topic, 0, kafka.CursorTopic)
 }
 
@@ -138,18 +149,18 @@ func TestTheTopicOfCursorsIsDeleted(t *testing.T) {
 	topic := c.topic(t, 1)
 	check(t, "keep cursors apart", c.client.KeepCursorsApart(t.Context()))
 	tr := c.transactor(t, topic)
-	check(t, "commit", tr.Commit(t.Context(), topic, "1"))
+	check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "1"}))
 	gone, err := kadm.NewClient(c.raw).DeleteTopics(t.Context(), kafka.CursorTopic)
 	check(t, "delete the topic", err)
 	check(t, "delete the topic", gone.Error())
-	if err := tr.Commit(t.Context(), topic, "2"); err == nil {
+	if err := tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "2"}); err == nil {
 		t.Error("a cursor is committed beside a topic that does not exist")
 	}
 	tr.Close()
 	tr = c.transactor(t, topic)
-	check(t, "commit", tr.Commit(t.Context(), topic, "3"))
+	check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "3"}))
 	c.wantOutput(t, tr, topic, "3")
 	check(t, "keep cursors apart", c.client.KeepCursorsApart(t.Context()))
-	check(t, "commit", tr.Commit(t.Context(), topic, "4"))
+	check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "4"}))
 	c.wantLag(t, topic, 0, kafka.CursorTopic)
 }

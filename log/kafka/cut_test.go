@@ -93,7 +93,7 @@ func testCutLog(t *testing.T, broker restartable) {
 	broker.start(t)
 	c.produce(t, topic, "w", 10)
 	pos := c.position(t, topic, 20, true)
-	r := c.reader(t, kafka.ReaderConfig{})
+	r := c.reader(t, kafka.ConsumerConfig{})
 	if err := r.Assign(t.Context(), c.position(t, topic, 0, false))[0]; err != nil {
 		t.Fatal(err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/log"
 )
 
 // early is a cursor that is sent ahead of its records. Its error is set when done is closed.
@@ -15,22 +16,21 @@ type early struct {
 	cancel context.CancelFunc
 }
 
-// Expect adds to the transaction the cursor that Commit will get, while the caller makes the records. That saves Commit a round trip, or
-// two with version 1 of the transaction protocol. Expect does not wait, and Commit reports its error. The cursor counts no sooner for
-// it, and Cursors must not be called in between.
-func (t *Transactor) Expect(ctx context.Context, topic, cursor string) {
+// PrefetchCursor implements log.Transactor. It saves Commit a round trip, or two with version 1 of the transaction protocol.
+// Commit reports its error.
+func (t *Transactor) PrefetchCursor(ctx context.Context, c log.Cursor) {
 	if t.open || t.err != nil {
 		return
 	}
 	ctx, cancel := stepContext(ctx)
-	e := &early{cursor: cursor, done: make(chan struct{}), cancel: cancel}
-	e.beside, e.err = t.beside(ctx, topic)
+	e := &early{cursor: c.Text, done: make(chan struct{}), cancel: cancel}
+	e.beside, e.err = t.beside(ctx, c.Topic)
 	t.early, t.open = e, true
 	go func() {
 		defer close(e.done)
 		defer cancel()
 		if e.err == nil {
-			e.err = t.addCursor(ctx, e.beside, cursor)
+			e.err = t.addCursor(ctx, e.beside, c.Text)
 		}
 		if e.err != nil && ctx.Err() != nil {
 			e.err = context.Cause(ctx)
@@ -60,7 +60,7 @@ func (t *Transactor) takeEarly(ctx context.Context) *early {
 	return e
 }
 
-// stage adds a cursor to the transaction, unless Expect has, and returns the topics that it lies beside.
+// stage adds a cursor to the transaction, unless PrefetchCursor has, and returns the topics that it lies beside.
 func (t *Transactor) stage(ctx context.Context, topic, cursor string) (beside []string, err error) {
 	e := t.takeEarly(ctx)
 	if e != nil {

@@ -7,11 +7,11 @@ import (
 )
 
 // Pause stops fetching a partition until Resume.
-func (r *Reader) Pause(p log.Partition)  { r.cl.PauseFetchPartitions(byTopic([]log.Partition{p})) }
-func (r *Reader) Resume(p log.Partition) { r.cl.ResumeFetchPartitions(byTopic([]log.Partition{p})) }
+func (r *Consumer) Pause(p log.Partition)  { r.cl.PauseFetchPartitions(byTopic([]log.Partition{p})) }
+func (r *Consumer) Resume(p log.Partition) { r.cl.ResumeFetchPartitions(byTopic([]log.Partition{p})) }
 
 // Held returns the bytes of fetched records that are in the client, and that have bypassed it.
-func (r *Reader) Held() (client, bypassed int64) { return r.cl.BufferedFetchBytes(), r.bypass.Held() }
+func (r *Consumer) Held() (client, bypassed int64) { return r.cl.BufferedFetchBytes(), r.bypass.Held() }
 
 // AddsImplicitly reports whether the next Transactor would use version 2 of the transaction protocol.
 func (c *Client) AddsImplicitly(ctx context.Context) bool { return c.shared(ctx).implicit }

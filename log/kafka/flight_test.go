@@ -20,7 +20,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 )
 
 // withBothProtocols runs a test on fake brokers of each version of the transaction protocol.
@@ -41,8 +40,8 @@ func TestARefusedBatchFailsItsTransaction(t *testing.T) {
 		topic := c.topic(t, 1)
 		for _, refusal := range []*kerr.Error{kerr.UnknownProducerID, kerr.OutOfOrderSequenceNumber, kerr.InvalidProducerIDMapping} {
 			tr := c.transactor(t, topic)
-			check(t, "a cursor alone", tr.Commit(t.Context(), topic, "before"))
-			tr.Expect(t.Context(), topic, "after")
+			check(t, "a cursor alone", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "before"}))
+			tr.PrefetchCursor(t.Context(), log.Cursor{Topic: topic, Text: "after"})
 			check(t, "produce", tr.Produce(t.Context(), messages(topic, "accepted")))
 			fake.ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) {
 				asked, answer := r.(*kmsg.ProduceRequest).Topics[0], r.ResponseKind().(*kmsg.ProduceResponse)
@@ -51,7 +50,7 @@ func TestARefusedBatchFailsItsTransaction(t *testing.T) {
 				return answer, nil, true
 			})
 			wantErr(t, tr.Produce(t.Context(), messages(topic, "refused")), refusal)
-			wantErr(t, tr.Commit(t.Context(), topic, "after"), refusal)
+			wantErr(t, tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "after"}), refusal)
 			tr.Close()
 			c.wantOutput(t, c.transactor(t, topic), topic, "before")
 		}
@@ -68,11 +67,11 @@ func TestAWriterFollowsLeadersThatMove(t *testing.T) {
 			for p := range int32(3) {
 				check(t, "move", fake.MoveTopicPartition(topic, p, (p+round*p)%3))
 				want = append(want, fmt.Sprint(round, p))
-				check(t, "queue", tr.Queue(t.Context(), []log.Message{{Topic: topic, Partition: p, Value: []byte(want[len(want)-1])}}))
+				check(t, "queue", tr.Write(t.Context(), []log.Message{{Topic: topic, Partition: p, Value: []byte(want[len(want)-1])}}))
 			}
 			check(t, "produce", tr.Produce(t.Context(), nil))
 		}
-		check(t, "commit", tr.Commit(t.Context(), topic, "1"))
+		check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "1"}))
 		c.wantOutput(t, tr, topic, "1", want...)
 	})
 }
@@ -83,7 +82,7 @@ func TestABatchIsSentAgainOverANewConnection(t *testing.T) {
 		tr := c.transactor(t, topic)
 		check(t, "produce", tr.Produce(t.Context(), messages(topic, "a")))
 		fake.ControlKey(int16(kmsg.Produce), func(kmsg.Request) (kmsg.Response, error, bool) { return nil, errors.New("cut"), true })
-		check(t, "commit", errors.Join(tr.Queue(t.Context(), messages(topic, "b")), tr.Commit(t.Context(), topic, "1")))
+		check(t, "commit", errors.Join(tr.Write(t.Context(), messages(topic, "b")), tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "1"})))
 		c.wantOutput(t, tr, topic, "1", "a", "b")
 	})
 }
@@ -115,7 +114,7 @@ func TestATopicThatHangsLeavesConnectionsToOthers(t *testing.T) {
 		for i := range writers {
 			tr := c.transactor(t, fmt.Sprint(topic, i))
 			all.Go(func() error {
-				return errors.Join(tr.Queue(ctx, messages(topic, fmt.Sprint(i))), tr.Commit(ctx, topic, "1"))
+				return errors.Join(tr.Write(ctx, messages(topic, fmt.Sprint(i))), tr.Commit(ctx, log.Cursor{Topic: topic, Text: "1"}))
 			})
 		}
 		return all
@@ -152,7 +151,7 @@ func testTransactorWritesAsTheLibrary(t *testing.T, c *cluster) {
 		for _, h := range r.Headers {
 			m.Headers = append(m.Headers, crdt.Header{Key: h.Key, Value: h.Value})
 		}
-		check(t, "queue", tr.Queue(t.Context(), []log.Message{m}))
+		check(t, "queue", tr.Write(t.Context(), []log.Message{m}))
 		library.Produce(t.Context(), r, nil)
 	}
 	check(t, "commit", errors.Join(tr.CommitRecords(t.Context()), library.Flush(t.Context())))
@@ -160,7 +159,7 @@ func testTransactorWritesAsTheLibrary(t *testing.T, c *cluster) {
 	check(t, "list ends", err)
 	read := func(p log.Partition, n int64) (all []log.Record) {
 		for at := int64(0); int64(len(all)) < n; {
-			some, next, err := c.client.FetchMany(t.Context(), p, at)
+			some, next, err := c.client.Fetch(t.Context(), p, at, 1<<20)
 			check(t, "read", err)
 			all, at = append(all, some...), next
 		}
@@ -190,7 +189,7 @@ func testTransactorFencesTheLibrary(t *testing.T, c *cluster) {
 	}
 	check(t, "produce", second.Produce(t.Context(), messages(topic, "second")))
 	third := library("third")
-	wantErr(t, second.Commit(t.Context(), topic, "1"), kafka.ErrFenced)
+	wantErr(t, second.Commit(t.Context(), log.Cursor{Topic: topic, Text: "1"}), log.ErrFenced)
 	second.Close()
 	check(t, "commit", third.EndTransaction(t.Context(), kgo.TryCommit))
 	c.wantOutput(t, c.transactor(t, topic), topic, "", "third")
@@ -203,7 +202,7 @@ func testTransactorOfAReplacedTopic(t *testing.T, c *cluster) {
 	check(t, "produce", tr.Produce(t.Context(), messages(topic, "gone")))
 	c.deleteTopic(t, topic)
 	c.topic(t, 1)
-	if errors.Join(tr.Produce(t.Context(), messages(topic, "kept")), tr.Commit(t.Context(), topic, "1")) == nil {
+	if errors.Join(tr.Produce(t.Context(), messages(topic, "kept")), tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "1"})) == nil {
 		t.Error("a transaction is committed without its first record")
 	}
 }

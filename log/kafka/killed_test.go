@@ -33,7 +33,7 @@ func committed(t *testing.T, c *cluster, topic string) []string {
 	out := []string{}
 	for p := range maps.Keys(spans) {
 		for at := int64(0); ; {
-			records, next, err := c.client.Fetch(t.Context(), log.Partition{Topic: topic, Index: p.Index}, at)
+			records, next, err := c.client.Fetch(t.Context(), log.Partition{Topic: topic, Index: p.Index}, at, 1)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -75,7 +75,7 @@ func TestEmbeddedKilledWhileItCommits(t *testing.T) {
 			}
 		}
 		before()
-		if err := tr.Commit(t.Context(), "rows", rows); err != nil {
+		if err := tr.Commit(t.Context(), log.Cursor{Topic: "rows", Text: rows}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -133,7 +133,7 @@ func TestEmbeddedKilledWhileItCommits(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			cursors, err := tr.Cursors(t.Context())
+			cursors, err := cursorsOf(t, tr)
 			tr.Close()
 			if want := at.rows[len(at.rows)-1][:1]; err != nil || cursors["rows"] != want {
 				t.Errorf("the cursor is %q, want %q (%v)", cursors["rows"], want, err)

@@ -56,7 +56,7 @@ func TestAReaderDialsPacedConnections(t *testing.T) {
 	}
 	defer broker.Close()
 	address := broker.Addr().String()
-	r, err := NewReader(&Client{config: Config{Brokers: []string{address}}}, ReaderConfig{}, hclog.NewNullLogger())
+	r, err := NewConsumer(&Client{config: Config{Brokers: []string{address}}}, ConsumerConfig{}, hclog.NewNullLogger())
 	if err != nil {
 		t.Fatal(err)
 	}

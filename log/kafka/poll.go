@@ -31,9 +31,9 @@ type fetched struct {
 }
 
 // Poll recycles the last poll's batches, waits for records or for a partition to stop, and returns at most limit records
-// (limit > 0). One poll may return several batches of a partition, in order. It fails only if ctx has ended or the reader is
-// closed.
-func (r *Reader) Poll(ctx context.Context, limit int) ([]log.Batch, error) {
+// (limit > 0). One poll may return several batches of a partition, in order, and one without records for transaction markers.
+// It fails only if ctx has ended or the consumer is closed.
+func (r *Consumer) Poll(ctx context.Context, limit int) ([]log.Batch, error) {
 	for {
 		r.recycle()
 		if len(r.pending) == 0 {
@@ -55,7 +55,7 @@ func (r *Reader) Poll(ctx context.Context, limit int) ([]log.Batch, error) {
 }
 
 // fetch waits for the client.
-func (r *Reader) fetch(ctx context.Context, limit int) error {
+func (r *Consumer) fetch(ctx context.Context, limit int) error {
 	fetches := r.cl.PollRecords(ctx, limit)
 	if fetches.IsClientClosed() {
 		return fmt.Errorf("poll: %w", kgo.ErrClientClosed)
@@ -79,14 +79,14 @@ func (r *Reader) fetch(ctx context.Context, limit int) error {
 }
 
 // take makes a batch of a partition's fetched records, as far as the poll has room. It reports whether f is finished.
-func (r *Reader) take(ctx context.Context, f *fetched, limit int) bool {
+func (r *Consumer) take(ctx context.Context, f *fetched, limit int) bool {
 	a := f.of
 	if a == nil || r.assigned(f.partition) != a {
 		return true
 	}
 	first, from := len(r.records), a.next
 	err := r.takeRecords(f, limit)
-	if len(r.records) > first || r.config.Progress && a.next > from {
+	if len(r.records) > first || a.next > from {
 		r.batches = append(r.batches, log.Batch{Partition: f.partition, Start: f.LogStartOffset, End: f.LastStableOffset, Next: a.next,
 			Records: r.records[first:len(r.records):len(r.records)]})
 	}
@@ -101,7 +101,7 @@ func (r *Reader) take(ctx context.Context, f *fetched, limit int) bool {
 	return true
 }
 
-func (r *Reader) takeRecords(f *fetched, limit int) error {
+func (r *Consumer) takeRecords(f *fetched, limit int) error {
 	if !f.begun && len(f.Records) > 0 {
 		if err := r.accept(f); err != nil {
 			return err
@@ -123,7 +123,7 @@ func (r *Reader) takeRecords(f *fetched, limit int) error {
 }
 
 // accept checks that fetched records continue where the partition's last ones ended.
-func (r *Reader) accept(f *fetched) error {
+func (r *Consumer) accept(f *fetched) error {
 	a, first := f.of, f.Records[0].Offset
 	if r.bypass.IsPlaceholder(f.Records[0]) && first >= a.next {
 		b, err := r.bypass.Find(f.Records[0])
@@ -144,7 +144,7 @@ func (r *Reader) accept(f *fetched) error {
 }
 
 // takeBatch takes records of the batch that f's first record is a placeholder for. The batch stays open while it has more.
-func (r *Reader) takeBatch(f *fetched, limit int) (err error) {
+func (r *Consumer) takeBatch(f *fetched, limit int) (err error) {
 	if !f.open {
 		b, err := r.bypass.Find(f.Records[0])
 		if err != nil {
@@ -173,7 +173,7 @@ func (r *Reader) takeBatch(f *fetched, limit int) (err error) {
 }
 
 // recycle takes back what the last poll lent, and what the client has returned once all of it is read.
-func (r *Reader) recycle() {
+func (r *Consumer) recycle() {
 	for _, b := range r.plain {
 		r.pool.PutDecompressBytes(b)
 	}

@@ -9,7 +9,7 @@ import (
 // maxPooledBytes is the size of the largest decompression buffer that is kept for the next fetch.
 const maxPooledBytes = 8 << 20
 
-// pool keeps the buffers of fetched batches for the next poll. A batch's buffers return to it when Reader.recycle has recycled
+// pool keeps the buffers of fetched batches for the next poll. A batch's buffers return to it when Consumer.recycle has recycled
 // all of the batch's records. Buffers that the client itself discards go to the garbage collector.
 type pool struct {
 	bytes, records sync.Pool

@@ -35,18 +35,16 @@ type partitionState struct {
 	queued   *batch
 }
 
-// Produce adds messages to the open transaction, or begins one, and waits until all in-sync replicas have them. They count
-// once Commit has returned.
+// Produce is Write, and waits until all in-sync replicas have the messages.
 func (t *Transactor) Produce(ctx context.Context, messages []log.Message) error {
-	if err := t.Queue(ctx, messages); err != nil {
+	if err := t.Write(ctx, messages); err != nil {
 		return err
 	}
 	return t.step(ctx, t.flush)
 }
 
-// Queue is Produce without the wait, as long as no more than one flight is on its way. It copies the messages. A later call reports what
-// has failed meanwhile.
-func (t *Transactor) Queue(ctx context.Context, messages []log.Message) error {
+// Write implements log.Transactor. It waits only while one flight is on its way and the next one is full.
+func (t *Transactor) Write(ctx context.Context, messages []log.Message) error {
 	return t.step(ctx, func(ctx context.Context) error {
 		now := time.Now()
 		for i := range messages {

@@ -53,7 +53,7 @@ func fitsAndIsRead(t *testing.T, c *cluster, topic string, positions []log.Posit
 			}
 		}
 	}
-	r := c.reader(t, kafka.ReaderConfig{})
+	r := c.reader(t, kafka.ConsumerConfig{})
 	if err := r.Assign(ctx, log.Position{Partition: log.Partition{Topic: topic}})[0]; err != nil {
 		t.Fatal(err)
 	}

@@ -116,7 +116,7 @@ func TestWhereALogBeginsIsAskedAgain(t *testing.T) {
 	c.produce(t, topic, "v", 10)
 	pos := c.position(t, topic, 5, true)
 	pos.Read = 6
-	r := c.reader(t, kafka.ReaderConfig{})
+	r := c.reader(t, kafka.ConsumerConfig{})
 	broker.ControlKey(int16(kmsg.ListOffsets), func(in kmsg.Request) (kmsg.Response, error, bool) { // one question
 		out := in.ResponseKind().(*kmsg.ListOffsetsResponse)
 		for _, asked := range in.(*kmsg.ListOffsetsRequest).Topics {

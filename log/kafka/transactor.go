@@ -13,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/log"
 )
 
 const (
@@ -70,9 +71,6 @@ type identity struct {
 	epoch    int16
 }
 
-// ErrFenced says that another Transactor of the id has begun to write.
-var ErrFenced = errors.New("another writer has taken over")
-
 // NewTransactor returns the only Transactor of id that can write. Before it returns, it ends what another one has left open;
 // what that one writes afterwards is refused. Close client after the Transactor.
 func NewTransactor(ctx context.Context, client *Client, id string, logger hclog.Logger) (*Transactor, error) {
@@ -128,7 +126,7 @@ func asTransactorError(ctx context.Context, err error) error {
 	case refused(err):
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	case errors.Is(err, kerr.ProducerFenced), errors.Is(err, kerr.InvalidProducerEpoch):
-		return fmt.Errorf("%w: %w", ErrFenced, err)
+		return fmt.Errorf("%w: %w", log.ErrFenced, err)
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	}
@@ -149,9 +147,8 @@ func (t *Transactor) step(ctx context.Context, do func(context.Context) error) e
 	return t.err
 }
 
-// Commit ends the open transaction, or one without records, and stores cursor beside partition 0 of topic, or of CursorTopic. When it
-// returns nil, records and cursor are committed.
-func (t *Transactor) Commit(ctx context.Context, topic, cursor string) error {
+// Commit implements log.Transactor. It stores the cursor beside partition 0 of its topic, or of CursorTopic.
+func (t *Transactor) Commit(ctx context.Context, c log.Cursor) error {
 	if mutant.On("cursor-behind") && t.early == nil {
 		_ = t.CommitRecords(ctx) // the next step has its error
 	}
@@ -160,7 +157,7 @@ func (t *Transactor) Commit(ctx context.Context, topic, cursor string) error {
 	}
 	ctx, cancel := stepContext(ctx)
 	defer cancel()
-	beside, err := t.stage(ctx, topic, cursor)
+	beside, err := t.stage(ctx, c.Topic, c.Text)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		t.client.apart.Store(false) // somebody has deleted CursorTopic
 	}
@@ -171,7 +168,7 @@ func (t *Transactor) Commit(ctx context.Context, topic, cursor string) error {
 	if err := t.commit(ctx); err != nil {
 		return err
 	}
-	t.moved(ctx, beside, cursor)
+	t.moved(ctx, beside, c.Text)
 	return nil
 }
 
@@ -251,7 +248,7 @@ var errClosed = errors.New("the writer is closed")
 func (t *Transactor) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), abortTimeout)
 	defer cancel()
-	abort := t.open && !errors.Is(t.err, ErrFenced)
+	abort := t.open && !errors.Is(t.err, log.ErrFenced)
 	if f := t.flight; f != nil {
 		f.stop()
 		defer context.AfterFunc(ctx, f.drop)()

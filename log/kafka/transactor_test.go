@@ -85,7 +85,7 @@ func check(t *testing.T, what string, err error) {
 
 func (c *cluster) wantOutput(t *testing.T, tr *kafka.Transactor, topic, cursor string, values ...string) {
 	t.Helper()
-	found, err := tr.Cursors(t.Context())
+	found, err := cursorsOf(t, tr)
 	if err != nil || found[topic] != cursor {
 		t.Errorf("the cursors are %q (%v), want %q", found, err, cursor)
 	}
@@ -97,10 +97,10 @@ func (c *cluster) wantOutput(t *testing.T, tr *kafka.Transactor, topic, cursor s
 func testTransactor(t *testing.T, c *cluster) {
 	topic := c.topic(t, 3)
 	tr := c.transactor(t, topic)
-	if found, err := tr.Cursors(t.Context()); err != nil || len(found) > 0 {
+	if found, err := cursorsOf(t, tr); err != nil || len(found) > 0 {
 		t.Fatalf("the cursors of a new id are %q, %v", found, err)
 	}
-	check(t, "a cursor alone", tr.Commit(t.Context(), topic, "0"))
+	check(t, "a cursor alone", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "0"}))
 	var want []string
 	for i := range 3 {
 		for j := range 2 {
@@ -108,15 +108,15 @@ func testTransactor(t *testing.T, c *cluster) {
 			check(t, "produce", tr.Produce(t.Context(), messages(topic, v)))
 			want = append(want, v)
 		}
-		check(t, "commit", tr.Commit(t.Context(), topic, fmt.Sprint(i+1)))
+		check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: fmt.Sprint(i + 1)}))
 	}
 	c.wantOutput(t, tr, topic, "3", want...)
-	check(t, "a cursor alone", tr.Commit(t.Context(), topic, "4"))
+	check(t, "a cursor alone", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "4"}))
 	check(t, "produce", tr.Produce(t.Context(), messages(topic, "x")))
 	tr.Close() // takes it back
 	tr = c.transactor(t, topic)
 	check(t, "produce", tr.Produce(t.Context(), messages(topic, "y")))
-	check(t, "commit", tr.Commit(t.Context(), topic, "5"))
+	check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "5"}))
 	c.wantOutput(t, tr, topic, "5", append(want, "y")...)
 }
 
@@ -124,8 +124,8 @@ func testEarlyCursor(t *testing.T, c *cluster) {
 	topic := c.topic(t, 3)
 	tr := c.transactor(t, topic)
 	send := func(expected, cursor string, values ...string) error {
-		tr.Expect(t.Context(), topic, expected)
-		return errors.Join(tr.Queue(t.Context(), messages(topic, values...)), tr.Commit(t.Context(), topic, cursor))
+		tr.PrefetchCursor(t.Context(), log.Cursor{Topic: topic, Text: expected})
+		return errors.Join(tr.Write(t.Context(), messages(topic, values...)), tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: cursor}))
 	}
 	check(t, "as expected", send("1", "1", "a"))
 	tr = c.transactor(t, topic)
@@ -134,7 +134,7 @@ func testEarlyCursor(t *testing.T, c *cluster) {
 	c.wantOutput(t, tr, topic, "2", "a", "b")
 	check(t, "no records", send("3", "3"))
 	for _, values := range [][]string{nil, {"x"}} {
-		tr.Expect(t.Context(), topic, "never")
+		tr.PrefetchCursor(t.Context(), log.Cursor{Topic: topic, Text: "never"})
 		check(t, "produce", tr.Produce(t.Context(), messages(topic, values...)))
 		tr.Close()
 		tr = c.transactor(t, topic)
@@ -155,7 +155,7 @@ func TestTheRequestsOfATransaction(t *testing.T) {
 	c := newCluster(t, fake.ListenAddrs())
 	topic := c.topic(t, 4)
 	tr := c.transactor(t, topic)
-	check(t, "a first transaction", errors.Join(tr.Produce(t.Context(), messages(topic, "a")), tr.Commit(t.Context(), topic, "1")))
+	check(t, "a first transaction", errors.Join(tr.Produce(t.Context(), messages(topic, "a")), tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "1"})))
 	want, requests := []kmsg.Key{kmsg.TxnOffsetCommit, kmsg.Produce, kmsg.EndTxn}, make(chan kmsg.Key, 100)
 	for _, key := range want {
 		fake.ControlKey(int16(key), func(kmsg.Request) (kmsg.Response, error, bool) {
@@ -163,10 +163,10 @@ func TestTheRequestsOfATransaction(t *testing.T) {
 			return nil, nil, false
 		})
 	}
-	tr.Expect(t.Context(), topic, "2")
+	tr.PrefetchCursor(t.Context(), log.Cursor{Topic: topic, Text: "2"})
 	got := []kmsg.Key{<-requests} // before any record
-	check(t, "commit", errors.Join(tr.Queue(t.Context(), messages(topic, "b", "c")), tr.Queue(t.Context(), messages(topic, "d", "e")),
-		tr.Commit(t.Context(), topic, "2")))
+	check(t, "commit", errors.Join(tr.Write(t.Context(), messages(topic, "b", "c")), tr.Write(t.Context(), messages(topic, "d", "e")),
+		tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "2"})))
 	for len(requests) > 0 {
 		got = append(got, <-requests)
 	}
@@ -216,7 +216,7 @@ func testTransactorTakesLargeRecords(t *testing.T, c *cluster) {
 	}
 	tr := c.transactor(t, usual)
 	check(t, "produce", tr.Produce(t.Context(), list))
-	check(t, "commit", tr.Commit(t.Context(), usual, "1"))
+	check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: usual, Text: "1"}))
 	for _, topic := range []string{large, usual} {
 		committed += len(c.committed(t, topic))
 	}
@@ -229,20 +229,20 @@ func testTransactorFences(t *testing.T, c *cluster) {
 	topic := c.topic(t, 1)
 	old := c.transactor(t, topic)
 	check(t, "produce", old.Produce(t.Context(), messages(topic, "a")))
-	check(t, "commit", old.Commit(t.Context(), topic, "1"))
+	check(t, "commit", old.Commit(t.Context(), log.Cursor{Topic: topic, Text: "1"}))
 	check(t, "produce", old.Produce(t.Context(), messages(topic, "b")))
 	young := c.transactor(t, topic)
 	c.wantOutput(t, young, topic, "1", "a")
 	err := old.Produce(t.Context(), messages(topic, "c"))
 	if err == nil {
-		err = old.Commit(t.Context(), topic, "2")
+		err = old.Commit(t.Context(), log.Cursor{Topic: topic, Text: "2"})
 	}
 	if err == nil {
 		t.Error("a writer that was taken over from has written")
 	}
 	old.Close()
 	check(t, "produce", young.Produce(t.Context(), messages(topic, "d")))
-	check(t, "commit", young.Commit(t.Context(), topic, "2"))
+	check(t, "commit", young.Commit(t.Context(), log.Cursor{Topic: topic, Text: "2"}))
 	c.wantOutput(t, young, topic, "2", "a", "d")
 }
 
@@ -279,18 +279,18 @@ func failAnywhere(t *testing.T, versions *kversion.Versions, early bool, request
 				topic := c.topic(t, 2)
 				tr := c.transactor(t, topic)
 				check(t, "produce", tr.Produce(t.Context(), messages(topic, "a")))
-				check(t, "commit", tr.Commit(t.Context(), topic, "1"))
+				check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "1"}))
 				of := kfake.Fault{Keys: []kmsg.Key{key}, TxnID: topic, Err: fault}
 				if key == kmsg.Produce {
 					of.Topic, of.TxnID = topic, ""
 				}
 				hit := fake.Fault(of)
 				if early {
-					tr.Expect(t.Context(), topic, "2")
+					tr.PrefetchCursor(t.Context(), log.Cursor{Topic: topic, Text: "2"})
 				}
 				failed := tr.Produce(t.Context(), messages(topic, "b"))
 				if failed == nil {
-					failed = tr.Commit(t.Context(), topic, "2")
+					failed = tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "2"})
 				}
 				if hit.Hits() == 0 {
 					t.Error("the fault was not met")
@@ -298,7 +298,7 @@ func failAnywhere(t *testing.T, versions *kversion.Versions, early bool, request
 				hit.Remove()
 				tr.Close()
 				tr = c.transactor(t, topic)
-				found, err := tr.Cursors(t.Context())
+				found, err := cursorsOf(t, tr)
 				check(t, "read the cursor", err)
 				want := []string{"a"}
 				if found[topic] == "2" {
@@ -328,7 +328,7 @@ func TestACoordinatorThatHangsOrRefuses(t *testing.T) {
 	})
 	short, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	if err := tr.Commit(short, topic, "1"); !errors.Is(err, context.DeadlineExceeded) {
+	if err := tr.Commit(short, log.Cursor{Topic: topic, Text: "1"}); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("a commit that is not answered: %v", err)
 	}
 	tr.Close()

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 )
 
 // Copy is a topic that MirrorMaker 2 copies to a cluster. The name of the copy is not recorded anywhere.
@@ -40,15 +39,15 @@ func From(names []string) (clusters []string) {
 	return clusters
 }
 
-// Copies lists the topics that MirrorMaker's notes say it copies to client's cluster, which has these topics. Whole is
+// Copies lists the topics that MirrorMaker's notes say it copies to a cluster, which has these topics. Whole is
 // false if there are more notes than were read. A copy that began within the last minute may not be noted yet.
-func Copies(ctx context.Context, client *kafka.Client, names []string) (copies map[Copy]bool, whole bool, err error) {
+func Copies(ctx context.Context, cluster log.Cluster, names []string) (copies map[Copy]bool, whole bool, err error) {
 	copies, whole = make(map[Copy]bool), true
 	for _, name := range names {
 		if name != connectOffsets && len(From([]string{name})) == 0 {
 			continue
 		}
-		spans, err := client.Spans(ctx, name)
+		spans, err := cluster.Spans(ctx, name)
 		if err != nil {
 			return nil, false, err
 		}
@@ -56,7 +55,7 @@ func Copies(ctx context.Context, client *kafka.Client, names []string) (copies m
 			if span.End-span.Start > recent {
 				span.Start, whole = span.End-recent, false
 			}
-			if err := read(ctx, client, p, span, copies); err != nil {
+			if err := read(ctx, cluster, p, span, copies); err != nil {
 				return nil, false, err
 			}
 		}
@@ -65,10 +64,10 @@ func Copies(ctx context.Context, client *kafka.Client, names []string) (copies m
 }
 
 // read adds the notes of one partition. A record without a value means that a topic is no longer copied.
-func read(ctx context.Context, client *kafka.Client, p log.Partition, span log.Span, to map[Copy]bool) error {
+func read(ctx context.Context, cluster log.Cluster, p log.Partition, span log.Span, to map[Copy]bool) error {
 	notes := make(map[string]bool) // by key: there is one for each partition of a topic
 	for at := span.Start; at < span.End; {
-		records, next, err := client.Fetch(ctx, p, at)
+		records, next, err := cluster.Fetch(ctx, p, at, 1)
 		if err != nil {
 			return err
 		}

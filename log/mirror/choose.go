@@ -9,7 +9,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 )
 
 const (
@@ -104,7 +103,7 @@ func (c *copier) furthest(ctx context.Context) feed {
 			}
 		}
 		if gain > most {
-			best, most = &relayFeed{Copies: NewCopies(client, from), holder: o.Region, topic: c.topic}, gain
+			best, most = &relayFeed{Copies: NewCopies(client, from), client: client, holder: o.Region, topic: c.topic}, gain
 		}
 	}
 	if best == nil { // not a feed that holds a nil pointer
@@ -113,10 +112,10 @@ func (c *copier) furthest(ctx context.Context) feed {
 	return best
 }
 
-func (c *copier) reaches(ctx context.Context, client *kafka.Client) (map[int32]Reach, error) {
+func (c *copier) reaches(ctx context.Context, cluster log.Cluster) (map[int32]Reach, error) {
 	ctx, cancel := context.WithTimeout(ctx, max(standbyBeats*c.m.config.Heartbeat, leastPatience))
 	defer cancel()
-	return NewCopies(client, c.m.config.From.Region).reaches(ctx, c.topic)
+	return NewCopies(cluster, c.m.config.From.Region).reaches(ctx, c.topic)
 }
 
 // lacks returns how many offsets of a partition another region's copy has and the local one lacks. Copies of topics that

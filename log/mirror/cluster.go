@@ -1,23 +1,35 @@
 package mirror
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/log/kafka"
+	"github.com/watershed-db/watershed/log"
 )
 
 // errWaits says that nothing was heard from a cluster yet.
 var errWaits = errors.New("its Kafka has not answered since the mirror was started")
+
+// Client is a cluster that the mirror copies from.
+type Client interface {
+	log.Cluster
+	// At returns the record at exactly offset. It fails with log.ErrNoRecord at a gap, and outside the log as Fetch does.
+	At(ctx context.Context, p log.Partition, offset int64) (log.Record, error)
+	// Settings returns a topic's settings under Kafka's names. Its copy gets the same retention and message size.
+	Settings(ctx context.Context, topic string) (map[string]string, error)
+	// Close closes the connections. The mirror never calls it.
+	Close()
+}
 
 // Cluster is a region's Kafka, which may not have answered yet. It is safe for concurrent use.
 type Cluster struct {
 	Region crdt.RegionID
 	mu     struct {
 		sync.Mutex
-		client *kafka.Client
+		client Client
 		why    error // nil once there is a client
 	}
 }
@@ -30,7 +42,7 @@ func NewCluster(region crdt.RegionID) *Cluster {
 }
 
 // Connect gives the cluster its client, which must outlive every Mirror that reads from it.
-func (c *Cluster) Connect(client *kafka.Client) {
+func (c *Cluster) Connect(client Client) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.client, c.mu.why = client, nil
@@ -44,7 +56,7 @@ func (c *Cluster) Wait(why error) {
 }
 
 // Client returns the client, or says why there is none.
-func (c *Cluster) Client() (*kafka.Client, error) {
+func (c *Cluster) Client() (Client, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.mu.why != nil {

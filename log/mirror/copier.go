@@ -102,7 +102,7 @@ func (c *copier) run(ctx context.Context) {
 			c.logger.Error("the topic is not mirrored", "error", err)
 			c.tell(Stopped, err)
 			return
-		case errors.Is(err, kafka.ErrFenced):
+		case errors.Is(err, log.ErrFenced):
 			c.logger.Warn("another mirror writes this copy; standing by", "error", err)
 			c.tell(Standby, err)
 			c.standBy(ctx)
@@ -183,7 +183,7 @@ func (c *copier) attempt(ctx context.Context) error {
 	ctx, end := c.untilBack(ctx)
 	defer end()
 	err := c.try(ctx)
-	if errors.Is(context.Cause(ctx), errElsewhere) && !errors.Is(err, kafka.ErrFenced) {
+	if errors.Is(context.Cause(ctx), errElsewhere) && !errors.Is(err, log.ErrFenced) {
 		return errElsewhere
 	}
 	return err
@@ -204,7 +204,7 @@ func (c *copier) try(ctx context.Context) error {
 		return err
 	}
 	defer writer.Close()
-	reader, err := c.feed.open(c.logger)
+	reader, err := c.feed.Open(c.logger)
 	if err != nil {
 		return err
 	}
@@ -243,7 +243,7 @@ func (c *copier) prepare(ctx context.Context, settings map[string]string) error 
 const messageBytes = "max.message.bytes"
 
 // open finds out where each partition's copy ends, and begins to read there.
-func (c *copier) open(ctx context.Context, reader feedReader) error {
+func (c *copier) open(ctx context.Context, reader log.Consumer) error {
 	c.tapes, c.ends, c.still, c.resting = make(map[int32]*tape), make(map[int32]end), 0, rests{}
 	tapes, errs := make([]*tape, c.partitions), make([]error, c.partitions)
 	positions, ends := make([]log.Position, c.partitions), make([]end, c.partitions)

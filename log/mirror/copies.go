@@ -12,7 +12,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 )
 
 // ErrNoCopy says that the cluster has no copy of a partition, or an empty one: nothing was mirrored yet.
@@ -26,6 +25,9 @@ var ErrForeign = fmt.Errorf("%w, the records there are another program's, as Mir
 // foreignRecords is how many records of another program at the end of a partition make it foreign. A few written by hand do no
 // harm.
 const foreignRecords = 1000
+
+// oneBatch makes a fetch return as little as the cluster can.
+const oneBatch = 1
 
 // ErrChanged says that the copy's own log was cut, deleted or truncated by retention while it was read. That says nothing
 // about the origin's log: start reading again, and see whether the copy still fits.
@@ -41,12 +43,12 @@ func ofCopy(err error) error {
 
 // Copies are a cluster's copies of the topics of one other region. They are safe for concurrent use.
 type Copies struct {
-	client *kafka.Client // the caller closes it
-	region crdt.RegionID // the origin
+	cluster log.Cluster   // the caller closes it
+	region  crdt.RegionID // the origin
 }
 
-// NewCopies returns the copies of a region's topics in client's cluster.
-func NewCopies(client *kafka.Client, region crdt.RegionID) Copies { return Copies{client, region} }
+// NewCopies returns the copies of a region's topics in a cluster.
+func NewCopies(cluster log.Cluster, region crdt.RegionID) Copies { return Copies{cluster, region} }
 
 // Reach says how far a copy goes, in offsets of the origin.
 type Reach struct {
@@ -98,7 +100,7 @@ func (c Copies) reach(ctx context.Context, p log.Partition, span log.Span) (Reac
 // reaches returns how far the copies of a topic's partitions go, for those with a usable copy. It fails with ErrForeign if
 // another program writes the topic.
 func (c Copies) reaches(ctx context.Context, topic string) (map[int32]Reach, error) {
-	spans, err := c.client.Spans(ctx, Topic(c.region, topic))
+	spans, err := c.cluster.Spans(ctx, Topic(c.region, topic))
 	if err != nil && !errors.Is(err, log.ErrUnknownTopic) {
 		return nil, fmt.Errorf("copy of %s/%s: %w", c.region, topic, err)
 	}
@@ -142,7 +144,7 @@ func (c Copies) begin(ctx context.Context, p log.Partition) (r Reach, start int6
 // span returns the bounds of the copy's own log.
 func (c Copies) span(ctx context.Context, p log.Partition) (log.Span, error) {
 	at := c.of(p)
-	spans, err := c.client.Spans(ctx, at.Topic)
+	spans, err := c.cluster.Spans(ctx, at.Topic)
 	if err != nil && !errors.Is(err, log.ErrUnknownTopic) {
 		return log.Span{}, fmt.Errorf("copy of %s/%s: %w", c.region, p, err)
 	}
@@ -220,7 +222,7 @@ type stretch struct {
 // know yet what is committed. That must not be mistaken for the end of the copy: a mirror would copy again what is there.
 func (c Copies) entries(ctx context.Context, p log.Partition, from, limit int64) (out stretch, err error) {
 	for from < limit {
-		records, next, err := c.client.Fetch(ctx, p, from)
+		records, next, err := c.cluster.Fetch(ctx, p, from, oneBatch)
 		if err != nil {
 			return stretch{}, fmt.Errorf("search %s: %w", p, ofCopy(err))
 		}

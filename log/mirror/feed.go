@@ -12,7 +12,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 )
 
 // feed is the place to read one topic from: its origin, or another region's copy of it. It belongs to one goroutine.
@@ -24,19 +23,10 @@ type feed interface {
 	// find returns the tape that continues a partition's copy, which reaches to own (nil: there is no copy yet), and the
 	// position where reading begins.
 	find(ctx context.Context, p log.Partition, own *Reach) (*tape, log.Position, error)
-	// open returns a reader that names partitions and offsets as the origin does, and that reports how far it has read even
-	// without records.
-	open(logger hclog.Logger) (feedReader, error)
+	// Open returns a consumer that names partitions and offsets as the origin does.
+	Open(logger hclog.Logger) (log.Consumer, error)
 	// ends returns the committed ends of the origin's partitions.
 	ends(ctx context.Context) (map[int32]end, error)
-}
-
-// feedReader is kafka.Reader or Reader.
-type feedReader interface {
-	Assign(ctx context.Context, positions ...log.Position) []error
-	Remove(partitions ...log.Partition)
-	Poll(ctx context.Context, limit int) ([]log.Batch, error)
-	Close()
 }
 
 // end is the offset below which an origin's partition was committed, and when that was heard.
@@ -48,7 +38,7 @@ type end struct {
 // originFeed reads a topic at its origin.
 type originFeed struct {
 	config *Config
-	client *kafka.Client
+	client Client
 	topic  string
 	id     log.TopicID // set by describe
 }
@@ -89,7 +79,7 @@ func (f *originFeed) refuseCopy(ctx context.Context) error {
 	}
 	for p, span := range spans {
 		for at := span.Start; at < span.End; {
-			records, next, err := f.client.Fetch(ctx, p, at)
+			records, next, err := f.client.Fetch(ctx, p, at, oneBatch)
 			switch {
 			case err != nil:
 				return err
@@ -146,9 +136,7 @@ func (f *originFeed) unchanged(ctx context.Context, r *Reach) error {
 	return nil
 }
 
-func (f *originFeed) open(logger hclog.Logger) (feedReader, error) {
-	return kafka.NewReader(f.client, kafka.ReaderConfig{Progress: true}, logger)
-}
+func (f *originFeed) Open(logger hclog.Logger) (log.Consumer, error) { return f.client.Open(logger) }
 
 func (f *originFeed) ends(ctx context.Context) (map[int32]end, error) {
 	spans, err := f.client.Spans(ctx, f.topic)
@@ -162,6 +150,7 @@ func (f *originFeed) ends(ctx context.Context) (map[int32]end, error) {
 // relayFeed reads a topic from another region's copy of it.
 type relayFeed struct {
 	Copies
+	client Client
 	holder crdt.RegionID // the region that has the copy
 	topic  string
 }
@@ -200,10 +189,6 @@ func (f *relayFeed) find(ctx context.Context, p log.Partition, own *Reach) (*tap
 	reach, start, err := f.begin(ctx, p)
 	at := log.Position{Partition: p, TopicID: reach.TopicID, Offset: start}
 	return newTape(Origin{Region: f.Copies.region, Partition: p, TopicID: reach.TopicID, Life: reach.Life}, start), at, err
-}
-
-func (f *relayFeed) open(logger hclog.Logger) (feedReader, error) {
-	return f.NewReader(kafka.ReaderConfig{Progress: true}, logger)
 }
 
 func (f *relayFeed) ends(ctx context.Context) (map[int32]end, error) {

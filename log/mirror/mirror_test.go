@@ -152,7 +152,7 @@ func (r *region) records(t *testing.T, p log.Partition) (out []log.Record, end i
 		t.Fatal(err)
 	}
 	for at := spans[p].Start; at < spans[p].End; {
-		records, next, err := r.Client.Fetch(t.Context(), p, at)
+		records, next, err := r.Client.Fetch(t.Context(), p, at, 1)
 		if err != nil {
 			t.Fatal(err)
 		}

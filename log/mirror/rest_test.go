@@ -27,19 +27,19 @@ func (f *damagedFeed) find(ctx context.Context, p log.Partition, own *Reach) (*t
 	return f.originFeed.find(ctx, p, own)
 }
 
-func (f *damagedFeed) open(logger hclog.Logger) (feedReader, error) {
-	r, err := f.originFeed.open(logger)
-	return &damagedReader{feedReader: r, read: f.mended}, err
+func (f *damagedFeed) Open(logger hclog.Logger) (log.Consumer, error) {
+	r, err := f.originFeed.Open(logger)
+	return &damagedReader{Consumer: r, read: f.mended}, err
 }
 
 type damagedReader struct {
-	feedReader
+	log.Consumer
 	read bool // it was said
 }
 
 func (r *damagedReader) Poll(ctx context.Context, limit int) ([]log.Batch, error) {
 	if r.read {
-		return r.feedReader.Poll(ctx, limit)
+		return r.Consumer.Poll(ctx, limit)
 	}
 	p := log.Partition{Topic: "rides"}
 	r.Remove(p)

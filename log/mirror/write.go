@@ -20,7 +20,7 @@ type transaction struct {
 
 // copy copies, one transaction after the other, until something fails or ctx ends. The first transaction holds a mark for each
 // partition, so that a copy says from its beginning which log it is of.
-func (c *copier) copy(ctx context.Context, reader feedReader, writer *kafka.Transactor) error {
+func (c *copier) copy(ctx context.Context, reader log.Consumer, writer *kafka.Transactor) error {
 	for due := time.Now(); ; {
 		t := transaction{next: map[int32]int64{}, failed: map[int32]error{}, unread: map[int32]error{}, took: map[int32]int64{}}
 		if err := c.gather(ctx, reader, writer, due, &t); err != nil {
@@ -56,7 +56,7 @@ func (c *copier) copy(ctx context.Context, reader feedReader, writer *kafka.Tran
 }
 
 // gather writes records until one Interval after the first, or until a mark is due.
-func (c *copier) gather(ctx context.Context, reader feedReader, writer *kafka.Transactor, due time.Time, t *transaction) error {
+func (c *copier) gather(ctx context.Context, reader log.Consumer, writer *kafka.Transactor, due time.Time, t *transaction) error {
 	until := due
 	for t.records < transactionRecords {
 		polling, cancel := context.WithDeadline(ctx, until)
@@ -81,7 +81,7 @@ func (c *copier) gather(ctx context.Context, reader feedReader, writer *kafka.Tr
 }
 
 // write adds the result of a poll to the transaction.
-func (c *copier) write(ctx context.Context, reader feedReader, writer *kafka.Transactor, batches []log.Batch, t *transaction) error {
+func (c *copier) write(ctx context.Context, reader log.Consumer, writer *kafka.Transactor, batches []log.Batch, t *transaction) error {
 	now := time.Now()
 	messages := c.messages[:0]
 	for i := range batches {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -69,16 +70,16 @@ type Outlet interface {
 	Close()
 }
 
-// Paced is an Outlet whose sink wants few, large batches.
-type Paced interface {
-	// Gather returns the minimum time between two batches.
-	Gather() time.Duration
+// MinInterval is an Outlet whose sink wants few, large batches.
+type MinInterval interface {
+	// MinInterval returns the minimum time between two batches.
+	MinInterval() time.Duration
 }
 
-// Eager is an Outlet that can send a transaction's cursor while its rows are still being made.
-type Eager interface {
-	// Expect says which cursor Commit will get. It does not wait, and the cursor counts no sooner.
-	Expect(ctx context.Context, cursor string)
+// CursorPrefetcher is an Outlet that can send a transaction's cursor while its rows are still being made.
+type CursorPrefetcher interface {
+	// PrefetchCursor says which cursor Commit will get. It does not wait, and the cursor counts no sooner.
+	PrefetchCursor(ctx context.Context, cursor string)
 }
 
 // Reader is an Outlet that can read its rows back. A region that was started from an old copy of its disks asks it, and leaves out
@@ -98,7 +99,7 @@ type Sent struct {
 
 var (
 	// ErrFenced says that a later outlet of the same ID, region and target was opened.
-	ErrFenced = errors.New("another writer has taken over")
+	ErrFenced = log.ErrFenced
 	// ErrShape says that the target can't take the job's rows until someone changes one of the two.
 	ErrShape = errors.New("the target does not fit the job's rows")
 )

@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -22,7 +21,7 @@ var ErrCursorLost = errors.New("the pipe's cursor is lost")
 // written. After an error it must be closed, and the next Writer finds out whether the transaction committed. It is not
 // safe for concurrent use.
 type Writer struct {
-	t     *kafka.Transactor
+	t     log.Transactor
 	topic string
 	at    crdt.Point
 }
@@ -37,11 +36,11 @@ type Start struct {
 
 // Open fences earlier Writers of a transactional id and returns a new one. It fails if the pipe's topics can't accept the
 // source's messages, so that the function is not called in vain.
-func Open(ctx context.Context, client *kafka.Client, id string, j *job.Job, s Start, logger hclog.Logger) (*Writer, error) {
-	if err := checkTopics(ctx, client, j, s.Source.Partition); err != nil {
+func Open(ctx context.Context, cluster log.Cluster, id string, j *job.Job, s Start, logger hclog.Logger) (*Writer, error) {
+	if err := checkTopics(ctx, cluster, j, s.Source.Partition); err != nil {
 		return nil, err
 	}
-	t, err := kafka.NewTransactor(ctx, client, id, logger)
+	t, err := cluster.Transact(ctx, id, logger)
 	if err != nil {
 		return nil, err
 	}
@@ -61,12 +60,12 @@ func Open(ctx context.Context, client *kafka.Client, id string, j *job.Job, s St
 	return w, nil
 }
 
-func checkTopics(ctx context.Context, client *kafka.Client, j *job.Job, partition int32) error {
+func checkTopics(ctx context.Context, cluster log.Cluster, j *job.Job, partition int32) error {
 	names := []string{j.Pipe.To}
 	if j.SideOutputs.Invalid != "" {
 		names = append(names, j.SideOutputs.Invalid)
 	}
-	found, err := client.Describe(ctx, names...)
+	found, err := cluster.Describe(ctx, names...)
 	if err != nil {
 		return err
 	}
@@ -86,16 +85,16 @@ func checkTopics(ctx context.Context, client *kafka.Client, j *job.Job, partitio
 }
 
 // begin returns the point at which a source continues: the furthest of its cursors, or its first point if it has never written any.
-func begin(cursors map[string]string, s Start) (crdt.Point, error) {
+func begin(cursors []log.Cursor, s Start) (crdt.Point, error) {
 	at := s.First
-	for topic, text := range cursors {
-		b, err := base64.RawStdEncoding.DecodeString(text)
+	for _, c := range cursors {
+		b, err := base64.RawStdEncoding.DecodeString(c.Text)
 		var p crdt.Point
 		if err == nil {
 			p, err = crdt.DecodePoint(b)
 		}
 		if err != nil {
-			return at, fmt.Errorf("%w: what is stored beside topic %s is not a cursor: %w", ErrCursorLost, topic, err)
+			return at, fmt.Errorf("%w: what is stored beside topic %s is not a cursor: %w", ErrCursorLost, c.Topic, err)
 		}
 		if p.Offset > at.Offset {
 			at = p
@@ -113,21 +112,25 @@ func (w *Writer) Point() crdt.Point { return w.at }
 
 // Write adds messages to the transaction.
 func (w *Writer) Write(ctx context.Context, messages []log.Message) error {
-	return w.t.Produce(ctx, messages)
+	return w.t.Write(ctx, messages)
 }
 
 // Commit commits what was written, which may be nothing, and the point that it leads to.
 func (w *Writer) Commit(ctx context.Context, to crdt.Point) error {
 	if mutant.On("pipe-rows-before-the-cursor") {
-		if err := w.t.CommitRecords(ctx); err != nil {
+		if err := w.t.Commit(ctx, w.cursor(w.at)); err != nil {
 			return err
 		}
 	}
-	if err := w.t.Commit(ctx, w.topic, base64.RawStdEncoding.EncodeToString(crdt.AppendPoint(nil, to))); err != nil {
+	if err := w.t.Commit(ctx, w.cursor(to)); err != nil {
 		return err
 	}
 	w.at = to
 	return nil
+}
+
+func (w *Writer) cursor(at crdt.Point) log.Cursor {
+	return log.Cursor{Topic: w.topic, Text: base64.RawStdEncoding.EncodeToString(crdt.AppendPoint(nil, at))}
 }
 
 // Close aborts what is not committed.

@@ -12,7 +12,7 @@ import (
 
 // lookAgain resumes stopped sources whose logs fit again: a topic or a cluster may have been restored, or the proof against
 // the log was wrong.
-func (f *feeder) lookAgain(ctx context.Context, c checker) {
+func (f *feeder) lookAgain(ctx context.Context, c log.Cluster) {
 	for clock.Sleep(ctx, f.w.config.LookAgainEvery) {
 		for _, s := range f.unfit() {
 			trying, cancel := context.WithTimeout(ctx, openWithin)
@@ -44,7 +44,7 @@ func (f *feeder) unfit() (out []Source) {
 
 // fits checks a source's log at the furthest and at the least advanced point of any shard: a source that fits only one of them
 // would be stopped again at once. All shards must answer.
-func (f *feeder) fits(ctx context.Context, c checker, s Source) error {
+func (f *feeder) fits(ctx context.Context, c log.Cluster, s Source) error {
 	var furthest, least crdt.Point
 	for shard := range f.w.config.Shards {
 		stand, err := f.w.region.Points(ctx, shard, f.id)

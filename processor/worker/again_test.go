@@ -81,7 +81,7 @@ func TestALogThatFitsTheFurthestShardAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.region.shards[0].points[s.ID] = s.First.After(4, record.Hash(new(crdt.Hasher)), 5, crdt.Counted)
-	w, err := New(Config{Region: RegionConfig{"here", b.region}, Kafka: b.client, Shards: 2})
+	w, err := New(Config{Region: RegionConfig{"here", b.region}, Cluster: b.client, Shards: 2})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,11 +90,11 @@ func TestALogThatFitsTheFurthestShardAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := newFeeder(w, j, Assigned{Generation: generation, Origin: "here", File: []byte(b.file), Sources: b.sources})
-	if err := f.fits(t.Context(), Cluster{b.client}, s); err != nil {
+	if err := f.fits(t.Context(), b.client, s); err != nil {
 		t.Errorf("it fits both shards: %v", err)
 	}
 	b.region.shards[1].points[s.ID] = s.First.After(2, crdt.Hash{1}, 5, crdt.Counted)
-	if err := f.fits(t.Context(), Cluster{b.client}, s); !errors.Is(err, log.ErrRewritten) {
+	if err := f.fits(t.Context(), b.client, s); !errors.Is(err, log.ErrRewritten) {
 		t.Errorf("got %v, want %v", err, log.ErrRewritten)
 	}
 }

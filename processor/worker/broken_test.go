@@ -36,7 +36,7 @@ type cutReader struct {
 	polls int
 }
 
-func (l cutLog) Open(hclog.Logger) (Reader, error) { return &cutReader{cutLog: l}, nil }
+func (l cutLog) Open(hclog.Logger) (log.Consumer, error) { return &cutReader{cutLog: l}, nil }
 
 func (l cutLog) Ends(context.Context, ...log.Partition) (map[log.Partition]log.End, error) {
 	return nil, nil
@@ -58,7 +58,8 @@ func (r *cutReader) Poll(ctx context.Context, _ int) ([]log.Batch, error) {
 	return nil, ctx.Err()
 }
 
-func (r *cutReader) Close() {}
+func (r *cutReader) Remove(...log.Partition) {}
+func (r *cutReader) Close()                  {}
 
 // If a log breaks off, the records read before reach every shard, including shards that none of them belongs to, before the
 // source is stopped: it may be impossible to read them again.

@@ -27,7 +27,7 @@ func (b *bench) expiredAside() map[string]int {
 	b.t.Helper()
 	found, broken := map[string]int{}, log.Partition{Topic: "broken"}
 	for at := int64(0); ; {
-		records, next, err := b.client.Fetch(b.t.Context(), broken, at)
+		records, next, err := b.client.Fetch(b.t.Context(), broken, at, 1)
 		if err != nil {
 			b.t.Fatal(err)
 		}

@@ -25,7 +25,7 @@ type feeder struct {
 	job    *job.Job
 	id     crdt.GenerationID
 	origin crdt.RegionID // the region whose sources these are
-	log    Log           // where they are read from
+	log    log.Readable  // where they are read from
 	file   []byte
 	suffix string // see Assigned
 	logger hclog.Logger
@@ -192,7 +192,7 @@ func (f *feeder) run(ctx context.Context) {
 	defer f.forgetParked()
 	defer f.tasks.Wait()
 	defer cancel()
-	if c, ok := f.log.(checker); ok && !f.copied() {
+	if c, ok := f.log.(log.Cluster); ok && !f.copied() {
 		f.tasks.Go(func() { f.lookAgain(ctx, c) })
 	}
 	if f.job.Pipe != nil {

@@ -124,7 +124,7 @@ func TestWhatALogLeadsTo(t *testing.T) {
 	other.Chain[0]++
 	for to, want := range map[crdt.Mark]bool{end: true, other: false, {Offset: 50}: false, s.First.Mark(): true} {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		got, err := Leads(ctx, Cluster{b.client}, s.ID, s.First.Mark(), to, hclog.NewNullLogger())
+		got, err := Leads(ctx, b.client, s.ID, s.First.Mark(), to, hclog.NewNullLogger())
 		cancel()
 		if err != nil || got != want {
 			t.Errorf("to %v: %v, %v", to, got, err)
@@ -132,7 +132,7 @@ func TestWhatALogLeadsTo(t *testing.T) {
 	}
 	defer func(d time.Duration) { silentLog = d }(silentLog)
 	silentLog = 100 * time.Millisecond
-	_, err := Leads(t.Context(), Cluster{b.client}, s.ID, end, crdt.Mark{Offset: 51}, hclog.NewNullLogger())
+	_, err := Leads(t.Context(), b.client, s.ID, end, crdt.Mark{Offset: 51}, hclog.NewNullLogger())
 	if err == nil || !strings.Contains(err.Error(), "has yielded no record") {
 		t.Errorf("beyond the log's end: %v", err)
 	}

@@ -25,7 +25,7 @@ type slowReader struct {
 	polled bool
 }
 
-func (l *slowLog) Open(hclog.Logger) (Reader, error) { return &slowReader{slowLog: l}, nil }
+func (l *slowLog) Open(hclog.Logger) (log.Consumer, error) { return &slowReader{slowLog: l}, nil }
 
 func (l *slowLog) Ends(context.Context, ...log.Partition) (map[log.Partition]log.End, error) {
 	l.mu.Lock()
@@ -52,12 +52,13 @@ func (r *slowReader) Poll(ctx context.Context, _ int) ([]log.Batch, error) {
 	return nil, ctx.Err()
 }
 
-func (r *slowReader) Close() {}
+func (r *slowReader) Remove(...log.Partition) {}
+func (r *slowReader) Close()                  {}
 
 // feed runs a feeder for the bench's sources on another log, until the test ends.
-func (b *bench) feed(from Log) {
+func (b *bench) feed(from log.Readable) {
 	b.t.Helper()
-	w, err := New(Config{Region: RegionConfig{"here", b.region}, Kafka: b.client, Shards: len(b.region.shards)})
+	w, err := New(Config{Region: RegionConfig{"here", b.region}, Cluster: b.client, Shards: len(b.region.shards)})
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -158,7 +159,7 @@ func TestTransactionalSourcesBecomeIdle(t *testing.T) {
 	if err := writer.Produce(t.Context(), messages); err != nil {
 		t.Fatal(err)
 	}
-	if err := writer.Commit(t.Context(), "events", "all"); err != nil {
+	if err := writer.Commit(t.Context(), log.Cursor{Topic: "events", Text: "all"}); err != nil {
 		t.Fatal(err)
 	}
 	b.start()

@@ -20,7 +20,7 @@ var silentLog = 30 * time.Second
 
 // Leads reads a source's log from one mark and reports whether it meets a later one: whether a region at that mark has read
 // the same records. It fails if the log does not reach that far, and gets no further for a while.
-func Leads(ctx context.Context, from Log, s crdt.Source, start, to crdt.Mark, logger hclog.Logger) (bool, error) {
+func Leads(ctx context.Context, from log.Readable, s crdt.Source, start, to crdt.Mark, logger hclog.Logger) (bool, error) {
 	at := start
 	var h crdt.Hasher
 	err := follow(ctx, from, s, start, logger, func(batches []log.Batch) (bool, error) {
@@ -38,7 +38,7 @@ func Leads(ctx context.Context, from Log, s crdt.Source, start, to crdt.Mark, lo
 
 // LeadsAsking is Leads for a source whose job has a function or a schema registry: a region at the later mark has read the same records and had the same answers. It
 // waits while the function does not answer. passed are the offsets of the records that verdicts have passed over.
-func LeadsAsking(ctx context.Context, from Log, j *job.Job, functions processor.Functions, catalogs processor.Catalogs,
+func LeadsAsking(ctx context.Context, from log.Readable, j *job.Job, functions processor.Functions, catalogs processor.Catalogs,
 	s crdt.Source, passed []int64, start, to crdt.Mark, logger hclog.Logger) (bool, error) {
 	feed := processor.NewFeed(j, crdt.GenerationID{}, s.Region, 1)
 	first := crdt.Point{Offset: start.Offset, Watermark: crdt.MinTime, Chain: start.Chain, Answers: start.Answers}
@@ -88,7 +88,7 @@ func LeadsAsking(ctx context.Context, from Log, j *job.Job, functions processor.
 }
 
 // follow reads a source's log from a mark on until take says that it was enough.
-func follow(ctx context.Context, from Log, s crdt.Source, start crdt.Mark, logger hclog.Logger, take func([]log.Batch) (bool, error)) error {
+func follow(ctx context.Context, from log.Readable, s crdt.Source, start crdt.Mark, logger hclog.Logger, take func([]log.Batch) (bool, error)) error {
 	r, err := from.Open(logger)
 	if err != nil {
 		return err

@@ -109,7 +109,7 @@ func (t *task) tryOpen(ctx context.Context, s *source, positions []log.Position)
 	ctx, cancel := context.WithTimeout(ctx, openWithin)
 	defer cancel()
 	last := len(positions) - 1
-	if c, ok := t.f.log.(checker); ok {
+	if c, ok := t.f.log.(log.Cluster); ok {
 		for _, at := range positions[:last] {
 			if _, err := c.Check(ctx, at); err != nil {
 				return err
@@ -117,11 +117,6 @@ func (t *task) tryOpen(ctx context.Context, s *source, positions []log.Position)
 		}
 	}
 	return t.readers[int(s.ID.Input)].Assign(ctx, positions[last])[0]
-}
-
-// checker is a Log that can check a position; see kafka.Client.Check.
-type checker interface {
-	Check(ctx context.Context, at log.Position) (log.TopicID, error)
 }
 
 // opened says that a log is being read, or why it can't be read yet or at all.

@@ -8,7 +8,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor"
 )
 
@@ -38,9 +37,9 @@ type outlets struct {
 type outlet struct {
 	work   work
 	mu     sync.Mutex
-	left   bool              // another outlet has replaced this one
-	t      *kafka.Transactor // nil until it is opened
-	cursor sideCursor        // as t has read or last committed it
+	left   bool           // another outlet has replaced this one
+	t      log.Transactor // nil until it is opened
+	cursor sideCursor     // as t has read or last committed it
 }
 
 func newOutlets(w *Worker) *outlets { return &outlets{w: w, of: make(map[string]*outlet)} }
@@ -80,7 +79,7 @@ func (a *outlets) lock(id string, of work) *outlet {
 
 func (a *outlets) writeTo(ctx context.Context, o *outlet, id string, list []sideRecord) error {
 	if o.t == nil {
-		t, err := kafka.NewTransactor(ctx, a.w.config.Kafka, id, a.w.logger)
+		t, err := a.w.config.Cluster.Transact(ctx, id, a.w.logger)
 		if err != nil {
 			return err
 		}
@@ -100,10 +99,10 @@ func (a *outlets) writeTo(ctx context.Context, o *outlet, id string, list []side
 	if len(messages) == 0 {
 		return nil
 	}
-	if err := o.t.Produce(ctx, messages); err != nil {
+	if err := o.t.Write(ctx, messages); err != nil {
 		return err
 	}
-	if err := o.t.Commit(ctx, messages[0].Topic, o.cursor.encode()); err != nil {
+	if err := o.t.Commit(ctx, log.Cursor{Topic: messages[0].Topic, Text: o.cursor.encode()}); err != nil {
 		return err
 	}
 	a.w.metrics.aside.Add(float64(len(messages)))
@@ -111,15 +110,15 @@ func (a *outlets) writeTo(ctx context.Context, o *outlet, id string, list []side
 }
 
 // written returns which records of a stream are written, by all of its cursors: one may lie beside each topic.
-func written(ctx context.Context, t *kafka.Transactor, of sideStream) (sideCursor, error) {
+func written(ctx context.Context, t log.Transactor, of sideStream) (sideCursor, error) {
 	var all sideCursor = new(offsetCursor)
 	if of.expired {
 		all = expiredCursor{}
 	}
 	cursors, err := t.Cursors(ctx)
-	for topic, c := range cursors {
-		if err := all.merge(c); err != nil {
-			return nil, fmt.Errorf("cursor beside topic %s: %w", topic, err)
+	for _, c := range cursors {
+		if err := all.merge(c.Text); err != nil {
+			return nil, fmt.Errorf("cursor beside topic %s: %w", c.Topic, err)
 		}
 	}
 	return all, err

@@ -35,7 +35,7 @@ func TestTwoDeploymentsPutAside(t *testing.T) {
 	b := newBench(t, 1)
 	for _, round := range []int64{1, 2} {
 		for _, suffix := range []string{"-0a", "-0b"} {
-			w, err := New(Config{Region: RegionConfig{ID: "here", Link: b.region}, Kafka: b.client, Shards: 1, Group: "aside"})
+			w, err := New(Config{Region: RegionConfig{ID: "here", Link: b.region}, Cluster: b.client, Shards: 1, Group: "aside"})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -16,7 +16,6 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/pipe"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
@@ -86,7 +85,7 @@ func (p *piping) run(ctx context.Context) {
 			backoff.Reset()
 		}
 		pause := backoff.Next()
-		if errors.Is(err, kafka.ErrFenced) { // two workers that take turns at once would both get nowhere
+		if errors.Is(err, log.ErrFenced) { // two workers that take turns at once would both get nowhere
 			pause = pipePace + rand.N(4*pipePace)
 		}
 		if !clock.Sleep(ctx, pause) {
@@ -160,7 +159,7 @@ func (p *piping) openWriter(ctx context.Context) (*pipe.Writer, error) {
 		return nil, err
 	}
 	id := fmt.Sprintf("%s-%x%s-%s", p.f.w.config.Group, p.f.id[:], p.f.suffix, p.ID)
-	w, err := pipe.Open(ctx, p.f.w.config.Kafka, id, p.f.job, pipe.Start{Source: p.ID, First: p.First, Known: known}, p.logger)
+	w, err := pipe.Open(ctx, p.f.w.config.Cluster, id, p.f.job, pipe.Start{Source: p.ID, First: p.First, Known: known}, p.logger)
 	if err == nil && time.Since(p.written) >= renewEvery { // also while the function does not answer
 		if err = p.commit(ctx, w, 0, w.Point()); err != nil {
 			w.Close()
@@ -198,7 +197,7 @@ func (p *piping) committed(at crdt.Point, read int64, goesOn bool) {
 }
 
 // pump writes one transaction for each poll that gives rows. The transaction begins when the function has answered.
-func (p *piping) pump(ctx context.Context, r Reader, maker *pipe.Maker, w *pipe.Writer) error {
+func (p *piping) pump(ctx context.Context, r log.Consumer, maker *pipe.Maker, w *pipe.Writer) error {
 	at, read := w.Point(), int64(0)
 	for {
 		polling, cancel := context.WithTimeout(ctx, cursorEvery)

@@ -56,7 +56,7 @@ func (b *bench) committed(topic string, partition int32) (out []log.Record) {
 	}
 	for at := int64(0); at < ends[p].Committed; {
 		var some []log.Record
-		if some, at, err = b.client.FetchMany(b.t.Context(), p, at); err != nil {
+		if some, at, err = b.client.Fetch(b.t.Context(), p, at, 1<<20); err != nil {
 			b.t.Fatal(err)
 		}
 		for i := range some {
@@ -97,7 +97,7 @@ func TestAPipeWritesEachRecordsRowsOnce(t *testing.T) {
 	var commits atomic.Int64
 	b.broker.ControlKey(int16(kmsg.TxnOffsetCommit), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		b.broker.KeepControl()
-		if commits.Add(1)%5 != 0 {
+		if commits.Add(1)%4 != 0 {
 			return nil, nil, false
 		}
 		answer := r.ResponseKind().(*kmsg.TxnOffsetCommitResponse)

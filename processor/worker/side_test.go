@@ -85,7 +85,7 @@ func (b *bench) aside(reason string) (n int) {
 			b.t.Fatal(err)
 		}
 		end = ends[broken].Written
-		records, next, err := b.client.Fetch(context.Background(), broken, at)
+		records, next, err := b.client.Fetch(context.Background(), broken, at, 1)
 		if err != nil {
 			b.t.Fatal(err)
 		}

@@ -55,8 +55,8 @@ type task struct {
 	unserved time.Time     // when a read last had to do without records that a batch may hold
 	unseen   bool          // see isUnseen
 
-	readers map[int]Reader // by input
-	askers  map[int]*asker // by input; nil for one without a function
+	readers map[int]log.Consumer // by input
+	askers  map[int]*asker       // by input; nil for one without a function
 	reopen  func(s *source, after time.Duration)
 	openers chan struct{} // holds one value for each log that is being checked
 
@@ -113,7 +113,7 @@ type halted struct {
 }
 
 func newTask(f *feeder, only int) *task {
-	t := &task{f: f, batch: f.batchBytes(), only: only, logger: f.logger, inputs: make(map[key]*source), readers: make(map[int]Reader), askers: make(map[int]*asker),
+	t := &task{f: f, batch: f.batchBytes(), only: only, logger: f.logger, inputs: make(map[key]*source), readers: make(map[int]log.Consumer), askers: make(map[int]*asker),
 		fetched: make(chan fetched), replies: make(chan reply, 4*f.w.config.Shards),
 		ends: make(chan ends), opened: make(chan opened),
 		tolds: make(chan told), failed: make(chan error, 1)}
@@ -487,7 +487,7 @@ func (f *feeder) commitLag(ctx context.Context) {
 	f.mu.Unlock()
 	trying, cancel := context.WithTimeout(ctx, besideWithin)
 	defer cancel()
-	if err := f.w.config.Kafka.CommitLag(trying, f.w.config.Group+"-"+f.job.Name+f.suffix, least); err != nil && ctx.Err() == nil {
+	if err := f.w.config.Cluster.CommitLag(trying, f.w.config.Group+"-"+f.job.Name+f.suffix, least); err != nil && ctx.Err() == nil {
 		f.logger.Debug("the lag could not be committed", "error", err)
 	}
 }

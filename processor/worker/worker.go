@@ -21,7 +21,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -131,10 +130,10 @@ type Report struct {
 
 // Config describes a worker. Zero fields get the defaults that their comments name.
 type Config struct {
-	Region RegionConfig
-	Kafka  *kafka.Client // the caller closes it
+	Region  RegionConfig
+	Cluster log.Cluster // the region's own; the caller closes it
 	// Copies returns the copy of another region's log. Default: no copies, so that only this region's sources can be worked.
-	Copies func(crdt.RegionID) Log
+	Copies func(crdt.RegionID) log.Readable
 	Shards int
 	Group  string // consumer group for committing the lag, before "-JOB" and Assigned.Suffix; "" commits none
 
@@ -212,8 +211,8 @@ type Worker struct {
 // New returns a worker that is not running.
 func New(config Config) (*Worker, error) {
 	c := config.withDefaults()
-	if c.Region.Link == nil || c.Kafka == nil || c.Shards <= 0 {
-		return nil, errors.New("worker: a region, a Kafka client and a number of shards are needed")
+	if c.Region.Link == nil || c.Cluster == nil || c.Shards <= 0 {
+		return nil, errors.New("worker: a region, a cluster and a number of shards are needed")
 	}
 	w := &Worker{config: c, region: c.Region.Link, logger: c.Logger.Named("worker"), metrics: c.Metrics}
 	w.outlets = newOutlets(w)
@@ -222,9 +221,9 @@ func New(config Config) (*Worker, error) {
 }
 
 // log returns the log to read a region's sources from.
-func (w *Worker) log(region crdt.RegionID) Log {
+func (w *Worker) log(region crdt.RegionID) log.Readable {
 	if region == w.config.Region.ID {
-		return Cluster{w.config.Kafka}
+		return w.config.Cluster
 	}
 	return w.config.Copies(region)
 }

@@ -205,8 +205,8 @@ type bench struct {
 	read    map[crdt.Source]Reading // how far others have read their logs
 	worker  *Worker
 	stop    func()
-	copies  Log     // of other regions' logs
-	fed     *feeder // see feed
+	copies  log.Readable // of other regions' logs
+	fed     *feeder      // see feed
 	file    string
 	pinned  bool // the job has the newest built-ins
 	// Of the worker's configuration.
@@ -254,7 +254,7 @@ func newBench(t *testing.T, shards int) *bench {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &bench{t: t, broker: cluster, client: client, copies: Cluster{client}, file: jobFile, empty: 100 * time.Millisecond}
+	b := &bench{t: t, broker: cluster, client: client, copies: client, file: jobFile, empty: 100 * time.Millisecond}
 	b.region = &fakeRegion{schema: j.Schema(), take: make(chan []Assigned), down: map[int]bool{},
 		random: rand.New(rand.NewPCG(1, 2))}
 	for range shards {
@@ -274,8 +274,8 @@ func newBench(t *testing.T, shards int) *bench {
 
 func (b *bench) start() {
 	b.t.Helper()
-	w, err := New(Config{Region: RegionConfig{"here", b.region}, Kafka: b.client, Shards: len(b.region.shards),
-		Copies: func(crdt.RegionID) Log { return b.copies }, Group: "lag", ParkAfter: 200 * time.Millisecond, FlushInterval: b.flush,
+	w, err := New(Config{Region: RegionConfig{"here", b.region}, Cluster: b.client, Shards: len(b.region.shards),
+		Copies: func(crdt.RegionID) log.Readable { return b.copies }, Group: "lag", ParkAfter: 200 * time.Millisecond, FlushInterval: b.flush,
 		EmptyInterval: b.empty, LookAgainEvery: b.again, Memory: b.memory, Functions: b.functions, Catalogs: b.catalogs})
 	if err != nil {
 		b.t.Fatal(err)
@@ -530,7 +530,7 @@ func TestWhatIsAsideIsWrittenOnce(t *testing.T) {
 	}
 	var workers []*Worker
 	for range 2 {
-		w, err := New(Config{Region: RegionConfig{ID: "here", Link: b.region}, Kafka: b.client, Shards: 1, Group: "aside"})
+		w, err := New(Config{Region: RegionConfig{ID: "here", Link: b.region}, Cluster: b.client, Shards: 1, Group: "aside"})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -3,11 +3,13 @@ package coordinator
 import (
 	"bytes"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -15,7 +17,7 @@ import (
 // Two regions that read one Kafka count every record twice: that begins with no job, and one that runs is warned of it.
 func TestOneKafkaForTwoRegions(t *testing.T) {
 	f := newFixture(t, "b", "c")
-	f.logs.set("events", Topic{ID: "one", Partitions: 1, LogAppendTime: true})
+	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 1, LogAppendTime: true})
 	clusters := map[crdt.RegionID]string{"b": "ours", "c": ""}
 	f.c.o.Clusters = func(context.Context) map[crdt.RegionID]string { return clusters }
 	j, err := job.Parse("job", jobFile(""))
@@ -46,8 +48,8 @@ func TestOneKafkaForTwoRegions(t *testing.T) {
 // A topic that the region may not look at is named to who applies its job, and keeps no other job from starting.
 func TestAForbiddenTopicHoldsUpItsOwnJobAlone(t *testing.T) {
 	f := newFixture(t)
-	f.logs.set("events", Topic{ID: "one", Partitions: 2})
-	f.logs.set("secret", Topic{Refused: "TOPIC_AUTHORIZATION_FAILED"})
+	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 2})
+	f.logs.set("secret", log.Topic{Refused: errors.New("TOPIC_AUTHORIZATION_FAILED")})
 	file := bytes.ReplaceAll(bytes.Replace(jobFile(""), []byte("name: toy"), []byte("name: other"), 1), []byte("events"), []byte("secret"))
 	other, err := job.Parse("job", file)
 	if err != nil {

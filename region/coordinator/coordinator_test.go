@@ -23,6 +23,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/keyspace/table"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/internal/state/seals"
@@ -72,16 +73,16 @@ func (f *fakeShards) Propose(ctx context.Context, id keyspace.ShardID, c shard.C
 // fakeLogs is a log whose topics a test changes.
 type fakeLogs struct {
 	mu     sync.Mutex
-	topics map[string]Topic
+	topics map[string]log.Topic
 }
 
-func (f *fakeLogs) set(name string, t Topic) {
+func (f *fakeLogs) set(name string, t log.Topic) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.topics[name] = t
 }
 
-func (f *fakeLogs) Describe(context.Context, ...string) (map[string]Topic, error) {
+func (f *fakeLogs) Describe(context.Context, ...string) (map[string]log.Topic, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return maps.Clone(f.topics), nil
@@ -102,13 +103,13 @@ func (f *fakeLogs) Cluster(context.Context) (string, error) { return "ours", nil
 
 func (f *fakeLogs) Maker(context.Context, []string) (Maker, error) { return Maker{}, nil }
 
-func (f *fakeLogs) Spans(_ context.Context, topics ...string) (map[Partition]Span, error) {
+func (f *fakeLogs) Spans(_ context.Context, topics ...string) (map[log.Partition]log.Span, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	out := map[Partition]Span{}
+	out := map[log.Partition]log.Span{}
 	for _, t := range topics {
 		for p := range f.topics[t].Partitions {
-			out[Partition{t, p}] = Span{Start: int64(100 + p), End: int64(200 + p)}
+			out[log.Partition{Topic: t, Index: p}] = log.Span{Start: int64(100 + p), End: int64(200 + p)}
 		}
 	}
 	return out, nil
@@ -125,7 +126,7 @@ var errNotLeader = status.Error(codes.Unavailable, "not the leader")
 
 func newFixture(t *testing.T, others ...crdt.RegionID) *fixture {
 	t.Helper()
-	f := &fixture{t: t, shards: &fakeShards{}, logs: &fakeLogs{topics: map[string]Topic{}}}
+	f := &fixture{t: t, shards: &fakeShards{}, logs: &fakeLogs{topics: map[string]log.Topic{}}}
 	for i := range 3 {
 		store, err := keyspace.Open(keyspace.Options{Dir: "s", FS: vfs.NewMem(), Fatal: func(err error) { t.Error(err) }})
 		if err != nil {
@@ -218,7 +219,7 @@ func (f *fixture) settled() bool {
 
 func TestShardsAreBroughtUpToTheRegistry(t *testing.T) {
 	f := newFixture(t)
-	f.logs.set("events", Topic{ID: "one", Partitions: 2})
+	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 2})
 	id := f.apply("")
 	if f.settled() {
 		t.Fatal("settled before any shard was told")
@@ -226,7 +227,7 @@ func TestShardsAreBroughtUpToTheRegistry(t *testing.T) {
 	f.run()
 	f.await("sources on all shards", func() bool { return f.sources(id) == 2 && f.settled() })
 	d := f.shards.State(0).Registry().Decided(id)[1]
-	if d.Point.Offset != 101 || d.TopicID != "one" || d.Point != crdt.FirstPoint(d.Source, 101) {
+	if d.Point.Offset != 101 || d.TopicID != (log.TopicID{1}).String() || d.Point != crdt.FirstPoint(d.Source, 101) {
 		t.Fatalf("%+v", d)
 	}
 	if again := f.apply("retention: 2h\n"); again != id {
@@ -277,7 +278,7 @@ func TestTopicsThatCannotBeRead(t *testing.T) {
 		return func() bool { return strings.Contains(strings.Join(f.c.Warnings(id), "\n"), part) }
 	}
 	f.await("a warning of the missing topic", warned("does not exist"))
-	f.logs.set("events", Topic{ID: "one", Partitions: 1, Compacted: true})
+	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 1, Compacted: true})
 	f.await("a warning of the compacted topic", warned("compacted"))
 	if f.sources(id) != -1 {
 		t.Fatal("a group was declared without its topic")
@@ -289,11 +290,11 @@ func TestTopicsThatCannotBeRead(t *testing.T) {
 	if _, err := f.c.Check(t.Context(), j); err == nil {
 		t.Fatal("a compacted topic is taken for a source")
 	}
-	f.logs.set("events", Topic{ID: "one", Partitions: 1})
+	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 1})
 	f.await("one source", func() bool { return f.sources(id) == 1 && len(f.c.Warnings(id)) == 0 })
-	f.logs.set("events", Topic{ID: "one", Partitions: 4})
+	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 4})
 	f.await("new partitions", func() bool { return f.sources(id) == 4 })
-	f.logs.set("events", Topic{ID: "two", Partitions: 6})
+	f.logs.set("events", log.Topic{ID: log.TopicID{2}, Partitions: 6})
 	f.await("a warning of the new topic", warned("made again"))
 	if f.sources(id) != 4 {
 		t.Fatal("partitions of another topic joined those of the first")
@@ -308,7 +309,7 @@ func TestTopicsThatCannotBeRead(t *testing.T) {
 	if f.sources(later) != -1 {
 		t.Fatal("a job has begun with a topic that is not the one that others read")
 	}
-	f.logs.set("events", Topic{ID: "one", Partitions: 4})
+	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 4})
 	f.await("the later job's sources", func() bool { return f.sources(later) == 4 })
 }
 
@@ -387,7 +388,7 @@ func (s *fakeSession) awaitSources(t *testing.T, want int) []string {
 
 func TestWork(t *testing.T) {
 	f := newFixture(t)
-	f.logs.set("events", Topic{ID: "one", Partitions: 4})
+	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 4})
 	id := f.apply("")
 	if err := <-f.work("w1", "d").ended; err != errNotLeader {
 		t.Fatalf("without leadership: %v", err)
@@ -448,7 +449,7 @@ func drained(s *fakeSession) <-chan error {
 // A new coordinator leaves sources where its workers say they are.
 func TestWorkersKeepTheirSources(t *testing.T) {
 	f := newFixture(t)
-	f.logs.set("events", Topic{ID: "one", Partitions: 2})
+	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 2})
 	id := f.apply("")
 	stop := f.run()
 	f.await("sources", func() bool { return f.sources(id) == 2 })
@@ -477,7 +478,7 @@ func TestWorkersKeepTheirSources(t *testing.T) {
 // and not while its worker still says something.
 func TestSourcesOfADeadNodeMove(t *testing.T) {
 	f := newFixture(t)
-	f.logs.set("events", Topic{ID: "one", Partitions: 2})
+	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 2})
 	f.apply("")
 	f.c.o.Grace = 200 * time.Millisecond
 	var dead atomic.Pointer[string]
@@ -497,7 +498,7 @@ func TestSourcesOfADeadNodeMove(t *testing.T) {
 // The sources of a node that was removed from the region move as soon as its session ends: it does not come back.
 func TestSourcesOfARemovedNodeMove(t *testing.T) {
 	f := newFixture(t)
-	f.logs.set("events", Topic{ID: "one", Partitions: 2})
+	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 2})
 	f.apply("")
 	f.c.o.Grace = 10 * patience
 	var nodes atomic.Pointer[[]string]
@@ -516,7 +517,7 @@ func TestSourcesOfARemovedNodeMove(t *testing.T) {
 // The sources of a worker that says that it ends move at once: nobody waits for it to come back.
 func TestSourcesOfAPartingWorkerMove(t *testing.T) {
 	f := newFixture(t)
-	f.logs.set("events", Topic{ID: "one", Partitions: 2})
+	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 2})
 	f.apply("")
 	f.c.o.Grace = 10 * patience
 	f.run()
@@ -535,7 +536,7 @@ func TestSourcesOfAPartingWorkerMove(t *testing.T) {
 // A coordinator that has ceased to lead, and forgotten everything, does not tell workers that there is nothing to do: one may part just then.
 func TestNothingIsAssignedByWhoDoesNotLead(t *testing.T) {
 	f := newFixture(t)
-	f.logs.set("events", Topic{ID: "one", Partitions: 2})
+	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 2})
 	id := f.apply("")
 	stop := f.run()
 	f.await("sources", func() bool { return f.sources(id) == 2 })
@@ -551,7 +552,7 @@ func TestNothingIsAssignedByWhoDoesNotLead(t *testing.T) {
 // where another region has another history of it, or when a seal was proposed, it stays stopped.
 func TestAStoppedSourceGoesOn(t *testing.T) {
 	f := newFixture(t)
-	f.logs.set("events", Topic{ID: "one", Partitions: 3})
+	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 3})
 	id := f.apply("")
 	f.run()
 	f.await("sources", func() bool { return f.sources(id) == 3 })

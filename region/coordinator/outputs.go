@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -42,7 +43,7 @@ func topicsOf(j *job.Job) (list []string) {
 }
 
 // narrow returns warnings about topics that lack a partition for some shard.
-func narrow(j *job.Job, known map[string]Topic, shards int, region crdt.RegionID) (out []string) {
+func narrow(j *job.Job, known map[string]log.Topic, shards int, region crdt.RegionID) (out []string) {
 	for _, topic := range j.Emit.TopicsByShard() {
 		if n := int(known[topic].Partitions); n > 0 && n < shards {
 			out = append(out, fmt.Sprintf("topic %s of emit.sinks has too few partitions in %s: %d, and partition_by: shard needs %d, one for each shard: "+
@@ -53,11 +54,11 @@ func narrow(j *job.Job, known map[string]Topic, shards int, region crdt.RegionID
 }
 
 // unwritable returns warnings about outputs of a job that can't be written to.
-func unwritable(j *job.Job, known map[string]Topic, region crdt.RegionID) (out []string) {
+func unwritable(j *job.Job, known map[string]log.Topic, region crdt.RegionID) (out []string) {
 	for _, o := range outputsOf(j) {
 		t := known[o.topic]
 		switch {
-		case t.Refused != "" && t.Partitions == 0:
+		case t.Refused != nil && t.Partitions == 0:
 			out = append(out, fmt.Sprintf("topic %s of %s can't be looked at in %s (%s): %s until this region may describe and write to it", o.topic, o.what, region,
 				t.Refused, o.waits))
 		case t.Partitions == 0:

@@ -1,9 +1,11 @@
 package coordinator
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -14,18 +16,18 @@ func TestOutputsThatCantBeWritten(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	events := Topic{Partitions: 1}
+	events := log.Topic{Partitions: 1}
 	for name, c := range map[string]struct {
-		known map[string]Topic
+		known map[string]log.Topic
 		want  []string
 	}{
-		"all are there": {map[string]Topic{"rows": {Partitions: 1}, "late": {Partitions: 1}, "events-bad": {Partitions: 1, Compacted: true}}, nil},
+		"all are there": {map[string]log.Topic{"rows": {Partitions: 1}, "late": {Partitions: 1}, "events-bad": {Partitions: 1, Compacted: true}}, nil},
 		"none is": {nil, []string{"topic rows of emit.sinks does not exist in a", "topic late of side_outputs.late does not exist in a",
 			"topic events-bad of side_outputs.invalid does not exist in a"}},
-		"not to be seen, and not to be written": {map[string]Topic{"rows": {Refused: "DENIED"}, "late": {Partitions: 1}, "events-bad": {Partitions: 1, ReadOnly: true}},
+		"not to be seen, and not to be written": {map[string]log.Topic{"rows": {Refused: errors.New("DENIED")}, "late": {Partitions: 1}, "events-bad": {Partitions: 1, ReadOnly: true}},
 			[]string{"topic rows of emit.sinks can't be looked at in a (DENIED)", "may not write to topic events-bad of side_outputs.invalid in a"}},
 	} {
-		known := map[string]Topic{"events": events}
+		known := map[string]log.Topic{"events": events}
 		for topic, x := range c.known {
 			known[topic] = x
 		}
@@ -64,7 +66,7 @@ func TestATopicByShardNeedsAPartitionForEach(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	known := map[string]Topic{"rows": {Partitions: 4}, "keyed": {Partitions: 1}}
+	known := map[string]log.Topic{"rows": {Partitions: 4}, "keyed": {Partitions: 1}}
 	if got := narrow(j, known, 4, "a"); got != nil {
 		t.Errorf("with enough partitions: %q", got)
 	}

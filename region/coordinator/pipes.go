@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
@@ -15,7 +16,7 @@ import (
 // upstream is a log whose records come to a job's source through pipes. The source is not idle while any of them is on its way.
 type upstream struct {
 	pipe    string // the one that reads the log
-	log     Partition
+	log     log.Partition
 	through int64 // how far the pipe has written it, if the pipe is idle there; else -1
 }
 
@@ -67,7 +68,7 @@ func upstreams(pipes []livePipe, tasks []Task, reported map[Task]SourceStatus) m
 // feeds says how the pipe stands in the log that it writes to a partition. ok is false if it writes nothing there. A pipe that has no sources yet
 // may write to any.
 func (p livePipe) feeds(partition int32, reported map[Task]SourceStatus) (u upstream, ok bool) {
-	u = upstream{p.job.Name, Partition{p.job.Inputs[0].Topic, partition}, -1}
+	u = upstream{p.job.Name, log.Partition{Topic: p.job.Inputs[0].Topic, Index: partition}, -1}
 	i := slices.IndexFunc(p.sources, func(d registry.Decided) bool { return d.Source.Partition == partition })
 	if i < 0 {
 		return u, len(p.sources) == 0
@@ -79,12 +80,12 @@ func (p livePipe) feeds(partition int32, reported map[Task]SourceStatus) (u upst
 }
 
 // pipeProblems returns warnings about what keeps a pipe from running in a region.
-func pipeProblems(j *job.Job, known map[string]Topic, decided []registry.Decided, region crdt.RegionID) (out []string) {
+func pipeProblems(j *job.Job, known map[string]log.Topic, decided []registry.Decided, region crdt.RegionID) (out []string) {
 	name := j.Inputs[0].Topic
 	from, to := known[name], known[j.Pipe.To]
 	const waits = "the pipe waits, and so do the windows of jobs that read what it writes"
 	switch {
-	case from.Refused != "" && from.Partitions == 0:
+	case from.Refused != nil && from.Partitions == 0:
 		out = append(out, fmt.Sprintf("topic %s can't be looked at in %s (%s): %s", name, region, from.Refused, waits))
 	case from.Partitions == 0:
 		out = append(out, fmt.Sprintf("topic %s does not exist in %s: %s", name, region, waits))

@@ -140,7 +140,7 @@ func (c *Coordinator) Reaches(ctx context.Context) map[crdt.Source]Reach {
 			mu.Lock()
 			defer mu.Unlock()
 			for _, log := range logs {
-				span, ok := spans[Partition{topic, log.Partition}]
+				span, ok := spans[partitionOf(log)]
 				if !ok {
 					continue
 				}

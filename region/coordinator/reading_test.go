@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -12,7 +13,7 @@ import (
 // How far a log was read outlives the workers that read it and the coordinator that heard of it.
 func TestHowFarALogWasReadIsKept(t *testing.T) {
 	f := newFixture(t)
-	f.logs.set("events", Topic{ID: "one", Partitions: 2})
+	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 2})
 	id := f.apply("")
 	stop := f.run()
 	f.await("sources", func() bool { return f.sources(id) == 2 })
@@ -97,7 +98,7 @@ func TestReadingsOfMoreLogsThanANoteHolds(t *testing.T) {
 // TestReaches: how far logs go is told without anybody who reads them, and what lies behind a last record counts as read.
 func TestReaches(t *testing.T) {
 	f := newFixture(t)
-	f.logs.set("events", Topic{ID: "one", Partitions: 2})
+	f.logs.set("events", log.Topic{ID: log.TopicID{1}, Partitions: 2})
 	id := f.apply("")
 	f.run()
 	f.await("sources", func() bool { return f.sources(id) == 2 })

@@ -20,14 +20,14 @@ type LogState struct {
 
 // CopyEnd returns how far this region's copy of another region's log goes. ok is false if there is none. Any node can answer.
 func (c *Coordinator) CopyEnd(ctx context.Context, log crdt.Source) (end int64, ok bool, err error) {
-	topicID, last := "", log
+	id, last := "", log
 	last.Incarnation--
 	if log.Incarnation > 0 {
 		if seal := c.registry().Seal(last); seal != nil {
-			topicID = seal.TopicID
+			id = seal.TopicID
 		}
 	}
-	return c.o.Logs.CopyEnd(ctx, log, topicID)
+	return c.o.Logs.CopyEnd(ctx, log, id)
 }
 
 // Log returns the state of one of the region's own logs. Any node can answer.
@@ -61,7 +61,7 @@ func (c *Coordinator) Log(ctx context.Context, log crdt.Source) (out LogState, e
 	if err != nil {
 		return out, err
 	}
-	out.TopicID, out.Start = t.ID, spans[Partition{log.Topic, log.Partition}].Start
+	out.TopicID, out.Start = topicID(t), spans[partitionOf(log)].Start
 	for _, e := range reg.Jobs() {
 		out.Replaced = out.Replaced || slices.ContainsFunc(reg.Decided(e.Generation), func(d registry.Decided) bool {
 			return registry.LogOf(d.Source) == log && replaced(log.Topic, t, []registry.Decided{d})

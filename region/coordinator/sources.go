@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -22,7 +23,7 @@ const lookWithin = 5 * time.Second
 // topics is the log's last answer about topics.
 type topics struct {
 	mu     sync.Mutex
-	known  map[string]Topic
+	known  map[string]log.Topic
 	looked time.Time
 }
 
@@ -34,7 +35,7 @@ func (t *topics) clear() {
 
 // look returns what the log tells about the wanted topics. It asks at most once in every, except for topics that it has not
 // asked about before.
-func (t *topics) look(ctx context.Context, logs Logs, wanted []string, every time.Duration) (map[string]Topic, bool, error) {
+func (t *topics) look(ctx context.Context, logs Logs, wanted []string, every time.Duration) (map[string]log.Topic, bool, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	asked := !slices.ContainsFunc(wanted, func(name string) bool { _, ok := t.known[name]; return !ok })
@@ -47,7 +48,7 @@ func (t *topics) look(ctx context.Context, logs Logs, wanted []string, every tim
 	if err != nil {
 		return nil, false, err
 	}
-	t.looked, t.known = time.Now(), map[string]Topic{}
+	t.looked, t.known = time.Now(), map[string]log.Topic{}
 	for _, name := range wanted {
 		t.known[name] = found[name]
 	}
@@ -95,7 +96,7 @@ func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
 }
 
 // problems returns warnings about what keeps a job's topics from being read, and about what its author should know.
-func problems(j *job.Job, known map[string]Topic, decided []registry.Decided, region crdt.RegionID) []string {
+func problems(j *job.Job, known map[string]log.Topic, decided []registry.Decided, region crdt.RegionID) []string {
 	if j.Pipe != nil {
 		return pipeProblems(j, known, decided, region)
 	}
@@ -108,9 +109,9 @@ func problems(j *job.Job, known map[string]Topic, decided []registry.Decided, re
 	for _, in := range j.Inputs {
 		t, ok := known[in.Topic]
 		switch {
-		case t.Refused != "" && t.Partitions == 0:
+		case t.Refused != nil && t.Partitions == 0:
 			tell("topic %s can't be looked at in %s (%s): no window closes until this region may describe and read it", in.Topic, region, t.Refused)
-		case t.Refused != "":
+		case t.Refused != nil:
 			tell("not all is known of topic %s in %s (%s): if it is compacted, or its producers' timestamps have no bound, that goes unseen",
 				in.Topic, region, t.Refused)
 		case !ok || t.Partitions == 0:
@@ -137,9 +138,9 @@ func liveSources(reg *registry.Registry, id crdt.GenerationID) []registry.Decide
 // replaced reports whether a topic is not the one for which first points were decided: it was deleted and created again, or
 // the region now uses another cluster. Its sources stop when they are read, and no new ones may begin, not even for other
 // jobs.
-func replaced(name string, t Topic, decided []registry.Decided) bool {
+func replaced(name string, t log.Topic, decided []registry.Decided) bool {
 	return slices.ContainsFunc(decided, func(d registry.Decided) bool {
-		return d.Source.Topic == name && d.TopicID != "" && t.ID != "" && d.TopicID != t.ID
+		return d.Source.Topic == name && d.TopicID != "" && topicID(t) != "" && d.TopicID != topicID(t)
 	})
 }
 
@@ -147,7 +148,7 @@ func replaced(name string, t Topic, decided []registry.Decided) bool {
 // topics can't be read it decides nothing, since the region's sources would be declared without that topic. A sealed log is an
 // exception: its source is declared already, and continues. read are the decided sources of all jobs whose logs are still read.
 func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, id crdt.GenerationID, j *job.Job,
-	known map[string]Topic, read []registry.Decided,
+	known map[string]log.Topic, read []registry.Decided,
 ) error {
 	decided, whole := liveSources(reg, id), true
 	var missing []crdt.Source
@@ -176,7 +177,7 @@ func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, id 
 	}
 	command := &shard.SourcesDecided{Generation: id}
 	for _, s := range missing {
-		span, ok := spans[Partition{s.Topic, s.Partition}]
+		span, ok := spans[partitionOf(s)]
 		if !ok {
 			return fmt.Errorf("the log does not tell where %s begins", s)
 		}
@@ -212,17 +213,17 @@ func sealBefore(reg *registry.Registry, id crdt.GenerationID, s crdt.Source) *re
 
 // begin decides the first point of a source in the current topic, whose partition begins at start. If ok is false, an operator
 // has to decide.
-func begin(reg *registry.Registry, id crdt.GenerationID, s crdt.Source, t Topic, start int64) (d registry.Decided, ok bool) {
+func begin(reg *registry.Registry, id crdt.GenerationID, s crdt.Source, t log.Topic, start int64) (d registry.Decided, ok bool) {
 	seal := sealBefore(reg, id, s)
 	if seal == nil {
-		return registry.Decided{SourcePoint: crdt.SourcePoint{Source: s, Point: crdt.FirstPoint(s, start)}, TopicID: t.ID}, true
+		return registry.Decided{SourcePoint: crdt.SourcePoint{Source: s, Point: crdt.FirstPoint(s, start)}, TopicID: topicID(t)}, true
 	}
 	first, ok := seal.Begins(start, slices.ContainsFunc(reg.Decided(id), func(d registry.Decided) bool {
 		return registry.LogOf(d.Source) == seal.Log && replaced(s.Topic, t, []registry.Decided{d})
 	}))
 	d = registry.Decided{SourcePoint: seal.Begin(id, s, first), TopicID: seal.TopicID}
 	if seal.First == registry.Undecided {
-		d.TopicID = t.ID
+		d.TopicID = topicID(t)
 	}
 	return d, ok
 }

@@ -74,11 +74,11 @@ func (r *runner) doneIn(now time.Time) time.Duration {
 
 // gathering returns how long a plan is yet to wait for more. A window that closes does not wait because changes were just sent.
 func (r *runner) gathering(g *shard.Generation, plan *outbox.Plan, now time.Time) time.Duration {
-	switch p, paced := r.outlet.(emit.Paced); {
+	switch p, paced := r.outlet.(emit.MinInterval); {
 	case r.cut || r.cursor.Bounded: // the last batch was full: the sink catches up
 		return 0
 	case paced:
-		return r.planned.Add(p.Gather()).Sub(now)
+		return r.planned.Add(p.MinInterval()).Sub(now)
 	case closes(g, plan):
 		return r.closed.Add(gather).Sub(now)
 	}

@@ -213,7 +213,7 @@ func TestWhyASinkRefuses(t *testing.T) {
 // paced is an outlet that wants a batch an hour.
 type paced struct{ emit.Outlet }
 
-func (paced) Gather() time.Duration { return time.Hour }
+func (paced) MinInterval() time.Duration { return time.Hour }
 
 func TestEachSinkHasItsOwnPace(t *testing.T) {
 	slow, fast := &sink{}, &sink{}

@@ -312,8 +312,8 @@ func (w *writer) put(row job.Row, retracted bool) error {
 		return nil
 	}
 	if w.sent == 0 && len(w.rows) == 0 { // from here on there will be a transaction
-		if eager, ok := w.outlet.(emit.Eager); ok {
-			eager.Expect(w.ctx, w.cursor.String())
+		if prefetcher, ok := w.outlet.(emit.CursorPrefetcher); ok {
+			prefetcher.PrefetchCursor(w.ctx, w.cursor.String())
 		}
 	}
 	if w.keep(row); len(w.rows) >= batchRows {

@@ -143,8 +143,8 @@ func (s *sender) turn(ctx context.Context) (pause time.Duration, err error) {
 	if s.name != job.RefusalsOutlet {
 		s.c.Metrics.rows.WithLabelValues(s.job.Name).Add(float64(len(rows)))
 	}
-	if p, ok := s.outlet.(emit.Paced); ok && !full {
-		return p.Gather(), nil
+	if p, ok := s.outlet.(emit.MinInterval); ok && !full {
+		return p.MinInterval(), nil
 	}
 	return 0, nil
 }

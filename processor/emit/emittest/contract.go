@@ -83,8 +83,8 @@ func kills(c *contract) {
 	o, took := c.open(c.spec), time.Millisecond
 	for n := range uint64(batches) {
 		cursor, batch := fmt.Sprint(n), []Row{version(0, "x", n+1), version(int(n)+1, "y", 1)}
-		if eager, ok := o.(emit.Eager); ok && n%3 > 0 {
-			eager.Expect(c.Context(), cursor)
+		if prefetcher, ok := o.(emit.CursorPrefetcher); ok && n%3 > 0 {
+			prefetcher.PrefetchCursor(c.Context(), cursor)
 		}
 		c.must(c.write(o, batch...))
 		switch n % 4 {

@@ -136,8 +136,8 @@ func (o *outlet) open(ctx context.Context) error {
 	return o.store.Delete(ctx, left)
 }
 
-// Gather implements emit.Paced.
-func (o *outlet) Gather() time.Duration { return time.Duration(o.sink.Every) * time.Millisecond }
+// MinInterval implements emit.MinInterval.
+func (o *outlet) MinInterval() time.Duration { return time.Duration(o.sink.Every) * time.Millisecond }
 
 // Cursors implements emit.Outlet.
 func (o *outlet) Cursors(context.Context) ([]string, error) {

@@ -18,7 +18,7 @@ func TestContract(t *testing.T) {
 		k, addrs := newKafka(t)
 		return emittest.Target{
 			Sink:   "{kafka: {topic: out}}",
-			Opener: func() emit.Opener { return NewOpener(k.client, hclog.NewNullLogger()) },
+			Opener: func() emit.Opener { return NewOpener(k.cluster, hclog.NewNullLogger()) },
 			Read:   func() []emittest.Row { return committed(t, k) },
 			Misshape: func() {
 				cl, err := kgo.NewClient(kgo.SeedBrokers(addrs...))
@@ -37,12 +37,12 @@ func TestContract(t *testing.T) {
 // committed returns what a consumer of committed records gets.
 func committed(t *testing.T, k *Opener) (rows []emittest.Row) {
 	p := log.Partition{Topic: "out"}
-	spans, err := k.client.Spans(t.Context(), p.Topic)
+	spans, err := k.cluster.Spans(t.Context(), p.Topic)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for at := int64(0); at < spans[p].End; {
-		records, next, err := k.client.FetchMany(t.Context(), p, at)
+		records, next, err := k.cluster.Fetch(t.Context(), p, at, 1<<20)
 		if err != nil {
 			t.Fatal(err)
 		}

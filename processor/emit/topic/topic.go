@@ -3,16 +3,14 @@ package topic
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/processor/catalog"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -23,13 +21,13 @@ type Opener struct {
 	// Registry is the schema registry of the region's topics, or nil. Set it before the first Open.
 	Registry *catalog.Catalog
 
-	client *kafka.Client
-	logger hclog.Logger
+	cluster log.Cluster
+	logger  hclog.Logger
 }
 
 // NewOpener returns the opener of a node.
-func NewOpener(client *kafka.Client, logger hclog.Logger) *Opener {
-	return &Opener{client: client, logger: logger}
+func NewOpener(cluster log.Cluster, logger hclog.Logger) *Opener {
+	return &Opener{cluster: cluster, logger: logger}
 }
 
 // outlet writes under the spec's ID, which is its transactional id and the consumer group of its cursor.
@@ -39,7 +37,7 @@ type outlet struct {
 	spec     emit.Spec
 	sinks    []job.KafkaSink
 	formats  formats
-	t        *kafka.Transactor
+	t        log.Transactor
 }
 
 // Open implements emit.Opener.
@@ -53,9 +51,9 @@ func (k *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 		o.sinks = append(o.sinks, sink)
 	}
 	var err error
-	o.t, err = kafka.NewTransactor(ctx, k.client, spec.ID(), k.logger)
+	o.t, err = k.cluster.Transact(ctx, spec.ID(), k.logger)
 	if err != nil {
-		return nil, fenced(err)
+		return nil, err
 	}
 	if spec.Epoch > 0 {
 		if err := o.check(ctx); err != nil {
@@ -70,7 +68,7 @@ func (k *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 // the first write, whose error says more.
 func (o *outlet) check(ctx context.Context) error {
 	for _, s := range o.sinks {
-		found, err := o.opener.client.Describe(ctx, s.Topic)
+		found, err := o.opener.cluster.Describe(ctx, s.Topic)
 		switch t := found[s.Topic]; {
 		case err == nil && t.Refused == nil && t.Partitions == 0:
 			return fmt.Errorf("%w: topic %s does not exist (UNKNOWN_TOPIC_OR_PARTITION): create it", emit.ErrShape, s.Topic)
@@ -82,22 +80,12 @@ func (o *outlet) check(ctx context.Context) error {
 	return o.register(ctx)
 }
 
-// fencedError is an error of the transactor that also matches emit.ErrFenced.
-type fencedError struct{ error }
-
-func (e fencedError) Unwrap() []error { return []error{e.error, emit.ErrFenced} }
-
-func fenced(err error) error {
-	if errors.Is(err, kafka.ErrFenced) {
-		return fencedError{err}
-	}
-	return err
-}
-
 // Cursors implements emit.Outlet.
 func (o *outlet) Cursors(ctx context.Context) ([]string, error) {
 	found, err := o.t.Cursors(ctx)
-	return slices.Sorted(maps.Values(found)), err
+	texts := lists.Map(found, func(c log.Cursor) string { return c.Text })
+	slices.Sort(texts)
+	return texts, err
 }
 
 var spareMessages = sync.Pool{New: func() any { return new([]log.Message) }}
@@ -111,31 +99,34 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 	if o.formats.err != nil {
 		return o.formats.err
 	}
-	return fenced(o.t.Queue(ctx, *messages))
+	return o.t.Write(ctx, *messages)
 }
 
-var _ emit.Eager = (*outlet)(nil)
+var _ emit.CursorPrefetcher = (*outlet)(nil)
 
-// Expect implements emit.Eager.
-func (o *outlet) Expect(ctx context.Context, cursor string) {
-	o.t.Expect(ctx, o.sinks[0].Topic, cursor)
+// PrefetchCursor implements emit.CursorPrefetcher.
+func (o *outlet) PrefetchCursor(ctx context.Context, cursor string) {
+	o.t.PrefetchCursor(ctx, log.Cursor{Topic: o.sinks[0].Topic, Text: cursor})
 }
 
 // Commit implements emit.Outlet.
 func (o *outlet) Commit(ctx context.Context, cursor string) error {
-	return fenced(o.t.Commit(ctx, o.sinks[0].Topic, cursor))
+	return o.t.Commit(ctx, log.Cursor{Topic: o.sinks[0].Topic, Text: cursor})
 }
+
+// fetchBytes is how much of a topic Sent reads at once.
+const fetchBytes = 1 << 20
 
 // Sent implements emit.Reader. It reads the first topic: the others have the same rows.
 func (o *outlet) Sent(ctx context.Context, see func(emit.Sent)) error {
-	client := o.opener.client
-	spans, err := client.Spans(ctx, o.sinks[0].Topic)
+	cluster := o.opener.cluster
+	spans, err := cluster.Spans(ctx, o.sinks[0].Topic)
 	if err != nil {
 		return err
 	}
 	for p, span := range spans {
 		for at := span.Start; at < span.End; {
-			records, next, err := client.FetchMany(ctx, p, at)
+			records, next, err := cluster.Fetch(ctx, p, at, fetchBytes)
 			if err != nil {
 				return fmt.Errorf("read %s at %d: %w", p, at, err)
 			}

@@ -130,7 +130,7 @@ func TestRowsAreReadBack(t *testing.T) {
 	if len(found) != rows || found["0"] != 1 || found[fmt.Sprint(rows/2)] != 0 || found[fmt.Sprint(rows)] != 1 {
 		t.Errorf("%d rows are found, want %d: %v", len(found), rows, found)
 	}
-	records, next, err := k.client.FetchMany(t.Context(), log.Partition{Topic: "out"}, 0)
+	records, next, err := k.cluster.Fetch(t.Context(), log.Partition{Topic: "out"}, 0, 1<<20)
 	if err != nil || len(records) != rows || next < 2*rows {
 		t.Errorf("one question brings %d rows up to offset %d, %v", len(records), next, err)
 	}
@@ -170,7 +170,7 @@ func TestAShardWritesToItsOwnPartition(t *testing.T) {
 	k, _ := newKafka(t)
 	s := spec(t)
 	s.Sinks = []job.Sink{job.KafkaSink{Topic: "wide", PartitionBy: "shard"}}
-	if _, err := k.client.CreateTopic(t.Context(), "wide", int32(s.Shard)+1, 1, nil); err != nil {
+	if _, err := k.cluster.(*kafka.Client).CreateTopic(t.Context(), "wide", int32(s.Shard)+1, 1, nil); err != nil {
 		t.Fatal(err)
 	}
 	o, rows := open(t, k, s), slices.Concat(row(1), row(2), row(3), row(4), row(5), row(6))
@@ -178,7 +178,7 @@ func TestAShardWritesToItsOwnPartition(t *testing.T) {
 		t.Fatal(err)
 	}
 	own := log.Partition{Topic: "wide", Index: int32(s.Shard)}
-	if spans, err := k.client.Spans(t.Context(), "wide"); err != nil || spans[own].End < int64(len(rows)) {
+	if spans, err := k.cluster.Spans(t.Context(), "wide"); err != nil || spans[own].End < int64(len(rows)) {
 		t.Errorf("the partitions hold %v, %v", spans, err)
 	}
 	s.Shard++

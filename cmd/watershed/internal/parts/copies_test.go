@@ -51,7 +51,7 @@ func mark(next int64) string { return string(mirror.Progress{Next: next, End: ne
 // If a copy is damaged, only its partition stops, and the others of its region are still read. The search for a position skips
 // the damaged place.
 func TestADamagedCopyStopsAlone(t *testing.T) {
-	from := newCopied(copyOf(t, 0, mark(0), mark(0), mark(0), "damaged", mark(0), mark(0), mark(0), mark(0)), "us-east")
+	from := mirror.NewLog(copyOf(t, 0, mark(0), mark(0), mark(0), "damaged", mark(0), mark(0), mark(0), mark(0)), "us-east")
 	r, err := from.Open(hclog.NewNullLogger())
 	if err != nil {
 		t.Fatal(err)

@@ -3,7 +3,6 @@ package parts
 import (
 	"cmp"
 	"context"
-	"encoding/hex"
 	"errors"
 	"strings"
 	"sync"
@@ -20,7 +19,6 @@ import (
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/topic"
 	"github.com/watershed-db/watershed/region/config"
-	"github.com/watershed-db/watershed/region/coordinator"
 )
 
 // errUnconnected says that no broker has accepted this node since it started.
@@ -139,31 +137,12 @@ func (k *cluster) now() (*kafka.Client, error) {
 }
 
 // Describe implements coordinator.Logs.
-func (k *cluster) Describe(ctx context.Context, topics ...string) (map[string]coordinator.Topic, error) {
+func (k *cluster) Describe(ctx context.Context, topics ...string) (map[string]log.Topic, error) {
 	client, err := k.now()
 	if err != nil {
 		return nil, err
 	}
-	found, err := client.Describe(ctx, topics...)
-	if err != nil {
-		return nil, err
-	}
-	out := make(map[string]coordinator.Topic, len(found))
-	for name, t := range found {
-		id := ""
-		if t.ID != (log.TopicID{}) {
-			id = hex.EncodeToString(t.ID[:])
-		}
-		topic := coordinator.Topic{
-			ID: id, Partitions: t.Partitions, Compacted: t.Compacted, LogAppendTime: t.LogAppendTime,
-			MaxTimestampAhead: t.MaxTimestampAhead, ReadOnly: t.ReadOnly,
-		}
-		if t.Refused != nil {
-			topic.Refused = t.Refused.Error()
-		}
-		out[name] = topic
-	}
-	return out, nil
+	return client.Describe(ctx, topics...)
 }
 
 // Cluster implements coordinator.Logs.
@@ -189,18 +168,10 @@ func (k *cluster) Names(ctx context.Context) ([]string, error) {
 }
 
 // Spans implements coordinator.Logs.
-func (k *cluster) Spans(ctx context.Context, topics ...string) (map[coordinator.Partition]coordinator.Span, error) {
+func (k *cluster) Spans(ctx context.Context, topics ...string) (map[log.Partition]log.Span, error) {
 	client, err := k.now()
 	if err != nil {
 		return nil, err
 	}
-	spans, err := client.Spans(ctx, topics...)
-	if err != nil {
-		return nil, err
-	}
-	out := make(map[coordinator.Partition]coordinator.Span, len(spans))
-	for p, s := range spans {
-		out[coordinator.Partition{Topic: p.Topic, Index: p.Index}] = coordinator.Span(s)
-	}
-	return out, nil
+	return client.Spans(ctx, topics...)
 }

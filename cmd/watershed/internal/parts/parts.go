@@ -11,6 +11,8 @@ import (
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/link"
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/log/mirror"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/remote"
 	"github.com/watershed-db/watershed/processor/worker"
@@ -85,7 +87,8 @@ func (n *Node) work(ctx context.Context, env *region.Env) error {
 			Deployment: n.config.Deployment, Node: n.config.Node, Router: env.Router, Conns: env.Conns,
 			Logger: env.Logger.Named("link"), Functions: n.processors.Functions,
 		}},
-		Kafka: client, Copies: n.kafka.copies(client), Shards: n.config.Shards, Group: fmt.Sprintf("watershed-%s", n.config.Deployment),
+		Cluster: client, Copies: func(of crdt.RegionID) log.Readable { return mirror.NewLog(client, of) },
+		Shards: n.config.Shards, Group: fmt.Sprintf("watershed-%s", n.config.Deployment),
 		Memory: int64(n.config.Worker.Memory), FlushInterval: n.config.Worker.FlushInterval.D(),
 		EmptyInterval: n.config.Worker.EmptyInterval.D(), Followed: func() bool { return n.followed(env.Router) },
 		Catalogs:  n.catalogs.Of,

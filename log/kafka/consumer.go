@@ -19,8 +19,8 @@ import (
 	"github.com/watershed-db/watershed/log/kafka/bypass"
 )
 
-// ReaderConfig bounds what a Reader fetches ahead. Zero fields get the defaults.
-type ReaderConfig struct {
+// ConsumerConfig bounds what a Consumer fetches ahead. Zero fields get the defaults.
+type ConsumerConfig struct {
 	// MaxBytes bounds one fetch from one broker, counted as the batches are stored, that is compressed (default 8 MiB).
 	MaxBytes int32
 	// MaxPartitionBytes bounds one partition's share of a fetch (default: see partitionBytes). A larger batch comes whole.
@@ -30,9 +30,6 @@ type ReaderConfig struct {
 	// MissingAfter is how long a topic may be missing from the cluster before its partitions stop. A broker that has just
 	// started may not know its topics yet (default 15 s).
 	MissingAfter time.Duration
-	// Progress makes Poll return batches without records too, when a fetch brought only transaction markers. Their Next says
-	// how far the log was read.
-	Progress bool
 }
 
 const (
@@ -46,7 +43,7 @@ const (
 	lookupTimeout = 5 * time.Second
 )
 
-func (c ReaderConfig) withDefaults() ReaderConfig {
+func (c ConsumerConfig) withDefaults() ConsumerConfig {
 	if c.MaxBytes <= 0 {
 		c.MaxBytes = 8 << 20
 	}
@@ -61,22 +58,22 @@ func (c ReaderConfig) withDefaults() ReaderConfig {
 
 // partitionBytes returns one partition's share of a fetch: a megabyte, or up to four if there are few partitions. A broker cuts off
 // the batch that exceeds the share, and sends it again with the next fetch. A producer's batches are up to a megabyte.
-func (c ReaderConfig) partitionBytes(partitions int) int32 {
+func (c ConsumerConfig) partitionBytes(partitions int) int32 {
 	if c.MaxPartitionBytes > 0 {
 		return c.MaxPartitionBytes
 	}
 	return min(max(c.MaxBytes/int32(max(partitions, 1)), 1<<20), 4<<20, c.MaxBytes)
 }
 
-// Reader reads committed records of partitions, from positions that it is given. It joins no group. It holds at most two
+// Consumer reads committed records of partitions, from positions that it is given. It joins no group. It holds at most two
 // fetches per broker: the one that is being polled, and the next. It belongs to one goroutine; only Assign may be called from others.
-type Reader struct {
+type Consumer struct {
 	client *Client // for requests; the caller closes it
 	cl     *kgo.Client
-	config ReaderConfig
+	config ConsumerConfig
 	logger hclog.Logger
 
-	mu    sync.Mutex // guards parts; what an assigned points to belongs to the reader's goroutine
+	mu    sync.Mutex // guards parts; what an assigned points to belongs to the consumer's goroutine
 	parts map[log.Partition]*assigned
 
 	bypass       *bypass.Bypass
@@ -102,15 +99,15 @@ type assigned struct {
 	missing time.Time // since when the cluster has not known the topic; zero if it does
 }
 
-// NewReader returns a reader without partitions, with its own connections. It asks client about positions and topics, so close
-// client after the reader.
-func NewReader(client *Client, config ReaderConfig, logger hclog.Logger) (*Reader, error) {
+// NewConsumer returns a consumer without partitions, with its own connections. It asks client about positions and topics, so close
+// client after the consumer.
+func NewConsumer(client *Client, config ConsumerConfig, logger hclog.Logger) (*Consumer, error) {
 	opts, err := client.config.options()
 	if err != nil {
 		return nil, fmt.Errorf("kafka %s: %w", client.config, err)
 	}
 	config = config.withDefaults()
-	r := &Reader{client: client, config: config, logger: logger, parts: make(map[log.Partition]*assigned), bypass: bypass.New(), pool: new(pool)}
+	r := &Consumer{client: client, config: config, logger: logger, parts: make(map[log.Partition]*assigned), bypass: bypass.New(), pool: new(pool)}
 	opts = append(opts,
 		kgo.WithLogger(newClientLogger(logger)),
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
@@ -137,7 +134,7 @@ func NewReader(client *Client, config ReaderConfig, logger hclog.Logger) (*Reade
 	return r, nil
 }
 
-func (r *Reader) dial(ctx context.Context, network, address string) (net.Conn, error) {
+func (r *Consumer) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := r.client.config.dialPaced(ctx, network, address)
 	if err != nil || r.client.config.DisableBypass {
 		return conn, err
@@ -148,7 +145,7 @@ func (r *Reader) dial(ctx context.Context, network, address string) (net.Conn, e
 // Assign checks positions (see Client.Check) and begins to read from those that fit. Its result is parallel to positions:
 // nil if reading has begun. It is an error to assign a partition that is assigned already: Remove it first. Assign waits
 // until ctx ends for a log that sends nothing; other partitions are read meanwhile.
-func (r *Reader) Assign(ctx context.Context, positions ...log.Position) []error {
+func (r *Consumer) Assign(ctx context.Context, positions ...log.Position) []error {
 	errs := make([]error, len(positions))
 	ids, begin := make([]log.TopicID, len(positions)), make([]int64, len(positions))
 	var g errgroup.Group
@@ -191,7 +188,7 @@ func (r *Reader) Assign(ctx context.Context, positions ...log.Position) []error 
 }
 
 // Remove stops reading partitions and drops what was fetched ahead of them. It ignores unknown partitions.
-func (r *Reader) Remove(partitions ...log.Partition) {
+func (r *Consumer) Remove(partitions ...log.Partition) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	known := slices.DeleteFunc(slices.Clone(partitions), func(p log.Partition) bool { return r.parts[p] == nil })
@@ -217,7 +214,7 @@ func (r *Reader) Remove(partitions ...log.Partition) {
 }
 
 // Partitions returns the assigned partitions, in no order.
-func (r *Reader) Partitions() []log.Partition {
+func (r *Consumer) Partitions() []log.Partition {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	out := make([]log.Partition, 0, len(r.parts))
@@ -228,7 +225,7 @@ func (r *Reader) Partitions() []log.Partition {
 }
 
 // assigned returns the state of a partition, or nil if it is not assigned.
-func (r *Reader) assigned(p log.Partition) *assigned {
+func (r *Consumer) assigned(p log.Partition) *assigned {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.parts[p]
@@ -240,7 +237,7 @@ func (a *assigned) isOther(id log.TopicID) bool {
 }
 
 // fail handles a partition's error: it stops the partition, or leaves the retry to the client.
-func (r *Reader) fail(ctx context.Context, p log.Partition, a *assigned, err error) {
+func (r *Consumer) fail(ctx context.Context, p log.Partition, a *assigned, err error) {
 	switch {
 	case errors.Is(err, kerr.OffsetOutOfRange):
 		r.stop(p, fmt.Errorf("%w: %d was next: %w", log.ErrDoubtful, a.next, err))
@@ -256,7 +253,7 @@ func (r *Reader) fail(ctx context.Context, p log.Partition, a *assigned, err err
 
 // lookForTopic handles a topic that a broker does not know. The topic may have been replaced, be missing for good, or just not
 // be known to that broker yet.
-func (r *Reader) lookForTopic(ctx context.Context, p log.Partition, a *assigned) {
+func (r *Consumer) lookForTopic(ctx context.Context, p log.Partition, a *assigned) {
 	lookup, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	details, err := r.client.details(lookup, p.Topic)
@@ -279,7 +276,7 @@ func (r *Reader) lookForTopic(ctx context.Context, p log.Partition, a *assigned)
 }
 
 // stop drops a partition and reports why in a batch.
-func (r *Reader) stop(p log.Partition, err error) {
+func (r *Consumer) stop(p log.Partition, err error) {
 	if r.assigned(p) == nil {
 		return
 	}
@@ -290,7 +287,7 @@ func (r *Reader) stop(p log.Partition, err error) {
 }
 
 // Close stops fetching and closes the connections. A Poll in progress returns an error.
-func (r *Reader) Close() { r.cl.Close() }
+func (r *Consumer) Close() { r.cl.Close() }
 
 func byTopic(partitions []log.Partition) map[string][]int32 {
 	out := make(map[string][]int32)

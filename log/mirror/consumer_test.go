@@ -59,7 +59,7 @@ func writeTo(t *testing.T, client *kafka.Client, to log.Partition, entries ...lo
 // read returns the first n records of the origin from pos on, or fewer and the error that stopped the partition.
 func read(t *testing.T, c Copies, pos log.Position, n int) ([]log.Record, error) {
 	t.Helper()
-	r, err := c.NewReader(kafka.ReaderConfig{}, hclog.NewNullLogger())
+	r, err := c.Open(hclog.NewNullLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,7 +82,7 @@ func read(t *testing.T, c Copies, pos log.Position, n int) ([]log.Record, error)
 			case b.Err != nil:
 				return out, b.Err
 			}
-			if b.Partition != pos.Partition || b.End <= b.Records[len(b.Records)-1].Offset {
+			if b.Partition != pos.Partition || len(b.Records) > 0 && b.End <= b.Records[len(b.Records)-1].Offset {
 				t.Errorf("batch of %s, to %d", b.Partition, b.End)
 			}
 			for i := range b.Records {
@@ -180,7 +180,7 @@ func TestACommittedEndThatWentBack(t *testing.T) {
 // each other forever.
 func TestProgressIsToldOnce(t *testing.T) {
 	of := log.Partition{Topic: "copy"}
-	r := &Reader{progress: true, names: map[log.Partition]log.Partition{of: origin.Partition},
+	r := &consumer{names: map[log.Partition]log.Partition{of: origin.Partition},
 		cursors: map[log.Partition]*cursor{origin.Partition: newCursor(origin.Region, log.Position{Partition: origin.Partition})}}
 	for i, c := range []struct {
 		mark Progress

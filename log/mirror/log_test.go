@@ -47,24 +47,24 @@ func TestEndsAreAskedForTogether(t *testing.T) {
 		}
 		return nil, nil, false
 	})
-	ends := NewEnds(NewCopies(client, origin.Region))
-	look := func() map[log.Partition]int64 {
+	ends := NewLog(client, origin.Region)
+	look := func() map[log.Partition]log.End {
 		asked.Store(0)
 		fetched.Store(0)
-		out, err := ends.Of(t.Context(), list...)
+		out, err := ends.Ends(t.Context(), list...)
 		if err != nil || len(out) != partitions {
 			t.Fatalf("%v, %v", out, err)
 		}
 		return out
 	}
-	if out := look(); out[list[3]] != 7 {
+	if out := look(); out[list[3]].Committed != 7 {
 		t.Errorf("ends %v", out)
 	}
 	if look(); asked.Load() > 4 || fetched.Load() > 0 {
 		t.Errorf("%d times asked for ends, %d times read where nothing has changed", asked.Load(), fetched.Load())
 	}
 	grow(3, 9)
-	if out := look(); out[list[3]] != 9 || out[list[4]] != 7 {
+	if out := look(); out[list[3]].Committed != 9 || out[list[4]].Committed != 7 {
 		t.Errorf("ends %v", out)
 	}
 }

@@ -8,47 +8,39 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/kafka"
 )
 
-// Reader reads copies as kafka.Reader reads the origins: it takes positions in the origin's logs, and returns records with
-// their original offsets, timestamps and hashes. Partitions have the names of the origin. Like kafka.Reader it belongs to one
-// goroutine, except for Assign.
+// consumer reads copies as if they were the origins: it takes positions in the origin's logs, and returns records with their
+// original offsets, timestamps and hashes. Partitions have the names of the origin.
 //
-// A position may be ahead of its copy. Reading then begins when the copy has reached the position. Only then does the reader
+// A position may be ahead of its copy. Reading then begins when the copy has reached the position. Only then does the consumer
 // compare the record before it, so a batch may still report that the log does not fit.
-type Reader struct {
+type consumer struct {
 	copies Copies
-	in     *kafka.Reader
+	in     log.Consumer
 
-	mu      sync.Mutex                // guards the maps; a cursor belongs to the reader's goroutine
+	mu      sync.Mutex                // guards the maps; a cursor belongs to the consumer's goroutine
 	cursors map[log.Partition]*cursor // by partition of the origin
 	names   map[log.Partition]log.Partition
-
-	// progress makes Poll return batches without records too, when marks alone say how far the origin was read.
-	progress bool
 
 	// Batches that the last poll lent to the caller.
 	batches []log.Batch
 	records []log.Record
 }
 
-// NewReader returns a reader without partitions, with its own connections. Close it before the client of copies.
-func (c Copies) NewReader(config kafka.ReaderConfig, logger hclog.Logger) (*Reader, error) {
-	progress := config.Progress
-	config.Progress = false // a copy's own transaction markers say nothing about the origin
-	in, err := kafka.NewReader(c.client, config, logger)
+// Open returns a consumer of the origin's logs, without partitions. Close it before the cluster of the copies.
+func (c Copies) Open(logger hclog.Logger) (log.Consumer, error) {
+	in, err := c.cluster.Open(logger)
 	if err != nil {
 		return nil, err
 	}
-	return &Reader{copies: c, in: in, cursors: make(map[log.Partition]*cursor),
-		names: make(map[log.Partition]log.Partition), progress: progress}, nil
+	return &consumer{copies: c, in: in, cursors: make(map[log.Partition]*cursor), names: make(map[log.Partition]log.Partition)}, nil
 }
 
 // Assign begins to read copies from positions in their origins. Its result is parallel to positions: nil if reading has
 // begun. Besides the errors of package log, which say that the log does not fit, it may report that there is no copy
 // (ErrNoCopy), or one of another log (ErrOtherOrigin) or in another format (ErrFormat).
-func (r *Reader) Assign(ctx context.Context, positions ...log.Position) []error {
+func (r *consumer) Assign(ctx context.Context, positions ...log.Position) []error {
 	errs := make([]error, len(positions))
 	for i, pos := range positions {
 		errs[i] = r.assign(ctx, pos)
@@ -56,7 +48,7 @@ func (r *Reader) Assign(ctx context.Context, positions ...log.Position) []error 
 	return errs
 }
 
-func (r *Reader) assign(ctx context.Context, pos log.Position) error {
+func (r *consumer) assign(ctx context.Context, pos log.Position) error {
 	if _, c := r.cursor(r.copies.of(pos.Partition)); c != nil {
 		return fmt.Errorf("assign copy of %s/%s: it is being read already", r.copies.region, pos.Partition)
 	}
@@ -77,14 +69,14 @@ func (r *Reader) assign(ctx context.Context, pos log.Position) error {
 
 // cursor returns the origin's partition that a partition of this cluster is a copy of, and its cursor, or nil if it is not
 // assigned.
-func (r *Reader) cursor(of log.Partition) (log.Partition, *cursor) {
+func (r *consumer) cursor(of log.Partition) (log.Partition, *cursor) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	p := r.names[of]
 	return p, r.cursors[p]
 }
 
-func (r *Reader) forget(p log.Partition) {
+func (r *consumer) forget(p log.Partition) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.cursors, p)
@@ -92,7 +84,7 @@ func (r *Reader) forget(p log.Partition) {
 }
 
 // Remove stops reading partitions. It ignores unknown ones.
-func (r *Reader) Remove(partitions ...log.Partition) {
+func (r *consumer) Remove(partitions ...log.Partition) {
 	for _, p := range partitions {
 		r.in.Remove(r.copies.of(p))
 		r.forget(p)
@@ -101,8 +93,8 @@ func (r *Reader) Remove(partitions ...log.Partition) {
 
 // Poll waits for records or for a partition to stop, and returns at most limit records (limit > 0). The results of the last
 // poll become invalid. A batch's Start is the offset that reading had reached before it, and its End is the last known
-// committed end of the origin. Poll fails only if ctx has ended or the reader is closed.
-func (r *Reader) Poll(ctx context.Context, limit int) ([]log.Batch, error) {
+// committed end of the origin. Poll fails only if ctx has ended or the consumer is closed.
+func (r *consumer) Poll(ctx context.Context, limit int) ([]log.Batch, error) {
 	for {
 		clear(r.batches)
 		clear(r.records)
@@ -121,7 +113,7 @@ func (r *Reader) Poll(ctx context.Context, limit int) ([]log.Batch, error) {
 }
 
 // take turns a batch of a copy into one of the origin.
-func (r *Reader) take(in *log.Batch) {
+func (r *consumer) take(in *log.Batch) {
 	p, c := r.cursor(in.Partition)
 	if c == nil {
 		return
@@ -146,7 +138,7 @@ func (r *Reader) take(in *log.Batch) {
 			r.records = append(r.records, e.record)
 		}
 	}
-	if len(r.records) > first || r.progress && c.next > start {
+	if len(r.records) > first || c.next > start {
 		r.batches = append(r.batches, log.Batch{Partition: p, Start: start, End: c.end, Next: c.next,
 			Records: r.records[first:len(r.records):len(r.records)]})
 	}
@@ -156,10 +148,10 @@ func (r *Reader) take(in *log.Batch) {
 }
 
 // stop drops a partition and reports why in a batch.
-func (r *Reader) stop(p log.Partition, err error) {
+func (r *consumer) stop(p log.Partition, err error) {
 	r.Remove(p)
 	r.batches = append(r.batches, log.Batch{Partition: p, Err: fmt.Errorf("read copy of %s/%s: %w", r.copies.region, p, err)})
 }
 
 // Close stops fetching and closes the connections. A Poll in progress returns an error.
-func (r *Reader) Close() { r.in.Close() }
+func (r *consumer) Close() { r.in.Close() }
