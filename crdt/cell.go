@@ -3,6 +3,7 @@ package crdt
 import (
 	"cmp"
 	"math"
+	"strings"
 )
 
 // Cell is what one origin has contributed to one slot: a number of records and an accumulator for each column. Only methods
@@ -17,16 +18,17 @@ type Cell struct {
 	First, Last int64
 
 	spans bool
-	cols  []acc
+	cols  []column
 }
 
-// acc is the accumulator of one column.
-type acc struct {
+// column is the state of one column. Counts, sums and extremes are inline, since most jobs have nothing else: they need no call through
+// an interface and seldom memory of their own. Every other aggregate is an accumulator.
+type column struct {
 	op   Op
 	kind Kind   // min, max: of the value held, whose bits stand in sum.lo; null before the first
 	n    uint64 // number of values taken; for sum 1 for any
 	sum  int128 // of the integers
-	ext  any    // nil, or *moments, *held or *set
+	ext  any    // nil, or the *moments of a sum, the *string of min or max, or an accumulator
 }
 
 // moments holds what sums need beyond integers.
@@ -35,12 +37,6 @@ type moments struct {
 	sum        exact
 	squares    exact   // stddev: of the floats
 	intSquares uint192 // stddev: of the integers
-}
-
-// held is a value with its record's Order, for first and last. Without an Order it holds the text of min or max.
-type held struct {
-	v  Value
-	at Order
 }
 
 // NewCell returns an empty cell. It does not retain s.
@@ -59,29 +55,29 @@ func newCell(n int, spans bool) *Cell {
 	case n <= 1:
 		x := new(struct {
 			Cell
-			a [1]acc
+			a [1]column
 		})
 		c, x.cols = &x.Cell, x.a[:n]
 	case n == 2:
 		x := new(struct {
 			Cell
-			a [2]acc
+			a [2]column
 		})
 		c, x.cols = &x.Cell, x.a[:]
 	case n == 3:
 		x := new(struct {
 			Cell
-			a [3]acc
+			a [3]column
 		})
 		c, x.cols = &x.Cell, x.a[:]
 	case n == 4:
 		x := new(struct {
 			Cell
-			a [4]acc
+			a [4]column
 		})
 		c, x.cols = &x.Cell, x.a[:]
 	default:
-		c = &Cell{cols: make([]acc, n)}
+		c = &Cell{cols: make([]column, n)}
 	}
 	c.spans = spans
 	return c
@@ -116,7 +112,7 @@ func addCounts(a, b uint64) uint64 {
 }
 
 // Add folds a value, as Check returned it for the column's Op, into column col. Every Op but OpRecords skips null. Only
-// OpFirst and OpLast use at. Add copies what it keeps of v's bytes and keeps at's Source.
+// aggregates that go by the order of records, such as OpFirst and OpLast, use at. Add copies what it keeps of v's bytes and keeps at's Source.
 func (c *Cell) Add(col int, v Value, at Order) {
 	a := &c.cols[col]
 	if a.op == OpRecords {
@@ -133,14 +129,12 @@ func (c *Cell) Add(col int, v Value, at Order) {
 		a.addNumber(v)
 	case OpMin, OpMax:
 		a.addExtreme(v)
-	case OpDistinct:
-		a.set().addValue(v)
-	case OpFirst, OpLast:
-		a.addPlaced(v, at)
+	default:
+		a.accumulator().add(v, at)
 	}
 }
 
-func (a *acc) addNumber(v Value) {
+func (a *column) addNumber(v Value) {
 	if a.op == OpSum {
 		a.n = 1
 	} else {
@@ -161,7 +155,7 @@ func (a *acc) addNumber(v Value) {
 	}
 }
 
-func (a *acc) moments() *moments {
+func (a *column) moments() *moments {
 	m, ok := a.ext.(*moments)
 	if !ok {
 		m = new(moments)
@@ -170,25 +164,16 @@ func (a *acc) moments() *moments {
 	return m
 }
 
-func (a *acc) set() *set {
-	s, ok := a.ext.(*set)
-	if !ok {
-		s = new(set)
-		a.ext = s
-	}
-	return s
-}
-
 // extreme returns the value that min or max holds.
-func (a *acc) extreme() Value {
+func (a *column) extreme() Value {
 	if a.kind == KindText {
-		return a.ext.(*held).v
+		return Text(*a.ext.(*string))
 	}
 	return Value{kind: a.kind, bits: a.sum.lo}
 }
 
 // addExtreme keeps the lesser or greater value.
-func (a *acc) addExtreme(v Value) {
+func (a *column) addExtreme(v Value) {
 	if a.kind != KindNull && !replaces(a.op, a.extreme(), v) {
 		return
 	}
@@ -196,12 +181,12 @@ func (a *acc) addExtreme(v Value) {
 	if v.kind != KindText {
 		return
 	}
-	h, ok := a.ext.(*held)
+	text, ok := a.ext.(*string)
 	if !ok {
-		h = new(held)
-		a.ext = h
+		text = new(string)
+		a.ext = text
 	}
-	h.v = v.Clone()
+	*text = strings.Clone(v.text)
 }
 
 // replaces reports whether min or max keeps v instead of what it holds. If an integer and a float are equal, they keep the
@@ -219,33 +204,6 @@ func replaces(op Op, held, v Value) bool {
 	return d < 0 || d == 0 && v.kind < held.kind
 }
 
-// addPlaced keeps the value of the first or last record. Two values of the same record, which real data never has, are
-// ordered by value.
-func (a *acc) addPlaced(v Value, at Order) {
-	h, ok := a.ext.(*held)
-	if !ok {
-		a.ext = &held{v.Clone(), at}
-		return
-	}
-	d := at.Compare(h.at)
-	if d == 0 {
-		if d = Compare(v, h.v); d == 0 {
-			d = int(v.kind) - int(h.v.kind)
-		}
-	}
-	if a.op == OpLast {
-		d = -d
-	}
-	if d >= 0 {
-		return
-	}
-	h.at = at
-	if v.kind == KindText && h.v.kind == KindText && v.text == h.v.text {
-		return
-	}
-	h.v = v.Clone()
-}
-
 // Merge adds the content of o and leaves o unchanged. The cells share no mutable memory afterwards. Both must have the same
 // Schema.
 func (c *Cell) Merge(o *Cell) {
@@ -258,7 +216,7 @@ func (c *Cell) Merge(o *Cell) {
 	}
 }
 
-func (a *acc) merge(o *acc) {
+func (a *column) merge(o *column) {
 	if a.op != o.op {
 		panic("crdt: cells of different schemas merged")
 	}
@@ -279,13 +237,9 @@ func (a *acc) merge(o *acc) {
 		if o.kind != KindNull {
 			a.addExtreme(o.extreme())
 		}
-	case OpDistinct:
-		if s, ok := o.ext.(*set); ok {
-			a.set().merge(s)
-		}
-	case OpFirst, OpLast:
-		if h, ok := o.ext.(*held); ok {
-			a.addPlaced(h.v, h.at)
+	default:
+		if other, ok := o.ext.(accumulator); ok {
+			a.accumulator().merge(other)
 		}
 	}
 }
@@ -305,9 +259,9 @@ func (c *Cell) Reset() {
 	}
 }
 
-func (a *acc) reset() {
+func (a *column) reset() {
 	m, _ := a.ext.(*moments)
-	*a = acc{op: a.op}
+	*a = column{op: a.op}
 	if m != nil {
 		m.floats, m.intSquares = false, uint192{}
 		m.sum.limbs, m.squares.limbs = m.sum.limbs[:0], m.squares.limbs[:0]
@@ -327,10 +281,9 @@ func (c *Cell) Clone() *Cell {
 			m.sum.copyFrom(&x.sum)
 			m.squares.copyFrom(&x.squares)
 			d.cols[i].ext = m
-		case *held:
-			h := *x
-			d.cols[i].ext = &h
-		case *set:
+		case *string:
+			d.cols[i].ext = new(*x)
+		case accumulator:
 			d.cols[i].ext = x.clone()
 		}
 	}
@@ -342,13 +295,17 @@ func (c *Cell) Size() int {
 	n := 80 + 64*len(c.cols)
 	for i := range c.cols {
 		switch x := c.cols[i].ext.(type) {
+		case nil:
 		case *moments:
 			n += 192 + 8*cap(x.sum.limbs) + 8*cap(x.squares.limbs)
-		case *held:
-			n += 80 + len(x.v.text)
-		case *set:
+		case *string:
+			n += heldSize(*x)
+		case accumulator:
 			n += x.size()
 		}
 	}
 	return n
 }
+
+// heldSize returns about how many bytes it takes to keep a value with that text.
+func heldSize(text string) int { return 80 + len(text) }

@@ -47,7 +47,7 @@ func (c *Cell) appendHead(b []byte, columns int) []byte {
 	return b
 }
 
-func (a *acc) isEmpty() bool {
+func (a *column) isEmpty() bool {
 	if a.n != 0 || a.kind != KindNull {
 		return false
 	}
@@ -55,7 +55,7 @@ func (a *acc) isEmpty() bool {
 	return sums || a.ext == nil
 }
 
-func (a *acc) appendPayload(b []byte) []byte {
+func (a *column) appendPayload(b []byte) []byte {
 	switch a.op {
 	case OpRecords, OpCount:
 		return appendUvarint(b, a.n)
@@ -66,15 +66,12 @@ func (a *acc) appendPayload(b []byte) []byte {
 		return a.appendSums(b)
 	case OpMin, OpMax:
 		return appendValue(b, a.extreme())
-	case OpDistinct:
-		return a.set().appendTo(b)
+	default:
+		return a.ext.(accumulator).appendTo(b)
 	}
-	h := a.ext.(*held)
-	b = appendVarint(appendValue(b, h.v), h.at.Time)
-	return AppendSource(appendVarint(b, h.at.Offset), *h.at.Source)
 }
 
-func (a *acc) appendSums(b []byte) []byte {
+func (a *column) appendSums(b []byte) []byte {
 	m, ok := a.ext.(*moments)
 	if !ok {
 		m = &noMoments
@@ -210,7 +207,7 @@ func (c *Cell) mergeBody(r *reader, fresh bool) {
 	}
 }
 
-func (a *acc) mergeFrom(r *reader) {
+func (a *column) mergeFrom(r *reader) {
 	switch a.op {
 	case OpRecords, OpCount:
 		a.n = addCounts(a.n, r.count())
@@ -224,10 +221,12 @@ func (a *acc) mergeFrom(r *reader) {
 		if v := r.value(); !r.Failed() {
 			a.addExtreme(v)
 		}
-	case OpDistinct:
-		a.set().mergeFrom(r)
-	case OpFirst, OpLast:
-		a.mergePlaced(r)
+	default:
+		before := a.ext
+		*r = a.accumulator().mergeEncoded(*r)
+		if r.Failed() {
+			a.ext = before // a new one may be empty
+		}
 	}
 }
 
@@ -240,7 +239,7 @@ func (r *reader) count() uint64 {
 	return n
 }
 
-func (a *acc) mergeSums(r *reader) {
+func (a *column) mergeSums(r *reader) {
 	parts := r.Byte()
 	if parts&^(partInts|partFloats) != 0 {
 		r.Fail("unknown parts of a sum")
@@ -287,27 +286,4 @@ func (r *reader) value() Value {
 		r.Fail("value of kind %d", k)
 		return Value{}
 	}
-}
-
-// mergePlaced adds an encoded value with its place. It makes a Source only where the value is kept.
-func (a *acc) mergePlaced(r *reader) {
-	v := r.value()
-	at := Order{Time: r.Varint(), Offset: r.Varint()}
-	if h, ok := a.ext.(*held); ok {
-		at.Source = h.at.Source
-		if r.takeSame(at.Source) {
-			a.addPlaced(v, at)
-			return
-		}
-		if later := at.Time > h.at.Time; at.Time != h.at.Time && later == (a.op == OpFirst) {
-			r.sourceParts()
-			return
-		}
-	}
-	s := r.source()
-	if r.Failed() {
-		return
-	}
-	at.Source = &s
-	a.addPlaced(v, at)
 }

@@ -67,25 +67,6 @@ func mergeSomehow(t *rapid.T, a, b *Cell) *Cell {
 	return c
 }
 
-// A cell holds copies: the caller's bytes may change behind it.
-func TestCellKeepsNothing(t *testing.T) {
-	records := genRecords(allOps).Filter(func(r []record) bool { return len(r) > 3 }).Example(7)
-	b := fold(testSchema, records).AppendTo(nil)
-	want := bytes.Clone(b)
-	c, err := DecodeCell(b)
-	if err != nil {
-		t.Fatal(err)
-	}
-	d := NewCell(testSchema)
-	if err := d.MergeEncoded(b); err != nil {
-		t.Fatal(err)
-	}
-	clear(b)
-	if !bytes.Equal(c.AppendTo(nil), want) || !bytes.Equal(d.AppendTo(nil), want) {
-		t.Fatal("a decoded cell shares its buffer")
-	}
-}
-
 func TestCellSpans(t *testing.T) {
 	c := NewCell(&Schema{Spans: true})
 	for _, x := range []int64{5, -7, 3} {
@@ -236,29 +217,7 @@ func FuzzDecodeCell(f *testing.F) {
 	for _, c := range benchCells() {
 		f.Add(c.AppendTo(nil))
 	}
-	f.Fuzz(func(t *testing.T, b []byte) {
-		c, err := DecodeCell(b)
-		if err != nil {
-			return
-		}
-		if got := c.AppendTo(nil); !bytes.Equal(got, b) {
-			t.Fatalf("%x taken, %x written", b, got)
-		}
-		for i := range c.cols {
-			c.Result(i).AppendJSON(nil)
-		}
-		twice, err := MergeCells(nil, b, b)
-		if err != nil {
-			t.Fatal(err)
-		}
-		d := c.Clone()
-		if d.Merge(c); !bytes.Equal(d.AppendTo(nil), twice) {
-			t.Fatalf("doubled %x in memory, %x encoded", d.AppendTo(nil), twice)
-		}
-		if _, err := DecodeCell(twice); err != nil {
-			t.Fatal(err)
-		}
-	})
+	f.Fuzz(func(t *testing.T, b []byte) { checkAnyBytes(t, b) })
 }
 
 // The hot path must not allocate a thing per record.

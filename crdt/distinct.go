@@ -8,7 +8,7 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// set is an exact set of canonical values, as their encoded keys. It only grows.
+// set is the accumulator of distinct: an exact set of canonical values, as their encoded keys. It only grows.
 //
 // Single values and small sets go into a hash table. Large sets stay encoded, as runs, and are merged as sorted streams when
 // they are needed, which takes far less time and memory.
@@ -32,6 +32,8 @@ const (
 	runSlack = 4
 )
 
+func newSet() accumulator { return new(set) }
+
 func (s *set) key(i int) []byte {
 	if i == 0 {
 		return s.data[:s.ends[0]]
@@ -39,14 +41,13 @@ func (s *set) key(i int) []byte {
 	return s.data[s.ends[i-1]:s.ends[i]]
 }
 
-// addValue adds v's key.
-func (s *set) addValue(v Value) {
+func (s *set) add(v Value, _ Order) {
 	s.buf = v.AppendKey(s.buf[:0])
-	s.add(s.buf)
+	s.insert(s.buf)
 }
 
-// add adds a key, whose bytes it copies.
-func (s *set) add(k []byte) {
+// insert adds a key, whose bytes it copies.
+func (s *set) insert(k []byte) {
 	n := len(s.ends)
 	if s.table == nil {
 		for i := range n {
@@ -94,13 +95,14 @@ func (s *set) rehash(size int) {
 	}
 }
 
-func (s *set) merge(t *set) {
+func (s *set) merge(o accumulator) {
+	t := o.(*set)
 	s.expectGrowth()
 	for _, run := range t.runs {
 		s.addRun(run)
 	}
 	for i := range t.ends {
-		s.add(t.key(i))
+		s.insert(t.key(i))
 	}
 }
 
@@ -125,7 +127,7 @@ func (s *set) addRun(run []byte) {
 // a cumulative window is, would otherwise read all runs each time.
 func (s *set) expectGrowth() {
 	if len(s.runs) > 0 && s.counted.Load() {
-		union(s.runs, s.add)
+		union(s.runs, s.insert)
 		s.runs = nil
 	}
 }
@@ -137,6 +139,8 @@ func (s *set) parts() [][]byte {
 	}
 	return append(slices.Clip(s.runs), s.appendTable(nil))
 }
+
+func (s *set) result() Value { return Int(int64(s.count())) }
 
 // count returns the number of keys.
 func (s *set) count() (n int) {
@@ -153,7 +157,7 @@ func (s *set) count() (n int) {
 	return n
 }
 
-func (s *set) clone() *set {
+func (s *set) clone() accumulator {
 	return &set{runs: slices.Clone(s.runs), data: slices.Clone(s.data), ends: slices.Clone(s.ends), table: slices.Clone(s.table)}
 }
 
@@ -200,20 +204,20 @@ func shared(a, b []byte) int {
 	return n
 }
 
-// mergeFrom adds an encoded set.
-func (s *set) mergeFrom(r *reader) {
+func (s *set) mergeEncoded(r reader) reader {
 	s.expectGrowth()
 	if len(r.B) < minRun || s.counted.Load() {
-		s.hash(r)
-	} else if run := r.encodedSet(); !r.Failed() {
+		s.hash(&r)
+	} else if run := r.payload(setStreamer{}); !r.Failed() {
 		s.addRun(bytes.Clone(run))
 	}
+	return r
 }
 
 // hash adds an encoded set to the table.
 func (s *set) hash(r *reader) {
 	for k := newKeys(r); k.next(r); {
-		s.add(k.key)
+		s.insert(k.key)
 	}
 }
 
@@ -252,30 +256,4 @@ func (k *keys) next(r *reader) bool {
 		return false
 	}
 	return true
-}
-
-// mergeSets appends the union of two encoded sets to dst. It merges them in order, without hashing.
-func mergeSets(dst []byte, r, s *reader) []byte {
-	w := newSetWriter(dst)
-	x, y := newKeys(r), newKeys(s)
-	xs, ys := x.next(r), y.next(s)
-	for xs && ys {
-		c := bytes.Compare(x.key, y.key)
-		if c <= 0 {
-			w.put(x.key)
-			xs = x.next(r)
-		} else {
-			w.put(y.key)
-		}
-		if c >= 0 {
-			ys = y.next(s)
-		}
-	}
-	for ; xs; xs = x.next(r) {
-		w.put(x.key)
-	}
-	for ; ys; ys = y.next(s) {
-		w.put(y.key)
-	}
-	return w.end()
 }

@@ -6,7 +6,13 @@ import (
 	"pgregory.net/rapid"
 )
 
-var allOps = []Op{OpRecords, OpCount, OpSum, OpMin, OpMax, OpAvg, OpDistinct, OpStddev, OpFirst, OpLast}
+// allOps has every row of the table.
+var allOps = func() (all []Op) {
+	for op := OpRecords; op < opEnd; op++ {
+		all = append(all, op)
+	}
+	return all
+}()
 
 var testSchema = &Schema{Ops: allOps, Spans: true}
 

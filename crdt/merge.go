@@ -5,9 +5,9 @@ import (
 	"sync"
 )
 
-// accs pools scratch accumulators, one for each op.
-var accs = sync.Pool{New: func() any {
-	s := new([opEnd]acc)
+// scratchColumns pools columns, one for each op.
+var scratchColumns = sync.Pool{New: func() any {
+	s := new([opEnd]column)
 	for op := range s {
 		s[op].op = Op(op)
 	}
@@ -39,15 +39,15 @@ func mergeCells(dst []byte, r, s *reader) []byte {
 	c.mergeHead(r)
 	c.mergeHead(s)
 	dst = c.appendHead(dst, n)
-	scratch := accs.Get().(*[opEnd]acc)
+	scratch := scratchColumns.Get().(*[opEnd]column)
 	for i := 0; i < n && !r.Failed() && !s.Failed(); i++ {
 		dst = mergeColumn(dst, r, s, scratch)
 	}
-	accs.Put(scratch)
+	scratchColumns.Put(scratch)
 	return dst
 }
 
-func mergeColumn(dst []byte, r, s *reader, scratch *[opEnd]acc) []byte {
+func mergeColumn(dst []byte, r, s *reader, scratch *[opEnd]column) []byte {
 	x, y := r.Byte(), s.Byte()
 	op := Op(x &^ colEmpty)
 	if !op.valid() || op != Op(y&^colEmpty) {
@@ -60,8 +60,8 @@ func mergeColumn(dst []byte, r, s *reader, scratch *[opEnd]acc) []byte {
 		return append(dst, x)
 	}
 	dst = append(dst, byte(op))
-	if op == OpDistinct {
-		return mergeDistinct(dst, r, s, x, y)
+	if stream := ops[op].stream; stream != nil {
+		return mergeStreamed(dst, stream, r, s, x, y)
 	}
 	a := &scratch[op]
 	a.reset()
@@ -77,11 +77,21 @@ func mergeColumn(dst []byte, r, s *reader, scratch *[opEnd]acc) []byte {
 	return a.appendPayload(dst)
 }
 
-func mergeDistinct(dst []byte, r, s *reader, x, y byte) []byte {
-	if x&colEmpty != 0 {
-		r = s
-	} else if y&colEmpty == 0 {
-		return mergeSets(dst, r, s)
+// mergeStreamed merges two columns of which at least one is not empty. x and y are their first bytes.
+func mergeStreamed(dst []byte, stream streamer, r, s *reader, x, y byte) []byte {
+	switch {
+	case x&colEmpty != 0:
+		return append(dst, s.payload(stream)...)
+	case y&colEmpty != 0:
+		return append(dst, r.payload(stream)...)
 	}
-	return append(dst, r.encodedSet()...)
+	dst, *r, *s = stream.merge(dst, *r, *s)
+	return dst
+}
+
+// payload takes and checks one encoding. The result shares the buffer's bytes.
+func (r *reader) payload(stream streamer) []byte {
+	whole := r.B
+	*r = stream.skip(*r)
+	return whole[:len(whole)-len(r.B)]
 }

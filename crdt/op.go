@@ -3,6 +3,8 @@ package crdt
 import (
 	"errors"
 	"fmt"
+
+	"github.com/watershed-db/watershed/internal/aggregate"
 )
 
 // Op is an aggregate. Its number is stored in cells and never changes its meaning.
@@ -20,27 +22,57 @@ const (
 	OpStddev   Op = 8  // of the sample, from exact sums, rounded once before the root
 	OpFirst    Op = 9  // the value of the first record by Order
 	OpLast     Op = 10 // the value of the last record by Order
-	opEnd      Op = 11
 )
 
-var opNames = [opEnd]string{OpRecords: "count", OpCount: "count", OpSum: "sum", OpMin: "min", OpMax: "max",
-	OpAvg: "avg", OpDistinct: "distinct", OpStddev: "stddev", OpFirst: "first", OpLast: "last"}
+// ops is the table of aggregates, by Op. DESIGN.md says how to add one.
+var ops = [...]struct {
+	aggregate.Spec
+	new    func() accumulator // nil for those that are inline
+	stream streamer           // nil where an encoding is small, or can't be cut
+}{
+	OpRecords: {Spec: aggregate.Spec{Name: "count", Takes: aggregate.Nothing, Gives: aggregate.Count, Formats: []uint32{1}, Additive: true}},
+	OpCount:   {Spec: aggregate.Spec{Name: "count", Takes: aggregate.Any, Gives: aggregate.Count, Formats: []uint32{1}, Additive: true}},
+	OpSum:     {Spec: aggregate.Spec{Name: "sum", Takes: aggregate.Number, Gives: aggregate.Total, Formats: []uint32{1}, Additive: true}},
+	OpAvg:     {Spec: aggregate.Spec{Name: "avg", Takes: aggregate.Number, Gives: aggregate.Float, Formats: []uint32{1}}},
+	OpStddev:  {Spec: aggregate.Spec{Name: "stddev", Takes: aggregate.Number, Gives: aggregate.Float, Formats: []uint32{1}}},
+	OpMin:     {Spec: aggregate.Spec{Name: "min", Takes: aggregate.Ordered, Gives: aggregate.OneOfInput, Formats: []uint32{1, 2}}},
+	OpMax:     {Spec: aggregate.Spec{Name: "max", Takes: aggregate.Ordered, Gives: aggregate.OneOfInput, Formats: []uint32{1, 2}}},
+
+	OpDistinct: {new: newSet, stream: setStreamer{},
+		Spec: aggregate.Spec{Name: "distinct", Takes: aggregate.Canonical, Gives: aggregate.Count, Formats: []uint32{1}}},
+	OpFirst: {new: newFirst,
+		Spec: aggregate.Spec{Name: "first", Takes: aggregate.Any, Gives: aggregate.OneOfInput, Formats: []uint32{1}, Picks: aggregate.FirstRecord}},
+	OpLast: {new: newLast,
+		Spec: aggregate.Spec{Name: "last", Takes: aggregate.Any, Gives: aggregate.OneOfInput, Formats: []uint32{1}, Picks: aggregate.LastRecord}},
+}
+
+// opEnd follows the last Op. Ops are numbered from 1, without gaps.
+const opEnd = Op(len(ops))
+
+func (o Op) valid() bool { return o >= OpRecords && o < opEnd }
+
+// Spec describes the aggregate to Watershed's own packages; the fields of its result are not promised to others. An Op that this build
+// does not have, such as the one after the last, has an empty Spec.
+func (o Op) Spec() aggregate.Spec {
+	if o.valid() {
+		return ops[o].Spec
+	}
+	return aggregate.Spec{}
+}
 
 // String returns the aggregate's name in a job file.
 func (o Op) String() string {
 	if o.valid() {
-		return opNames[o]
+		return ops[o].Name
 	}
 	return fmt.Sprintf("op(%d)", uint8(o))
 }
 
-func (o Op) valid() bool { return o >= OpRecords && o < opEnd }
-
 // ParseOp returns the aggregate that takes one argument under that name in a job file: "count" is OpCount, and without
 // an argument the caller takes OpRecords instead. It reports whether this package has such an aggregate.
 func ParseOp(name string) (Op, bool) {
-	for o := OpCount; o < opEnd; o++ {
-		if opNames[o] == name {
+	for o := OpRecords; o < opEnd; o++ {
+		if ops[o].Name == name && ops[o].Takes != aggregate.Nothing {
 			return o, true
 		}
 	}
@@ -63,21 +95,22 @@ var ErrArgument = errors.New("wrong argument")
 // but OpRecords. An untyped text becomes a number for sum, avg and stddev and a text for all others; an integer beyond 64
 // bits is never accepted.
 func Check(op Op, v Value) (Value, error) {
+	takes := aggregate.Any
+	if op.valid() {
+		takes = ops[op].Takes
+	}
 	switch {
-	case op == OpRecords:
+	case takes == aggregate.Nothing:
 		return Null(), nil
 	case v.kind == KindNull || v.kind == KindRaw && v.text == "":
 		return Null(), nil
 	case v.kind == KindBig:
 		return Value{}, fmt.Errorf("%w: %s of an integer beyond 64 bits", ErrArgument, op)
-	}
-	switch op {
-	case OpSum, OpAvg, OpStddev:
+	case takes == aggregate.Number:
 		return checkNumber(op, v)
-	case OpDistinct:
+	case takes == aggregate.Canonical:
 		return v.Canonical(), nil
-	}
-	if v.kind == KindRaw {
+	case v.kind == KindRaw:
 		v.kind = KindText
 	}
 	return v, nil

@@ -11,7 +11,7 @@ func TestParseOp(t *testing.T) {
 			t.Errorf("%s parses as %s, %v", op, got, ok)
 		}
 	}
-	for _, name := range []string{"", "topk", "COUNT"} {
+	for _, name := range []string{"", "summ", "COUNT"} {
 		if op, ok := ParseOp(name); ok {
 			t.Errorf("%q parses as %s", name, op)
 		}

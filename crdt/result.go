@@ -3,6 +3,8 @@ package crdt
 import (
 	"math"
 	"math/big"
+
+	"github.com/watershed-db/watershed/internal/aggregate"
 )
 
 // Result returns a column's result. Over no values, counts are 0 and everything else is null. A float out of range is null.
@@ -20,15 +22,12 @@ func (c *Cell) Result(col int) Value {
 		return a.stddevResult()
 	case OpMin, OpMax:
 		return a.extreme()
-	case OpDistinct:
-		if s, ok := a.ext.(*set); ok {
-			return Int(int64(s.count()))
-		}
+	}
+	if x, ok := a.ext.(accumulator); ok {
+		return x.result()
+	}
+	if a.op.Spec().Gives == aggregate.Count {
 		return Int(0)
-	case OpFirst, OpLast:
-		if h, ok := a.ext.(*held); ok {
-			return h.v
-		}
 	}
 	return Null()
 }
@@ -43,7 +42,7 @@ func finite(f float64) Value {
 	return Float(f)
 }
 
-func (a *acc) sumResult() Value {
+func (a *column) sumResult() Value {
 	m, ok := a.ext.(*moments)
 	switch {
 	case a.n == 0:
@@ -71,7 +70,7 @@ func total(ints int128, floats *exact) (*big.Int, int) {
 	return x.Add(x, y.Lsh(y, uint(-exp))), exp
 }
 
-func (a *acc) avgResult() Value {
+func (a *column) avgResult() Value {
 	if a.n == 0 {
 		return Null()
 	}
@@ -105,7 +104,7 @@ func quotient(p, q *big.Int) Value {
 }
 
 // stddevResult returns the root of (n*squares - sum^2) / (n * (n-1)), which is rounded once before the root.
-func (a *acc) stddevResult() Value {
+func (a *column) stddevResult() Value {
 	if a.n < 2 {
 		return Null()
 	}

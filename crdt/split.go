@@ -15,13 +15,13 @@ func SplitCell(cell []byte, size int, each func(piece []byte) bool) error {
 		return fmt.Errorf("cell: %w", err)
 	}
 	for i, payload := range s.payloads {
-		switch {
+		switch stream := ops[s.ops[i]].stream; {
 		case payload == nil:
-		case s.ops[i] == OpDistinct:
-			s.addSet(i, payload)
+		case stream != nil:
+			stream.split(s, i, payload)
 		default:
 			s.makeRoom(len(payload))
-			s.piece[i], s.held = payload, s.held+len(payload)
+			s.put(i, payload)
 		}
 	}
 	s.flush()
@@ -50,14 +50,14 @@ func (s *splitter) read(cell []byte) error {
 	s.head.mergeHead(&r)
 	for i := 0; i < n && !r.Failed(); i++ {
 		o := r.Byte()
-		a, from := acc{op: Op(o &^ colEmpty)}, r.B
+		a, from := column{op: Op(o &^ colEmpty)}, r.B
 		var payload []byte
 		switch {
 		case !a.op.valid():
 			r.Fail("column %d has op %d", i, a.op)
 		case o&colEmpty != 0:
-		case a.op == OpDistinct:
-			payload = r.encodedSet()
+		case ops[a.op].stream != nil:
+			payload = r.payload(ops[a.op].stream)
 		default:
 			a.mergeFrom(&r)
 			payload = from[:len(from)-len(r.B)]
@@ -68,23 +68,9 @@ func (s *splitter) read(cell []byte) error {
 	return r.Done()
 }
 
-// addSet spreads a column's set over as many pieces as it takes.
-func (s *splitter) addSet(col int, set []byte) {
-	r, w := open(set), newSetWriter(nil)
-	end := func() {
-		if w.n > 0 {
-			s.piece[col] = w.end()
-			s.held, w = s.held+len(s.piece[col]), newSetWriter(nil)
-		}
-	}
-	for k := newKeys(&r); s.each != nil && k.next(&r); {
-		if s.held+len(w.b)+len(k.key) > s.size {
-			end()
-			s.makeRoom(len(k.key))
-		}
-		w.put(k.key)
-	}
-	end()
+// put gives a column of the current piece its payload.
+func (s *splitter) put(col int, payload []byte) {
+	s.piece[col], s.held = payload, s.held+len(payload)
 }
 
 // makeRoom begins another piece if n more bytes don't fit into the current one.

@@ -10,8 +10,6 @@ import (
 	"pgregory.net/rapid"
 )
 
-var everyOp = []Op{OpRecords, OpCount, OpDistinct, OpSum, OpMin, OpMax, OpAvg, OpDistinct, OpStddev, OpFirst, OpLast}
-
 // joined splits a cell, and returns the sum of its pieces and the size of the largest.
 func joined(cell []byte, size int) (sum []byte, largest int, err error) {
 	var c *Cell
@@ -31,7 +29,7 @@ func joined(cell []byte, size int) (sum []byte, largest int, err error) {
 
 func TestPiecesAddUpToTheirCell(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s := &Schema{Ops: everyOp, Spans: rapid.Bool().Draw(t, "spans")}
+		s := &Schema{Ops: append([]Op{OpDistinct}, allOps...), Spans: rapid.Bool().Draw(t, "spans")}
 		cell := fold(s, genRecords(s.Ops).Draw(t, "records")).AppendTo(nil)
 		if sum, _, err := joined(cell, rapid.IntRange(1, 200).Draw(t, "size")); err != nil || !bytes.Equal(sum, cell) {
 			t.Fatalf("the pieces of %x add up to %x: %v", cell, sum, err)

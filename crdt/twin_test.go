@@ -122,16 +122,19 @@ func (w *twin) chosen() Value {
 	return w.values[order[0]]
 }
 
-// Every aggregate gives what the slow twin gives.
+// twinOps are the aggregates that twin computes.
+var twinOps = []Op{OpRecords, OpCount, OpSum, OpMin, OpMax, OpAvg, OpDistinct, OpStddev, OpFirst, OpLast}
+
+// Each aggregate gives what the slow twin gives.
 func TestResults(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		records := genRecords(allOps).Draw(t, "records")
-		c := fold(testSchema, records)
+		records := genRecords(twinOps).Draw(t, "records")
+		c := fold(&Schema{Ops: twinOps, Spans: true}, records)
 		d, err := DecodeCell(c.AppendTo(nil))
 		if err != nil {
 			t.Fatal(err)
 		}
-		for col, op := range allOps {
+		for col, op := range twinOps {
 			w := twin{op: op}
 			for _, r := range records {
 				w.add(r.values[col], r.at)

@@ -30,12 +30,58 @@ func (w *setWriter) end() []byte {
 	return slices.Insert(w.b, w.start, appendUvarint(head[:0], uint64(w.n))...)
 }
 
-// encodedSet takes and checks an encoded set. The result shares the buffer's bytes.
-func (r *reader) encodedSet() []byte {
-	whole := r.B
-	for k := newKeys(r); k.next(r); {
+// setStreamer is the streamer of encoded sets.
+type setStreamer struct{}
+
+func (setStreamer) skip(r reader) reader {
+	for k := newKeys(&r); k.next(&r); {
 	}
-	return whole[:len(whole)-len(r.B)]
+	return r
+}
+
+// merge merges the keys in order, without hashing.
+func (setStreamer) merge(dst []byte, r, s reader) ([]byte, reader, reader) {
+	w := newSetWriter(dst)
+	x, y := newKeys(&r), newKeys(&s)
+	xs, ys := x.next(&r), y.next(&s)
+	for xs && ys {
+		c := bytes.Compare(x.key, y.key)
+		if c <= 0 {
+			w.put(x.key)
+			xs = x.next(&r)
+		} else {
+			w.put(y.key)
+		}
+		if c >= 0 {
+			ys = y.next(&s)
+		}
+	}
+	for ; xs; xs = x.next(&r) {
+		w.put(x.key)
+	}
+	for ; ys; ys = y.next(&s) {
+		w.put(y.key)
+	}
+	return w.end(), r, s
+}
+
+// split cuts between keys.
+func (setStreamer) split(s *splitter, col int, set []byte) {
+	r, w := open(set), newSetWriter(nil)
+	end := func() {
+		if w.n > 0 {
+			s.put(col, w.end())
+			w = newSetWriter(nil)
+		}
+	}
+	for k := newKeys(&r); s.each != nil && k.next(&r); {
+		if s.held+len(w.b)+len(k.key) > s.size {
+			end()
+			s.makeRoom(len(k.key))
+		}
+		w.put(k.key)
+	}
+	end()
 }
 
 // setCursor stands at a key of an encoded set.

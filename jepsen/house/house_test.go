@@ -117,6 +117,8 @@ var may = map[string][]string{
 	"cmd/watershed/internal/parts": {"processor", "processor/catalog", "crdt", "log", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/worker", "region",
 		"region/config", "region/coordinator", "region/router", "cmd/watershed/internal/link", "internal/secure"},
 
+	"internal/aggregate": {},
+
 	"deploy": {},
 
 	"jepsen":              {},
@@ -130,7 +132,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"internal/long", "internal/clock", "internal/durable", "internal/lists", "internal/mutant", "internal/prefetch", "internal/stack"}
+var everywhere = []string{"internal/aggregate", "internal/long", "internal/clock", "internal/durable", "internal/lists", "internal/mutant", "internal/prefetch", "internal/stack"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}

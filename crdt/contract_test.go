@@ -1,0 +1,284 @@
+package crdt
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"reflect"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"unsafe"
+
+	"pgregory.net/rapid"
+
+	"github.com/watershed-db/watershed/internal/aggregate"
+)
+
+// TestEveryAggregateKeepsTheContract checks each law for each row of ops. What an aggregate computes is for its own tests.
+func TestEveryAggregateKeepsTheContract(t *testing.T) {
+	laws := []struct {
+		name  string
+		check func(*testing.T, Op)
+	}{
+		{"its row is whole", rowIsWhole},
+		{"Check does what Takes says", checkFollowsTakes},
+		{"order and grouping change nothing", overRecords(mergesInAnyOrder)},
+		{"decoding gives the same bytes and result", overRecords(decodesAsItWas)},
+		{"the result is what Gives and Picks say", overRecords(resultFollowsSpec)},
+		{"it shares no memory", overRecords(sharesNothing)},
+		{"pieces add up", overRecords(piecesAddUp)},
+		{"damaged bytes are refused or canonical", overRecords(survivesDamage)},
+		{"many values merge, split and are measured", holdsManyValues},
+	}
+	for _, op := range allOps {
+		for _, law := range laws {
+			t.Run(strings.TrimPrefix(op.Spec().Pin(), "aggregate.")+"/"+law.name, func(t *testing.T) { law.check(t, op) })
+		}
+	}
+}
+
+// overRecords checks a law over random records. The schema has the op twice, so that an encoding must say where it ends.
+func overRecords(law func(*rapid.T, *Schema, []record)) func(*testing.T, Op) {
+	return func(t *testing.T, op Op) {
+		s := &Schema{Ops: []Op{op, op}}
+		records := genRecords(s.Ops)
+		rapid.Check(t, func(t *rapid.T) { law(t, s, records.Draw(t, "records")) })
+	}
+}
+
+func rowIsWhole(t *testing.T, op Op) {
+	row := ops[op]
+	if row.Name == "" || row.Gives == 0 || len(row.Formats) == 0 || op&colEmpty != 0 {
+		t.Fatalf("op %d has the row %+v", op, row)
+	}
+	if first := slices.IndexFunc(allOps, func(o Op) bool { return o.Spec().Pin() == row.Pin() }); allOps[first] != op {
+		t.Errorf("op %d has the name and arguments of op %d", op, allOps[first])
+	}
+	if row.new != nil && NewTallies(&Schema{Ops: []Op{op}}) != nil {
+		t.Error("it has an accumulator, and a tally takes it for another aggregate")
+	}
+}
+
+func checkFollowsTakes(t *testing.T, op Op) {
+	takes := op.Spec().Takes
+	rapid.Check(t, func(t *rapid.T) {
+		v := genValue().Draw(t, "value")
+		got, err := Check(op, v)
+		number := v.kind == KindInt || v.kind == KindFloat
+		switch {
+		case err != nil && (number || !errors.Is(err, ErrArgument)):
+			t.Fatalf("%v is refused: %v", v, err)
+		case number && takes.KeepsNumbers() && got != v:
+			t.Fatalf("%v becomes %v, though the processor skips Check for numbers", v, got)
+		case takes == aggregate.Canonical && got != v.Canonical():
+			t.Fatalf("%v becomes %v", v, got)
+		}
+	})
+}
+
+func mergesInAnyOrder(t *rapid.T, s *Schema, records []record) {
+	groups := make([][]record, rapid.IntRange(1, 5).Draw(t, "cells"))
+	for _, r := range rapid.Permutation(records).Draw(t, "order") {
+		i := rapid.IntRange(0, len(groups)-1).Draw(t, "cell")
+		groups[i] = append(groups[i], r)
+	}
+	var cells []*Cell
+	for _, g := range groups {
+		cells = append(cells, fold(s, g))
+	}
+	for ; len(cells) > 1; cells = cells[1:] {
+		i := rapid.IntRange(1, len(cells)-1).Draw(t, "into")
+		cells[i] = mergeSomehow(t, cells[0], cells[i])
+	}
+	mustEqual(t, cells[0], fold(s, records))
+}
+
+func decodesAsItWas(t *rapid.T, s *Schema, records []record) {
+	c := fold(s, records)
+	b := c.AppendTo(nil)
+	mustEqual(t, mustDecode(t, b), c)
+	c.Reset()
+	mustEqual(t, c, NewCell(s))
+	if err := c.MergeEncoded(b); err != nil {
+		t.Fatal(err)
+	}
+	mustEqual(t, c, fold(s, records))
+}
+
+func resultFollowsSpec(t *rapid.T, s *Schema, records []record) {
+	spec, got := s.Ops[0].Spec(), fold(s, records).Result(0)
+	taken := slices.DeleteFunc(records, func(r record) bool { return r.values[0].IsNull() && spec.Takes != aggregate.Nothing })
+	slices.SortFunc(taken, func(a, b record) int { return a.at.Compare(b.at) })
+	var ok bool
+	switch {
+	case spec.Gives == aggregate.Count:
+		ok = got.kind == KindInt && (got.Int() == 0) == (len(taken) == 0)
+	case len(taken) == 0:
+		ok = got.IsNull()
+	case spec.Picks == aggregate.FirstRecord:
+		ok = got == taken[0].values[0]
+	case spec.Picks == aggregate.LastRecord:
+		ok = got == taken[len(taken)-1].values[0]
+	case spec.Gives == aggregate.OneOfInput:
+		ok = slices.ContainsFunc(taken, func(r record) bool { return r.values[0] == got })
+	case spec.Gives == aggregate.Float:
+		ok = got.IsNull() || got.kind == KindFloat
+	case spec.Gives == aggregate.Total:
+		ok = got.kind != KindBool && got.kind != KindText
+	}
+	if !ok {
+		t.Fatalf("%d values give %s", len(taken), got.AppendJSON(nil))
+	}
+}
+
+func sharesNothing(t *rapid.T, s *Schema, records []record) {
+	early, late := records[:len(records)/2], records[len(records)/2:]
+	c := NewCell(s)
+	for _, r := range early {
+		c.Touch(r.at.Time)
+		for col, v := range r.values {
+			buffer := []byte(v.text)
+			v.text = unsafe.String(unsafe.SliceData(buffer), len(buffer))
+			c.Add(col, v, r.at)
+			clear(buffer)
+		}
+	}
+	b, result := c.AppendTo(nil), c.Result(0)
+	cloned, merged, decoded := c.Clone(), NewCell(s), mustDecode(t, b)
+	merged.Merge(c)
+	clear(b)
+	c.Merge(fold(s, late))
+	mustEqual(t, c, fold(s, records))
+	want := fold(s, early)
+	for _, other := range []*Cell{cloned, merged, decoded} {
+		mustEqual(t, other, want)
+	}
+	if result != want.Result(0) {
+		t.Fatalf("a result has changed with its cell, to %v", result)
+	}
+}
+
+func piecesAddUp(t *rapid.T, s *Schema, records []record) {
+	cell := fold(s, records).AppendTo(nil)
+	if sum, _, err := joined(cell, rapid.IntRange(1, 200).Draw(t, "size")); err != nil || !bytes.Equal(sum, cell) {
+		t.Fatalf("the pieces of %x add up to %x: %v", cell, sum, err)
+	}
+}
+
+func survivesDamage(t *rapid.T, s *Schema, records []record) {
+	cell := fold(s, records).AppendTo(nil)
+	for range 10 {
+		at := rapid.IntRange(0, len(cell)-1).Draw(t, "at")
+		if _, err := DecodeCell(cell[:at]); !errors.Is(err, ErrEncoding) {
+			t.Fatalf("%x cut at %d: %v", cell, at, err)
+		}
+		end := min(at+rapid.IntRange(0, 2).Draw(t, "replaced"), len(cell))
+		damaged := slices.Concat(cell[:at], rapid.SliceOfN(rapid.Byte(), 0, 10).Draw(t, "by"), cell[end:])
+		checkAnyBytes(t, damaged)
+		c := NewCell(s)
+		if err := c.MergeEncoded(damaged); err != nil && !errors.Is(err, ErrEncoding) {
+			t.Fatal(err)
+		}
+		c.AppendTo(nil) // it may be corrupt, and must not panic
+	}
+}
+
+// checkAnyBytes checks that all decoders refuse b with ErrEncoding, or else that b is the one encoding of a cell that works.
+func checkAnyBytes(t rapid.TB, b []byte) {
+	c, err := DecodeCell(b)
+	twice, mergeErr := MergeCells(nil, b, b)
+	sum, _, splitErr := joined(b, 20)
+	if err != nil {
+		if !errors.Is(err, ErrEncoding) || !errors.Is(mergeErr, ErrEncoding) || !errors.Is(splitErr, ErrEncoding) {
+			t.Fatalf("%x: decoding says %v, merging %v, splitting %v", b, err, mergeErr, splitErr)
+		}
+		return
+	}
+	if got := c.AppendTo(nil); !bytes.Equal(got, b) || !bytes.Equal(sum, b) || mergeErr != nil {
+		t.Fatalf("%x taken, %x written, %x from pieces: %v, %v", b, got, sum, mergeErr, splitErr)
+	}
+	doubled := c.Clone()
+	doubled.Merge(c)
+	mustEqual(t, mustDecode(t, twice), doubled)
+}
+
+// holdsManyValues reaches the forms that an accumulator takes only when it is large.
+func holdsManyValues(t *testing.T, op Op) {
+	const values, copies, pieceSize = 20_000, 8, 64 << 10
+	s := &Schema{Ops: []Op{op}}
+	whole, halves := NewCell(s), []*Cell{NewCell(s), NewCell(s)}
+	for i := range values {
+		v, err := Check(op, Text(fmt.Sprint(i, strings.Repeat("x", 100))))
+		if err != nil {
+			v, _ = Check(op, Float(float64(i)/3))
+		}
+		at := Order{Source: &testSources[0], Offset: int64(i)}
+		whole.Add(0, v, at)
+		halves[i%2].Add(0, v, at)
+	}
+	merged, err := MergeCells(nil, halves[0].AppendTo(nil), halves[1].AppendTo(nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	mustEqual(t, mustDecode(t, merged), whole)
+	halves[0].Merge(halves[1])
+	mustEqual(t, halves[0], whole)
+	if sum, largest, err := joined(merged, pieceSize); err != nil || !bytes.Equal(sum, merged) || largest > pieceSize+100 {
+		t.Errorf("a piece has %d bytes, and all add up to %d of %d; an encoding that grows needs a streamer: %v", largest, len(sum), len(merged), err)
+	}
+	// Size bounds the memory of batches. The slack is for what the runtime allocates meanwhile.
+	const slack = 2 << 10
+	before, clones := liveBytes(), make([]*Cell, copies)
+	for i := range clones {
+		clones[i] = whole.Clone()
+	}
+	if each, size := (liveBytes()-before)/copies, clones[0].Size(); each > 2*size+slack || size > 2*each+slack {
+		t.Errorf("Size is %d, and a cell takes %d bytes", size, each)
+	}
+	runtime.KeepAlive(whole)
+	runtime.KeepAlive(clones)
+}
+
+func liveBytes() int {
+	var m runtime.MemStats
+	runtime.GC()
+	runtime.GC() // empties the pools
+	runtime.ReadMemStats(&m)
+	return int(m.HeapAlloc)
+}
+
+func TestAnUnknownAggregateIsNotTakenForAnother(t *testing.T) {
+	if !reflect.ValueOf(opEnd.Spec()).IsZero() {
+		t.Errorf("it has the Spec %+v", opEnd.Spec())
+	}
+	defer func() {
+		if said := fmt.Sprint(recover()); !strings.Contains(said, "unknown aggregate") {
+			t.Errorf("adding to it says %s", said)
+		}
+	}()
+	NewCell(&Schema{Ops: []Op{opEnd}}).Add(0, Int(1), Order{})
+}
+
+func mustDecode(t rapid.TB, b []byte) *Cell {
+	t.Helper()
+	c, err := DecodeCell(b)
+	if err != nil {
+		t.Fatalf("%.200x: %v", b, err)
+	}
+	return c
+}
+
+// mustEqual compares encodings and results.
+func mustEqual(t rapid.TB, got, want *Cell) {
+	t.Helper()
+	if x, y := got.AppendTo(nil), want.AppendTo(nil); !bytes.Equal(x, y) {
+		t.Fatalf("the cell is %.200x, want %.200x", x, y)
+	}
+	for col := range got.cols {
+		if x, y := got.Result(col).AppendJSON(nil), want.Result(col).AppendJSON(nil); !bytes.Equal(x, y) {
+			t.Fatalf("equal bytes give the results %s and %s", x, y)
+		}
+	}
+}

@@ -1,0 +1,79 @@
+package crdt
+
+// picked is the accumulator of first and last: a value with its record's Order.
+type picked struct {
+	v    Value // null before the first
+	at   Order
+	last bool
+}
+
+func newFirst() accumulator { return &picked{} }
+
+func newLast() accumulator { return &picked{last: true} }
+
+// add keeps the value of the first or last record. Two values of the same record, which real data never has, are ordered by value.
+func (p *picked) add(v Value, at Order) {
+	if p.v.kind == KindNull {
+		p.v, p.at = v.Clone(), at
+		return
+	}
+	d := at.Compare(p.at)
+	if d == 0 {
+		if d = Compare(v, p.v); d == 0 {
+			d = int(v.kind) - int(p.v.kind)
+		}
+	}
+	if p.last {
+		d = -d
+	}
+	if d >= 0 {
+		return
+	}
+	p.at = at
+	if v.kind == KindText && p.v.kind == KindText && v.text == p.v.text {
+		return
+	}
+	p.v = v.Clone()
+}
+
+func (p *picked) merge(o accumulator) {
+	q := o.(*picked)
+	p.add(q.v, q.at)
+}
+
+// mergeEncoded makes a Source only where the value is kept.
+func (p *picked) mergeEncoded(r reader) reader {
+	v := r.value()
+	at := Order{Time: r.Varint(), Offset: r.Varint()}
+	if p.v.kind != KindNull {
+		at.Source = p.at.Source
+		if r.takeSame(at.Source) {
+			p.add(v, at)
+			return r
+		}
+		if later := at.Time > p.at.Time; at.Time != p.at.Time && later != p.last {
+			r.sourceParts()
+			return r
+		}
+	}
+	s := r.source()
+	if !r.Failed() {
+		at.Source = &s
+		p.add(v, at)
+	}
+	return r
+}
+
+func (p *picked) appendTo(b []byte) []byte {
+	b = appendVarint(appendValue(b, p.v), p.at.Time)
+	return AppendSource(appendVarint(b, p.at.Offset), *p.at.Source)
+}
+
+func (p *picked) result() Value { return p.v }
+
+func (p *picked) clone() accumulator {
+	q := *p
+	return &q
+}
+
+func (p *picked) size() int { return heldSize(p.v.text) }

@@ -1,0 +1,60 @@
+// Package aggregate has the terms in which crdt's table describes an aggregate to the rest of Watershed. Job files, pins, column
+// types and the processor read a Spec, and never ask which aggregate they have. The package is pure.
+package aggregate
+
+// Spec describes an aggregate.
+type Spec struct {
+	// Name is what a job file calls. Two aggregates may share it if one of them takes Nothing.
+	Name  string
+	Takes Argument
+	Gives Result
+	// Formats lists, for each version from 1 on, the first shard format whose builds all have it. Released ones never change.
+	Formats []uint32
+	// Additive says that the result is the total of what each record contributes, so a later record can undo an earlier one.
+	Additive bool
+	Picks    Pick
+}
+
+// Pin returns the name under which a job pins the aggregate's version.
+func (s Spec) Pin() string {
+	if s.Takes == Nothing {
+		return "aggregate." + s.Name + "()"
+	}
+	return "aggregate." + s.Name
+}
+
+// Argument says what an aggregate takes of a record, and so what crdt.Check makes of a value.
+type Argument uint8
+
+// The kinds of arguments.
+const (
+	Any       Argument = iota // any value, as it is
+	Nothing                   // no argument
+	Number                    // an integer or a float; an untyped text must spell one
+	Ordered                   // any value, to compare it by size; a job file reads an untyped text that spells a number as that number
+	Canonical                 // any value, to tell it from others: 1 and 1.0 are one
+)
+
+// KeepsNumbers reports whether crdt.Check returns every integer and float as it is, so that a caller may skip it for them.
+func (a Argument) KeepsNumbers() bool { return a == Any || a == Number || a == Ordered }
+
+// Result is the type of an aggregate's result. Over no values a Count is 0, and every other result is null.
+type Result uint8
+
+// The types of results.
+const (
+	Count      Result = iota + 1 // an integer
+	Total                        // an integer of any size, or a float
+	Float                        // a rounded float, whose digits need not end
+	OneOfInput                   // one of the values that the aggregate took
+)
+
+// Pick says which record's value an aggregate keeps, if the order of records alone decides that.
+type Pick uint8
+
+// The records that an aggregate may pick.
+const (
+	NoRecord Pick = iota
+	FirstRecord
+	LastRecord
+)
