@@ -45,7 +45,7 @@ func newCaller(k *looker) *caller {
 	in := *k.input
 	in.Fields = in.Process.Fields
 	return &caller{takes: make([]crdt.Value, len(in.Process.Takes)),
-		looker: looker{input: &in, ops: k.ops, programs: k.programs, row: decode.NewRow(len(in.Fields))}}
+		looker: looker{input: &in, ops: k.ops, takes: k.takes, programs: k.programs, row: decode.NewRow(len(in.Fields))}}
 }
 
 // ask evaluates what the function takes. It returns why the record is invalid, or nothing.

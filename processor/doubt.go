@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
@@ -15,7 +16,7 @@ import (
 func textExtremes(in *job.Input, ops []crdt.Op, programs []*job.Program) []*decode.Remark {
 	remarks := make([]*decode.Remark, len(ops))
 	for i, op := range ops {
-		if op != crdt.OpMin && op != crdt.OpMax || in.Format == job.CSV || in.Process != nil {
+		if op.Spec().Takes != aggregate.Ordered || in.Format == job.CSV || in.Process != nil {
 			continue
 		}
 		if f, ok := programs[i].Bare(); ok {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
@@ -28,9 +29,10 @@ type look struct {
 // looker looks at records of one source, in any order. It keeps scratch space between them: each goroutine needs its own.
 type looker struct {
 	input    *job.Input
-	ops      []crdt.Op      // of the input's aggregates
-	programs []*job.Program // of their arguments, nil for count()
-	decoder  decode.Decoder // nil if there is a view
+	ops      []crdt.Op            // of the input's aggregates
+	takes    []aggregate.Argument // what each of them takes
+	programs []*job.Program       // of their arguments, nil for count()
+	decoder  decode.Decoder       // nil if there is a view
 	view     *view
 	time     clock
 	millis   bool // times are numbers of milliseconds
@@ -49,7 +51,7 @@ func newLooker(j *job.Job, source crdt.Source, layout decode.Layout) (k looker, 
 	in := &j.Inputs[source.Input]
 	k = looker{input: in, millis: in.Time.Unit == "ms", row: decode.NewRow(len(in.Fields))}
 	for _, a := range j.Aggregates[in.FirstAggregate : in.FirstAggregate+in.Aggregates] {
-		k.ops, k.programs = append(k.ops, a.Op), append(k.programs, a.Arg)
+		k.ops, k.takes, k.programs = append(k.ops, a.Op), append(k.takes, a.Op.Spec().Takes), append(k.programs, a.Arg)
 	}
 	k.textExtremes = textExtremes(in, k.ops, k.programs)
 	k.time, err = newClock(in.Time)
@@ -239,24 +241,24 @@ func (k *looker) key(l *look) (reason string) {
 
 // arguments evaluates what the input's aggregates take. It returns why the record is invalid, or nothing.
 func (k *looker) arguments(l *look) (reason string) {
-	for i, op := range k.ops {
+	for i, takes := range k.takes {
 		p := k.programs[i]
 		if p == nil {
 			continue // count(), whose argument stays null
 		}
-		if f, ok := p.Bare(); ok && op != crdt.OpDistinct {
+		if f, ok := p.Bare(); ok && takes.KeepsNumbers() {
 			v := k.row.Values[f]
-			if v.Kind() == crdt.KindRaw && op == crdt.OpSum {
+			if v.Kind() == crdt.KindRaw && takes == aggregate.Number {
 				v, _ = v.Spelled()
 			}
-			if v.Kind() == crdt.KindInt || v.Kind() == crdt.KindFloat { // the others accept a number unchanged
+			if v.Kind() == crdt.KindInt || v.Kind() == crdt.KindFloat {
 				l.args[i], l.taken = v, i+1
 				continue
 			}
 		}
 		v, err := p.Eval(k.row.Values)
 		if err == nil {
-			if v, err = crdt.Check(op, v); err != nil {
+			if v, err = crdt.Check(k.ops[i], v); err != nil {
 				err = fmt.Errorf("%.*s: %w", job.MaxExpressionBytes, p, err)
 			}
 		}

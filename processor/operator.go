@@ -103,7 +103,7 @@ func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 		}
 	}
 	if o.sight != nil {
-		o.sight.take(l, o.ops)
+		o.sight.take(l, o.takes)
 	}
 	before := o.point.Watermark
 	v, watermark := l.decision, before

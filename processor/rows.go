@@ -2,6 +2,7 @@ package processor
 
 import (
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/mutant"
 )
 
@@ -13,7 +14,8 @@ func (k *looker) keepOrder(rows []madeRow) {
 	}
 	holder := make(map[string]int, len(rows)) // by key: the row whose argument stands so far
 	for a, op := range k.ops {
-		if op != crdt.OpFirst && op != crdt.OpLast {
+		picks := op.Spec().Picks
+		if picks == aggregate.NoRecord {
 			continue
 		}
 		clear(holder)
@@ -22,7 +24,7 @@ func (k *looker) keepOrder(rows []madeRow) {
 				continue
 			}
 			earlier, taken := holder[string(row.key)]
-			if taken && op == crdt.OpFirst {
+			if taken && picks == aggregate.FirstRecord {
 				row.args[a] = crdt.Null()
 				continue
 			}

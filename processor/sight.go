@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/processor/decode"
 )
 
@@ -28,12 +29,12 @@ type Mixed struct {
 func (r Reader) Observe() *Sight {
 	o := r.fed.op
 	o.sight = &Sight{Fields: make([]bool, len(o.row.States)), Mixed: make([]Mixed, len(o.ops)), absent: len(o.row.States)}
-	o.sight.extremes = slices.Contains(o.ops, crdt.OpMin) || slices.Contains(o.ops, crdt.OpMax)
+	o.sight.extremes = slices.Contains(o.takes, aggregate.Ordered)
 	return o.sight
 }
 
 // take notes what a record has shown.
-func (s *Sight) take(l *look, ops []crdt.Op) {
+func (s *Sight) take(l *look, takes []aggregate.Argument) {
 	if s.absent > 0 {
 		s.fields(l.states)
 	}
@@ -41,14 +42,14 @@ func (s *Sight) take(l *look, ops []crdt.Op) {
 		return
 	}
 	for i, v := range l.args[:l.taken] {
-		s.extreme(i, ops[i], v)
+		s.extreme(i, takes[i], v)
 	}
 	if l.made == nil {
 		return
 	}
 	for _, row := range l.made.rows {
 		for i, v := range row.args {
-			s.extreme(i, ops[i], v)
+			s.extreme(i, takes[i], v)
 		}
 	}
 }
@@ -62,8 +63,8 @@ func (s *Sight) fields(states []decode.State) {
 	}
 }
 
-func (s *Sight) extreme(i int, op crdt.Op, v crdt.Value) {
-	if op != crdt.OpMin && op != crdt.OpMax {
+func (s *Sight) extreme(i int, takes aggregate.Argument, v crdt.Value) {
+	if takes != aggregate.Ordered {
 		return
 	}
 	m := &s.Mixed[i]

@@ -10,40 +10,37 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/strict"
 )
 
-// aggregator describes an aggregate of the job file: how many arguments it takes, and whether it is implemented yet.
-type aggregator struct {
-	least, most int
-	later       bool
+// aggregators holds the aggregates of crdt's table by name: one for each number of arguments that the name may be called with.
+var aggregators = func() map[string][]crdt.Op {
+	byName := make(map[string][]crdt.Op)
+	for op := crdt.OpRecords; op.Spec().Name != ""; op++ {
+		byName[op.String()] = append(byName[op.String()], op)
+	}
+	return byName
+}()
+
+var aggregatorNames = slices.Sorted(maps.Keys(aggregators))
+
+// reserved lists the aggregates of other systems that a job file is told are not supported yet, unless crdt's table has the name.
+var reserved = map[string]struct {
+	least, most int // arguments
 	usage       string
+}{
+	"approx_distinct": {1, 1, "approx_distinct(x)"},
+	"quantile":        {2, 2, "quantile(x, 0.99)"},
+	"topk":            {2, 2, "topk(x, n)"},
+	"argmax":          {2, maxArguments, "argmax(v, x...)"},
+	"argmin":          {2, maxArguments, "argmin(v, x...)"},
+	"collect":         {2, 2, "collect(x, n)"},
 }
-
-var aggregators = map[string]aggregator{
-	"count":           {0, 1, false, "count() or count(x)"},
-	"sum":             {1, 1, false, "sum(x)"},
-	"min":             {1, 1, false, "min(x)"},
-	"max":             {1, 1, false, "max(x)"},
-	"avg":             {1, 1, false, "avg(x)"},
-	"stddev":          {1, 1, false, "stddev(x)"},
-	"distinct":        {1, 1, false, "distinct(x)"},
-	"first":           {1, 1, false, "first(x)"},
-	"last":            {1, 1, false, "last(x)"},
-	"approx_distinct": {1, 1, true, "approx_distinct(x)"},
-	"quantile":        {2, 2, true, "quantile(x, 0.99)"},
-	"topk":            {2, 2, true, "topk(x, n)"},
-	"argmax":          {2, maxArguments, true, "argmax(v, x...)"},
-	"argmin":          {2, maxArguments, true, "argmin(v, x...)"},
-	"collect":         {2, 2, true, "collect(x, n)"},
-}
-
-var aggregatorNames = lists.Filter(slices.Sorted(maps.Keys(aggregators)), func(name string) bool { return !aggregators[name].later })
 
 func isAggregate(name string) bool {
-	_, ok := aggregators[name]
-	return ok
+	_, ok := reserved[name]
+	return ok || aggregators[name] != nil
 }
 
 const aggregatesExpected = "names and aggregates such as {requests: count(), fares: sum(fare)}"
@@ -78,58 +75,78 @@ func (p *parser) aggregate(n *yaml.Node, what string, s *scope) (Aggregate, bool
 		return Aggregate{}, false
 	}
 	c := &compiler{p: p, at: n, what: what, s: s, v: p.job.versions, uses: make(map[string]bool)}
-	one := "one of " + strings.Join(aggregatorNames, ", ")
-	call, ok := tree.(*ast.CallNode)
+	op, arguments, ok := c.aggregateCall(tree)
 	if !ok {
-		c.fail(tree, "an aggregate such as sum(fare): "+one, "%s is no call of an aggregate", what)
 		return Aggregate{}, false
 	}
-	id, ok := call.Callee.(*ast.IdentifierNode)
-	if !ok {
-		c.fail(tree, one, "%s is no call of an aggregate", what)
-		return Aggregate{}, false
-	}
-	kind, ok := aggregators[id.Value]
+	spec := op.Spec()
+	pin := Pinned{spec.Pin(), c.v.of(spec.Pin())}
 	switch {
-	case !ok:
-		c.fail(tree, one, "unknown aggregate %q%s", strict.Shorten(id.Value), strict.DidYouMean(id.Value, aggregatorNames))
+	case pin.Version == 0:
+		c.fail(tree, "a newer format in force (watershed upgrade)", "aggregate %s is newer than the job's versions", op)
 		return Aggregate{}, false
-	case len(call.Arguments) < kind.least || len(call.Arguments) > kind.most:
-		c.fail(tree, kind.usage, "%s with %d arguments", id.Value, len(call.Arguments))
-		return Aggregate{}, false
-	case kind.later:
-		c.fail(tree, one, "aggregate %s is not supported yet", id.Value)
-		for _, arg := range call.Arguments {
-			c.node(arg)
-		}
-		return Aggregate{}, false
-	case len(call.Arguments) == 0:
-		return Aggregate{Op: crdt.OpRecords}, true
-	}
-	op, ok := crdt.ParseOp(id.Value)
-	if !ok {
-		panic(fmt.Sprintf("job: crdt knows no aggregate %q", id.Value))
-	}
-	version := c.v.of("aggregate." + aggregateName(op))
-	if version == 0 {
-		c.fail(tree, "a newer format in force (watershed upgrade)", "aggregate %s is newer than the job's versions", id.Value)
-		return Aggregate{}, false
+	case spec.Takes == aggregate.Nothing:
+		return Aggregate{Op: op}, true
 	}
 	want := anyType
-	if op == crdt.OpSum || op == crdt.OpAvg || op == crdt.OpStddev {
+	if spec.Takes == aggregate.Number {
 		want = numberType
 	}
-	arg, typ := c.program(call.Arguments[0], n.Value, want)
-	if arg != nil && s.raw() && (op == crdt.OpMin || op == crdt.OpMax) && version > 1 {
+	arg, typ := c.program(arguments[0], n.Value, want)
+	if arg == nil || spec.Takes != aggregate.Ordered {
+		return Aggregate{Op: op, Arg: arg}, arg != nil
+	}
+	if s.raw() && pin.Format() > 1 { // the first format compares untyped texts as texts
 		arg.eval = spelled(arg.eval, n.Value)
 		s.compute(c.fields...)
 	}
-	if arg != nil && s.input != nil && s.input.Envelope != NoEnvelope && (op == crdt.OpMin || op == crdt.OpMax) {
+	if s.input != nil && s.input.Envelope != NoEnvelope {
 		if s.compute(c.fields...); s.digits && typ&numberType != 0 {
 			arg.eval = spelled(arg.eval, n.Value)
 		}
 	}
-	return Aggregate{Op: op, Arg: arg}, arg != nil
+	return Aggregate{Op: op, Arg: arg}, true
+}
+
+// aggregateCall returns the aggregate that an expression calls, and its arguments.
+func (c *compiler) aggregateCall(tree ast.Node) (crdt.Op, []ast.Node, bool) {
+	one := "one of " + strings.Join(aggregatorNames, ", ")
+	call, ok := tree.(*ast.CallNode)
+	if !ok {
+		c.fail(tree, "an aggregate such as sum(fare): "+one, "%s is no call of an aggregate", c.what)
+		return 0, nil, false
+	}
+	id, ok := call.Callee.(*ast.IdentifierNode)
+	if !ok {
+		c.fail(tree, one, "%s is no call of an aggregate", c.what)
+		return 0, nil, false
+	}
+	name, given := id.Value, len(call.Arguments)
+	var usages []string
+	for _, op := range aggregators[name] {
+		takes, usage := 1, name+"(x)"
+		if op.Spec().Takes == aggregate.Nothing {
+			takes, usage = 0, name+"()"
+		}
+		if given == takes {
+			return op, call.Arguments, true
+		}
+		usages = append(usages, usage)
+	}
+	switch later, ok := reserved[name]; {
+	case usages != nil:
+		c.fail(tree, strings.Join(usages, " or "), "%s with %d arguments", name, given)
+	case !ok:
+		c.fail(tree, one, "unknown aggregate %q%s", strict.Shorten(name), strict.DidYouMean(name, aggregatorNames))
+	case given < later.least || given > later.most:
+		c.fail(tree, later.usage, "%s with %d arguments", name, given)
+	default:
+		c.fail(tree, one, "aggregate %s is not supported yet", name)
+		for _, arg := range call.Arguments {
+			c.node(arg)
+		}
+	}
+	return 0, nil, false
 }
 
 // spelled converts an untyped text that spells a number, and leaves other values alone. A text that is a number only in

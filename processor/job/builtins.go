@@ -1,27 +1,15 @@
 package job
 
-import "math"
+import (
+	"math"
+
+	"github.com/watershed-db/watershed/crdt"
+)
 
 // builtins lists every version that a job can pin, with the first shard format whose builds all have it. A new feature, or a new
 // meaning of an old one, is a new row with the format that is not released yet. The rows of released formats never change, and a
 // name's rows stand in the order of their versions. docs/upgrade.md says what each version means.
-var builtins = []struct {
-	name    string
-	version uint16
-	format  uint32
-}{
-	{"aggregate.avg", 1, 1},
-	{"aggregate.count", 1, 1},
-	{"aggregate.count()", 1, 1},
-	{"aggregate.distinct", 1, 1},
-	{"aggregate.first", 1, 1},
-	{"aggregate.last", 1, 1},
-	{"aggregate.max", 1, 1},
-	{"aggregate.max", 2, 2},
-	{"aggregate.min", 1, 1},
-	{"aggregate.min", 2, 2},
-	{"aggregate.stddev", 1, 1},
-	{"aggregate.sum", 1, 1},
+var builtins = append(aggregateVersions(), []builtinRow{
 	{"connect", 1, 7},
 	{"envelope", 1, 5},
 	{"envelope", 2, 7},
@@ -72,6 +60,22 @@ var builtins = []struct {
 	{"time", 2, 2},
 	{"window", 1, 5},
 	{"zones", 1, 2},
+}...)
+
+type builtinRow struct {
+	name    string
+	version uint16
+	format  uint32
+}
+
+// aggregateVersions returns the rows of builtins that crdt's table gives.
+func aggregateVersions() (rows []builtinRow) {
+	for op := crdt.OpRecords; op.Spec().Name != ""; op++ {
+		for i, format := range op.Spec().Formats {
+			rows = append(rows, builtinRow{op.Spec().Pin(), uint16(i + 1), format})
+		}
+	}
+	return rows
 }
 
 // UnknownFormat is the format of a version that this build does not have. It is never in force.

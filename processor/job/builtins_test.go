@@ -45,7 +45,7 @@ func TestEveryBuiltinHasARow(t *testing.T) {
 		names = append(names, "function."+name)
 	}
 	for op := crdt.OpRecords; !strings.HasPrefix(op.String(), "op("); op++ {
-		names = append(names, "aggregate."+aggregateName(op))
+		names = append(names, op.Spec().Pin())
 	}
 	for _, name := range formatNames[1:] {
 		names = append(names, "format."+name)

@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
 )
@@ -245,7 +246,7 @@ func (p *parser) untypedKey(i int) *crdt.Notation {
 
 // untypedResult is untypedKey for an aggregate that keeps texts as they are.
 func (p *parser) untypedResult(a Aggregate) *crdt.Notation {
-	if a.Arg == nil || a.Op != crdt.OpFirst && a.Op != crdt.OpLast {
+	if spec := a.Op.Spec(); a.Arg == nil || spec.Takes != aggregate.Any || spec.Gives != aggregate.OneOfInput {
 		return nil
 	}
 	return a.Arg.texts

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/schema"
 )
@@ -130,7 +131,7 @@ func (p *parser) pinRecord(in *Input) {
 	in.Connect = v.has("connect") && (in.Format == JSON || in.Encoding != nil && in.Encoding.JSON) &&
 		(in.Envelope != NoEnvelope || slices.ContainsFunc(in.Fields, func(f Field) bool { return strings.HasPrefix(f.Name, "payload.") }))
 	in.Undoes = in.Envelope != NoEnvelope && in.Process == nil && p.job.Fold == nil && slices.ContainsFunc(aggregates, func(a Aggregate) bool {
-		if a.Arg == nil || a.Op != crdt.OpSum && a.Op != crdt.OpCount {
+		if a.Arg == nil || !a.Op.Spec().Additive {
 			return false
 		}
 		return strings.Contains(a.Arg.canon, `$["$envelope"]["before"]`) || strings.Contains(a.Arg.canon, `$["$envelope"]["op"]`)
@@ -144,7 +145,7 @@ func (in *Input) countsOnly() bool {
 
 // needsRowOrder reports whether a first or last of the input may get several rows of one record.
 func (in *Input) needsRowOrder(aggregates []Aggregate) bool {
-	return (in.Explode != "" || in.Process != nil) && slices.ContainsFunc(aggregates, func(a Aggregate) bool { return a.Op == crdt.OpFirst || a.Op == crdt.OpLast })
+	return (in.Explode != "" || in.Process != nil) && slices.ContainsFunc(aggregates, func(a Aggregate) bool { return a.Op.Spec().Picks != aggregate.NoRecord })
 }
 
 // OfEnvelope reports whether the field is named as a part of the envelope, and not of the row.

@@ -3,7 +3,7 @@ package job
 import (
 	"github.com/expr-lang/expr/ast"
 
-	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
 )
 
@@ -56,14 +56,14 @@ func (j *Job) ValueColumns() []RowColumn {
 }
 
 func (a Aggregate) rowType() RowType {
-	switch a.Op {
-	case crdt.OpRecords, crdt.OpCount, crdt.OpDistinct:
+	switch a.Op.Spec().Gives {
+	case aggregate.Count:
 		return RowInt
-	case crdt.OpAvg, crdt.OpStddev:
+	case aggregate.Float:
 		return RowFloat
-	case crdt.OpSum:
+	case aggregate.Total:
 		return RowNumber
-	case crdt.OpMin, crdt.OpMax, crdt.OpFirst, crdt.OpLast:
+	case aggregate.OneOfInput:
 		return a.Arg.gives
 	}
 	return RowAny

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 )
@@ -49,10 +50,10 @@ func declaredType(t Type) typeSet {
 }
 
 func resultType(op crdt.Op) typeSet {
-	switch op {
-	case crdt.OpRecords, crdt.OpCount, crdt.OpDistinct:
+	switch op.Spec().Gives {
+	case aggregate.Count:
 		return numberType
-	case crdt.OpSum, crdt.OpAvg, crdt.OpStddev:
+	case aggregate.Total, aggregate.Float:
 		return numberType | nullType
 	}
 	return anyType

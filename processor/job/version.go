@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
 )
@@ -95,7 +94,7 @@ func (j *Job) Builtins() []Pinned {
 		}
 	}
 	for _, a := range j.Aggregates {
-		use("aggregate." + aggregateName(a.Op))
+		use(a.Op.Spec().Pin())
 		program(a.Arg)
 	}
 	for _, d := range j.Derived {
@@ -133,11 +132,4 @@ func (p Pinned) KeepsResults() bool {
 
 func sortedPins(versions map[string]uint16) []Pinned {
 	return lists.Map(slices.Sorted(maps.Keys(versions)), func(name string) Pinned { return Pinned{name, versions[name]} })
-}
-
-func aggregateName(op crdt.Op) string {
-	if op == crdt.OpRecords {
-		return "count()"
-	}
-	return op.String()
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
@@ -104,7 +104,7 @@ func newTable(j *job.Job, sink job.PostgresSink) *table {
 	}
 	t.identity = len(t.columns)
 	for i, c := range j.ValueColumns() {
-		estimate := i >= len(j.Aggregates) || j.Aggregates[i].Op == crdt.OpAvg || j.Aggregates[i].Op == crdt.OpStddev // the first: derived
+		estimate := i >= len(j.Aggregates) || j.Aggregates[i].Op.Spec().Gives == aggregate.Float // the first: derived
 		t.columns = append(t.columns, column{name: c.Name, shape: shapeOf(c.Type, false), gives: c.Type, estimate: estimate})
 	}
 	t.values = len(t.columns) - t.identity
