@@ -22,7 +22,7 @@ func newCheckpoint() *cobra.Command {
 		Long: "Checkpoints are copies of a region's state in an object store. The region makes one every few seconds if its\n" +
 			"nodes' configuration has checkpoints.url. Each is consistent over all shards, and sources continue from the\n" +
 			"points in it.",
-		Example: "  watershed checkpoint list --endpoint 127.0.0.1:7001\n" +
+		Example: "  watershed checkpoint list --endpoint 127.0.0.1:7401\n" +
 			"  watershed checkpoint restore latest --config /etc/watershed/node.yaml",
 	}, newCheckpointNow(), newCheckpointList(), newCheckpointRestore(), newCheckpointFollow())
 }
@@ -31,7 +31,7 @@ func newSavepoint() *cobra.Command {
 	return group(&cobra.Command{
 		Use:     "savepoint",
 		Short:   "Make and delete checkpoints that are kept until you delete them",
-		Example: "  watershed savepoint create before-upgrade --endpoint 127.0.0.1:7001",
+		Example: "  watershed savepoint create before-upgrade --endpoint 127.0.0.1:7401",
 	}, newSavepointCreate(), newSavepointList(), newSavepointDelete())
 }
 
@@ -43,7 +43,7 @@ func newCheckpointNow() *cobra.Command {
 		Use:     "now",
 		Short:   "Make a checkpoint and wait until it is complete",
 		Long:    "Make a checkpoint of the current state of every shard, and wait until all of it is in the object store.",
-		Example: "  watershed checkpoint now --endpoint 127.0.0.1:7001",
+		Example: "  watershed checkpoint now --endpoint 127.0.0.1:7401",
 	})
 }
 
@@ -53,7 +53,7 @@ func newSavepointCreate() *cobra.Command {
 		Short: "Make a checkpoint that is kept until you delete it",
 		Long: "Make a checkpoint of the current state of every shard under a name, and wait until all of it is in the object\n" +
 			"store. Retention does not remove it.",
-		Example: "  watershed savepoint create before-upgrade --endpoint 127.0.0.1:7001",
+		Example: "  watershed savepoint create before-upgrade --endpoint 127.0.0.1:7401",
 		Args:    exactArgs(1),
 	})
 }
@@ -84,7 +84,7 @@ func listCheckpoints(short, parent string, omit func(*watershedv1.Checkpoint) bo
 		Use:     "list",
 		Short:   short,
 		Long:    short + ", from the object store of the answering node's region.",
-		Example: "  watershed " + parent + " list --endpoint 127.0.0.1:7001",
+		Example: "  watershed " + parent + " list --endpoint 127.0.0.1:7401",
 	}
 	return calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
 		answer, err := c.Checkpoints(ctx)
@@ -101,7 +101,7 @@ func newSavepointDelete() *cobra.Command {
 		Use:     "delete NAME",
 		Short:   "Delete a savepoint",
 		Long:    "Delete a savepoint. Objects that nothing else needs are removed from the object store some hours later.",
-		Example: "  watershed savepoint delete before-upgrade --endpoint 127.0.0.1:7001",
+		Example: "  watershed savepoint delete before-upgrade --endpoint 127.0.0.1:7401",
 		Args:    exactArgs(1),
 	}
 	return calls(cmd, time.Minute, func(ctx context.Context, c *client.Client, _ output.Format, args []string) error {

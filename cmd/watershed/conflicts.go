@@ -23,7 +23,7 @@ func newConflicts() *cobra.Command {
 		Short: "List the writes that a takeover lost, replay or discard them",
 		Long: "Each region has a divergence ledger: writes to owned tables that clients made there and that a new owner did not\n" +
 			"have. An entry stays until you replay or discard it, or until it turns out that the write was not lost.",
-		Example: "  watershed conflicts list --endpoint 127.0.0.1:7001",
+		Example: "  watershed conflicts list --endpoint 127.0.0.1:7401",
 	}, newConflictsList(), newConflictsShow(), newConflictsReplay(), newConflictsDiscard())
 }
 
@@ -87,7 +87,7 @@ func newConflictsList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "list",
 		Short:   "List the entries of all regions' ledgers",
-		Example: "  watershed conflicts list --settled --endpoint 127.0.0.1:7001",
+		Example: "  watershed conflicts list --settled --endpoint 127.0.0.1:7401",
 	}
 	cmd.Flags().BoolVar(&settled, "settled", false, "also list discarded entries")
 	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
@@ -137,7 +137,7 @@ func newConflictsShow() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "show ID",
 		Short:   "Show a lost write, and what it replaced",
-		Example: "  watershed conflicts show 3-2@1-17 --endpoint 127.0.0.1:7001",
+		Example: "  watershed conflicts show 3-2@1-17 --endpoint 127.0.0.1:7401",
 		Args:    exactArgs(1),
 	}
 	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
@@ -170,7 +170,7 @@ func newConflictsReplay() *cobra.Command {
 		Short: "Repeat a lost write",
 		Long: "Repeat a lost write at the shard's owner. If the write had a condition, it must still hold:\n" +
 			"if not, the exit status is 1. The write counts once, even if the client that made it retries it too.",
-		Example: "  watershed conflicts replay 3-2@1-17 --endpoint 127.0.0.1:7001",
+		Example: "  watershed conflicts replay 3-2@1-17 --endpoint 127.0.0.1:7401",
 		Args:    exactArgs(1),
 	}
 	cmd.Flags().BoolVar(&anyway, "anyway", false, "replay even if the row has changed since")
@@ -191,7 +191,7 @@ func newConflictsDiscard() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "discard ID --reason TEXT",
 		Short:   "Give up a lost write",
-		Example: "  watershed conflicts discard 3-2@1-17 --reason 'the driver has logged off' --endpoint 127.0.0.1:7001",
+		Example: "  watershed conflicts discard 3-2@1-17 --reason 'the driver has logged off' --endpoint 127.0.0.1:7401",
 		Args:    exactArgs(1),
 		PreRunE: func(*cobra.Command, []string) error {
 			if strings.TrimSpace(reason) == "" {

@@ -22,10 +22,10 @@ func newDemo() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Show that two regions agree to the bit through crashes and network cuts",
-		Long: "Run two regions with three nodes each in a temporary folder, with the traffic of a ride-hailing service. Hand\n" +
-			"the shards over, kill a node, cut the regions off from each other and reconnect them, kill the region that owns\n" +
-			"the shards, and compare every row of both regions with what was sent. The exit status is 1 if anything was lost,\n" +
-			"counted twice or differs.",
+		Long: "Run two regions with three nodes each and a witness in a temporary folder, with the traffic of a ride-hailing\n" +
+			"service. Hand the shards over, kill a node, cut the regions off from each other and reconnect them, kill the\n" +
+			"region that owns the shards, and compare every row of both regions with what was sent. The exit status is 1 if\n" +
+			"anything was lost, counted twice or differs.",
 		Example: "  watershed demo --duration 60s\n  watershed demo --output json",
 		Args:    exactArgs(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {

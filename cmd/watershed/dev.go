@@ -85,7 +85,7 @@ func newDev() *cobra.Command {
 	f.BoolVar(&o.Mirror, "mirror", false, "copy the topics that jobs read between all regions, in both directions")
 	f.StringVar(&o.Checkpoints, "checkpoints", "",
 		"where checkpoints are kept: s3://BUCKET/PREFIX?endpoint=http://HOST:PORT (default nowhere)")
-	f.DurationVar(&o.FlushInterval, "flush-interval", 0, "how long records gather before they go to the shards (default 40ms, or 200ms while nobody would notice)")
+	f.DurationVar(&o.FlushInterval, "flush-interval", 0, "how long records gather before they go to the shards (default 40ms, or 200ms while nothing reads them)")
 	f.DurationVar(&o.Delay, "delay", 0, "simulated round-trip time between regions (default none)")
 	registry.flags(cmd, true)
 	f.StringVar(&o.Traces.Endpoint, "traces", "", "an OTLP/HTTP collector for traces of records, such as http://127.0.0.1:4318 (default none)")

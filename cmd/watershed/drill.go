@@ -49,7 +49,7 @@ func newDrillRun() *cobra.Command {
 			"over, and it affects nodes and links with the commands that the file gives. In the end it repairs whatever it\n" +
 			"has left broken, even if it is interrupted. The exit status is 1 if an expectation is not met.",
 		Example: "  watershed drill run examples/drills/region-loss.yaml --page drill.html\n" +
-			"  watershed drill run flip.yaml --endpoint 10.1.0.1:7001",
+			"  watershed drill run flip.yaml --endpoint 10.1.0.1:7401",
 		Args: exactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f, err := o.endpoints.format(cmd)
@@ -74,7 +74,7 @@ func newDrillRun() *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.data, "data", "", "the `folder` of a running `watershed dev`")
+	f.StringVar(&o.data, "data", "", "the `folder` of a running watershed dev")
 	f.StringVar(&o.json, "json", "", "also write the report as JSON to this file")
 	f.StringVar(&o.page, "page", "", "also write the report as an HTML page with a timeline to this file")
 	o.endpoints.flags(cmd, 20*time.Second, "how long to try to reach the deployment")

@@ -209,7 +209,7 @@ func newExplain() *cobra.Command {
 		Long: "Say which windows of a job are open, which partition of which region they wait for, how far behind it is, and\n" +
 			"why it is not idle. A window closes when the time of every source has passed the window's end. A source's time\n" +
 			"is its latest event minus the job's out_of_orderness. First it lists work that is due and does not move, in any region.",
-		Example:           "  watershed explain surge --endpoint 127.0.0.1:7001",
+		Example:           "  watershed explain surge --endpoint 127.0.0.1:7401",
 		Args:              exactArgs(1),
 		ValidArgsFunction: completeJobs,
 	}

@@ -19,7 +19,7 @@ func newJob() *cobra.Command {
 	return group(&cobra.Command{
 		Use:     "job",
 		Short:   "Check, apply, list, show and delete jobs",
-		Example: "  watershed job apply surge.yaml --endpoint 127.0.0.1:7001",
+		Example: "  watershed job apply surge.yaml --endpoint 127.0.0.1:7401",
 	}, newJobValidate(), newJobApply(), newJobList(), newJobShow(), newJobDelete())
 }
 
@@ -222,7 +222,7 @@ func newJobApply() *cobra.Command {
 		Long: "Apply job files. When the command returns, each job runs in every region that can be reached. The other regions\n" +
 			"are listed, and learn of it later. Applying the same file again changes nothing. A file that changes what a\n" +
 			"running job means is refused. If any file has a problem, none is applied.",
-		Example: "  watershed job apply surge.yaml --endpoint 127.0.0.1:7001",
+		Example: "  watershed job apply surge.yaml --endpoint 127.0.0.1:7401",
 	}, "job", ofJobs.applyAll)
 }
 
@@ -287,7 +287,7 @@ func newJobDelete() *cobra.Command {
 		Use:               "delete NAME",
 		Short:             "End a job and drop its state in every region",
 		Long:              "End a job and drop its state in every region. Regions that can't be reached are listed, and follow later.",
-		Example:           "  watershed job delete surge --endpoint 127.0.0.1:7001",
+		Example:           "  watershed job delete surge --endpoint 127.0.0.1:7401",
 		Args:              exactArgs(1),
 		ValidArgsFunction: completeJobs,
 	})

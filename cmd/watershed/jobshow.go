@@ -174,8 +174,8 @@ func newJobList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "list",
 		Short:   "List the jobs",
-		Long:    "List the jobs by name, and how far the answering region has come with them.",
-		Example: "  watershed job list --endpoint 127.0.0.1:7001",
+		Long:    "List the jobs by name, with their progress in the answering region.",
+		Example: "  watershed job list --endpoint 127.0.0.1:7401",
 	}
 	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
 		jobs, err := c.ListJobs(ctx)
@@ -207,7 +207,7 @@ func newJobShow() *cobra.Command {
 		Short: "Show a job: its sources, counts, shards and file",
 		Long: "Show a job as the answering region sees it: its position in each source, what became of the records, and the\n" +
 			"state of each shard. With --output json or jsonl, also its file.",
-		Example:           "  watershed job show surge --endpoint 127.0.0.1:7001",
+		Example:           "  watershed job show surge --endpoint 127.0.0.1:7401",
 		Args:              exactArgs(1),
 		ValidArgsFunction: completeJobs,
 	}

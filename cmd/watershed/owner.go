@@ -24,8 +24,8 @@ func newOwner() *cobra.Command {
 	return group(&cobra.Command{
 		Use:   "owner",
 		Short: "Show which region owns each shard, and change it",
-		Example: "  watershed owner show --endpoint 127.0.0.1:7001\n" +
-			"  watershed owner flip --to eu-west --all --endpoint 127.0.0.1:7001",
+		Example: "  watershed owner show --endpoint 127.0.0.1:7401\n" +
+			"  watershed owner flip --to eu-west --all --endpoint 127.0.0.1:7401",
 	}, newOwnerShow(), newOwnerFlip(), newOwnerForce())
 }
 
@@ -45,10 +45,12 @@ type shardChoice struct {
 }
 
 func (s *shardChoice) flags(cmd *cobra.Command, all string) {
-	cmd.Flags().IntVar(&s.shard, "shard", -1, "the shard's number")
+	without := "all shards"
 	if all != "" {
 		cmd.Flags().BoolVar(&s.all, "all", false, all)
+		without = "none, and needs --all"
 	}
+	cmd.Flags().IntVar(&s.shard, "shard", -1, "the shard's number; -1 means "+without)
 }
 
 // list returns the chosen shards. Without --shard it returns all of them if fallback is true.
@@ -117,7 +119,7 @@ func newOwnerShow() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "show",
 		Short:   "Show the owner of each shard, as each region sees it",
-		Example: "  watershed owner show --shard 0 --endpoint 127.0.0.1:7001",
+		Example: "  watershed owner show --shard 0 --endpoint 127.0.0.1:7401",
 	}
 	s.flags(cmd, "")
 	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
@@ -235,7 +237,7 @@ func newOwnerFlip() *cobra.Command {
 			"region holds everything, and then gives the shard up. Nothing that was acknowledged is lost. A flip that can't\n" +
 			"be finished is undone by itself. With --all, shards that the region already owns are skipped, and the first\n" +
 			"failure ends the command.",
-		Example: "  watershed owner flip --to eu-west --all --endpoint 127.0.0.1:7001",
+		Example: "  watershed owner flip --to eu-west --all --endpoint 127.0.0.1:7401",
 	}
 	cmd.Flags().StringVar(&to, "to", "", "the new owner")
 	s.flags(cmd, "all shards")

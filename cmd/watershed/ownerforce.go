@@ -40,7 +40,7 @@ func newOwnerForce() *cobra.Command {
 			"meanwhile goes to its divergence ledger.\n" +
 			"With --all, shards whose owner answers are skipped. If a shard can't be forced, the command continues with the\n" +
 			"others and fails in the end. It also fails if every owner answers.",
-		Example: "  watershed owner force --to eu-west --all --endpoint 127.0.0.1:7101",
+		Example: "  watershed owner force --to eu-west --all --endpoint 10.2.1.1:7401",
 	}
 	cmd.Flags().StringVar(&to, "to", "", "the new owner; one of its nodes must be an endpoint, or reachable from one")
 	cmd.Flags().BoolVar(&yes, "yes", false, "don't ask")

@@ -22,7 +22,7 @@ func newPipe() *cobra.Command {
 		Short: "Check, apply, list, show and delete pipes",
 		Long: "A pipe calls a function of yours for each record of one topic, and writes the answers to another topic, once. Its\n" +
 			"function may call a model, a service or a clock.",
-		Example: "  watershed pipe apply scores.yaml --endpoint 127.0.0.1:7001",
+		Example: "  watershed pipe apply scores.yaml --endpoint 127.0.0.1:7401",
 	}, ofPipes.validates(&cobra.Command{
 		Use:   "validate FILE...",
 		Short: "Check pipe files, without starting anything",
@@ -34,13 +34,13 @@ func newPipe() *cobra.Command {
 		Short: "Start or change pipes in every region",
 		Long: "Apply pipe files. Each region runs the pipe over its own topics. A running pipe takes a changed file, such as one\n" +
 			"with a new version of its function, and goes on where it is; only its topics and format can't change.",
-		Example: "  watershed pipe apply scores.yaml --endpoint 127.0.0.1:7001",
+		Example: "  watershed pipe apply scores.yaml --endpoint 127.0.0.1:7401",
 	}, "pipe", ofPipes.applyAll), newPipeList(), newPipeShow(), ofPipes.deletes(&cobra.Command{
 		Use:   "delete NAME",
 		Short: "End a pipe in every region",
 		Long: "End a pipe in every region. What it has written stays. A pipe that is applied again after that is a new one: it\n" +
 			"begins at the start of its topic, and writes everything again.",
-		Example:           "  watershed pipe delete scores --endpoint 127.0.0.1:7001",
+		Example:           "  watershed pipe delete scores --endpoint 127.0.0.1:7401",
 		Args:              exactArgs(1),
 		ValidArgsFunction: completeNames((*client.Client).ListPipes),
 	}))
@@ -107,8 +107,8 @@ func newPipeList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "list",
 		Short:   "List the pipes",
-		Long:    "List the pipes by name, and how far the answering region has come with them.",
-		Example: "  watershed pipe list --endpoint 127.0.0.1:7001",
+		Long:    "List the pipes by name, with their progress in the answering region.",
+		Example: "  watershed pipe list --endpoint 127.0.0.1:7401",
 	}
 	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
 		pipes, err := c.ListPipes(ctx)
@@ -136,7 +136,7 @@ func newPipeShow() *cobra.Command {
 		Short: "Show a pipe: its sources, counts and file",
 		Long: "Show how far a pipe has written each source, what became of the records, and what a source waits for. Each region\n" +
 			"knows the last of these for its own sources only. With --output json or jsonl, also the pipe's file.",
-		Example:           "  watershed pipe show scores --endpoint 127.0.0.1:7001",
+		Example:           "  watershed pipe show scores --endpoint 127.0.0.1:7401",
 		Args:              exactArgs(1),
 		ValidArgsFunction: completeNames((*client.Client).ListPipes),
 	}

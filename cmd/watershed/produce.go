@@ -48,7 +48,7 @@ func newProduce() *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.data, "data", defaultDevData, "the folder of the running `watershed dev`")
+	f.StringVar(&o.data, "data", defaultDevData, "the `folder` of the running watershed dev")
 	f.StringSliceVar(&o.brokers, "kafka", nil, "write to these brokers instead: HOST:PORT,...")
 	f.Int64Var(&o.skip, "skip", 0, "number of records to skip at the beginning, such as the header line of a CSV file")
 	o.encodeOptions.flags(cmd)

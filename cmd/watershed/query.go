@@ -35,7 +35,7 @@ func newQuery() *cobra.Command {
 		Long: "Print the current rows of a job from all shards, ordered by window end, window start and key. Open windows are\n" +
 			"included unless --closed is given. If the answer breaks off, the command says so, and the exit status is 1. With\n" +
 			"--output json, the output also says what the rows reflect: offsets and watermark by shard.",
-		Example: "  watershed query surge --endpoint 127.0.0.1:7001 --closed\n" +
+		Example: "  watershed query surge --endpoint 127.0.0.1:7401 --closed\n" +
 			"  watershed query surge --key cell=dr5reg --from 2026-01-01T00:00:00Z --to 2026-01-02T00:00:00Z\n" +
 			"  watershed query surge --top 3 --by requests --output json",
 		Args:              exactArgs(1),

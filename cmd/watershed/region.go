@@ -18,8 +18,8 @@ func newRegion() *cobra.Command {
 	return group(&cobra.Command{
 		Use:   "region",
 		Short: "Found, list, add, remove and resync regions",
-		Example: "  watershed region list --endpoint 127.0.0.1:7001\n" +
-			"  watershed region remove eu-west --endpoint 127.0.0.1:7001",
+		Example: "  watershed region list --endpoint 127.0.0.1:7401\n" +
+			"  watershed region remove eu-west --endpoint 127.0.0.1:7401",
 	}, newRegionFound(), newRegionList(), newRegionAdd(), newRegionCheck(), newRegionRemove(), newRegionResync())
 }
 
@@ -35,7 +35,7 @@ type membershipJSON struct {
 
 func newRegionList() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list", Short: "List the regions of the deployment", Example: "  watershed region list --endpoint 127.0.0.1:7001",
+		Use: "list", Short: "List the regions of the deployment", Example: "  watershed region list --endpoint 127.0.0.1:7401",
 	}
 	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
 		t, err := c.Topology(ctx)
@@ -65,7 +65,7 @@ func newRegionAdd() *cobra.Command {
 		Long: "Admit a region. It must be in the configuration files of all nodes first, with `added: true` (docs/operations/regions.md).\n" +
 			"From then on windows wait for it, so start its nodes at once. Adding a region that is leaving cancels its\n" +
 			"removal.",
-		Example: "  watershed region add ap-south --endpoint 127.0.0.1:7001",
+		Example: "  watershed region add ap-south --endpoint 127.0.0.1:7401",
 		Args:    exactArgs(1),
 	}
 	return calls(cmd, 30*time.Second, func(ctx context.Context, c *client.Client, _ output.Format, args []string) error {
@@ -91,7 +91,7 @@ func newRegionCheck() *cobra.Command {
 		Use: "check REGION", Short: "Say what would be lost if a region were removed",
 		Long: "Print a line for each thing that only this region has, or may have. The exit status is 0 if there are none, and\n" +
 			"1 otherwise.",
-		Example: "  watershed region check eu-west --endpoint 127.0.0.1:7001",
+		Example: "  watershed region check eu-west --endpoint 127.0.0.1:7401",
 		Args:    exactArgs(1),
 	}
 	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
@@ -127,7 +127,7 @@ func newRegionRemove() *cobra.Command {
 			"and then it leaves the deployment: nothing waits for it any more, and its nodes are refused. If something would\n" +
 			"be lost, the command is refused and the region stays. With --force the command gives up what would be lost, and\n" +
 			"prints it.",
-		Example: "  watershed region remove eu-west --endpoint 127.0.0.1:7001",
+		Example: "  watershed region remove eu-west --endpoint 127.0.0.1:7401",
 		Args:    exactArgs(1),
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "give up what only this region has")

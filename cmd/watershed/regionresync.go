@@ -29,7 +29,7 @@ func newRegionResync() *cobra.Command {
 			"records. If neither its marks nor the log can prove that any more, the region stays behind, and `topology` says so.\n" +
 			"This command gives up the proof for what the region holds now, and waits until the states are taken. If the\n" +
 			"regions did read different records, those that only REGION has counted are lost. It is safe to run it again.",
-		Example: "  watershed region resync eu-west --endpoint 127.0.0.1:7001",
+		Example: "  watershed region resync eu-west --endpoint 127.0.0.1:7401",
 		Args:    exactArgs(1),
 	}
 	return calls(cmd, 10*time.Minute, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {

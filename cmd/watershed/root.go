@@ -52,8 +52,8 @@ func newRoot() *cobra.Command {
 			"events locally, continues when it is cut off, and agrees with the others to the bit once they are connected\n" +
 			"again.",
 		Example: "  watershed run --job job.yaml --input edits=edits.jsonl.gz\n" +
-			"  watershed job apply job.yaml --endpoint 127.0.0.1:7001\n" +
-			"  watershed query edits --endpoint 127.0.0.1:7001 --closed",
+			"  watershed job apply job.yaml --endpoint 127.0.0.1:7401\n" +
+			"  watershed query edits --endpoint 127.0.0.1:7401 --closed",
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},

@@ -16,7 +16,7 @@ func newShard() *cobra.Command {
 	return group(&cobra.Command{
 		Use:     "shard",
 		Short:   "Rebuild a node's damaged replicas",
-		Example: "  watershed shard rebuild --node eu-1 --endpoint 127.0.0.1:7001",
+		Example: "  watershed shard rebuild --node eu-1 --endpoint 127.0.0.1:7401",
 	}, newShardRebuild())
 }
 
@@ -32,8 +32,8 @@ func newShardRebuild() *cobra.Command {
 			"`watershed topology` lists damaged replicas. The command ends when the new ones have caught up. The other nodes\n" +
 			"keep serving meanwhile. If another node's disk is bad too, rebuild one node after the other: a shard needs a\n" +
 			"majority of intact replicas.",
-		Example: "  watershed shard rebuild --endpoint 127.0.0.1:7001\n" +
-			"  watershed shard rebuild --node eu-2 --shard 3 --endpoint 127.0.0.1:7001",
+		Example: "  watershed shard rebuild --endpoint 127.0.0.1:7401\n" +
+			"  watershed shard rebuild --node eu-2 --shard 3 --endpoint 127.0.0.1:7401",
 		Args:              exactArgs(0),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -62,7 +62,7 @@ func newShardRebuild() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&node, "node", "", "the node whose replicas to rebuild (default: the one that answers)")
-	cmd.Flags().UintSliceVar(&shards, "shard", nil, "the shards to rebuild (default: all that are damaged)")
+	cmd.Flags().UintSliceVar(&shards, "shard", nil, "the shards to rebuild; none means all that are damaged")
 	cmd.Flags().BoolVar(&whole, "whole", false, "also rebuild replicas that are not known to be damaged")
 	o.flags(cmd, 10*time.Minute, "how long to try")
 	return cmd

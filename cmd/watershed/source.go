@@ -19,10 +19,10 @@ import (
 func newSource() *cobra.Command {
 	return group(&cobra.Command{
 		Use:   "source",
-		Short: "Show the logs that jobs read",
+		Short: "Show how far jobs have read their topics, and seal a source that has stopped",
 		Long: "A source is one partition of a job's topic, in the region whose Kafka holds it: REGION/TOPIC/PARTITION. It stops\n" +
 			"when its log is no longer the one that was read before.",
-		Example: "  watershed source show --endpoint 127.0.0.1:7001",
+		Example: "  watershed source show --endpoint 127.0.0.1:7401",
 	}, newSourceShow(), newSourceSeal())
 }
 
@@ -68,10 +68,10 @@ func newSourceShow() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show [SOURCE]",
 		Short: "Show how far every region has read the sources",
-		Long: "Show how far every region has come in the sources of all jobs, in one source, or in a topic's; how far that is\n" +
+		Long: "Show how far every region has read the sources of all jobs, in one source, or in a topic's; how far that is\n" +
 			"behind the end of the log; and which node works on it. That is a node of the log's own region, or, while that\n" +
 			"region is lost, a node of another region that reads the copy of the log.",
-		Example: "  watershed source show us-east/rides/3 --endpoint 127.0.0.1:7001",
+		Example: "  watershed source show us-east/rides/3 --endpoint 127.0.0.1:7401",
 		Args:    cobra.MaximumNArgs(1),
 	}
 	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, args []string) error {
@@ -150,8 +150,8 @@ func newSourceSeal() *cobra.Command {
 			"the next incarnation of the source, from its current start or from --from. REGION/TOPIC seals all stopped\n" +
 			"partitions of a topic. A majority of the regions has to agree. A seal can't be undone. If the command fails, or\n" +
 			"its outcome is not known, run the same command again.",
-		Example: "  watershed source seal us-east/rides/3 --endpoint 127.0.0.1:7001\n" +
-			"  watershed source seal us-east/rides --endpoint 127.0.0.1:7001",
+		Example: "  watershed source seal us-east/rides/3 --endpoint 127.0.0.1:7401\n" +
+			"  watershed source seal us-east/rides --endpoint 127.0.0.1:7401",
 		Args: exactArgs(1),
 	}
 	cmd.Flags().Int64Var(&from, "from", 0, "offset of the first record to process, if the log still holds records that were processed")

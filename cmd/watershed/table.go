@@ -20,8 +20,8 @@ func newTable() *cobra.Command {
 	return group(&cobra.Command{
 		Use:   "table",
 		Short: "Create, list, show and drop tables; read and write their values",
-		Example: "  watershed table apply visits.yaml --endpoint 127.0.0.1:7001\n" +
-			"  watershed table incr visits home --endpoint 127.0.0.1:7001",
+		Example: "  watershed table apply visits.yaml --endpoint 127.0.0.1:7401\n" +
+			"  watershed table incr visits home --endpoint 127.0.0.1:7401",
 	}, newTableApply(), newTableList(), newTableShow(), newTableDrop(), newTableGet(), newTablePut(), newTableCAS(), newTableDelete(),
 		newTableIncr(+1), newTableIncr(-1), newTableAdd(), newTableRemove(), newTableScan())
 }
@@ -77,7 +77,7 @@ func newTableApply() *cobra.Command {
 		Long: "Apply table files. When the command returns, each table exists in every region that can be reached. The other\n" +
 			"regions are listed, and learn of it later. Applying the same file again changes nothing. A file that changes\n" +
 			"what a table means is refused. If any file has a problem, none is applied.",
-		Example: "  watershed table apply drivers.yaml --endpoint 127.0.0.1:7001",
+		Example: "  watershed table apply drivers.yaml --endpoint 127.0.0.1:7401",
 	}, "table", applyTables)
 }
 
@@ -123,7 +123,7 @@ func newTableList() *cobra.Command {
 		Use:     "list",
 		Short:   "List the tables",
 		Long:    "List the tables by name, as the answering region knows them.",
-		Example: "  watershed table list --endpoint 127.0.0.1:7001",
+		Example: "  watershed table list --endpoint 127.0.0.1:7401",
 	}
 	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
 		tables, err := c.ListTables(ctx)
@@ -140,7 +140,7 @@ func newTableShow() *cobra.Command {
 		Use:               "show NAME",
 		Short:             "Show a table",
 		Long:              "Show a table: its type, its settings and its id. With --output json or jsonl, also its file.",
-		Example:           "  watershed table show drivers --endpoint 127.0.0.1:7001",
+		Example:           "  watershed table show drivers --endpoint 127.0.0.1:7401",
 		Args:              exactArgs(1),
 		ValidArgsFunction: completeTables,
 	}
@@ -163,7 +163,7 @@ func newTableDrop() *cobra.Command {
 		Short: "Drop a table and all its values in every region",
 		Long: "Drop a table and all its values in every region, for good. Regions that can't be reached are listed, and follow\n" +
 			"later.",
-		Example:           "  watershed table drop drivers --endpoint 127.0.0.1:7001",
+		Example:           "  watershed table drop drivers --endpoint 127.0.0.1:7401",
 		Args:              exactArgs(1),
 		ValidArgsFunction: completeTables,
 	}

@@ -34,9 +34,9 @@ type tableWrite struct {
 
 func (w tableWrite) command() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: w.use, Short: w.short, Example: "  watershed table " + w.example + " --endpoint 127.0.0.1:7001",
+		Use: w.use, Short: w.short, Example: "  watershed table " + w.example + " --endpoint 127.0.0.1:7401",
 		Long: w.long + "\n\nThe write counts once, however often it has to be tried. If its outcome is still unknown at the timeout,\n" +
-			"the exit status is 3: it may be made again.",
+			"the exit status is 3: it may have been applied, and running the command again is a new write.",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if n := len(args) - 2; n > w.args || n < w.args-w.optional {
 				return usagef("%s takes %s, not %d arguments", cmd.CommandPath(), strings.Join(strings.Fields(w.use)[1:], " "), len(args))
@@ -260,7 +260,7 @@ func newTableGet() *cobra.Command {
 		Long: "Print the value of a key as the answering region has it: the text that was put, the number of a counter, or the\n" +
 			"elements of a set, one per line. With --output json or jsonl it is an object. If the key has no value, the exit\n" +
 			"status is 1.",
-		Example:           "  watershed table get visits home --endpoint 127.0.0.1:7001",
+		Example:           "  watershed table get visits home --endpoint 127.0.0.1:7401",
 		Args:              exactArgs(2),
 		ValidArgsFunction: completeTables,
 	}
@@ -293,7 +293,7 @@ func newTableScan() *cobra.Command {
 		Short: "Print the keys of a table and their values",
 		Long: "Print the keys of a table and their values in order of keys, as the answering region has them. Values may change\n" +
 			"during the scan: each was current at some moment of it.",
-		Example:           "  watershed table scan visits --from h --limit 100 --endpoint 127.0.0.1:7001",
+		Example:           "  watershed table scan visits --from h --limit 100 --endpoint 127.0.0.1:7401",
 		Args:              exactArgs(1),
 		ValidArgsFunction: completeTables,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -21,7 +21,7 @@ func newTopology() *cobra.Command {
 		Short: "Print regions, nodes, shards, leaders, owners, epochs and lag",
 		Long: "Print the state of the deployment, as the node that answers sees it: the nodes of each region, and for each\n" +
 			"region's copy of each shard its leader, owner and epoch, and how far it is behind the other regions.",
-		Example: "  watershed topology --endpoint 127.0.0.1:7001",
+		Example: "  watershed topology --endpoint 127.0.0.1:7401",
 	}
 	return calls(cmd, 10*time.Second, func(ctx context.Context, c *client.Client, f output.Format, _ []string) error {
 		t, err := c.Topology(ctx)

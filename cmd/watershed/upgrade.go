@@ -27,7 +27,7 @@ func newUpgrade() *cobra.Command {
 			"know the format, since the regions exchange what they write. --without leaves out a region that is gone; it\n" +
 			"must not come back with an older build. A new deployment begins with the newest format that all its nodes know.\n" +
 			"docs/upgrade.md describes the whole procedure.",
-		Example:           "  watershed upgrade --endpoint 127.0.0.1:7001\n  watershed upgrade --to 2 --endpoint 127.0.0.1:7001",
+		Example:           "  watershed upgrade --endpoint 127.0.0.1:7401\n  watershed upgrade --to 2 --endpoint 127.0.0.1:7401",
 		Args:              exactArgs(0),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {

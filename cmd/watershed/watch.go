@@ -22,7 +22,7 @@ func newWatch() *cobra.Command {
 		Long: "Print the rows of a job as they change, until interrupted. If a row changes quickly, not every change is\n" +
 			"printed. If the node goes away, another endpoint takes over; changes in between are not printed, and a line on\n" +
 			"standard error says so. A printed row is retracted when `having` hides it, or when its session grows or merges.",
-		Example: "  watershed watch surge --endpoint 127.0.0.1:7001\n" +
+		Example: "  watershed watch surge --endpoint 127.0.0.1:7401\n" +
 			"  watershed watch surge --key cell=dr5reg --output jsonl",
 		Args:              exactArgs(1),
 		ValidArgsFunction: completeJobs,
