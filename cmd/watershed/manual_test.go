@@ -11,6 +11,9 @@ import (
 // printedCommand matches a command in running text, and one on a line of its own, up to a comment.
 var printedCommand = regexp.MustCompile("`(watershed\\s[^`]+)`|(?m)^ *(?:\\$ )?(watershed [^`\n#]+?) *(?:#.*)?$")
 
+// substitution matches what a shell replaces by the output of another command.
+var substitution = regexp.MustCompile(`\$\([^)]*\)`)
+
 // TestTheManualsCommandsExist: every command in the manual exists, with its flags. jepsen/e2e runs the commands of procedures.
 func TestTheManualsCommandsExist(t *testing.T) {
 	pages, err := filepath.Glob("../../docs/*.md")
@@ -25,10 +28,13 @@ func TestTheManualsCommandsExist(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, m := range printedCommand.FindAllStringSubmatch(string(text), -1) {
-			words := strings.Fields(m[1] + m[2])[1:]
+			words := strings.Fields(substitution.ReplaceAllString(m[1]+m[2], "VALUE"))[1:]
 			for i, w := range words {
-				if w == "N" {
+				switch w {
+				case "N":
 					words[i] = "1"
+				case "ROLE":
+					words[i] = "reader"
 				}
 			}
 			n++

@@ -68,7 +68,7 @@ func newSourceShow() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show [SOURCE]",
 		Short: "Show how far every region has read the sources",
-		Long: "Show how far every region has read the sources of all jobs, in one source, or in a topic's; how far that is\n" +
+		Long: "Show how far every region has read the sources of all jobs, one source, or those of a topic; how far that is\n" +
 			"behind the end of the log; and which node works on it. That is a node of the log's own region, or, while that\n" +
 			"region is lost, a node of another region that reads the copy of the log.",
 		Example: "  watershed source show us-east/rides/3 --endpoint 127.0.0.1:7401",
