@@ -44,16 +44,14 @@ func TestEachAlertHasItsSectionOfTheRunbook(t *testing.T) {
 	}
 }
 
-// TestWhatIsWatchedIsInTheRunbook and not among what is old there.
-func TestWhatIsWatchedIsInTheRunbook(t *testing.T) {
-	_, table, _ := strings.Cut(read(t, "../docs/runbook.md"), "\n## Metrics\n")
-	table, _, _ = strings.Cut(table, "\n### Old ones\n")
+func TestAlertsAndDashboardUseOnlyDocumentedMetricsThatAreNotOld(t *testing.T) {
+	table, _, _ := strings.Cut(read(t, "../docs/reference/metrics.md"), "\n## Old names\n")
 	metric := regexp.MustCompile(`watershed_[a-z_]+`)
 	known := metric.FindAllString(table, -1)
 	for _, name := range []string{"prometheus/alerts.yaml", "grafana/watershed.json"} {
 		for _, m := range metric.FindAllString(read(t, name), -1) {
 			if !slices.Contains(known, strings.TrimSuffix(m, "_bucket")) {
-				t.Errorf("%s: %s is not among the runbook's metrics", name, m)
+				t.Errorf("%s: %s is not among the current metrics of docs/reference/metrics.md", name, m)
 			}
 		}
 	}

@@ -52,18 +52,22 @@ func sum(t *testing.T, clusters []*cluster, name string, labels ...string) (tota
 	return total, series
 }
 
-// documented returns the metrics of one of the runbook's tables, from its title to the next.
-func documented(t *testing.T, title string) map[string]bool {
+// documented returns the metrics that the manual lists: those of today, and the old names.
+func documented(t *testing.T) (now, old map[string]bool) {
 	t.Helper()
-	text, err := os.ReadFile("../docs/runbook.md")
+	text, err := os.ReadFile("../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, table, found := strings.Cut(string(text), "\n"+title+"\n")
+	above, below, found := strings.Cut(string(text), "\n## Old names\n")
 	if !found {
-		t.Fatalf("the runbook has no %q", title)
+		t.Fatal("the heading of the old names is gone")
 	}
-	table, _, _ = strings.Cut(table, "\n#")
+	return metricsIn(above), metricsIn(below)
+}
+
+// metricsIn returns the metrics in the first column of a text's tables.
+func metricsIn(table string) map[string]bool {
 	names := map[string]bool{}
 	for line := range strings.Lines(table) {
 		if cells := strings.Split(line, "|"); len(cells) > 3 {
@@ -75,11 +79,11 @@ func documented(t *testing.T, title string) map[string]bool {
 	return names
 }
 
-// TestEveryMetricIsInTheRunbook holds the runbook's tables to what nodes print: what the sources name, and what a node of two
+// TestEveryMetricIsDocumented holds docs/reference/metrics.md to what nodes print: what the sources name, and what a node of two
 // regions has.
-func TestEveryMetricIsInTheRunbook(t *testing.T) {
+func TestEveryMetricIsDocumented(t *testing.T) {
 	t.Parallel()
-	now, old := documented(t, "## Metrics"), documented(t, "### Old ones")
+	now, old := documented(t)
 	there := map[string]bool{}
 	literal := regexp.MustCompile(`"(watershed_[a-z_]*[a-z])"`)
 	for _, dir := range []string{".", "../processor", "../log", "../cmd"} {
@@ -112,14 +116,14 @@ func TestEveryMetricIsInTheRunbook(t *testing.T) {
 	delete(there, "watershed_rejected")
 	for name := range there {
 		if !now[name] && !old[name] {
-			t.Errorf("%s is not in the runbook", name)
+			t.Errorf("%s is not in docs/reference/metrics.md", name)
 		}
 	}
 	there["watershed_peer_refused_total"] = true // named in parts, and there only at times
 	for _, names := range []map[string]bool{now, old} {
 		for name := range names {
 			if !there[name] {
-				t.Errorf("%s is in the runbook and nowhere else", name)
+				t.Errorf("%s is in docs/reference/metrics.md and nowhere else", name)
 			}
 		}
 	}

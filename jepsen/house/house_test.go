@@ -127,6 +127,7 @@ var may = map[string][]string{
 	"jepsen/history":      {"failover/drill", "failover/workload", "proto", "proto/client"},
 	"jepsen/linear":       {"jepsen/history"},
 	"jepsen/e2e":          {"proto", "region/shard", "jepsen/cases", "jepsen/history", "jepsen/linear", "jepsen/oracle"},
+	"examples/api":        {"proto", "proto/client"},
 	"examples/processors": {"processor/sdk/go"},
 	"bench":               {"failover/drill", "failover/workload", "crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region/shard", "jepsen"},
 }
