@@ -17,16 +17,14 @@ import (
 	"github.com/watershed-db/watershed/region/checkpoint"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/datadir"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/service"
 )
 
-// Names in a data folder that belong to checkpoints.
-const (
-	uploadFolder = "upload"       // checkpoints on their way to the object store
-	lineageFile  = "lineage.json" // which history of the region the data belongs to
-)
+// uploadFolder holds checkpoints on their way to the object store. It is in the data folder.
+const uploadFolder = "upload"
 
 // uploadWithin bounds the upload of one shard's checkpoint; what was sent before the deadline need not be sent again.
 const uploadWithin = 10 * time.Minute
@@ -65,7 +63,7 @@ func (n *Node) keepCheckpoints() (*service.Checkpoints, error) {
 		return nil, err
 	}
 	n.objects = store
-	lineage, err := checkpoint.OpenLineage(filepath.Join(c.Data, lineageFile))
+	lineage, err := checkpoint.OpenLineage(filepath.Join(c.Data, datadir.LineageFile))
 	if err != nil {
 		return nil, err
 	}

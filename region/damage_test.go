@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/internal/datadir"
 	"github.com/watershed-db/watershed/region/replica"
 )
 
@@ -77,7 +78,7 @@ func TestADamagedReplicaTakesItselfOut(t *testing.T) {
 	linearizable, local := toyScan(watershedv1.Consistency_CONSISTENCY_LINEARIZABLE), toyScan(watershedv1.Consistency_CONSISTENCY_LOCAL)
 	c.expect(0, linearizable, want)
 	const node = 2
-	data := filepath.Join(c.dir, c.config.Nodes[node].ID, shardsFolder, "0000")
+	data := filepath.Join(c.dir, c.config.Nodes[node].ID, datadir.ShardsFolder, "0000")
 	for _, test := range []struct {
 		place, file string
 		at          func(size int) int

@@ -18,6 +18,7 @@ import (
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/internal/datadir"
 	"github.com/watershed-db/watershed/region/placement"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/service"
@@ -228,8 +229,8 @@ func (n *Node) meet(ctx context.Context) error {
 func (n *Node) come(way placement.Way) error {
 	c := n.o.Config
 	if way == placement.Founds {
-		if err := writeWhole(c.Data, foundsTemp, foundsFile, nil); err != nil {
-			return folderError(c.Data, err)
+		if err := datadir.MarkFounding(c.Data); err != nil {
+			return err
 		}
 		for _, r := range n.local.All() {
 			if err := r.Begin(seats(n.founding, int(r.Shard()))); err != nil {
@@ -240,7 +241,7 @@ func (n *Node) come(way placement.Way) error {
 		n.o.Logger.Warn("the region knows this node, whose data folder is empty: it fetches everything from the others, and has no vote until then",
 			"node", c.Node)
 	}
-	if err := n.markBegun(); err != nil {
+	if err := datadir.MarkBegun(c.Data, n.restored); err != nil {
 		return err
 	}
 	n.entry.end()

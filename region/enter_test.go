@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/internal/datadir"
 )
 
 // wipe has a node that is down lose its data folder.
@@ -107,16 +108,16 @@ func TestAFolderThatIsNotCountedYet(t *testing.T) {
 	c := newCluster(t, 3, 1)
 	o := c.as(1)
 	until(t, "count n1's start", func(context.Context) error {
-		if had, _, err := readStarts(o.Data); err != nil || had == 0 {
+		if had, _, err := datadir.ReadStarts(o.Data); err != nil || had == 0 {
 			return fmt.Errorf("its folder says %d, %v", had, err)
 		}
 		return nil
 	})
 	c.stop(1)
 	c.wipe(1)
-	lock, err := openFolder(o)
+	lock, err := datadir.Open(o)
 	if err == nil {
-		err = errors.Join((&Node{o: Options{Config: o}}).markBegun(), lock.Close())
+		err = errors.Join(datadir.MarkBegun(o.Data, 0), lock.Close())
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -157,9 +158,9 @@ func TestANodeKilledWhileItFounds(t *testing.T) {
 		return nil
 	})
 	o := c.as(1)
-	lock, err := openFolder(o)
+	lock, err := datadir.Open(o)
 	if err == nil {
-		err = errors.Join(writeWhole(o.Data, foundsTemp, foundsFile, nil), lock.Close())
+		err = errors.Join(datadir.MarkFounding(o.Data), lock.Close())
 	}
 	if err != nil {
 		t.Fatal(err)

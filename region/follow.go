@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/region/checkpoint"
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/internal/datadir"
 )
 
 // Follow keeps the region's newest checkpoint in the folder of a stopped node until ctx ends, so that Restore has little
@@ -25,20 +26,20 @@ func Follow(ctx context.Context, c config.Config, logger hclog.Logger, told func
 	if c.Checkpoints.URL == "" {
 		return errors.New("the configuration lacks checkpoints.url: there is nothing to follow")
 	}
-	dir := filepath.Join(c.Data, restoreFolder)
+	dir := filepath.Join(c.Data, datadir.RestoreFolder)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return folderError(c.Data, err)
+		return datadir.Wrap(c.Data, err)
 	}
-	found, err := readIdentity(c.Data)
+	found, err := datadir.ReadIdentity(c.Data)
 	if err != nil {
-		return folderError(c.Data, err)
+		return datadir.Wrap(c.Data, err)
 	}
 	if found != nil {
 		return fmt.Errorf("data folder %s %w: checkpoint follow needs a folder without data", c.Data, ErrNotEmpty)
 	}
-	lock, err := lockData(c.Data)
+	lock, err := datadir.Lock(c.Data)
 	if err != nil {
-		return folderError(c.Data, err)
+		return datadir.Wrap(c.Data, err)
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
 	store, location, err := openStore(c.Checkpoints)

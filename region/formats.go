@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/region/coordinator"
 	"github.com/watershed-db/watershed/region/emission"
 	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/datadir"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/placement"
 	"github.com/watershed-db/watershed/region/probe"
@@ -16,6 +17,9 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/workflow"
 )
+
+// FolderVersion is the version of everything in a data folder.
+const FolderVersion = datadir.Version
 
 // Formats returns the versions of everything that a node writes to disks, stores and connections, by name. Each package
 // lists its own; docs/upgrade.md describes them.

@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/internal/datadir"
 	"github.com/watershed-db/watershed/region/replica"
 )
 
@@ -47,7 +48,7 @@ func beginsWith(c config.Config, begins bool) (*founded, error) {
 	name := filepath.Join(c.Data, foundedFile)
 	b, err := os.ReadFile(name)
 	if begins || errors.Is(err, fs.ErrNotExist) {
-		f := &founded{Version: FolderVersion, Owner: c.Owner}
+		f := &founded{Version: datadir.Version, Owner: c.Owner}
 		for _, r := range c.Regions {
 			if !r.Added {
 				f.Regions = append(f.Regions, foundedRegion{r.Name, r.Member, r.Witness})
@@ -56,11 +57,11 @@ func beginsWith(c config.Config, begins bool) (*founded, error) {
 		return f, f.write(c.Data)
 	}
 	if err != nil {
-		return nil, folderError(c.Data, err)
+		return nil, datadir.Wrap(c.Data, err)
 	}
 	f, err := readFounded(b)
 	if err != nil {
-		return nil, folderError(c.Data, fmt.Errorf("%w: %s", ErrDamaged, foundedFile))
+		return nil, datadir.Wrap(c.Data, fmt.Errorf("%w: %s", datadir.ErrDamaged, foundedFile))
 	}
 	return f, nil
 }
@@ -77,7 +78,7 @@ func readFounded(b []byte) (*founded, error) {
 }
 
 func (f *founded) write(dir string) error {
-	return folderError(dir, writeJSON(dir, foundedTemp, foundedFile, f))
+	return datadir.Wrap(dir, datadir.WriteJSON(dir, foundedTemp, foundedFile, f))
 }
 
 // of returns a configuration with the owner and the regions that the shards began with.

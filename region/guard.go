@@ -10,6 +10,7 @@ import (
 
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/access"
+	"github.com/watershed-db/watershed/region/internal/datadir"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/service"
 )
@@ -62,7 +63,7 @@ func (n *Node) guardPorts() {
 func (n *Node) warnOfExposure() {
 	n.env.Guard.WarnOfPlainText(n.grpc.Addr(), n.host.Addr(), n.http.Addr())
 	data := n.o.Config.Data
-	for _, path := range [...]string{data, filepath.Join(data, lockName)} {
+	for _, path := range [...]string{data, filepath.Join(data, datadir.LockFile)} {
 		if info, err := os.Stat(path); err != nil || info.Mode().Perm()&0o055 == 0 {
 			return
 		}

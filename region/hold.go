@@ -21,23 +21,14 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/datadir"
 	"github.com/watershed-db/watershed/region/placement"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-const (
-	// begunFile marks a folder whose first replicas were started. From then on the node opens the replicas in the folder
-	// and founds none. The file holds the index up to which shard 0 was restored.
-	begunFile = "begun"
-	begunTemp = "begun.tmp"
-	// foundsFile marks a folder whose node has decided to found the region with the others. They may have done so without waiting for
-	// it: a node that is killed in the middle of it founds the rest of its shards at the next start.
-	foundsFile = "founds"
-	foundsTemp = "founds.tmp"
-	// goneSuffix ends the names of replicas' folders that are being deleted.
-	goneSuffix = ".gone"
-)
+// goneSuffix ends the names of replicas' folders that are being deleted.
+const goneSuffix = ".gone"
 
 // founding returns the placement table that the region begins with, the same on every node that founds it.
 func founding(c config.Config) (*placement.Table, error) {
@@ -59,10 +50,6 @@ func seats(t *placement.Table, shard int) []group.Seat {
 	return out
 }
 
-func (n *Node) shardFolder(id int) string {
-	return filepath.Join(n.o.Config.Data, shardsFolder, fmt.Sprintf("%04d", id))
-}
-
 // openReplicas starts the replicas that this node holds, several at once: each may have some log to replay. A node that
 // founds the region begins with its share of it, one that joins with shard 0, which tells it of the others.
 func (n *Node) openReplicas() error {
@@ -70,18 +57,15 @@ func (n *Node) openReplicas() error {
 	if err := n.finishDrops(); err != nil {
 		return err
 	}
-	begun := filepath.Join(c.Data, begunFile)
-	_, err := os.Stat(begun)
-	fresh := errors.Is(err, fs.ErrNotExist)
-	if err != nil && !fresh {
-		return fmt.Errorf("data folder: %w", err)
-	}
-	mark, err := readRestore(c.Data)
+	begun, err := datadir.Begun(c.Data)
 	if err != nil {
-		return folderError(c.Data, err)
+		return err
 	}
-	_, err = os.Stat(filepath.Join(c.Data, foundsFile))
-	decided := err == nil
+	mark, err := datadir.ReadRestore(c.Data)
+	if err != nil {
+		return datadir.Wrap(c.Data, err)
+	}
+	fresh, decided := !begun, datadir.Founding(c.Data)
 	founds := fresh && !c.Joins()
 	if founds && !decided && mark == nil && (len(c.Nodes) > 1 || c.Join == config.JoinAuto) { // a restored node knows that the region is new
 		n.entry.await(c)
@@ -95,7 +79,8 @@ func (n *Node) openReplicas() error {
 	}
 	n.founded.Store(began)
 	if !fresh {
-		if err := n.readBegun(begun); err != nil {
+		n.restored, err = datadir.RestoredIndex(c.Data)
+		if err != nil {
 			return err
 		}
 	} else if mark != nil {
@@ -114,7 +99,7 @@ func (n *Node) openReplicas() error {
 				first = seats(n.founding, i)
 			}
 		case i != 0:
-			if _, err := os.Stat(n.shardFolder(i)); err != nil {
+			if _, err := os.Stat(datadir.Shard(n.o.Config.Data, i)); err != nil {
 				continue
 			}
 		}
@@ -124,32 +109,11 @@ func (n *Node) openReplicas() error {
 		return err
 	}
 	if fresh && !n.entry.waits() {
-		if err := n.markBegun(); err != nil {
+		if err := datadir.MarkBegun(c.Data, n.restored); err != nil {
 			return err
 		}
 	}
 	return n.seeded()
-}
-
-// markBegun notes that the node founds no region any more.
-func (n *Node) markBegun() error {
-	dir := n.o.Config.Data
-	if err := writeStarts(dir, 0); err != nil { // first: a folder that lacks it counts as an older build's
-		return folderError(dir, err)
-	}
-	return folderError(dir, writeWhole(dir, begunTemp, begunFile, fmt.Appendf(nil, "restored %d\n", n.restored)))
-}
-
-// readBegun reads up to which index shard 0 was restored when the node's replicas were begun.
-func (n *Node) readBegun(path string) error {
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return fmt.Errorf("data folder: %w", err)
-	}
-	if _, err := fmt.Sscanf(string(b), "restored %d", &n.restored); err != nil {
-		return fmt.Errorf("data folder: %w: %s", ErrDamaged, begunFile)
-	}
-	return nil
 }
 
 // openReplica starts one replica, and founds its group where first says so. Without it, one that holds nothing waits for enter.
@@ -165,7 +129,7 @@ func (n *Node) openReplica(id int, first []group.Seat) error {
 			Self: c.RegionID(), Regions: c.RegionIDs(), Shard: keyspace.ShardID(id), Shards: c.Shards, Found: found, Joins: self.Added, Witness: self.Witness,
 			Witnesses: c.Witnesses(),
 		},
-		Dir: n.shardFolder(id), Found: first, Await: true,
+		Dir: datadir.Shard(n.o.Config.Data, id), Found: first, Await: true,
 		Host: n.host, Cache: n.cache, TableBytes: int64(c.Store.Table), Fatal: n.o.Fatal, Logger: n.o.Logger,
 		Room:    func() error { return n.room(uint32(id)) },
 		Numbers: func() (table.Actor, error) { return n.peers.numbers(keyspace.ShardID(id)) },
@@ -209,10 +173,10 @@ func (n *Node) dropReplica(id int) error {
 	if err := r.Close(); err != nil {
 		return err
 	}
-	if err := os.Rename(n.shardFolder(id), n.shardFolder(id)+goneSuffix); err != nil {
+	if err := os.Rename(datadir.Shard(n.o.Config.Data, id), datadir.Shard(n.o.Config.Data, id)+goneSuffix); err != nil {
 		return fmt.Errorf("drop shard %d: %w", id, err)
 	}
-	if err := durable.SyncFolder(filepath.Dir(n.shardFolder(id))); err != nil {
+	if err := durable.SyncFolder(filepath.Dir(datadir.Shard(n.o.Config.Data, id))); err != nil {
 		return err
 	}
 	return n.deleteDropped(id)
@@ -222,7 +186,7 @@ func (n *Node) deleteDropped(id int) error {
 	if err := n.host.Drop(uint32(id)); err != nil {
 		return err
 	}
-	if err := os.RemoveAll(n.shardFolder(id) + goneSuffix); err != nil {
+	if err := os.RemoveAll(datadir.Shard(n.o.Config.Data, id) + goneSuffix); err != nil {
 		return fmt.Errorf("drop shard %d: %w", id, err)
 	}
 	return nil
@@ -230,7 +194,7 @@ func (n *Node) deleteDropped(id int) error {
 
 // finishDrops deletes what a crash has left of replicas that were being deleted.
 func (n *Node) finishDrops() error {
-	entries, err := os.ReadDir(filepath.Join(n.o.Config.Data, shardsFolder))
+	entries, err := os.ReadDir(filepath.Join(n.o.Config.Data, datadir.ShardsFolder))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

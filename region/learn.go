@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
+	"github.com/watershed-db/watershed/region/internal/datadir"
 	"github.com/watershed-db/watershed/region/router"
 )
 
@@ -26,6 +27,9 @@ const (
 	learnEvery, nodesWithin = 5 * time.Second, time.Second
 	// learnAtOnce is how many addresses of a region are tried at a time.
 	learnAtOnce = 8
+
+	// maxAddresses bounds a list of addresses in bytes, in the file and in an answer.
+	maxAddresses = 1 << 20
 
 	addressesFile = "addresses.json"
 	addressesTemp = "addresses.json.new"
@@ -127,7 +131,7 @@ func askNodes(ctx context.Context, hello *peerv1.Hello, address string, securing
 	defer conn.Close()
 	ctx, cancel := context.WithTimeout(ctx, nodesWithin)
 	defer cancel()
-	return peerv1.NewPeerServiceClient(conn).Nodes(ctx, &peerv1.NodesRequest{Hello: hello}, grpc.MaxCallRecvMsgSize(maxIdentity))
+	return peerv1.NewPeerServiceClient(conn).Nodes(ctx, &peerv1.NodesRequest{Hello: hello}, grpc.MaxCallRecvMsgSize(maxAddresses))
 }
 
 // clusters asks the other regions which Kafka clusters they read.
@@ -185,7 +189,7 @@ func (l *learner) save() {
 	}) {
 		return
 	}
-	if err := writeJSON(l.env.Config.Data, addressesTemp, addressesFile, addressBook{AddressesVersion, now}); err != nil {
+	if err := datadir.WriteJSON(l.env.Config.Data, addressesTemp, addressesFile, addressBook{AddressesVersion, now}); err != nil {
 		l.logger.Warn("could not save the addresses of other regions", "error", err)
 		return
 	}
@@ -203,8 +207,8 @@ func readAddresses(dir string) (addressBook, error) {
 	if err != nil {
 		return book, err
 	}
-	if info.Size() > maxIdentity {
-		return book, fmt.Errorf("%s has %d bytes, at most %d are read", addressesFile, info.Size(), maxIdentity)
+	if info.Size() > maxAddresses {
+		return book, fmt.Errorf("%s has %d bytes, at most %d are read", addressesFile, info.Size(), maxAddresses)
 	}
 	b, err := os.ReadFile(name)
 	if err != nil {
@@ -214,7 +218,7 @@ func readAddresses(dir string) (addressBook, error) {
 		return addressBook{}, fmt.Errorf("%s is damaged", addressesFile)
 	}
 	if book.Version > AddressesVersion {
-		return addressBook{}, fmt.Errorf("%w: %s has format %d, this one knows up to %d", ErrNewer, addressesFile, book.Version, AddressesVersion)
+		return addressBook{}, fmt.Errorf("%w: %s has format %d, this one knows up to %d", datadir.ErrNewer, addressesFile, book.Version, AddressesVersion)
 	}
 	return book, nil
 }

@@ -31,6 +31,7 @@ import (
 	"github.com/watershed-db/watershed/region/emission"
 	"github.com/watershed-db/watershed/region/folding"
 	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/datadir"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/metrics"
@@ -161,7 +162,7 @@ func Open(o Options) (node *Node, err error) {
 	if err := n.openGuard(); err != nil {
 		return nil, err
 	}
-	n.lock, err = openFolder(o.Config)
+	n.lock, err = datadir.Open(o.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -202,7 +203,7 @@ func (n *Node) openHost() (err error) {
 	c := n.o.Config
 	members := lists.Map(c.Known(), func(m config.Node) group.Member { return group.Member{ID: m.ID, Address: m.Raft} })
 	n.host, err = group.Open(group.Config{
-		Dir: filepath.Join(c.Data, raftFolder), Deployment: c.Deployment, Region: c.Region, NodeID: c.Node, Members: members,
+		Dir: filepath.Join(c.Data, datadir.RaftFolder), Deployment: c.Deployment, Region: c.Region, NodeID: c.Node, Members: members,
 		Listen: c.Listen.Raft, Listener: n.o.Listeners.Raft, Logger: n.o.Logger, Fatal: n.o.Fatal,
 		Guard: n.env.Guard.Raft, Identity: n.env.Guard.Identity(),
 		Expelled: func() { close(n.expelled) }, Starts: n,

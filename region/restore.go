@@ -3,7 +3,6 @@ package region
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -21,25 +20,11 @@ import (
 	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/checkpoint"
 	"github.com/watershed-db/watershed/region/config"
-)
-
-// Names in a data folder that is being restored.
-const (
-	restoreFile   = "restore.json" // which checkpoint, and how far that is; removed when the shards have it
-	restoreTemp   = "restore.json.new"
-	restoreFolder = "restore" // the shards' checkpoints, until the shards have them
+	"github.com/watershed-db/watershed/region/internal/datadir"
 )
 
 // ErrNotEmpty says that a node that is to be restored has data.
 var ErrNotEmpty = errors.New("holds data already")
-
-// restoring is the content of restoreFile.
-type restoring struct {
-	Version int      `json:"version"`
-	Which   string   `json:"which"`             // as it was asked for
-	Cut     uint64   `json:"cut,omitempty"`     // the cut it resolved to, once all of it is downloaded
-	Indexes []uint64 `json:"indexes,omitempty"` // of each shard
-}
 
 // Restore fetches and verifies the checkpoint that checkpoints.restore names, into the node's data folder; Open then gives
 // it to the shards. It leaves a folder with data alone, and returns ErrNotEmpty. It resumes an interrupted restore. Under a
@@ -49,13 +34,13 @@ func Restore(ctx context.Context, c config.Config, logger hclog.Logger) error {
 	if err := c.Validate(); err != nil {
 		return err
 	}
-	found, err := readIdentity(c.Data)
+	found, err := datadir.ReadIdentity(c.Data)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return folderError(c.Data, err)
+		return datadir.Wrap(c.Data, err)
 	}
-	marked, err := readRestore(c.Data)
+	marked, err := datadir.ReadRestore(c.Data)
 	if err != nil {
-		return folderError(c.Data, err)
+		return datadir.Wrap(c.Data, err)
 	}
 	which := c.Checkpoints.Restore
 	if marked == nil {
@@ -72,12 +57,12 @@ func Restore(ctx context.Context, c config.Config, logger hclog.Logger) error {
 	}
 	anew := found == nil
 	if found != nil {
-		if anew, err = found.begunAs(c, marked); err != nil {
-			return folderError(c.Data, err)
+		if anew, err = begunAs(found, c, marked); err != nil {
+			return datadir.Wrap(c.Data, err)
 		}
 	}
 	switch {
-	case !anew && marked.Cut > 0 && marked.is(which):
+	case !anew && marked.Cut > 0 && isFetched(marked, which):
 		return nil
 	case c.Checkpoints.URL == "":
 		return errors.New("the restore of this node has not ended, and the configuration lacks checkpoints.url")
@@ -87,15 +72,15 @@ func Restore(ctx context.Context, c config.Config, logger hclog.Logger) error {
 	return fetch(ctx, c, cmp.Or(which, marked.Which), logger)
 }
 
-// is reports whether a checkpoint that was fetched is the one that is asked for; "" asks for none.
-func (r restoring) is(which string) bool {
+// isFetched reports whether a checkpoint that was fetched is the one that is asked for; "" asks for none.
+func isFetched(r *datadir.Restore, which string) bool {
 	return which == "" || which == checkpoint.Latest || which == r.Which || which == strconv.FormatUint(r.Cut, 10)
 }
 
 // begunAs reports whether the region has been given a new member number since a restore into this folder began, so that the
 // restore starts over. Nothing that only this folder has is lost by that.
-func (id *identity) begunAs(c config.Config, marked *restoring) (anew bool, err error) {
-	was, want := *id, identityOf(c)
+func begunAs(id *datadir.Identity, c config.Config, marked *datadir.Restore) (anew bool, err error) {
+	was := *id
 	was.Regions = slices.Clone(id.Regions)
 	self, _ := c.Member(c.Region)
 	before := self.Member
@@ -105,7 +90,7 @@ func (id *identity) begunAs(c config.Config, marked *restoring) (anew bool, err 
 			was.Regions[i].Member = self.Member
 		}
 	}
-	if err := was.check(want, func(name string) bool { r, _ := c.Member(name); return r.Added }); err != nil {
+	if err := was.Check(c); err != nil {
 		return false, err
 	}
 	if before == self.Member {
@@ -115,7 +100,7 @@ func (id *identity) begunAs(c config.Config, marked *restoring) (anew bool, err 
 		return false, fmt.Errorf("holds a restore of checkpoint %s as member %d that has not ended, and this is member %d: name the checkpoint "+
 			"to begin with in checkpoints.restore", marked.Which, before, self.Member)
 	}
-	if _, err := os.Stat(filepath.Join(c.Data, raftFolder)); err == nil {
+	if _, err := os.Stat(filepath.Join(c.Data, datadir.RaftFolder)); err == nil {
 		return false, fmt.Errorf("%w: the shards of member %d have begun with checkpoint %s", ErrNotEmpty, before, marked.Which)
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return false, err
@@ -133,10 +118,10 @@ func begin(ctx context.Context, c config.Config, which string, logger hclog.Logg
 	defer guard.Close()
 	if node := serving(ctx, c, guard); node != "" {
 		logger.Warn("the region serves: this node gets what it holds, and not a checkpoint", "answered", node)
-		return folderError(c.Data, forget(c.Data))
+		return datadir.Wrap(c.Data, datadir.AbandonRestore(c.Data))
 	}
 	if err := checkRestore(ctx, c); errors.Is(err, ErrNoRestore) {
-		return errors.Join(err, folderError(c.Data, forget(c.Data)))
+		return errors.Join(err, datadir.Wrap(c.Data, datadir.AbandonRestore(c.Data)))
 	} else if err != nil {
 		return err
 	}
@@ -148,16 +133,6 @@ func begin(ctx context.Context, c config.Config, which string, logger hclog.Logg
 	return fetch(ctx, c, which, logger)
 }
 
-// forget clears the identity of a folder whose restore began but reached no shard.
-func forget(dir string) error {
-	for _, name := range [...]string{lineageFile, identityFile, restoreFile} { // without an identity the mark decides nothing
-		if err := os.Remove(filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-	return nil
-}
-
 // fetch marks the folder, makes it the node's, and fills it.
 func fetch(ctx context.Context, c config.Config, which string, logger hclog.Logger) (err error) {
 	store, location, err := openStore(c.Checkpoints)
@@ -167,12 +142,12 @@ func fetch(ctx context.Context, c config.Config, which string, logger hclog.Logg
 	defer store.Close()
 	// The choice of a checkpoint is final, so don't make it while another process has the folder.
 	if _, err := os.Stat(c.Data); err == nil {
-		lock, err := lockData(c.Data)
+		lock, err := datadir.Lock(c.Data)
 		if err != nil {
-			return folderError(c.Data, err)
+			return datadir.Wrap(c.Data, err)
 		}
 		if err := lock.Close(); err != nil {
-			return folderError(c.Data, err)
+			return datadir.Wrap(c.Data, err)
 		}
 	}
 	scope := scopeOf(c)
@@ -181,35 +156,35 @@ func fetch(ctx context.Context, c config.Config, which string, logger hclog.Logg
 		return fmt.Errorf("restore %s from %s: %w", which, location, err)
 	}
 	// The mark is there before the identity: a folder with an identity and no mark is not to be restored.
-	mark := restoring{Version: 1, Which: which}
+	mark := datadir.Restore{Version: 1, Which: which}
 	if err := os.MkdirAll(c.Data, 0o700); err != nil {
-		return folderError(c.Data, err)
+		return datadir.Wrap(c.Data, err)
 	}
-	if err := mark.write(c.Data); err != nil {
-		return folderError(c.Data, err)
+	if err := mark.Write(c.Data); err != nil {
+		return datadir.Wrap(c.Data, err)
 	}
-	if found, err := readIdentity(c.Data); err != nil {
-		return folderError(c.Data, err)
+	if found, err := datadir.ReadIdentity(c.Data); err != nil {
+		return datadir.Wrap(c.Data, err)
 	} else if found != nil { // it may name the region by an earlier number
-		if err := writeIdentity(c.Data, identityOf(c)); err != nil {
-			return folderError(c.Data, err)
+		if err := datadir.WriteIdentity(c); err != nil {
+			return datadir.Wrap(c.Data, err)
 		}
 	}
-	lock, err := openFolder(c)
+	lock, err := datadir.Open(c)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
 	logger.Info("restoring", "checkpoint", plan.Cut.ID, "savepoint", plan.Cut.Name, "of", plan.Cut.At, "member", plan.Cut.Member,
 		"bytes", plan.Cut.Bytes(), "from", location.String())
-	dir := filepath.Join(c.Data, restoreFolder)
+	dir := filepath.Join(c.Data, datadir.RestoreFolder)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return folderError(c.Data, err)
+		return datadir.Wrap(c.Data, err)
 	}
 	if err := checkpoint.Fetch(ctx, store, plan, dir, logger); err != nil {
 		return fmt.Errorf("restore from %s: %w", location, err)
 	}
-	lineage, err := checkpoint.OpenLineage(filepath.Join(c.Data, lineageFile))
+	lineage, err := checkpoint.OpenLineage(filepath.Join(c.Data, datadir.LineageFile))
 	if err == nil {
 		err = lineage.Adopt(plan.Lineage)
 	}
@@ -218,7 +193,7 @@ func fetch(ctx context.Context, c config.Config, which string, logger hclog.Logg
 	}
 	mark.Cut = plan.Cut.ID
 	mark.Indexes = lists.Map(plan.Cut.Parts, func(p checkpoint.Part) uint64 { return p.Index })
-	return folderError(c.Data, mark.write(c.Data))
+	return datadir.Wrap(c.Data, mark.Write(c.Data))
 }
 
 // Replace is Restore into a folder that holds data. The data is moved aside, unless there is nothing to replace it with.
@@ -229,7 +204,7 @@ func Replace(ctx context.Context, c config.Config, logger hclog.Logger) error {
 	}
 	err = Restore(ctx, c, logger)
 	if _, begun := os.Stat(c.Data); err != nil && errors.Is(begun, fs.ErrNotExist) {
-		return errors.Join(err, folderError(c.Data, os.Rename(aside, c.Data)))
+		return errors.Join(err, datadir.Wrap(c.Data, os.Rename(aside, c.Data)))
 	}
 	logger.Info("the previous data is kept", "as", aside)
 	return err
@@ -237,47 +212,26 @@ func Replace(ctx context.Context, c config.Config, logger hclog.Logger) error {
 
 // moveAside renames a node's data folder, and returns its new name.
 func moveAside(c config.Config, now time.Time) (string, error) {
-	if found, err := readIdentity(c.Data); err == nil && found != nil {
-		lock, err := lockData(c.Data)
+	if found, err := datadir.ReadIdentity(c.Data); err == nil && found != nil {
+		lock, err := datadir.Lock(c.Data)
 		if err != nil {
-			return "", folderError(c.Data, err)
+			return "", datadir.Wrap(c.Data, err)
 		}
 		defer lock.Close()
 	}
 	aside := strings.TrimSuffix(c.Data, "/") + ".before-restore-" + now.UTC().Format("20060102T150405Z")
 	if err := os.Rename(c.Data, aside); err != nil {
-		return "", folderError(c.Data, err)
+		return "", datadir.Wrap(c.Data, err)
 	}
 	return aside, nil
 }
 
-// readRestore returns nil for a folder that is not being restored.
-func readRestore(dir string) (*restoring, error) {
-	b, err := os.ReadFile(filepath.Join(dir, restoreFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	r := new(restoring)
-	if err := json.Unmarshal(b, r); err != nil || r.Version < 1 {
-		return nil, fmt.Errorf("%w: %s", ErrDamaged, restoreFile)
-	}
-	if r.Version > 1 {
-		return nil, fmt.Errorf("%w: %s has format %d, this one knows up to 1", ErrNewer, restoreFile, r.Version)
-	}
-	return r, nil
-}
-
-func (r restoring) write(dir string) error { return writeJSON(dir, restoreTemp, restoreFile, r) }
-
 // seed gives the shards the checkpoints that Restore has fetched. No group runs yet.
 func (n *Node) seed() error {
 	c := n.o.Config
-	mark, err := readRestore(c.Data)
+	mark, err := datadir.ReadRestore(c.Data)
 	if err != nil || mark == nil {
-		return folderError(c.Data, err)
+		return datadir.Wrap(c.Data, err)
 	}
 	if mark.Cut == 0 || len(mark.Indexes) != c.Shards {
 		return fmt.Errorf("data folder %s: a restore of checkpoint %s has not ended", c.Data, mark.Which)
@@ -286,7 +240,7 @@ func (n *Node) seed() error {
 		if !n.founding.Holds(c.Node, i) {
 			continue
 		}
-		if err := n.host.Seed(uint32(i), filepath.Join(c.Data, restoreFolder, checkpoint.ShardDir(i)), index, seats(n.founding, i)); err != nil {
+		if err := n.host.Seed(uint32(i), filepath.Join(c.Data, datadir.RestoreFolder, checkpoint.ShardDir(i)), index, seats(n.founding, i)); err != nil {
 			return fmt.Errorf("restore: %w", err)
 		}
 	}
@@ -296,18 +250,15 @@ func (n *Node) seed() error {
 // seeded forgets the restore: every shard has its state.
 func (n *Node) seeded() error {
 	dir := n.o.Config.Data
-	mark, err := readRestore(dir)
+	mark, err := datadir.ReadRestore(dir)
 	if err != nil {
-		return folderError(dir, err)
+		return datadir.Wrap(dir, err)
 	}
 	if mark == nil { // leftovers of a standby that was not needed
-		return folderError(dir, os.RemoveAll(filepath.Join(dir, restoreFolder)))
+		return datadir.Wrap(dir, os.RemoveAll(filepath.Join(dir, datadir.RestoreFolder)))
 	}
-	if err = os.RemoveAll(filepath.Join(dir, restoreFolder)); err == nil {
-		err = os.Remove(filepath.Join(dir, restoreFile)) // last: without it nobody would look for the folder
-	}
-	if err != nil {
-		return folderError(dir, err)
+	if err := datadir.EndRestore(dir); err != nil {
+		return datadir.Wrap(dir, err)
 	}
 	n.o.Logger.Info("restored", "checkpoint", mark.Cut)
 	return nil

@@ -20,6 +20,7 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/checkpoint"
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/internal/datadir"
 	"github.com/watershed-db/watershed/region/router"
 )
 
@@ -188,7 +189,7 @@ func TestDataIsReplaced(t *testing.T) {
 	first.checkpoint("")
 	c := first.nodeConfig(0, checkpoint.Latest)
 	c.Regions = []config.Region{{Name: "a", Member: 2}}
-	if err := Replace(t.Context(), c, testLogger()); !errors.Is(err, ErrLocked) {
+	if err := Replace(t.Context(), c, testLogger()); !errors.Is(err, datadir.ErrLocked) {
 		t.Errorf("under a node that runs: %v", err)
 	}
 	first.stop(0)
@@ -196,15 +197,15 @@ func TestDataIsReplaced(t *testing.T) {
 	if err := Replace(t.Context(), c, testLogger()); !errors.Is(err, checkpoint.ErrMember) {
 		t.Errorf("under its old number: %v", err)
 	}
-	if _, err := os.Stat(filepath.Join(c.Data, raftFolder)); err != nil {
+	if _, err := os.Stat(filepath.Join(c.Data, datadir.RaftFolder)); err != nil {
 		t.Errorf("the data is gone though nothing was restored: %v", err)
 	}
 	c.Regions[0].Member = 2
 	if err := Replace(t.Context(), c, testLogger()); err != nil {
 		t.Fatal(err)
 	}
-	kept, err := filepath.Glob(c.Data + ".before-restore-*/" + raftFolder)
-	if _, restored := os.Stat(filepath.Join(c.Data, restoreFolder)); err != nil || len(kept) != 1 || restored != nil {
+	kept, err := filepath.Glob(c.Data + ".before-restore-*/" + datadir.RaftFolder)
+	if _, restored := os.Stat(filepath.Join(c.Data, datadir.RestoreFolder)); err != nil || len(kept) != 1 || restored != nil {
 		t.Errorf("kept: %v, %v; restored: %v", kept, err, restored)
 	}
 }
@@ -230,7 +231,7 @@ func TestARestoreThatIsCutShort(t *testing.T) {
 		if err == nil {
 			break
 		}
-		if mark, e := readRestore(second.nodeConfig(0, "").Data); e != nil {
+		if mark, e := datadir.ReadRestore(second.nodeConfig(0, "").Data); e != nil {
 			t.Fatal(e)
 		} else if mark != nil {
 			o := Options{
@@ -416,7 +417,7 @@ func TestAStandbyFollows(t *testing.T) {
 			}
 		}
 		if round == 0 {
-			if err := Restore(t.Context(), c, testLogger()); !errors.Is(err, ErrLocked) {
+			if err := Restore(t.Context(), c, testLogger()); !errors.Is(err, datadir.ErrLocked) {
 				t.Fatalf("a restore beside it: %v", err)
 			}
 			f.send(0, 600, "x")

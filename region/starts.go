@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"math"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -18,6 +16,7 @@ import (
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/datadir"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -35,8 +34,6 @@ import (
 var ErrOld = errors.New("is an old copy: it lacks writes that the node has acknowledged")
 
 const (
-	startsFile = "starts"
-	startsTemp = "starts.new"
 	// countEvery is how often a node that runs raises its number, and countAgain is between tries.
 	countEvery = time.Hour
 	countAgain = time.Second
@@ -44,36 +41,16 @@ const (
 	uncounted = math.MaxUint64
 )
 
-// readStarts returns the number that a folder has; it is not known where an older build has written the folder.
-func readStarts(dir string) (number uint64, known bool, err error) {
-	b, err := os.ReadFile(filepath.Join(dir, startsFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return 0, false, nil
-	}
-	if err != nil {
-		return 0, false, err
-	}
-	if _, err := fmt.Sscanf(string(b), "%d\n", &number); err != nil {
-		return 0, false, fmt.Errorf("%w: %s", ErrDamaged, startsFile)
-	}
-	return number, true, nil
-}
-
-func writeStarts(dir string, number uint64) error {
-	return writeWhole(dir, startsTemp, startsFile, fmt.Appendf(nil, "%d\n", number))
-}
-
 // numberOf returns the number that a node's folder has: 0 where an older build has written it.
 func numberOf(dir string) (uint64, error) {
-	_, begun := os.Stat(filepath.Join(dir, begunFile))
-	if _, founds := os.Stat(filepath.Join(dir, foundsFile)); begun != nil && founds != nil {
+	if begun, _ := datadir.Begun(dir); !begun && !datadir.Founding(dir) {
 		return uncounted, nil // it holds nothing yet
 	}
-	number, known, err := readStarts(dir)
+	number, known, err := datadir.ReadStarts(dir)
 	if known && number == 0 {
 		number = uncounted
 	}
-	return number, folderError(dir, err)
+	return number, datadir.Wrap(dir, err)
 }
 
 // isOld reports whether a leader of the region has seen a later state of the node's folder, which has a number. A node that
@@ -101,12 +78,12 @@ func (n *Node) checkAge(ctx context.Context) error {
 		return err
 	}
 	if isOld(ctx, c, n.env.Conns, number) {
-		kept, err := putAside(c.Data, time.Now())
+		kept, err := datadir.PutAside(c.Data, time.Now())
 		if err == nil {
-			err = writeIdentity(c.Data, identityOf(c))
+			err = datadir.WriteIdentity(c)
 		}
 		if err != nil {
-			return folderError(c.Data, fmt.Errorf("%v, and can't be put aside: %w", ErrOld, err))
+			return datadir.Wrap(c.Data, fmt.Errorf("%v, and can't be put aside: %w", ErrOld, err))
 		}
 		n.o.Logger.Warn("the data folder was an old copy: what it held is kept aside, and the node gets everything from the others. Delete it "+
 			"when the node is ready", "kept", filepath.Join(c.Data, kept))
@@ -164,7 +141,7 @@ func (n *Node) countStarts(ctx context.Context) error {
 	for {
 		pause := countEvery
 		if err := n.countStart(ctx); errors.Is(err, ErrOld) {
-			return folderError(n.o.Config.Data, err)
+			return datadir.Wrap(n.o.Config.Data, err)
 		} else if err != nil {
 			n.o.Logger.Debug("the node's start counter is not incremented yet", "error", err)
 			pause = countAgain
@@ -197,7 +174,7 @@ func (n *Node) countStart(ctx context.Context) error {
 		}
 		return errors.New("the folder is an old copy, and the others may need this node")
 	}
-	had, _, err := readStarts(c.Data)
+	had, _, err := datadir.ReadStarts(c.Data)
 	if err != nil {
 		return err
 	}
@@ -206,7 +183,7 @@ func (n *Node) countStart(ctx context.Context) error {
 	if had == 0 { // what this node knows of the region's number may be old: the folder gets one when the region has taken it
 		first = 0
 	}
-	if err := writeStarts(c.Data, first); err != nil {
+	if err := datadir.WriteStarts(c.Data, first); err != nil {
 		return err
 	}
 	if first == 0 { // also where an older build has written the folder: others may know the number before this node has it
@@ -220,7 +197,7 @@ func (n *Node) countStart(ctx context.Context) error {
 	if err != nil || had > 0 {
 		return err
 	}
-	if err := writeStarts(c.Data, number); err != nil {
+	if err := datadir.WriteStarts(c.Data, number); err != nil {
 		return err
 	}
 	n.number.Store(number)

@@ -9,13 +9,14 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/region/carrier"
+	"github.com/watershed-db/watershed/region/internal/datadir"
 )
 
 // counted waits until the region has counted a node's starts up to a number, as all nodes that run know.
 func (c *cluster) counted(node string, to uint64) {
 	c.t.Helper()
 	until(c.t, "count the starts of "+node, func(context.Context) error {
-		had, _, err := readStarts(filepath.Join(c.dir, node))
+		had, _, err := datadir.ReadStarts(filepath.Join(c.dir, node))
 		for _, r := range c.nodes {
 			if r == nil {
 				continue
@@ -46,7 +47,7 @@ func (c *cluster) copied(i int) (restore func()) {
 // oldCopies lists what a node has put aside.
 func (c *cluster) oldCopies(i int) []string {
 	c.t.Helper()
-	kept, err := filepath.Glob(filepath.Join(c.dir, c.config.Nodes[i].ID, asidePrefix+"*"))
+	kept, err := filepath.Glob(filepath.Join(c.dir, c.config.Nodes[i].ID, datadir.AsidePrefix+"*"))
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -88,10 +89,10 @@ func TestAnOldCopyOfAFolder(t *testing.T) {
 	if len(kept) != 1 {
 		t.Fatalf("old copies: %v", kept)
 	}
-	if id, err := readIdentity(kept[0]); err != nil || id.Node != "n1" {
+	if id, err := datadir.ReadIdentity(kept[0]); err != nil || id.Node != "n1" {
 		t.Errorf("%s: %v, %v", kept[0], id, err)
 	}
-	if number, _, err := readStarts(kept[0]); err != nil || number != 1 {
+	if number, _, err := datadir.ReadStarts(kept[0]); err != nil || number != 1 {
 		t.Errorf("%s has the number %d: %v", kept[0], number, err)
 	}
 }
@@ -111,7 +112,7 @@ func testAnOldCopyElectsNobody(t *testing.T, powerCut bool) {
 	c := newCluster(t, 3, 2)
 	c.carried(0, 3)
 	c.counted("n1", 1)
-	store, flushed := filepath.Join(c.dir, "n2", shardsFolder, "0000"), filepath.Join(t.TempDir(), "store")
+	store, flushed := filepath.Join(c.dir, "n2", datadir.ShardsFolder, "0000"), filepath.Join(t.TempDir(), "store")
 	if powerCut {
 		c.stop(2)
 		if err := os.CopyFS(flushed, os.DirFS(store)); err != nil {

@@ -17,6 +17,7 @@ import (
 
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/datadir"
 )
 
 // TestReplicasThatDifferAreFound changes what a replica holds in memory behind its back, of a follower and then of the
@@ -85,17 +86,17 @@ func TestColdTablesAreRead(t *testing.T) {
 			t.Errorf("found in %s, flipped in %s", d.File, where)
 		}
 		until(t, "mark", func(context.Context) error {
-			_, err := os.Stat(filepath.Join(data, shardsFolder, "0000", "DAMAGED"))
+			_, err := os.Stat(filepath.Join(data, datadir.ShardsFolder, "0000", "DAMAGED"))
 			return err
 		})
 	}
-	store := filepath.Join(data, shardsFolder, "0000")
+	store := filepath.Join(data, datadir.ShardsFolder, "0000")
 	flip(t, filepath.Join(store, "data-*", "*.sst"), func(size int) int { return 20 })
 	out(store)
 	c.rebuild(0, node)
 	until(t, "node", r.AwaitReady)
 
-	snapshots := filepath.Join(data, raftFolder, "groups", "0", "snapshots")
+	snapshots := filepath.Join(data, datadir.RaftFolder, "groups", "0", "snapshots")
 	f.send(0, 500, "x")
 	until(t, "a snapshot", func(context.Context) error {
 		err := c.nodes[node].node.host.Group(0).Snapshot()

@@ -100,6 +100,8 @@ var may = map[string][]string{
 		"failover/ownedtable", "failover/election", "region/limit", "region/metrics", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/registry", "region/shard", "region/internal/state/tables", "region/checkpoint",
 		"internal/objects", "region/workflow", "region/access", "internal/secure"},
 
+	"region/internal/datadir": {"region/config"},
+
 	"failover/election":   {"crdt/wire"},
 	"failover/ownedtable": {"crdt/table", "crdt/wire", "failover/election"},
 	"failover/drill":      {"internal/strict"},

@@ -1,4 +1,4 @@
-package region
+package datadir
 
 import (
 	"bytes"
@@ -38,75 +38,75 @@ var (
 const (
 	identityFile = "identity.json"
 	identityTemp = "identity.json.new"
-	lockName     = "LOCK"
-	raftFolder   = "raft"
-	shardsFolder = "shards"
+	LockFile     = "LOCK"
+	RaftFolder   = "raft"
+	ShardsFolder = "shards"
 )
 
-// FolderVersion is the version of everything in a data folder.
-const FolderVersion = 1
+// Version is the version of everything in a data folder.
+const Version = 1
 
 // maxIdentity bounds the identity file in bytes.
 const maxIdentity = 1 << 20
 
-// identity says whose data folder one is. It is written before the first use and never changed.
-type identity struct {
+// Identity says whose data folder one is. It is written before the first use and never changed.
+type Identity struct {
 	Version    int      `json:"version"`
 	Deployment string   `json:"deployment"`
 	Shards     int      `json:"shards"`
-	Regions    []member `json:"regions"` // by name
+	Regions    []Member `json:"regions"` // by name
 	Region     string   `json:"region"`
 	Node       string   `json:"node"`
 }
 
-type member struct {
+// Member is a region under its member number.
+type Member struct {
 	Name   string `json:"name"`
 	Member uint16 `json:"member"`
 }
 
-func identityOf(c config.Config) identity {
-	id := identity{Version: FolderVersion, Deployment: c.Deployment, Shards: c.Shards, Region: c.Region, Node: c.Node}
-	id.Regions = lists.Map(c.Regions, func(r config.Region) member { return member{r.Name, r.Member} })
-	slices.SortFunc(id.Regions, func(a, b member) int { return strings.Compare(a.Name, b.Name) })
+func identityOf(c config.Config) Identity {
+	id := Identity{Version: Version, Deployment: c.Deployment, Shards: c.Shards, Region: c.Region, Node: c.Node}
+	id.Regions = lists.Map(c.Regions, func(r config.Region) Member { return Member{r.Name, r.Member} })
+	slices.SortFunc(id.Regions, func(a, b Member) int { return strings.Compare(a.Name, b.Name) })
 	return id
 }
 
-// openFolder locks the node's data folder until the returned file is closed. It creates and marks an empty or missing
+// Open locks the node's data folder until the returned file is closed. It creates and marks an empty or missing
 // folder, and refuses one that is not this node's.
-func openFolder(c config.Config) (lock *os.File, err error) {
-	defer func() { err = folderError(c.Data, err) }()
+func Open(c config.Config) (lock *os.File, err error) {
+	defer func() { err = Wrap(c.Data, err) }()
 	if err := os.MkdirAll(c.Data, 0o700); err != nil {
 		return nil, err
 	}
 	if err := resumeAside(c.Data); err != nil {
 		return nil, err
 	}
-	found, err := readIdentity(c.Data)
+	found, err := ReadIdentity(c.Data)
 	if err != nil {
 		return nil, err
 	}
-	want := identityOf(c)
 	if found != nil {
-		if err := found.check(want, func(name string) bool { r, _ := c.Member(name); return r.Added }); err != nil {
+		if err := found.Check(c); err != nil {
 			return nil, err
 		}
 	}
-	if lock, err = lockData(c.Data); err != nil {
+	if lock, err = Lock(c.Data); err != nil {
 		return nil, err
 	}
-	if found == nil || !slices.Equal(found.Regions, want.Regions) {
-		if err := writeIdentity(c.Data, want); err != nil {
+	if found == nil || !slices.Equal(found.Regions, identityOf(c).Regions) {
+		if err := WriteIdentity(c); err != nil {
 			return nil, errors.Join(err, lock.Close())
 		}
 	}
 	return lock, nil
 }
 
-// lockData locks a data folder for this process, until the returned file is closed.
-func lockData(dir string) (*os.File, error) { return durable.Lock(filepath.Join(dir, lockName), 0o600) }
+// Lock locks a data folder for this process, until the returned file is closed.
+func Lock(dir string) (*os.File, error) { return durable.Lock(filepath.Join(dir, LockFile), 0o600) }
 
-// readIdentity returns nil for a folder that nothing was kept in yet.
-func readIdentity(dir string) (*identity, error) {
+// ReadIdentity returns nil for a folder that nothing was kept in yet.
+func ReadIdentity(dir string) (*Identity, error) {
 	b, err := os.ReadFile(filepath.Join(dir, identityFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, checkFresh(dir)
@@ -123,10 +123,10 @@ func readIdentity(dir string) (*identity, error) {
 	if err := json.Unmarshal(b, &head); err != nil || head.Version < 1 {
 		return nil, ErrDamaged
 	}
-	if head.Version > FolderVersion {
-		return nil, fmt.Errorf("%w: its format is %d, this one knows up to %d", ErrNewer, head.Version, FolderVersion)
+	if head.Version > Version {
+		return nil, fmt.Errorf("%w: its format is %d, this one knows up to %d", ErrNewer, head.Version, Version)
 	}
-	var id identity
+	var id Identity
 	dec := json.NewDecoder(bytes.NewReader(b))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(&id); err != nil {
@@ -136,7 +136,7 @@ func readIdentity(dir string) (*identity, error) {
 }
 
 // beforeUse are names that a folder may have before its first use.
-var beforeUse = [...]string{lockName, identityTemp, restoreFile, restoreTemp, restoreFolder, "lost+found"}
+var beforeUse = [...]string{LockFile, identityTemp, restoreFile, restoreTemp, RestoreFolder, "lost+found"}
 
 // checkFresh refuses a folder without an identity that holds anything but what a crash before its first use leaves.
 func checkFresh(dir string) error {
@@ -146,7 +146,7 @@ func checkFresh(dir string) error {
 	}
 	for _, e := range entries {
 		switch name := e.Name(); {
-		case slices.Contains(beforeUse[:], name), strings.HasPrefix(name, asidePrefix):
+		case slices.Contains(beforeUse[:], name), strings.HasPrefix(name, AsidePrefix):
 		default:
 			return fmt.Errorf("%w: it holds %s and no %s", ErrForeign, e.Name(), identityFile)
 		}
@@ -154,8 +154,9 @@ func checkFresh(dir string) error {
 	return nil
 }
 
-// check fails with ErrForeign when the folder is not want's.
-func (id *identity) check(want identity, added func(region string) bool) error {
+// Check fails with ErrForeign unless the folder is that of the configured node.
+func (id *Identity) Check(c config.Config) error {
+	want, added := identityOf(c), func(name string) bool { r, _ := c.Member(name); return r.Added }
 	differ := func(what string, has, wants any) error {
 		return fmt.Errorf("%w: its %s is %v, the configuration says %v", ErrForeign, what, has, wants)
 	}
@@ -176,21 +177,22 @@ func (id *identity) check(want identity, added func(region string) bool) error {
 
 // becomes reports whether the regions are the same, except for added regions and other regions that were restored with
 // higher numbers.
-func (id *identity) becomes(want identity, added func(region string) bool) bool {
-	were := slices.DeleteFunc(slices.Clone(want.Regions), func(m member) bool {
-		return added(m.Name) && !slices.ContainsFunc(id.Regions, func(has member) bool { return has.Name == m.Name })
+func (id *Identity) becomes(want Identity, added func(region string) bool) bool {
+	were := slices.DeleteFunc(slices.Clone(want.Regions), func(m Member) bool {
+		return added(m.Name) && !slices.ContainsFunc(id.Regions, func(has Member) bool { return has.Name == m.Name })
 	})
-	return slices.EqualFunc(id.Regions, were, func(has, wants member) bool {
+	return slices.EqualFunc(id.Regions, were, func(has, wants Member) bool {
 		return has.Name == wants.Name && (has.Member == wants.Member || has.Name != id.Region && has.Member < wants.Member)
 	})
 }
 
-func writeIdentity(dir string, id identity) error {
-	return writeJSON(dir, identityTemp, identityFile, id)
+// WriteIdentity marks the configured folder as the configured node's.
+func WriteIdentity(c config.Config) error {
+	return WriteJSON(c.Data, identityTemp, identityFile, identityOf(c))
 }
 
-// writeJSON is writeWhole for a value, as indented JSON.
-func writeJSON(dir, tempName, name string, v any) error {
+// WriteJSON is writeWhole for a value, as indented JSON.
+func WriteJSON(dir, tempName, name string, v any) error {
 	b, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
 		return err
@@ -203,8 +205,8 @@ func writeWhole(dir, tempName, name string, b []byte) error {
 	return durable.Replace(filepath.Join(dir, name), filepath.Join(dir, tempName), b, 0o600)
 }
 
-// folderError maps a file system error to one of this package's errors.
-func folderError(dir string, err error) error {
+// Wrap maps a file system error to one of this package's errors.
+func Wrap(dir string, err error) error {
 	switch {
 	case err == nil:
 		return nil
@@ -217,4 +219,9 @@ func folderError(dir string, err error) error {
 	default:
 		return fmt.Errorf("data folder %s %w", dir, err)
 	}
+}
+
+// Shard returns the folder of a shard's replica.
+func Shard(dir string, id int) string {
+	return filepath.Join(dir, ShardsFolder, fmt.Sprintf("%04d", id))
 }

@@ -1,4 +1,4 @@
-package region
+package datadir
 
 import (
 	"errors"
@@ -21,23 +21,23 @@ func testConfig(data string) config.Config {
 func TestFolderIsMarkedBeforeItIsUsed(t *testing.T) {
 	t.Parallel()
 	c := testConfig(filepath.Join(t.TempDir(), "new", "folder"))
-	lock, err := openFolder(c)
+	lock, err := Open(c)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := openFolder(c); !errors.Is(err, ErrLocked) {
+	if _, err := Open(c); !errors.Is(err, ErrLocked) {
 		t.Fatalf("a second process: %v", err)
 	}
 	if err := lock.Close(); err != nil {
 		t.Fatal(err)
 	}
-	id, err := readIdentity(c.Data)
+	id, err := ReadIdentity(c.Data)
 	if err != nil || !reflect.DeepEqual(*id, identityOf(c)) {
 		t.Fatal(id, err)
 	}
 	c.Regions[0], c.Regions[1] = c.Regions[1], c.Regions[0]
 	c.Regions[1].GRPC = []string{"elsewhere:1"}
-	if lock, err = openFolder(c); err != nil {
+	if lock, err = Open(c); err != nil {
 		t.Fatalf("the same node with other addresses: %v", err)
 	}
 	lock.Close()
@@ -56,7 +56,7 @@ func TestFolderOfOthersIsRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := testConfig(t.TempDir())
-			lock, err := openFolder(c)
+			lock, err := Open(c)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -71,9 +71,9 @@ func TestFolderOfOthersIsRefused(t *testing.T) {
 func TestFolderKnowsARestoredRegion(t *testing.T) {
 	t.Parallel()
 	c := testConfig(t.TempDir())
-	for _, member := range []uint16{2, 3} {
-		c.Regions[0].Member = member
-		lock, err := openFolder(c)
+	for _, Member := range []uint16{2, 3} {
+		c.Regions[0].Member = Member
+		lock, err := Open(c)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -109,7 +109,7 @@ func TestFolderThatIsNotOursIsRefused(t *testing.T) {
 func checkRefused(t *testing.T, c config.Config, want error) {
 	t.Helper()
 	before := contents(t, c.Data)
-	_, err := openFolder(c)
+	_, err := Open(c)
 	if !errors.Is(err, want) || strings.Contains(err.Error(), "\n") {
 		t.Fatalf("got %v, want %v", err, want)
 	}
@@ -141,7 +141,7 @@ func TestFolderAfterACrashAtFirstUse(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(c.Data, identityTemp), []byte("{"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	lock, err := openFolder(c)
+	lock, err := Open(c)
 	if err != nil {
 		t.Fatal(err)
 	}

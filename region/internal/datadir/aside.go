@@ -1,4 +1,4 @@
-package region
+package datadir
 
 import (
 	"errors"
@@ -12,19 +12,19 @@ import (
 )
 
 // An old copy of a data folder is moved into a subfolder, since a volume's own folder can't be renamed. Everything moves to
-// a folder named with asidePrefix, and what remains counts as empty. The identity moves first, so that older builds don't
+// a folder named with AsidePrefix, and what remains counts as empty. The identity moves first, so that older builds don't
 // mistake a half-moved folder for a node's.
 const (
-	asidePrefix = "old-copy-"
+	AsidePrefix = "old-copy-"
 	asidePart   = ".part" // the name's suffix while files are being moved
 )
 
-// putAside moves everything in a locked folder into a subfolder, and returns the subfolder's name.
-func putAside(dir string, now time.Time) (string, error) {
+// PutAside moves everything in a locked folder into a subfolder, and returns the subfolder's name.
+func PutAside(dir string, now time.Time) (string, error) {
 	if begun, err := begunAside(dir); err != nil || begun != "" {
 		return finishAside(dir, begun, err)
 	}
-	begun := asidePrefix + now.UTC().Format("20060102T150405Z") + asidePart
+	begun := AsidePrefix + now.UTC().Format("20060102T150405Z") + asidePart
 	return finishAside(dir, begun, os.Mkdir(filepath.Join(dir, begun), 0o755))
 }
 
@@ -34,7 +34,7 @@ func resumeAside(dir string) error {
 	if err != nil || begun == "" {
 		return err
 	}
-	lock, err := lockData(dir)
+	lock, err := Lock(dir)
 	if err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func resumeAside(dir string) error {
 func begunAside(dir string) (string, error) {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), asidePrefix) && strings.HasSuffix(e.Name(), asidePart) {
+		if strings.HasPrefix(e.Name(), AsidePrefix) && strings.HasSuffix(e.Name(), asidePart) {
 			return e.Name(), nil
 		}
 	}
@@ -63,7 +63,7 @@ func finishAside(dir, begun string, err error) (string, error) {
 	}
 	names := []string{identityFile}
 	for _, e := range entries {
-		if name := e.Name(); name != lockName && name != identityFile && name != "lost+found" && !strings.HasPrefix(name, asidePrefix) {
+		if name := e.Name(); name != LockFile && name != identityFile && name != "lost+found" && !strings.HasPrefix(name, AsidePrefix) {
 			names = append(names, name)
 		}
 	}
