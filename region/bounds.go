@@ -97,7 +97,7 @@ func (n *Node) showBounds() {
 		})
 	n.bounds.Show("raft_connections", n.host.MaxConnections, n.host.Connections, nil)
 	n.bounds.Show("snapshot_transfers", func() int64 { return group.SendsAtOnce }, func() int64 { return n.host.Snapshots().Sending }, nil)
-	n.bounds.Show("peer_window_bytes", func() int64 { return peer.Window }, n.peers.waiting, nil)
+	n.bounds.Show("peer_window_bytes", func() int64 { return peer.Window }, n.peers.Waiting, nil)
 	n.bounds.Mention("message_bytes", func() int64 { return router.MaxMessage }, func() int64 { return 0 }, nil)
 	n.bounds.Mention("block_cache_bytes", func() int64 { return int64(c.Store.Cache) },
 		func() int64 { return n.cache.Metrics().Size }, nil)

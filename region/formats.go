@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/region/emission"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/datadir"
+	"github.com/watershed-db/watershed/region/internal/peering"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/placement"
 	"github.com/watershed-db/watershed/region/probe"
@@ -27,7 +28,7 @@ func Formats() map[string]int {
 	all := map[string]int{
 		"data folder": FolderVersion, "checkpoint": checkpoint.FormatVersion, "placement": placement.Version, "probe": probe.Version,
 		"probe envelope": probe.EnvelopeVersion,
-		"room":           probe.RoomVersion, "addresses": AddressesVersion, "sink cursor": emission.CursorVersion,
+		"room":           probe.RoomVersion, "addresses": peering.AddressesVersion, "sink cursor": emission.CursorVersion,
 		"beginning": workflow.BeginningVersion, "messages between nodes": router.Version, "messages between regions": peer.Version,
 		"readings": coordinator.ReadingsVersion,
 	}

@@ -157,8 +157,8 @@ func checkRestore(ctx context.Context, c config.Config) error {
 // none answers.
 func (n *Node) askRegion(ctx context.Context, r config.Region) (founded, met bool, err error) {
 	answered, region := false, crdt.RegionID(r.Name)
-	ask := func(address string) (*peerv1.NodesResponse, error) { return n.peers.nodes(ctx, region, address) }
-	for _, a := range workflow.Each(n.peers.directory.Addresses(region), workflow.All, ask) {
+	ask := func(address string) (*peerv1.NodesResponse, error) { return n.peers.Nodes(ctx, region, address) }
+	for _, a := range workflow.Each(n.peers.Directory.Addresses(region), workflow.All, ask) {
 		answered, err = answered || a.Err == nil, cmp.Or(a.Err, err)
 		founded, met = founded || a.Value.GetRevision() > 0, met || a.Value.GetMet()
 	}
@@ -173,7 +173,7 @@ func (n *Node) askRegion(ctx context.Context, r config.Region) (founded, met boo
 func (n *Node) noteMet(ctx context.Context) {
 	for {
 		unmet := slices.DeleteFunc(n.o.Config.Others(), func(r config.Region) bool {
-			return n.carrier.Met(r.Name, uint32(r.Member)) || n.peers.id.Removed(crdt.RegionID(r.Name))
+			return n.carrier.Met(r.Name, uint32(r.Member)) || n.peers.Removed(crdt.RegionID(r.Name))
 		})
 		if len(unmet) == 0 || !clock.Sleep(ctx, meetEvery) {
 			return

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/durable"
@@ -22,9 +23,12 @@ import (
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/datadir"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/placement"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/upkeep"
 )
 
 // goneSuffix ends the names of replicas' folders that are being deleted.
@@ -132,8 +136,8 @@ func (n *Node) openReplica(id int, first []group.Seat) error {
 		Dir: datadir.Shard(n.o.Config.Data, id), Found: first, Await: true,
 		Host: n.host, Cache: n.cache, TableBytes: int64(c.Store.Table), Fatal: n.o.Fatal, Logger: n.o.Logger,
 		Room:    func() error { return n.room(uint32(id)) },
-		Numbers: func() (table.Actor, error) { return n.peers.numbers(keyspace.ShardID(id)) },
-		Timely:  func(c shard.Command) error { return n.peers.timely(keyspace.ShardID(id), c) },
+		Numbers: func() (table.Actor, error) { return n.peers.Numbers(keyspace.ShardID(id)) },
+		Timely:  func(c shard.Command) error { return n.peers.Timely(keyspace.ShardID(id), c) },
 		Observe: func(c shard.Command, r shard.Result, took time.Duration) {
 			n.commands.Observe(keyspace.ShardID(id), c, r, took)
 			n.traceCommand(keyspace.ShardID(id), c, r, took)
@@ -151,7 +155,8 @@ func (n *Node) openReplica(id int, first []group.Seat) error {
 
 // attach registers the tasks that a replica runs while it leads.
 func (n *Node) attach(r *replica.Replica) {
-	peers := n.peers.attach(r)
+	peers := n.peers.Attach(r)
+	r.Lead(func(ctx context.Context) { upkeep.Run(ctx, n.upkeep(r, peers)) })
 	rows, folds := n.rows(r, peers), n.folds(r, peers)
 	owned := n.owners.attach(r, senders{rows, folds})
 	n.watchStalls(r, rows, folds, peers)
@@ -163,12 +168,24 @@ func (n *Node) attach(r *replica.Replica) {
 	}
 }
 
+// upkeep returns what the periodic tasks of a shard's leader work with.
+func (n *Node) upkeep(r *replica.Replica, peers *peer.Shard) upkeep.Options {
+	return upkeep.Options{
+		Compare: func(ctx context.Context, index uint64, chain crdt.Hash) upkeep.Comparison {
+			return compare(ctx, n.env, r, index, chain)
+		},
+		Registry: func() *registry.Registry { return n.env.Router.State(0).Registry() },
+		Replica:  r, Peers: peers, CheckEvery: n.o.CheckEvery, UnreachableAfter: n.o.Config.Peers.UnreachableAfter.D(),
+		Steady: r.Steady, Logger: n.o.Logger.Named("upkeep"),
+	}
+}
+
 // dropReplica closes a replica and deletes its data. The folder is renamed first, so after a crash in between, the rest is
 // deleted at the next start, and a half-deleted replica is never opened.
 func (n *Node) dropReplica(id int) error {
 	r := n.local.Get(keyspace.ShardID(id))
 	n.local.Set(keyspace.ShardID(id), nil)
-	n.peers.detach(keyspace.ShardID(id))
+	n.peers.Detach(keyspace.ShardID(id))
 	n.owners.detach(keyspace.ShardID(id))
 	if err := r.Close(); err != nil {
 		return err

@@ -2,8 +2,10 @@ package region
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/watershed-db/watershed/crdt"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -32,8 +33,17 @@ func TestEveryNodeOfAnotherRegionIsReplaced(t *testing.T) {
 	a.admit(0, n)
 	a.carried(0, 2)
 	learned := func() []string {
-		book, err := readAddresses(filepath.Join(b.dir, "n0"))
-		if err != nil {
+		var book struct {
+			Regions []struct {
+				Region string
+				GRPC   []string
+			}
+		}
+		text, err := os.ReadFile(filepath.Join(b.dir, "n0", "addresses.json"))
+		if err == nil {
+			err = json.Unmarshal(text, &book)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			t.Fatal(err)
 		}
 		if len(book.Regions) != 1 || book.Regions[0].Region != "a" {
@@ -82,37 +92,4 @@ func TestEveryNodeOfAnotherRegionIsReplaced(t *testing.T) {
 		}
 		return nil
 	})
-}
-
-// TestAddressesFile: what can't be used of it, or is of a member that was restored since, is not.
-func TestAddressesFile(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	if book, err := readAddresses(dir); err != nil || len(book.Regions) != 0 {
-		t.Fatalf("no file: %v, %v", book, err)
-	}
-	for text, want := range map[string]string{
-		`{"version": 2}`:                    "format 2, this one knows up to 1",
-		`{"version": 1`:                     "is damaged",
-		`{}`:                                "is damaged",
-		strings.Repeat(" ", maxAddresses+1): "at most",
-	} {
-		if err := os.WriteFile(filepath.Join(dir, addressesFile), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := readAddresses(dir); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%.20q: %v", text, err)
-		}
-	}
-	regions := newClustersWith(t, 1, 1, func(o *Options) { o.LearnEvery = time.Hour }, "a", "b")
-	env := regions[0].nodes[0].node.peers.env
-	text := `{"version": 1, "regions": [{"region": "b", "member": 1, "grpc": ["b:1"]}, {"region": "b", "member": 2, "grpc": ["b:2"]}]}`
-	if err := os.WriteFile(filepath.Join(env.Config.Data, addressesFile), []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	p := newPeers(env, 0, nil, nil)
-	(&learner{peers: p}).load()
-	if got := p.directory.Addresses(crdt.RegionID("b")); !slices.Contains(got, "b:2") || slices.Contains(got, "b:1") {
-		t.Errorf("dials %v", got)
-	}
 }

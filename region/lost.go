@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/internal/peering"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/workflow"
 )
@@ -41,10 +42,10 @@ func serving(ctx context.Context, c config.Config, guard *access.Guard) string {
 func lost(ctx context.Context, c config.Config, guard *access.Guard) error {
 	for _, r := range c.Others() {
 		for _, address := range r.GRPC {
-			within, cancel := context.WithTimeout(ctx, nodesWithin)
+			within, cancel := context.WithTimeout(ctx, peering.NodesWithin)
 			var refused atomic.Bool // a node that refuses this one's certificate, or shows a bad one, is there anyway
 			securing := guard.Identity().DialOptions(r.Name, func(error) { refused.Store(true) })
-			_, err := askNodes(within, workflow.HelloOf(c, c.Region), address, securing)
+			_, err := peering.AskNodes(within, workflow.HelloOf(c, c.Region), address, securing)
 			cancel()
 			if ctx.Err() != nil {
 				return ctx.Err()

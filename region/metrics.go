@@ -10,14 +10,14 @@ import (
 // register registers the node's metrics that its parts don't register themselves.
 func (n *Node) register() {
 	r, router := n.metrics, n.env.Router
-	r.Now.MustRegister(metrics.Jobs(router, n.commands), metrics.Shards(router), n.commands, n.peers.metrics,
+	r.Now.MustRegister(metrics.Jobs(router, n.commands), metrics.Shards(router), n.commands, n.peers.Metrics,
 		metrics.Owners(n.o.Config.Shards, n.owners.Shard, n.owners.exchange), n.host.Log().Syncs(),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "watershed_disk_free_bytes", Help: "Free space where the node's data is."},
 			func() float64 { return float64(n.disk.Free()) }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "watershed_disk_reserved_bytes",
 			Help: "Free space below which the node takes no new writes."}, func() float64 { return float64(n.disk.Floor()) }))
-	r.Old.MustRegister(metrics.OldShards(router), n.peers.metrics.Old())
-	r.Shards.MustRegister(metrics.ShardJobs(router), n.peers.metrics.Shards())
+	r.Old.MustRegister(metrics.OldShards(router), n.peers.Metrics.Old())
+	r.Shards.MustRegister(metrics.ShardJobs(router), n.peers.Metrics.Shards())
 	registerDisk(r.Now, n.host)
 }
 

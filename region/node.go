@@ -32,6 +32,7 @@ import (
 	"github.com/watershed-db/watershed/region/folding"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/datadir"
+	"github.com/watershed-db/watershed/region/internal/peering"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/metrics"
@@ -130,7 +131,7 @@ type Node struct {
 	expelled chan struct{}  // closed when another node says that this one was removed
 	grpc     net.Listener
 	http     net.Listener
-	peers    *peers
+	peers    *peering.Peers
 	owners   *owners
 	emitted  *emission.Metrics
 	folded   *folding.Metrics
@@ -251,10 +252,12 @@ func (n *Node) wire() (err error) {
 	n.env.Router = router.New(router.Options{
 		Deployment: c.Deployment, Self: c.Node, Layout: layout, Local: n.local, Conns: n.env.Conns, Dead: n.dead,
 		Ahead: func(id keyspace.ShardID, generation crdt.GenerationID) []crdt.Source {
-			return n.peers.ahead(id, generation)
+			return n.peers.Ahead(id, generation)
 		},
 	})
-	n.peers = newPeers(n.env, n.o.CheckEvery, n.peerQueue(), n.o.Parts.Prove)
+	n.peers = peering.New(peering.Options{
+		Config: c, Router: n.env.Router, Conns: n.env.Conns, Guard: n.env.Guard, Queue: n.peerQueue(), Prove: n.o.Parts.Prove, Logger: n.o.Logger,
+	})
 	if err := n.openProbe(); err != nil {
 		return err
 	}
@@ -269,7 +272,7 @@ func (n *Node) wire() (err error) {
 		TakeoverAfter: c.Peers.TakeoverAfter.D(),
 		Logger:        n.o.Logger.Named("coordinator"), Changed: first.Changed, Dead: n.dead,
 		Nodes:     n.nodeIDs,
-		Clusters:  n.peers.clusters,
+		Clusters:  n.peers.Clusters,
 		NotLeader: func() error { return n.env.Router.Status(&group.NotLeaderError{Leader: first.Leader()}) },
 	})
 	if !c.Witness() {
@@ -290,8 +293,8 @@ func (n *Node) wire() (err error) {
 	n.owners = newOwners(n.env, n.peers, n.o.Clock)
 	o.Owners = n.owners
 	o.NotReady = n.notReady
-	o.Peers, o.Lag, o.Exchange = n.peers.server, n.peers.lag, n.owners.exchange
-	o.Addresses = func(region string) []string { return n.peers.directory.Addresses(crdt.RegionID(region)) }
+	o.Peers, o.Lag, o.Exchange = n.peers.Server, n.peers.Lag, n.owners.exchange
+	o.Addresses = func(region string) []string { return n.peers.Directory.Addresses(crdt.RegionID(region)) }
 	n.folded = folding.NewMetrics(n.metrics.Now)
 	n.emitted = emission.NewMetrics(n.metrics.Now, n.metrics.Old)
 	for _, r := range n.local.All() {
@@ -322,7 +325,7 @@ func (n *Node) Run(ctx context.Context) error {
 	running, ctx := errgroup.WithContext(ctx)
 	running.Go(func() error { return n.server.Serve(n.grpc) })
 	running.Go(func() error {
-		n.peers.learn(ctx, cmp.Or(n.o.LearnEvery, learnEvery))
+		n.peers.Learn(ctx, n.o.LearnEvery)
 		return nil
 	})
 	stopScrubbing := clock.Beside(ctx, func(ctx context.Context) { n.scrubber.run(ctx, n.env) })
@@ -397,10 +400,10 @@ func (n *Node) Close() error {
 func (n *Node) close() error {
 	var errs []error
 	if n.server != nil {
-		n.peers.server.Close()
+		n.peers.Server.Close()
 		errs = append(errs, n.owners.close())
 		n.server.Stop(callsWithin)
-		n.peers.server.Wait()
+		n.peers.Server.Wait()
 		errs = append(errs, n.pages.Stop(requestsWithin))
 	}
 	for _, l := range [...]net.Listener{n.grpc, n.http} {
@@ -419,7 +422,7 @@ func (n *Node) close() error {
 		errs = append(errs, l.Close())
 	}
 	if n.peers != nil {
-		errs = append(errs, n.peers.links.Close())
+		errs = append(errs, n.peers.Close())
 	}
 	if n.objects != nil {
 		n.objects.Close()

@@ -16,6 +16,7 @@ import (
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/internal/peering"
 	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/router"
@@ -72,7 +73,7 @@ type owners struct {
 	exchange *owner.Exchange
 }
 
-func newOwners(env *Env, p *peers, clock owner.Clock) *owners {
+func newOwners(env *Env, p *peering.Peers, clock owner.Clock) *owners {
 	c := env.Config
 	o := &owners{config: c, guard: env.Guard, logger: env.Logger.Named("owner"), set: settings(c.Ownership), clock: clock,
 		shards: make([]atomic.Pointer[owner.Shard], c.Shards)}
@@ -86,8 +87,8 @@ func newOwners(env *Env, p *peers, clock owner.Clock) *owners {
 		MinConnectTimeout: time.Second,
 	}))...).Secure(c.Region, env.Guard.DialOptions)
 	o.exchange = owner.NewExchange(owner.ExchangeOptions{
-		Self: c.RegionID(), Hello: func(of crdt.RegionID) *peerv1.Hello { return workflow.HelloOf(c, string(of)) }, Check: p.server.Check,
-		Directory: p.directory, Conn: o.conns.ToRegion, Forget: o.conns.Forget, Near: env.Conns.To, Shard: o.Shard, Shards: c.Shards,
+		Self: c.RegionID(), Hello: func(of crdt.RegionID) *peerv1.Hello { return workflow.HelloOf(c, string(of)) }, Check: p.Server.Check,
+		Directory: p.Directory, Conn: o.conns.ToRegion, Forget: o.conns.Forget, Near: env.Conns.To, Shard: o.Shard, Shards: c.Shards,
 		Leader: func(id keyspace.ShardID) string {
 			if n, ok := env.Router.Leader(id); ok && n.ID != c.Node {
 				return n.GRPC

@@ -101,6 +101,9 @@ var may = map[string][]string{
 		"internal/objects", "region/workflow", "region/access", "internal/secure"},
 
 	"region/internal/datadir": {"region/config"},
+	"region/internal/peering": {"crdt", "crdt/table", "keyspace", "proto", "region/access", "region/config", "region/group",
+		"region/internal/datadir", "region/internal/state/registry", "region/limit", "region/metrics", "region/peer", "region/replica",
+		"region/router", "region/shard"},
 
 	"failover/election":   {"crdt/wire"},
 	"failover/ownedtable": {"crdt/table", "crdt/wire", "failover/election"},

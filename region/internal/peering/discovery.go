@@ -1,6 +1,7 @@
-package region
+package peering
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,8 +24,10 @@ import (
 )
 
 const (
-	// learnEvery is how often a node asks each other region where its nodes are by default, nodesWithin bounds one question.
-	learnEvery, nodesWithin = 5 * time.Second, time.Second
+	// learnEvery is how often a node asks each other region where its nodes are by default.
+	learnEvery = 5 * time.Second
+	// NodesWithin bounds one such request.
+	NodesWithin = time.Second
 	// learnAtOnce is how many addresses of a region are tried at a time.
 	learnAtOnce = 8
 
@@ -40,7 +43,7 @@ const (
 // learner keeps the directory of other regions' nodes up to date, with a copy in the data folder. A node that was down
 // finds them again through it, even if all configured addresses are dead.
 type learner struct {
-	*peers
+	*Peers
 	kept []addresses // as in the file
 }
 
@@ -56,17 +59,18 @@ type addressBook struct {
 	Regions []addresses `json:"regions"`
 }
 
-// learn asks the other regions at the interval every, until ctx ends.
-func (p *peers) learn(ctx context.Context, every time.Duration) {
-	if len(p.directory.Regions()) == 0 || p.env.Config.Peers.Fixed {
+// Learn asks the other regions where their nodes are, until ctx ends. every is the interval, 0 for the default.
+func (p *Peers) Learn(ctx context.Context, every time.Duration) {
+	if len(p.Directory.Regions()) == 0 || p.o.Config.Peers.Fixed {
 		return
 	}
-	l := &learner{peers: p}
+	every = cmp.Or(every, learnEvery)
+	l := &learner{Peers: p}
 	l.load()
 	for round := range clock.Rounds(ctx, every) {
 		var asking sync.WaitGroup
 		within, cancel := context.WithTimeout(ctx, every) // waiting longer won't help if the region is gone
-		for _, region := range p.directory.Regions() {
+		for _, region := range p.Directory.Regions() {
 			if p.id.Removed(region) {
 				continue
 			}
@@ -81,31 +85,31 @@ func (p *peers) learn(ctx context.Context, every time.Duration) {
 // ask gets a region's list of nodes from one of them, and checks which are reachable from here. It asks a different node
 // each round, since one may be out of touch with the rest.
 func (l *learner) ask(ctx context.Context, region crdt.RegionID, round int) {
-	known := l.directory.Addresses(region)
+	known := l.Directory.Addresses(region)
 	for i := range known {
 		address := known[(i+round)%len(known)]
-		answer, err := l.nodes(ctx, region, address)
+		answer, err := l.Nodes(ctx, region, address)
 		if err != nil {
 			l.logger.Debug("a node of another region does not list its region's nodes", "region", region, "address", address, "error", err)
 			continue
 		}
-		for _, gone := range l.directory.Tell(region, answer.GetRevision(), answer.GetGrpc()) {
+		for _, gone := range l.Directory.Tell(region, answer.GetRevision(), answer.GetGrpc()) {
 			l.logger.Info("a node of another region is gone", "region", region, "address", gone)
 			l.links.Forget(gone)
-			l.env.Conns.Forget(gone)
+			l.o.Conns.Forget(gone)
 		}
-		l.directory.Answered(region, address)
+		l.Directory.Answered(region, address)
 		break
 	}
 	var trying errgroup.Group
 	trying.SetLimit(learnAtOnce)
-	for _, address := range l.directory.Unproven(region) {
+	for _, address := range l.Directory.Unproven(region) {
 		trying.Go(func() error {
-			if _, err := l.nodes(ctx, region, address); err != nil {
+			if _, err := l.Nodes(ctx, region, address); err != nil {
 				l.logger.Debug("a node of another region does not answer", "region", region, "address", address, "error", err)
 				return nil
 			}
-			l.directory.Answered(region, address)
+			l.Directory.Answered(region, address)
 			l.logger.Info("a node of another region is known", "region", region, "address", address)
 			return nil
 		})
@@ -113,36 +117,36 @@ func (l *learner) ask(ctx context.Context, region crdt.RegionID, round int) {
 	_ = trying.Wait() // none fails
 }
 
-// nodes asks one node of a region for the addresses of all its nodes.
-func (p *peers) nodes(ctx context.Context, region crdt.RegionID, address string) (*peerv1.NodesResponse, error) {
-	answer, err := askNodes(ctx, p.id.Hello(0), address, p.env.Guard.DialOptions(string(region)))
+// Nodes asks one node of a region for the addresses of all its nodes.
+func (p *Peers) Nodes(ctx context.Context, region crdt.RegionID, address string) (*peerv1.NodesResponse, error) {
+	answer, err := AskNodes(ctx, p.id.Hello(0), address, p.o.Guard.DialOptions(string(region)))
 	if err == nil && answer.GetRegion() != string(region) {
 		return nil, fmt.Errorf("a node of region %.64q answers", answer.GetRegion())
 	}
 	return answer, err
 }
 
-// askNodes asks at an address over a one-off connection, because an unverified address may lead anywhere.
-func askNodes(ctx context.Context, hello *peerv1.Hello, address string, securing []grpc.DialOption) (*peerv1.NodesResponse, error) {
+// AskNodes asks at an address over a one-off connection, because an unverified address may lead anywhere.
+func AskNodes(ctx context.Context, hello *peerv1.Hello, address string, securing []grpc.DialOption) (*peerv1.NodesResponse, error) {
 	conn, err := grpc.NewClient("passthrough:///"+address, append(router.DialOptions(), securing...)...)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
-	ctx, cancel := context.WithTimeout(ctx, nodesWithin)
+	ctx, cancel := context.WithTimeout(ctx, NodesWithin)
 	defer cancel()
 	return peerv1.NewPeerServiceClient(conn).Nodes(ctx, &peerv1.NodesRequest{Hello: hello}, grpc.MaxCallRecvMsgSize(maxAddresses))
 }
 
-// clusters asks the other regions which Kafka clusters they read.
-func (p *peers) clusters(ctx context.Context) map[crdt.RegionID]string {
+// Clusters asks the other regions which Kafka clusters they read.
+func (p *Peers) Clusters(ctx context.Context) map[crdt.RegionID]string {
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 	out := map[crdt.RegionID]string{}
-	for _, region := range p.directory.Regions() {
+	for _, region := range p.Directory.Regions() {
 		asking.Go(func() {
-			for _, address := range p.directory.Addresses(region) {
-				if answer, err := p.nodes(ctx, region, address); err == nil {
+			for _, address := range p.Directory.Addresses(region) {
+				if answer, err := p.Nodes(ctx, region, address); err == nil {
 					mu.Lock()
 					defer mu.Unlock()
 					out[region] = answer.GetKafka()
@@ -157,7 +161,7 @@ func (p *peers) clusters(ctx context.Context) map[crdt.RegionID]string {
 
 // load reads the file's addresses of regions whose member numbers are unchanged.
 func (l *learner) load() {
-	book, err := readAddresses(l.env.Config.Data)
+	book, err := readAddresses(l.o.Config.Data)
 	if err != nil {
 		l.logger.Warn("the addresses of other regions that were learned can't be read; the configured ones are used", "error", err)
 		return
@@ -168,9 +172,9 @@ func (l *learner) load() {
 			if r.Region != string(m.Region) || r.Member != m.Number {
 				continue
 			}
-			l.directory.Tell(m.Region, 0, r.GRPC)
-			for _, address := range l.directory.Unproven(m.Region) {
-				l.directory.Proven(m.Region, address)
+			l.Directory.Tell(m.Region, 0, r.GRPC)
+			for _, address := range l.Directory.Unproven(m.Region) {
+				l.Directory.Proven(m.Region, address)
 			}
 		}
 	}
@@ -180,7 +184,7 @@ func (l *learner) load() {
 func (l *learner) save() {
 	var now []addresses
 	for _, m := range l.id.Members {
-		if list := l.directory.Learned(m.Region); len(list) > 0 {
+		if list := l.Directory.Learned(m.Region); len(list) > 0 {
 			now = append(now, addresses{string(m.Region), m.Number, slices.Sorted(slices.Values(list))})
 		}
 	}
@@ -189,7 +193,7 @@ func (l *learner) save() {
 	}) {
 		return
 	}
-	if err := datadir.WriteJSON(l.env.Config.Data, addressesTemp, addressesFile, addressBook{AddressesVersion, now}); err != nil {
+	if err := datadir.WriteJSON(l.o.Config.Data, addressesTemp, addressesFile, addressBook{AddressesVersion, now}); err != nil {
 		l.logger.Warn("could not save the addresses of other regions", "error", err)
 		return
 	}

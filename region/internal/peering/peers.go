@@ -1,0 +1,163 @@
+package peering
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/keyspace"
+	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/access"
+	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/limit"
+	"github.com/watershed-db/watershed/region/metrics"
+	"github.com/watershed-db/watershed/region/peer"
+	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/router"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// Options says what Peers work with.
+type Options struct {
+	Config config.Config
+	Router *router.Router
+	Conns  *router.Conns // to nodes of any region
+	Guard  *access.Guard
+	Queue  *limit.Limit // bounds what waits for other regions
+	Prove  peer.Prover  // may be nil; see peer.Options
+	Logger hclog.Logger
+}
+
+// Peers is a node's part in the exchange with other regions.
+type Peers struct {
+	Server    *peer.Server    // serves other regions
+	Directory *peer.Directory // knows where their nodes are
+	Metrics   *metrics.Peers
+
+	o      Options
+	id     peer.Identity
+	links  *peer.Links
+	logger hclog.Logger
+	shards []atomic.Pointer[peer.Shard] // of the replicas that are here
+	prove  peer.Prover
+	began  time.Time
+}
+
+// New returns Peers without replicas.
+func New(o Options) *Peers {
+	c := o.Config
+	id := peer.Identity{Deployment: c.Deployment, Self: c.RegionID(), Shards: c.Shards,
+		Registry: func() *registry.Registry { return o.Router.State(0).Registry() }}
+	for _, r := range c.Regions {
+		id.Members = append(id.Members, peer.Member{Region: crdt.RegionID(r.Name), Number: r.Member, Addresses: r.GRPC, Witness: r.Witness})
+	}
+	p := &Peers{o: o, id: id, links: peer.NewLinks().Secure(o.Guard.DialOptions), logger: o.Logger.Named("peer"),
+		prove: peer.InTurns(o.Prove), began: time.Now()}
+	p.Directory = peer.NewDirectory(id)
+	p.shards = make([]atomic.Pointer[peer.Shard], c.Shards)
+	p.Server = peer.NewServer(id, func(n uint32) (*peer.Shard, group.Member) {
+		leader, _ := o.Router.Leader(keyspace.ShardID(n))
+		return p.shards[n].Load(), group.Member{ID: leader.ID}
+	}, o.Router.Address, o.Queue, p.logger)
+	p.Metrics = &metrics.Peers{Router: o.Router, Directory: p.Directory, Server: p.Server,
+		Shard: func(id keyspace.ShardID) *peer.Shard { return p.shards[id].Load() }}
+	return p
+}
+
+// Attach makes a replica, while it leads, pull from other regions.
+func (p *Peers) Attach(r *replica.Replica) *peer.Shard {
+	s := peer.New(peer.Options{
+		Identity: p.id, Replica: r, Links: p.links, Logger: p.logger, Addresses: p.Directory.Addresses, Prove: p.prove, Vouched: true,
+		Steady: r.Steady,
+		Stopped: func(ctx context.Context, s *shard.SourceStopped) {
+			if _, err := p.o.Router.Propose(ctx, 0, s); err != nil && !errors.Is(err, context.Canceled) {
+				p.logger.Warn("could not record as stopped a source whose history differs between two regions",
+					"source", s.Source, "error", err)
+			}
+		},
+	})
+	p.shards[r.Shard()].Store(s)
+	r.Lead(s.Run)
+	return s
+}
+
+// Detach forgets a replica that is being removed.
+func (p *Peers) Detach(id keyspace.ShardID) {
+	if s := p.shards[id].Swap(nil); s != nil {
+		p.Metrics.Forget(s)
+	}
+}
+
+// Ahead lists the sources of which another region may have taken more than a shard that this node leads. A region that was
+// down as a whole may have had its sources continued by another one: for a while after its nodes have started, one
+// that was not heard yet counts as ahead.
+func (p *Peers) Ahead(id keyspace.ShardID, generation crdt.GenerationID) []crdt.Source {
+	s := p.shards[id].Load()
+	if s == nil {
+		return nil
+	}
+	return s.Ahead(generation, time.Since(p.began) >= p.o.Config.Peers.UnreachableAfter.D())
+}
+
+// Numbers returns the actor that numbers what this region writes to tables on a shard that this node leads; see peer.Shard.
+func (p *Peers) Numbers(id keyspace.ShardID) (table.Actor, error) {
+	s := p.shards[id].Load()
+	if s == nil {
+		return 0, fmt.Errorf("%w: shard %d is not open yet", group.ErrUnavailable, id)
+	}
+	return s.Numbers(p.o.Config.Peers.UnreachableAfter.D())
+}
+
+// Timely fails if a command would move time on too early on a shard that this node leads; see peer.Shard.
+func (p *Peers) Timely(id keyspace.ShardID, c shard.Command) error {
+	if s := p.shards[id].Load(); s != nil {
+		return s.Timely(c)
+	}
+	return nil
+}
+
+// Lag tells how far a shard that this node leads is behind other regions.
+func (p *Peers) Lag(id keyspace.ShardID) []*watershedv1.PeerLag {
+	here, s := p.o.Router.Replica(id), p.shards[id].Load()
+	if here == nil || s == nil || !here.IsLeader() {
+		return nil
+	}
+	unreachable := here.State().Unreachable
+	var out []*watershedv1.PeerLag
+	for _, v := range s.Peers() {
+		level := int64(-1)
+		if !v.Level.IsZero() {
+			level = time.Since(v.Level).Milliseconds()
+		}
+		out = append(out, &watershedv1.PeerLag{
+			Region: string(v.Region), Reachable: !slices.Contains(unreachable, v.Region), SilentMs: time.Since(v.Heard).Milliseconds(),
+			RecordsBehind: v.Behind, TablesBehind: v.Tables, LevelMs: level, Unproved: v.Unproved,
+		})
+	}
+	return out
+}
+
+// Waiting returns the largest number of bytes that any stream has waiting to be proposed.
+func (p *Peers) Waiting() (most int64) {
+	for i := range p.shards {
+		if s := p.shards[i].Load(); s != nil {
+			most = max(most, s.Waiting())
+		}
+	}
+	return most
+}
+
+// Removed reports whether a region was removed from the deployment.
+func (p *Peers) Removed(region crdt.RegionID) bool { return p.id.Removed(region) }
+
+// Close closes the connections to other regions.
+func (p *Peers) Close() error { return p.links.Close() }
