@@ -3,7 +3,6 @@ package region
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -124,33 +123,6 @@ func (n *Node) checkNew(ctx context.Context, without []string) error {
 		}
 	}
 	return unknown
-}
-
-// ErrNoRestore says that an empty node with `join: auto` has to wait for the others, although its file names a checkpoint.
-var ErrNoRestore = errors.New("this node does not begin with a checkpoint")
-
-// checkRestore fails with ErrNoRestore if a node with `join: auto` would found a second region by a restore: checkpoints.restore may
-// still be in the shared file when a pod is added, or when volumes are lost again.
-func checkRestore(ctx context.Context, c config.Config) error {
-	if c.Join != config.JoinAuto {
-		return nil
-	}
-	if c.Joins() {
-		return fmt.Errorf("%w: it is not among nodes, and gets everything from those", ErrNoRestore)
-	}
-	store, location, err := openStore(c.Checkpoints)
-	if err != nil {
-		return err
-	}
-	defer store.Close()
-	member, err := checkpoint.Writer(ctx, store, c.Region)
-	if err != nil {
-		return fmt.Errorf("restore from %s: %w", location, err)
-	}
-	if self, _ := c.Member(c.Region); member >= self.Member {
-		return fmt.Errorf("%w: region %s has run as member %d. To restore it, give it a higher number", ErrNoRestore, c.Region, member)
-	}
-	return nil
 }
 
 // askRegion asks all known nodes of another region whether that is founded, and whether it has seen this one founded. It fails if

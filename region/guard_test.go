@@ -32,6 +32,7 @@ import (
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/access"
+	"github.com/watershed-db/watershed/region/backup"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/workflow"
 )
@@ -515,7 +516,7 @@ func TestARefusalIsAnAnswer(t *testing.T) {
 	guard, err := access.OfNode(c, nil)
 	s.must(err)
 	defer guard.Close()
-	if err := lost(t.Context(), c, guard); !errors.Is(err, ErrNotLost) {
+	if err := backup.CheckAlone(t.Context(), c, guard); !errors.Is(err, backup.ErrNotLost) {
 		t.Errorf("%v", err)
 	}
 }

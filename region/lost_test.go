@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/jepsen/s3"
+	"github.com/watershed-db/watershed/region/backup"
 	"github.com/watershed-db/watershed/region/checkpoint"
 	"github.com/watershed-db/watershed/region/config"
 )
@@ -59,7 +60,7 @@ func TestWhoComesBackHasLostNothing(t *testing.T) {
 			c.start(0, Listeners{})
 		}
 	}
-	if err := Restore(t.Context(), b.nodeConfig(0, checkpoint.Latest), testLogger()); err != nil {
+	if err := backup.Restore(t.Context(), b.nodeConfig(0, checkpoint.Latest), testLogger()); err != nil {
 		t.Fatal(err)
 	}
 	b.start(0, ports)

@@ -15,6 +15,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/access"
+	"github.com/watershed-db/watershed/region/backup"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/internal/peering"
 	"github.com/watershed-db/watershed/region/owner"
@@ -112,7 +113,7 @@ func (o *owners) attach(r *replica.Replica, rows owner.Rows) *owner.Shard {
 	self, _ := c.Member(c.Region)
 	var alone func(context.Context) error
 	if c.Checkpoints.Alone {
-		alone = func(ctx context.Context) error { return lost(ctx, c, o.guard) }
+		alone = func(ctx context.Context) error { return backup.CheckAlone(ctx, c, o.guard) }
 	}
 	s := owner.New(owner.Options{
 		Replica: r, Incarnation: election.MemberID(self.Member), Settings: o.set, Tick: c.Ownership.Tick.D(), Clock: o.clock,

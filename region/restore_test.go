@@ -18,6 +18,7 @@ import (
 
 	"github.com/watershed-db/watershed/jepsen/s3"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
+	"github.com/watershed-db/watershed/region/backup"
 	"github.com/watershed-db/watershed/region/checkpoint"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/internal/datadir"
@@ -65,7 +66,7 @@ func (c *cluster) nodeConfig(i int, restore string) config.Config {
 func (c *cluster) restoreAll(ports []Listeners, which string) {
 	c.t.Helper()
 	for i := range c.nodes {
-		if err := Restore(c.t.Context(), c.nodeConfig(i, which), testLogger()); err != nil {
+		if err := backup.Restore(c.t.Context(), c.nodeConfig(i, which), testLogger()); err != nil {
 			c.t.Fatal(err)
 		}
 		c.start(i, ports[i])
@@ -162,18 +163,18 @@ func TestWhatIsNotRestored(t *testing.T) {
 		"of another count":      {func(c *config.Config) { c.Shards = 4 }, checkpoint.ErrForeign, "2 shards, this deployment has 4"},
 		"of another deployment": {func(c *config.Config) { c.Deployment = "other" }, checkpoint.ErrForeign, "deployment test"},
 		"that is not there":     {func(c *config.Config) { c.Checkpoints.Restore = "99" }, checkpoint.ErrNone, "99"},
-		"over data":             {func(c *config.Config) { c.Data = filepath.Join(first.dir, "n0"); c.Node = "n0" }, ErrNotEmpty, "holds data"},
+		"over data":             {func(c *config.Config) { c.Data = filepath.Join(first.dir, "n0"); c.Node = "n0" }, backup.ErrNotEmpty, "holds data"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := first.nodeConfig(0, checkpoint.Latest)
 			c.Data = filepath.Join(t.TempDir(), "data")
 			c.Regions = []config.Region{{Name: "a", Member: 2}}
 			x.change(&c)
-			err := Restore(t.Context(), c, testLogger())
+			err := backup.Restore(t.Context(), c, testLogger())
 			if !errors.Is(err, x.want) || !strings.Contains(err.Error(), x.says) || strings.Contains(err.Error(), "\n") {
 				t.Errorf("%v", err)
 			}
-			if left, err := os.ReadDir(c.Data); err == nil && x.want != ErrNotEmpty {
+			if left, err := os.ReadDir(c.Data); err == nil && x.want != backup.ErrNotEmpty {
 				t.Errorf("%v is left", left)
 			}
 		})
@@ -189,19 +190,19 @@ func TestDataIsReplaced(t *testing.T) {
 	first.checkpoint("")
 	c := first.nodeConfig(0, checkpoint.Latest)
 	c.Regions = []config.Region{{Name: "a", Member: 2}}
-	if err := Replace(t.Context(), c, testLogger()); !errors.Is(err, datadir.ErrLocked) {
+	if err := backup.Replace(t.Context(), c, testLogger()); !errors.Is(err, datadir.ErrLocked) {
 		t.Errorf("under a node that runs: %v", err)
 	}
 	first.stop(0)
 	c.Regions[0].Member = 1
-	if err := Replace(t.Context(), c, testLogger()); !errors.Is(err, checkpoint.ErrMember) {
+	if err := backup.Replace(t.Context(), c, testLogger()); !errors.Is(err, checkpoint.ErrMember) {
 		t.Errorf("under its old number: %v", err)
 	}
 	if _, err := os.Stat(filepath.Join(c.Data, datadir.RaftFolder)); err != nil {
 		t.Errorf("the data is gone though nothing was restored: %v", err)
 	}
 	c.Regions[0].Member = 2
-	if err := Replace(t.Context(), c, testLogger()); err != nil {
+	if err := backup.Replace(t.Context(), c, testLogger()); err != nil {
 		t.Fatal(err)
 	}
 	kept, err := filepath.Glob(c.Data + ".before-restore-*/" + datadir.RaftFolder)
@@ -225,7 +226,7 @@ func TestARestoreThatIsCutShort(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		passed := 0
 		proxy.Set(s3.Faults{Cut: cutAfter(cut, &passed, cancel)})
-		err := Restore(ctx, second.nodeConfig(0, checkpoint.Latest), testLogger())
+		err := backup.Restore(ctx, second.nodeConfig(0, checkpoint.Latest), testLogger())
 		cancel()
 		proxy.Set(s3.Faults{})
 		if err == nil {
@@ -271,7 +272,7 @@ func TestAnotherCheckpointAfterAll(t *testing.T) {
 	second, ports := prepareRegion(t, url, 2, 2, "m0")
 	restore := func(member uint16, which string) error {
 		second.config.Regions = []config.Region{{Name: "a", Member: member}}
-		return Restore(t.Context(), second.nodeConfig(0, which), testLogger())
+		return backup.Restore(t.Context(), second.nodeConfig(0, which), testLogger())
 	}
 	refused := func(err, want error, says string) {
 		t.Helper()
@@ -300,7 +301,7 @@ func TestAnotherCheckpointAfterAll(t *testing.T) {
 	second.start(0, ports[0])
 	second.expect(0, toyScan(0), []string{"1000 x n=1 s=2 r=1 false", "1000 y n=1 s=2 r=1 false"})
 	second.stop(0)
-	refused(restore(5, id), ErrNotEmpty, "holds data")
+	refused(restore(5, id), backup.ErrNotEmpty, "holds data")
 }
 
 // tables returns the paths of all files of shards' checkpoints.
@@ -376,7 +377,7 @@ func TestTheRestComesFromPeers(t *testing.T) {
 	a.stop(0)
 	a.config.Regions, b.config.Regions = members, members
 	a.start(0, Listeners{})
-	if err := Restore(t.Context(), b.nodeConfig(0, checkpoint.Latest), testLogger()); err != nil {
+	if err := backup.Restore(t.Context(), b.nodeConfig(0, checkpoint.Latest), testLogger()); err != nil {
 		t.Fatal(err)
 	}
 	b.start(0, Listeners{})
@@ -404,7 +405,7 @@ func TestAStandbyFollows(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	came := make(chan uint64, 10)
 	ended := make(chan error, 1)
-	go func() { ended <- Follow(ctx, c, testLogger(), func(id uint64) { came <- id }) }()
+	go func() { ended <- backup.Follow(ctx, c, testLogger(), func(id uint64) { came <- id }) }()
 	for round := range 2 {
 		want := uint64(round + 1)
 		for id := uint64(0); id < want; {
@@ -417,7 +418,7 @@ func TestAStandbyFollows(t *testing.T) {
 			}
 		}
 		if round == 0 {
-			if err := Restore(t.Context(), c, testLogger()); !errors.Is(err, datadir.ErrLocked) {
+			if err := backup.Restore(t.Context(), c, testLogger()); !errors.Is(err, datadir.ErrLocked) {
 				t.Fatalf("a restore beside it: %v", err)
 			}
 			f.send(0, 600, "x")

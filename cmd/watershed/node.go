@@ -17,6 +17,7 @@ import (
 	"github.com/watershed-db/watershed/cmd/watershed/internal/parts"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/region"
+	"github.com/watershed-db/watershed/region/backup"
 	"github.com/watershed-db/watershed/region/config"
 )
 
@@ -70,12 +71,12 @@ func runNode(ctx context.Context, file nodeFile, stderr io.Writer) error {
 
 // openNode opens a node, and runs it until ctx ends.
 func openNode(ctx context.Context, c config.Config, logger hclog.Logger) error {
-	err := region.Restore(ctx, c, logger)
-	if errors.Is(err, region.ErrNotEmpty) {
+	err := backup.Restore(ctx, c, logger)
+	if errors.Is(err, backup.ErrNotEmpty) {
 		logger.Info("ignoring checkpoints.restore: the node has data", "data", c.Data)
 		err = nil
 	}
-	if errors.Is(err, region.ErrNoRestore) {
+	if errors.Is(err, backup.ErrNoRestore) {
 		logger.Warn("ignoring checkpoints.restore", "reason", err)
 		err = nil
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/watershed-db/watershed/region"
+	"github.com/watershed-db/watershed/region/backup"
 )
 
 func newCheckpointRestore() *cobra.Command {
@@ -46,7 +46,7 @@ func newCheckpointFollow() *cobra.Command {
 				return err
 			}
 			keepPrivate()
-			return region.Follow(cmd.Context(), c, newLogger(c.Node, c.Log, cmd.ErrOrStderr()), nil)
+			return backup.Follow(cmd.Context(), c, newLogger(c.Node, c.Log, cmd.ErrOrStderr()), nil)
 		},
 	}
 	file.flags(cmd)
@@ -64,10 +64,10 @@ func restore(cmd *cobra.Command, file nodeFile, which string, replace bool) erro
 	c.Checkpoints.Restore = which
 	keepPrivate()
 	logger := newLogger(c.Node, c.Log, cmd.ErrOrStderr())
-	if err = region.Restore(cmd.Context(), c, logger); replace && errors.Is(err, region.ErrNotEmpty) {
-		err = region.Replace(cmd.Context(), c, logger)
+	if err = backup.Restore(cmd.Context(), c, logger); replace && errors.Is(err, backup.ErrNotEmpty) {
+		err = backup.Replace(cmd.Context(), c, logger)
 	}
-	if errors.Is(err, region.ErrNotEmpty) {
+	if errors.Is(err, backup.ErrNotEmpty) {
 		return fmt.Errorf("%w; --replace moves it aside", err)
 	}
 	return err

@@ -104,6 +104,8 @@ var may = map[string][]string{
 	"region/internal/peering": {"crdt", "crdt/table", "keyspace", "proto", "region/access", "region/config", "region/group",
 		"region/internal/datadir", "region/internal/state/registry", "region/limit", "region/metrics", "region/peer", "region/replica",
 		"region/router", "region/shard"},
+	"region/backup": {"crdt", "internal/objects", "keyspace", "proto", "region/access", "region/carrier", "region/checkpoint", "region/config",
+		"region/internal/datadir", "region/internal/peering", "region/router", "region/workflow"},
 
 	"failover/election":   {"crdt/wire"},
 	"failover/ownedtable": {"crdt/table", "crdt/wire", "failover/election"},
@@ -111,7 +113,7 @@ var may = map[string][]string{
 	"failover/workload":   {"failover/drill", "log", "proto", "proto/client"},
 
 	"cmd/watershed": {"processor/catalog", "processor/dump", "processor/schema", "crdt", "failover/drill", "log", "processor", "processor/bounded", "processor/conformance", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region", "region/config", "internal/strict",
-		"cmd/watershed/...", "region/access", "internal/secure"},
+		"cmd/watershed/...", "region/backup", "region/access", "internal/secure"},
 	"cmd/watershed/internal/demo": {"failover/drill", "failover/workload", "log", "proto", "proto/client", "cmd/watershed/internal/dev",
 		"cmd/watershed/internal/output", "cmd/watershed/internal/player"},
 	"cmd/watershed/internal/dev":    {"processor/dump", "crdt", "log", "processor/job", "proto", "region/config", "region/access", "internal/secure"},

@@ -1,4 +1,4 @@
-package region
+package backup
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/access"
 	"github.com/watershed-db/watershed/region/carrier"
+	"github.com/watershed-db/watershed/region/checkpoint"
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/internal/peering"
 	"github.com/watershed-db/watershed/region/router"
@@ -37,9 +38,9 @@ func serving(ctx context.Context, c config.Config, guard *access.Guard) string {
 	return ""
 }
 
-// lost fails with ErrNotLost if any node of another region answers at all. A live region owns the shards, or can be made
+// CheckAlone fails with ErrNotLost if any node of another region answers at all. A live region owns the shards, or can be made
 // to, and must admit this one.
-func lost(ctx context.Context, c config.Config, guard *access.Guard) error {
+func CheckAlone(ctx context.Context, c config.Config, guard *access.Guard) error {
 	for _, r := range c.Others() {
 		for _, address := range r.GRPC {
 			within, cancel := context.WithTimeout(ctx, peering.NodesWithin)
@@ -54,6 +55,33 @@ func lost(ctx context.Context, c config.Config, guard *access.Guard) error {
 				return fmt.Errorf("%w: region %s answers at %s. If it was lost too and waits, stop it until this one serves", ErrNotLost, r.Name, address)
 			}
 		}
+	}
+	return nil
+}
+
+// ErrNoRestore says that an empty node with `join: auto` has to wait for the others, although its file names a checkpoint.
+var ErrNoRestore = errors.New("this node does not begin with a checkpoint")
+
+// checkRestore fails with ErrNoRestore if a node with `join: auto` would found a second region by a restore: checkpoints.restore may
+// still be in the shared file when a pod is added, or when volumes are lost again.
+func checkRestore(ctx context.Context, c config.Config) error {
+	if c.Join != config.JoinAuto {
+		return nil
+	}
+	if c.Joins() {
+		return fmt.Errorf("%w: it is not among nodes, and gets everything from those", ErrNoRestore)
+	}
+	store, location, err := OpenStore(c.Checkpoints)
+	if err != nil {
+		return err
+	}
+	defer store.Close()
+	member, err := checkpoint.Writer(ctx, store, c.Region)
+	if err != nil {
+		return fmt.Errorf("restore from %s: %w", location, err)
+	}
+	if self, _ := c.Member(c.Region); member >= self.Member {
+		return fmt.Errorf("%w: region %s has run as member %d. To restore it, give it a higher number", ErrNoRestore, c.Region, member)
 	}
 	return nil
 }

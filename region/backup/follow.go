@@ -1,4 +1,4 @@
-package region
+package backup
 
 import (
 	"context"
@@ -42,13 +42,13 @@ func Follow(ctx context.Context, c config.Config, logger hclog.Logger, told func
 		return datadir.Wrap(c.Data, err)
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
-	store, location, err := openStore(c.Checkpoints)
+	store, location, err := OpenStore(c.Checkpoints)
 	if err != nil {
 		return err
 	}
 	defer store.Close()
 	logger.Info("following checkpoints", "in", location.String(), "into", dir)
-	return follow(ctx, checkpoint.NewFollower(store, scopeOf(c), dir, logger), c.Checkpoints.Interval.D(), logger, told)
+	return follow(ctx, checkpoint.NewFollower(store, ScopeOf(c), dir, logger), c.Checkpoints.Interval.D(), logger, told)
 }
 
 func follow(ctx context.Context, f *checkpoint.Follower, every time.Duration, logger hclog.Logger, told func(id uint64)) error {

@@ -1,4 +1,4 @@
-package region
+package backup
 
 import (
 	"cmp"
@@ -126,7 +126,7 @@ func begin(ctx context.Context, c config.Config, which string, logger hclog.Logg
 		return err
 	}
 	if c.Checkpoints.Alone {
-		if err := lost(ctx, c, guard); err != nil {
+		if err := CheckAlone(ctx, c, guard); err != nil {
 			return err
 		}
 	}
@@ -135,7 +135,7 @@ func begin(ctx context.Context, c config.Config, which string, logger hclog.Logg
 
 // fetch marks the folder, makes it the node's, and fills it.
 func fetch(ctx context.Context, c config.Config, which string, logger hclog.Logger) (err error) {
-	store, location, err := openStore(c.Checkpoints)
+	store, location, err := OpenStore(c.Checkpoints)
 	if err != nil {
 		return err
 	}
@@ -150,7 +150,7 @@ func fetch(ctx context.Context, c config.Config, which string, logger hclog.Logg
 			return datadir.Wrap(c.Data, err)
 		}
 	}
-	scope := scopeOf(c)
+	scope := ScopeOf(c)
 	plan, err := checkpoint.Choose(ctx, store, &scope, which)
 	if err != nil {
 		return fmt.Errorf("restore %s from %s: %w", which, location, err)
@@ -224,42 +224,4 @@ func moveAside(c config.Config, now time.Time) (string, error) {
 		return "", datadir.Wrap(c.Data, err)
 	}
 	return aside, nil
-}
-
-// seed gives the shards the checkpoints that Restore has fetched. No group runs yet.
-func (n *Node) seed() error {
-	c := n.o.Config
-	mark, err := datadir.ReadRestore(c.Data)
-	if err != nil || mark == nil {
-		return datadir.Wrap(c.Data, err)
-	}
-	if mark.Cut == 0 || len(mark.Indexes) != c.Shards {
-		return fmt.Errorf("data folder %s: a restore of checkpoint %s has not ended", c.Data, mark.Which)
-	}
-	for i, index := range mark.Indexes {
-		if !n.founding.Holds(c.Node, i) {
-			continue
-		}
-		if err := n.host.Seed(uint32(i), filepath.Join(c.Data, datadir.RestoreFolder, checkpoint.ShardDir(i)), index, seats(n.founding, i)); err != nil {
-			return fmt.Errorf("restore: %w", err)
-		}
-	}
-	return nil
-}
-
-// seeded forgets the restore: every shard has its state.
-func (n *Node) seeded() error {
-	dir := n.o.Config.Data
-	mark, err := datadir.ReadRestore(dir)
-	if err != nil {
-		return datadir.Wrap(dir, err)
-	}
-	if mark == nil { // leftovers of a standby that was not needed
-		return datadir.Wrap(dir, os.RemoveAll(filepath.Join(dir, datadir.RestoreFolder)))
-	}
-	if err := datadir.EndRestore(dir); err != nil {
-		return datadir.Wrap(dir, err)
-	}
-	n.o.Logger.Info("restored", "checkpoint", mark.Cut)
-	return nil
 }
