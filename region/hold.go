@@ -23,6 +23,7 @@ import (
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/datadir"
+	"github.com/watershed-db/watershed/region/internal/integrity"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/placement"
@@ -170,9 +171,12 @@ func (n *Node) attach(r *replica.Replica) {
 
 // upkeep returns what the periodic tasks of a shard's leader work with.
 func (n *Node) upkeep(r *replica.Replica, peers *peer.Shard) upkeep.Options {
+	replicas := integrity.Comparer{
+		Deployment: n.o.Config.Deployment, Node: n.o.Config.Node, Router: n.env.Router, Conns: n.env.Conns, Logger: n.o.Logger,
+	}
 	return upkeep.Options{
 		Compare: func(ctx context.Context, index uint64, chain crdt.Hash) upkeep.Comparison {
-			return compare(ctx, n.env, r, index, chain)
+			return replicas.Compare(ctx, r, index, chain)
 		},
 		Registry: func() *registry.Registry { return n.env.Router.State(0).Registry() },
 		Replica:  r, Peers: peers, CheckEvery: n.o.CheckEvery, UnreachableAfter: n.o.Config.Peers.UnreachableAfter.D(),

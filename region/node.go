@@ -32,6 +32,7 @@ import (
 	"github.com/watershed-db/watershed/region/folding"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/datadir"
+	"github.com/watershed-db/watershed/region/internal/integrity"
 	"github.com/watershed-db/watershed/region/internal/peering"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/limit"
@@ -112,7 +113,7 @@ type Node struct {
 	env      *Env
 	metrics  *metrics.Registries
 	commands *metrics.Commands
-	scrubber *scrubber
+	scrubber *integrity.Scrubber
 	lock     *os.File
 	cache    *pebble.Cache
 	bounds   *limit.Set
@@ -301,7 +302,7 @@ func (n *Node) wire() (err error) {
 		n.attach(r)
 	}
 	n.register()
-	n.scrubber = newScrubber(n.metrics.Now, n.host, cmp.Or(n.o.ScrubEvery, scrubPause))
+	n.scrubber = integrity.NewScrubber(n.metrics.Now, n.host, n.o.ScrubEvery)
 	n.showBounds()
 	n.server = service.New(o)
 	first.Lead(n.server.Workflows.KeepFormat)
@@ -328,7 +329,7 @@ func (n *Node) Run(ctx context.Context) error {
 		n.peers.Learn(ctx, n.o.LearnEvery)
 		return nil
 	})
-	stopScrubbing := clock.Beside(ctx, func(ctx context.Context) { n.scrubber.run(ctx, n.env) })
+	stopScrubbing := clock.Beside(ctx, func(ctx context.Context) { n.scrubber.Run(ctx, n.local, n.o.Logger) })
 	running.Go(func() error { return n.pages.Serve(n.http) })
 	running.Go(func() error { return n.watchDisk(ctx) })
 	running.Go(func() error { return n.exportTraces(ctx) })

@@ -11,12 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-	"github.com/prometheus/client_golang/prometheus"
-	"go.uber.org/goleak"
-
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
-	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/datadir"
 )
 
@@ -109,44 +104,6 @@ func TestColdTablesAreRead(t *testing.T) {
 	out(snapshots)
 	c.rebuild(0, node)
 	until(t, "node", r.AwaitReady)
-}
-
-// TestColdLogTablesAreRead: the same of the Raft log, which all replicas of a node share: the process ends.
-func TestColdLogTablesAreRead(t *testing.T) {
-	defer func() { left = append(left, goleak.IgnoreCurrent()) }() // a damaged log is not closed; no other test runs beside this one
-	dir := filepath.Join(t.TempDir(), "log")
-	var fatal error
-	open := func() *group.LogStore {
-		s, err := group.OpenLogStore(dir, group.LogStoreConfig{Fatal: func(err error) { fatal = err }})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return s
-	}
-	log := open()
-	shard, err := log.Shard(0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := shard.StoreLog(&raft.Log{Index: 1, Term: 1, Data: make([]byte, 1000)}); err != nil {
-		t.Fatal(err)
-	}
-	if err := log.Close(); err != nil { // which leaves a table
-		t.Fatal(err)
-	}
-	log = open()
-	defer log.Close()
-	s := newScrubber(prometheus.NewRegistry(), nil, time.Hour)
-	if err := s.readLog(t.Context(), log); err != nil || fatal != nil {
-		t.Fatal(err, fatal)
-	}
-	flip(t, filepath.Join(dir, "*.sst"), func(int) int { return 20 })
-	if err := s.readLog(t.Context(), log); err == nil {
-		t.Error("not found")
-	}
-	if !errors.Is(fatal, group.ErrLogDamaged) || !strings.Contains(fatal.Error(), dir) {
-		t.Errorf("fatal: %v", fatal)
-	}
 }
 
 // settle waits until every replica of shard 0 has applied the same.

@@ -106,6 +106,7 @@ var may = map[string][]string{
 		"region/router", "region/shard"},
 	"region/backup": {"crdt", "internal/objects", "keyspace", "proto", "region/access", "region/carrier", "region/checkpoint", "region/config",
 		"region/internal/datadir", "region/internal/peering", "region/router", "region/workflow"},
+	"region/internal/integrity": {"crdt", "keyspace", "proto", "region/group", "region/replica", "region/router", "region/shard", "region/upkeep"},
 
 	"failover/election":   {"crdt/wire"},
 	"failover/ownedtable": {"crdt/table", "crdt/wire", "failover/election"},

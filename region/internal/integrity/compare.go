@@ -1,4 +1,4 @@
-package region
+package integrity
 
 import (
 	"context"
@@ -6,9 +6,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/watershed-db/watershed/crdt"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/shard"
 	"github.com/watershed-db/watershed/region/upkeep"
 )
@@ -16,8 +19,16 @@ import (
 // compareWithin bounds the request for another replica's hash chain.
 const compareWithin = time.Second
 
-// compare asks the other replicas of a shard for their chains. A leader that differs from a majority takes itself out.
-func compare(ctx context.Context, env *Env, r *replica.Replica, index uint64, chain crdt.Hash) upkeep.Comparison {
+// Comparer compares a node's replicas with those of the region's other nodes.
+type Comparer struct {
+	Deployment, Node string
+	Router           *router.Router
+	Conns            *router.Conns
+	Logger           hclog.Logger
+}
+
+// Compare asks the other replicas of a shard for their chains. A leader that differs from a majority takes itself out.
+func (c Comparer) Compare(ctx context.Context, r *replica.Replica, index uint64, chain crdt.Hash) upkeep.Comparison {
 	var mu sync.Mutex
 	var told []crdt.Hash
 	var asking sync.WaitGroup
@@ -26,12 +37,12 @@ func compare(ctx context.Context, env *Env, r *replica.Replica, index uint64, ch
 		return upkeep.Undecided
 	}
 	for _, seat := range now.Seats {
-		address := env.Router.Address(seat.ID)
-		if seat.ID == env.Config.Node || address == "" {
+		address := c.Router.Address(seat.ID)
+		if seat.ID == c.Node || address == "" {
 			continue
 		}
 		asking.Go(func() {
-			if other, ok := askChain(ctx, env, r, address, index); ok {
+			if other, ok := c.askChain(ctx, r, address, index); ok {
 				mu.Lock()
 				defer mu.Unlock()
 				told = append(told, other)
@@ -42,7 +53,7 @@ func compare(ctx context.Context, env *Env, r *replica.Replica, index uint64, ch
 	found := upkeep.Judge(chain, told, len(now.Seats))
 	for _, other := range told {
 		if other != chain && found != upkeep.Wrong {
-			env.Logger.Error("replicas differ", "shard", r.Shard(), "index", index, "here", fmt.Sprintf("%x", chain),
+			c.Logger.Error("replicas differ", "shard", r.Shard(), "index", index, "here", fmt.Sprintf("%x", chain),
 				"elsewhere", fmt.Sprintf("%x", other), "known which is right", found == upkeep.Right)
 		}
 	}
@@ -52,15 +63,15 @@ func compare(ctx context.Context, env *Env, r *replica.Replica, index uint64, ch
 	return found
 }
 
-func askChain(ctx context.Context, env *Env, r *replica.Replica, address string, index uint64) (chain crdt.Hash, ok bool) {
+func (c Comparer) askChain(ctx context.Context, r *replica.Replica, address string, index uint64) (chain crdt.Hash, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, compareWithin)
 	defer cancel()
-	conn, err := env.Conns.To(address)
+	conn, err := c.Conns.To(address)
 	if err != nil {
 		return chain, false
 	}
 	answer, err := regionv1.NewShardServiceClient(conn).Chain(ctx, &regionv1.ChainRequest{
-		Deployment: env.Config.Deployment, Shard: uint32(r.Shard()), Index: index,
+		Deployment: c.Deployment, Shard: uint32(r.Shard()), Index: index,
 	})
 	if err != nil || !answer.GetKnown() || len(answer.GetChain()) != len(chain) {
 		return chain, false

@@ -1,17 +1,20 @@
-package region
+package integrity
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/router"
 )
 
 const (
@@ -22,18 +25,19 @@ const (
 	scrubPause = time.Hour
 )
 
-// scrubber slowly reads everything the node has on disk: its replicas' stores and snapshots, and the Raft log. That finds
+// Scrubber slowly reads everything the node has on disk: its replicas' stores and snapshots, and the Raft log. That finds
 // damage while other replicas are still healthy, not when the data is needed.
-type scrubber struct {
+type Scrubber struct {
 	host  *group.Host
 	every time.Duration // from the end of a pass to the next one
 	bytes prometheus.Counter
 	last  prometheus.Gauge
 }
 
-func newScrubber(r prometheus.Registerer, host *group.Host, every time.Duration) *scrubber {
-	s := &scrubber{
-		host: host, every: every,
+// NewScrubber returns a Scrubber that pauses for every between passes, an hour for 0.
+func NewScrubber(r prometheus.Registerer, host *group.Host, every time.Duration) *Scrubber {
+	s := &Scrubber{
+		host: host, every: cmp.Or(every, scrubPause),
 		bytes: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "watershed_scrub_bytes_total", Help: "Bytes of tables verified against their checksums.",
 		}),
@@ -46,21 +50,21 @@ func newScrubber(r prometheus.Registerer, host *group.Host, every time.Duration)
 	return s
 }
 
-// run makes one pass after the other until ctx ends. A replica that is damaged takes itself out; a damaged log ends the node.
-func (s *scrubber) run(ctx context.Context, env *Env) {
+// Run makes one pass after the other until ctx ends. A replica that is damaged takes itself out; a damaged log ends the node.
+func (s *Scrubber) Run(ctx context.Context, local *router.Local, logger hclog.Logger) {
 	for ctx.Err() == nil {
-		for i := range env.Router.Shards() {
-			r := env.Router.Replica(keyspace.ShardID(i))
+		for i := range local.Shards() {
+			r := local.Get(keyspace.ShardID(i))
 			if r == nil {
 				continue
 			}
 			err := r.Verify(ctx, s.pace)
 			if err != nil && ctx.Err() == nil && !errors.Is(err, replica.ErrDamaged) && r.Damage() == nil {
-				env.Logger.Warn("a shard's tables could not be verified", "shard", i, "error", err)
+				logger.Warn("a shard's tables could not be verified", "shard", i, "error", err)
 			}
 		}
 		if err := s.readLog(ctx, s.host.Log()); err != nil && ctx.Err() == nil && !keyspace.IsDamage(err) {
-			env.Logger.Warn("the Raft log's tables could not be verified", "error", err)
+			logger.Warn("the Raft log's tables could not be verified", "error", err)
 		}
 		if ctx.Err() == nil {
 			s.last.SetToCurrentTime()
@@ -70,7 +74,7 @@ func (s *scrubber) run(ctx context.Context, env *Env) {
 }
 
 // readLog compares the tables of the Raft log with their checksums. What is in its WAL is read when the node starts.
-func (s *scrubber) readLog(ctx context.Context, log *group.LogStore) error {
+func (s *Scrubber) readLog(ctx context.Context, log *group.LogStore) error {
 	dir, tables, err := log.Tables()
 	if err != nil {
 		return err
@@ -83,7 +87,7 @@ func (s *scrubber) readLog(ctx context.Context, log *group.LogStore) error {
 }
 
 // pace throttles a reader after the given number of bytes.
-func (s *scrubber) pace(ctx context.Context, bytes int) error {
+func (s *Scrubber) pace(ctx context.Context, bytes int) error {
 	s.bytes.Add(float64(bytes))
 	clock.Sleep(ctx, time.Duration(bytes)*time.Second/scrubRate)
 	return ctx.Err()
