@@ -2,13 +2,11 @@ package region
 
 import (
 	"context"
-	"errors"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/folding"
-	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/replica"
 )
@@ -36,21 +34,4 @@ func (n *Node) folds(r *replica.Replica, p *peer.Shard) *folding.Folding {
 			return all
 		},
 	})
-}
-
-// senders send the rows of windows and of folds. Both pause during a flip.
-type senders struct{ windows, folds owner.Rows }
-
-// Hold implements owner.Rows.
-func (s senders) Hold(ctx context.Context) (release func(), err error) {
-	var releaseFolds func()
-	held := make(chan error)
-	go func() {
-		var err error
-		releaseFolds, err = s.folds.Hold(ctx)
-		held <- err
-	}()
-	releaseWindows, err := s.windows.Hold(ctx)
-	err = errors.Join(err, <-held)
-	return func() { releaseWindows(); releaseFolds() }, err
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/watershed-db/watershed/region/internal/datadir"
 	"github.com/watershed-db/watershed/region/internal/integrity"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/placement"
 	"github.com/watershed-db/watershed/region/replica"
@@ -159,7 +160,7 @@ func (n *Node) attach(r *replica.Replica) {
 	peers := n.peers.Attach(r)
 	r.Lead(func(ctx context.Context) { upkeep.Run(ctx, n.upkeep(r, peers)) })
 	rows, folds := n.rows(r, peers), n.folds(r, peers)
-	owned := n.owners.attach(r, senders{rows, folds})
+	owned := n.owners.attach(r, owner.Senders{Windows: rows, Folds: folds})
 	n.watchStalls(r, rows, folds, peers)
 	if n.o.Parts.Sinks != nil && n.o.Parts.Folds != nil {
 		r.Lead(func(ctx context.Context) { folds.Run(ctx, owned) })
