@@ -60,7 +60,7 @@ func (n *Node) holders(shard int) []string {
 	if table, _, err := n.carrier.Table(); err == nil && table != nil {
 		return table.Shards[shard]
 	}
-	return n.founding.Shards[shard]
+	return n.admission.FirstTable().Shards[shard]
 }
 
 // leading says where a shard is led if not here.

@@ -13,6 +13,7 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/internal/admission"
 	"github.com/watershed-db/watershed/region/internal/datadir"
 )
 
@@ -68,15 +69,15 @@ func TestNobodyFoundsBesideALateNode(t *testing.T) {
 	c.start(1, Listeners{})
 	until(t, "hear each other", func(context.Context) error {
 		for i := range 2 {
-			if _, silent := c.nodes[i].node.entry.decide(false); len(silent) != 1 || silent[0] != "n2" {
-				return fmt.Errorf("n%d has not heard of %v", i, silent)
+			if why := c.nodes[i].node.admission.Waiting(); !strings.HasSuffix(why, ": n2") {
+				return fmt.Errorf("n%d says %q", i, why)
 			}
 		}
 		return nil
 	})
 	c.start(2, Listeners{})
 	until(t, "hear of the region", func(context.Context) error {
-		if c.nodes[0].node.entry.waits() || c.nodes[1].node.entry.waits() {
+		if c.nodes[0].node.admission.Waiting() != "" || c.nodes[1].node.admission.Waiting() != "" {
 			return errors.New("they wait")
 		}
 		return nil
@@ -130,8 +131,9 @@ func TestAFolderThatIsNotCountedYet(t *testing.T) {
 		}
 		return errors.New("no leader says it")
 	})
-	if number, err := numberOf(o.Data); err != nil || isOld(t.Context(), o, c.conns, number) {
-		t.Errorf("its number %d is that of an old copy: %v", number, err)
+	_, err = admission.Open(t.Context(), admission.Options{Config: o, Conns: c.conns, Logger: testLogger()})
+	if kept := c.oldCopies(1); err != nil || len(kept) > 0 {
+		t.Errorf("it is taken for an old copy: %v, %v", kept, err)
 	}
 }
 
@@ -152,7 +154,7 @@ func TestANodeKilledWhileItFounds(t *testing.T) {
 		return err
 	})
 	until(t, "found its shards", func(context.Context) error {
-		if !c.nodes[0].node.blank("") {
+		if !c.nodes[0].node.admission.Blank("") {
 			return errors.New("n0 holds nothing")
 		}
 		return nil
@@ -177,7 +179,7 @@ func TestAReplicaThatIsOpenedLater(t *testing.T) {
 	c := newCluster(t, 3, 2)
 	until(t, "be ready", func(context.Context) error { return c.ready(1) })
 	n := c.nodes[1].node
-	if err := n.dropReplica(1); err != nil { // the placement table has the node open it again
+	if err := n.replicas.Drop(1); err != nil { // the placement table has the node open it again
 		t.Fatal(err)
 	}
 	until(t, "have its vote again", func(context.Context) error {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/region/config"
+	"github.com/watershed-db/watershed/region/internal/admission"
 )
 
 func joinAuto(o *Options) { o.Config.Join = config.JoinAuto }
@@ -18,20 +19,21 @@ func TestNobodyFoundsUnasked(t *testing.T) {
 	t.Parallel()
 	c := newClustersWith(t, 3, 1, joinAuto, "a")[0]
 	for i := range 2 {
-		c.nodes[i].node.entry.awaits(true)
+		c.nodes[i].node.admission.Awaits(true)
 	}
 	until(t, "the two to hear each other", func(context.Context) error {
 		for i := range 2 {
-			if !c.nodes[i].node.entry.waits() {
+			why := c.nodes[i].node.admission.Waiting()
+			if why == "" {
 				t.Fatalf("n%d has founded the region", i)
 			}
-			if _, silent := c.nodes[i].node.entry.decide(false); !slices.Equal(silent, []string{"n2"}) {
-				return fmt.Errorf("n%d waits for %v", i, silent)
+			if !strings.HasSuffix(why, ": n2") {
+				return fmt.Errorf("n%d says %q", i, why)
 			}
 		}
 		return nil
 	})
-	if why := c.nodes[2].node.notReady(); why != awaitsOperator {
+	if why := c.nodes[2].node.notReady(); !strings.Contains(why, "run `watershed region found`") {
 		t.Fatalf("the third one says %q", why)
 	}
 	c.found(0)
@@ -41,7 +43,7 @@ func TestNobodyFoundsUnasked(t *testing.T) {
 func (c *cluster) found(i int) {
 	c.t.Helper()
 	until(c.t, "found the region", func(ctx context.Context) error {
-		_, err := c.nodes[i].node.found(ctx, nil)
+		_, err := c.nodes[i].node.admission.Found(ctx, nil)
 		return err
 	})
 }
@@ -63,7 +65,7 @@ func TestARegionIsNotFoundedAgain(t *testing.T) {
 	}
 	b.start(0, b.lose())
 	until(t, "a refusal", func(ctx context.Context) error {
-		_, err := b.nodes[0].node.found(ctx, nil)
+		_, err := b.nodes[0].node.admission.Found(ctx, nil)
 		if err == nil {
 			t.Fatal("b is founded again")
 		}
@@ -87,7 +89,7 @@ func TestACopyTakesNoVote(t *testing.T) {
 	defer other.stop(1)
 	double := other.nodes[1].node
 	until(t, "the copy to see the node", func(ctx context.Context) error {
-		if err := double.admit(ctx, double.local.Get(0)); !errors.Is(err, errDoubled) {
+		if err := double.admission.Admit(ctx, double.local.Get(0)); !errors.Is(err, admission.ErrDoubled) {
 			return fmt.Errorf("it says %v", err)
 		}
 		return nil

@@ -7,25 +7,7 @@ import (
 	"slices"
 	"testing"
 	"time"
-
-	"github.com/watershed-db/watershed/region/config"
 )
-
-// Who is to own the shards may be corrected until the folder begins, and not later.
-func TestFoundersMayChangeAtFirst(t *testing.T) {
-	t.Parallel()
-	c := config.Config{Data: t.TempDir(), Region: "a", Regions: []config.Region{{Name: "a", Member: 1}, {Name: "b", Member: 2}}}
-	for _, x := range []struct {
-		owner  string
-		begins bool
-		want   string
-	}{{"a", true, "a"}, {"b", true, "b"}, {"a", false, "b"}} {
-		c.Owner = x.owner
-		if got, err := beginsWith(c, x.begins); err != nil || got.Owner != x.want {
-			t.Errorf("%+v: %s, %v", x, got.Owner, err)
-		}
-	}
-}
 
 // Region a was restored, under a new number. A node of b that has lost its disk since begins its shards as the others of b did, with a's
 // first number: it replays their logs from there.

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -31,25 +30,31 @@ import (
 	"github.com/watershed-db/watershed/region/emission"
 	"github.com/watershed-db/watershed/region/folding"
 	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/admission"
 	"github.com/watershed-db/watershed/region/internal/datadir"
 	"github.com/watershed-db/watershed/region/internal/integrity"
 	"github.com/watershed-db/watershed/region/internal/peering"
+	"github.com/watershed-db/watershed/region/internal/replicaset"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/limit"
 	"github.com/watershed-db/watershed/region/metrics"
 	"github.com/watershed-db/watershed/region/owner"
 	"github.com/watershed-db/watershed/region/peer"
-	"github.com/watershed-db/watershed/region/placement"
 	"github.com/watershed-db/watershed/region/probe"
-	"github.com/watershed-db/watershed/region/replica"
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/service"
 	"github.com/watershed-db/watershed/region/trace"
 	"github.com/watershed-db/watershed/region/workflow"
 )
 
-// ErrTooOld says that a live job uses a built-in in a version that this build does not have.
-var ErrTooOld = errors.New("this version of watershed is too old for a job that runs")
+var (
+	// ErrTooOld says that a live job uses a built-in in a version that this build does not have.
+	ErrTooOld = errors.New("this version of watershed is too old for a job that runs")
+	// ErrOld says that Run ended because the data folder is an old copy. The next Open puts it aside.
+	ErrOld = admission.ErrOld
+	// ErrRemoved says that Run ended because the node was removed from its region. The error is a *RemovedError.
+	ErrRemoved = admission.ErrRemoved
+)
 
 // Env is what a part of a node works with. The parts share it and change nothing in it.
 type Env struct {
@@ -109,49 +114,43 @@ type Options struct {
 
 // Node is one node of a region.
 type Node struct {
-	o        Options
-	env      *Env
-	metrics  *metrics.Registries
-	commands *metrics.Commands
-	scrubber *integrity.Scrubber
-	lock     *os.File
-	cache    *pebble.Cache
-	bounds   *limit.Set
-	disk     *limit.Disk
-	host     *group.Host
-	number   atomic.Uint64 // of the data folder; see starts.go
-	notes    notes
-	restored uint64                  // index up to which shard 0 was restored; its placement table is of other nodes then
-	founded  atomic.Pointer[founded] // what each shard's owned log begins with
-	founding *placement.Table        // what the region began with; of no use on a node that joined
-	local    *router.Local
-	carrier  *carrier.Carrier
-	entry    arrival
-	opened   chan struct{}  // has a value after a replica was opened
-	keeping  sync.WaitGroup // replicas that are being started or deleted
-	expelled chan struct{}  // closed when another node says that this one was removed
-	grpc     net.Listener
-	http     net.Listener
-	peers    *peering.Peers
-	owners   *owners
-	emitted  *emission.Metrics
-	folded   *folding.Metrics
-	stalls   *stall.Board
-	objects  objects.Store // of checkpoints; nil without
-	prober   *probe.Prober
-	probing  func() // ends the prober
-	server   *service.Server
-	pages    *service.Pages
-	closing  sync.Once
-	closed   error
+	o         Options
+	env       *Env
+	metrics   *metrics.Registries
+	commands  *metrics.Commands
+	scrubber  *integrity.Scrubber
+	lock      *os.File
+	cache     *pebble.Cache
+	bounds    *limit.Set
+	disk      *limit.Disk
+	host      *group.Host
+	admission *admission.Node
+	replicas  *replicaset.Set
+	local     *router.Local
+	carrier   *carrier.Carrier
+	keeping   sync.WaitGroup // tasks that open replicas, or admit them
+	expelled  chan struct{}  // closed when another node says that this one was removed
+	grpc      net.Listener
+	http      net.Listener
+	peers     *peering.Peers
+	owners    *owners
+	emitted   *emission.Metrics
+	folded    *folding.Metrics
+	stalls    *stall.Board
+	objects   objects.Store // of checkpoints; nil without
+	prober    *probe.Prober
+	probing   func() // ends the prober
+	server    *service.Server
+	pages     *service.Pages
+	closing   sync.Once
+	closed    error
 }
 
 // Open acquires the node's folder and ports and starts its replicas. Nothing is served yet. Every error is one line, and
 // leaves the folder as it was.
 func Open(o Options) (node *Node, err error) {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
-	n := &Node{o: o, metrics: metrics.NewRegistries(o.Version), commands: metrics.NewCommands(o.Config.RegionID()), expelled: make(chan struct{}),
-		opened: make(chan struct{}, 1)}
+	n := &Node{o: o, metrics: metrics.NewRegistries(o.Version), commands: metrics.NewCommands(o.Config.RegionID()), expelled: make(chan struct{})}
 	n.env = &Env{Config: o.Config, Conns: router.NewConns(), Registerer: n.metrics.Now, Logger: o.Logger}
 	defer func() {
 		if err != nil {
@@ -168,7 +167,9 @@ func Open(o Options) (node *Node, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := n.checkAge(context.Background()); err != nil {
+	n.local = router.NewLocal(o.Config.Shards)
+	n.admission, err = admission.Open(context.Background(), admission.Options{Config: o.Config, Conns: n.env.Conns, Local: n.local, Logger: o.Logger})
+	if err != nil {
 		return nil, err
 	}
 	if err := n.openBounds(); err != nil {
@@ -180,11 +181,6 @@ func Open(o Options) (node *Node, err error) {
 	if err := n.listen(); err != nil {
 		return nil, err
 	}
-	n.founding, err = founding(o.Config)
-	if err != nil {
-		return nil, err
-	}
-	n.local = router.NewLocal(o.Config.Shards)
 	if err := n.openHost(); err != nil {
 		return nil, err
 	}
@@ -208,7 +204,7 @@ func (n *Node) openHost() (err error) {
 		Dir: filepath.Join(c.Data, datadir.RaftFolder), Deployment: c.Deployment, Region: c.Region, NodeID: c.Node, Members: members,
 		Listen: c.Listen.Raft, Listener: n.o.Listeners.Raft, Logger: n.o.Logger, Fatal: n.o.Fatal,
 		Guard: n.env.Guard.Raft, Identity: n.env.Guard.Identity(),
-		Expelled: func() { close(n.expelled) }, Starts: n,
+		Expelled: func() { close(n.expelled) }, Starts: n.admission,
 		HeartbeatTimeout: c.Raft.Heartbeat.D(), ElectionTimeout: c.Raft.Election.D(), LeaderLeaseTimeout: c.Raft.Lease.D(),
 		CommitTimeout: c.Raft.Commit.D(), ProposeTimeout: c.Raft.Propose.D(), TrailingBytes: uint64(c.Raft.LogBytes),
 		MaxUnderWay: int64(c.Limits.UnderWay), MaxBacklog: int64(c.Limits.Backlog), LogMemory: int64(c.LogMemory()),
@@ -245,7 +241,7 @@ func (n *Node) nodeIDs() []string {
 func (n *Node) wire() (err error) {
 	c := n.o.Config
 	first := n.local.Get(0)
-	founded := n.founding
+	founded := n.admission.FirstTable()
 	layout := carrier.LayoutOf(founded)
 	if c.Joins() {
 		founded, layout.Holders = nil, nil
@@ -263,7 +259,7 @@ func (n *Node) wire() (err error) {
 		return err
 	}
 	n.carrier = carrier.New(carrier.Options{
-		Deployment: c.Deployment, Self: c.Node, Router: n.env.Router, Conns: n.env.Conns, Founding: founded, Restored: n.restored,
+		Deployment: c.Deployment, Self: c.Node, Router: n.env.Router, Conns: n.env.Conns, Founding: founded, Restored: n.admission.Restored(),
 		Found:  func(ctx context.Context) error { return workflow.FoundFormat(ctx, n.env.Router) },
 		Short:  n.short,
 		Logger: n.o.Logger.Named("carrier"),
@@ -280,17 +276,18 @@ func (n *Node) wire() (err error) {
 		first.Lead(leads.Run)
 	}
 	first.Lead(n.carrier.Run)
-	first.Lead(n.noteMet)
 	o := service.Options{
 		Config: c, Version: n.o.Version, Router: n.env.Router, Conns: n.env.Conns, Coordinator: leads, Carrier: n.carrier,
-		Logger: n.o.Logger.Named("service"), Registerer: n.metrics.Now, Bounds: n.bounds, Blank: n.blank, Founded: n.tellFounded,
-		Functions: n.o.Parts.Functions, Folds: n.o.Parts.Folds, Targets: n.o.Parts.checkSink, Awaits: n.entry.awaits, Found: n.found,
+		Logger: n.o.Logger.Named("service"), Registerer: n.metrics.Now, Bounds: n.bounds, Admission: n.admission,
+		Functions: n.o.Parts.Functions, Folds: n.o.Parts.Folds, Targets: n.o.Parts.checkSink,
 		Places: n.o.Parts.placeOf, Guard: n.env.Guard, ProbeKey: n.prober.Key(), Stalls: n.openStalls(first, leads),
 	}
 	o.Checkpoints, err = n.keepCheckpoints()
 	if err != nil {
 		return err
 	}
+	n.admission.Connect(admission.Region{Router: n.env.Router, Carrier: n.carrier, Peers: n.peers, Store: n.objects, Dead: n.dead})
+	first.Lead(n.admission.NoteMet)
 	n.owners = newOwners(n.env, n.peers, n.o.Clock)
 	o.Owners = n.owners
 	o.NotReady = n.notReady
@@ -333,19 +330,19 @@ func (n *Node) Run(ctx context.Context) error {
 	running.Go(func() error { return n.pages.Serve(n.http) })
 	running.Go(func() error { return n.watchDisk(ctx) })
 	running.Go(func() error { return n.exportTraces(ctx) })
-	running.Go(func() error { return n.countStarts(ctx) })
+	running.Go(func() error { return n.admission.CountStarts(ctx) })
 	running.Go(func() error {
-		n.announce(ctx)
+		n.admission.Announce(ctx)
 		return nil
 	})
 	n.keeping.Add(2)
 	running.Go(func() error {
 		defer n.keeping.Done()
-		return n.keep(ctx)
+		return n.replicas.Reconcile(ctx, n.env.Router, n.carrier, n.expelled)
 	})
 	running.Go(func() error {
 		defer n.keeping.Done()
-		return n.enter(ctx)
+		return n.admission.Enter(ctx)
 	})
 	var parts sync.WaitGroup
 	for _, run := range n.o.Parts.Run {
@@ -370,7 +367,7 @@ func (n *Node) Run(ctx context.Context) error {
 	stopping := time.Now()
 	n.o.Logger.Info("stopping: the node hands on its leaderships and sources")
 	n.server.Drain()
-	n.stepDown(&parts)
+	n.replicas.StepDown(&parts)
 	stopScrubbing()
 	closed := n.Close()
 	err := errors.Join(running.Wait(), closed)
@@ -384,13 +381,6 @@ const (
 	// requestsWithin is the same for requests of the pages.
 	requestsWithin = 500 * time.Millisecond
 )
-
-func (n *Node) closeReplicas() error {
-	if n.local == nil {
-		return nil
-	}
-	return errors.Join(lists.Concurrently(n.local.All(), (*replica.Replica).Close)...)
-}
 
 // Close ends everything that Open began. It may be called twice. A node that Run closes needs no Close.
 func (n *Node) Close() error {
@@ -416,7 +406,9 @@ func (n *Node) close() error {
 		n.probing()
 	}
 	n.keeping.Wait()
-	errs = append(errs, n.closeReplicas())
+	if n.replicas != nil {
+		errs = append(errs, n.replicas.Close())
+	}
 	if n.host != nil {
 		errs = append(errs, n.host.Close())
 	} else if l := n.o.Listeners.Raft; l != nil {

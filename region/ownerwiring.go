@@ -2,7 +2,6 @@ package region
 
 import (
 	"context"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -23,32 +22,6 @@ import (
 	"github.com/watershed-db/watershed/region/router"
 	"github.com/watershed-db/watershed/region/workflow"
 )
-
-// foundOwned returns the record of ownership that every shard of a new deployment begins with: all regions are members under
-// their configured numbers, and hold the first entry of the configured owner's epoch.
-func foundOwned(c config.Config) election.Record {
-	conf := election.Config{Number: 1}
-	for _, r := range c.Regions {
-		if r.Added {
-			continue
-		}
-		id := election.MemberID(r.Member)
-		conf.Members = append(conf.Members, election.Member{ID: id, Region: r.Name, Role: role(r)})
-		conf.Highest = max(conf.Highest, id)
-	}
-	slices.SortFunc(conf.Members, func(a, b election.Member) int { return int(a.ID) - int(b.ID) })
-	self, _ := c.Member(c.Region)
-	owner, _ := c.Member(c.Owner)
-	return election.FoundOwned(election.MemberID(self.Member), conf, election.MemberID(owner.Member))
-}
-
-// role returns what a region does in the ownership of shards.
-func role(r config.Region) election.Role {
-	if r.Witness {
-		return election.Witness
-	}
-	return election.Data
-}
 
 // settings returns what a configuration says of leases and claims.
 func settings(c config.Ownership) election.Settings {

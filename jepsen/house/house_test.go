@@ -108,6 +108,11 @@ var may = map[string][]string{
 	"region/backup": {"crdt", "internal/objects", "keyspace", "proto", "region/access", "region/carrier", "region/checkpoint", "region/config",
 		"region/internal/datadir", "region/internal/peering", "region/router", "region/workflow"},
 	"region/internal/integrity": {"crdt", "keyspace", "proto", "region/group", "region/replica", "region/router", "region/shard", "region/upkeep"},
+	"region/internal/admission": {"crdt", "failover/election", "internal/objects", "keyspace", "proto", "region/carrier", "region/checkpoint",
+		"region/config", "region/group", "region/internal/datadir", "region/internal/peering", "region/placement", "region/replica",
+		"region/router", "region/shard", "region/workflow"},
+	"region/internal/replicaset": {"keyspace", "region/carrier", "region/config", "region/group", "region/internal/admission",
+		"region/internal/datadir", "region/placement", "region/replica", "region/router"},
 
 	"failover/election":   {"crdt/wire"},
 	"failover/ownedtable": {"crdt/table", "crdt/wire", "failover/election"},

@@ -49,11 +49,11 @@ func (s shardService) Placement(ctx context.Context, in *regionv1.PlacementReque
 	if err := s.ours(in.GetDeployment()); err != nil {
 		return nil, err
 	}
-	out := &regionv1.PlacementResponse{Holds: s.o.Blank(in.GetBlank()), Starts: s.o.Carrier.StartsHere(ctx, in.GetStarts())}
+	out := &regionv1.PlacementResponse{Holds: s.o.Admission.Blank(in.GetBlank()), Starts: s.o.Carrier.StartsHere(ctx, in.GetStarts())}
 	if out.Holds {
-		out.Founded = s.o.Founded()
+		out.Founded = s.o.Admission.Founded()
 	}
-	if s.o.Awaits(in.GetPermit()) {
+	if s.o.Admission.Awaits(in.GetPermit()) {
 		out.Holds, out.Awaits = true, true
 	}
 	if table, _, err := s.o.Carrier.Table(); err != nil || table != nil { // the first table of a restored region is its predecessor's
@@ -91,7 +91,7 @@ const takeBackFormat = 5
 
 // FoundRegion implements the service.
 func (s clusterService) FoundRegion(ctx context.Context, in *watershedv1.FoundRegionRequest) (*watershedv1.FoundRegionResponse, error) {
-	already, err := s.o.Found(ctx, in.GetWithout())
+	already, err := s.o.Admission.Found(ctx, in.GetWithout())
 	return &watershedv1.FoundRegionResponse{Region: s.o.Region, Already: already}, err
 }
 

@@ -49,6 +49,19 @@ type Peers interface {
 	Tables(in *peerv1.TablesRequest, stream grpc.ServerStreamingServer[peerv1.TablesChunk]) error
 }
 
+// Admission answers the nodes that come into the region, and the operator who founds it.
+type Admission interface {
+	// Blank is called with the name of a node that holds no data of the region, or "". It reports whether this node holds
+	// some.
+	Blank(node string) (holds bool)
+	// Awaits reports whether this node waits for an operator to found the region. With permit it ends that wait.
+	Awaits(permit bool) bool
+	// Found founds the region, unless it is founded already.
+	Found(ctx context.Context, without []string) (already bool, err error)
+	// Founded returns what a new node has to know about how the region began.
+	Founded() []byte
+}
+
 // Options configures a Server.
 type Options struct {
 	config.Config
@@ -66,20 +79,12 @@ type Options struct {
 	// Targets returns why this node can't write to a sink, or nil. It may be nil.
 	Targets func(job.Sink) error
 	// Places returns where a sink's target is, as emit.Locator does. It may be nil.
-	Places  func(job.Sink) string
-	Carrier *carrier.Carrier
-	// Blank is called with the name of a node that holds no data of the region, or "". It reports whether this node holds
-	// some.
-	Blank func(node string) (holds bool)
-	// Awaits reports whether this node waits for an operator to found the region. With permit it ends that wait.
-	Awaits func(permit bool) bool
-	// Found founds the region, unless it is founded already.
-	Found func(ctx context.Context, without []string) (already bool, err error)
-	// Founded returns what a new node has to know about how the region began.
-	Founded  func() []byte
-	Peers    Peers
-	Owners   Owners
-	Exchange Exchange
+	Places    func(job.Sink) string
+	Carrier   *carrier.Carrier
+	Admission Admission
+	Peers     Peers
+	Owners    Owners
+	Exchange  Exchange
 	// Addresses returns the current addresses of another region's nodes, in the order to try them, or nil to use the
 	// configured ones.
 	Addresses func(region string) []string

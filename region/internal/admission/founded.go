@@ -1,4 +1,4 @@
-package region
+package admission
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/carrier"
 	"github.com/watershed-db/watershed/region/config"
@@ -101,8 +102,8 @@ func (f *founded) before(g *founded) bool {
 	})
 }
 
-// tellFounded is what this node tells one that comes in.
-func (n *Node) tellFounded() []byte {
+// Founded is what this node tells one that comes in.
+func (n *Node) Founded() []byte {
 	b, _ := json.MarshalIndent(n.founded.Load(), "", "  ") // strings and numbers can't fail
 	return append(b, '\n')
 }
@@ -117,7 +118,7 @@ func (n *Node) learnFounded(ctx context.Context) (known bool, err error) {
 	answered := false
 	for address := range n.others() {
 		asking.Go(func() {
-			b, err := carrier.Founded(ctx, n.env.Conns, c.Deployment, address)
+			b, err := carrier.Founded(ctx, n.o.Conns, c.Deployment, address)
 			mu.Lock()
 			defer mu.Unlock()
 			answered = answered || err == nil
@@ -154,4 +155,38 @@ func (n *Node) beginAsOthers(r *replica.Replica) error {
 	}
 	is.Found = found
 	return r.BeginAs(is)
+}
+
+// foundOwned returns the record of ownership that every shard of a new deployment begins with: all regions are members under
+// their configured numbers, and hold the first entry of the configured owner's epoch.
+func foundOwned(c config.Config) election.Record {
+	conf := election.Config{Number: 1}
+	for _, r := range c.Regions {
+		if r.Added {
+			continue
+		}
+		id := election.MemberID(r.Member)
+		conf.Members = append(conf.Members, election.Member{ID: id, Region: r.Name, Role: role(r)})
+		conf.Highest = max(conf.Highest, id)
+	}
+	slices.SortFunc(conf.Members, func(a, b election.Member) int { return int(a.ID) - int(b.ID) })
+	self, _ := c.Member(c.Region)
+	owner, _ := c.Member(c.Owner)
+	return election.FoundOwned(election.MemberID(self.Member), conf, election.MemberID(owner.Member))
+}
+
+// role returns what a region does in the ownership of shards.
+func role(r config.Region) election.Role {
+	if r.Witness {
+		return election.Witness
+	}
+	return election.Data
+}
+
+// FirstOwnership returns the record of ownership that the node's shards begin with.
+func (n *Node) FirstOwnership() election.Record {
+	if mutant.On("founds-by-later-numbers") {
+		return foundOwned(n.o.Config)
+	}
+	return foundOwned(n.founded.Load().of(n.o.Config))
 }

@@ -21,7 +21,7 @@ func (c *cluster) counted(node string, to uint64) {
 			if r == nil {
 				continue
 			}
-			if number, _ := r.node.StartCount(node); err == nil && (number != to || had != to) {
+			if number, _ := r.node.admission.StartCount(node); err == nil && (number != to || had != to) {
 				err = fmt.Errorf("%s has started %d times, its folder says %d", node, number, had)
 			}
 		}

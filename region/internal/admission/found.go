@@ -1,4 +1,4 @@
-package region
+package admission
 
 import (
 	"cmp"
@@ -34,9 +34,9 @@ const (
 	storeWithin = 10 * time.Second
 )
 
-// found founds the region, and returns when it has a placement table. already reports that it had one before. without names
+// Found founds the region, and returns when it has a placement table. already reports that it had one before. without names
 // regions that need not answer. Errors are gRPC statuses, UNAVAILABLE if waiting may help.
-func (n *Node) found(ctx context.Context, without []string) (already bool, err error) {
+func (n *Node) Found(ctx context.Context, without []string) (already bool, err error) {
 	c := n.o.Config
 	for _, name := range without {
 		if _, ok := c.Member(name); !ok || name == c.Region {
@@ -65,7 +65,7 @@ func (n *Node) found(ctx context.Context, without []string) (already bool, err e
 func (n *Node) askFounders(ctx context.Context, permit bool) (founded bool, err error) {
 	c := n.o.Config
 	ask := func(x config.Node) (placement.Heard, error) {
-		return carrier.Founder(ctx, n.env.Conns, c.Deployment, x.GRPC, permit)
+		return carrier.Founder(ctx, n.o.Conns, c.Deployment, x.GRPC, permit)
 	}
 	var silent, holding []string
 	for i, a := range workflow.Each(c.Nodes, workflow.All, ask) {
@@ -100,10 +100,10 @@ func (n *Node) checkNew(ctx context.Context, without []string) error {
 		return status.Errorf(codes.FailedPrecondition, "region %s has existed as member %d, %s. An empty region under that number would "+
 			"break its promises: restore it under a new one, see docs/operations/restore.md", c.Region, self.Member, says)
 	}
-	if n.objects != nil {
+	if n.region.Store != nil {
 		within, cancel := context.WithTimeout(ctx, storeWithin)
 		defer cancel()
-		member, err := checkpoint.Writer(within, n.objects, c.Region)
+		member, err := checkpoint.Writer(within, n.region.Store, c.Region)
 		if err != nil {
 			return status.Errorf(codes.Unavailable, "whether region %s has checkpoints is not known: %v", c.Region, err)
 		}
@@ -129,8 +129,8 @@ func (n *Node) checkNew(ctx context.Context, without []string) error {
 // none answers.
 func (n *Node) askRegion(ctx context.Context, r config.Region) (founded, met bool, err error) {
 	answered, region := false, crdt.RegionID(r.Name)
-	ask := func(address string) (*peerv1.NodesResponse, error) { return n.peers.Nodes(ctx, region, address) }
-	for _, a := range workflow.Each(n.peers.Directory.Addresses(region), workflow.All, ask) {
+	ask := func(address string) (*peerv1.NodesResponse, error) { return n.region.Peers.Nodes(ctx, region, address) }
+	for _, a := range workflow.Each(n.region.Peers.Directory.Addresses(region), workflow.All, ask) {
 		answered, err = answered || a.Err == nil, cmp.Or(a.Err, err)
 		founded, met = founded || a.Value.GetRevision() > 0, met || a.Value.GetMet()
 	}
@@ -140,12 +140,12 @@ func (n *Node) askRegion(ctx context.Context, r config.Region) (founded, met boo
 	return founded, met, err
 }
 
-// noteMet records in shard 0 each other region that was seen founded, with its member number. It is a task of that shard's leader, and
+// NoteMet records in shard 0 each other region that was seen founded, with its member number. It is a task of that shard's leader, and
 // ends when all are recorded.
-func (n *Node) noteMet(ctx context.Context) {
+func (n *Node) NoteMet(ctx context.Context) {
 	for {
 		unmet := slices.DeleteFunc(n.o.Config.Others(), func(r config.Region) bool {
-			return n.carrier.Met(r.Name, uint32(r.Member)) || n.peers.Removed(crdt.RegionID(r.Name))
+			return n.region.Carrier.Met(r.Name, uint32(r.Member)) || n.region.Peers.Removed(crdt.RegionID(r.Name))
 		})
 		if len(unmet) == 0 || !clock.Sleep(ctx, meetEvery) {
 			return
@@ -155,8 +155,8 @@ func (n *Node) noteMet(ctx context.Context) {
 				continue
 			}
 			name := carrier.MetNote(r.Name)
-			note := &shard.Note{Name: name, Revision: n.env.Router.State(0).Note(name).Revision, Value: strconv.AppendUint(nil, uint64(r.Member), 10)}
-			if _, err := n.env.Router.Propose(ctx, 0, note); err != nil {
+			note := &shard.Note{Name: name, Revision: n.region.Router.State(0).Note(name).Revision, Value: strconv.AppendUint(nil, uint64(r.Member), 10)}
+			if _, err := n.region.Router.Propose(ctx, 0, note); err != nil {
 				n.o.Logger.Debug("another region is not recorded as founded yet", "region", r.Name, "error", err)
 				continue
 			}

@@ -1,4 +1,4 @@
-package region
+package replicaset
 
 import (
 	"context"
@@ -17,14 +17,14 @@ const (
 	handWithin = 3 * time.Second
 )
 
-// stepDown transfers all leaderships, and returns when the node's parts have ended too.
-func (n *Node) stepDown(parts *sync.WaitGroup) {
+// StepDown transfers all leaderships, and returns when the node's parts have ended too.
+func (s *Set) StepDown(parts *sync.WaitGroup) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		parts.Wait()
 	}()
-	handOn(n.local.All(), ended, handWithin)
+	handOn(s.o.Local.All(), ended, handWithin)
 	<-ended
 }
 

@@ -1,4 +1,4 @@
-package region
+package admission
 
 import (
 	"context"
@@ -77,7 +77,7 @@ func (n *Node) checkAge(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if isOld(ctx, c, n.env.Conns, number) {
+	if isOld(ctx, c, n.o.Conns, number) {
 		kept, err := datadir.PutAside(c.Data, time.Now())
 		if err == nil {
 			err = datadir.WriteIdentity(c)
@@ -104,7 +104,7 @@ type notes struct {
 // entries of its log until a leader is elected. Those count too, committed or not, since a folder has its number before it
 // is proposed. The log may be long and is read once. Until that is done the node can't answer, and is asked again.
 func (n *Node) StartCount(node string) (number uint64, known bool) {
-	here := n.local.Get(0)
+	here := n.o.Local.Get(0)
 	if here == nil || !n.notes.mu.TryLock() {
 		return 0, false
 	}
@@ -136,8 +136,8 @@ func (n *Node) IsStale(by string, number uint64) bool {
 	return true
 }
 
-// countStarts raises the node's number now and then, until ctx ends. It fails with ErrOld when the folder is to be put aside.
-func (n *Node) countStarts(ctx context.Context) error {
+// CountStarts raises the node's number now and then, until ctx ends. It fails with ErrOld when the folder is to be put aside.
+func (n *Node) CountStarts(ctx context.Context) error {
 	for {
 		pause := countEvery
 		if err := n.countStart(ctx); errors.Is(err, ErrOld) {
@@ -156,20 +156,20 @@ func (n *Node) countStarts(ctx context.Context) error {
 // an old copy.
 func (n *Node) countStart(ctx context.Context) error {
 	c := n.o.Config
-	if table, _, err := n.carrier.Table(); err != nil || table == nil || n.entry.waits() {
+	if table, _, err := n.region.Carrier.Table(); err != nil || table == nil || n.entry.waits() {
 		return errors.Join(err, errors.New("the region has not admitted this node yet"))
 	}
-	at, err := n.env.Router.Points(ctx, 0, crdt.GenerationID{})
+	at, err := n.region.Router.Points(ctx, 0, crdt.GenerationID{})
 	if err == nil {
-		err = n.local.Get(0).WaitApplied(ctx, at.Index) // or a number that was raised here would hide a higher one
+		err = n.o.Local.Get(0).WaitApplied(ctx, at.Index) // or a number that was raised here would hide a higher one
 	}
 	if err != nil {
 		return err
 	}
 	name := carrier.StartsNote(c.Node)
-	kept := n.env.Router.State(0).Note(name)
+	kept := n.region.Router.State(0).Note(name)
 	if n.host.Old() || carrier.StartsOf(kept, n.restored) > n.number.Load() {
-		if !slices.ContainsFunc(n.nodeIDs(), n.dead) && isOld(ctx, c, n.env.Conns, n.number.Load()) {
+		if !slices.ContainsFunc(n.region.Router.Nodes(), func(x router.Node) bool { return n.region.Dead(x.ID) }) && isOld(ctx, c, n.o.Conns, n.number.Load()) {
 			return ErrOld
 		}
 		return errors.New("the folder is an old copy, and the others may need this node")
@@ -190,7 +190,7 @@ func (n *Node) countStart(ctx context.Context) error {
 		first = uncounted
 	}
 	n.number.Store(first)
-	result, err := n.env.Router.Propose(ctx, 0, &shard.Note{Name: name, Revision: kept.Revision, Value: fmt.Appendf(nil, "%d", number)})
+	result, err := n.region.Router.Propose(ctx, 0, &shard.Note{Name: name, Revision: kept.Revision, Value: fmt.Appendf(nil, "%d", number)})
 	if err == nil && !result.Code.Accepted() {
 		err = fmt.Errorf("%v: %s", result.Code, result.Reason)
 	}

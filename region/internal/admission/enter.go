@@ -1,4 +1,4 @@
-package region
+package admission
 
 import (
 	"context"
@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-	"google.golang.org/grpc"
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
@@ -21,7 +20,6 @@ import (
 	"github.com/watershed-db/watershed/region/internal/datadir"
 	"github.com/watershed-db/watershed/region/placement"
 	"github.com/watershed-db/watershed/region/replica"
-	"github.com/watershed-db/watershed/region/service"
 )
 
 const (
@@ -100,18 +98,18 @@ func (e *arrival) end() {
 	e.heard, e.held = nil, false
 }
 
-// blank records that the named node, if any, is empty. It reports whether this node holds anything from a leader of any
+// Blank records that the named node, if any, is empty. It reports whether this node holds anything from a leader of any
 // shard.
-func (n *Node) blank(other string) (holds bool) {
+func (n *Node) Blank(other string) (holds bool) {
 	n.entry.note(other, placement.Heard{Blank: true})
-	return slices.ContainsFunc(n.local.All(), func(r *replica.Replica) bool { return !r.Apart() && !r.Status().Blank })
+	return slices.ContainsFunc(n.o.Local.All(), func(r *replica.Replica) bool { return !r.Apart() && !r.Status().Blank })
 }
 
 // awaitsOperator is what an empty node with `join: auto` says until it has found its region.
 const awaitsOperator = "the node holds nothing, and waits for a node that has the region's data; if the region is new, run `watershed region found`"
 
-// notReady names what the node still waits for, "" for nothing.
-func (n *Node) notReady() string {
+// Waiting says what an empty node waits for before it may enter the region, "" once it has.
+func (n *Node) Waiting() string {
 	if n.entry.awaits(false) {
 		return awaitsOperator
 	}
@@ -119,24 +117,21 @@ func (n *Node) notReady() string {
 		_, silent := n.entry.decide(false)
 		return "the node holds nothing, and waits for others to say whether the region is new: " + strings.Join(silent, ", ")
 	}
-	table, _, err := n.carrier.Table()
-	if err != nil {
-		return err.Error()
-	}
-	return service.NotReady(n.env.Router, table, n.o.Config.Node)
+	return ""
 }
 
-// held lists what is blocked although the node is ready.
-func (n *Node) held() []string {
-	list := service.Held(n.env.Router)
-	if n.o.Parts.Held != nil {
-		list = append(list, n.o.Parts.Held()...)
+// Awaits reports whether the node waits for an operator to found the region. With permit it ends that wait.
+func (n *Node) Awaits(permit bool) bool { return n.entry.awaits(permit) }
+
+// ReplicaOpened tells Enter of one more replica.
+func (n *Node) ReplicaOpened() {
+	if !mutant.On("opened-in-silence") {
+		clock.Wake(n.opened)
 	}
-	return list
 }
 
-// enter lets the node's replicas join their groups as soon as they may, until ctx ends.
-func (n *Node) enter(ctx context.Context) error {
+// Enter lets the node's replicas join their groups as soon as they may, until ctx ends.
+func (n *Node) Enter(ctx context.Context) error {
 	if n.entry.waits() {
 		if err := n.meet(ctx); err != nil || ctx.Err() != nil {
 			return err
@@ -145,7 +140,7 @@ func (n *Node) enter(ctx context.Context) error {
 	known := false // what the region's shards began with
 	var warned clock.Seldom
 	for pause := enterEvery; ; {
-		apart := slices.DeleteFunc(n.local.All(), func(r *replica.Replica) bool { return !r.Apart() })
+		apart := slices.DeleteFunc(n.o.Local.All(), func(r *replica.Replica) bool { return !r.Apart() })
 		var err error
 		if len(apart) > 0 && !known {
 			known, err = n.learnFounded(ctx)
@@ -153,7 +148,7 @@ func (n *Node) enter(ctx context.Context) error {
 		if err == nil {
 			err = n.admitAll(ctx, apart)
 		}
-		if errors.Is(err, errDoubled) && warned.Due("") {
+		if errors.Is(err, ErrDoubled) && warned.Due("") {
 			n.o.Logger.Warn("the node stays out of its region", "error", err)
 		}
 		if err != nil {
@@ -180,7 +175,7 @@ func (n *Node) admitAll(ctx context.Context, apart []*replica.Replica) error {
 	var asking errgroup.Group
 	asking.SetLimit(admitAtOnce)
 	for _, r := range apart {
-		asking.Go(func() error { return n.admit(ctx, r) })
+		asking.Go(func() error { return n.Admit(ctx, r) })
 	}
 	return asking.Wait()
 }
@@ -200,7 +195,7 @@ func (n *Node) meet(ctx context.Context) error {
 				continue
 			}
 			asking.Go(func() {
-				if h, err := carrier.Enters(ctx, n.env.Conns, c.Deployment, blank, x.GRPC); err == nil {
+				if h, err := carrier.Enters(ctx, n.o.Conns, c.Deployment, blank, x.GRPC); err == nil {
 					n.entry.note(x.ID, h)
 				}
 			})
@@ -232,7 +227,7 @@ func (n *Node) come(way placement.Way) error {
 		if err := datadir.MarkFounding(c.Data); err != nil {
 			return err
 		}
-		for _, r := range n.local.All() {
+		for _, r := range n.o.Local.All() {
 			if err := r.Begin(seats(n.founding, int(r.Shard()))); err != nil {
 				return err
 			}
@@ -248,11 +243,11 @@ func (n *Node) come(way placement.Way) error {
 	return nil
 }
 
-// admit lets an empty replica join its group, if the leader says that this node has no vote there. If it has one, the
+// Admit lets an empty replica join its group, if the leader says that this node has no vote there. If it has one, the
 // leader is asked to remove it. The placement table restores the vote once the replica has caught up.
-func (n *Node) admit(ctx context.Context, r *replica.Replica) error {
+func (n *Node) Admit(ctx context.Context, r *replica.Replica) error {
 	if n.doubled(ctx, r.Shard()) && !mutant.On("copy-takes-votes") {
-		return fmt.Errorf("shard %d: %w", r.Shard(), errDoubled)
+		return fmt.Errorf("shard %d: %w", r.Shard(), ErrDoubled)
 	}
 	seat, err := n.seat(ctx, r.Shard(), true)
 	if err != nil {
@@ -269,16 +264,17 @@ func (n *Node) admit(ctx context.Context, r *replica.Replica) error {
 
 var (
 	errCounted = errors.New("this node still has a vote, or its leader does not know")
-	errDoubled = errors.New("another process answers at this node's address, and has data: this one's configuration may be a copy")
+	// ErrDoubled says that a replica stays out, because a second process runs under this node's name.
+	ErrDoubled = errors.New("another process answers at this node's address, and has data: this one's configuration may be a copy")
 )
 
 // doubled reports whether whoever answers at this node's address is a member of a shard's group. It is asked for replicas that hold
 // nothing here, so that is another process, whose vote this one must not take.
 func (n *Node) doubled(ctx context.Context, id keyspace.ShardID) bool {
 	c := n.o.Config
-	table, _, _ := n.carrier.Table()
+	table, _, _ := n.region.Carrier.Table()
 	if table == nil {
-		table = n.askTable(ctx)
+		table = n.AskTable(ctx)
 	}
 	if table == nil {
 		return false
@@ -287,7 +283,7 @@ func (n *Node) doubled(ctx context.Context, id keyspace.ShardID) bool {
 	if !known {
 		return false
 	}
-	conn, err := n.env.Conns.To(self.GRPC)
+	conn, err := n.o.Conns.To(self.GRPC)
 	if err != nil {
 		return false
 	}
@@ -296,81 +292,4 @@ func (n *Node) doubled(ctx context.Context, id keyspace.ShardID) bool {
 	defer cancel()
 	view, _ := regionv1.NewShardServiceClient(conn).Observe(ctx, &regionv1.ObserveRequest{Deployment: c.Deployment})
 	return slices.ContainsFunc(view.GetGroups(), func(g *regionv1.GroupView) bool { return g.GetShard() == uint32(id) && g.GetLast() > 0 })
-}
-
-// seat is this node's place in a group, by the committed configuration at index. index is 0 if the leader did not answer.
-type seat struct {
-	member, voter bool
-	index         uint64
-}
-
-// seat asks a group's leader for this node's place and, if requested, to remove its vote. Any node may lead the group:
-// while it moves between nodes, its leader may not be in the table.
-func (n *Node) seat(ctx context.Context, id keyspace.ShardID, takeVote bool) (at seat, err error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	err = errCounted
-	for address := range n.others() {
-		var conn *grpc.ClientConn
-		if conn, err = n.env.Conns.To(address); err == nil {
-			at, err = n.seatBy(ctx, regionv1.NewShardServiceClient(conn), id, takeVote)
-		}
-		if err == nil && at.index > 0 || ctx.Err() != nil {
-			break
-		}
-	}
-	return at, err
-}
-
-// others lists where the region's other nodes are reached.
-func (n *Node) others() map[string]bool {
-	c, out := n.o.Config, map[string]bool{}
-	for _, x := range n.env.Router.Nodes() {
-		if x.ID != c.Node {
-			out[x.GRPC] = true
-		}
-	}
-	for _, x := range c.Nodes {
-		if x.ID != c.Node {
-			out[x.GRPC] = true
-		}
-	}
-	return out
-}
-
-// seatBy is seat for one node: its answer has no index where it doesn't lead the group.
-func (n *Node) seatBy(ctx context.Context, there regionv1.ShardServiceClient, id keyspace.ShardID, takeVote bool) (at seat, err error) {
-	deployment := n.o.Config.Deployment
-	soon, cancel := context.WithTimeout(ctx, seatWithin)
-	defer cancel()
-	view, err := there.Observe(soon, &regionv1.ObserveRequest{Deployment: deployment})
-	if err != nil {
-		return seat{}, err
-	}
-	for _, g := range view.GetGroups() {
-		if g.GetShard() != uint32(id) || !g.GetLeads() {
-			continue
-		}
-		at.index = g.GetIndex()
-		for _, s := range g.GetSeats() {
-			if s.GetNode() == n.o.Config.Node {
-				at.member, at.voter = true, s.GetVoter()
-			}
-		}
-	}
-	if at.index == 0 {
-		return seat{}, nil
-	}
-	// Check that it still led after answering: a deposed leader may have an old configuration.
-	if _, err := there.Points(ctx, &regionv1.PointsRequest{Deployment: deployment, Shard: uint32(id), Generation: make([]byte, 16)}); err != nil {
-		return seat{}, err
-	}
-	if !at.voter || !takeVote {
-		return at, nil
-	}
-	n.o.Logger.Info("a replica was lost: its vote is taken until it is back", "shard", id)
-	_, err = there.Alter(ctx, &regionv1.AlterRequest{
-		Deployment: deployment, Shard: uint32(id), Op: uint32(placement.Demote), Node: n.o.Config.Node, Index: at.index,
-	})
-	return at, err
 }

@@ -1,4 +1,4 @@
-package region
+package admission
 
 import (
 	"fmt"

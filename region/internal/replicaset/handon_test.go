@@ -1,4 +1,4 @@
-package region
+package replicaset
 
 import (
 	"testing"
@@ -37,7 +37,7 @@ func TestNothingKeepsLeadershipHere(t *testing.T) {
 	for range all {
 		select {
 		case <-begun:
-		case <-time.After(patience):
+		case <-time.After(time.Minute):
 			t.Fatal("some are not handed on")
 		}
 	}

@@ -1,4 +1,4 @@
-package region
+package admission
 
 import (
 	"cmp"
@@ -20,9 +20,9 @@ const (
 	announceWithin = 5 * time.Second
 )
 
-// announce tells the region what only this node's configuration says: its zone, and with `join: auto` that it exists. It
+// Announce tells the region what only this node's configuration says: its zone, and with `join: auto` that it exists. It
 // returns when the placement table agrees, so an operator's later change lasts until the node's next start.
-func (n *Node) announce(ctx context.Context) {
+func (n *Node) Announce(ctx context.Context) {
 	c := n.o.Config
 	if c.Join != config.JoinAuto && c.Zone == "" {
 		return
@@ -32,7 +32,7 @@ func (n *Node) announce(ctx context.Context) {
 	var warned clock.Seldom
 	for clock.Sleep(ctx, announceEvery) {
 		known := false
-		if table, _, _ := n.carrier.Table(); table != nil {
+		if table, _, _ := n.region.Carrier.Table(); table != nil {
 			var has placement.Node
 			if has, known = table.Node(c.Node); has.Leave {
 				continue // it may be taken back
@@ -65,7 +65,7 @@ func (n *Node) announceAtAny(ctx context.Context, self placement.Node) error {
 	at := func(address string) error {
 		ctx, cancel := context.WithTimeout(ctx, announceWithin)
 		defer cancel()
-		conn, err := n.env.Conns.To(address)
+		conn, err := n.o.Conns.To(address)
 		if err == nil {
 			_, err = watershedv1.NewClusterServiceClient(conn).AddNode(ctx, in)
 		}

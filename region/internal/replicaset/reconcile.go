@@ -1,9 +1,7 @@
-package region
+package replicaset
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/region/config"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/placement"
+	"github.com/watershed-db/watershed/region/router"
 )
 
 const (
@@ -31,7 +30,8 @@ const (
 
 // membership keeps a node's replicas in line with the placement table.
 type membership struct {
-	*Node
+	*Set
+	router   *router.Router
 	revision uint64            // of the table that was applied
 	gone     map[int]departure // groups without this node whose replicas are still here
 	retry    time.Time         // nothing is opened before
@@ -46,27 +46,27 @@ type departure struct {
 	since time.Time
 }
 
-// keep runs until ctx ends, or the node is removed from its region.
-func (n *Node) keep(ctx context.Context) error {
-	m := &membership{Node: n, gone: map[int]departure{}, dropping: make([]atomic.Bool, n.o.Config.Shards)}
-	expelled := n.expelled
+// Reconcile opens and deletes replicas as the placement table says, until ctx ends or the node is removed from its region.
+// expelled is closed when another node says that it was.
+func (s *Set) Reconcile(ctx context.Context, r *router.Router, c *carrier.Carrier, expelled <-chan struct{}) error {
+	m := &membership{Set: s, router: r, gone: map[int]departure{}, dropping: make([]atomic.Bool, s.o.Config.Shards)}
 	for {
-		changed := n.local.Get(0).Changed()
-		table, revision, err := n.carrier.Table()
+		changed := s.o.Local.Get(0).Changed()
+		table, revision, err := c.Table()
 		if err != nil {
 			return err
 		}
 		if table != nil && revision != m.revision {
-			n.learn(table)
+			m.learn(table)
 			m.revision = revision
 		}
 		// The local table may be an old one from the log's replay, and the node may have been added again since.
-		gone := table != nil && table.Removes(n.o.Config.Node)
-		if table == nil || gone || n.local.Get(0).Staleness() > aloneAfter {
+		gone := table != nil && table.Removes(s.o.Config.Node)
+		if table == nil || gone || s.o.Local.Get(0).Staleness() > aloneAfter {
 			if asked := m.ask(ctx); asked != nil {
 				newest := placement.Newer(asked, table)
-				n.learn(newest)
-				if err := n.removedBy(newest); err != nil {
+				m.learn(newest)
+				if err := s.o.Admission.RemovedBy(newest); err != nil {
 					return err
 				}
 			}
@@ -79,7 +79,7 @@ func (n *Node) keep(ctx context.Context) error {
 			return nil
 		case <-expelled: // by a node that may not know the newest table
 			expelled = nil
-			if err := n.removedBy(placement.Newer(n.askTable(ctx), table)); err != nil {
+			if err := s.o.Admission.RemovedBy(placement.Newer(s.o.Admission.AskTable(ctx), table)); err != nil {
 				return err
 			}
 		case <-clock.At(lookAnyway):
@@ -93,25 +93,20 @@ func (n *Node) keep(ctx context.Context) error {
 }
 
 // learn records which node is where.
-func (n *Node) learn(t *placement.Table) {
+func (m *membership) learn(t *placement.Table) {
 	members := lists.Map(t.Present(), func(x placement.Node) group.Member { return group.Member{ID: x.ID, Address: x.Raft} })
-	n.host.Learn(members, carrier.Removed(t))
-	n.env.Router.Learn(carrier.LayoutOf(t))
+	m.o.Host.Learn(members, carrier.Removed(t))
+	m.router.Learn(carrier.LayoutOf(t))
 }
 
-// askTable returns the newest table of the other nodes, nil if none has one.
-func (n *Node) askTable(ctx context.Context) *placement.Table {
-	return newestTable(ctx, n.env.Conns, n.o.Config.Deployment, slices.Collect(maps.Keys(n.others())))
-}
-
-// ask is askTable at a limited rate. In between it returns nil.
+// ask asks the other nodes for their table, at a limited rate. In between it returns nil.
 func (m *membership) ask(ctx context.Context) *placement.Table {
 	if time.Since(m.asked) < askEvery {
 		return nil
 	}
 	m.asked = time.Now()
 	c := m.o.Config
-	newest := m.askTable(ctx)
+	newest := m.o.Admission.AskTable(ctx)
 	if newest == nil {
 		return nil
 	}
@@ -127,13 +122,13 @@ func (m *membership) settle(ctx context.Context, t *placement.Table) {
 		return
 	}
 	for i := range t.Shards {
-		holds, here := t.Holds(m.o.Config.Node, i), m.local.Get(keyspace.ShardID(i))
+		holds, here := t.Holds(m.o.Config.Node, i), m.o.Local.Get(keyspace.ShardID(i))
 		var err error
 		switch {
 		case m.dropping[i].Load():
 		case holds && here == nil:
-			if err = m.openReplica(i, nil); err == nil {
-				m.attach(m.local.Get(keyspace.ShardID(i)))
+			if err = m.o.Open(i, nil); err == nil {
+				m.o.Attach(m.o.Local.Get(keyspace.ShardID(i)))
 				m.o.Logger.Info("replica begun", "shard", i)
 			}
 		case !holds && here != nil && i != 0 && m.left(ctx, i):
@@ -151,9 +146,9 @@ func (m *membership) settle(ctx context.Context, t *placement.Table) {
 func (m *membership) drop(id int) {
 	delete(m.gone, id)
 	m.dropping[id].Store(true)
-	m.keeping.Go(func() {
+	m.drops.Go(func() {
 		defer m.dropping[id].Store(false)
-		if err := m.dropReplica(id); err != nil {
+		if err := m.Drop(id); err != nil {
 			m.o.Logger.Error("a replica can't be deleted; that is done at the next start", "shard", id, "error", err)
 			return
 		}
@@ -168,7 +163,7 @@ func (m *membership) left(ctx context.Context, id int) bool {
 	if known && time.Since(was.since) < goneFor {
 		return false
 	}
-	index, out := m.isOut(ctx, id)
+	index, out := m.o.Admission.IsOut(ctx, id)
 	if !out {
 		delete(m.gone, id)
 		return false
@@ -178,10 +173,4 @@ func (m *membership) left(ctx context.Context, id int) bool {
 	}
 	m.gone[id] = departure{index, time.Now()}
 	return false
-}
-
-// isOut asks a group's leader whether this node is out of it, by a configuration that is committed.
-func (m *membership) isOut(ctx context.Context, id int) (index uint64, out bool) {
-	at, err := m.seat(ctx, keyspace.ShardID(id), false)
-	return at.index, err == nil && at.index > 0 && !at.member
 }

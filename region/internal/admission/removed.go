@@ -1,0 +1,63 @@
+package admission
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/region/carrier"
+	"github.com/watershed-db/watershed/region/placement"
+	"github.com/watershed-db/watershed/region/router"
+)
+
+// ErrRemoved says that the node was removed from its region.
+var ErrRemoved = errors.New("was removed from the region: its data serves no purpose any more. `watershed node add` takes it back")
+
+// RemovedError is ErrRemoved with what AwaitReturn needs.
+type RemovedError struct {
+	node, region string
+	plan         uint64   // of the placement table that says so
+	others       []string // gRPC addresses of the region's nodes
+}
+
+func (e *RemovedError) Error() string {
+	return fmt.Sprintf("node %s of %s %v", e.node, e.region, ErrRemoved)
+}
+
+func (e *RemovedError) Unwrap() error { return ErrRemoved }
+
+// RemovedBy returns a *RemovedError if a table, which may be nil, says that this node was removed.
+func (n *Node) RemovedBy(t *placement.Table) error {
+	c := n.o.Config
+	if t == nil || !t.Removes(c.Node) {
+		return nil
+	}
+	return &RemovedError{node: c.Node, region: c.Region, plan: t.Plan, others: slices.Collect(maps.Keys(n.others()))}
+}
+
+// newestTable returns the newest placement table of the nodes at some addresses, nil if none has one.
+func newestTable(ctx context.Context, conns *router.Conns, deployment string, addresses []string) (newest *placement.Table) {
+	for _, address := range addresses {
+		if t, err := carrier.Ask(ctx, conns, deployment, address); err == nil {
+			newest = placement.Newer(newest, t)
+		}
+	}
+	return newest
+}
+
+// returnEvery is how often a removed node asks whether it was taken back.
+const returnEvery = 2 * time.Second
+
+// AwaitReturn waits until an operator has taken the node back. It returns false if ctx ends first.
+func (e *RemovedError) AwaitReturn(ctx context.Context, conns *router.Conns, deployment string) bool {
+	for clock.Sleep(ctx, returnEvery) {
+		if t := newestTable(ctx, conns, deployment, e.others); t != nil && t.Plan > e.plan && !t.Removes(e.node) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,102 @@
+package admission
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/watershed-db/watershed/keyspace"
+	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
+	"github.com/watershed-db/watershed/region/placement"
+)
+
+// seat is this node's place in a group, by the committed configuration at index. index is 0 if the leader did not answer.
+type seat struct {
+	member, voter bool
+	index         uint64
+}
+
+// seat asks a group's leader for this node's place and, if requested, to remove its vote. Any node may lead the group:
+// while it moves between nodes, its leader may not be in the table.
+func (n *Node) seat(ctx context.Context, id keyspace.ShardID, takeVote bool) (at seat, err error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	err = errCounted
+	for address := range n.others() {
+		var conn *grpc.ClientConn
+		if conn, err = n.o.Conns.To(address); err == nil {
+			at, err = n.seatBy(ctx, regionv1.NewShardServiceClient(conn), id, takeVote)
+		}
+		if err == nil && at.index > 0 || ctx.Err() != nil {
+			break
+		}
+	}
+	return at, err
+}
+
+// others lists where the region's other nodes are reached.
+func (n *Node) others() map[string]bool {
+	c, out := n.o.Config, map[string]bool{}
+	for _, x := range n.region.Router.Nodes() {
+		if x.ID != c.Node {
+			out[x.GRPC] = true
+		}
+	}
+	for _, x := range c.Nodes {
+		if x.ID != c.Node {
+			out[x.GRPC] = true
+		}
+	}
+	return out
+}
+
+// seatBy is seat for one node: its answer has no index where it doesn't lead the group.
+func (n *Node) seatBy(ctx context.Context, there regionv1.ShardServiceClient, id keyspace.ShardID, takeVote bool) (at seat, err error) {
+	deployment := n.o.Config.Deployment
+	soon, cancel := context.WithTimeout(ctx, seatWithin)
+	defer cancel()
+	view, err := there.Observe(soon, &regionv1.ObserveRequest{Deployment: deployment})
+	if err != nil {
+		return seat{}, err
+	}
+	for _, g := range view.GetGroups() {
+		if g.GetShard() != uint32(id) || !g.GetLeads() {
+			continue
+		}
+		at.index = g.GetIndex()
+		for _, s := range g.GetSeats() {
+			if s.GetNode() == n.o.Config.Node {
+				at.member, at.voter = true, s.GetVoter()
+			}
+		}
+	}
+	if at.index == 0 {
+		return seat{}, nil
+	}
+	// Check that it still led after answering: a deposed leader may have an old configuration.
+	if _, err := there.Points(ctx, &regionv1.PointsRequest{Deployment: deployment, Shard: uint32(id), Generation: make([]byte, 16)}); err != nil {
+		return seat{}, err
+	}
+	if !at.voter || !takeVote {
+		return at, nil
+	}
+	n.o.Logger.Info("a replica was lost: its vote is taken until it is back", "shard", id)
+	_, err = there.Alter(ctx, &regionv1.AlterRequest{
+		Deployment: deployment, Shard: uint32(id), Op: uint32(placement.Demote), Node: n.o.Config.Node, Index: at.index,
+	})
+	return at, err
+}
+
+// AskTable returns the newest table of the other nodes, nil if none has one.
+func (n *Node) AskTable(ctx context.Context) *placement.Table {
+	return newestTable(ctx, n.o.Conns, n.o.Config.Deployment, slices.Collect(maps.Keys(n.others())))
+}
+
+// IsOut asks a group's leader whether this node is out of it, by a configuration that is committed.
+func (n *Node) IsOut(ctx context.Context, id int) (index uint64, out bool) {
+	at, err := n.seat(ctx, keyspace.ShardID(id), false)
+	return at.index, err == nil && at.index > 0 && !at.member
+}

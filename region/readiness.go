@@ -1,0 +1,24 @@
+package region
+
+import "github.com/watershed-db/watershed/region/service"
+
+// notReady names what the node still waits for, "" for nothing.
+func (n *Node) notReady() string {
+	if why := n.admission.Waiting(); why != "" {
+		return why
+	}
+	table, _, err := n.carrier.Table()
+	if err != nil {
+		return err.Error()
+	}
+	return service.NotReady(n.env.Router, table, n.o.Config.Node)
+}
+
+// held lists what is blocked although the node is ready.
+func (n *Node) held() []string {
+	list := service.Held(n.env.Router)
+	if n.o.Parts.Held != nil {
+		list = append(list, n.o.Parts.Held()...)
+	}
+	return list
+}

@@ -1,0 +1,92 @@
+package region
+
+import (
+	"context"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/table"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/datadir"
+	"github.com/watershed-db/watershed/region/internal/integrity"
+	"github.com/watershed-db/watershed/region/internal/replicaset"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/owner"
+	"github.com/watershed-db/watershed/region/peer"
+	"github.com/watershed-db/watershed/region/replica"
+	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/upkeep"
+)
+
+// openReplicas starts the replicas that the node holds.
+func (n *Node) openReplicas() error {
+	n.replicas = replicaset.New(replicaset.Options{
+		Config: n.o.Config, Local: n.local, Host: n.host, Admission: n.admission, Logger: n.o.Logger,
+		Open: n.openReplica, Attach: n.attach, Detach: n.detach,
+	})
+	return n.replicas.Open()
+}
+
+// openReplica starts one replica, and founds its group where first says so. Without it, one that holds nothing waits to be admitted.
+func (n *Node) openReplica(id int, first []group.Seat) error {
+	c := n.o.Config
+	self, _ := c.Member(c.Region)
+	r, err := replica.Open(replica.Options{
+		Shard: shard.Config{
+			Self: c.RegionID(), Regions: c.RegionIDs(), Shard: keyspace.ShardID(id), Shards: c.Shards, Found: n.admission.FirstOwnership(),
+			Joins: self.Added, Witness: self.Witness, Witnesses: c.Witnesses(),
+		},
+		Dir: datadir.Shard(n.o.Config.Data, id), Found: first, Await: true,
+		Host: n.host, Cache: n.cache, TableBytes: int64(c.Store.Table), Fatal: n.o.Fatal, Logger: n.o.Logger,
+		Room:    func() error { return n.room(uint32(id)) },
+		Numbers: func() (table.Actor, error) { return n.peers.Numbers(keyspace.ShardID(id)) },
+		Timely:  func(c shard.Command) error { return n.peers.Timely(keyspace.ShardID(id), c) },
+		Observe: func(c shard.Command, r shard.Result, took time.Duration) {
+			n.commands.Observe(keyspace.ShardID(id), c, r, took)
+			n.traceCommand(keyspace.ShardID(id), c, r, took)
+		},
+	})
+	if err != nil {
+		return err
+	}
+	n.local.Set(keyspace.ShardID(id), r)
+	n.admission.ReplicaOpened()
+	return nil
+}
+
+// attach registers the tasks that a replica runs while it leads.
+func (n *Node) attach(r *replica.Replica) {
+	peers := n.peers.Attach(r)
+	r.Lead(func(ctx context.Context) { upkeep.Run(ctx, n.upkeep(r, peers)) })
+	rows, folds := n.rows(r, peers), n.folds(r, peers)
+	owned := n.owners.attach(r, owner.Senders{Windows: rows, Folds: folds})
+	n.watchStalls(r, rows, folds, peers)
+	if n.o.Parts.Sinks != nil && n.o.Parts.Folds != nil {
+		r.Lead(func(ctx context.Context) { folds.Run(ctx, owned) })
+	}
+	if n.o.Parts.Sinks != nil {
+		r.Lead(func(ctx context.Context) { rows.Run(ctx, owned) })
+	}
+}
+
+// detach forgets a replica that is being deleted.
+func (n *Node) detach(id keyspace.ShardID) {
+	n.peers.Detach(id)
+	n.owners.detach(id)
+}
+
+// upkeep returns what the periodic tasks of a shard's leader work with.
+func (n *Node) upkeep(r *replica.Replica, peers *peer.Shard) upkeep.Options {
+	replicas := integrity.Comparer{
+		Deployment: n.o.Config.Deployment, Node: n.o.Config.Node, Router: n.env.Router, Conns: n.env.Conns, Logger: n.o.Logger,
+	}
+	return upkeep.Options{
+		Compare: func(ctx context.Context, index uint64, chain crdt.Hash) upkeep.Comparison {
+			return replicas.Compare(ctx, r, index, chain)
+		},
+		Registry: func() *registry.Registry { return n.env.Router.State(0).Registry() },
+		Replica:  r, Peers: peers, CheckEvery: n.o.CheckEvery, UnreachableAfter: n.o.Config.Peers.UnreachableAfter.D(),
+		Steady: r.Steady, Logger: n.o.Logger.Named("upkeep"),
+	}
+}
