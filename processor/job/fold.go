@@ -8,6 +8,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
 )
@@ -93,23 +94,10 @@ func (p *parser) foldEmit(emit strict.Pair) {
 		p.Fail(emit.Key, "emit.from: owner", "the rows of a fold are sent by the owner alone")
 	}
 	for _, s := range p.job.Emit.Sinks {
-		if !takesFolded(s) {
-			p.Fail(emit.Key, "a sink that takes JSON: kafka, webhook, or files with format: jsonl", "the sink %s %s can't take the rows of a fold", s.Kind(), s.Target())
+		if !sinks.TraitsOf(s).TakesFold {
+			p.Fail(emit.Key, "a sink that takes JSON: "+sinks.ForFolds(), "the sink %s %s can't take the rows of a fold", s.Kind(), s.Target())
 		}
 	}
-}
-
-// takesFolded reports whether a sink can hold the rows of a fold, which have no window and of which a key may have many at one time.
-func takesFolded(s Sink) bool {
-	switch s := s.(type) {
-	case KafkaSink:
-		return !s.HasSchema()
-	case FilesSink:
-		return !s.Parquet
-	case WebhookSink:
-		return true
-	}
-	return false
 }
 
 // RefusalsOutlet names the outlet that tells side_outputs.invalid what a fold has refused.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
 )
@@ -104,20 +105,17 @@ type Input struct {
 }
 
 // Format is how records are encoded.
-type Format uint8
+type Format = recordformat.Format
 
 // The formats.
 const (
-	JSON Format = iota + 1
-	CSV
-	Avro
-	Protobuf
+	JSON     = recordformat.JSON
+	CSV      = recordformat.CSV
+	Avro     = recordformat.Avro
+	Protobuf = recordformat.Protobuf
 )
 
-var formatNames = []string{"", "json", "csv", "avro", "protobuf"}
-
-// String returns the format's name in a job file.
-func (f Format) String() string { return formatNames[f] }
+var formatNames = recordformat.Names
 
 // Column is a declared column of a CSV source.
 type Column struct {

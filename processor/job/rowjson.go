@@ -154,3 +154,9 @@ var rowMembers = []string{"window_start", "window_end", "key", "revision", "comp
 func (j *Job) valueNames() []string {
 	return append(lists.Map(j.Aggregates, func(a Aggregate) string { return a.Name }), lists.Map(j.Derived, func(d Derived) string { return d.Name })...)
 }
+
+// Bounds returns the start and end of the row's window as its JSON has them: within the years 1 to 9999.
+func (r *Row) Bounds() (start, end time.Time) {
+	at := func(ms int64) time.Time { return time.UnixMilli(min(max(ms, firstBound), lastBound)).UTC() }
+	return at(r.Start), at(r.End)
+}

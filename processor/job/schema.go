@@ -11,6 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/schema"
 )
@@ -33,7 +34,7 @@ func (in *Input) NeedsRegistry() bool { return in.Encoding != nil && in.Encoding
 // NeedsRegistry reports whether the job reads or writes records that name their schemas.
 func (j *Job) NeedsRegistry() bool {
 	return slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.NeedsRegistry() }) ||
-		slices.ContainsFunc(j.Emit.SinksOf(KafkaKind), func(s Sink) bool { return s.(KafkaSink).HasSchema() })
+		slices.ContainsFunc(j.Emit.Sinks, func(s Sink) bool { return sinks.TraitsOf(s).NeedsRegistry })
 }
 
 // Bundle returns a job file with the schema files that it names added under `schemas`, so that it means the same wherever it is read. Its lines

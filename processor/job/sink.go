@@ -3,59 +3,60 @@ package job
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 )
 
-// Sink is where rows go: an item of emit.sinks. Each kind is a type of its own, whose exported fields hold all that the file says.
-type Sink interface {
-	// Kind returns the sink's field in the job file, such as kafka.
-	Kind() string
-	// Target names what the sink writes to, among the sinks of its kind. It holds no secret.
-	Target() string
-}
+// Sink is where rows go: an item of emit.sinks. Its Kind is its field in the job file, such as kafka. Its Target names what it writes
+// to, and holds no secret. Each kind is a type of its own, whose exported fields hold all that the file says.
+type Sink = sinks.Sink
 
-// sinkKinds reads each kind of sink, by its field in the job file. A reader returns nil when it has reported an error.
-var sinkKinds = map[string]func(p *parser, n *yaml.Node, what string) Sink{
-	KafkaKind:  (*parser).kafkaSink,
-	"postgres": (*parser).postgresSink,
-	"files":    (*parser).filesSink,
-	"webhook":  (*parser).webhookSink,
-}
+type (
+	// KafkaSink is a topic in the Kafka cluster of the region that sends.
+	KafkaSink = sinks.KafkaSink
+	// PostgresSink is a table of a PostgreSQL database.
+	PostgresSink = sinks.PostgresSink
+	// FilesSink is a set of files below one of the nodes' targets, a folder or a place in a bucket.
+	FilesSink = sinks.FilesSink
+	// WebhookSink is an HTTP endpoint that gets a request for each version of a row.
+	WebhookSink = sinks.WebhookSink
+)
 
-// SinkPin begins the names of the pins that sinks need. Sinks change no result, so a running job may gain such pins.
-const SinkPin = "sink."
+const (
+	// KafkaKind is the Kind of a KafkaSink, and the name of the outlet that all of them share.
+	KafkaKind = sinks.KafkaKind
+	// SinkPin begins the names of the pins that sinks need. Sinks change no result, so a running job may gain such pins.
+	SinkPin = sinks.PinPrefix
+	// ClaimsPrefix begins the names of the tables in which a PostgreSQL sink notes whose key a row has.
+	ClaimsPrefix = sinks.ClaimsPrefix
+)
+
+// FileTypes are the types that a column of a Parquet file may be declared to have.
+var FileTypes = sinks.FileTypes
+
+// SchemaName returns the name of a row's member in Avro and Protobuf, which allow only letters, digits and _, and no digit at first.
+func SchemaName(name string) string { return sinks.SchemaName(name) }
+
+// OutletOf names the outlet that writes to a sink. All Kafka topics of a job share one, and so one transaction; every other sink has
+// its own. An outlet keeps its cursor as long as its name stays in the job.
+func OutletOf(s Sink) string { return sinks.OutletOf(s) }
+
+// Exposes reports whether an outlet's reader may see rows of a batch that fails: a webhook has no transactions.
+func Exposes(outlet string) bool { return sinks.Exposes(outlet) }
 
 // SinkPins returns those of the job's Builtins that its sinks need.
 func (j *Job) SinkPins() []Pinned {
 	used := map[string]uint16{}
 	for _, s := range j.Emit.Sinks {
-		if s.Kind() != KafkaKind {
-			used[SinkPin+s.Kind()] = 1
-		}
-		if k, ok := s.(KafkaSink); ok && k.Format != 0 {
-			used[kafkaFormatPin] = 1
-		}
-		if k, ok := s.(KafkaSink); ok && k.PartitionBy != "" {
-			used[kafkaPartitionPin] = 1
+		for _, p := range sinks.PinsOf(s) {
+			used[p.Name] = p.Version
 		}
 	}
 	j.emissionPins(used)
 	return sortedPins(used)
-}
-
-// OutletOf names the outlet that writes to a sink. All Kafka topics of a job share one, and so one transaction; every other sink has
-// its own. An outlet keeps its cursor as long as its name stays in the job.
-func OutletOf(s Sink) string {
-	if s.Kind() == KafkaKind {
-		return KafkaKind
-	}
-	return s.Kind() + " " + s.Target()
 }
 
 // Outlets returns the names of the job's outlets, sorted.
@@ -70,10 +71,50 @@ func (e Emit) SinksOf(outlet string) []Sink {
 	return slices.DeleteFunc(slices.Clone(e.Sinks), func(s Sink) bool { return OutletOf(s) != outlet })
 }
 
+// Every returns the least time between two batches of an outlet, in ms.
+func (e Emit) Every(outlet string) (every int64) {
+	for _, s := range e.Sinks {
+		if t := sinks.TraitsOf(s); t.MinInterval > every && OutletOf(s) == outlet {
+			every = t.MinInterval
+		}
+	}
+	return every
+}
+
+// Topics returns the topics that get the job's rows, in the order of the file.
+func (e Emit) Topics() (topics []string) {
+	for _, s := range e.Sinks {
+		if t := sinks.TraitsOf(s); t.Topic != "" {
+			topics = append(topics, t.Topic)
+		}
+	}
+	return topics
+}
+
+// TopicsByShard returns those of Topics that need a partition for each shard.
+func (e Emit) TopicsByShard() (topics []string) {
+	for _, s := range e.Sinks {
+		if t := sinks.TraitsOf(s); t.Topic != "" && t.Ordered {
+			topics = append(topics, t.Topic)
+		}
+	}
+	return topics
+}
+
+// DeadLetters returns the topics that get the rows that the job's sinks reject.
+func (e Emit) DeadLetters() (topics []string) {
+	for _, s := range e.Sinks {
+		if t := sinks.TraitsOf(s); t.DeadLetters != "" {
+			topics = append(topics, t.DeadLetters)
+		}
+	}
+	return topics
+}
+
 // describeSinks returns a text that is equal for two lists exactly if they say the same.
-func describeSinks(sinks []Sink) string {
+func describeSinks(list []Sink) string {
 	var b strings.Builder
-	for _, s := range sinks {
+	for _, s := range list {
 		fields, err := json.Marshal(s)
 		if err != nil {
 			panic(fmt.Sprintf("job: the fields of a %s sink are not plain values: %v", s.Kind(), err))
@@ -81,29 +122,4 @@ func describeSinks(sinks []Sink) string {
 		fmt.Fprintf(&b, "%s %s\n", s.Kind(), fields)
 	}
 	return b.String()
-}
-
-// maxTarget bounds the Target of a sink: it is part of the outlet's name, which shards store.
-const maxTarget = 1024
-
-func (p *parser) sink(n *yaml.Node, what string) {
-	kinds := slices.Sorted(maps.Keys(sinkKinds))
-	m := p.Fields(n, what, kinds...)
-	if len(m) != 1 && n.Kind == yaml.MappingNode && len(n.Content) != 2 {
-		p.Fail(n, "one of "+strings.Join(kinds, ", "), "%s has %d kinds", what, len(m))
-	}
-	for _, kind := range kinds {
-		if !m[kind].Given() {
-			continue
-		}
-		switch s := sinkKinds[kind](p, m[kind].Value, what+"."+kind); {
-		case s == nil:
-		case len(s.Target()) > maxTarget:
-			p.Fail(n, fmt.Sprintf("at most %d bytes", maxTarget), "the target of %s has a name of %d bytes", what, len(s.Target()))
-		case kind != KafkaKind && slices.Contains(p.job.Emit.Outlets(), OutletOf(s)):
-			p.Fail(n, "each target once", "%s writes to %s, as an earlier sink does", what, OutletOf(s))
-		default:
-			p.job.Emit.Sinks = append(p.job.Emit.Sinks, s)
-		}
-	}
 }

@@ -1,0 +1,131 @@
+package sinks
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/recordformat"
+)
+
+// KafkaKind is the Kind of a KafkaSink, and the name of the outlet that all of them share.
+const KafkaKind = "kafka"
+
+var kafka = &Kind{
+	Name:          KafkaKind,
+	Options:       []Pin{kafkaFormat, kafkaPartitionBy},
+	parse:         parseKafka,
+	Transactional: true,
+	BlocksReaders: true,
+	SharesOutlet:  true,
+	ForFolds:      KafkaKind,
+}
+
+var (
+	kafkaFormat      = Pin{Name: PinPrefix + "kafka.format", Version: 1, Format: 5}
+	kafkaPartitionBy = Pin{Name: PinPrefix + "kafka.partition_by", Version: 1, Format: 7}
+)
+
+// KafkaSink is a topic in the Kafka cluster of the region that sends.
+type KafkaSink struct {
+	Topic string
+	// Format is that of rows. It is zero if the file names none: then they are JSON.
+	Format recordformat.Format `json:",omitempty"`
+	// PartitionBy says what chooses a row's partition: "key" or "shard". It is empty if the file names none: then the key does.
+	PartitionBy string `json:",omitempty"`
+}
+
+// Kind implements Sink.
+func (KafkaSink) Kind() string { return KafkaKind }
+
+// Target implements Sink.
+func (s KafkaSink) Target() string { return s.Topic }
+
+// HasSchema reports whether rows are Avro or Protobuf, in Confluent's wire format.
+func (s KafkaSink) HasSchema() bool {
+	return s.Format == recordformat.Avro || s.Format == recordformat.Protobuf
+}
+
+// ByShard reports whether each shard writes to the partition of its own number, in time order.
+func (s KafkaSink) ByShard() bool { return s.PartitionBy == "shard" }
+
+func (s KafkaSink) traits() Traits {
+	t := Traits{TakesFold: !s.HasSchema(), Ordered: s.ByShard(), NeedsRegistry: s.HasSchema(), Topic: s.Topic}
+	if s.Format != 0 {
+		t.Options = append(t.Options, kafkaFormat)
+	}
+	if s.PartitionBy != "" {
+		t.Options = append(t.Options, kafkaPartitionBy)
+	}
+	return t
+}
+
+func (s KafkaSink) overlap(sink Sink, _ func(Sink) string) Overlap {
+	if other, ok := sink.(KafkaSink); !ok || s.Topic != other.Topic {
+		return Overlap{}
+	}
+	return Overlap{Text: "topic " + s.Topic + ": only the header job tells their rows apart, and compaction keeps one job's row of a key; give it a topic of its own"}
+}
+
+func (s KafkaSink) nameWarnings(j *Job) (list []string) {
+	if s.Format != recordformat.Protobuf {
+		return nil
+	}
+	for _, names := range schemaMembers(j) {
+		list = append(list, warnAlike(names, func(name string) string { return strings.ToLower(protobufJSONName(name)) },
+			"the Protobuf fields %q and %q differ only in letter case and _, so older compilers refuse the schema")...)
+	}
+	return list
+}
+
+func parseKafka(f Field, j *Job) described {
+	m := f.Fields("topic", "format", "partition_by")
+	s := KafkaSink{Topic: m["topic"].Topic()}
+	s.Format = recordformat.Format(slices.Index(recordformat.Names, m["format"].Choice("json", "avro", "protobuf")))
+	s.PartitionBy = m["partition_by"].Choice("key", "shard")
+	if s.HasSchema() {
+		s.checkSchemaNames(m["format"], j)
+	}
+	if s.Topic == "" {
+		return nil
+	}
+	return s
+}
+
+func (s KafkaSink) checkSchemaNames(f Field, j *Job) {
+	const expected = "names that differ in their letters or digits"
+	for _, names := range schemaMembers(j) {
+		for name, earlier := range alike(names, SchemaName) {
+			f.Fail(expected, "%q and %q are both %s in a schema", earlier, name, SchemaName(name))
+		}
+		for name, earlier := range alike(names, protobufJSONName) {
+			if s.Format == recordformat.Protobuf {
+				f.Unfit(expected, "%q and %q both have the JSON name %q in Protobuf, so no consumer could compile the schema", earlier, name, protobufJSONName(name))
+			}
+		}
+	}
+}
+
+// schemaMembers returns the names in each record of a row's schema: the key's and the row's.
+func schemaMembers(j *Job) [][]string { return [][]string{j.Keys, slices.Concat(j.Members, j.Values)} }
+
+var notInSchemaName = regexp.MustCompile(`[^A-Za-z0-9_]`)
+
+// SchemaName returns the name of a row's member in Avro and Protobuf, which allow only letters, digits and _, and no digit at first.
+func SchemaName(name string) string {
+	if name = notInSchemaName.ReplaceAllString(name, "_"); name == "" || name[0] <= '9' {
+		return "_" + name
+	}
+	return name
+}
+
+// protobufJSONName returns the name that Protobuf derives for a member in JSON. Its compilers refuse a message with one of them twice.
+func protobufJSONName(name string) string {
+	words := strings.Split(SchemaName(name), "_")
+	for i, word := range words {
+		if i > 0 && word != "" {
+			words[i] = strings.ToUpper(word[:1]) + word[1:]
+		}
+	}
+	return strings.Join(words, "")
+}

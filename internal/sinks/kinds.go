@@ -1,0 +1,116 @@
+// Package sinks describes each kind of sink: how a job file and a node's configuration name one, and what the rest of the system
+// must know of it. Other code asks a Kind or a sink's Traits, never which kind it has.
+//
+// The package is pure, and imports no driver and no YAML, since the state machine uses it. The drivers are below processor/emit,
+// which says how to add a kind.
+package sinks
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// Kinds is the table of all kinds. Messages and configuration files list targets in this order.
+var Kinds = []*Kind{
+	kafka,
+	postgres,
+	files,
+	webhook,
+}
+
+// Kind describes a kind of sink. The state machine acts on SharesOutlet and Transactional, so they never change for a released kind.
+type Kind struct {
+	// Name is the sink's field in a job file, and its list in a node's targets.
+	Name string
+	// Version is what a job pins that has such a sink, and Format is the first shard format whose builds all have it. A kind that
+	// every build has is not pinned, and has neither.
+	Version uint16
+	Format  uint32
+	// Options are the pins of what the kind has gained in later formats.
+	Options []Pin
+
+	// parse reads the sink's mapping in a job file. It returns nil if a mistake leaves the sink's Target unknown.
+	parse func(f Field, j *Job) described
+	// Settings are the fields of a target in a node's configuration, beside its name. The first one says where the target is. A kind
+	// without them has no targets.
+	Settings []Setting
+
+	// Transactional says that readers see nothing of a batch that is not committed.
+	Transactional bool
+	// BlocksReaders says that readers wait for an open transaction, so a writer's successor must abort it, even with nothing to send.
+	BlocksReaders bool
+	// SharesOutlet says that all of a job's sinks of the kind have one outlet, and so one transaction.
+	SharesOutlet bool
+	// ForFolds is how a message names the sinks of the kind that take a fold's rows. It is empty if none does.
+	ForFolds string
+}
+
+// Named returns the kind of a name. For an unknown name it returns a kind that promises nothing.
+func Named(name string) *Kind {
+	for _, k := range Kinds {
+		if k.Name == name {
+			return k
+		}
+	}
+	return &Kind{Name: name}
+}
+
+// Parse reads the mapping of a sink of the kind. It reports mistakes through f, and returns nil if they leave the Target unknown.
+func (k *Kind) Parse(f Field, j *Job) Sink { return k.parse(f, j) }
+
+// OutletOf names the outlet that writes to a sink. Shards store the name.
+func OutletOf(s Sink) string {
+	if Named(s.Kind()).SharesOutlet {
+		return s.Kind()
+	}
+	return s.Kind() + " " + s.Target()
+}
+
+// Exposes reports whether the readers of an outlet may see rows of a batch that fails.
+func Exposes(outlet string) bool {
+	name, _, _ := strings.Cut(outlet, " ")
+	return slices.ContainsFunc(Kinds, func(k *Kind) bool { return k.Name == name && !k.Transactional })
+}
+
+// ForFolds lists for a message the sinks that take a fold's rows, the shortest names first.
+func ForFolds() string {
+	var names []string
+	for _, k := range Kinds {
+		if k.ForFolds != "" {
+			names = append(names, k.ForFolds)
+		}
+	}
+	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(len(a), len(b)) })
+	last := len(names) - 1
+	return strings.Join(names[:last], ", ") + ", or " + names[last]
+}
+
+// PinPrefix begins the names of the pins that sinks need.
+const PinPrefix = "sink."
+
+// Pin is a version that a job pins, with the first shard format whose builds all have it.
+type Pin struct {
+	Name    string
+	Version uint16
+	Format  uint32
+}
+
+// pins returns what every sink of the kind pins.
+func (k *Kind) pins() []Pin {
+	if k.Version == 0 {
+		return nil
+	}
+	return []Pin{{PinPrefix + k.Name, k.Version, k.Format}}
+}
+
+// PinsOf returns what a job pins for a sink.
+func PinsOf(s Sink) []Pin { return append(Named(s.Kind()).pins(), TraitsOf(s).Options...) }
+
+// AllPins returns everything that a sink can pin.
+func AllPins() (all []Pin) {
+	for _, k := range Kinds {
+		all = slices.Concat(all, k.pins(), k.Options)
+	}
+	return all
+}

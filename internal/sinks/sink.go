@@ -1,0 +1,66 @@
+package sinks
+
+// Sink is where rows go: an item of emit.sinks. Each kind is a type of its own, whose exported fields hold all that the file says.
+type Sink interface {
+	// Kind returns the sink's field in the job file, such as kafka.
+	Kind() string
+	// Target names what the sink writes to, among the sinks of its kind. It holds no secret.
+	Target() string
+}
+
+// described is what the type of each kind implements. Sink itself can't gain methods, since it is public as job.Sink.
+type described interface {
+	Sink
+	traits() Traits
+	// overlap implements OverlapOf.
+	overlap(other Sink, place func(Sink) string) Overlap
+	// nameWarnings implements NameWarnings.
+	nameWarnings(j *Job) []string
+}
+
+// Traits are what depends on a sink's fields, and not on its Kind alone.
+type Traits struct {
+	// Options are those of the kind's that the sink uses.
+	Options []Pin
+	// TakesFold says that the sink can hold the rows of a fold, which have no window and of which a key may have many at one time.
+	TakesFold bool
+	// MinInterval is the least time between two batches of a shard, in ms.
+	MinInterval int64
+	// Ordered says that each shard writes a partition of its own, in time order.
+	Ordered bool
+	// NeedsRegistry says that rows name their schema in the region's schema registry.
+	NeedsRegistry bool
+	// Topic is the topic of the region's log that gets the rows, and DeadLetters the one that gets rejected rows. Either may be empty.
+	Topic, DeadLetters string
+}
+
+// TraitsOf returns the traits of a sink. One of a type that this package does not know has none.
+func TraitsOf(s Sink) Traits {
+	if d, ok := s.(described); ok {
+		return d.traits()
+	}
+	return Traits{}
+}
+
+// Overlap is a target that the sinks of two jobs write to.
+type Overlap struct {
+	Text string // the target, what becomes of the rows, and what to do; empty if the sinks share nothing
+	// Replaces says that a row of one is sure to replace the other's row of the same window and key.
+	Replaces bool
+}
+
+// OverlapOf compares the sinks of two jobs. place tells where a sink's target is, since it may have several names, or returns "".
+func OverlapOf(a, b Sink, place func(Sink) string) Overlap {
+	if d, ok := a.(described); ok {
+		return d.overlap(b, place)
+	}
+	return Overlap{}
+}
+
+// NameWarnings lists the job's names that a sink takes, and that some of its readers can't tell apart.
+func NameWarnings(s Sink, j *Job) []string {
+	if d, ok := s.(described); ok {
+		return d.nameWarnings(j)
+	}
+	return nil
+}

@@ -1,0 +1,60 @@
+package sinks
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Setting is a field of a target in a node's configuration.
+type Setting struct {
+	Name     string
+	Form     Form
+	Optional bool
+}
+
+// Form says which values a Setting takes. region/config checks them.
+type Form uint8
+
+// The forms.
+const (
+	Secret   Form = iota + 1 // the name of a secret: env:NAME or file:PATH
+	URL                      // an HTTP URL without a password, or the name of a secret that holds any
+	Location                 // an absolute path, or s3://BUCKET/PREFIX?endpoint=http://HOST:PORT&region=NAME
+)
+
+// Target is the values of a target's settings, by their names.
+type Target map[string]string
+
+// Targets are a node's targets of one kind, by name.
+type Targets map[string]Target
+
+// Lookup returns the target that a sink of a kind names.
+func (t Targets) Lookup(kind, name string) (Target, error) {
+	target, ok := t[name]
+	switch {
+	case ok:
+		return target, nil
+	case len(t) == 0:
+		return nil, fmt.Errorf("the node's configuration has no targets.%s, so none named %q", kind, name)
+	}
+	return nil, fmt.Errorf("targets.%s of the node's configuration has no %q, only %s", kind, name, strings.Join(slices.Sorted(maps.Keys(t)), ", "))
+}
+
+var targetPattern = regexp.MustCompile(`^[A-Za-z0-9._-]{1,63}$`)
+
+// targetName reads the field by which a sink names one of the targets in the nodes' configuration.
+func targetName(f Field) (string, bool) {
+	const expected = "the name of one of the targets in the nodes' configuration"
+	if !f.Require(expected) {
+		return "", false
+	}
+	name, ok := f.Text(expected)
+	if ok && !targetPattern.MatchString(name) {
+		f.Fail(expected, "%s is not a name", f.Path()) // and is not repeated: it may be an address with a secret
+		return "", false
+	}
+	return name, ok
+}

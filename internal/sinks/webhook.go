@@ -1,0 +1,62 @@
+package sinks
+
+import "slices"
+
+var webhook = &Kind{
+	Name:    "webhook",
+	Version: 1,
+	Format:  5,
+	parse:   parseWebhook,
+	Settings: []Setting{
+		{Name: "url", Form: URL},
+		{Name: "authorization", Form: Secret, Optional: true}, // the value of that header
+		{Name: "signing_key", Form: Secret, Optional: true},
+	},
+	ForFolds: "webhook",
+}
+
+// WebhookSink is an HTTP endpoint that gets a request for each version of a row.
+type WebhookSink struct {
+	Endpoint string // the name of a target in the nodes' configuration
+	// DeadLetters is the topic for rows that the endpoint refuses, or that have failed Attempts times. Without it they wait.
+	DeadLetters string
+	Attempts    int
+}
+
+// Kind implements Sink.
+func (WebhookSink) Kind() string { return "webhook" }
+
+// Target implements Sink.
+func (s WebhookSink) Target() string { return s.Endpoint }
+
+func (s WebhookSink) traits() Traits { return Traits{TakesFold: true, DeadLetters: s.DeadLetters} }
+
+// overlap finds none. Webhooks are made to be shared: each request names its job.
+func (WebhookSink) overlap(Sink, func(Sink) string) Overlap { return Overlap{} }
+
+func (WebhookSink) nameWarnings(*Job) []string { return nil }
+
+func parseWebhook(f Field, j *Job) described {
+	m := f.Fields("target", "dead_letters")
+	name, named := targetName(m["target"])
+	s := WebhookSink{Endpoint: name}
+	for _, own := range rankMembers {
+		if slices.Contains(j.Values, own) {
+			f.Fail("other names for values than epoch and generation", "the requests of %s would have the member %q twice", f.Path(), own)
+		}
+	}
+	if dead := m["dead_letters"]; dead.Given() {
+		m := dead.Fields("topic", "attempts")
+		s.DeadLetters, s.Attempts = m["topic"].Topic(), 10
+		if s.DeadLetters != "" && slices.Contains(j.Sources, s.DeadLetters) {
+			m["topic"].Fail("another topic", "%s is %s, which is a source of the job", m["topic"].Path(), s.DeadLetters)
+		}
+		if attempts := m["attempts"]; attempts.Given() {
+			s.Attempts = int(attempts.Whole(1, 100_000))
+		}
+	}
+	if !named {
+		return nil
+	}
+	return s
+}
