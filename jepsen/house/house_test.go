@@ -39,7 +39,7 @@ var may = map[string][]string{
 	"processor":         {"processor/schema", "crdt", "keyspace", "log", "processor/job", "processor/decode", "processor/sheet", "processor/zone"},
 	"processor/fold":    {"crdt", "crdt/wire", "keyspace", "processor/job"},
 	"processor/sheet":   {"crdt"},
-	"processor/job":     {"processor/schema", "crdt", "keyspace", "processor/zone", "internal/strict"},
+	"processor/job":     {"internal/recordformat", "internal/sinks", "processor/schema", "crdt", "keyspace", "processor/zone", "internal/strict"},
 	"processor/decode":  {"processor/schema", "crdt", "processor/zone"},
 	"processor/zone":    {},
 	"processor/pipe":    {"crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet"},
@@ -132,6 +132,9 @@ var may = map[string][]string{
 		"region/config", "region/coordinator", "region/router", "cmd/watershed/internal/link", "internal/secure"},
 
 	"internal/aggregate": {},
+
+	"internal/recordformat": {},
+	"internal/sinks":        {"internal/recordformat"},
 
 	"deploy": {},
 
@@ -269,7 +272,7 @@ func allows(entry, room string) bool {
 }
 
 func TestBannedImports(t *testing.T) {
-	pure := []string{"crdt", "crdt/table", "internal/mutant", "processor/job", "processor/decode", "region/placement", "region/shard", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog",
+	pure := []string{"internal/sinks", "crdt", "crdt/table", "internal/mutant", "processor/job", "processor/decode", "region/placement", "region/shard", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog",
 		"failover/election", "failover/ownedtable"}
 	for _, s := range sources(t) {
 		for _, path := range s.imports() {
@@ -301,7 +304,7 @@ func TestOnlyWiringAndToolsImportKafka(t *testing.T) {
 }
 
 func TestThePureRoomsReadNoClock(t *testing.T) {
-	pure := []string{"crdt", "crdt/table", "processor", "processor/job", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable"}
+	pure := []string{"internal/sinks", "crdt", "crdt/table", "processor", "processor/job", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable"}
 	for _, s := range sources(t) {
 		if s.test() || !slices.Contains(pure, s.room()) {
 			continue

@@ -2,14 +2,17 @@ package job
 
 import (
 	"math"
+	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/sinks"
 )
 
 // builtins lists every version that a job can pin, with the first shard format whose builds all have it. A new feature, or a new
 // meaning of an old one, is a new row with the format that is not released yet. The rows of released formats never change, and a
 // name's rows stand in the order of their versions. docs/upgrade.md says what each version means.
-var builtins = append(aggregateVersions(), []builtinRow{
+var builtins = slices.Concat(aggregateVersions(), sinkVersions(), []builtinRow{
 	{"connect", 1, 7},
 	{"envelope", 1, 5},
 	{"envelope", 2, 7},
@@ -46,21 +49,16 @@ var builtins = append(aggregateVersions(), []builtinRow{
 	{"process", 1, 4},
 	{"record", 1, 5},
 	{"row_order", 1, 7},
-	{"sink.files", 1, 5},
 	{"sink.filtered", 1, 5},
 	{"sink.global", 1, 5},
-	{"sink.kafka.format", 1, 5},
-	{"sink.kafka.partition_by", 1, 7},
-	{"sink.postgres", 1, 5},
 	{"sink.session", 1, 5},
-	{"sink.webhook", 1, 5},
 	{"syntax.aliases", 1, 7},
 	{"syntax.lists", 1, 7},
 	{"time", 1, 1},
 	{"time", 2, 2},
 	{"window", 1, 5},
 	{"zones", 1, 2},
-}...)
+})
 
 type builtinRow struct {
 	name    string
@@ -76,6 +74,11 @@ func aggregateVersions() (rows []builtinRow) {
 		}
 	}
 	return rows
+}
+
+// sinkVersions returns the rows of builtins that the table of sinks gives.
+func sinkVersions() []builtinRow {
+	return lists.Map(sinks.AllPins(), func(p sinks.Pin) builtinRow { return builtinRow{p.Name, p.Version, p.Format} })
 }
 
 // UnknownFormat is the format of a version that this build does not have. It is never in force.

@@ -50,11 +50,6 @@ func TestEveryBuiltinHasARow(t *testing.T) {
 	for _, name := range formatNames[1:] {
 		names = append(names, "format."+name)
 	}
-	for kind := range sinkKinds {
-		if kind != KafkaKind { // the first release had it, and no pin for it
-			names = append(names, SinkPin+kind)
-		}
-	}
 	for _, name := range names {
 		if !newestVersions.has(name) {
 			t.Errorf("%s has no row in builtins", name)
