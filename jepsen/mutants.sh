@@ -1,17 +1,54 @@
 #!/usr/bin/env bash
-# Runs every seeded bug of mutants.md, or those named on the command line by number or name, or with --sample the first one
-# of every second package: its test must be green with the bug off and red with it on. Exit status 1 if any is not.
+# Runs seeded bugs of mutants.md: each one's test must be green with the bug off and red with it on. Exit status 1 if any is not.
+#
+#   mutants.sh                 all of them
+#   mutants.sh NAME|NUMBER...  these
+#   mutants.sh --sample        the first one of every second package
+#   mutants.sh --part 1/3      the first of three parts; a package is in one part, so it is compiled once
+#   mutants.sh --overlay DIR   none: writes DIR/overlay.json, for go build -tags mutant -overlay
 set -uo pipefail
 cd "$(dirname "$0")/.."
 root=$PWD
+
+# overlay DIR: copies the files that mutants.overlay names to DIR, makes its replacements there, and lists them in overlay.json.
+overlay() {
+  local LC_ALL=C mark line file old text list= import='"github.com/watershed-db/watershed/internal/mutant"'
+  while read -r mark line; do
+    case $mark in
+    @)
+      file=$line
+      mkdir -p "$1/${file%/*}" && cp "$file" "$1/$file" || return
+      grep -qF "$import" "$file" || sed "s|^package [a-z0-9_]*$|&; import $import|" "$file" >"$1/$file"
+      list+="${list:+, }\"$root/$file\": \"$1/$file\""
+      ;;
+    -) old=$line ;;
+    +)
+      text=$(<"$1/$file")
+      if [[ $text != *"$old"* || $text == *"$old"*"$old"* ]]; then
+        echo "jepsen/mutants.overlay: $file must have this text once: $old"
+        return 1
+      fi
+      printf '%s\n' "${text%%"$old"*}$line${text#*"$old"}" >"$1/$file"
+      ;;
+    esac
+  done <jepsen/mutants.overlay
+  echo "{\"Replace\": {$list}}" >"$1/overlay.json"
+}
+
+if [ "${1:-}" = --overlay ]; then
+  [[ ${2:-} == /* ]] || { echo "--overlay takes the absolute path of a folder"; exit 1; }
+  overlay "$2"
+  exit
+fi
 bin=$(mktemp -d)
 trap 'rm -rf "$bin"' EXIT
+overlay "$bin/overlay" || exit 1
 
 # play PACKAGE TEST [MUTANT]: runs one test of a package's binary, built once.
 play() {
   local exe=$bin/${1//\//_}
   if [ ! -e "$exe" ]; then
-    go test -tags mutant -c -o "$exe" "$1" >"$bin/out" 2>&1 || { cat "$bin/out"; exit 1; }
+    go test -tags mutant -overlay "$bin/overlay/overlay.json" -c -o "$exe" "$1" >"$bin/out" 2>&1 || { cat "$bin/out"; exit 1; }
   fi
   local flags=()
   if [[ "$("$exe" -h 2>&1)" == *rapid.nofailfile* ]]; then flags=(-rapid.nofailfile -rapid.shrinktime=1s -rapid.seed=1); fi
@@ -19,20 +56,26 @@ play() {
   (cd "$root/$1" && WATERSHED_MUTANT="${3:-}" "$exe" -test.run "$pattern" -test.timeout 5m -test.v "${flags[@]}") >"$bin/out" 2>&1
 }
 
-failed=0 count=0 sample=
-if [ "${1:-}" = --sample ]; then
+failed=0 count=0 sample= part=1 parts=1
+case ${1:-} in
+--sample)
   sample=1
   shift
-fi
-declare -A green sampled
+  ;;
+--part)
+  [[ ${2:-} =~ ^([1-9][0-9]*)/([1-9][0-9]*)$ ]] || { echo "--part takes a fraction such as 1/3"; exit 1; }
+  part=${BASH_REMATCH[1]} parts=${BASH_REMATCH[2]}
+  shift 2
+  ;;
+esac
+declare -A green=() place=() # place: the number of each package, from 0, in the order of their first rows
 while IFS='|' read -r _ number name _ package test _; do
   number=${number// /} name=${name// /} package=${package// /} test=${test// /}
   if [ $# -gt 0 ] && [[ " $* " != *" $number "* && " $* " != *" $name "* ]]; then continue; fi
-  if [ -n "$sample" ]; then
-    [ -z "${sampled[$package]:-}" ] || continue
-    sampled[$package]=1
-    [ $((${#sampled[@]} % 2)) = 1 ] || continue
-  fi
+  first=
+  if [ -z "${place[$package]:-}" ]; then place[$package]=${#place[@]} first=1; fi
+  if [ -n "$sample" ] && [[ -z $first || $((${place[$package]} % 2)) = 1 ]]; then continue; fi
+  [ $((${place[$package]} % parts + 1)) = "$part" ] || continue
   count=$((count + 1))
   if [ -z "${green[$package $test]:-}" ]; then
     play "$package" "$test"

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -71,9 +70,6 @@ func allBare(programs []*job.Program) bool {
 
 // doubtChange says in the looker's row what the job may get wrong about the change that it has just read.
 func (k *looker) doubtChange(value []byte) {
-	if mutant.On("changes-not-doubted") {
-		return
-	}
 	why := k.doubtTexts()
 	switch op := k.view.op; {
 	case why != "":

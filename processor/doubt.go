@@ -5,7 +5,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/schema"
@@ -35,7 +34,7 @@ type unitWatch struct {
 
 // doubt returns why the record of a remark may not count as the job means it to, or "".
 func (w *unitWatch) doubt(in *job.Input, r *decode.Remark) string {
-	if r == w.last || mutant.On("doubts-unsaid") {
+	if r == w.last {
 		return ""
 	}
 	if r.Doubt != "" {

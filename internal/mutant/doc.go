@@ -1,4 +1,5 @@
 // Package mutant switches seeded bugs on, so that tests can show that they would see them. Without the build tag
 // `mutant` every switch is a constant false and costs nothing; with it, the environment variable WATERSHED_MUTANT names
-// the one that is on. Beside each switch stands the code that keeps the rule; jepsen/mutants.md lists them all.
+// the one that is on. The switch of a safety rule stands beside the code that keeps it, and others stand in
+// jepsen/mutants.overlay. jepsen/mutants.md lists them all.
 package mutant

@@ -10,8 +10,6 @@ import (
 	"net/http"
 	"sync"
 	"time"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Client is like http.Client, and follows no redirects: they would let a server choose where secrets go. It is safe for concurrent use.
@@ -29,7 +27,7 @@ type Client struct {
 func (c *Client) Do(r *http.Request) (*http.Response, error) {
 	client := c.client()
 	answer, err := client.Do(r)
-	if err != nil && !errors.Is(err, context.Canceled) && !mutant.On("dead-connection-kept") {
+	if err != nil && !errors.Is(err, context.Canceled) {
 		c.leave(client)
 	}
 	return answer, err

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/file"
@@ -100,9 +99,6 @@ func (a *account) take(rec *log.Record, v processor.Decision, lines func() file.
 		if v.Reason != "" {
 			a.doubt(rec, v.Reason, lines)
 		}
-		return
-	}
-	if mutant.On("late-unsaid") && v.Outcome == crdt.Late {
 		return
 	}
 	if l := &a.last; l.reason != "" && l.outcome == v.Outcome && l.reason == v.Reason {

@@ -112,7 +112,7 @@ func (f *Folder) warn(warnings ...string) {
 // warnOfTimers warns of a key's last timer if the key is forgotten before it.
 func (f *Folder) warnOfTimers(w *Work) {
 	n := len(w.Timers)
-	if n > 0 && w.Timers[n-1].At >= later(w.Touched, f.Job.Fold.ForgetAfter) && !mutant.On("timer-forgotten-in-silence") {
+	if n > 0 && w.Timers[n-1].At >= later(w.Touched, f.Job.Fold.ForgetAfter) {
 		f.warn(fmt.Sprintf("the timer %q is set beyond fold.forget_after, and is dropped with its key unless another event comes in time: "+
 			"raise forget_after", w.Timers[n-1].Name))
 	}

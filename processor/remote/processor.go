@@ -17,7 +17,6 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/sheet"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
@@ -154,7 +153,7 @@ func (p *Processor) send(ctx context.Context, c *call) error {
 		p.mu.Lock()
 		serving, down, changed := p.mu.serving, p.mu.down, p.mu.changed
 		p.mu.Unlock()
-		if serving == 0 && down != nil && !mutant.On("waits-for-any-process") {
+		if serving == 0 && down != nil {
 			return p.isDown(down)
 		}
 		select {
@@ -201,7 +200,7 @@ func (p *Processor) keep(ctx context.Context) {
 		}
 		// A record may have crashed it, and restarting without a pause finds that record sooner. A process that exits by
 		// itself at once counts as a failed start.
-		if described && (!errors.Is(err, errUnasked) || time.Since(began) > briefLife || mutant.On("restarts-without-a-pause")) {
+		if described && (!errors.Is(err, errUnasked) || time.Since(began) > briefLife) {
 			backoff.Reset()
 			continue
 		}

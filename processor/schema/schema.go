@@ -99,7 +99,7 @@ func parse(format Format, files []File, version uint16, lenient bool) (s *Schema
 			s, err = nil, fmt.Errorf("%s cannot be read: %v", files[len(files)-1].Name, r)
 		}
 	}()
-	s, lenient = &Schema{Format: format, Files: files}, lenient && !mutant.On("flawed-schema-refused")
+	s = &Schema{Format: format, Files: files}
 	if format == Avro {
 		s.Types, err = parseAvro(files, version, lenient)
 	} else {

@@ -15,7 +15,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/table"
 	"github.com/watershed-db/watershed/internal/clock"
-	"github.com/watershed-db/watershed/internal/mutant"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
@@ -159,9 +158,6 @@ func (s *writeSession) next(ctx context.Context, k sequenceKey) (uint64, error) 
 			number := l.last
 			l.pending[number] = true
 			s.mu.Unlock()
-			if mutant.On("number-read-unlocked") {
-				return l.last, nil // another write may have been numbered since
-			}
 			return number, nil
 		}
 		fewer := l.fewer.Next()

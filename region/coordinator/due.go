@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
@@ -57,7 +56,7 @@ func dueSource(g *shard.Generation, at shard.SourceState, work SourceStatus, rea
 	if work.Offset <= at.Point.Offset { // only transaction markers follow the point
 		done = max(done, work.Read)
 	}
-	if !told && !work.Idle && !mutant.On("silent-log-has-no-more") {
+	if !told && !work.Idle {
 		end = stall.Endless
 	}
 	if done >= end {

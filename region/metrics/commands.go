@@ -8,7 +8,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -58,7 +57,7 @@ func (c *Commands) Observe(id keyspace.ShardID, command shard.Command, r shard.R
 	defer c.mu.Unlock()
 	t := c.jobs[a.Generation]
 	t.expired += r.Expired
-	if (id == 0 || mutant.On("records-counted-by-every-shard")) && a.Origin == c.self {
+	if id == 0 && a.Origin == c.self {
 		for o, n := range r.Taken {
 			t.counts[o] += n
 		}

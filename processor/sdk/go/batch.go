@@ -7,7 +7,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
@@ -33,9 +32,7 @@ func answer[In, Out any](takes, gives []field, call func(In, []Out) ([]Out, erro
 	var rows []Out
 	given := uint32(0)
 	for record := range request.Count {
-		if !mutant.On("null-is-the-last-value") {
-			in = *new(In)
-		}
+		in = *new(In)
 		err := read(fields, takes, request.Takes, nulls, int(record))
 		if err == nil {
 			rows, err = guarded(call, in, rows[:0])

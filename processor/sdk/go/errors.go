@@ -5,8 +5,6 @@ import (
 	"errors"
 	"os"
 	"syscall"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Invalid marks an error as the record's fault: the record goes aside, and is not asked about again. It returns nil for nil.
@@ -43,10 +41,10 @@ func ofRecord(err error) bool {
 
 // ofMachine reports whether another machine, or a later call, might answer. See MapRequest for recorded.
 func ofMachine(err error, recorded bool) bool {
-	if said, ok := errors.AsType[blamed](err); ok && !mutant.On("author-is-not-heard") {
+	if said, ok := errors.AsType[blamed](err); ok {
 		return !said.record
 	}
-	if errno, ok := errors.AsType[syscall.Errno](err); ok && !mutant.On("full-disk-refuses") {
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		switch errno {
 		case syscall.EOVERFLOW, syscall.EINVAL:
 			return false

@@ -16,7 +16,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
@@ -82,9 +81,6 @@ func endWithInput() {
 	}
 	os.Stdin, _ = os.Open(os.DevNull)
 	io.Copy(io.Discard, input)
-	if mutant.On("outlives-its-node") {
-		return
-	}
 	os.Exit(0)
 }
 
@@ -162,7 +158,7 @@ func (s *server) answer(request *processorv1.MapRequest, response *processorv1.M
 	switch {
 	case !ok || f.answer == nil:
 		return status.Errorf(codes.FailedPrecondition, "%s has no function %s", s.name, request.Function)
-	case request.Version != uint32(f.version) && !mutant.On("any-version-answers"):
+	case request.Version != uint32(f.version):
 		return status.Errorf(codes.FailedPrecondition, "%s has version %d here, and was called as version %d", name, f.version,
 			request.Version)
 	case len(request.Takes) != len(f.takes):

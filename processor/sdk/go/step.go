@@ -17,7 +17,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	processorv1 "github.com/watershed-db/watershed/proto/watershed/processor/v1"
 )
 
@@ -125,7 +124,7 @@ func (s *step[State, Record, Row]) key(asked *processorv1.FoldKey, first int) (*
 		var err error
 		name, due := s.firstTimer()
 		now := max(due, touched)
-		if name != "" && (now < upto || now == upto && !mutant.On("fold-event-before-its-timer")) {
+		if name != "" && now <= upto {
 			delete(s.timers, name)
 			err = s.call(Event[Record]{Key: key, Time: due, Timer: name}, now)
 		} else if done.Events < asked.Events {
@@ -216,7 +215,7 @@ func (s *step[State, Record, Row]) call(e Event[Record], now int64) error {
 
 // inspect warns of a state that does not come back from JSON as it is.
 func (s *step[State, Record, Row]) inspect(state *State) {
-	if len(s.response.Warnings) == maxWarnings || mutant.On("state-changes-in-silence") {
+	if len(s.response.Warnings) == maxWarnings {
 		return
 	}
 	if what := changed(reflect.ValueOf(state)); what != "" && !slices.Contains(s.response.Warnings, "state"+what) {
@@ -262,7 +261,7 @@ func (s *step[State, Record, Row]) timed(changes map[string]int64, e Event[Recor
 			return nil, fmt.Errorf("a timer's name is a text of 1 to %d bytes, not %.60q", maxName, name)
 		case at <= after || at > lastTime:
 			return nil, fmt.Errorf("the timer %s is set for %d: want milliseconds after %d; the event's time is %d", name, at, after, e.Time)
-		case s.request.Past == 0 || mutant.On("overdue-timer-is-moved"):
+		case s.request.Past == 0:
 			timers[name] = max(at, now)
 		default:
 			timers[name] = at

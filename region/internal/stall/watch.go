@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // Kind is a kind of work.
@@ -117,7 +116,7 @@ func (w *Watch) Look(now time.Time, sights []Sight) (stalls []Stall) {
 	for i := range sights {
 		s := &sights[i]
 		m := w.due[s.Part]
-		if oldest, ok := moving[s.Queue]; ok && (!oldest.After(m.owed) || mutant.On("stall-hides-behind-newer-work")) {
+		if oldest, ok := moving[s.Queue]; ok && !oldest.After(m.owed) {
 			m.waited = now
 			w.due[s.Part] = m
 		}
@@ -144,7 +143,7 @@ func (w *Watch) remember(now time.Time, sights []Sight) turns {
 		switch {
 		case !known:
 			m = memory{done: s.Done, steps: s.Steps, moved: now, goal: s.Due, owed: now}
-		case s.Done > m.done, s.Steps > m.steps, s.Steps != m.steps && mutant.On("stall-takes-retries-for-progress"):
+		case s.Done > m.done, s.Steps > m.steps:
 			moving.add(m)
 			m.done, m.steps, m.moved = max(m.done, s.Done), s.Steps, now
 			if s.Done >= m.goal || m.goal == Endless {
@@ -163,9 +162,6 @@ func (w *Watch) remember(now time.Time, sights []Sight) turns {
 // stalls reports whether a part has stood still for too long. One that is not known to fail may wait for its turn, within a bound.
 func (w *Watch) stalls(now time.Time, s *Sight, m memory) bool {
 	still := now.Sub(m.moved) - s.Pace
-	if s.Cause == "" && mutant.On("stall-needs-an-error") {
-		return false
-	}
 	return still >= w.After && (s.Fails || now.Sub(m.waited) >= w.After || still >= turnShare*w.After)
 }
 
