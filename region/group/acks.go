@@ -53,16 +53,12 @@ func (a *acks) turnLocked(term uint64) bool {
 	return term == a.mu.term
 }
 
-// holds returns the index up to which a follower is known to hold this node's log, at the last term that it led, and a channel
-// that is closed when there may be more.
 func (a *acks) holds(id raft.ServerID) (index uint64, moved <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.mu.has[id], a.mu.moved.Next()
 }
 
-// since returns which followers have acknowledged a heartbeat of a term that was sent after a time, and a channel that is
-// closed when there may be more.
 func (a *acks) since(term uint64, after time.Time) (followers map[raft.ServerID]bool, moved <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -73,4 +69,16 @@ func (a *acks) since(term uint64, after time.Time) (followers map[raft.ServerID]
 		}
 	}
 	return followers, a.mu.moved.Next()
+}
+
+// matchIndex returns the index up to which a follower is known to hold this node's log, at the last term that it led, and a
+// channel that is closed when there may be more.
+func (t *transport) matchIndex(id raft.ServerID) (index uint64, moved <-chan struct{}) {
+	return t.acks.holds(id)
+}
+
+// ackedSince returns which followers have acknowledged a heartbeat of a term that was sent after a time, and a channel that is
+// closed when there may be more.
+func (t *transport) ackedSince(term uint64, after time.Time) (followers map[raft.ServerID]bool, moved <-chan struct{}) {
+	return t.acks.since(term, after)
 }

@@ -45,6 +45,7 @@ type StartCounter interface {
 // ages is what the other nodes have counted of this one.
 type ages struct {
 	terms   *terms
+	book    *book
 	cfg     *Config
 	began   time.Time
 	old     atomic.Bool
@@ -59,8 +60,8 @@ type ages struct {
 	}
 }
 
-func newAges(t *terms, cfg *Config) *ages {
-	a := &ages{terms: t, cfg: cfg, began: time.Now(), closed: make(chan struct{})}
+func newAges(t *terms, book *book, cfg *Config) *ages {
+	a := &ages{terms: t, book: book, cfg: cfg, began: time.Now(), closed: make(chan struct{})}
 	a.mu.asking, a.mu.tried, a.mu.met = map[string]bool{}, map[string]bool{}, map[string]bool{}
 	if cfg.Starts != nil {
 		a.running.Go(a.run)
@@ -71,7 +72,7 @@ func newAges(t *terms, cfg *Config) *ages {
 // run asks all nodes that have not answered, until the host is closed or one has said that the folder is an old copy, which is final.
 func (a *ages) run() {
 	for !a.old.Load() {
-		for _, id := range a.terms.book.present(a.cfg.NodeID) {
+		for _, id := range a.book.present(a.cfg.NodeID) {
 			a.mu.Lock()
 			due := !a.mu.met[id] && !a.mu.asking[id]
 			if due {
@@ -95,7 +96,7 @@ func (a *ages) ask(id string) {
 	to := make(chan termAnswer, 1)
 	a.terms.ask(raft.ServerID(id), nodeWide, to)
 	answer := <-to
-	older := errors.Is(answer.err, refusal(refusedShard))
+	older := errors.Is(answer.err, errNotServed)
 	later := errors.Is(answer.err, errNotAsked) || answer.err == nil && answer.term == notCounted
 	old := answer.err == nil && !later && answer.term > 0 && a.cfg.Starts.IsStale(id, answer.term) && !mutant.On("old-copy-votes")
 	if old {
@@ -119,7 +120,7 @@ func (a *ages) met(id string) bool {
 	}
 	var awaited []string
 	if time.Since(a.began) < meetWithin {
-		awaited = a.terms.book.present(a.cfg.NodeID)
+		awaited = a.book.present(a.cfg.NodeID)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -149,15 +150,4 @@ func (a *ages) exchanges(id string, within time.Duration, closed <-chan struct{}
 func (a *ages) close() {
 	close(a.closed)
 	a.running.Wait()
-}
-
-// candidate returns who asks for a vote, and where it says it is; "" for any other call.
-func candidate(rpc raft.RPC) (id, address string) {
-	switch args := rpc.Command.(type) {
-	case *raft.RequestVoteRequest:
-		return string(args.ID), string(args.Addr)
-	case *raft.RequestPreVoteRequest:
-		return string(args.ID), string(args.Addr)
-	}
-	return "", ""
 }

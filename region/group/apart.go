@@ -27,7 +27,7 @@ func (g *Group) setApart() error {
 	if err != nil {
 		return err
 	}
-	stage, _, err := g.stable.rebuild()
+	stage, _, err := readRebuild(g.stable)
 	if err != nil {
 		return err
 	}
@@ -43,7 +43,7 @@ func (g *Group) Admit() error {
 	if !g.apart.Load() {
 		return nil
 	}
-	if err := g.transport.stream.open(); err != nil {
+	if err := g.transport.open(); err != nil {
 		return fmt.Errorf("shard %d takes part: %w", g.shard, err)
 	}
 	g.apart.Store(false)

@@ -47,8 +47,6 @@ const (
 	maxArchiveName  = 1 << 10
 )
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
 // packer reads the archive of a folder that no longer changes.
 type packer struct {
 	fs    vfs.FS
@@ -300,13 +298,6 @@ func unpackFile(fsys vfs.FS, contents io.Reader, path string, f *snapshotFile) e
 	return nil
 }
 
-func noEOF(err error) error {
-	if err == io.EOF {
-		return io.ErrUnexpectedEOF
-	}
-	return err
-}
-
 // syncTree makes every file and folder under dir durable, and dir itself.
 func syncTree(fsys vfs.FS, dir string) error {
 	if mutant.On("cut-before-the-checkpoint-is-on-disk") {
@@ -340,17 +331,6 @@ func syncFile(fsys vfs.FS, path string) error {
 		return err
 	}
 	if err := errors.Join(file.Sync(), file.Close()); err != nil {
-		return fmt.Errorf("sync %s: %w", path, err)
-	}
-	return nil
-}
-
-func syncDir(fsys vfs.FS, path string) error {
-	dir, err := fsys.OpenDir(path)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(dir.Sync(), dir.Close()); err != nil {
 		return fmt.Errorf("sync %s: %w", path, err)
 	}
 	return nil

@@ -12,7 +12,6 @@ import (
 	"testing/iotest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/hashicorp/raft"
 )
 
 // testFolder writes files, by slash-separated name, to a new folder.
@@ -155,104 +154,4 @@ func FuzzUnpack(f *testing.F) {
 			t.Fatalf("%d bytes became %d", len(archive), size)
 		}
 	})
-}
-
-func testSink(t *testing.T, s *snapshotStore, index uint64) *snapshotSink {
-	t.Helper()
-	sink, err := s.Create(raft.SnapshotVersionMax, index, 3, raft.Configuration{}, 1, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return sink.(*snapshotSink)
-}
-
-func TestSnapshotStore(t *testing.T) {
-	dir := t.TempDir()
-	s, err := openSnapshotStore(vfs.Default, dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, ok, err := s.newest(); ok || err != nil {
-		t.Fatalf("got %v, %v", ok, err)
-	}
-	first := testSink(t, s, 10)
-	if err := first.adopt(testFolder(t, testFiles), 9); err != nil {
-		t.Fatal(err)
-	}
-	if err := first.Close(); err != nil {
-		t.Fatal(err)
-	}
-	meta, archive, err := s.Open(first.ID())
-	if err != nil {
-		t.Fatal(err)
-	}
-	second := testSink(t, s, 20) // received
-	n, err := io.Copy(second, archive)
-	if err != nil || n != meta.Size {
-		t.Fatalf("copied %d of %d: %v", n, meta.Size, err)
-	}
-	if err := second.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if metas, err := s.List(); err != nil || len(metas) != 2 || metas[0].Index != 20 || metas[1].Index != 10 {
-		t.Fatalf("while the first is read: %v, %v", metas, err)
-	}
-	if err := errors.Join(archive.Close(), s.reap()); err != nil {
-		t.Fatal(err)
-	}
-	if got := readFolder(t, filepath.Join(s.dir, second.ID(), stateFolder)); !sameFiles(got, testFiles) {
-		t.Fatalf("got %d files", len(got))
-	}
-	unfinishedSink := testSink(t, s, 30) // a crash in the middle
-	if _, err := unfinishedSink.Write([]byte("WS")); err != nil {
-		t.Fatal(err)
-	}
-	defer unfinishedSink.Cancel()
-	again, err := openSnapshotStore(vfs.Default, dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	newest, ok, err := again.newest()
-	if err != nil || !ok || newest.Raft.Index != 20 || newest.StateIndex != 9 || newest.Raft.Size != meta.Size {
-		t.Fatalf("got %+v, %v, %v", newest, ok, err)
-	}
-	if entries, err := os.ReadDir(s.dir); err != nil || len(entries) != 1 {
-		t.Fatalf("%d entries left, %v", len(entries), err)
-	}
-}
-
-func TestBadSnapshotsAreNotKept(t *testing.T) {
-	s, err := openSnapshotStore(vfs.Default, t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	archive := testArchive(t, testFiles, 9)
-	for name, fill := range map[string]func(*snapshotSink) error{
-		"empty":    func(*snapshotSink) error { return nil },
-		"cut off":  func(sink *snapshotSink) error { _, err := sink.Write(archive[:len(archive)-1]); return err },
-		"ahead":    func(sink *snapshotSink) error { return sink.adopt(testFolder(t, testFiles), 11) },
-		"canceled": func(sink *snapshotSink) error { _, err := sink.Write(archive); return errors.Join(err, sink.Cancel()) },
-	} {
-		sink := testSink(t, s, 10)
-		if err := fill(sink); err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
-		if err := sink.Close(); err == nil && name != "canceled" {
-			t.Errorf("%s: kept", name)
-		}
-		if entries, err := os.ReadDir(s.dir); err != nil || len(entries) != 0 {
-			t.Errorf("%s: %d entries left, %v", name, len(entries), err)
-		}
-	}
-	damaged := bytes.Clone(archive)
-	damaged[len(damaged)/2] ^= 1
-	sink := testSink(t, s, 10)
-	if _, err := sink.Write(damaged); err == nil {
-		err = sink.Close()
-		if !errors.Is(err, ErrCorrupt) {
-			t.Errorf("damaged: %v", err)
-		}
-	} else if err := sink.Cancel(); err != nil {
-		t.Error(err)
-	}
 }

@@ -23,8 +23,8 @@ type beat struct {
 }
 
 // newBeat returns the beat of groups with those time-outs: heartbeats still come often enough for the leader's lease.
-func newBeat(cfg *Config) *beat {
-	b := &beat{every: max(min(cfg.HeartbeatTimeout*2/15, (cfg.LeaderLeaseTimeout-cfg.HeartbeatTimeout/5)/2), time.Millisecond)}
+func newBeat(timeout, lease time.Duration) *beat {
+	b := &beat{every: max(min(timeout*2/15, (lease-timeout/5)/2), time.Millisecond)}
 	b.mu.hurry = make(chan struct{})
 	return b
 }
@@ -81,7 +81,7 @@ func (t *transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args 
 			return err
 		}
 		if stalled, _ := t.stall(); stalled {
-			return errStalled
+			return ErrStalled
 		}
 		if n > 1 && !t.leads(args.Term) {
 			return nil // Raft no longer looks at the answer
@@ -97,3 +97,6 @@ func (t *transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args 
 		}
 	}
 }
+
+// hurryHeartbeats makes heartbeats go out at once until done is called.
+func (t *transport) hurryHeartbeats() (done func()) { return t.beat.now() }

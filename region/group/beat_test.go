@@ -10,8 +10,8 @@ import (
 )
 
 func TestHeartbeatsGoOutTogether(t *testing.T) {
-	cfg := Config{HeartbeatTimeout: 1200 * time.Millisecond, LeaderLeaseTimeout: 600 * time.Millisecond}
-	groups := []*beat{newBeat(&cfg), newBeat(&cfg)}
+	const timeout, lease = 1200 * time.Millisecond, 600 * time.Millisecond
+	groups := []*beat{newBeat(timeout, lease), newBeat(timeout, lease)}
 	every := groups[0].every
 	var waiting sync.WaitGroup
 	began := time.Now()
@@ -27,7 +27,7 @@ func TestHeartbeatsGoOutTogether(t *testing.T) {
 }
 
 func TestHeartbeatsThatAreWaitedFor(t *testing.T) {
-	b := newBeat(&Config{HeartbeatTimeout: 100 * patience, LeaderLeaseTimeout: 50 * patience})
+	b := newBeat(100*patience, 50*patience)
 	gone := make(chan error)
 	go func() { gone <- b.await(nil, 1) }()
 	first, second := b.now(), b.now()
@@ -49,9 +49,9 @@ func TestHeartbeatsThatAreWaitedFor(t *testing.T) {
 // A leader that is in touch with its followers goes on leading.
 func TestBeatKeepsTheLease(t *testing.T) {
 	for _, lease := range []time.Duration{750 * time.Millisecond, 1500 * time.Millisecond, 3 * time.Second} {
-		cfg := Config{HeartbeatTimeout: 3 * time.Second, LeaderLeaseTimeout: lease}
-		if b := newBeat(&cfg); max(cfg.HeartbeatTimeout/5, b.every)+b.every >= lease {
-			t.Errorf("a lease of %v ends between two heartbeats, up to %v apart", lease, cfg.HeartbeatTimeout/5+b.every)
+		const timeout = 3 * time.Second
+		if b := newBeat(timeout, lease); max(timeout/5, b.every)+b.every >= lease {
+			t.Errorf("a lease of %v ends between two heartbeats, up to %v apart", lease, timeout/5+b.every)
 		}
 	}
 }
@@ -61,7 +61,7 @@ func TestHeartbeatsGoOnBesideAPipeline(t *testing.T) {
 	x := newTrunked(t)
 	_, calls := x.follower(1)
 	leader := x.transport(x.a, 1)
-	leader.leadBy(func() (term, commit uint64) { return 1, 0 })
+	leader.attach(leadingAs{leading: func() (term, commit uint64) { return 1, 0 }})
 	p := x.pipeline(leader)
 	must(p.AppendEntries(entryAt(2, 10), new(raft.AppendEntriesResponse)))
 	_, _ = <-calls, <-p.Consumer()

@@ -20,19 +20,16 @@ var _ raft.ServerAddressProvider = (*book)(nil)
 
 var errUnknownMember = errors.New("not among the nodes that are known")
 
-func newBook(members []Member) *book {
-	b := &book{addresses: map[string]string{}, removed: map[string]bool{}}
-	b.learn(members, nil)
-	return b
-}
+// newBook returns a book that knows no node.
+func newBook() *book { return &book{addresses: map[string]string{}, removed: map[string]bool{}} }
 
-// learn records nodes' addresses, and returns the nodes that it did not yet know to be removed.
-func (b *book) learn(members []Member, removed []string) []string {
+// learn records nodes' addresses, by id, and returns the nodes that it did not yet know to be removed.
+func (b *book) learn(addresses map[string]string, removed []string) []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for _, m := range members {
-		b.addresses[m.ID] = m.Address
-		delete(b.removed, m.ID) // it may have been taken back
+	for id, address := range addresses {
+		b.addresses[id] = address
+		delete(b.removed, id) // it may have been taken back
 	}
 	news := slices.DeleteFunc(slices.Clone(removed), func(id string) bool { return b.removed[id] })
 	for _, id := range news {
@@ -56,9 +53,6 @@ func (b *book) isRemoved(id string) bool {
 	return b.removed[id]
 }
 
-// others reports whether there is a node besides id that was not removed.
-func (b *book) others(id string) bool { return len(b.present(id)) > 0 }
-
 // present lists the nodes besides id that were not removed.
 func (b *book) present(id string) []string {
 	b.mu.RLock()
@@ -72,14 +66,14 @@ func (b *book) present(id string) []string {
 	return out
 }
 
-// member returns a node by its id, at address unless a better one is known.
-func (b *book) member(id, address string) Member {
+// address returns where a node is, or fallback if that is not known.
+func (b *book) address(id, fallback string) string {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	if known, ok := b.addresses[id]; ok {
-		address = known
+		return known
 	}
-	return Member{ID: id, Address: address}
+	return fallback
 }
 
 // ServerAddr tells Raft's transport where a node is.
@@ -90,13 +84,4 @@ func (b *book) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 		return raft.ServerAddress(address), nil
 	}
 	return "", errUnknownMember
-}
-
-// Learn tells the host where the region's nodes are, and which were removed from it. From now on those are refused by name,
-// and their connections are closed.
-func (h *Host) Learn(members []Member, removed []string) {
-	news := h.book.learn(members, removed)
-	if len(news) > 0 {
-		h.listener.hangUp(news)
-	}
 }

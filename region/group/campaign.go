@@ -1,9 +1,7 @@
 package group
 
 import (
-	"errors"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -28,7 +26,7 @@ const (
 func (g *Group) watchPeers() {
 	for {
 		select {
-		case peer := <-g.transport.stream.lost:
+		case peer := <-g.transport.lost():
 			if g.shouldCampaign(peer) {
 				g.Campaign()
 			}
@@ -145,17 +143,8 @@ func (g *Group) hopeless() bool {
 	return g.outdone.Load() == g.raft.CurrentTerm() && voters-2 <= voters/2
 }
 
-// gone reports whether nothing listens at the peer's address any more, or the peer no longer serves the shard. A peer that
-// merely does not answer is left to the heartbeat timeout.
-func (g *Group) gone(peer string) bool {
-	m := g.host.book.member(peer, "")
-	conn, err := g.transport.stream.dial(m.Address, maxDial)
-	if err == nil {
-		conn.Close()
-		return false
-	}
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, refusal(refusedShard))
-}
+// gone reports whether the peer's process has ended. A peer that merely does not answer is left to the heartbeat timeout.
+func (g *Group) gone(peer string) bool { return g.transport.gone(raft.ServerID(peer)) }
 
 // rank is this node's place in the order in which the survivors of peer campaign. It differs from shard to shard, so that
 // not all leaderships of a node move to one other.
@@ -199,7 +188,7 @@ func (g *Group) Campaign() {
 		return
 	}
 	if err == nil {
-		err = g.transport.campaign(raft.ServerID(g.host.cfg.NodeID), raft.ServerAddress(g.transport.stream.address), g.campaignRequest())
+		err = g.transport.campaign(raft.ServerID(g.host.cfg.NodeID), g.transport.LocalAddr(), g.campaignRequest())
 	}
 	if err != nil {
 		g.logger.Warn("campaigning at once failed", "error", err)
@@ -218,12 +207,12 @@ func (g *Group) stepBack() error {
 	args := &raft.RequestVoteRequest{
 		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, Addr: []byte(nobody)}, Term: g.raft.CurrentTerm() + 1,
 	}
-	return g.transport.RequestVote(self, raft.ServerAddress(g.transport.stream.address), args, new(raft.RequestVoteResponse))
+	return g.transport.RequestVote(self, g.transport.LocalAddr(), args, new(raft.RequestVoteResponse))
 }
 
 // campaignRequest returns the request by which this node tells a member, or itself, to ask for votes at once.
 func (g *Group) campaignRequest() *raft.TimeoutNowRequest {
 	return &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{
-		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(g.host.cfg.NodeID), Addr: []byte(g.transport.stream.address),
+		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(g.host.cfg.NodeID), Addr: []byte(g.transport.LocalAddr()),
 	}}
 }

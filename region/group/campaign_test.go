@@ -95,3 +95,22 @@ func TestACandidateSaysWhatItWaitsFor(t *testing.T) {
 		return g.raft.State() == raft.Candidate && !g.Candidacy().Asks
 	})
 }
+
+func TestStanding(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	c.propose("a")
+	leader := c.leader()
+	for i, n := range c.nodes {
+		c.await("the log to arrive", func() bool { return n.group.Candidacy().LastIndex == c.nodes[leader].group.Candidacy().LastIndex })
+		s := n.group.Candidacy()
+		if s.Voters != 3 || !s.Votes || s.Leads != (i == leader) || s.Follows == s.Leads || s.LastTerm != s.Term {
+			t.Errorf("node %d of which %d leads: %+v", i, leader, s)
+		}
+		c.await("the leader to be known", func() bool { return n.group.Candidacy().Leader == c.configs[leader].NodeID })
+	}
+	c.kill(leader)
+	c.start(leader)
+	if s := c.nodes[leader].group.Candidacy(); s.LastTerm == 0 {
+		t.Errorf("after a restart: %+v", s)
+	}
+}

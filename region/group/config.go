@@ -22,9 +22,6 @@ type Member struct {
 	Address string // host:port of its Raft listener, as the other members dial it
 }
 
-// MaxName bounds the deployment, region and node names in bytes: they travel in the first frame of every connection.
-const MaxName = 128
-
 // Config describes a node's Host. Zero fields take the defaults that their comments name.
 type Config struct {
 	Dir        string // folder of the node's Raft state: locked while open, made when missing

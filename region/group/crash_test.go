@@ -87,7 +87,7 @@ func TestFullDisk(t *testing.T) {
 		}
 		return nil
 	}))
-	store, err := OpenLogStore("log", LogStoreConfig{FS: fs, Fatal: func(err error) { told.CompareAndSwap(nil, &err) }, Timeout: patience})
+	store, err := openTestLog("log", fs, func(err error) { told.CompareAndSwap(nil, &err) })
 	if err != nil {
 		t.Fatal(err)
 	}

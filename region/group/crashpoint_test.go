@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -63,7 +64,7 @@ func openMember(fsys vfs.FS) (m *member, err error) {
 	m.group = &Group{shard: testShard, log: m.log, snapshots: snapshots}
 	m.group.fsm = &fsm{machine: m.machine, fs: fsys, dir: memberDir, position: &m.group.position, backlog: &m.group.backlog, due: make(chan struct{}, 1),
 		limitEntries: 1 << 40, limitBytes: 1 << 40}
-	for _, dir := range []string{memberDir, snapshots.dir, ""} {
+	for _, dir := range []string{memberDir, snapshots.folder(), ""} {
 		if err := syncDir(fsys, dir); err != nil {
 			return nil, err
 		}
@@ -126,6 +127,20 @@ func (m *member) snapshot(index uint64) error {
 	return m.log.DeleteRange(first, index-2)
 }
 
+// loopbackTransport returns the open transport of a node without Raft. stop may be called twice.
+func loopbackTransport(snapshots func(net.Conn)) (tr *transport, stop func()) {
+	l, logger := must(net.Listen("tcp", "127.0.0.1:0")), hclog.NewNullLogger()
+	port := newListener(l, listenerConfig{Address: l.Addr().String(), Book: newBook(), Logger: logger})
+	tr = newTransport(transportConfig{Listener: port, Guard: newGuard(patience, patience, nil), Logger: logger, Snapshots: snapshots, Timeout: patience})
+	if err := tr.open(); err != nil {
+		panic(err)
+	}
+	return tr, sync.OnceFunc(func() {
+		tr.Close()
+		port.close()
+	})
+}
+
 // install takes the newest snapshot of another member, as a leader sends it.
 func (m *member) install(from *member, index uint64) error {
 	newest, _, err := from.group.snapshots.newest()
@@ -137,36 +152,32 @@ func (m *member) install(from *member, index uint64) error {
 		return err
 	}
 	defer archive.Close()
-	s := archive.(*snapshotReader)
-	manifest, err := s.manifest()
-	if err != nil {
-		return err
-	}
 	taking := newStaging(m.group.snapshots, hclog.NewNullLogger())
-	if err := errors.Join(m.fs.MkdirAll(taking.dir, 0o755), taking.clear(s.sums), taking.reuse(s.sums)); err != nil {
-		return err
+	defer taking.close()
+	leader, stopLeader := loopbackTransport(nil)
+	defer stopLeader()
+	follower, stopFollower := loopbackTransport(taking.take)
+	defer stopFollower()
+	sent := make(chan error, 1)
+	go func() {
+		defer stopFollower() // which ends the wait for Raft's message, if the transfer fails
+		sending := newSender(leader, newTables(0), func(error) {})
+		sent <- sending.install("follower", follower.LocalAddr(), new(raft.InstallSnapshotRequest), new(raft.InstallSnapshotResponse), archive)
+	}()
+	rpc, ok := follower.next()
+	if !ok {
+		return <-sent
 	}
-	for _, f := range s.sums {
-		content, err := readFile(from.fs, from.fs.PathJoin(s.dir, f.Name))
-		if err != nil {
-			return err
-		}
-		at, err := taking.have(f)
-		if err == nil && (at < f.Size || f.Size == 0) {
-			err = taking.write(bytes.NewReader(content[at:]), f, at)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	if err := syncDir(m.fs, taking.dir); err != nil {
+	manifest, err := io.ReadAll(rpc.Reader)
+	rpc.Respond(&raft.InstallSnapshotResponse{Success: true}, nil)
+	if err := errors.Join(err, <-sent); err != nil {
 		return err
 	}
 	sink, err := m.group.snapshots.Create(raft.SnapshotVersionMax, index, 1, raft.Configuration{}, 1, nil)
 	if err != nil {
 		return err
 	}
-	if _, err := io.Copy(sink, bytes.NewReader(manifest)); err != nil {
+	if _, err := sink.Write(manifest); err != nil {
 		return errors.Join(err, sink.Cancel())
 	}
 	if err := sink.Close(); err != nil {

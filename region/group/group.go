@@ -3,25 +3,18 @@ package group
 import (
 	"errors"
 	"fmt"
-	"hash/fnv"
 	"math"
 	"os"
 	"path/filepath"
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/limit"
 )
-
-// raftStableTerm is where Raft keeps its term in the stable store.
-var raftStableTerm = []byte("CurrentTerm")
 
 // Group is one shard's Raft group on this node. Its methods may be called by any goroutine.
 type Group struct {
@@ -32,7 +25,7 @@ type Group struct {
 	stable    *shardStable
 	snapshots *snapshotStore
 	staging   *staging
-	transport *transport
+	transport *raftTransport
 	fsm       *fsm
 	position  position
 	started   atomic.Bool   // Raft exists: others may use it
@@ -103,13 +96,13 @@ func (h *Host) newGroup(shard uint32, machine Machine, first []Seat, awaits bool
 		return nil, err
 	}
 	// Raft truncates the log up to a snapshot, so a snapshot's folder must survive whatever the log survives.
-	for _, path := range [...]string{h.cfg.Dir, filepath.Dir(dir), dir, snapshots.dir} {
+	for _, path := range [...]string{h.cfg.Dir, filepath.Dir(dir), dir, snapshots.folder()} {
 		if err := syncDir(vfs.Default, path); err != nil {
 			return nil, err
 		}
 	}
 	g := &Group{
-		host: h, shard: shard, log: log, stable: &shardStable{store: h.stable, shard: shard}, snapshots: snapshots, leaderships: newLeaderships(),
+		host: h, shard: shard, log: log, stable: h.stable.of(shard), snapshots: snapshots, leaderships: newLeaderships(),
 		logger: newQuietLogger(h.cfg.Logger.Named("raft").With("shard", shard)),
 		calls:  newCalls(), stopped: make(chan struct{}), ended: make(chan struct{}), watched: make(chan struct{}),
 	}
@@ -194,18 +187,18 @@ func (g *Group) bootstrap(first []Seat) error {
 	if err != nil {
 		return err
 	}
-	term, err := g.stable.GetUint64(raftStableTerm)
+	term, err := g.stable.currentTerm()
 	if err != nil {
-		return fmt.Errorf("read term: %w", err)
+		return err
 	}
-	if stage, _, err := g.stable.rebuild(); err != nil || stage != rebuildNone {
+	if stage, _, err := readRebuild(g.stable); err != nil || stage != rebuildNone {
 		return err // its leader tells it
 	}
 	// A term of 1 and nothing else is what a crash in here leaves.
 	if last, _ := g.log.LastIndex(); snapshot || last != 0 || term > 1 {
 		return nil
 	}
-	if err := g.stable.SetUint64(raftStableTerm, 1); err != nil {
+	if err := g.stable.setTerm(1); err != nil {
 		return err
 	}
 	return g.log.StoreLog(&raft.Log{
@@ -215,28 +208,16 @@ func (g *Group) bootstrap(first []Seat) error {
 
 func (g *Group) run() error {
 	cfg := &g.host.cfg
-	self, _ := cfg.member(cfg.NodeID)
 	g.staging = newStaging(g.snapshots, g.logger)
-	s := closedStream(g.host.listener, g.shard, self.Address, g.staging.take)
-	s.log = g.log
+	g.transport = g.newRaftTransport()
 	if !g.apart.Load() {
-		if err := s.open(); err != nil {
-			return err
+		if err := g.transport.open(); err != nil {
+			return errors.Join(err, g.transport.Close())
 		}
-	}
-	g.transport = newTransport(s, cfg, g.host.guard, g.host.tables, g.logger.Named("transport"))
-	g.transport.ages, g.transport.trunks = g.host.ages, g.host.trunks
-	g.transport.end = func() uint64 {
-		last, _ := g.log.LastIndex()
-		return last
-	}
-	if m, ok := g.fsm.machine.(Damageable); ok {
-		g.transport.damaged = m.Damaged
 	}
 	if err := g.keepSilence(); err != nil {
 		return errors.Join(err, g.transport.Close())
 	}
-	g.transport.inbox = make(chan raft.RPC)
 	notices := make(chan bool, 8)
 	rc := raft.DefaultConfig()
 	rc.LocalID = raft.ServerID(cfg.NodeID)
@@ -251,22 +232,16 @@ func (g *Group) run() error {
 	rc.NoLegacyTelemetry = true
 	rc.TrailingLogs = cfg.TrailingEntries
 	rc.SnapshotThreshold = math.MaxUint64 // takeSnapshots decides
-	v := &votes{shardStable: g.stable}
+	v := newVotes(g.stable)
 	var err error
 	g.raft, err = raft.NewRaft(rc, g.fsm, votedLog{countedLog{g.log, &g.backlog}, v}, v, votedSnapshots{g.snapshots, v}, g.transport)
 	if err != nil {
 		return errors.Join(fmt.Errorf("start raft: %w", err), g.transport.Close())
 	}
-	g.log.transport.Store(g.transport)
+	g.log.afterRounds(g.transport.expectSends)
 	g.transport.silence.raft.Store(g.raft)
 	g.running.Go(func() { g.transport.pass(&g.backlog, g.raft.CommitIndex, g.refuses) })
-	g.transport.servesBy(g.isMember)
-	g.transport.leadBy(func() (term, commit uint64) {
-		if g.raft.State() != raft.Leader {
-			return 0, 0
-		}
-		return g.raft.CurrentTerm(), g.raft.CommitIndex()
-	})
+	g.transport.attach(raftView{g})
 	known := make(chan raft.Observation, 1)
 	g.raft.RegisterObserver(raft.NewObserver(known, false, func(o *raft.Observation) bool {
 		_, ok := o.Data.(raft.LeaderObservation)
@@ -306,7 +281,7 @@ func (g *Group) halt(transfer bool) error {
 		g.logger.mute()
 		close(g.stopped)
 		closed := g.transport.Close() // first: Raft waits for calls in progress
-		g.log.transport.Store(nil)
+		g.log.afterRounds(nil)
 		g.staging.close()
 		stopped := g.raft.Shutdown().Error()
 		close(g.ended)
@@ -317,87 +292,6 @@ func (g *Group) halt(transfer bool) error {
 	return g.stopErr
 }
 
-// takeSnapshots makes snapshots when the state machine says they are due.
-func (g *Group) takeSnapshots() {
-	const pause = 5 * time.Second // after a failure
-	for {
-		select {
-		case <-g.fsm.due:
-		case <-g.stopped:
-			return
-		}
-		for {
-			err := g.snapshotInTurn()
-			if err == nil {
-				break
-			}
-			g.logger.Warn("snapshot failed", "error", err)
-			if !g.pause(pause) {
-				return
-			}
-		}
-	}
-}
-
-// snapshotInTurn makes a snapshot when no other group of the node makes one: together they would keep the disk busy for
-// longer than a leader's entries can wait.
-func (g *Group) snapshotInTurn() error {
-	select {
-	case g.host.turns <- struct{}{}:
-		defer func() { <-g.host.turns }()
-		return g.Snapshot()
-	case <-g.stopped:
-		return ErrStopped
-	}
-}
-
-// spread returns a number within a quarter of n, always the same for a group on a node.
-func spread(n uint64, node string, shard uint32) uint64 {
-	h := fnv.New32a()
-	fmt.Fprintf(h, "%s/%d", node, shard)
-	return n - n/4 + n/2*uint64(h.Sum32()%1024)/1024
-}
-
-// Snapshot makes a snapshot now and truncates the log, except for what is kept for followers and peers.
-func (g *Group) Snapshot() error {
-	if err := g.raft.ReloadConfig(g.reloadable()); err != nil {
-		return fmt.Errorf("set trailing logs: %w", err)
-	}
-	err := g.raft.Snapshot().Error()
-	switch {
-	case err == nil:
-		g.host.tables.made.Add(1)
-		return nil
-	case errors.Is(err, raft.ErrNothingNewToSnapshot):
-		return nil
-	case errors.Is(err, raft.ErrRaftShutdown):
-		return ErrStopped
-	default:
-		return fmt.Errorf("snapshot of shard %d: %w", g.shard, err)
-	}
-}
-
-// reloadable bounds how many entries a snapshot leaves in the log, based on their recent sizes.
-func (g *Group) reloadable() raft.ReloadableConfig {
-	const least = 64
-	cfg := g.raft.ReloadableConfig()
-	holdable := uint64(math.MaxUint64)
-	cfg.TrailingLogs = g.host.cfg.TrailingEntries
-	if bytes := g.fsm.bytes.Load(); bytes > 0 {
-		mean := max(bytes/max(g.fsm.entries.Load(), 1), 1)
-		cfg.TrailingLogs = min(cfg.TrailingLogs, max(g.host.cfg.TrailingBytes/mean, least))
-		holdable = g.host.cfg.HoldBytes / mean
-	}
-	if from, ok := g.transport.holds.least(time.Now()); ok && !mutant.On("log-not-held") {
-		if last := g.raft.LastIndex(); last > from { // with the entry at from, whose term what follows is sent with
-			cfg.TrailingLogs = max(cfg.TrailingLogs, min(last-from+1, holdable))
-		}
-	}
-	return cfg
-}
-
 func (h *Host) groupDir(shard uint32) string {
 	return filepath.Join(h.cfg.Dir, "groups", strconv.FormatUint(uint64(shard), 10))
 }
-
-var _ hclog.Logger = (*quietLogger)(nil)

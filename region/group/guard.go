@@ -12,6 +12,9 @@ import (
 	"github.com/watershed-db/watershed/internal/stack"
 )
 
+// ErrStalled says that a call of the node's stores has passed a deadline of its guard.
+var ErrStalled = errors.New("disk stalled")
+
 // guard sits between Raft and the disk. It never repeats a write that failed, since the pages that the write was to make
 // durable may be gone from the cache. And it does not let a leader whose disk hangs keep leading. A call of the node's
 // stores that has not returned after soft counts as stalled: until it returns, the node's groups lead nothing. A call that
@@ -32,6 +35,7 @@ type guard struct {
 	}
 }
 
+// newGuard returns a guard with these deadlines. fatal must end the process.
 func newGuard(soft, hard time.Duration, fatal func(error)) *guard {
 	return &guard{soft: soft, hard: hard, fatal: fatal, broken: make(chan struct{})}
 }
@@ -63,6 +67,9 @@ func (g *guard) fail(err error) error {
 
 // stalled reports whether a call is past its soft deadline now.
 func (g *guard) stalled() bool { return g.late.Load() > 0 }
+
+// stallCount returns how many calls have passed the soft deadline so far.
+func (g *guard) stallCount() uint64 { return g.stalls.Load() }
 
 // stall returns the result of stalled, and a channel that is closed when it changes.
 func (g *guard) stall() (stalled bool, changed <-chan struct{}) {

@@ -41,7 +41,7 @@ func (g *Group) transferLeadership() {
 // heirs returns the other voters, starting with those that acknowledged a heartbeat lately: one that is down would delay
 // the others by an election timeout. The first differs from shard to shard, so that no single node inherits everything.
 func (g *Group) heirs() (up, down []Member) {
-	heard, _ := g.transport.acks.since(g.raft.CurrentTerm(), time.Now().Add(-g.host.cfg.LeaderLeaseTimeout))
+	heard, _ := g.transport.ackedSince(g.raft.CurrentTerm(), time.Now().Add(-g.host.cfg.LeaderLeaseTimeout))
 	for _, m := range g.voters() {
 		switch {
 		case m.ID == g.host.cfg.NodeID:
@@ -67,9 +67,9 @@ func (g *Group) inStep(up, down []Member) []Member {
 	late := time.NewTimer(inStepWithin)
 	defer late.Stop()
 	for len(up) > 0 {
-		_, moved := g.transport.acks.holds("")
+		_, moved := g.transport.matchIndex("")
 		for i, m := range up {
-			if has, _ := g.transport.acks.holds(raft.ServerID(m.ID)); has >= g.transport.end() {
+			if has, _ := g.transport.matchIndex(raft.ServerID(m.ID)); has >= g.lastStored() {
 				return slices.Concat(up[i:i+1], up[:i], up[i+1:], down)
 			}
 		}
@@ -84,54 +84,14 @@ func (g *Group) inStep(up, down []Member) []Member {
 	return append(up, down...)
 }
 
-// heirWithin is how long an heir may take to store the end of the log, which it was sent.
-const heirWithin = 500 * time.Millisecond
-
-var errHeirBehind = errors.New("it does not have the end of the log")
-
-// TimeoutNow tells the target of a leadership transfer to campaign, once it has the whole log. Raft counts entries as
-// stored that it has only sent, and this message may overtake them. Nobody votes for a follower that campaigns without
-// them, but the old leader steps down for it: then nobody leads for an election timeout.
-func (t *transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest,
-	_ *raft.TimeoutNowResponse) error {
-	term, _ := t.reign()
-	late := time.NewTimer(heirWithin)
-	defer late.Stop()
-	for end := t.end(); !mutant.On("heir-behind"); {
-		has, moved := t.acks.holds(id)
-		if has >= end {
-			break
-		}
-		select {
-		case <-moved:
-		case <-late.C:
-			return errHeirBehind
-		case <-t.stream.closed:
-			return raft.ErrTransportShutdown
-		}
-	}
-	if err := t.campaign(id, target, args); err != nil {
-		return err
-	}
-	t.handed.Store(&handed{id, term, time.Now()})
-	return nil
-}
-
-// handed says which heir campaigns, since a leader of that term told it to.
-type handed struct {
-	to   raft.ServerID
-	term uint64
-	at   time.Time
-}
-
 // handedTo returns the heir that campaigns because this leader told it to just now. The heir may win before this node hears of it, so a
 // command can wait there.
 func (g *Group) handedTo() (heir Member, ok bool) {
-	h := g.transport.handed.Load()
+	h := g.transport.lastHanded()
 	if h == nil || time.Since(h.at) > openWithin || h.term != g.raft.CurrentTerm() || g.raft.State() != raft.Leader {
 		return Member{}, false
 	}
-	return g.host.book.member(string(h.to), ""), true
+	return g.host.member(string(h.to), ""), true
 }
 
 // errNoFollower says that a member does not campaign.
@@ -147,12 +107,6 @@ func refuseHeir(rpc raft.RPC, state raft.RaftState) bool {
 	}
 	rpc.Respond(&raft.TimeoutNowResponse{}, errNoFollower)
 	return true
-}
-
-// campaign makes a member ask for votes at once. It tries dead connections of an ended process one after the other, as requests for
-// votes do.
-func (t *transport) campaign(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest) error {
-	return t.retry(func() error { return t.NetworkTransport.TimeoutNow(id, target, args, new(raft.TimeoutNowResponse)) })
 }
 
 const (

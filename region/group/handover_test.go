@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -51,20 +50,17 @@ func TestCommandsWaitForTheHeir(t *testing.T) {
 	}
 }
 
+// oneEntryAhead is a leader as if it had one more entry, which is still on its way to the followers.
+type oneEntryAhead struct{ raftView }
+
+func (v oneEntryAhead) LastIndex() uint64 { return v.raftView.LastIndex() + 1 }
+
 // A follower that lacks the end of the log is not made to campaign: nobody would elect it, and nobody would lead meanwhile.
 func TestAnHeirHasTheWholeLog(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	leader := c.nodes[c.leader()].group
 	c.propose("x")
-	end := leader.transport.end
-	var behind atomic.Bool
-	behind.Store(true)
-	leader.transport.end = func() uint64 { // as if there were an entry more, on its way
-		if behind.Load() {
-			return end() + 1
-		}
-		return end()
-	}
+	leader.transport.attach(oneEntryAhead{raftView{leader}})
 	up, down := leader.heirs()
 	heir := append(up, down...)[0]
 	term := leader.raft.CurrentTerm()
@@ -72,7 +68,7 @@ func TestAnHeirHasTheWholeLog(t *testing.T) {
 	if err == nil || leader.raft.CurrentTerm() != term {
 		t.Errorf("leadership went to one that is behind: %v, term %d and then %d", err, term, leader.raft.CurrentTerm())
 	}
-	behind.Store(false)
+	leader.transport.attach(raftView{leader})
 	c.await("leadership to go to one that is not", func() bool {
 		leader.StepDown()
 		return !leader.IsLeader()
@@ -87,7 +83,7 @@ func TestACandidateIsNoHeir(t *testing.T) {
 	c.kill((leader + 2) % 3)
 	c.kill(leader)
 	c.await("one that is left alone to ask for votes", func() bool { return last.raft.State() == raft.Candidate })
-	self, address := raft.ServerID(last.host.cfg.NodeID), raft.ServerAddress(last.transport.stream.address)
+	self, address := raft.ServerID(last.host.cfg.NodeID), last.transport.LocalAddr()
 	args := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(self), Addr: []byte(address)}}
 	if err := last.transport.campaign(self, address, args); err == nil || !strings.Contains(err.Error(), errNoFollower.Error()) {
 		t.Errorf("a candidate that is to campaign says %v", err)

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -56,7 +57,8 @@ func open(cfg Config) (host *Host, err error) {
 		markDamage(cfg.Dir, err)
 		cfg.Fatal(err)
 	})}
-	h.book = newBook(cfg.Members)
+	h.book = newBook()
+	h.book.learn(addressesOf(cfg.Members), nil)
 	h.mu.groups = make(map[uint32]*Group)
 	h.lock, err = lockFolder(cfg.Dir)
 	if err != nil {
@@ -97,31 +99,54 @@ func open(cfg Config) (host *Host, err error) {
 	if cfg.Guard != nil {
 		listener = cfg.Guard(listener)
 	}
-	self := preface{Deployment: cfg.Deployment, Region: cfg.Region, Node: cfg.NodeID}
-	h.listener = newListener(listener, self, h.book, cfg.Expelled, cfg.Logger.Named("raft"))
-	h.listener.identity = cfg.Identity
-	me, _ := cfg.member(cfg.NodeID)
-	h.terms, err = newTerms(h.listener, me.Address, h.book, h.termOf)
+	self, _ := cfg.member(cfg.NodeID)
+	h.listener = newListener(listener, listenerConfig{
+		Deployment: cfg.Deployment, Region: cfg.Region, Node: cfg.NodeID, Address: self.Address,
+		Book: h.book, Identity: cfg.Identity, Expelled: cfg.Expelled, Logger: cfg.Logger.Named("raft"),
+	})
+	h.terms, err = newTerms(h.listener, h.termOf)
 	if err != nil {
 		return nil, errors.Join(err, h.listener.close())
 	}
-	h.trunks, err = newTrunks(h.listener, me.Address, cfg.TransportTimeout)
+	h.trunks, err = newTrunks(h.listener, cfg.TransportTimeout)
 	if err != nil {
 		return nil, errors.Join(err, h.terms.close(), h.listener.close())
 	}
-	h.ages = newAges(h.terms, &h.cfg)
+	h.ages = newAges(h.terms, h.book, &h.cfg)
 	return h, nil
 }
 
 // Addr returns the address that the node listens on.
-func (h *Host) Addr() net.Addr { return h.listener.net.Addr() }
+func (h *Host) Addr() net.Addr { return h.listener.addr() }
+
+// Learn tells the host where the region's nodes are, and which were removed from it. From now on those are refused by name,
+// and their connections are closed.
+func (h *Host) Learn(members []Member, removed []string) {
+	news := h.book.learn(addressesOf(members), removed)
+	if len(news) > 0 {
+		h.listener.hangUp(news)
+	}
+}
+
+func addressesOf(members []Member) map[string]string {
+	addresses := make(map[string]string, len(members))
+	for _, m := range members {
+		addresses[m.ID] = m.Address
+	}
+	return addresses
+}
+
+// member returns a node by its id, at address unless a better one is known.
+func (h *Host) member(id, address string) Member {
+	return Member{ID: id, Address: h.book.address(id, address)}
+}
 
 // Stalled reports whether a call of the node's stores has taken longer than Config.StallTimeout and still has not returned.
 // While that is so the node's groups lead nothing: leadership was handed over, and no votes are asked for.
 func (h *Host) Stalled() bool { return h.guard.stalled() }
 
 // Stalls returns how many calls of the node's stores have taken longer than Config.StallTimeout so far.
-func (h *Host) Stalls() uint64 { return h.guard.stalls.Load() }
+func (h *Host) Stalls() uint64 { return h.guard.stallCount() }
 
 // Log returns the log store of the node, for readers.
 func (h *Host) Log() *LogStore { return h.logs }
@@ -163,16 +188,10 @@ func (h *Host) countOf(node string) uint64 {
 func (h *Host) Old() bool { return h.ages.old.Load() }
 
 // Refused returns how many connections were refused so far, by reason.
-func (h *Host) Refused() map[string]uint64 {
-	counts := make(map[string]uint64)
-	for v := refusedVersion; v <= refusedCertificate; v++ {
-		counts[v.String()] = h.listener.refused[v].Load()
-	}
-	return counts
-}
+func (h *Host) Refused() map[string]uint64 { return h.listener.refusals() }
 
 // DamagedFrames returns how many frames came in from other nodes with wrong checksums.
-func (h *Host) DamagedFrames() uint64 { return h.listener.damaged.Load() }
+func (h *Host) DamagedFrames() uint64 { return h.listener.damagedFrames() }
 
 // Connections returns how many connections others have dialled, MaxConnections how many they may.
 func (h *Host) Connections() int64 {
@@ -255,4 +274,19 @@ func (h *Host) Drop(shard uint32) error {
 		return fmt.Errorf("drop shard %d: %w", shard, err)
 	}
 	return nil
+}
+
+// WatchFS returns fs with every call that reaches a disk put under Config.StoreTimeout: one that takes longer is Fatal. It
+// is for the stores of a node's machines, which write in the background, so a slow call there does not cost leadership.
+func (h *Host) WatchFS(fs vfs.FS) vfs.FS { return h.guard.watch(fs) }
+
+func listen(address string) (net.Listener, error) {
+	l, err := net.Listen("tcp", address)
+	if errors.Is(err, syscall.EADDRINUSE) {
+		return nil, fmt.Errorf("listen on %s: %w", address, ErrPortInUse)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("listen on %s: %w", address, err)
+	}
+	return l, nil
 }

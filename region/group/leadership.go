@@ -144,7 +144,7 @@ func (g *Group) Leader() Member {
 	if id == "" {
 		return Member{}
 	}
-	return g.host.book.member(string(id), string(address))
+	return g.host.member(string(id), string(address))
 }
 
 // IsLeader reports whether this node believes that it leads. It may be wrong for as long as its lease: only Linearizable

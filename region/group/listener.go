@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -30,6 +29,7 @@ const (
 // listener is the one listener of a node. Connections name their shard in the first frame and are handed to its stream.
 type listener struct {
 	net      net.Listener
+	address  advertised
 	self     preface          // what this node says of itself; its shard is not used
 	identity *secure.Identity // for dialling; nil for plain text
 	logger   hclog.Logger
@@ -51,27 +51,46 @@ type listener struct {
 	}
 }
 
-func listen(address string) (net.Listener, error) {
-	l, err := net.Listen("tcp", address)
-	if errors.Is(err, syscall.EADDRINUSE) {
-		return nil, fmt.Errorf("listen on %s: %w", address, ErrPortInUse)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("listen on %s: %w", address, err)
-	}
-	return l, nil
+// listenerConfig says who a node is, to the nodes that dial it and to those that it dials.
+type listenerConfig struct {
+	Deployment, Region, Node string           // at most MaxName bytes each
+	Address                  string           // as other nodes dial this one
+	Book                     *book            // where the others are, and which ones to refuse
+	Identity                 *secure.Identity // for dialling; nil for plain text
+	Expelled                 func()           // if set, called once when another node says that this one was removed
+	Logger                   hclog.Logger
 }
 
-func newListener(l net.Listener, self preface, book *book, expelled func(), logger hclog.Logger) *listener {
-	if expelled == nil {
-		expelled = func() {}
+// newListener begins to accept connections from l, which it owns from now on.
+func newListener(l net.Listener, cfg listenerConfig) *listener {
+	m := &listener{
+		net: l, address: advertised(cfg.Address), self: preface{Deployment: cfg.Deployment, Region: cfg.Region, Node: cfg.Node},
+		identity: cfg.Identity, book: cfg.Book, expelled: func() {}, logger: cfg.Logger,
+		slots: make(chan struct{}, maxPrefaces), closed: make(chan struct{}),
 	}
-	m := &listener{net: l, self: self, book: book, expelled: sync.OnceFunc(expelled), logger: logger, slots: make(chan struct{}, maxPrefaces), closed: make(chan struct{})}
+	if cfg.Expelled != nil {
+		m.expelled = sync.OnceFunc(cfg.Expelled)
+	}
 	m.mu.streams = make(map[uint32]*stream)
 	m.mu.pending = make(map[net.Conn]struct{})
 	m.done.Go(m.run)
 	return m
 }
+
+// addr returns the address that it listens on.
+func (m *listener) addr() net.Addr { return m.net.Addr() }
+
+// refusals returns how many connections were refused so far, by reason.
+func (m *listener) refusals() map[string]uint64 {
+	counts := make(map[string]uint64)
+	for v := refusedVersion; v <= refusedCertificate; v++ {
+		counts[v.String()] = m.refused[v].Load()
+	}
+	return counts
+}
+
+// damagedFrames returns how many frames came in with wrong checksums.
+func (m *listener) damagedFrames() uint64 { return m.damaged.Load() }
 
 // close stops the listener and waits for its goroutines. Streams are closed by their owners.
 func (m *listener) close() error {

@@ -3,10 +3,9 @@ package group
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"net"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -42,14 +41,16 @@ func testListener(t *testing.T, self preface) *listener {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := newListener(l, self, newBook(nil), nil, hclog.NewNullLogger())
+	m := newListener(l, listenerConfig{
+		Deployment: self.Deployment, Region: self.Region, Node: self.Node, Address: l.Addr().String(), Book: newBook(), Logger: hclog.NewNullLogger(),
+	})
 	t.Cleanup(func() { m.close() })
 	return m
 }
 
 func testStream(t *testing.T, m *listener, shard uint32) *stream {
 	t.Helper()
-	s, err := newStream(m, shard, m.net.Addr().String(), nil)
+	s, err := newStream(m, shard, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -139,172 +140,46 @@ func TestGarbageIsRefused(t *testing.T) {
 	}
 }
 
-// testTransports are the transports of two nodes for one shard.
-func testTransports(t *testing.T) (a, b *transport, addressOfB raft.ServerAddress) {
-	t.Helper()
-	self := preface{Deployment: "d", Region: "eu", Node: "a"}
-	la, lb := testListener(t, self), testListener(t, self)
-	address := lb.net.Addr().String()
-	cfg := &Config{
-		Members:          []Member{{"b", address}},
-		TransportTimeout: patience, ElectionTimeout: patience,
+// A node of a later version is refused, and the message says both versions.
+func TestNewerConnectionsAreRefused(t *testing.T) {
+	version := transportFormats()["raft connection"]
+	for i, err := range newerConnection(t) {
+		if err == nil || !strings.HasSuffix(err.Error(), fmt.Sprintf("it speaks %d, this node %d", version+1, version)) {
+			t.Errorf("side %d: %v", i, err)
+		}
 	}
-	newOne := func(l *listener) *transport {
-		tr := newTransport(testStream(t, l, testShard), cfg, newGuard(patience, patience, nil), newTables(0), hclog.NewNullLogger())
-		t.Cleanup(func() { tr.Close() })
-		return tr
-	}
-	return newOne(la), newOne(lb), raft.ServerAddress(address)
 }
 
-// serve answers every call that reaches tr until it is closed, and says what came.
-func serve(tr *transport) <-chan any {
-	seen := make(chan any, 16)
+// newerConnection returns what the older side of a connection says, as the one that is dialled and as the one that dials.
+func newerConnection(t *testing.T) []error {
+	self := preface{Deployment: "d", Region: "r", Node: "n", Shard: 1}
+	frame := self.appendTo(nil)
+	frame[len(prefaceMagics[prefaceRaft])] = prefaceVersion + 1
+	_, dialled := readPreface(bytes.NewReader(frame))
+	if dialled == nil || !errors.Is(dialled, errPrefaceVersion) {
+		t.Errorf("a newer first frame: %v", dialled)
+	}
+
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
 	go func() {
-		for {
-			select {
-			case rpc := <-tr.Consumer():
-				seen <- rpc.Command
-				switch rpc.Command.(type) {
-				case *raft.AppendEntriesRequest:
-					rpc.Respond(&raft.AppendEntriesResponse{Success: true}, nil)
-				case *raft.RequestVoteRequest:
-					rpc.Respond(&raft.RequestVoteResponse{Granted: true}, nil)
-				}
-			case <-tr.stream.closed:
-				return
-			}
+		conn, err := l.Accept()
+		if err != nil {
+			return
+		}
+		defer conn.Close()
+		conn.SetDeadline(time.Now().Add(patience))
+		if _, err := io.ReadFull(conn, make([]byte, len(frame))); err == nil {
+			conn.Write([]byte{byte(refusedVersion), prefaceVersion + 1})
 		}
 	}()
-	return seen
-}
-
-// TestHeartbeatsTakeTheMainLoop holds off a fast path that can let logs diverge (hashicorp/raft#695).
-func TestHeartbeatsTakeTheMainLoop(t *testing.T) {
-	a, b, address := testTransports(t)
-	b.SetHeartbeatHandler(func(raft.RPC) { t.Error("heartbeat beside the main loop") })
-	seen := serve(b)
-	args := &raft.AppendEntriesRequest{Term: 1, RPCHeader: raft.RPCHeader{Addr: []byte("a")}}
-	if !isHeartbeat(args) {
-		t.Fatal("not a heartbeat")
-	}
-	if err := a.AppendEntries("b", address, args, new(raft.AppendEntriesResponse)); err != nil {
-		t.Fatal(err)
-	}
-	if _, ok := (<-seen).(*raft.AppendEntriesRequest); !ok {
-		t.Fatal("no heartbeat came")
-	}
-}
-
-func TestVotesSurviveStaleConnections(t *testing.T) {
-	a, b, address := testTransports(t)
-	serve(b)
-	vote := func() error {
-		resp := new(raft.RequestVoteResponse)
-		if err := a.RequestVote("b", address, &raft.RequestVoteRequest{Term: 1}, resp); err != nil {
-			return err
-		}
-		if !resp.Granted {
-			return errors.New("not granted")
-		}
-		return nil
-	}
-	if err := vote(); err != nil {
-		t.Fatal(err)
-	}
-	b.Close() // b restarts; a has a dead connection to it in its pool
-	s, err := newStream(b.stream.listener, testShard, string(address), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	restarted := newTransport(s, &Config{TransportTimeout: patience}, newGuard(patience, patience, nil), newTables(0), hclog.NewNullLogger())
-	defer restarted.Close()
-	serve(restarted)
-	if err := vote(); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func TestReplicationWaitsForAnUnreachablePeer(t *testing.T) {
-	a, b, address := testTransports(t)
-	b.Close() // its shard is refused from here on
-	leads := make(chan bool, 1)
-	leads <- true
-	a.leadBy(func() (term, commit uint64) {
-		led := <-leads
-		leads <- led
-		if led {
-			return 4, 1
-		}
-		return 0, 0
-	})
-	args := func(term uint64) *raft.AppendEntriesRequest {
-		return &raft.AppendEntriesRequest{Term: term, PrevLogEntry: 1, PrevLogTerm: 1}
-	}
-	if err := a.AppendEntries("b", address, args(3), new(raft.AppendEntriesResponse)); err == nil {
-		t.Fatal("reached a closed peer")
-	}
-	done := make(chan error, 1)
-	go func() { done <- a.AppendEntries("b", address, args(4), new(raft.AppendEntriesResponse)) }()
-	refused := &b.stream.listener.refused[refusedShard]
-	before := refused.Load()
-	awaitCondition(t, "more tries", func() bool { return refused.Load() > before+1 })
-	s, err := newStream(b.stream.listener, testShard, string(address), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	restarted := newTransport(s, &Config{TransportTimeout: patience}, newGuard(patience, patience, nil), newTables(0), hclog.NewNullLogger())
-	serve(restarted)
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
-	restarted.Close()
-	go func() { done <- a.AppendEntries("b", address, args(4), new(raft.AppendEntriesResponse)) }()
-	<-leads // deposed
-	leads <- false
-	if err := <-done; err == nil {
-		t.Fatal("reached a closed peer")
-	}
-}
-
-func TestOpenErrors(t *testing.T) {
-	members := func(address string) []Member { return []Member{{ID: "n0", Address: address}} }
-	free := func() string {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close()
-		return l.Addr().String()
-	}
-	dir := t.TempDir()
-	first, err := Open(testConfig(dir, "n0", members(free())))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer first.Close()
-	if _, err := Open(testConfig(dir, "n0", members(free()))); !errors.Is(err, ErrLocked) || strings.Contains(err.Error(), "\n") {
-		t.Errorf("locked: %v", err)
-	}
-	other := t.TempDir()
-	if _, err := Open(testConfig(other, "n0", members(first.Addr().String()))); !errors.Is(err, ErrPortInUse) {
-		t.Errorf("port in use: %v", err)
-	}
-	again, err := Open(testConfig(other, "n0", members(free()))) // the failure released the folder
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(again.Close(), again.Close()); err != nil {
-		t.Error(err)
-	}
-	if os.Geteuid() == 0 {
-		return // to whom nothing is read-only
-	}
-	sealed := filepath.Join(t.TempDir(), "sealed")
-	if err := os.Mkdir(sealed, 0o500); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := Open(testConfig(sealed, "n0", members(free()))); !errors.Is(err, ErrReadOnly) {
-		t.Errorf("read-only: %v", err)
-	}
+	listener := testListener(t, self)
+	defer listener.close()
+	s := testStream(t, listener, 1)
+	defer s.Close()
+	_, dials := s.Dial(raft.ServerAddress(l.Addr().String()), patience)
+	return []error{dialled, dials}
 }

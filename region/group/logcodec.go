@@ -8,13 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A key of the log store is the shard's number and the entry's index, both big-endian.
-const (
-	shardKeySize = 4
-	logKeySize   = shardKeySize + 8
-)
-
-// A value of the log store, version 1:
+// An entry, as the log store keeps it and a trunk carries it. Its index is not part of it. Version 1:
 //
 //	offset  size     what
 //	0       1        version
@@ -29,21 +23,7 @@ const (
 	logHeaderSize = 22
 )
 
-func appendShardKey(dst []byte, shard uint32) []byte {
-	return binary.BigEndian.AppendUint32(dst, shard)
-}
-
-func appendLogKey(dst []byte, shard uint32, index uint64) []byte {
-	return binary.BigEndian.AppendUint64(appendShardKey(dst, shard), index)
-}
-
-func logIndexOf(key []byte) (uint64, error) {
-	if len(key) != logKeySize {
-		return 0, fmt.Errorf("%w log key: %d bytes", ErrCorrupt, len(key))
-	}
-	return binary.BigEndian.Uint64(key[shardKeySize:]), nil
-}
-
+// logValueSize returns the bytes that entry takes.
 func logValueSize(entry *raft.Log) int {
 	return logHeaderSize + len(entry.Extensions) + len(entry.Data)
 }

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
@@ -18,7 +17,7 @@ func TestAFlippedByteInTheWALIsFound(t *testing.T) {
 	for _, at := range []float64{0.1, 0.3, 0.6, 0.8} {
 		dir, crashed := filepath.Join(t.TempDir(), "log"), filepath.Join(t.TempDir(), "log")
 		open := func(dir string) (*LogStore, error) {
-			return openLogStore(dir, nil, 0, hclog.NewNullLogger(), newGuard(patience, patience, func(error) {}))
+			return openTestLog(dir, nil, func(error) {})
 		}
 		s := must(open(dir))
 		l := must(s.Shard(testShard))

@@ -1,34 +1,12 @@
 package group
 
 import (
-	"fmt"
-	"runtime"
 	"sync/atomic"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/internal/clock"
 )
-
-// pebbleLogger forwards Pebble's messages. What is fatal to Pebble poisons the stores.
-type pebbleLogger struct {
-	logger hclog.Logger
-	guard  *guard
-}
-
-var _ pebble.Logger = pebbleLogger{}
-
-func (l pebbleLogger) Infof(format string, args ...any) { l.logger.Trace(fmt.Sprintf(format, args...)) }
-func (l pebbleLogger) Errorf(format string, args ...any) {
-	l.logger.Error(fmt.Sprintf(format, args...))
-}
-
-// Fatalf never returns, as Pebble expects: it ends the process, or (where Fatal returns) the goroutine.
-func (l pebbleLogger) Fatalf(format string, args ...any) {
-	l.guard.fail(fmt.Errorf(format, args...))
-	runtime.Goexit()
-}
 
 // quietLogger reduces Raft's log: Info becomes Debug, and a repeated warning or error, as about a peer that is down, appears once a
 // minute.
@@ -86,3 +64,5 @@ func (l *quietLogger) Named(name string) hclog.Logger {
 func (l *quietLogger) ResetNamed(name string) hclog.Logger {
 	return &quietLogger{Logger: l.Logger.ResetNamed(name), seen: l.seen, muted: l.muted}
 }
+
+var _ hclog.Logger = (*quietLogger)(nil)

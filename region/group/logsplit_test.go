@@ -8,7 +8,7 @@ import (
 )
 
 func TestTheFilesOfALogDoNotOverlap(t *testing.T) {
-	s, err := OpenLogStore("log", LogStoreConfig{FS: vfs.NewMem(), Fatal: func(err error) { t.Error(err) }})
+	s, err := openTestLog("log", vfs.NewMem(), func(err error) { t.Error(err) })
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -36,21 +36,8 @@ type LogStore struct {
 	}
 }
 
-// LogStoreConfig says how to open a LogStore.
-type LogStoreConfig struct {
-	FS      vfs.FS        // default: the disk
-	Logger  hclog.Logger  // default: none
-	Timeout time.Duration // how long a call may take; see Config.StoreTimeout (default 10 s)
-	Fatal   func(error)   // see Config.Fatal; required
-}
-
-// OpenLogStore opens or creates the log store in dir.
-func OpenLogStore(dir string, cfg LogStoreConfig) (*LogStore, error) {
-	cfg.Logger = cmp.Or(cfg.Logger, hclog.NewNullLogger())
-	or(&cfg.Timeout, 10*time.Second)
-	return openLogStore(dir, cfg.FS, 0, cfg.Logger, newGuard(cfg.Timeout, cfg.Timeout, cfg.Fatal))
-}
-
+// openLogStore opens or creates the log store in dir. A nil fs is the disk. memory is the size of its cache, and of each of its
+// tables in memory (default 16 MiB).
 func openLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, guard *guard) (*LogStore, error) {
 	memory = cmp.Or(memory, 16<<20)
 	opts := &pebble.Options{
@@ -176,9 +163,9 @@ type ShardLog struct {
 	store *LogStore
 	shard uint32
 
-	burst     atomic.Pointer[clock.Burst] // that its next write is expected in
-	inRound   atomic.Bool
-	transport atomic.Pointer[transport] // of its group, while that runs
+	burst   atomic.Pointer[clock.Burst] // that its next write is expected in
+	inRound atomic.Bool
+	onRound atomic.Pointer[func(*clock.Burst)] // see afterRounds
 
 	mu struct {
 		sync.RWMutex
@@ -220,11 +207,6 @@ func (l *ShardLog) load() error {
 		l.mu.lastTerm = entry.Term
 	}
 	return iter.Error()
-}
-
-// upperBound returns the key just above the one of index.
-func upperBound(shard uint32, index uint64) []byte {
-	return append(appendLogKey(nil, shard, index), 0)
 }
 
 // IsMonotonic is true: entries follow one another without a gap.
@@ -292,7 +274,7 @@ func (l *ShardLog) read(index uint64, entry *raft.Log) error {
 func (l *ShardLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
 
 // StoreLogs stores entries that follow the last one stored. They are durable when it returns nil; when it doesn't, the
-// process is about to end (Config.Fatal).
+// process is about to end (see guard).
 func (l *ShardLog) StoreLogs(entries []*raft.Log) error {
 	if len(entries) == 0 {
 		return nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"pgregory.net/rapid"
 )
@@ -144,8 +145,13 @@ func TestInmemStoreContract(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) { logStoreContract(t, reopener{store: raft.NewInmemStore()}) })
 }
 
+// openTestLog opens a log store whose calls may take as long as a test.
+func openTestLog(dir string, fs vfs.FS, fatal func(error)) (*LogStore, error) {
+	return openLogStore(dir, fs, 0, hclog.NewNullLogger(), newGuard(patience, patience, fatal))
+}
+
 func openMemLog(t interface{ Fatal(...any) }, fs vfs.FS) *LogStore {
-	store, err := OpenLogStore("log", LogStoreConfig{FS: fs, Fatal: func(err error) { panic(err) }})
+	store, err := openTestLog("log", fs, func(err error) { panic(err) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -221,7 +227,7 @@ func TestFailedSync(t *testing.T) {
 		}
 		return nil
 	}))
-	store, err := OpenLogStore("log", LogStoreConfig{FS: fs, Fatal: func(error) { told.Add(1) }, Timeout: patience})
+	store, err := openTestLog("log", fs, func(error) { told.Add(1) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -249,6 +255,7 @@ func TestFailedSync(t *testing.T) {
 }
 
 func TestStalledDisk(t *testing.T) {
+	const deadline = 50 * time.Millisecond
 	var stalled atomic.Bool
 	release := make(chan struct{})
 	fatal := make(chan error, 1)
@@ -258,9 +265,7 @@ func TestStalledDisk(t *testing.T) {
 		}
 		return nil
 	}))
-	store, err := OpenLogStore("log", LogStoreConfig{
-		FS: fs, Timeout: 50 * time.Millisecond, Fatal: func(err error) { fatal <- err },
-	})
+	store, err := openLogStore("log", fs, 0, hclog.NewNullLogger(), newGuard(deadline, deadline, func(err error) { fatal <- err }))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -285,31 +290,12 @@ func isSync(kind errorfs.OpKind) bool {
 	return kind == errorfs.OpFileSync || kind == errorfs.OpFileSyncData || kind == errorfs.OpFileSyncTo
 }
 
-func FuzzLogValue(f *testing.F) {
-	for _, entry := range []*raft.Log{{}, testEntry(1, 2), {Type: raft.LogConfiguration, Extensions: []byte("e"), Data: []byte("d")}} {
-		value := make([]byte, logValueSize(entry))
-		putLogValue(value, entry)
-		f.Add(value)
-	}
-	f.Fuzz(func(t *testing.T, value []byte) {
-		var entry raft.Log
-		if decodeLogValue(value, &entry) != nil {
-			return
-		}
-		again := make([]byte, logValueSize(&entry))
-		putLogValue(again, &entry)
-		if !bytes.Equal(value, again) {
-			t.Fatalf("%x became %x", value, again)
-		}
-	})
-}
-
 // BenchmarkLogStore appends as the leaders of several groups do, each one batch at a time.
 func BenchmarkLogStore(b *testing.B) {
 	for _, shards := range []int{1, 16} {
 		for _, size := range []int{1 << 10, 16 << 10, 64 << 10} {
 			b.Run(fmt.Sprintf("shards=%d/bytes=%d", shards, size), func(b *testing.B) {
-				store, err := OpenLogStore(b.TempDir(), LogStoreConfig{Fatal: func(err error) { panic(err) }})
+				store, err := openTestLog(b.TempDir(), nil, func(err error) { panic(err) })
 				if err != nil {
 					b.Fatal(err)
 				}

@@ -39,6 +39,9 @@ var (
 	errSkipped   = errors.New("the state holds the command already")
 )
 
+// checkpointFolder, in a group's folder, holds a checkpoint until a snapshot takes it.
+const checkpointFolder = "checkpoint"
+
 // fsm drives a Machine for Raft. Everything in it but the counters belongs to Raft's goroutine for state machines.
 type fsm struct {
 	machine        Machine
@@ -105,46 +108,24 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	}
 	f.entries.Store(0)
 	f.bytes.Store(0)
-	return &checkpoint{fs: f.fs, dir: dir, index: index}, nil
+	return newCheckpoint(f.fs, dir, index), nil
 }
 
 // Restore replaces the machine's state with a snapshot.
 func (f *fsm) Restore(archive io.ReadCloser) error {
 	defer archive.Close()
-	if w, ok := archive.(raft.ReadCloserWrapper); ok { // Raft counts what is read
-		archive = w.WrappedReadCloser()
+	dir, index, err := stateOf(archive)
+	if err != nil {
+		return err
 	}
-	s, ok := archive.(*snapshotReader)
-	if !ok {
-		return fmt.Errorf("snapshot to restore is a %T", archive)
-	}
-	if err := f.machine.Restore(s.dir); err != nil {
+	if err := f.machine.Restore(dir); err != nil {
 		return fmt.Errorf("restore snapshot: %w", err)
 	}
-	if applied := f.machine.AppliedIndex(); applied != s.index {
-		return fmt.Errorf("restored state holds index %d, its snapshot said %d", applied, s.index)
+	if applied := f.machine.AppliedIndex(); applied != index {
+		return fmt.Errorf("restored state holds index %d, its snapshot said %d", applied, index)
 	}
-	f.seen, f.held = s.index, s.index
-	f.backlog.applied(s.index)
-	f.position.advance(s.index)
+	f.seen, f.held = index, index
+	f.backlog.applied(index)
+	f.position.advance(index)
 	return nil
 }
-
-// checkpoint is a machine's checkpoint on its way into the snapshot store.
-type checkpoint struct {
-	fs    vfs.FS
-	dir   string
-	index uint64
-}
-
-// Persist moves the checkpoint into the snapshot.
-func (c *checkpoint) Persist(sink raft.SnapshotSink) error {
-	s, ok := sink.(*snapshotSink)
-	if !ok {
-		return fmt.Errorf("snapshot sink is a %T", sink)
-	}
-	return s.adopt(c.dir, c.index)
-}
-
-// Release removes what was not moved.
-func (c *checkpoint) Release() { _ = c.fs.RemoveAll(c.dir) } // or at the next start

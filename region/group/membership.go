@@ -52,7 +52,7 @@ var ErrConfiguration = errors.New("the group has different members")
 type configurations struct {
 	mu     sync.Mutex
 	now    Membership
-	looked atomic.Uint64 // one more than snapshots.made was when the newest snapshot was last read; 0 before that
+	looked atomic.Uint64 // one more than the count of snapshots was when the newest snapshot was last read; 0 before that
 }
 
 func (c *configurations) set(index uint64, to raft.Configuration) {
@@ -83,7 +83,7 @@ var _ raft.ConfigurationStore = (*fsm)(nil)
 // Membership returns the group's last configuration that this node knows to be committed; the zero Membership where it
 // knows of none. Only after Linearizable is it sure to be the current one.
 func (g *Group) Membership() (Membership, error) {
-	c, made := &g.fsm.configurations, g.snapshots.made.Load()+1
+	c, made := &g.fsm.configurations, g.snapshots.count()+1
 	if mutant.On("members-of-the-first-look") {
 		made = 1
 	}
@@ -151,7 +151,7 @@ func (g *Group) Alter(ctx context.Context, what Alter, id, address string, index
 // movedFrom returns the member that a configuration still has at an address which it has left, with its present address.
 func (g *Group) movedFrom(m Membership, address string) (Member, bool) {
 	for _, s := range m.Seats {
-		if now := g.host.book.member(s.ID, s.Address); s.Address == address && now.Address != address {
+		if now := g.host.member(s.ID, s.Address); s.Address == address && now.Address != address {
 			return now, true
 		}
 	}
@@ -197,7 +197,7 @@ func (g *Group) voters() []Member {
 	var out []Member
 	for _, s := range g.raft.GetConfiguration().Configuration().Servers {
 		if s.Suffrage == raft.Voter {
-			out = append(out, g.host.book.member(string(s.ID), string(s.Address)))
+			out = append(out, g.host.member(string(s.ID), string(s.Address)))
 		}
 	}
 	return out
@@ -211,9 +211,4 @@ func (g *Group) Voters() []string {
 // votes reports whether this node is one of the voters.
 func (g *Group) votes() bool {
 	return slices.ContainsFunc(g.voters(), func(m Member) bool { return m.ID == g.host.cfg.NodeID })
-}
-
-// isMember reports whether a node is in the group, committed or not.
-func (g *Group) isMember(id raft.ServerID) bool {
-	return slices.ContainsFunc(g.raft.GetConfiguration().Configuration().Servers, func(s raft.Server) bool { return s.ID == id })
 }

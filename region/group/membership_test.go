@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/jepsen/port"
@@ -220,14 +221,14 @@ func TestARemovedNodeIsTurnedAway(t *testing.T) {
 	c.start(gone)
 	// It may have learned meanwhile that it is no member, and would not dial by itself: others of its groups would.
 	other := c.configs[(gone+1)%3].Members[(gone+1)%3]
-	if _, err := c.nodes[gone].group.transport.stream.dial(other.Address, patience); err == nil {
+	if _, err := c.nodes[gone].group.transport.dialSnapshot(raft.ServerID(other.ID), raft.ServerAddress(other.Address)); err == nil {
 		t.Fatal("a removed node is let in")
 	}
 	<-expelled
 	refused := uint64(0)
 	for i, n := range c.nodes {
 		if i != gone {
-			refused += n.host.Refused()[refusedNode.String()]
+			refused += n.host.Refused()["the node was removed from the region"]
 		}
 	}
 	if refused == 0 {
@@ -248,14 +249,14 @@ func TestDropLeavesTheVote(t *testing.T) {
 	if err := n.group.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	stable := &shardStable{store: n.host.stable, shard: testShard}
-	before := must(stable.GetUint64(raftStableTerm))
+	stable := n.host.stable.of(testShard)
+	before := must(stable.currentTerm())
 	for range 2 {
 		if err := n.host.Drop(testShard); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if after := must(stable.GetUint64(raftStableTerm)); after != before || before == 0 {
+	if after := must(stable.currentTerm()); after != before || before == 0 {
 		t.Fatalf("term %d, before %d", after, before)
 	}
 	if last := must(must(n.host.logs.Shard(testShard)).LastIndex()); last != 0 {
@@ -271,22 +272,6 @@ func TestDropLeavesTheVote(t *testing.T) {
 	c.alter(Promote, gone)
 }
 
-// TestWhetherThereIsAnotherNode goes by who is in the region now, not by who founded it.
-func TestWhetherThereIsAnotherNode(t *testing.T) {
-	b := newBook([]Member{{ID: "a", Address: "a:1"}})
-	if b.others("a") {
-		t.Error("a founded the region alone")
-	}
-	b.learn([]Member{{ID: "b", Address: "b:1"}}, nil)
-	if !b.others("a") {
-		t.Error("b has come")
-	}
-	b.learn(nil, []string{"b"})
-	if b.others("a") {
-		t.Error("b was removed")
-	}
-}
-
 // Nodes ask for their groups' members many times a second.
 func TestMembershipIsReadOnce(t *testing.T) {
 	c := newCluster(t, 1, nil)
@@ -295,15 +280,15 @@ func TestMembershipIsReadOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	away := g.snapshots.dir + ".away"
-	if err := os.Rename(g.snapshots.dir, away); err != nil {
+	away := g.snapshots.folder() + ".away"
+	if err := os.Rename(g.snapshots.folder(), away); err != nil {
 		t.Fatal(err)
 	}
 	now, err := g.Membership()
 	if err != nil || len(now.Seats) != 1 || now.Index != before.Index {
 		t.Errorf("%+v, %+v: %v", before, now, err)
 	}
-	if err := os.Rename(away, g.snapshots.dir); err != nil {
+	if err := os.Rename(away, g.snapshots.folder()); err != nil {
 		t.Fatal(err)
 	}
 
@@ -315,7 +300,7 @@ func TestMembershipIsReadOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	state := filepath.Join(t.TempDir(), "state")
-	if err := errors.Join(os.Mkdir(state, 0o755), sink.(*snapshotSink).adopt(state, 1), sink.Close()); err != nil {
+	if err := errors.Join(os.Mkdir(state, 0o755), newCheckpoint(vfs.Default, state, 1).Persist(sink), sink.Close()); err != nil {
 		t.Fatal(err)
 	}
 	if now, err = g.Membership(); err != nil || len(now.Seats) != 2 || now.Index != at {

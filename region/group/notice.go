@@ -105,3 +105,13 @@ func (n *notices) close() {
 		to.timer.Stop()
 	}
 }
+
+// delayNotices says whether the last command was one of a batch. The next batch then tells followers the commit index soon enough.
+func (t *transport) delayNotices(batched bool) { t.notices.patient.Store(batched) }
+
+// sendNotice sends a follower just the commit index. If that fails, Raft's next message covers it.
+func (t *transport) sendNotice(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest) {
+	if stalled, _ := t.stall(); !stalled {
+		_ = t.call(id, target, args, new(raft.AppendEntriesResponse))
+	}
+}

@@ -10,13 +10,8 @@ import (
 // answered has a transport answer all requests until it closes.
 func answered(t *transport, answer func(*raft.AppendEntriesRequest) *raft.AppendEntriesResponse) {
 	go func() {
-		for {
-			select {
-			case rpc := <-t.Consumer():
-				rpc.Respond(answer(rpc.Command.(*raft.AppendEntriesRequest)), nil)
-			case <-t.stream.closed:
-				return
-			}
+		for rpc, ok := t.next(); ok; rpc, ok = t.next() {
+			rpc.Respond(answer(rpc.Command.(*raft.AppendEntriesRequest)), nil)
 		}
 	}()
 }

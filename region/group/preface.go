@@ -29,6 +29,12 @@ type preface struct {
 	Kind       prefaceKind
 }
 
+// MaxName bounds the deployment, region and node names in bytes: they travel in the first frame of every connection.
+const MaxName = 128
+
+// transportFormats returns the version of connections, by name.
+func transportFormats() map[string]int { return map[string]int{"raft connection": prefaceVersion} }
+
 // prefaceKind says what follows the first frame.
 type prefaceKind byte
 
@@ -81,7 +87,7 @@ var (
 	errPrefaceVersion = errors.New("another protocol version")
 )
 
-// appendTo appends the frame. The names must have at most MaxName bytes, which Config.Validate ensures.
+// appendTo appends the frame. The names must have at most MaxName bytes.
 func (p preface) appendTo(dst []byte) []byte {
 	start := len(dst)
 	dst = append(dst, prefaceMagics[p.Kind]...)

@@ -60,7 +60,7 @@ func (g *Group) Submit(ctx context.Context, command []byte) *Proposal {
 }
 
 func (g *Group) submit(ctx context.Context, command []byte, batched bool) *Proposal {
-	g.transport.notices.patient.Store(batched)
+	g.transport.delayNotices(batched)
 	p := &Proposal{group: g, done: make(chan struct{})}
 	timeout := g.host.cfg.ProposeTimeout
 	if deadline, ok := ctx.Deadline(); ok {

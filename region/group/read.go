@@ -156,6 +156,12 @@ func (g *Group) Unapplied(seen Seen, each func(index uint64, command []byte)) Se
 	return Seen{last, term}
 }
 
+// lastStored returns the index of the last entry in the log, 0 if there is none.
+func (g *Group) lastStored() uint64 {
+	last, _ := g.log.LastIndex()
+	return last
+}
+
 // termAt returns the term of an entry of the log, or 0 if there is none.
 func (g *Group) termAt(index uint64) uint64 {
 	var entry raft.Log

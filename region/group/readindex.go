@@ -182,7 +182,7 @@ const askAgain = 20 * time.Millisecond
 // verified makes sure by heartbeats that a majority followed after a time, at the same term throughout. It is for members of older
 // builds, which don't say their terms.
 func (g *Group) verified(ctx context.Context, term uint64, began time.Time) error {
-	defer g.transport.beat.now()()
+	defer g.transport.hurryHeartbeats()()
 	for {
 		if err := g.readError(g.await(ctx, g.raft.VerifyLeader)); err != nil { // it sends heartbeats at once
 			return err
@@ -212,7 +212,7 @@ func (g *Group) verified(ctx context.Context, term uint64, began time.Time) erro
 
 // followed reports whether a majority, this node among them, has taken a heartbeat of a term that was sent after a time.
 func (g *Group) followed(term uint64, after time.Time) (bool, <-chan struct{}) {
-	followers, moved := g.transport.acks.since(term, after)
+	followers, moved := g.transport.ackedSince(term, after)
 	voters := g.Voters()
 	votes := lists.Count(voters, func(id string) bool { return followers[raft.ServerID(id)] || id == g.host.cfg.NodeID })
 	return votes > len(voters)/2, moved

@@ -30,7 +30,7 @@ const (
 
 var errSilent = errors.New("the replica is being rebuilt and has no vote yet")
 
-func (s *shardStable) rebuild() (stage rebuildStage, last uint64, err error) {
+func readRebuild(s *shardStable) (stage rebuildStage, last uint64, err error) {
 	value, err := s.Get(keyRebuild)
 	switch {
 	case err != nil:
@@ -43,7 +43,7 @@ func (s *shardStable) rebuild() (stage rebuildStage, last uint64, err error) {
 	return rebuildStage(value[0]), binary.BigEndian.Uint64(value[1:]), nil
 }
 
-func (s *shardStable) setRebuild(stage rebuildStage, last uint64) error {
+func writeRebuild(s *shardStable, stage rebuildStage, last uint64) error {
 	return s.Set(keyRebuild, binary.BigEndian.AppendUint64([]byte{byte(stage)}, last))
 }
 
@@ -53,42 +53,29 @@ func (h *Host) Rebuild(shard uint32, drop func() error) error {
 	if h.Group(shard) != nil {
 		return fmt.Errorf("rebuild shard %d: it runs", shard)
 	}
-	if !h.book.others(h.cfg.NodeID) {
+	if len(h.book.present(h.cfg.NodeID)) == 0 {
 		return fmt.Errorf("rebuild shard %d: %w", shard, ErrAlone)
 	}
 	log, err := h.logs.Shard(shard)
 	if err != nil {
 		return err
 	}
-	stable := &shardStable{store: h.stable, shard: shard}
-	_, before, err := stable.rebuild()
+	stable := h.stable.of(shard)
+	_, before, err := readRebuild(stable)
 	if err != nil {
 		return err
 	}
 	last, _ := log.LastIndex()
-	if err := stable.setRebuild(rebuildDropping, max(before, last, h.snapshotIndex(shard))); err != nil {
+	if err := writeRebuild(stable, rebuildDropping, max(before, last, highestIndex(h.groupDir(shard)))); err != nil {
 		return err
 	}
 	return h.ResumeRebuild(shard, drop)
 }
 
-// snapshotIndex returns the index of the shard's newest snapshot as its name tells it: its content may be damaged.
-func (h *Host) snapshotIndex(shard uint32) uint64 {
-	entries, _ := os.ReadDir(h.groupDir(shard) + "/" + snapshotFolder)
-	highest := uint64(0)
-	for _, e := range entries {
-		var term, index, at uint64
-		if n, _ := fmt.Sscanf(e.Name(), "%x-%x-%x", &term, &index, &at); n == 3 {
-			highest = max(highest, index)
-		}
-	}
-	return highest
-}
-
 // ResumeRebuild finishes a Rebuild that was cut short, if there is one. It is to be called before the machine is opened.
 func (h *Host) ResumeRebuild(shard uint32, drop func() error) error {
-	stable := &shardStable{store: h.stable, shard: shard}
-	stage, last, err := stable.rebuild()
+	stable := h.stable.of(shard)
+	stage, last, err := readRebuild(stable)
 	if err != nil || stage != rebuildDropping {
 		return err
 	}
@@ -107,7 +94,7 @@ func (h *Host) ResumeRebuild(shard uint32, drop func() error) error {
 	if err := os.RemoveAll(h.groupDir(shard)); err != nil {
 		return fmt.Errorf("rebuild shard %d: %w", shard, err)
 	}
-	return stable.setRebuild(rebuildSilent, last)
+	return writeRebuild(stable, rebuildSilent, last)
 }
 
 // silence blocks the calls of a member that has forgotten what it acknowledged. The zero silence blocks nothing.
@@ -118,7 +105,7 @@ type silence struct {
 
 // keepSilence makes the group's transport hold back what a rebuilding still forbids.
 func (g *Group) keepSilence() error {
-	stage, until, err := g.stable.rebuild()
+	stage, until, err := readRebuild(g.stable)
 	if err != nil || stage == rebuildNone {
 		return err
 	}
@@ -127,7 +114,7 @@ func (g *Group) keepSilence() error {
 		return err
 	}
 	if last, _ := g.log.LastIndex(); max(last, newest.Raft.Index) >= until {
-		return g.stable.setRebuild(rebuildNone, 0)
+		return writeRebuild(g.stable, rebuildNone, 0)
 	}
 	g.transport.silence.until.Store(until)
 	return nil

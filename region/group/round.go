@@ -46,6 +46,16 @@ func expectWrites(logs []*ShardLog) {
 	}
 }
 
+// afterRounds has call told of each round that the log has shared with others, before its write returns. All logs of a round
+// get the same burst. call must not block; nil ends the calls.
+func (l *ShardLog) afterRounds(call func(*clock.Burst)) {
+	if call == nil {
+		l.onRound.Store(nil)
+		return
+	}
+	l.onRound.Store(&call)
+}
+
 // writeInRound adds what fill writes to the next round, and returns when that is durable.
 func (l *ShardLog) writeInRound(fill func(*pebble.Batch) error) error {
 	rs := &l.store.rounds
@@ -91,8 +101,8 @@ func (s *LogStore) finish(r *round) {
 	}
 	sends := new(clock.Burst) // leaders send their entries next
 	for _, l := range r.logs {
-		if t := l.transport.Load(); t != nil {
-			t.expectSends(sends)
+		if call := l.onRound.Load(); call != nil {
+			(*call)(sends)
 		}
 	}
 }

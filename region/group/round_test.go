@@ -9,8 +9,7 @@ import (
 
 // Writes that come while a round is on its way to the disk share the next one, and none returns before that is written.
 func TestSmallWritesShareARound(t *testing.T) {
-	dir, cfg := t.TempDir(), LogStoreConfig{Fatal: func(err error) { panic(err) }}
-	s := must(OpenLogStore(dir, cfg))
+	s := must(openTestLog(t.TempDir(), nil, func(err error) { panic(err) }))
 	const shards = 4
 	var writes sync.WaitGroup
 	s.rounds.writing.Lock()
@@ -25,7 +24,7 @@ func TestSmallWritesShareARound(t *testing.T) {
 			}
 		})
 	}
-	(&cluster{t: t}).await("all to be in one round", func() bool {
+	awaitCondition(t, "all to be in one round", func() bool {
 		s.rounds.mu.Lock()
 		defer s.rounds.mu.Unlock()
 		return s.rounds.open != nil && len(s.rounds.open.logs) == shards

@@ -1,9 +1,6 @@
 package group
 
-import (
-	"fmt"
-	"path/filepath"
-)
+import "fmt"
 
 // Tables returns the names of the log store's tables and their folder, for the scrubber. They may be deleted at any time.
 func (s *LogStore) Tables() (dir string, names []string, err error) {
@@ -22,15 +19,5 @@ func (s *LogStore) Tables() (dir string, names []string, err error) {
 	return s.dir, names, nil
 }
 
-// Damaged ends the process, through Config.Fatal, for damage that somebody else has found in the log store's files.
+// Damaged ends the process for damage that somebody else has found in the log store's files.
 func (s *LogStore) Damaged(err error) { s.guard.fail(fmt.Errorf("%w: %w", ErrLogDamaged, err)) }
-
-// NewestSnapshot returns the folder with the state of the newest snapshot, "" where there is none. It goes away when there
-// is a newer one.
-func (g *Group) NewestSnapshot() (dir string, err error) {
-	newest, ok, err := g.snapshots.newest()
-	if err != nil || !ok {
-		return "", err
-	}
-	return filepath.Join(g.snapshots.dir, newest.Raft.ID, stateFolder), nil
-}

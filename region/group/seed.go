@@ -3,8 +3,6 @@ package group
 import (
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -52,15 +50,15 @@ func (h *Host) Seed(shard uint32, dir string, index uint64, first []Seat) (err e
 	if err != nil {
 		return err
 	}
-	stable := &shardStable{store: h.stable, shard: shard}
-	term, err := stable.GetUint64(raftStableTerm)
+	stable := h.stable.of(shard)
+	term, err := stable.currentTerm()
 	if err != nil {
-		return fmt.Errorf("read term: %w", err)
+		return err
 	}
 	if last, _ := log.LastIndex(); snapshot || last != 0 || term > seedTerm {
 		return nil
 	}
-	if err := stable.SetUint64(raftStableTerm, seedTerm); err != nil {
+	if err := stable.setTerm(seedTerm); err != nil {
 		return err
 	}
 	for _, path := range [...]string{h.cfg.Dir, filepath.Dir(folder), folder} {
@@ -68,28 +66,7 @@ func (h *Host) Seed(shard uint32, dir string, index uint64, first []Seat) (err e
 			return err
 		}
 	}
-	return h.seedSnapshot(snapshots, dir, index, first)
-}
-
-// seedSnapshot makes a snapshot of a copy of dir.
-func (h *Host) seedSnapshot(snapshots *snapshotStore, dir string, index uint64, first []Seat) error {
-	sink, err := snapshots.Create(raft.SnapshotVersionMax, index, seedTerm, configurationOf(first), 1, nil)
-	if err != nil {
-		return err
-	}
-	s := sink.(*snapshotSink)
-	copied := s.dir + "-copy"
-	err = linkTree(dir, copied)
-	if err == nil {
-		err = s.adopt(copied, index)
-	}
-	if err == nil {
-		err = s.Close()
-	}
-	if err != nil {
-		return errors.Join(err, s.Cancel(), os.RemoveAll(copied))
-	}
-	return nil
+	return snapshots.seed(dir, index, seedTerm, configurationOf(first))
 }
 
 // seats returns all members as voters.
@@ -110,39 +87,4 @@ func configurationOf(seats []Seat) raft.Configuration {
 		})
 	}
 	return out
-}
-
-// linkTree copies a folder of immutable files, with hard links where possible.
-func linkTree(from, to string) error {
-	return filepath.WalkDir(from, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		rel, err := filepath.Rel(from, path)
-		if err != nil {
-			return err
-		}
-		target := filepath.Join(to, rel)
-		if entry.IsDir() {
-			return os.MkdirAll(target, 0o755)
-		}
-		if os.Link(path, target) == nil {
-			return nil
-		}
-		return copyFile(path, target)
-	})
-}
-
-func copyFile(from, to string) (err error) {
-	in, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	out, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(out, in)
-	return errors.Join(err, out.Close())
 }

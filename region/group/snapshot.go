@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,9 +21,8 @@ import (
 
 // Folders of a group, next to each other on one file system.
 const (
-	snapshotFolder   = "snapshots"
-	checkpointFolder = "checkpoint" // a checkpoint until a snapshot takes it
-	incomingFolder   = "incoming"   // files of a snapshot that is on its way here; see tables.go
+	snapshotFolder = "snapshots"
+	incomingFolder = "incoming" // files of a snapshot that is on its way here; see tables.go
 )
 
 const (
@@ -77,6 +77,17 @@ func openSnapshotStore(fsys vfs.FS, group string) (*snapshotStore, error) {
 	return s, nil
 }
 
+// snapshotFormats returns the versions of snapshots on disk and on the wire, by name.
+func snapshotFormats() map[string]int {
+	return map[string]int{"raft snapshot": metaVersion, "raft archive": archiveVersion}
+}
+
+// folder returns where the snapshots are.
+func (s *snapshotStore) folder() string { return s.dir }
+
+// count returns how many snapshots became whole since the store was opened, received ones too.
+func (s *snapshotStore) count() uint64 { return s.made.Load() }
+
 // ids returns the snapshots, newest first. Their names sort by term, index and time.
 func (s *snapshotStore) ids() ([]string, error) {
 	names, err := s.fs.List(s.dir)
@@ -111,6 +122,28 @@ func (s *snapshotStore) newest() (meta snapshotMeta, ok bool, err error) {
 	}
 	meta, err = s.meta(ids[0])
 	return meta, err == nil, err
+}
+
+// newestState returns the folder with the state of the newest snapshot, "" where there is none.
+func (s *snapshotStore) newestState() (dir string, err error) {
+	newest, ok, err := s.newest()
+	if err != nil || !ok {
+		return "", err
+	}
+	return filepath.Join(s.dir, newest.Raft.ID, stateFolder), nil
+}
+
+// highestIndex returns the index of the newest snapshot in a group's folder, as its name tells it: its content may be damaged.
+func highestIndex(group string) uint64 {
+	entries, _ := os.ReadDir(filepath.Join(group, snapshotFolder))
+	highest := uint64(0)
+	for _, e := range entries {
+		var term, index, at uint64
+		if n, _ := fmt.Sscanf(e.Name(), "%x-%x-%x", &term, &index, &at); n == 3 {
+			highest = max(highest, index)
+		}
+	}
+	return highest
 }
 
 // List returns the snapshots, newest first.

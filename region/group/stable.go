@@ -56,6 +56,7 @@ var (
 	stableSum    = []byte("\xffsum")
 )
 
+// openStableStore opens or creates the file at path. A damaged one is ErrLogDamaged.
 func openStableStore(path string, guard *guard) (*stableStore, error) {
 	s := &stableStore{guard: guard, records: map[string][]byte{}}
 	if err := s.open(path); err != nil {
@@ -238,6 +239,7 @@ func unsealed(key, stored []byte) ([]byte, error) {
 	return stored[:n:n], nil
 }
 
+// close closes the file. No group may use the store any more.
 func (s *stableStore) close() error {
 	if s.guard.err() != nil {
 		return nil
@@ -256,15 +258,35 @@ type shardStable struct {
 
 var _ raft.StableStore = (*shardStable)(nil)
 
+// of returns the part of one group.
+func (s *stableStore) of(shard uint32) *shardStable { return &shardStable{store: s, shard: shard} }
+
+// raftStableTerm is where Raft keeps its term in the stable store.
+var raftStableTerm = []byte("CurrentTerm")
+
+// currentTerm returns Raft's term as it is on disk, 0 if the group has never run.
+func (s *shardStable) currentTerm() (uint64, error) {
+	term, err := s.GetUint64(raftStableTerm)
+	if err != nil {
+		return 0, fmt.Errorf("read term: %w", err)
+	}
+	return term, nil
+}
+
+// setTerm stores Raft's term, for a group that does not run.
+func (s *shardStable) setTerm(term uint64) error { return s.SetUint64(raftStableTerm, term) }
+
 func (s *shardStable) key(key []byte) []byte {
 	return append(appendShardKey(make([]byte, 0, shardKeySize+len(key)), s.shard), key...)
 }
 
+// Set stores a value durably.
 func (s *shardStable) Set(key, value []byte) error {
 	w := &stableWrite{key: s.key(key), value: append([]byte{}, value...)}
 	return s.store.guard.do("store vote", func() error { return s.store.set(w) })
 }
 
+// Get returns a value, or nil if there is none.
 func (s *shardStable) Get(key []byte) ([]byte, error) {
 	if err := s.store.guard.err(); err != nil {
 		return nil, err
@@ -274,10 +296,12 @@ func (s *shardStable) Get(key []byte) ([]byte, error) {
 	return bytes.Clone(s.store.records[string(s.key(key))]), nil
 }
 
+// SetUint64 is Set for a number.
 func (s *shardStable) SetUint64(key []byte, value uint64) error {
 	return s.Set(key, binary.BigEndian.AppendUint64(nil, value))
 }
 
+// GetUint64 is Get for a number, 0 if there is none.
 func (s *shardStable) GetUint64(key []byte) (uint64, error) { return stableUint64(key, s.Get) }
 
 func stableUint64(key []byte, get func(key []byte) ([]byte, error)) (uint64, error) {
@@ -294,9 +318,9 @@ func stableUint64(key []byte, get func(key []byte) ([]byte, error)) (uint64, err
 // checkTerm fails if the log holds an entry of a later term than the one that is kept: a term is kept before the first
 // entry of it, so the stable store is not the one that belongs to the log.
 func (s *shardStable) checkTerm(log *ShardLog) error {
-	term, err := s.GetUint64(raftStableTerm)
+	term, err := s.currentTerm()
 	if err != nil {
-		return fmt.Errorf("read term: %w", err)
+		return err
 	}
 	if last := log.LastTerm(); last > term {
 		return fmt.Errorf("%w: stable store: the term is %d, the log of shard %d ends in %d", ErrLogDamaged, term, s.shard, last)

@@ -40,6 +40,7 @@ type staging struct {
 	running sync.WaitGroup
 }
 
+// newStaging returns a staging for the snapshots of s.
 func newStaging(s *snapshotStore, logger hclog.Logger) *staging {
 	return &staging{fs: s.fs, dir: s.incoming, snapshots: s, logger: logger}
 }

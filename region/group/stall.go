@@ -64,22 +64,3 @@ func (g *Group) timeoutNow(m Member, args *raft.TimeoutNowRequest) (done bool) {
 		return false
 	}
 }
-
-// hold keeps a leader's message back while the disk stalls: it would keep followers from electing another one. It returns
-// nil when the message may go, and an error when there is nothing more to say.
-func (t *transport) hold(term uint64) error {
-	for {
-		stalled, changed := t.stall()
-		if !stalled {
-			return nil
-		}
-		if !t.leads(term) {
-			return errStalled
-		}
-		select {
-		case <-changed:
-		case <-t.stream.closed:
-			return raft.ErrTransportShutdown
-		}
-	}
-}

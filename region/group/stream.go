@@ -38,6 +38,19 @@ type refusal admission
 
 func (r refusal) Error() string { return "refused: " + admission(r).String() }
 
+// The refusals that a caller can act on.
+var (
+	// errNotServed says that the shard does not run on the other node, or not yet. An older build says it of node-wide streams too.
+	errNotServed error = refusal(refusedShard)
+	// errUnknownKind says that the other node does not know such connections: it runs an older build.
+	errUnknownKind error = refusal(refusedFrame)
+)
+
+// refusedForGood reports whether another node has refused a connection, and will again.
+func refusedForGood(err error) bool {
+	return errors.As(err, new(refusal)) && !errors.Is(err, errNotServed)
+}
+
 // advertised is an address as the members know it.
 type advertised string
 
@@ -49,7 +62,6 @@ func (a advertised) String() string { return string(a) }
 type stream struct {
 	listener *listener
 	shard    uint32
-	address  advertised
 	incoming chan net.Conn
 	tables   func(conn net.Conn) // takes connections with files of snapshots; it must not wait
 	lost     chan string         // nodes whose connections to here have ended; some may be left out while it is full
@@ -70,15 +82,15 @@ type stream struct {
 var _ raft.StreamLayer = (*stream)(nil)
 
 // newStream returns a stream that is open.
-func newStream(l *listener, shard uint32, address string, tables func(conn net.Conn)) (*stream, error) {
-	s := closedStream(l, shard, address, tables)
+func newStream(l *listener, shard uint32, tables func(conn net.Conn)) (*stream, error) {
+	s := closedStream(l, shard, tables)
 	return s, s.open()
 }
 
 // closedStream returns a stream that no other node reaches before it is open.
-func closedStream(l *listener, shard uint32, address string, tables func(conn net.Conn)) *stream {
+func closedStream(l *listener, shard uint32, tables func(conn net.Conn)) *stream {
 	s := &stream{
-		listener: l, shard: shard, address: advertised(address), tables: tables,
+		listener: l, shard: shard, tables: tables,
 		incoming: make(chan net.Conn, backlog), lost: make(chan string, backlog), closed: make(chan struct{}),
 		life: l.lives.Add(1), trunked: make(chan raft.RPC, trunkBacklog),
 	}
@@ -171,7 +183,7 @@ func (s *stream) Accept() (net.Conn, error) {
 }
 
 // Addr returns this node's address as its peers dial it.
-func (s *stream) Addr() net.Addr { return s.address }
+func (s *stream) Addr() net.Addr { return s.listener.address }
 
 // Close ends the stream and every connection of the group.
 func (s *stream) Close() error {

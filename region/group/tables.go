@@ -9,13 +9,9 @@ import (
 	"math"
 	"net"
 	"path/filepath"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/watershed-db/watershed/internal/clock"
 )
 
 // The files of a snapshot travel beside Raft, on a connection of their own. Then Raft's own message installs the snapshot and names the
@@ -47,112 +43,80 @@ const (
 // errSnapshotRefused says that a follower can't take the files of a snapshot, and why.
 var errSnapshotRefused = errors.New("the follower refuses the files of a snapshot")
 
-// Snapshots counts what a node's groups have done with snapshots.
-type Snapshots struct {
-	Made, Installed, Failed uint64 // made here; sent and installed elsewhere; not sent
-	Sent, Reused            uint64 // bytes of files that went to followers; that those had already
-	Resumed                 uint64 // transfers that resumed after an interruption
-	Sending                 int64  // transfers that have their turn
-	Waiting                 int64  // transfers that wait for a turn or are in progress
+// sender sends the snapshots of one group to its followers, and knows how much of the log they will need afterwards. It is safe
+// for concurrent use.
+type sender struct {
+	transport *transport
+	tables    *tables
+	damaged   func(error)
+	holds     holds
 }
 
-// tables is what a node's groups share for sending files of snapshots.
-type tables struct {
-	turns chan struct{}
-	rate  int64 // bytes a second, 0 for no bound
-	pace  struct {
-		sync.Mutex
-		next time.Time // when more may be sent
-	}
-	made, installed, failed, sent, reused, resumed atomic.Uint64
-	waiting                                        atomic.Int64
+// newSender returns a sender that calls damaged when it finds that a local snapshot has changed.
+func newSender(t *transport, shared *tables, damaged func(error)) *sender {
+	return &sender{transport: t, tables: shared, damaged: damaged}
 }
 
-func newTables(rate int64) *tables {
-	return &tables{turns: make(chan struct{}, SendsAtOnce), rate: rate}
-}
+// matched notes that a follower has the log up to an index, while the leader has committed up to commit.
+func (s *sender) matched(id raft.ServerID, index, commit uint64) { s.holds.reached(id, index, commit) }
 
-// SendsAtOnce is how many snapshots a node sends at a time.
-const SendsAtOnce = 2
+// retainFrom returns the index from which the log must be kept for followers. ok is false if none needs it.
+func (s *sender) retainFrom(now time.Time) (index uint64, ok bool) { return s.holds.least(now) }
 
-// Snapshots returns what was counted so far.
-func (h *Host) Snapshots() Snapshots {
-	t := h.tables
-	return Snapshots{
-		Made: t.made.Load(), Installed: t.installed.Load(), Failed: t.failed.Load(), Sent: t.sent.Load(),
-		Reused: t.reused.Load(), Resumed: t.resumed.Load(), Waiting: t.waiting.Load(), Sending: int64(len(t.turns)),
-	}
-}
-
-// slow returns how long to wait before n more bytes are sent.
-func (t *tables) slow(n int, now time.Time) time.Duration {
-	if t.rate == 0 {
-		return 0
-	}
-	t.pace.Lock()
-	defer t.pace.Unlock()
-	if t.pace.next.Before(now) {
-		t.pace.next = now
-	}
-	wait := t.pace.next.Sub(now)
-	t.pace.next = t.pace.next.Add(time.Duration(float64(n) / float64(t.rate) * float64(time.Second)))
-	return wait
-}
-
-// InstallSnapshot sends a follower a snapshot: first the files that it lacks, then the message that names them. A node of an older
-// build gets all of it in Raft's own message.
-func (t *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
+// install is raft.Transport's InstallSnapshot. It sends first the files that the follower lacks, then the message that names
+// them. A node of an older build gets all of it in Raft's own message.
+func (s *sender) install(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
 	resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	s, ok := data.(*snapshotReader)
+	r, ok := data.(*snapshotReader)
 	if !ok {
 		return fmt.Errorf("snapshot to send is a %T", data)
 	}
-	t.tables.waiting.Add(1)
-	defer t.tables.waiting.Add(-1)
-	err := t.install(id, target, args, resp, s)
-	t.holds.sent(id, err == nil && resp.Success)
+	s.tables.waiting.Add(1)
+	defer s.tables.waiting.Add(-1)
+	err := s.sendAndInstall(id, target, args, resp, r)
+	s.holds.sent(id, err == nil && resp.Success)
 	if err != nil {
-		t.tables.failed.Add(1)
+		s.tables.failed.Add(1)
 		return err
 	}
-	t.tables.installed.Add(1)
+	s.tables.installed.Add(1)
 	return nil
 }
 
-func (t *transport) install(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
-	resp *raft.InstallSnapshotResponse, s *snapshotReader) error {
-	manifest, err := s.manifest()
+func (s *sender) sendAndInstall(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
+	resp *raft.InstallSnapshotResponse, r *snapshotReader) error {
+	manifest, err := r.manifest()
 	if err != nil {
 		return err
 	}
-	needs := func() { t.holds.need(id, args.LastLogIndex) }
-	err = t.sendTables(id, target, args.Term, manifest, s, needs)
-	if errors.Is(err, refusal(refusedFrame)) { // it knows no such connections
-		end, err := t.turn(needs)
+	needs := func() { s.holds.need(id, args.LastLogIndex) }
+	err = s.sendTables(id, target, args.Term, manifest, r, needs)
+	if errors.Is(err, errUnknownKind) {
+		end, err := s.turn(needs)
 		if err != nil {
 			return err
 		}
 		defer end()
-		return t.NetworkTransport.InstallSnapshot(id, target, args, resp, s)
+		return s.transport.InstallSnapshot(id, target, args, resp, r)
 	}
 	if err != nil {
 		return err
 	}
 	short := *args
 	short.Size = int64(len(manifest))
-	return t.NetworkTransport.InstallSnapshot(id, target, &short, resp, bytes.NewReader(manifest))
+	return s.transport.InstallSnapshot(id, target, &short, resp, bytes.NewReader(manifest))
 }
 
 // manifest returns the archive that names the snapshot's files.
-func (s *snapshotReader) manifest() ([]byte, error) {
-	if s.sums == nil { // an older build has made it
+func (r *snapshotReader) manifest() ([]byte, error) {
+	if r.sums == nil { // an older build has made it
 		var err error
-		s.sums, err = sumFiles(s.fs, s.dir, nil)
+		r.sums, err = sumFiles(r.fs, r.dir, nil)
 		if err != nil {
 			return nil, err
 		}
 	}
-	manifest := appendManifest(nil, s.index, s.sums)
+	manifest := appendManifest(nil, r.index, r.sums)
 	if len(manifest) > maxManifest {
 		return nil, fmt.Errorf("the manifest of a snapshot has %d bytes, the limit is %d", len(manifest), maxManifest)
 	}
@@ -160,15 +124,15 @@ func (s *snapshotReader) manifest() ([]byte, error) {
 }
 
 // turn waits until this node may send one snapshot more. needs is called now and then meanwhile.
-func (t *transport) turn(needs func()) (end func(), err error) {
+func (s *sender) turn(needs func()) (end func(), err error) {
 	again := time.NewTicker(holdFor / 4)
 	defer again.Stop()
 	for {
 		needs()
 		select {
-		case t.tables.turns <- struct{}{}:
-			return func() { <-t.tables.turns }, nil
-		case <-t.stream.closed:
+		case s.tables.turns <- struct{}{}:
+			return func() { <-s.tables.turns }, nil
+		case <-s.transport.done():
 			return nil, raft.ErrTransportShutdown
 		case <-again.C:
 		}
@@ -177,20 +141,20 @@ func (t *transport) turn(needs func()) (end func(), err error) {
 
 // sendTables sends a follower the files that it lacks, and resumes after an interruption, for as long as this node leads.
 // needs is called while the follower is there and takes them.
-func (t *transport) sendTables(id raft.ServerID, target raft.ServerAddress, term uint64, manifest []byte, s *snapshotReader,
+func (s *sender) sendTables(id raft.ServerID, target raft.ServerAddress, term uint64, manifest []byte, r *snapshotReader,
 	needs func()) error {
 	for cuts := 0; ; cuts++ {
 		if cuts == 1 {
-			t.tables.resumed.Add(1)
+			s.tables.resumed.Add(1)
 		}
-		err := t.sendOnce(id, target, term, manifest, s, needs)
-		if err == nil || endsSending(err) || !t.leads(term) {
+		err := s.sendOnce(id, target, term, manifest, r, needs)
+		if err == nil || endsSending(err) || !s.transport.leads(term) {
 			return err
 		}
-		if member := t.member.Load(); member != nil && !(*member)(id) {
+		if !s.transport.isMember(id) {
 			return err
 		}
-		if err := t.wait(sendAgain); err != nil {
+		if err := s.transport.wait(sendAgain); err != nil {
 			return err
 		}
 	}
@@ -198,23 +162,17 @@ func (t *transport) sendTables(id raft.ServerID, target raft.ServerAddress, term
 
 // endsSending reports whether an error makes it useless to retry the transfer.
 func endsSending(err error) bool {
-	if refused, ok := errors.AsType[refusal](err); ok {
-		return admission(refused) != refusedShard // normal while a node starts
-	}
-	return errors.Is(err, errSnapshotRefused) || errors.Is(err, ErrCorrupt)
+	return refusedForGood(err) || errors.Is(err, errSnapshotRefused) || errors.Is(err, ErrCorrupt)
 }
 
-func (t *transport) sendOnce(id raft.ServerID, target raft.ServerAddress, term uint64, manifest []byte, s *snapshotReader,
+func (s *sender) sendOnce(id raft.ServerID, target raft.ServerAddress, term uint64, manifest []byte, r *snapshotReader,
 	needs func()) error {
-	if address, err := t.stream.listener.book.ServerAddr(id); err == nil {
-		target = address
-	}
-	conn, err := t.stream.dialFor(string(target), maxDial, prefaceTables)
+	conn, err := s.transport.dialSnapshot(id, target)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	end, err := t.turn(needs) // not before: a member that is down must not keep others waiting
+	end, err := s.turn(needs) // not before: a member that is down must not keep others waiting
 	if err != nil {
 		return err
 	}
@@ -223,21 +181,21 @@ func (t *transport) sendOnce(id raft.ServerID, target raft.ServerAddress, term u
 	if _, err := conn.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(manifest))), manifest...)); err != nil {
 		return fmt.Errorf("send a manifest: %w", err)
 	}
-	from := make([]int64, len(s.sums))
-	for i, f := range s.sums {
+	from := make([]int64, len(r.sums))
+	for i, f := range r.sums {
 		if from[i], err = readNeed(conn); err != nil {
 			return err
 		}
 		if from[i] < 0 || from[i] > f.Size {
 			return fmt.Errorf("%w: %s is wanted from byte %d of %d", errSnapshotRefused, f.Name, from[i], f.Size)
 		}
-		t.tables.reused.Add(uint64(from[i]))
+		s.tables.reused.Add(uint64(from[i]))
 	}
-	for i, f := range s.sums {
+	for i, f := range r.sums {
 		if from[i] == f.Size {
 			continue
 		}
-		if err := t.sendFile(conn, term, s, f, from[i], needs); err != nil {
+		if err := s.sendFile(conn, term, r, f, from[i], needs); err != nil {
 			return err
 		}
 	}
@@ -246,16 +204,16 @@ func (t *transport) sendOnce(id raft.ServerID, target raft.ServerAddress, term u
 }
 
 // sendFile sends a file from some byte on. It reads the whole file, so that it notices a changed one, and only then counts it as sent.
-func (t *transport) sendFile(conn net.Conn, term uint64, s *snapshotReader, f snapshotFile, from int64, needs func()) error {
-	path := filepath.Join(s.dir, filepath.FromSlash(f.Name))
-	file, err := s.fs.Open(path)
+func (s *sender) sendFile(conn net.Conn, term uint64, r *snapshotReader, f snapshotFile, from int64, needs func()) error {
+	path := filepath.Join(r.dir, filepath.FromSlash(f.Name))
+	file, err := r.fs.Open(path)
 	if err != nil {
 		return fmt.Errorf("%w snapshot: %w", ErrCorrupt, err)
 	}
 	defer file.Close()
 	sum, buf := newSum(), make([]byte, chunkSize)
 	for at := int64(0); at < f.Size; {
-		if !t.leads(term) {
+		if !s.transport.leads(term) {
 			return raft.ErrNotLeader
 		}
 		n, err := io.ReadFull(file, buf[:min(chunkSize, f.Size-at)])
@@ -266,29 +224,22 @@ func (t *transport) sendFile(conn net.Conn, term uint64, s *snapshotReader, f sn
 		at += int64(n)
 		if at == f.Size && sum.digest() != f.Sum { // before its last bytes go out
 			err := fmt.Errorf("%w snapshot: %s is not what it was when the snapshot was made", ErrCorrupt, path)
-			t.damagedSnapshot(err)
+			s.damaged(err)
 			return err
 		}
 		if at <= from {
 			continue
 		}
 		chunk := buf[max(0, int64(n)-(at-from)):n]
-		if err := t.wait(t.tables.slow(len(chunk), time.Now())); err != nil {
+		if err := s.transport.wait(s.tables.slow(len(chunk), time.Now())); err != nil {
 			return err
 		}
 		conn.SetDeadline(time.Now().Add(answerWithin))
 		if _, err := conn.Write(chunk); err != nil {
 			return fmt.Errorf("send a snapshot: %w", err)
 		}
-		t.tables.sent.Add(uint64(len(chunk)))
+		s.tables.sent.Add(uint64(len(chunk)))
 		needs()
-	}
-	return nil
-}
-
-func (t *transport) wait(d time.Duration) error {
-	if d > 0 && !clock.SleepUnless(t.stream.closed, d) {
-		return raft.ErrTransportShutdown
 	}
 	return nil
 }

@@ -3,7 +3,6 @@ package group
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"math/rand/v2"
@@ -19,6 +18,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/watershed-db/watershed/internal/clock"
 )
 
 // mover is two members without Raft: one with a snapshot to send, and one that takes files.
@@ -26,7 +27,7 @@ type mover struct {
 	t        *testing.T
 	from     *snapshotStore
 	to       *snapshotStore
-	sender   *transport
+	sender   *sender
 	receiver *staging
 	address  string // of the receiver
 	damaged  atomic.Pointer[error]
@@ -35,25 +36,32 @@ type mover struct {
 func newMover(t *testing.T) *mover {
 	t.Helper()
 	m := &mover{t: t, from: openedStore(t), to: openedStore(t)}
-	self := preface{Deployment: "d", Region: "eu", Node: "a"}
-	a, b := testListener(t, self), testListener(t, self)
 	m.receiver = newStaging(m.to, hclog.NewNullLogger())
-	s, err := newStream(b, testShard, b.net.Addr().String(), m.receiver.take)
+	t.Cleanup(m.receiver.close)
+	m.address = string(openTransport(t, m.receiver.take).LocalAddr())
+	m.sender = newSender(openTransport(t, nil), newTables(0), func(err error) { m.damaged.Store(&err) })
+	return m
+}
+
+// openTransport returns the transport of a node on loopback.
+func openTransport(t *testing.T, snapshots func(net.Conn)) *transport {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.sender = newTransport(testStream(t, a, testShard), &Config{TransportTimeout: patience}, newGuard(patience, patience, nil),
-		newTables(0), hclog.NewNullLogger())
-	m.sender.damaged = func(err error) { m.damaged.Store(&err) }
-	m.address = b.net.Addr().String()
+	logger := hclog.NewNullLogger()
+	node := newListener(l, listenerConfig{Address: l.Addr().String(), Book: newBook(), Logger: logger})
+	tr := newTransport(transportConfig{Listener: node, Guard: newGuard(patience, patience, nil), Logger: logger, Snapshots: snapshots, Timeout: patience})
 	t.Cleanup(func() {
-		if err := m.sender.Close(); err != nil {
+		if err := errors.Join(tr.Close(), node.close()); err != nil {
 			t.Error(err)
 		}
-		s.Close()
-		m.receiver.close()
 	})
-	return m
+	if err := tr.open(); err != nil {
+		t.Fatal(err)
+	}
+	return tr
 }
 
 func openedStore(t *testing.T) *snapshotStore {
@@ -292,154 +300,17 @@ func TestAPartThatIsNotWhatWasSent(t *testing.T) {
 	}
 }
 
-// older is a listener that turns away what a build before the files of snapshots had a way of their own does not know.
-type older struct{ net.Listener }
+// observedGroup is signalled when it is asked whether it leads, which a sender does after each try.
+type observedGroup chan struct{}
 
-func (l older) Accept() (net.Conn, error) {
-	for {
-		conn, err := l.Listener.Accept()
-		if err != nil {
-			return nil, err
-		}
-		head := make([]byte, len(prefaceMagics[prefaceRaft]))
-		if _, err := io.ReadFull(conn, head); err != nil {
-			conn.Close()
-			continue
-		}
-		if string(head) == prefaceMagics[prefaceTables] {
-			_, _ = conn.Write([]byte{byte(refusedFrame)})
-			conn.Close()
-			continue
-		}
-		return &begun{conn, head}, nil
-	}
+func (g observedGroup) Leading() (term, commit uint64) {
+	clock.Wake(g)
+	return 0, 0
 }
 
-// begun is a connection whose first bytes were read.
-type begun struct {
-	net.Conn
-	head []byte
-}
-
-func (c *begun) Read(p []byte) (int, error) {
-	if len(c.head) > 0 {
-		n := copy(p, c.head)
-		c.head = c.head[n:]
-		return n, nil
-	}
-	return c.Conn.Read(p)
-}
-
-// lag has a member of three fall behind what the others' logs hold, with commands of some size, and starts it again.
-func lag(t *testing.T, adjust func(*Config), start func(c *cluster, behind int)) (c *cluster, behind int) {
-	t.Helper()
-	c = newCluster(t, 3, func(cfg *Config) {
-		cfg.TrailingEntries = 1
-		if adjust != nil {
-			adjust(cfg)
-		}
-	})
-	c.propose("first")
-	behind = (c.leader() + 1) % 3
-	c.kill(behind)
-	for i := range 20 {
-		c.propose(fmt.Sprintf("c%d-%s", i, strings.Repeat("x", 10<<10)))
-	}
-	for _, n := range c.nodes {
-		if n != nil {
-			if err := n.group.Snapshot(); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	start(c, behind)
-	return c, behind
-}
-
-func (c *cluster) installed() (n uint64) {
-	for _, n1 := range c.nodes {
-		n += n1.host.Snapshots().Installed
-	}
-	return n
-}
-
-func TestAnOlderNodeGetsTheWholeSnapshot(t *testing.T) {
-	c, behind := lag(t, nil, func(c *cluster, behind int) {
-		cfg := c.configs[behind]
-		l, err := net.Listen("tcp", cfg.Members[behind].Address)
-		if err != nil {
-			c.t.Fatal(err)
-		}
-		cfg.Listener = older{l}
-		c.startWith(behind, cfg)
-	})
-	last := c.propose("last")
-	c.await("the node that was behind", func() bool { return c.nodes[behind].group.position.get() >= last })
-	for _, n := range c.nodes {
-		if s := n.host.Snapshots(); s.Sent != 0 {
-			t.Errorf("%d bytes went beside Raft's own message", s.Sent)
-		}
-	}
-	if c.installed() == 0 {
-		t.Error("it caught up without a snapshot")
-	}
-}
-
-// TestASlowSnapshotIsNotOvertaken sends a snapshot so slowly that the log is cut far past it meanwhile, but for what is kept
-// for that member: it is sent one snapshot and no other.
-func TestASlowSnapshotIsNotOvertaken(t *testing.T) {
-	c, behind := lag(t, func(cfg *Config) { cfg.SnapshotRate = 400 << 10 }, (*cluster).start)
-	leader := c.leader()
-	lead := c.nodes[leader]
-	c.await("a transfer", func() bool { return lead.host.Snapshots().Waiting > 0 })
-	cuts := 0
-	for i := 0; lead.host.Snapshots().Waiting > 0; i++ {
-		c.propose(fmt.Sprint("meanwhile", i))
-		if err := lead.group.Snapshot(); err != nil {
-			t.Fatal(err)
-		}
-		cuts++
-	}
-	last := c.propose("last")
-	c.await("the node that was behind", func() bool { return c.nodes[behind].group.position.get() >= last })
-	if cuts < 3 {
-		t.Fatalf("only %d snapshots were made while one was sent", cuts)
-	}
-	if n := c.installed(); n != 1 {
-		t.Errorf("%d snapshots were installed", n)
-	}
-}
-
-func TestHolds(t *testing.T) {
-	var h holds
-	now := time.Now()
-	if _, ok := h.least(now); ok {
-		t.Fatal("held for nobody")
-	}
-	h.need("a", 10)
-	h.need("b", 20)
-	h.reached("a", 100, 100) // of an earlier log: the snapshot is not there yet
-	if at, ok := h.least(now); !ok || at != 10 {
-		t.Fatalf("%d, %v", at, ok)
-	}
-	h.sent("a", true)
-	h.reached("a", 50, 100)
-	if at, _ := h.least(now); at != 20 {
-		t.Fatalf("%d", at)
-	}
-	h.sent("b", false)
-	if at, _ := h.least(now); at != 50 {
-		t.Fatalf("%d", at)
-	}
-	h.reached("a", 100, 100)
-	if at, ok := h.least(now); ok {
-		t.Fatalf("%d is held for a member that has everything", at)
-	}
-	h.need("c", 5)
-	if _, ok := h.least(now.Add(2 * holdFor)); ok {
-		t.Fatal("held for one that is gone")
-	}
-}
+func (observedGroup) IsMember(raft.ServerID) bool   { return true }
+func (observedGroup) LastIndex() uint64             { return 0 }
+func (observedGroup) Matched(raft.ServerID, uint64) {}
 
 // TestAMemberThatIsDownHoldsUpNoOther: as many as may be sent a snapshot at once are down, and another one gets it.
 func TestAMemberThatIsDownHoldsUpNoOther(t *testing.T) {
@@ -462,14 +333,8 @@ func TestAMemberThatIsDownHoldsUpNoOther(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tried := make(chan struct{}, 1)
-	m.sender.leadBy(func() (term, commit uint64) { // asked after each try
-		select {
-		case tried <- struct{}{}:
-		default:
-		}
-		return 0, 0
-	})
+	tried := make(observedGroup, 1)
+	m.sender.transport.attach(tried)
 	var sending sync.WaitGroup
 	for range SendsAtOnce {
 		sending.Go(func() { _ = m.sender.sendTables("c", down, 0, manifest, s, func() {}) })
@@ -488,7 +353,7 @@ func TestAMemberThatIsDownHoldsUpNoOther(t *testing.T) {
 	case <-time.After(patience):
 		t.Error("a member waits for those that are down")
 	}
-	if err := m.sender.Close(); err != nil { // which ends the tries
+	if err := m.sender.transport.Close(); err != nil { // which ends the tries
 		t.Error(err)
 	}
 	sending.Wait()

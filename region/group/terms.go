@@ -23,6 +23,7 @@ import (
 // The first frame names a shard that does not exist. A node of an older build refuses that, and Raft's own check is used. To a question
 // about that shard a node answers what it has counted of the one that asks (ages.go).
 const (
+	// nodeWide is that shard.
 	nodeWide = math.MaxUint32
 	maxAsked = 1 << 10
 	// termsWithin bounds one round trip, and termsPause is the pause before a node that did not answer is asked again.
@@ -30,12 +31,12 @@ const (
 	termsPause  = 100 * time.Millisecond
 )
 
+// errNotAsked says that a question was not sent: the node has just failed to answer, too many wait, or this one is closing.
 var errNotAsked = errors.New("the node is not asked for terms now")
 
 // terms asks other nodes for the terms of groups, and answers them.
 type terms struct {
 	stream  *stream
-	book    *book
 	here    func(node string, shard uint32) (term uint64)
 	running sync.WaitGroup
 
@@ -57,13 +58,13 @@ type termQuestion struct {
 	to    chan<- termAnswer
 }
 
-// newTerms begins to answer at the node's listener.
-func newTerms(l *listener, address string, book *book, here func(node string, shard uint32) uint64) (*terms, error) {
-	s, err := newStream(l, nodeWide, address, func(conn net.Conn) { conn.Close() })
+// newTerms begins to answer at the node's listener, with what here returns for the node that asks.
+func newTerms(l *listener, here func(node string, shard uint32) uint64) (*terms, error) {
+	s, err := newStream(l, nodeWide, func(conn net.Conn) { conn.Close() })
 	if err != nil {
 		return nil, err
 	}
-	t := &terms{stream: s, book: book, here: here}
+	t := &terms{stream: s, here: here}
 	t.mu.peers = map[raft.ServerID]*inquirer{}
 	t.running.Go(func() {
 		for {
@@ -191,7 +192,7 @@ func (q *inquirer) exchange(asked []termQuestion) (answers []byte, err error) {
 	if time.Since(q.failed) < termsPause {
 		return nil, errNotAsked
 	}
-	address, err := q.terms.book.ServerAddr(q.id)
+	address, err := q.terms.stream.listener.book.ServerAddr(q.id)
 	if err == nil {
 		var conn net.Conn
 		if conn, err = q.terms.stream.Dial(address, termsWithin); err == nil {

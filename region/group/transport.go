@@ -2,12 +2,16 @@ package group
 
 import (
 	"errors"
+	"net"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/watershed-db/watershed/internal/clock"
 )
 
 const (
@@ -21,7 +25,7 @@ const (
 // logs diverge (hashicorp/raft#695). A request for a vote is repeated if a pooled connection turns out to be dead: otherwise the first
 // election after a peer's restart would count a refusal. Replication to a peer that can't be reached waits for it here, because Raft's
 // own pauses grow to ten seconds. A leader whose disk stalls sends nothing; any other tells its followers soon what was committed last
-// (notices). Snapshots travel beside it (tables.go).
+// (notices). The files of snapshots travel on connections of their own (dialSnapshot).
 type transport struct {
 	*raft.NetworkTransport
 	stream    *stream
@@ -29,21 +33,12 @@ type transport struct {
 	pipelines sync.Map // the open ones, as keys
 	lives     sync.Map // of the followers' groups, as trunks last told them
 	acks      acks
-	ballot    ballot
 	beat      *beat
 	patience  time.Duration // within which a failed request for a vote is worth repeating
-	ages      *ages
-	reigns    atomic.Pointer[func() (term, commit uint64)]
-	member    atomic.Pointer[func(id raft.ServerID) bool]
-	end       func() uint64 // of this node's log
+	attached  atomic.Pointer[localGroup]
 	stall     func() (stalled bool, changed <-chan struct{})
-	silence   silence
-	tables    *tables
-	holds     holds
-	damaged   func(error) // called if a local snapshot is damaged
 	notices   notices
 	handed    atomic.Pointer[handed] // the last one, nil before
-	inbox     chan raft.RPC          // what Consumer returns, where the backlog is bounded
 }
 
 var (
@@ -52,52 +47,86 @@ var (
 	_ raft.WithClose   = (*transport)(nil)
 )
 
-func newTransport(s *stream, cfg *Config, guard *guard, tables *tables, logger hclog.Logger) *transport {
+// transportConfig describes the transport of one group.
+type transportConfig struct {
+	Shard    uint32
+	Listener *listener
+	Trunks   *trunks   // nil for none
+	Log      *ShardLog // shares its fsyncs with the groups that a trunk brings entries for; nil to take no calls from trunks
+	Guard    *guard    // of the node's stores: while they stall, a leader sends nothing
+	Logger   hclog.Logger
+	// Snapshots takes the connections that another node has opened with dialSnapshot. It must not block.
+	Snapshots func(net.Conn)
+
+	Timeout time.Duration // of one call
+	// These are Raft's own.
+	HeartbeatTimeout, ElectionTimeout, LeaderLeaseTimeout time.Duration
+}
+
+// newTransport returns a transport that can dial. No other node reaches it before it is opened.
+func newTransport(cfg transportConfig) *transport {
+	s := closedStream(cfg.Listener, cfg.Shard, cfg.Snapshots)
+	s.log = cfg.Log
 	t := &transport{
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			ServerAddressProvider: s.listener.book,
-			Logger:                logger,
+			Logger:                cfg.Logger,
 			Stream:                s,
 			MaxPool:               pooledConns,
-			Timeout:               cfg.TransportTimeout,
+			Timeout:               cfg.Timeout,
 		}),
 		stream:   s,
-		beat:     newBeat(cfg),
+		trunks:   cfg.Trunks,
+		beat:     newBeat(cfg.HeartbeatTimeout, cfg.LeaderLeaseTimeout),
 		patience: cfg.ElectionTimeout / 2,
-		stall:    guard.stall,
-		tables:   tables,
-		ages:     &ages{cfg: cfg}, // that asks nobody; groups set their host's
+		stall:    cfg.Guard.stall,
 	}
 	t.notices.send, t.notices.reign = t.sendNotice, t.reign
 	t.notices.mu.to = map[raft.ServerID]*notice{}
 	return t
 }
 
-// leadBy tells the transport how to ask for the term at which this node leads, 0 where it doesn't, and its commit index.
-func (t *transport) leadBy(reign func() (term, commit uint64)) { t.reigns.Store(&reign) }
+// open lets other nodes reach the group here.
+func (t *transport) open() error { return t.stream.open() }
 
-func (t *transport) reign() (term, commit uint64) {
-	if reign := t.reigns.Load(); reign != nil {
-		return (*reign)()
+// next waits for a call that Raft has to answer, from the group's own connections or from a trunk. It returns false when the
+// transport is closed.
+func (t *transport) next() (rpc raft.RPC, ok bool) {
+	select {
+	case <-t.stream.closed:
+		return raft.RPC{}, false
+	case rpc = <-t.Consumer():
+	case rpc = <-t.stream.trunked:
 	}
-	return 0, 0
+	return rpc, true
 }
 
-// leads reports whether this node leads at a term.
-func (t *transport) leads(term uint64) bool {
-	now, _ := t.reign()
-	return now == term
-}
+// done returns a channel that is closed with the transport.
+func (t *transport) done() <-chan struct{} { return t.stream.closed }
 
-// sendNotice sends a follower just the commit index. If that fails, Raft's next message covers it.
-func (t *transport) sendNotice(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest) {
-	if stalled, _ := t.stall(); !stalled {
-		_ = t.call(id, target, args, new(raft.AppendEntriesResponse))
+// lost yields the nodes whose connections to this group have ended. Some are left out while nobody reads it.
+func (t *transport) lost() <-chan string { return t.stream.lost }
+
+// gone reports whether nothing listens at a node's address any more, or the node no longer serves the shard. It is false for a
+// node that merely does not answer.
+func (t *transport) gone(id raft.ServerID) bool {
+	conn, err := t.stream.dial(string(t.addressOf(id, "")), maxDial)
+	if err == nil {
+		conn.Close()
+		return false
 	}
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, errNotServed)
 }
 
-// servesBy tells the transport how to ask whether a node is in the group.
-func (t *transport) servesBy(member func(id raft.ServerID) bool) { t.member.Store(&member) }
+// dialSnapshot opens a connection for the files of a snapshot. It ends with the transport.
+func (t *transport) dialSnapshot(id raft.ServerID, target raft.ServerAddress) (net.Conn, error) {
+	return t.stream.dialFor(string(t.addressOf(id, target)), maxDial, prefaceTables)
+}
+
+// addressOf returns where a node is now. target is where the group's configuration has it.
+func (t *transport) addressOf(id raft.ServerID, target raft.ServerAddress) raft.ServerAddress {
+	return raft.ServerAddress(t.stream.listener.book.address(string(id), string(target)))
+}
 
 // SetHeartbeatHandler does nothing, which sends heartbeats through the main loop.
 func (t *transport) SetHeartbeatHandler(func(raft.RPC)) {}
@@ -132,7 +161,7 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		if !t.leads(args.Term) {
 			return err
 		}
-		if member := t.member.Load(); member != nil && !(*member)(id) { // it is to come back no more
+		if !t.isMember(id) { // it is to come back no more
 			return err
 		}
 		if err := t.wait(redial); err != nil {
@@ -147,47 +176,22 @@ func (t *transport) reached(id raft.ServerID, args *raft.AppendEntriesRequest, r
 		return
 	}
 	t.acks.stored(id, args)
-	_, commit := t.reign()
-	t.holds.reached(id, args.PrevLogEntry+uint64(len(args.Entries)), commit)
-}
-
-// damagedSnapshot reports that a local snapshot is damaged.
-func (t *transport) damagedSnapshot(err error) {
-	if t.damaged != nil {
-		t.damaged(err)
-	}
+	t.group().Matched(id, args.PrevLogEntry+uint64(len(args.Entries)))
 }
 
 func isHeartbeat(args *raft.AppendEntriesRequest) bool {
 	return args.PrevLogEntry == 0 && args.PrevLogTerm == 0 && len(args.Entries) == 0 && args.LeaderCommitIndex == 0
 }
 
-// exchanges returns when this node may ask another one, which the group's log has at an address, for its vote, or why not.
-func (t *transport) exchanges(id raft.ServerID, target raft.ServerAddress) error {
-	if t.silence.holds() {
-		return errSilent
-	}
-	t.stream.listener.book.mention(string(id), string(target))
-	return t.ages.exchanges(string(id), t.patience, t.stream.closed)
-}
-
 // RequestVote asks for a vote.
 func (t *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest,
-	resp *raft.RequestVoteResponse) (err error) {
-	defer func() { t.ballot.answer(args.Term, err == nil && resp.Granted) }()
-	if err := t.exchanges(id, target); err != nil {
-		return err
-	}
+	resp *raft.RequestVoteResponse) error {
 	return t.retry(func() error { return t.NetworkTransport.RequestVote(id, target, args, resp) })
 }
 
 // RequestPreVote asks whether a vote would be given.
 func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest,
 	resp *raft.RequestPreVoteResponse) error {
-	t.ballot.poll(args.Term - 1)
-	if err := t.exchanges(id, target); err != nil {
-		return err
-	}
 	return t.retry(func() error { return t.NetworkTransport.RequestPreVote(id, target, args, resp) })
 }
 
@@ -199,6 +203,33 @@ func (t *transport) retry(call func() error) error {
 		err := call()
 		if err == nil || attempt >= pooledConns || errors.As(err, new(*dialError)) || time.Since(start) > t.patience {
 			return err
+		}
+	}
+}
+
+// wait pauses for d. It fails if the transport is closed meanwhile.
+func (t *transport) wait(d time.Duration) error {
+	if d > 0 && !clock.SleepUnless(t.stream.closed, d) {
+		return raft.ErrTransportShutdown
+	}
+	return nil
+}
+
+// hold keeps a leader's message back while the disk stalls: it would keep followers from electing another one. It returns
+// nil when the message may go, and an error when there is nothing more to say.
+func (t *transport) hold(term uint64) error {
+	for {
+		stalled, changed := t.stall()
+		if !stalled {
+			return nil
+		}
+		if !t.leads(term) {
+			return ErrStalled
+		}
+		select {
+		case <-changed:
+		case <-t.stream.closed:
+			return raft.ErrTransportShutdown
 		}
 	}
 }

@@ -46,9 +46,9 @@ type trunks struct {
 	}
 }
 
-// newTrunks begins to answer at the node's listener.
-func newTrunks(l *listener, address string, timeout time.Duration) (*trunks, error) {
-	s, err := newStream(l, trunkShard, address, func(conn net.Conn) { conn.Close() })
+// newTrunks begins to answer at the node's listener. timeout bounds one call.
+func newTrunks(l *listener, timeout time.Duration) (*trunks, error) {
+	s, err := newStream(l, trunkShard, func(conn net.Conn) { conn.Close() })
 	if err != nil {
 		return nil, err
 	}

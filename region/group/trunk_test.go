@@ -4,12 +4,10 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"reflect"
 	"testing"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
@@ -26,28 +24,20 @@ func newTrunked(t *testing.T) *trunked {
 	x := &trunked{t: t, a: testListener(t, self), b: testListener(t, self)}
 	x.address = raft.ServerAddress(x.b.net.Addr().String())
 	for i, l := range []*listener{x.a, x.b} {
-		x.trunks[i] = must(newTrunks(l, l.net.Addr().String(), patience))
+		x.trunks[i] = must(newTrunks(l, patience))
 		t.Cleanup(func() { x.trunks[i].close() })
 	}
-	(&cluster{t: t}).await("a trunk", func() bool { return x.trunks[0].to(x.address) != nil })
+	awaitCondition(t, "a trunk", func() bool { return x.trunks[0].to(x.address) != nil })
 	return x
 }
 
 // transport starts the transport of a shard at a node. It answers nothing.
 func (x *trunked) transport(l *listener, shard uint32) *transport {
-	s := closedStream(l, shard, l.net.Addr().String(), nil)
-	s.log = new(ShardLog)
-	if err := s.open(); err != nil {
-		x.t.Fatal(err)
-	}
-	tr := newTransport(s, &Config{TransportTimeout: patience}, newGuard(patience, patience, nil), newTables(0), hclog.NewNullLogger())
-	tr.inbox = make(chan raft.RPC)
+	cfg := transportConfig{Listener: l, Shard: shard, Log: new(ShardLog)}
 	if l == x.a {
-		tr.trunks = x.trunks[0]
+		cfg.Trunks = x.trunks[0]
 	}
-	go tr.pass(&Backlog{most: 1 << 30}, func() uint64 { return 0 }, func(raft.RPC) bool { return false })
-	x.t.Cleanup(func() { tr.Close() })
-	return tr
+	return testTransport(x.t, cfg)
 }
 
 // follower starts a transport at b that accepts all calls, and passes them on.
@@ -143,20 +133,6 @@ func TestATrunkThatEndsFailsItsCalls(t *testing.T) {
 	}
 	if _, err := p.AppendEntries(entryAt(3, 10), new(raft.AppendEntriesResponse)); err == nil {
 		t.Error("the pipeline goes on")
-	}
-}
-
-// Nodes of older builds refuse trunks.
-func TestAGroupWithoutTrunks(t *testing.T) {
-	c := newCluster(t, 3, nil)
-	for _, n := range c.nodes[1:] {
-		n.host.trunks.close()
-	}
-	for i := range 5 {
-		index := c.propose(fmt.Sprint(i))
-		for _, n := range c.nodes {
-			c.await("all to have applied it", func() bool { return n.group.position.get() >= index })
-		}
 	}
 }
 

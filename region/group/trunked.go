@@ -16,10 +16,7 @@ func (t *transport) trunkFor(id raft.ServerID, target raft.ServerAddress, args *
 	if t.trunks == nil || callSize(args) > maxTrunkCall {
 		return nil
 	}
-	if known, err := t.stream.listener.book.ServerAddr(id); err == nil {
-		target = known
-	}
-	return t.trunks.to(target)
+	return t.trunks.to(t.addressOf(id, target))
 }
 
 // call sends a message without entries and waits for the answer. It takes the trunk, and the group's own connection if that

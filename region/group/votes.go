@@ -7,8 +7,6 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/watershed-db/watershed/internal/mutant"
 )
 
 // raftVoteTerm is where Raft keeps the term of its last vote. The candidate follows.
@@ -28,6 +26,9 @@ type votes struct {
 }
 
 var _ raft.StableStore = (*votes)(nil)
+
+// newVotes returns the stable store for one start of a group's Raft.
+func newVotes(s *shardStable) *votes { return &votes{shardStable: s} }
 
 // Set stores a value and all that is held back, or holds it back.
 func (v *votes) Set(key, value []byte) error {
@@ -87,38 +88,4 @@ func (v *votes) storeLocked(writes ...*stableWrite) error {
 		return nil
 	}
 	return v.store.guard.do("store vote", func() error { return v.store.set(writes...) })
-}
-
-// votedLog is the log as Raft writes it. It stores the term before any entries of that term.
-type votedLog struct {
-	countedLog
-	votes *votes
-}
-
-// StoreLog stores one entry durably.
-func (l votedLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
-
-// StoreLogs stores entries durably.
-func (l votedLog) StoreLogs(entries []*raft.Log) error {
-	if !mutant.On("term-behind-its-entries") {
-		if err := l.votes.settle(); err != nil {
-			return err
-		}
-	}
-	return l.countedLog.StoreLogs(entries)
-}
-
-// votedSnapshots is the same for snapshots.
-type votedSnapshots struct {
-	*snapshotStore
-	votes *votes
-}
-
-// Create begins a snapshot, see snapshotStore.
-func (s votedSnapshots) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration,
-	configurationIndex uint64, t raft.Transport) (raft.SnapshotSink, error) {
-	if err := s.votes.settle(); err != nil {
-		return nil, err
-	}
-	return s.snapshotStore.Create(version, index, term, configuration, configurationIndex, t)
 }

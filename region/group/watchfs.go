@@ -8,9 +8,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// WatchFS returns fs with every call that reaches a disk put under Config.StoreTimeout: one that takes longer is Fatal. It
-// is for the stores of a node's machines, which write in the background, so a slow call there does not cost leadership.
-func (h *Host) WatchFS(fs vfs.FS) vfs.FS { return &watchFS{FS: fs, guard: h.guard} }
+// watch returns fs with every call that reaches a disk put under the hard deadline alone.
+func (g *guard) watch(fs vfs.FS) vfs.FS { return &watchFS{FS: fs, guard: g} }
 
 type watchFS struct {
 	vfs.FS

@@ -1,0 +1,159 @@
+package group
+
+import (
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// raftTransport is the transport as Raft uses it. It adds the group's own rules: with whom votes are exchanged, how much a follower
+// takes, and that the files of a snapshot travel beside Raft.
+type raftTransport struct {
+	*transport
+	sender   *sender
+	book     *book
+	ages     *ages
+	patience time.Duration // how long a request for a vote waits for the check of this node's disk
+	ballot   ballot
+	silence  silence
+	inbox    chan raft.RPC
+}
+
+var (
+	_ raft.Transport   = (*raftTransport)(nil)
+	_ raft.WithPreVote = (*raftTransport)(nil)
+	_ raft.WithClose   = (*raftTransport)(nil)
+)
+
+// newRaftTransport returns the group's transport, which no other node reaches yet.
+func (g *Group) newRaftTransport() *raftTransport {
+	h, cfg := g.host, &g.host.cfg
+	t := newTransport(transportConfig{
+		Shard: g.shard, Listener: h.listener, Trunks: h.trunks, Log: g.log, Guard: h.guard, Logger: g.logger.Named("transport"),
+		Snapshots: g.staging.take, Timeout: cfg.TransportTimeout,
+		HeartbeatTimeout: cfg.HeartbeatTimeout, ElectionTimeout: cfg.ElectionTimeout, LeaderLeaseTimeout: cfg.LeaderLeaseTimeout,
+	})
+	damaged := func(error) {}
+	if m, ok := g.fsm.machine.(Damageable); ok {
+		damaged = m.Damaged
+	}
+	return &raftTransport{
+		transport: t, sender: newSender(t, h.tables, damaged), book: h.book, ages: h.ages, patience: cfg.ElectionTimeout / 2,
+		inbox: make(chan raft.RPC),
+	}
+}
+
+// Consumer returns the calls that Raft has to answer. Entries for which the backlog has no room wait; heartbeats do not, so this node goes
+// on following.
+func (t *raftTransport) Consumer() <-chan raft.RPC { return t.inbox }
+
+// pass fills the inbox until the transport is closed.
+func (t *raftTransport) pass(b *Backlog, commit func() uint64, refuses func(raft.RPC) bool) {
+	var waiting sync.WaitGroup
+	defer waiting.Wait()
+	hand := func(rpc raft.RPC) {
+		select {
+		case t.inbox <- rpc:
+		case <-t.done():
+		}
+	}
+	for {
+		rpc, ok := t.next()
+		if !ok {
+			return
+		}
+		if from, address := candidate(rpc); from != "" && !t.ages.met(from) {
+			t.book.mention(from, address)
+			waiting.Go(func() { // its connection delivers nothing more meanwhile
+				if err := t.ages.exchanges(from, t.patience, t.done()); err != nil {
+					rpc.Respond(nil, err)
+				} else if !refuses(rpc) {
+					hand(rpc)
+				}
+			})
+			continue
+		}
+		if refuses(rpc) {
+			continue
+		}
+		args, ok := rpc.Command.(*raft.AppendEntriesRequest)
+		if !ok || len(args.Entries) == 0 || b.room(commit()) == nil {
+			hand(rpc)
+			continue
+		}
+		waiting.Go(func() { // as above
+			b.await(t.done())
+			hand(rpc)
+		})
+	}
+}
+
+// candidate returns who asks for a vote, and where it says it is; "" for any other call.
+func candidate(rpc raft.RPC) (id, address string) {
+	switch args := rpc.Command.(type) {
+	case *raft.RequestVoteRequest:
+		return string(args.ID), string(args.Addr)
+	case *raft.RequestPreVoteRequest:
+		return string(args.ID), string(args.Addr)
+	}
+	return "", ""
+}
+
+// exchanges returns when this node may ask another one, which the group's log has at an address, for its vote, or why not.
+func (t *raftTransport) exchanges(id raft.ServerID, target raft.ServerAddress) error {
+	if t.silence.holds() {
+		return errSilent
+	}
+	t.book.mention(string(id), string(target))
+	return t.ages.exchanges(string(id), t.patience, t.done())
+}
+
+// RequestVote asks for a vote, if this node may.
+func (t *raftTransport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest,
+	resp *raft.RequestVoteResponse) (err error) {
+	defer func() { t.ballot.answer(args.Term, err == nil && resp.Granted) }()
+	if err := t.exchanges(id, target); err != nil {
+		return err
+	}
+	return t.transport.RequestVote(id, target, args, resp)
+}
+
+// RequestPreVote asks whether a vote would be given, if this node may.
+func (t *raftTransport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest,
+	resp *raft.RequestPreVoteResponse) error {
+	t.ballot.poll(args.Term - 1)
+	if err := t.exchanges(id, target); err != nil {
+		return err
+	}
+	return t.transport.RequestPreVote(id, target, args, resp)
+}
+
+// InstallSnapshot sends a follower a snapshot.
+func (t *raftTransport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
+	resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	return t.sender.install(id, target, args, resp, data)
+}
+
+// raftView is a group as its transport sees it.
+type raftView struct{ g *Group }
+
+func (v raftView) Leading() (term, commit uint64) {
+	if v.g.raft.State() != raft.Leader {
+		return 0, 0
+	}
+	return v.g.raft.CurrentTerm(), v.g.raft.CommitIndex()
+}
+
+func (v raftView) IsMember(id raft.ServerID) bool {
+	return slices.ContainsFunc(v.g.raft.GetConfiguration().Configuration().Servers, func(s raft.Server) bool { return s.ID == id })
+}
+
+func (v raftView) LastIndex() uint64 { return v.g.lastStored() }
+
+func (v raftView) Matched(id raft.ServerID, index uint64) {
+	_, commit := v.Leading()
+	v.g.transport.sender.matched(id, index, commit)
+}

@@ -1,0 +1,99 @@
+package group
+
+import (
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"math"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/watershed-db/watershed/internal/mutant"
+)
+
+// takeSnapshots makes snapshots when the state machine says they are due.
+func (g *Group) takeSnapshots() {
+	const pause = 5 * time.Second // after a failure
+	for {
+		select {
+		case <-g.fsm.due:
+		case <-g.stopped:
+			return
+		}
+		for {
+			err := g.snapshotInTurn()
+			if err == nil {
+				break
+			}
+			g.logger.Warn("snapshot failed", "error", err)
+			if !g.pause(pause) {
+				return
+			}
+		}
+	}
+}
+
+// snapshotInTurn makes a snapshot when no other group of the node makes one: together they would keep the disk busy for
+// longer than a leader's entries can wait.
+func (g *Group) snapshotInTurn() error {
+	select {
+	case g.host.turns <- struct{}{}:
+		defer func() { <-g.host.turns }()
+		return g.Snapshot()
+	case <-g.stopped:
+		return ErrStopped
+	}
+}
+
+// spread returns a number within a quarter of n, always the same for a group on a node.
+func spread(n uint64, node string, shard uint32) uint64 {
+	h := fnv.New32a()
+	fmt.Fprintf(h, "%s/%d", node, shard)
+	return n - n/4 + n/2*uint64(h.Sum32()%1024)/1024
+}
+
+// Snapshot makes a snapshot now and truncates the log, except for what is kept for followers and peers.
+func (g *Group) Snapshot() error {
+	if err := g.raft.ReloadConfig(g.reloadable()); err != nil {
+		return fmt.Errorf("set trailing logs: %w", err)
+	}
+	err := g.raft.Snapshot().Error()
+	switch {
+	case err == nil:
+		g.host.tables.countMade()
+		return nil
+	case errors.Is(err, raft.ErrNothingNewToSnapshot):
+		return nil
+	case errors.Is(err, raft.ErrRaftShutdown):
+		return ErrStopped
+	default:
+		return fmt.Errorf("snapshot of shard %d: %w", g.shard, err)
+	}
+}
+
+// reloadable bounds how many entries a snapshot leaves in the log, based on their recent sizes.
+func (g *Group) reloadable() raft.ReloadableConfig {
+	const least = 64
+	cfg := g.raft.ReloadableConfig()
+	holdable := uint64(math.MaxUint64)
+	cfg.TrailingLogs = g.host.cfg.TrailingEntries
+	if bytes := g.fsm.bytes.Load(); bytes > 0 {
+		mean := max(bytes/max(g.fsm.entries.Load(), 1), 1)
+		cfg.TrailingLogs = min(cfg.TrailingLogs, max(g.host.cfg.TrailingBytes/mean, least))
+		holdable = g.host.cfg.HoldBytes / mean
+	}
+	if from, ok := g.transport.sender.retainFrom(time.Now()); ok && !mutant.On("log-not-held") {
+		if last := g.raft.LastIndex(); last > from { // with the entry at from, whose term what follows is sent with
+			cfg.TrailingLogs = max(cfg.TrailingLogs, min(last-from+1, holdable))
+		}
+	}
+	return cfg
+}
+
+// NewestSnapshot returns the folder with the state of the newest snapshot, "" where there is none. It goes away when there
+// is a newer one.
+func (g *Group) NewestSnapshot() (dir string, err error) { return g.snapshots.newestState() }
+
+// Snapshots returns what was counted so far.
+func (h *Host) Snapshots() Snapshots { return h.tables.stats() }
