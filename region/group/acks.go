@@ -15,10 +15,10 @@ import (
 type acks struct {
 	mu struct {
 		sync.Mutex
-		term  uint64
-		sent  map[raft.ServerID]time.Time
-		has   map[raft.ServerID]uint64 // index up to which a follower's log is this node's
-		moved clock.Signal             // when the above change
+		term    uint64
+		sent    map[raft.ServerID]time.Time
+		matched map[raft.ServerID]uint64 // index up to which a follower's log is this node's
+		moved   clock.Signal             // when the above change
 	}
 }
 
@@ -29,7 +29,7 @@ func (a *acks) note(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raf
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.turnLocked(args.Term) {
+	if a.setTermLocked(args.Term) {
 		a.mu.sent[id] = sent
 		a.mu.moved.Send()
 	}
@@ -39,24 +39,24 @@ func (a *acks) note(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raf
 func (a *acks) stored(id raft.ServerID, args *raft.AppendEntriesRequest) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if index := args.PrevLogEntry + uint64(len(args.Entries)); a.turnLocked(args.Term) && index > a.mu.has[id] {
-		a.mu.has[id] = index
+	if index := args.PrevLogEntry + uint64(len(args.Entries)); a.setTermLocked(args.Term) && index > a.mu.matched[id] {
+		a.mu.matched[id] = index
 		a.mu.moved.Send()
 	}
 }
 
-// turnLocked resets everything for a later term, and returns false for an earlier one.
-func (a *acks) turnLocked(term uint64) bool {
+// setTermLocked resets everything for a later term, and returns false for an earlier one.
+func (a *acks) setTermLocked(term uint64) bool {
 	if term > a.mu.term || a.mu.sent == nil {
-		a.mu.term, a.mu.sent, a.mu.has = term, map[raft.ServerID]time.Time{}, map[raft.ServerID]uint64{}
+		a.mu.term, a.mu.sent, a.mu.matched = term, map[raft.ServerID]time.Time{}, map[raft.ServerID]uint64{}
 	}
 	return term == a.mu.term
 }
 
-func (a *acks) holds(id raft.ServerID) (index uint64, moved <-chan struct{}) {
+func (a *acks) matchIndex(id raft.ServerID) (index uint64, moved <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.mu.has[id], a.mu.moved.Next()
+	return a.mu.matched[id], a.mu.moved.Next()
 }
 
 func (a *acks) since(term uint64, after time.Time) (followers map[raft.ServerID]bool, moved <-chan struct{}) {
@@ -74,7 +74,7 @@ func (a *acks) since(term uint64, after time.Time) (followers map[raft.ServerID]
 // matchIndex returns the index up to which a follower is known to hold this node's log, at the last term that it led, and a
 // channel that is closed when there may be more.
 func (t *transport) matchIndex(id raft.ServerID) (index uint64, moved <-chan struct{}) {
-	return t.acks.holds(id)
+	return t.acks.matchIndex(id)
 }
 
 // ackedSince returns which followers have acknowledged a heartbeat of a term that was sent after a time, and a channel that is

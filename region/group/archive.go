@@ -33,7 +33,7 @@ import (
 //	10+n+m  4     checksum of the above
 //
 // Version 2 is a manifest: it has each file's SHA-256 instead of its contents, and the files are sent beforehand; see
-// tables.go. It is sent only to nodes that have received them.
+// sender.go. It is sent only to nodes that have received them.
 const (
 	archiveMagic      = "WSCP"
 	archiveWhole      = 1
@@ -47,8 +47,8 @@ const (
 	maxArchiveName  = 1 << 10
 )
 
-// packer reads the archive of a folder that no longer changes.
-type packer struct {
+// archiveReader reads the archive of a folder that no longer changes.
+type archiveReader struct {
 	fs    vfs.FS
 	dir   string
 	files []snapshotFile // still to come
@@ -60,13 +60,13 @@ type packer struct {
 	checksum hash.Hash32
 }
 
-// newPacker returns a reader of dir's archive and the bytes that it will yield.
-func newPacker(fsys vfs.FS, dir string, index uint64) (*packer, int64, error) {
+// newArchiveReader returns a reader of dir's archive and the bytes that it will yield.
+func newArchiveReader(fsys vfs.FS, dir string, index uint64) (*archiveReader, int64, error) {
 	files, err := listFiles(fsys, dir)
 	if err != nil {
 		return nil, 0, err
 	}
-	p := &packer{fs: fsys, dir: dir, files: files, checksum: crc32.New(castagnoli)}
+	p := &archiveReader{fs: fsys, dir: dir, files: files, checksum: crc32.New(castagnoli)}
 	size := int64(archiveHeader + archiveChecksum)
 	for _, f := range files {
 		size += archiveFileHeader + int64(len(f.Name)) + f.Size + archiveChecksum
@@ -95,7 +95,7 @@ func appendManifest(dst []byte, index uint64, files []snapshotFile) []byte {
 }
 
 // Read yields the next bytes of the archive.
-func (p *packer) Read(dst []byte) (int, error) {
+func (p *archiveReader) Read(dst []byte) (int, error) {
 	for len(p.buffered) == 0 && p.file == nil {
 		if len(p.files) == 0 {
 			return 0, io.EOF
@@ -127,7 +127,7 @@ func (p *packer) Read(dst []byte) (int, error) {
 	return n, nil
 }
 
-func (p *packer) next() error {
+func (p *archiveReader) next() error {
 	f := p.files[0]
 	p.files = p.files[1:]
 	file, err := p.fs.Open(filepath.Join(p.dir, filepath.FromSlash(f.Name)))
@@ -148,7 +148,7 @@ func appendFileHeader(dst []byte, f snapshotFile) []byte {
 }
 
 // Close releases the file being read.
-func (p *packer) Close() error {
+func (p *archiveReader) Close() error {
 	if p.file == nil {
 		return nil
 	}

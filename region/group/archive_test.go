@@ -60,7 +60,7 @@ var testFiles = map[string]string{
 
 func testArchive(t testing.TB, files map[string]string, index uint64) []byte {
 	t.Helper()
-	p, size, err := newPacker(vfs.Default, testFolder(t, files), index)
+	p, size, err := newArchiveReader(vfs.Default, testFolder(t, files), index)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -124,7 +124,7 @@ func TestArchiveDamage(t *testing.T) {
 func TestArchiveStaysInItsFolder(t *testing.T) {
 	honest := testArchive(t, map[string]string{"xxxxxxxxx": "evil"}, 7)
 	for _, name := range []string{"../escape", "/absolute", "a/../../b", "./dotted.", "aaaaaaaa/"} {
-		p := packer{files: []snapshotFile{{Name: name, Size: 4}}}
+		p := archiveReader{files: []snapshotFile{{Name: name, Size: 4}}}
 		body := appendFileHeader(nil, p.files[0])
 		archive := append(bytes.Clone(honest[:archiveHeader+archiveChecksum]), body...)
 		dir := filepath.Join(t.TempDir(), "out")
@@ -145,7 +145,7 @@ func FuzzUnpack(f *testing.F) {
 		if err != nil {
 			return
 		}
-		p, size, err := newPacker(vfs.Default, dir, index)
+		p, size, err := newArchiveReader(vfs.Default, dir, index)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -35,8 +35,8 @@ type waiter struct {
 	released chan []*waiter // holds one: the commands that this one's goroutine is to submit, or nil once its own is submitted
 }
 
-// come counts a sender whose commands are all waiting, and reports whether it is the last one that is expected.
-func (b *batcher) come(sender *clock.Burst, now time.Time) bool {
+// arrive counts a sender whose commands are all waiting, and reports whether it is the last one that is expected.
+func (b *batcher) arrive(sender *clock.Burst, now time.Time) bool {
 	if sender != nil && sender.Urgent {
 		return true
 	}
@@ -56,7 +56,7 @@ func (b *batcher) join(x *waiter, sender *clock.Burst) {
 	b.mu.Unlock()
 	sender.Arrive(func() {
 		b.mu.Lock()
-		last := b.come(sender, time.Now())
+		last := b.arrive(sender, time.Now())
 		if !last && b.late == nil {
 			b.late = time.AfterFunc(batchWithin, b.release)
 		}

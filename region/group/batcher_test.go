@@ -27,7 +27,7 @@ func TestAsManyAreWaitedForAsCameLast(t *testing.T) {
 		{120 * ms, nil, false}, // the other one doesn't come any more
 		{160 * ms, nil, true},
 	} {
-		if got := c.come(step.sender, start.Add(step.at)); got != step.last {
+		if got := c.arrive(step.sender, start.Add(step.at)); got != step.last {
 			t.Errorf("step %d: the wait ends: %v", i, got)
 		}
 	}

@@ -7,19 +7,19 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 )
 
-// calls counts Raft calls in progress. Raft never answers calls that are still queued when it shuts down, so a group first
+// pendingCalls counts Raft calls in progress. Raft never answers calls that are still queued when it shuts down, so a group first
 // stops making calls and waits for the answers.
-type calls struct {
+type pendingCalls struct {
 	mu      sync.Mutex
 	open    int
 	closing bool
 	idle    chan struct{} // closed when closing and none is open
 }
 
-func newCalls() *calls { return &calls{idle: make(chan struct{})} }
+func newPendingCalls() *pendingCalls { return &pendingCalls{idle: make(chan struct{})} }
 
 // begin registers a call until end. It returns false if calls are no longer allowed.
-func (c *calls) begin() bool {
+func (c *pendingCalls) begin() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closing {
@@ -29,7 +29,7 @@ func (c *calls) begin() bool {
 	return true
 }
 
-func (c *calls) end() {
+func (c *pendingCalls) end() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.open--
@@ -39,7 +39,7 @@ func (c *calls) end() {
 }
 
 // close allows no more calls, and waits for those in progress, no longer than bound. It is called once.
-func (c *calls) close(bound time.Duration) {
+func (c *pendingCalls) close(bound time.Duration) {
 	c.mu.Lock()
 	c.closing = true
 	if c.open == 0 {

@@ -36,12 +36,12 @@ func (g *Group) watchPeers() {
 	}
 }
 
-// aloneEvery is how often the only voter of a group tries to lead it.
-const aloneEvery = 50 * time.Millisecond
+// onlyVoterPause is how often the only voter of a group tries to lead it.
+const onlyVoterPause = 50 * time.Millisecond
 
-// watchAlone makes the only voter of a group lead it at once, instead of waiting for a heartbeat that nobody sends: when it starts, and when
+// leadIfOnlyVoter makes the only voter of a group lead it at once, instead of waiting for a heartbeat that nobody sends: when it starts, and when
 // it has lost its leadership. The timeouts stay those of any other group, in case this one grows.
-func (g *Group) watchAlone() {
+func (g *Group) leadIfOnlyVoter() {
 	ended := make(chan struct{}, 1)
 	g.OnLeader(func(l Leadership) {
 		if !l.Leader {
@@ -49,11 +49,11 @@ func (g *Group) watchAlone() {
 		}
 	})
 	for {
-		for g.raft.State() != raft.Leader && g.alone() {
+		for g.raft.State() != raft.Leader && g.onlyVoter() {
 			if g.raft.State() == raft.Follower { // as a candidate it has all votes as soon as its own is stored
 				g.Campaign()
 			}
-			if !g.pause(aloneEvery) {
+			if !g.pause(onlyVoterPause) {
 				return
 			}
 		}
@@ -65,8 +65,8 @@ func (g *Group) watchAlone() {
 	}
 }
 
-// alone reports whether this node is the only one that votes.
-func (g *Group) alone() bool {
+// onlyVoter reports whether this node is the only one that votes.
+func (g *Group) onlyVoter() bool {
 	voters := g.voters()
 	return len(voters) == 1 && voters[0].ID == g.host.cfg.NodeID
 }
@@ -74,7 +74,7 @@ func (g *Group) alone() bool {
 // shouldCampaign reports whether peer led this group, is gone, and it is this node's turn to follow it.
 func (g *Group) shouldCampaign(peer string) bool {
 	term := g.raft.CurrentTerm()
-	if g.raft.State() != raft.Follower || g.Leader().ID != peer || !g.votes() {
+	if g.raft.State() != raft.Follower || g.Leader().ID != peer || !g.isVoter() {
 		return false
 	}
 	for began := time.Now(); !g.gone(peer); {
@@ -93,9 +93,9 @@ func (g *Group) shouldCampaign(peer string) bool {
 		}
 		newest := g.raft.CurrentTerm()
 		if newest == term && rank > 0 { // an earlier survivor's request may still be in transit
-			newest = g.newest(peer)
+			newest = g.newestTerm(peer)
 		}
-		if newest == term || g.hopeless() {
+		if newest == term || g.unwinnable() {
 			return g.gone(peer)
 		}
 		if time.Since(began) > campaign.Most || !g.pause(goneCheckPause) { // leave the rest to the probes and Raft's own timers
@@ -104,15 +104,15 @@ func (g *Group) shouldCampaign(peer string) bool {
 	}
 }
 
-// newest returns the newest term that a member is at, as far as they say so soon; the lost one is not asked.
-func (g *Group) newest(lost string) uint64 {
-	others, _ := g.electors()
+// newestTerm returns the newest term that a member is at, as far as they say so soon; the lost one is not asked.
+func (g *Group) newestTerm(lost string) uint64 {
+	others, _ := g.otherVoters()
 	others = slices.DeleteFunc(others, func(id raft.ServerID) bool { return string(id) == lost })
 	answers := make(chan termAnswer, len(others))
 	for _, id := range others {
 		g.host.terms.ask(id, g.shard, answers)
 	}
-	late := time.NewTimer(agreedWithin)
+	late := time.NewTimer(termQueryWithin)
 	defer late.Stop()
 	term := g.raft.CurrentTerm()
 	for range others {
@@ -128,19 +128,19 @@ func (g *Group) newest(lost string) uint64 {
 	return term
 }
 
-// judge notes a candidate that this member won't vote for.
-func (g *Group) judge(args *raft.RequestVoteRequest) {
+// noteOutdatedCandidate notes a candidate that this member won't vote for.
+func (g *Group) noteOutdatedCandidate(args *raft.RequestVoteRequest) {
 	mine := g.Candidacy()
 	if args.LastLogTerm < mine.LastTerm || args.LastLogTerm == mine.LastTerm && args.LastLogIndex < mine.LastIndex {
-		g.outdone.Store(args.Term)
+		g.outdatedCandidateTerm.Store(args.Term)
 	}
 }
 
-// hopeless reports whether the election in progress can't be won, now that one voter is gone: nobody waits for that one to
+// unwinnable reports whether the election in progress can't be won, now that one voter is gone: nobody waits for that one to
 // end.
-func (g *Group) hopeless() bool {
+func (g *Group) unwinnable() bool {
 	voters := len(g.voters())
-	return g.outdone.Load() == g.raft.CurrentTerm() && voters-2 <= voters/2
+	return g.outdatedCandidateTerm.Load() == g.raft.CurrentTerm() && voters-2 <= voters/2
 }
 
 // gone reports whether the peer's process has ended. A peer that merely does not answer is left to the heartbeat timeout.

@@ -47,36 +47,36 @@ func TestAnElectionThatCannotBeWon(t *testing.T) {
 	mine := g.Candidacy()
 	for _, x := range []struct {
 		term, last uint64
-		hopeless   bool
+		unwinnable bool
 	}{{mine.LastTerm, mine.LastIndex, false}, {mine.LastTerm, mine.LastIndex - 1, true}, {mine.LastTerm - 1, mine.LastIndex + 9, true}} {
-		g.outdone.Store(0)
+		g.outdatedCandidateTerm.Store(0)
 		args := &raft.RequestVoteRequest{Term: g.raft.CurrentTerm(), LastLogTerm: x.term, LastLogIndex: x.last}
-		if g.refuses(raft.RPC{Command: args}) || g.hopeless() != x.hopeless {
-			t.Errorf("a candidate whose log ends at %d/%d: hopeless is %v", x.term, x.last, !x.hopeless)
+		if g.refuses(raft.RPC{Command: args}) || g.unwinnable() != x.unwinnable {
+			t.Errorf("a candidate whose log ends at %d/%d: unwinnable is %v", x.term, x.last, !x.unwinnable)
 		}
 	}
 }
 
 // The others learn whether a candidate may still be elected: it says so until too many have refused it.
 func TestACandidateSaysWhatItWaitsFor(t *testing.T) {
-	var b ballot
+	var b voteTally
 	step := func(what string, term uint64, open bool) {
 		t.Helper()
-		if b.open(term, 3) != open {
+		if b.canWin(term, 3) != open {
 			t.Errorf("%s: open is %v", what, !open)
 		}
 	}
 	step("nobody has answered", 7, true)
-	b.answer(7, false)
+	b.record(7, false)
 	step("one has refused", 7, true)
-	b.answer(7, true)
-	b.answer(7, false)
+	b.record(7, true)
+	b.record(7, false)
 	step("two have refused", 7, false)
 	step("the next election", 8, true)
-	b.answer(8, false)
-	b.answer(7, false) // late
+	b.record(8, false)
+	b.record(7, false) // late
 	step("one has refused the next", 8, true)
-	b.poll(8)
+	b.preVote(8)
 	step("it only asks whether it would get votes", 8, false)
 
 	c := newCluster(t, 3, func(cfg *Config) { cfg.HeartbeatTimeout, cfg.LeaderLeaseTimeout = 2*patience, 2*patience })
@@ -84,7 +84,7 @@ func TestACandidateSaysWhatItWaitsFor(t *testing.T) {
 	c.propose("first")
 	g, before := c.nodes[1].group, c.nodes[2].group.raft.CurrentTerm()
 	g.Campaign()
-	c.await("a third member to learn of the newer term", func() bool { return c.nodes[2].group.newest("another") > before })
+	c.await("a third member to learn of the newer term", func() bool { return c.nodes[2].group.newestTerm("another") > before })
 	c.kill(0)
 	c.kill(1)
 	g = c.nodes[2].group

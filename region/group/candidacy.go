@@ -35,21 +35,21 @@ func (g *Group) Candidacy() Candidacy {
 	}
 	voters := g.Voters()
 	s.Voters, s.Votes = len(voters), slices.Contains(voters, g.host.cfg.NodeID) && !g.host.Old()
-	s.Asks = role == raft.Candidate && g.transport.ballot.open(s.Term, s.Voters)
+	s.Asks = role == raft.Candidate && g.transport.tally.canWin(s.Term, s.Voters)
 	return s
 }
 
-// ballot reports whether this node can still win the last election that it called. Raft does not tell, so the ballot counts
-// refusals. The zero ballot has seen no election.
-type ballot struct {
-	mu      sync.Mutex
-	term    uint64
-	refused int    // voters who did not give their votes at term, whatever the reason
-	polled  uint64 // the last term at which this node only asked whether it would get votes
+// voteTally reports whether this node can still win the last election that it called. Raft does not tell, so the tally counts
+// refusals. The zero tally has seen no election.
+type voteTally struct {
+	mu       sync.Mutex
+	term     uint64
+	refused  int    // voters who did not give their votes at term, whatever the reason
+	preVoted uint64 // the last term at which this node only asked whether it would get votes
 }
 
-// answer records a voter's answer.
-func (b *ballot) answer(term uint64, granted bool) {
+// record records a voter's answer.
+func (b *voteTally) record(term uint64, granted bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if term > b.term {
@@ -60,17 +60,17 @@ func (b *ballot) answer(term uint64, granted bool) {
 	}
 }
 
-// poll notes that this node asks for nothing more at a term than whether it would get votes at the next.
-func (b *ballot) poll(term uint64) {
+// preVote notes that this node asks for nothing more at a term than whether it would get votes at the next.
+func (b *voteTally) preVote(term uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.polled = term
+	b.preVoted = term
 }
 
-// open reports whether a candidate at a term may still win a majority.
-func (b *ballot) open(term uint64, voters int) bool {
+// canWin reports whether a candidate at a term may still win a majority.
+func (b *voteTally) canWin(term uint64, voters int) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	lost := b.term == term && voters-b.refused <= voters/2
-	return b.polled != term && !lost && !mutant.On("candidate-unannounced")
+	return b.preVoted != term && !lost && !mutant.On("candidate-unannounced")
 }

@@ -22,7 +22,7 @@ func TestADamagedEntryIsNotApplied(t *testing.T) {
 		t.Fatal(err)
 	}
 	m := &damageable{toy: toy}
-	f := &fsm{machine: m, position: new(position), backlog: new(Backlog), due: make(chan struct{}, 1), limitEntries: 100, limitBytes: 1 << 20}
+	f := &fsm{machine: m, applied: new(appliedIndex), backlog: new(Backlog), due: make(chan struct{}, 1), limitEntries: 100, limitBytes: 1 << 20}
 	entry := func(index uint64) *raft.Log {
 		data := []byte("command")
 		return &raft.Log{Index: index, Term: 1, Data: data, Extensions: appendChecksum(nil, data)}
@@ -40,7 +40,7 @@ func TestADamagedEntryIsNotApplied(t *testing.T) {
 			t.Fatalf("entry %d: %v", e.Index, err)
 		}
 	}
-	if m.AppliedIndex() != 2 || f.position.get() != 2 || m.told.Load() != 1 {
-		t.Fatalf("applied %d, position %d, told %d times", m.AppliedIndex(), f.position.get(), m.told.Load())
+	if m.AppliedIndex() != 2 || f.applied.get() != 2 || m.told.Load() != 1 {
+		t.Fatalf("applied %d, position %d, told %d times", m.AppliedIndex(), f.applied.get(), m.told.Load())
 	}
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // Member is one node of a region as its Raft groups know it. A node whose disk was lost has forgotten its votes, and could
-// vote twice; apart.go says how it comes back.
+// vote twice; admission.go says how it comes back.
 type Member struct {
 	ID      string // names the node, at most MaxName bytes
 	Address string // host:port of its Raft listener, as the other members dial it
@@ -86,9 +86,9 @@ type Config struct {
 	TrailingBytes   uint64
 	// SnapshotRate bounds the bytes a second of snapshots that the node sends to lagging members; 0 is no bound.
 	SnapshotRate int64
-	// HoldBytes bounds what the log keeps beyond TrailingBytes for members that are being sent a snapshot, or have just had
+	// RetainBytes bounds what the log keeps beyond TrailingBytes for members that are being sent a snapshot, or have just had
 	// one (default 512 MiB).
-	HoldBytes uint64
+	RetainBytes uint64
 	// MaxCommand bounds one command in bytes (default 16 MiB).
 	MaxCommand int
 	// MaxUnderWay bounds the bytes of commands that were proposed here and have no outcome yet, by group (default 64 MiB).
@@ -119,7 +119,7 @@ func (c Config) withDefaults() Config {
 	or(&c.SnapshotBytes, 64<<20)
 	or(&c.TrailingEntries, 32<<10)
 	or(&c.TrailingBytes, 64<<20)
-	or(&c.HoldBytes, 512<<20)
+	or(&c.RetainBytes, 512<<20)
 	or(&c.MaxCommand, 16<<20)
 	or(&c.MaxUnderWay, 64<<20)
 	or(&c.MaxBacklog, 64<<20)

@@ -58,7 +58,7 @@ func TestQuietLogger(t *testing.T) {
 }
 
 func TestPosition(t *testing.T) {
-	var p position
+	var p appliedIndex
 	p.advance(3)
 	p.advance(2)
 	if err := p.wait(context.Background(), 3, nil); err != nil || p.get() != 3 {

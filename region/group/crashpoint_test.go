@@ -47,12 +47,12 @@ func openMember(fsys vfs.FS) (m *member, err error) {
 	if err != nil {
 		return nil, err
 	}
-	store, err := keyspace.Open(keyspace.Options{Dir: "store", FS: fsys, Fatal: fatal})
+	keys, err := keyspace.Open(keyspace.Options{Dir: "store", FS: fsys, Fatal: fatal})
 	if err != nil {
 		return nil, err
 	}
 	m.machine, err = shard.Open(shard.Options{
-		Config: shard.Config{Shard: testShard, Shards: 16, Self: "a", Regions: []crdt.RegionID{"a"}}, Store: store, Fatal: fatal,
+		Config: shard.Config{Shard: testShard, Shards: 16, Self: "a", Regions: []crdt.RegionID{"a"}}, Store: keys, Fatal: fatal,
 	})
 	if err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func openMember(fsys vfs.FS) (m *member, err error) {
 		return nil, err
 	}
 	m.group = &Group{shard: testShard, log: m.log, snapshots: snapshots}
-	m.group.fsm = &fsm{machine: m.machine, fs: fsys, dir: memberDir, position: &m.group.position, backlog: &m.group.backlog, due: make(chan struct{}, 1),
+	m.group.fsm = &fsm{machine: m.machine, fs: fsys, dir: memberDir, applied: &m.group.applied, backlog: &m.group.backlog, due: make(chan struct{}, 1),
 		limitEntries: 1 << 40, limitBytes: 1 << 40}
 	for _, dir := range []string{memberDir, snapshots.folder(), ""} {
 		if err := syncDir(fsys, dir); err != nil {
@@ -130,8 +130,8 @@ func (m *member) snapshot(index uint64) error {
 // loopbackTransport returns the open transport of a node without Raft. stop may be called twice.
 func loopbackTransport(snapshots func(net.Conn)) (tr *transport, stop func()) {
 	l, logger := must(net.Listen("tcp", "127.0.0.1:0")), hclog.NewNullLogger()
-	port := newListener(l, listenerConfig{Address: l.Addr().String(), Book: newBook(), Logger: logger})
-	tr = newTransport(transportConfig{Listener: port, Guard: newGuard(patience, patience, nil), Logger: logger, Snapshots: snapshots, Timeout: patience})
+	port := newListener(l, listenerConfig{Address: l.Addr().String(), Addresses: newAddressBook(), Logger: logger})
+	tr = newTransport(transportConfig{Listener: port, Watchdog: newWatchdog(patience, patience, nil), Logger: logger, Snapshots: snapshots, Timeout: patience})
 	if err := tr.open(); err != nil {
 		panic(err)
 	}
@@ -152,7 +152,7 @@ func (m *member) install(from *member, index uint64) error {
 		return err
 	}
 	defer archive.Close()
-	taking := newStaging(m.group.snapshots, hclog.NewNullLogger())
+	taking := newReceiver(m.group.snapshots, hclog.NewNullLogger())
 	defer taking.close()
 	leader, stopLeader := loopbackTransport(nil)
 	defer stopLeader()
@@ -161,7 +161,7 @@ func (m *member) install(from *member, index uint64) error {
 	sent := make(chan error, 1)
 	go func() {
 		defer stopFollower() // which ends the wait for Raft's message, if the transfer fails
-		sending := newSender(leader, newTables(0), func(error) {})
+		sending := newSender(leader, newTransfers(0), func(error) {})
 		sent <- sending.install("follower", follower.LocalAddr(), new(raft.InstallSnapshotRequest), new(raft.InstallSnapshotResponse), archive)
 	}()
 	rpc, ok := follower.next()

@@ -62,7 +62,7 @@ func (g *Group) proposeError(err error) error {
 	case errors.Is(err, raft.ErrNotLeader):
 		return &NotLeaderError{Leader: g.Leader()}
 	case errors.Is(err, raft.ErrLeadershipTransferInProgress):
-		return fmt.Errorf("%w: %w", ErrUnavailable, errMoving)
+		return fmt.Errorf("%w: %w", ErrUnavailable, errTransferring)
 	case errors.Is(err, raft.ErrEnqueueTimeout):
 		return fmt.Errorf("%w: %w", ErrUnavailable, ErrIndefinite)
 	case errors.Is(err, raft.ErrRaftShutdown):

@@ -33,8 +33,8 @@ var errFrame = fmt.Errorf("%w frame", ErrCorrupt)
 // framed is a connection whose bytes travel in frames. Like any net.Conn it allows one reader and one writer at a time.
 type framed struct {
 	net.Conn
-	damaged *atomic.Uint64 // counts frames that do not have their checksums
-	said    func()         // told of the same, once
+	damaged  *atomic.Uint64 // counts frames that do not have their checksums
+	onDamage func()         // told of the same, once
 
 	reading struct {
 		sync.Mutex
@@ -50,7 +50,7 @@ type framed struct {
 }
 
 func newFramed(conn net.Conn, damaged *atomic.Uint64, said func()) *framed {
-	f := &framed{Conn: conn, damaged: damaged, said: said}
+	f := &framed{Conn: conn, damaged: damaged, onDamage: said}
 	f.reading.from = bufio.NewReaderSize(conn, 4<<10)
 	return f
 }
@@ -99,7 +99,7 @@ func (f *framed) next() error {
 
 func (f *framed) damage() error {
 	f.damaged.Add(1)
-	f.said()
+	f.onDamage()
 	f.Conn.Close()
 	return errFrame
 }

@@ -18,29 +18,29 @@ import (
 
 // Group is one shard's Raft group on this node. Its methods may be called by any goroutine.
 type Group struct {
-	host      *Host
-	shard     uint32
-	logger    *quietLogger
-	log       *ShardLog
-	stable    *shardStable
-	snapshots *snapshotStore
-	staging   *staging
-	transport *raftTransport
-	fsm       *fsm
-	position  position
-	started   atomic.Bool   // Raft exists: others may use it
-	taught    atomic.Bool   // see blank
-	apart     atomic.Bool   // see Await
-	outdone   atomic.Uint64 // the last term at which a candidate asked here whose log ends before this member's
-	raft      *raft.Raft
-	reads     readRounds
-	underWay  *limit.Limit // bytes of commands without an outcome
-	backlog   Backlog
-	heir      atomic.Pointer[Member] // to whom leadership was handed when the disk stalled; nil while it doesn't
+	host                  *Host
+	shard                 uint32
+	logger                *quietLogger
+	log                   *ShardLog
+	stable                *shardStable
+	snapshots             *snapshotStore
+	receiver              *receiver
+	transport             *raftTransport
+	fsm                   *fsm
+	applied               appliedIndex
+	started               atomic.Bool   // Raft exists: others may use it
+	hasData               atomic.Bool   // see isEmpty
+	awaitsAdmission       atomic.Bool   // see Await
+	outdatedCandidateTerm atomic.Uint64 // the last term at which a candidate asked here whose log ends before this member's
+	raft                  *raft.Raft
+	reads                 readRounds
+	underWay              *limit.Limit // bytes of commands without an outcome
+	backlog               Backlog
+	transferee            atomic.Pointer[Member] // to whom leadership was handed when the disk stalled; nil while it doesn't
 
 	leaderships *leaderships
-	steady      steady
-	calls       *calls        // of raft
+	uptime      leaderUptime
+	calls       *pendingCalls // of raft
 	stopped     chan struct{} // closed when stopping begins
 	ended       chan struct{} // closed when Raft has ended: it answers nothing more
 	watched     chan struct{} // closed when leadership is no longer watched
@@ -104,12 +104,12 @@ func (h *Host) newGroup(shard uint32, machine Machine, first []Seat, awaits bool
 	g := &Group{
 		host: h, shard: shard, log: log, stable: h.stable.of(shard), snapshots: snapshots, leaderships: newLeaderships(),
 		logger: newQuietLogger(h.cfg.Logger.Named("raft").With("shard", shard)),
-		calls:  newCalls(), stopped: make(chan struct{}), ended: make(chan struct{}), watched: make(chan struct{}),
+		calls:  newPendingCalls(), stopped: make(chan struct{}), ended: make(chan struct{}), watched: make(chan struct{}),
 	}
 	g.underWay = limit.New("shard_proposal_bytes", "bytes", h.cfg.MaxUnderWay, busyWait)
 	g.backlog.most = h.cfg.MaxBacklog
 	g.fsm = &fsm{
-		machine: machine, fs: vfs.Default, dir: dir, position: &g.position, backlog: &g.backlog, due: make(chan struct{}, 1),
+		machine: machine, fs: vfs.Default, dir: dir, applied: &g.applied, backlog: &g.backlog, due: make(chan struct{}, 1),
 		limitEntries: spread(h.cfg.SnapshotEntries, h.cfg.NodeID, shard), limitBytes: spread(h.cfg.SnapshotBytes, h.cfg.NodeID, shard),
 	}
 	if err := g.reconcile(); err != nil {
@@ -122,7 +122,7 @@ func (h *Host) newGroup(shard uint32, machine Machine, first []Seat, awaits bool
 		return nil, err
 	}
 	if awaits {
-		if err := g.setApart(); err != nil {
+		if err := g.awaitAdmissionIfEmpty(); err != nil {
 			return nil, err
 		}
 	}
@@ -169,11 +169,11 @@ func (g *Group) reconcile() error {
 	if end := max(last, newest.Raft.Index); held > end {
 		return fmt.Errorf("%w: state at %d, log to %d", ErrStateAhead, held, end)
 	}
-	f.held = held
+	f.skipThrough = held
 	if held <= newest.Raft.Index {
-		f.seen = held // nothing of it will be replayed
+		f.lastSeen = held // nothing of it will be replayed
 	}
-	g.position.advance(held)
+	g.applied.advance(held)
 	return nil
 }
 
@@ -183,7 +183,7 @@ func (g *Group) bootstrap(first []Seat) error {
 	if len(first) == 0 {
 		return nil
 	}
-	_, snapshot, err := g.snapshots.newest()
+	_, hasSnapshot, err := g.snapshots.newest()
 	if err != nil {
 		return err
 	}
@@ -195,7 +195,7 @@ func (g *Group) bootstrap(first []Seat) error {
 		return err // its leader tells it
 	}
 	// A term of 1 and nothing else is what a crash in here leaves.
-	if last, _ := g.log.LastIndex(); snapshot || last != 0 || term > 1 {
+	if last, _ := g.log.LastIndex(); hasSnapshot || last != 0 || term > 1 {
 		return nil
 	}
 	if err := g.stable.setTerm(1); err != nil {
@@ -208,17 +208,17 @@ func (g *Group) bootstrap(first []Seat) error {
 
 func (g *Group) run() error {
 	cfg := &g.host.cfg
-	g.staging = newStaging(g.snapshots, g.logger)
+	g.receiver = newReceiver(g.snapshots, g.logger)
 	g.transport = g.newRaftTransport()
-	if !g.apart.Load() {
+	if !g.awaitsAdmission.Load() {
 		if err := g.transport.open(); err != nil {
 			return errors.Join(err, g.transport.Close())
 		}
 	}
-	if err := g.keepSilence(); err != nil {
+	if err := g.fenceVotes(); err != nil {
 		return errors.Join(err, g.transport.Close())
 	}
-	notices := make(chan bool, 8)
+	notify := make(chan bool, 8)
 	rc := raft.DefaultConfig()
 	rc.LocalID = raft.ServerID(cfg.NodeID)
 	rc.HeartbeatTimeout = cfg.HeartbeatTimeout
@@ -226,7 +226,7 @@ func (g *Group) run() error {
 	rc.LeaderLeaseTimeout = cfg.LeaderLeaseTimeout
 	rc.CommitTimeout = cfg.CommitTimeout
 	rc.BatchApplyCh = true
-	rc.NotifyCh = notices
+	rc.NotifyCh = notify
 	rc.Logger = g.logger
 	rc.NoSnapshotRestoreOnStart = true
 	rc.NoLegacyTelemetry = true
@@ -234,13 +234,13 @@ func (g *Group) run() error {
 	rc.SnapshotThreshold = math.MaxUint64 // takeSnapshots decides
 	v := newVotes(g.stable)
 	var err error
-	g.raft, err = raft.NewRaft(rc, g.fsm, votedLog{countedLog{g.log, &g.backlog}, v}, v, votedSnapshots{g.snapshots, v}, g.transport)
+	g.raft, err = raft.NewRaft(rc, g.fsm, termFirstLog{countedLog{g.log, &g.backlog}, v}, v, termFirstSnapshots{g.snapshots, v}, g.transport)
 	if err != nil {
 		return errors.Join(fmt.Errorf("start raft: %w", err), g.transport.Close())
 	}
 	g.log.afterRounds(g.transport.expectSends)
-	g.transport.silence.raft.Store(g.raft)
-	g.running.Go(func() { g.transport.pass(&g.backlog, g.raft.CommitIndex, g.refuses) })
+	g.transport.fence.raft.Store(g.raft)
+	g.running.Go(func() { g.transport.fillInbox(&g.backlog, g.raft.CommitIndex, g.refuses) })
 	g.transport.attach(raftView{g})
 	known := make(chan raft.Observation, 1)
 	g.raft.RegisterObserver(raft.NewObserver(known, false, func(o *raft.Observation) bool {
@@ -249,12 +249,12 @@ func (g *Group) run() error {
 	}))
 	g.running.Go(func() {
 		defer close(g.watched)
-		g.watchLeader(notices, known)
+		g.watchLeader(notify, known)
 	})
 	g.running.Go(g.tellLeader)
 	g.running.Go(g.takeSnapshots)
 	g.running.Go(g.watchPeers)
-	g.running.Go(g.watchAlone)
+	g.running.Go(g.leadIfOnlyVoter)
 	g.running.Go(g.watchDisk)
 	return nil
 }
@@ -282,7 +282,7 @@ func (g *Group) halt(transfer bool) error {
 		close(g.stopped)
 		closed := g.transport.Close() // first: Raft waits for calls in progress
 		g.log.afterRounds(nil)
-		g.staging.close()
+		g.receiver.close()
 		stopped := g.raft.Shutdown().Error()
 		close(g.ended)
 		g.running.Wait()

@@ -51,7 +51,7 @@ func TestFailoverBeforeHeartbeatTimeout(t *testing.T) {
 	killed := c.leader()
 	c.await("all to follow", func() bool {
 		for i, n := range c.nodes {
-			if n.group.Leader().ID != c.configs[killed].NodeID || c.nodes[i].group.position.get() < index {
+			if n.group.Leader().ID != c.configs[killed].NodeID || c.nodes[i].group.applied.get() < index {
 				return false
 			}
 		}
@@ -287,7 +287,7 @@ func TestSnapshotInstalled(t *testing.T) {
 	n := c.nodes[behind]
 	c.await("the snapshot", func() bool { return n.toy.count("c19") == 1 })
 	last := c.propose("last")
-	c.await("entries after the snapshot", func() bool { return n.group.position.get() >= last })
+	c.await("entries after the snapshot", func() bool { return n.group.applied.get() >= last })
 	n.toy.mu.Lock()
 	restored, replayed := n.toy.mu.restored, slices.Clone(n.toy.mu.replayed)
 	n.toy.mu.Unlock()
@@ -431,7 +431,7 @@ func TestADeadHeirIsTriedLast(t *testing.T) {
 	dead, alive := followers[0], followers[1]
 	c.kill(dead)
 	c.await("the one that lives to come first", func() bool {
-		up, down := group.heirs()
+		up, down := group.transferees()
 		return len(up) == 1 && up[0].ID == c.configs[alive].NodeID && len(down) == 1 && down[0].ID == c.configs[dead].NodeID
 	})
 }

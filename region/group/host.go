@@ -18,19 +18,19 @@ import (
 
 // Host is what a node's groups share: the lock on its folder, the listener, the log and the stable store.
 type Host struct {
-	cfg      Config
-	lock     *os.File
-	guard    *guard
-	logs     *LogStore
-	stable   *stableStore
-	book     *book
-	listener *listener
-	tables   *tables
-	terms    *terms
-	trunks   *trunks
-	batcher  batcher
-	ages     *ages
-	turns    chan struct{} // of groups that make a snapshot because one is due: one at a time
+	cfg          Config
+	lock         *os.File
+	watchdog     *watchdog
+	logs         *LogStore
+	stable       *stableStore
+	addresses    *addressBook
+	listener     *listener
+	transfers    *transfers
+	terms        *termQueries
+	trunks       *trunks
+	batcher      batcher
+	diskCheck    *staleDiskCheck
+	snapshotSlot chan struct{} // of groups that make a snapshot because one is due: one at a time
 
 	mu struct {
 		sync.Mutex
@@ -53,12 +53,12 @@ func open(cfg Config) (host *Host, err error) {
 		return nil, err
 	}
 	cfg = cfg.withDefaults()
-	h := &Host{cfg: cfg, turns: make(chan struct{}, 1), tables: newTables(cfg.SnapshotRate), guard: newGuard(cfg.StallTimeout, cfg.StoreTimeout, func(err error) {
+	h := &Host{cfg: cfg, snapshotSlot: make(chan struct{}, 1), transfers: newTransfers(cfg.SnapshotRate), watchdog: newWatchdog(cfg.StallTimeout, cfg.StoreTimeout, func(err error) {
 		markDamage(cfg.Dir, err)
 		cfg.Fatal(err)
 	})}
-	h.book = newBook()
-	h.book.learn(addressesOf(cfg.Members), nil)
+	h.addresses = newAddressBook()
+	h.addresses.learn(addressesOf(cfg.Members), nil)
 	h.mu.groups = make(map[uint32]*Group)
 	h.lock, err = lockFolder(cfg.Dir)
 	if err != nil {
@@ -85,11 +85,11 @@ func open(cfg Config) (host *Host, err error) {
 		}()
 	}
 	logger := cfg.Logger.Named("log-store")
-	h.logs, err = openLogStore(filepath.Join(cfg.Dir, "log"), cfg.logFS, cfg.LogMemory, logger, h.guard)
+	h.logs, err = openLogStore(filepath.Join(cfg.Dir, "log"), cfg.logFS, cfg.LogMemory, logger, h.watchdog)
 	if err != nil {
 		return nil, err
 	}
-	h.stable, err = openStableStore(filepath.Join(cfg.Dir, "stable.db"), h.guard)
+	h.stable, err = openStableStore(filepath.Join(cfg.Dir, "stable.db"), h.watchdog)
 	if err != nil {
 		return nil, err
 	}
@@ -102,9 +102,9 @@ func open(cfg Config) (host *Host, err error) {
 	self, _ := cfg.member(cfg.NodeID)
 	h.listener = newListener(listener, listenerConfig{
 		Deployment: cfg.Deployment, Region: cfg.Region, Node: cfg.NodeID, Address: self.Address,
-		Book: h.book, Identity: cfg.Identity, Expelled: cfg.Expelled, Logger: cfg.Logger.Named("raft"),
+		Addresses: h.addresses, Identity: cfg.Identity, Expelled: cfg.Expelled, Logger: cfg.Logger.Named("raft"),
 	})
-	h.terms, err = newTerms(h.listener, h.termOf)
+	h.terms, err = newTermQueries(h.listener, h.termOf)
 	if err != nil {
 		return nil, errors.Join(err, h.listener.close())
 	}
@@ -112,7 +112,7 @@ func open(cfg Config) (host *Host, err error) {
 	if err != nil {
 		return nil, errors.Join(err, h.terms.close(), h.listener.close())
 	}
-	h.ages = newAges(h.terms, h.book, &h.cfg)
+	h.diskCheck = newStaleDiskCheck(h.terms, h.addresses, &h.cfg)
 	return h, nil
 }
 
@@ -122,7 +122,7 @@ func (h *Host) Addr() net.Addr { return h.listener.addr() }
 // Learn tells the host where the region's nodes are, and which were removed from it. From now on those are refused by name,
 // and their connections are closed.
 func (h *Host) Learn(members []Member, removed []string) {
-	news := h.book.learn(addressesOf(members), removed)
+	news := h.addresses.learn(addressesOf(members), removed)
 	if len(news) > 0 {
 		h.listener.hangUp(news)
 	}
@@ -138,15 +138,15 @@ func addressesOf(members []Member) map[string]string {
 
 // member returns a node by its id, at address unless a better one is known.
 func (h *Host) member(id, address string) Member {
-	return Member{ID: id, Address: h.book.address(id, address)}
+	return Member{ID: id, Address: h.addresses.address(id, address)}
 }
 
 // Stalled reports whether a call of the node's stores has taken longer than Config.StallTimeout and still has not returned.
 // While that is so the node's groups lead nothing: leadership was handed over, and no votes are asked for.
-func (h *Host) Stalled() bool { return h.guard.stalled() }
+func (h *Host) Stalled() bool { return h.watchdog.stalled() }
 
 // Stalls returns how many calls of the node's stores have taken longer than Config.StallTimeout so far.
-func (h *Host) Stalls() uint64 { return h.guard.stallCount() }
+func (h *Host) Stalls() uint64 { return h.watchdog.stallCount() }
 
 // Log returns the log store of the node, for readers.
 func (h *Host) Log() *LogStore { return h.logs }
@@ -164,28 +164,28 @@ func (h *Host) Group(shard uint32) *Group {
 // termOf returns the term that a group is at here, 0 where it doesn't run. For nodeWide it is what was counted of the node that asks.
 func (h *Host) termOf(node string, shard uint32) uint64 {
 	if shard == nodeWide {
-		return h.countOf(node)
+		return h.startCountOf(node)
 	}
 	if g := h.Group(shard); g != nil {
-		return g.saidTerm(node)
+		return g.reportedTerm(node)
 	}
 	return 0
 }
 
-func (h *Host) countOf(node string) uint64 {
+func (h *Host) startCountOf(node string) uint64 {
 	if h.cfg.Starts == nil {
 		return 0
 	}
 	number, known := h.cfg.Starts.StartCount(node)
 	if !known {
-		return notCounted
+		return startCountUnknown
 	}
 	return number
 }
 
 // Old reports whether another node has counted this one's folder further than the folder itself knows. Then this node has
 // no vote.
-func (h *Host) Old() bool { return h.ages.old.Load() }
+func (h *Host) Old() bool { return h.diskCheck.stale.Load() }
 
 // Refused returns how many connections were refused so far, by reason.
 func (h *Host) Refused() map[string]uint64 { return h.listener.refusals() }
@@ -219,7 +219,7 @@ func (h *Host) close(transfer bool) error {
 	h.mu.Unlock()
 	errs := lists.Concurrently(groups, func(g *Group) error { return g.halt(transfer) })
 	errs = append(errs, h.terms.close(), h.trunks.close())
-	h.ages.close()
+	h.diskCheck.close()
 	return errors.Join(errors.Join(errs...), h.listener.close(), h.closeStores())
 }
 
@@ -278,7 +278,7 @@ func (h *Host) Drop(shard uint32) error {
 
 // WatchFS returns fs with every call that reaches a disk put under Config.StoreTimeout: one that takes longer is Fatal. It
 // is for the stores of a node's machines, which write in the background, so a slow call there does not cost leadership.
-func (h *Host) WatchFS(fs vfs.FS) vfs.FS { return h.guard.watch(fs) }
+func (h *Host) WatchFS(fs vfs.FS) vfs.FS { return h.watchdog.watch(fs) }
 
 func listen(address string) (net.Listener, error) {
 	l, err := net.Listen("tcp", address)

@@ -94,19 +94,19 @@ func (l *leaderships) tell() {
 
 // watchLeader follows Raft's leadership notifications until the group stops. While the disk stalls, it reports that this
 // node does not lead.
-func (g *Group) watchLeader(notices <-chan bool, known <-chan raft.Observation) {
+func (g *Group) watchLeader(notify <-chan bool, known <-chan raft.Observation) {
 	var now Leadership // by Raft's word
 	for {
 		leader, _ := g.raft.LeaderWithID()
-		g.steady.see(leader != "", time.Now())
-		stalled, changed := g.host.guard.stall()
+		g.uptime.see(leader != "", time.Now())
+		stalled, changed := g.host.watchdog.stall()
 		if stalled {
 			g.leaderships.set(Leadership{Term: now.Term})
 		} else {
 			g.leaderships.set(now)
 		}
 		select {
-		case leads := <-notices:
+		case leads := <-notify:
 			now = Leadership{Leader: leads, Term: g.raft.CurrentTerm()}
 		case <-known:
 			g.leaderships.learned()
@@ -135,8 +135,8 @@ func (g *Group) tellLeader() {
 // is the one to whom leadership was handed.
 func (g *Group) Leader() Member {
 	if g.raft.State() == raft.Leader && g.host.Stalled() {
-		if heir := g.heir.Load(); heir != nil {
-			return *heir
+		if transferee := g.transferee.Load(); transferee != nil {
+			return *transferee
 		}
 		return Member{}
 	}

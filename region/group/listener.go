@@ -22,26 +22,26 @@ const (
 	prefaceTimeout = 5 * time.Second
 	// maxPrefaces is how many new connections may be without their first frame at a time; more wait to be accepted.
 	maxPrefaces = 128
-	// backlog is how many connections a group may leave unaccepted; more are closed.
-	backlog = 16
+	// acceptBacklog is how many connections a group may leave unaccepted; more are closed.
+	acceptBacklog = 16
 )
 
 // listener is the one listener of a node. Connections name their shard in the first frame and are handed to its stream.
 type listener struct {
-	net      net.Listener
-	address  advertised
-	self     preface          // what this node says of itself; its shard is not used
-	identity *secure.Identity // for dialling; nil for plain text
-	logger   hclog.Logger
-	book     *book
-	refused  [refusedCertificate + 1]atomic.Uint64
-	damaged  atomic.Uint64 // frames that arrived with wrong checksums
-	lives    atomic.Uint64 // streams that were made
-	slots    chan struct{} // bounds the connections without a first frame
-	repeats  clock.Seldom
-	expelled func() // called when another node says that this one was removed
-	closed   chan struct{}
-	done     sync.WaitGroup
+	net          net.Listener
+	address      advertised
+	self         preface          // what this node says of itself; its shard is not used
+	identity     *secure.Identity // for dialling; nil for plain text
+	logger       hclog.Logger
+	addresses    *addressBook
+	refused      [refusedCertificate + 1]atomic.Uint64
+	damaged      atomic.Uint64 // frames that arrived with wrong checksums
+	incarnations atomic.Uint64 // streams that were made
+	slots        chan struct{} // bounds the connections without a first frame
+	repeats      clock.Seldom
+	expelled     func() // called when another node says that this one was removed
+	closed       chan struct{}
+	done         sync.WaitGroup
 
 	mu struct {
 		sync.Mutex
@@ -55,7 +55,7 @@ type listener struct {
 type listenerConfig struct {
 	Deployment, Region, Node string           // at most MaxName bytes each
 	Address                  string           // as other nodes dial this one
-	Book                     *book            // where the others are, and which ones to refuse
+	Addresses                *addressBook     // where the others are, and which ones to refuse
 	Identity                 *secure.Identity // for dialling; nil for plain text
 	Expelled                 func()           // if set, called once when another node says that this one was removed
 	Logger                   hclog.Logger
@@ -65,7 +65,7 @@ type listenerConfig struct {
 func newListener(l net.Listener, cfg listenerConfig) *listener {
 	m := &listener{
 		net: l, address: advertised(cfg.Address), self: preface{Deployment: cfg.Deployment, Region: cfg.Region, Node: cfg.Node},
-		identity: cfg.Identity, book: cfg.Book, expelled: func() {}, logger: cfg.Logger,
+		identity: cfg.Identity, addresses: cfg.Addresses, expelled: func() {}, logger: cfg.Logger,
 		slots: make(chan struct{}, maxPrefaces), closed: make(chan struct{}),
 	}
 	if cfg.Expelled != nil {
@@ -130,13 +130,13 @@ func (m *listener) run() {
 		}
 		m.done.Go(func() {
 			defer func() { <-m.slots }()
-			m.greet(conn)
+			m.handshake(conn)
 		})
 	}
 }
 
-// greet reads the first frame, answers it, and hands the connection to its group.
-func (m *listener) greet(conn net.Conn) {
+// handshake reads the first frame, answers it, and hands the connection to its group.
+func (m *listener) handshake(conn net.Conn) {
 	if !m.setPending(conn, true) {
 		conn.Close()
 		return
@@ -144,7 +144,7 @@ func (m *listener) greet(conn net.Conn) {
 	defer m.setPending(conn, false)
 	conn.SetDeadline(time.Now().Add(prefaceTimeout))
 	p, err := readPreface(conn)
-	v, s := m.judge(conn, p, err)
+	v, s := m.check(conn, p, err)
 	if v != accepted {
 		m.refuse(conn, p, v, err)
 	}
@@ -169,7 +169,7 @@ func (m *listener) framed(conn net.Conn) net.Conn {
 	})
 }
 
-func (m *listener) judge(conn net.Conn, p preface, err error) (admission, *stream) {
+func (m *listener) check(conn net.Conn, p preface, err error) (prefaceReply, *stream) {
 	switch {
 	case errors.Is(err, errPrefaceVersion):
 		return refusedVersion, nil
@@ -179,9 +179,9 @@ func (m *listener) judge(conn net.Conn, p preface, err error) (admission, *strea
 		return refusedDeployment, nil
 	case p.Region != m.self.Region:
 		return refusedRegion, nil
-	case !isOf(conn, p.Node):
+	case !certifies(conn, p.Node):
 		return refusedCertificate, nil
-	case m.book.isRemoved(p.Node):
+	case m.addresses.isRemoved(p.Node):
 		return refusedNode, nil
 	}
 	if s := m.streamOf(p.Shard); s != nil {
@@ -197,8 +197,8 @@ func (m *listener) streamOf(shard uint32) *stream {
 	return m.mu.streams[shard]
 }
 
-// isOf is false if a connection has the certificate of another node.
-func isOf(conn net.Conn, node string) bool {
+// certifies is false if a connection has the certificate of another node.
+func certifies(conn net.Conn, node string) bool {
 	c, secured := conn.(secure.Conn)
 	if !secured || mutant.On("first-frame-believed") {
 		return true
@@ -207,7 +207,7 @@ func isOf(conn net.Conn, node string) bool {
 	return name == "" || name == node
 }
 
-func (m *listener) refuse(conn net.Conn, p preface, v admission, err error) {
+func (m *listener) refuse(conn net.Conn, p preface, v prefaceReply, err error) {
 	m.refused[v].Add(1)
 	if v == refusedShard { // normal while a node starts or stops
 		return
@@ -277,11 +277,11 @@ func (m *listener) hangUp(removed []string) {
 func (m *listener) connections() (n, most int64) {
 	m.mu.Lock()
 	streams := slices.Collect(maps.Values(m.mu.streams))
-	n, most = int64(len(m.mu.pending)), maxPrefaces+maxTaken*int64(len(streams))
+	n, most = int64(len(m.mu.pending)), maxPrefaces+maxInbound*int64(len(streams))
 	m.mu.Unlock()
 	for _, s := range streams {
 		s.mu.Lock()
-		n += int64(s.mu.taken)
+		n += int64(s.mu.inbound)
 		s.mu.Unlock()
 	}
 	return n, most

@@ -42,7 +42,7 @@ func testListener(t *testing.T, self preface) *listener {
 		t.Fatal(err)
 	}
 	m := newListener(l, listenerConfig{
-		Deployment: self.Deployment, Region: self.Region, Node: self.Node, Address: l.Addr().String(), Book: newBook(), Logger: hclog.NewNullLogger(),
+		Deployment: self.Deployment, Region: self.Region, Node: self.Node, Address: l.Addr().String(), Addresses: newAddressBook(), Logger: hclog.NewNullLogger(),
 	})
 	t.Cleanup(func() { m.close() })
 	return m
@@ -68,7 +68,7 @@ func TestWrongConnectionsAreRefused(t *testing.T) {
 		name  string
 		self  preface
 		shard uint32
-		want  admission
+		want  prefaceReply
 	}{
 		{"right", right, 1, accepted},
 		{"deployment", preface{Deployment: "other", Region: "eu", Node: "b"}, 1, refusedDeployment},
@@ -119,7 +119,7 @@ func TestGarbageIsRefused(t *testing.T) {
 	server := testListener(t, preface{Deployment: "d"})
 	for _, test := range []struct {
 		garbage string
-		want    admission
+		want    prefaceReply
 	}{
 		{"GET / HTTP/1.1\r\n\r\n", refusedFrame},
 		{prefaceMagics[prefaceRaft] + "\x09\x00\x00", refusedVersion},
@@ -134,8 +134,8 @@ func TestGarbageIsRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		var answer [1]byte
-		if _, err := io.ReadFull(conn, answer[:]); err != nil || admission(answer[0]) != test.want {
-			t.Fatalf("%q: answer %v, %v", test.garbage, admission(answer[0]), err)
+		if _, err := io.ReadFull(conn, answer[:]); err != nil || prefaceReply(answer[0]) != test.want {
+			t.Fatalf("%q: answer %v, %v", test.garbage, prefaceReply(answer[0]), err)
 		}
 	}
 }

@@ -32,11 +32,11 @@ func (t *transport) group() localGroup {
 	return detached{}
 }
 
-func (t *transport) reign() (term, commit uint64) { return t.group().Leading() }
+func (t *transport) leading() (term, commit uint64) { return t.group().Leading() }
 
 // leads reports whether this node leads at a term.
 func (t *transport) leads(term uint64) bool {
-	now, _ := t.reign()
+	now, _ := t.leading()
 	return now == term
 }
 

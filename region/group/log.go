@@ -20,5 +20,5 @@ type LogStoreConfig struct {
 func OpenLogStore(dir string, cfg LogStoreConfig) (*LogStore, error) {
 	cfg.Logger = cmp.Or(cfg.Logger, hclog.NewNullLogger())
 	or(&cfg.Timeout, 10*time.Second)
-	return openLogStore(dir, cfg.FS, 0, cfg.Logger, newGuard(cfg.Timeout, cfg.Timeout, cfg.Fatal))
+	return openLogStore(dir, cfg.FS, 0, cfg.Logger, newWatchdog(cfg.Timeout, cfg.Timeout, cfg.Fatal))
 }

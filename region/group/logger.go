@@ -22,8 +22,8 @@ func newQuietLogger(logger hclog.Logger) *quietLogger {
 
 func (l *quietLogger) mute() { l.muted.Store(true) }
 
-// usual are warnings and errors about ordinary events: an election, a follower that needs a snapshot.
-var usual = map[string]bool{
+// routineMessages are warnings and errors about ordinary events: an election, a follower that needs a snapshot.
+var routineMessages = map[string]bool{
 	"heartbeat timeout reached, starting election":      true,
 	"Election timeout reached, restarting election":     true,
 	"rejecting pre-vote request since we have a leader": true,
@@ -39,7 +39,7 @@ func (l *quietLogger) Log(level hclog.Level, message string, args ...any) {
 	switch {
 	case level <= hclog.Debug:
 		l.Logger.Trace(message, args...)
-	case level == hclog.Info || usual[message]:
+	case level == hclog.Info || routineMessages[message]:
 		l.Logger.Debug(message, args...)
 	case !l.muted.Load() && l.seen.Due(message):
 		l.Logger.Log(level, message, args...)

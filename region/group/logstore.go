@@ -23,12 +23,12 @@ import (
 // LogStore holds the Raft logs of all groups of a node in one Pebble with a synced WAL. Groups that write at the same time share an
 // fsync. Its methods may be called concurrently, but the writes of one shard by one goroutine at a time.
 type LogStore struct {
-	db     *pebble.DB
-	dir    string
-	splits *logSplits
-	guard  *guard
-	syncs  prometheus.Histogram
-	rounds rounds
+	db       *pebble.DB
+	dir      string
+	splits   *logSplits
+	watchdog *watchdog
+	syncs    prometheus.Histogram
+	rounds   rounds
 
 	mu struct {
 		sync.Mutex
@@ -38,12 +38,12 @@ type LogStore struct {
 
 // openLogStore opens or creates the log store in dir. A nil fs is the disk. memory is the size of its cache, and of each of its
 // tables in memory (default 16 MiB).
-func openLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, guard *guard) (*LogStore, error) {
+func openLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, dog *watchdog) (*LogStore, error) {
 	memory = cmp.Or(memory, 16<<20)
 	opts := &pebble.Options{
 		FS:                          fs,
 		FormatMajorVersion:          pebbleFormat,
-		Logger:                      pebbleLogger{logger: logger, guard: guard},
+		Logger:                      pebbleLogger{logger: logger, watchdog: dog},
 		MemTableSize:                uint64(memory), // what followers read is mostly still in here; the WAL keeps six of them
 		MemTableStopWritesThreshold: 4,
 		L0CompactionThreshold:       4,
@@ -61,9 +61,9 @@ func openLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, guar
 	opts.Experimental.SpanPolicyFunc = splits.policy
 	opts.EventListener = &pebble.EventListener{
 		// A failed flush or compaction is not repeated: the next one could count pages as written that are lost.
-		BackgroundError: func(err error) { guard.fail(fmt.Errorf("log store background work: %w", err)) },
+		BackgroundError: func(err error) { dog.fail(fmt.Errorf("log store background work: %w", err)) },
 		DataCorruption: func(info pebble.DataCorruptionInfo) {
-			guard.fail(fmt.Errorf("%w: %s: %w", ErrLogDamaged, info.Path, info.Details))
+			dog.fail(fmt.Errorf("%w: %s: %w", ErrLogDamaged, info.Path, info.Details))
 		},
 		DiskSlow: func(info pebble.DiskSlowInfo) {
 			logger.Warn("disk is slow", "operation", info.OpType.String(), "path", info.Path, "duration", info.Duration)
@@ -93,7 +93,7 @@ func openLogStore(dir string, fs vfs.FS, memory int64, logger hclog.Logger, guar
 			return nil, errors.Join(fmt.Errorf("open log store: %w", err), db.Close())
 		}
 	}
-	s := &LogStore{db: db, dir: dir, splits: splits, guard: guard, syncs: prometheus.NewHistogram(prometheus.HistogramOpts{
+	s := &LogStore{db: db, dir: dir, splits: splits, watchdog: dog, syncs: prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name: "watershed_raft_sync_seconds", Help: "Time until what was written to Raft's log was on disk.",
 		Buckets: prometheus.ExponentialBuckets(0.0005, 2, 14),
 	})}
@@ -106,7 +106,7 @@ func (s *LogStore) Syncs() prometheus.Collector { return s.syncs }
 
 // Close closes the store. No group may use it any more.
 func (s *LogStore) Close() error {
-	if err := s.guard.err(); err != nil {
+	if err := s.watchdog.err(); err != nil {
 		return nil // a write may still hang in there; the process is on its way out
 	}
 	// What is in tables has checksums; at the end of a WAL damage and a torn write look alike.
@@ -124,7 +124,7 @@ func (s *LogStore) Shard(shard uint32) (*ShardLog, error) {
 		return l, nil
 	}
 	l := &ShardLog{store: s, shard: shard}
-	if err := s.guard.read("open log", l.load); err != nil {
+	if err := s.watchdog.read("open log", l.load); err != nil {
 		return nil, fmt.Errorf("open log of shard %d: %w", shard, err)
 	}
 	s.mu.shards[shard] = l
@@ -171,7 +171,7 @@ type ShardLog struct {
 		sync.RWMutex
 		first, last uint64 // bounds of what is stored, both 0 when nothing is
 		lastTerm    uint64 // of the entry at last, 0 if unknown
-		tail        tail
+		tail        tailCache
 	}
 }
 
@@ -201,7 +201,7 @@ func (l *ShardLog) load() error {
 			return err
 		}
 		var entry raft.Log
-		if err := decodeLogValue(iter.Value(), &entry); err != nil {
+		if err := decodeEntry(iter.Value(), &entry); err != nil {
 			return err
 		}
 		l.mu.lastTerm = entry.Term
@@ -246,7 +246,7 @@ func (l *ShardLog) GetLog(index uint64, entry *raft.Log) error {
 	if recent {
 		return nil
 	}
-	err := l.store.guard.read("read log entry", func() error { return l.read(index, entry) })
+	err := l.store.watchdog.read("read log entry", func() error { return l.read(index, entry) })
 	if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
 		return fmt.Errorf("read log entry %d of shard %d: %w", index, l.shard, err)
 	}
@@ -263,7 +263,7 @@ func (l *ShardLog) read(index uint64, entry *raft.Log) error {
 		return err
 	}
 	defer closer.Close()
-	if err := decodeLogValue(value, entry); err != nil {
+	if err := decodeEntry(value, entry); err != nil {
 		return err
 	}
 	entry.Index = index
@@ -274,7 +274,7 @@ func (l *ShardLog) read(index uint64, entry *raft.Log) error {
 func (l *ShardLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
 
 // StoreLogs stores entries that follow the last one stored. They are durable when it returns nil; when it doesn't, the
-// process is about to end (see guard).
+// process is about to end (see watchdog).
 func (l *ShardLog) StoreLogs(entries []*raft.Log) error {
 	if len(entries) == 0 {
 		return nil
@@ -290,7 +290,7 @@ func (l *ShardLog) StoreLogs(entries []*raft.Log) error {
 		if entry.Index != entries[0].Index+uint64(i) {
 			return fmt.Errorf("store log entries of shard %d: %d follows %d", l.shard, entry.Index, entries[i-1].Index)
 		}
-		size += logKeySize + logValueSize(entry) + 16
+		size += logKeySize + entrySize(entry) + 16
 	}
 	if err := l.write(entries, size); err != nil {
 		return err
@@ -309,9 +309,9 @@ func (l *ShardLog) StoreLogs(entries []*raft.Log) error {
 func (l *ShardLog) write(entries []*raft.Log, size int) error {
 	fill := func(batch *pebble.Batch) error {
 		for _, entry := range entries {
-			op := batch.SetDeferred(logKeySize, logValueSize(entry))
+			op := batch.SetDeferred(logKeySize, entrySize(entry))
 			appendLogKey(op.Key[:0], l.shard, entry.Index)
-			putLogValue(op.Value, entry)
+			putEntry(op.Value, entry)
 			if err := op.Finish(); err != nil {
 				return fmt.Errorf("store log entries: %w", err)
 			}
@@ -324,7 +324,7 @@ func (l *ShardLog) write(entries []*raft.Log, size int) error {
 	l.burst.Swap(nil).Arrive(nil)
 	batch := l.store.db.NewBatchWithSize(size)
 	if err := fill(batch); err != nil {
-		return l.store.guard.fail(err)
+		return l.store.watchdog.fail(err)
 	}
 	return l.store.commit("store log entries", batch)
 }
@@ -345,7 +345,7 @@ func (l *ShardLog) DeleteRange(low, high uint64) error {
 	// the process.
 	l.mu.Lock()
 	if !mutant.On("tail-outlives-its-log") {
-		l.mu.tail = tail{}
+		l.mu.tail = tailCache{}
 	}
 	switch {
 	case low <= first && high >= last:
@@ -358,13 +358,13 @@ func (l *ShardLog) DeleteRange(low, high uint64) error {
 	l.mu.Unlock()
 	batch := l.store.db.NewBatch()
 	if err := batch.DeleteRange(appendLogKey(nil, l.shard, low), upperBound(l.shard, high), nil); err != nil {
-		return l.store.guard.fail(fmt.Errorf("delete log entries: %w", err))
+		return l.store.watchdog.fail(fmt.Errorf("delete log entries: %w", err))
 	}
 	return l.store.commit("delete log entries", batch)
 }
 
 func (s *LogStore) commit(what string, batch *pebble.Batch) error {
-	return s.guard.do(what, func() error {
+	return s.watchdog.do(what, func() error {
 		durably := pebble.Sync
 		if mutant.On("acknowledged-before-fsync") {
 			durably = pebble.NoSync

@@ -147,7 +147,7 @@ func TestInmemStoreContract(t *testing.T) {
 
 // openTestLog opens a log store whose calls may take as long as a test.
 func openTestLog(dir string, fs vfs.FS, fatal func(error)) (*LogStore, error) {
-	return openLogStore(dir, fs, 0, hclog.NewNullLogger(), newGuard(patience, patience, fatal))
+	return openLogStore(dir, fs, 0, hclog.NewNullLogger(), newWatchdog(patience, patience, fatal))
 }
 
 func openMemLog(t interface{ Fatal(...any) }, fs vfs.FS) *LogStore {
@@ -265,7 +265,7 @@ func TestStalledDisk(t *testing.T) {
 		}
 		return nil
 	}))
-	store, err := openLogStore("log", fs, 0, hclog.NewNullLogger(), newGuard(deadline, deadline, func(err error) { fatal <- err }))
+	store, err := openLogStore("log", fs, 0, hclog.NewNullLogger(), newWatchdog(deadline, deadline, func(err error) { fatal <- err }))
 	if err != nil {
 		t.Fatal(err)
 	}

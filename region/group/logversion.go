@@ -19,7 +19,7 @@ const (
 // storeFormats returns the versions of what the stores write, by name.
 func storeFormats() map[string]int {
 	return map[string]int{
-		"raft log store": storeVersion, "raft stable store": stableVersion, "raft log entry": logVersion, "raft log database": int(pebbleFormat),
+		"raft log store": storeVersion, "raft stable store": stableVersion, "raft log entry": entryVersion, "raft log database": int(pebbleFormat),
 	}
 }
 

@@ -30,10 +30,10 @@ func TestNewerStoresAreRefused(t *testing.T) {
 
 func newerLogEntry() error {
 	entry := testEntry(1, 1)
-	value := make([]byte, logValueSize(entry))
-	putLogValue(value, entry)
-	value[0] = logVersion + 1
-	return decodeLogValue(value, new(raft.Log))
+	value := make([]byte, entrySize(entry))
+	putEntry(value, entry)
+	value[0] = entryVersion + 1
+	return decodeEntry(value, new(raft.Log))
 }
 
 func newerLogStore(t *testing.T) error {

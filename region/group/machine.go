@@ -47,11 +47,11 @@ type fsm struct {
 	machine        Machine
 	fs             vfs.FS
 	dir            string // the group's folder, for checkpoints in progress
-	position       *position
+	applied        *appliedIndex
 	backlog        *Backlog
 	configurations configurations
-	seen           uint64 // last command that Raft handed over
-	held           uint64 // commands at or below are in the machine already
+	lastSeen       uint64 // last command that Raft handed over
+	skipThrough    uint64 // commands at or below are in the machine already
 	damaged        error  // of an entry: nothing from there on is applied
 
 	limitEntries, limitBytes uint64
@@ -63,10 +63,10 @@ var _ raft.FSM = (*fsm)(nil)
 
 // Apply hands a command to the machine, unless the machine's state already includes it.
 func (f *fsm) Apply(entry *raft.Log) any {
-	f.seen = entry.Index
+	f.lastSeen = entry.Index
 	defer f.backlog.applied(entry.Index)
 	f.count(len(entry.Data))
-	if entry.Index <= f.held {
+	if entry.Index <= f.skipThrough {
 		return errSkipped
 	}
 	if f.damaged == nil {
@@ -79,7 +79,7 @@ func (f *fsm) Apply(entry *raft.Log) any {
 		return f.damaged
 	}
 	result := f.machine.Apply(entry.Index, entry.Data)
-	f.position.advance(entry.Index)
+	f.applied.advance(entry.Index)
 	return result
 }
 
@@ -92,7 +92,7 @@ func (f *fsm) count(size int) {
 
 // Snapshot takes a checkpoint of the machine. It blocks Apply, so it does nothing more.
 func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
-	if f.seen < f.held { // Raft would give the snapshot an index below its state's
+	if f.lastSeen < f.skipThrough { // Raft would give the snapshot an index below its state's
 		return nil, errReplaying
 	}
 	dir := filepath.Join(f.dir, checkpointFolder)
@@ -103,7 +103,7 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if err != nil {
 		return nil, fmt.Errorf("checkpoint: %w", err)
 	}
-	if applied := f.position.get(); index != applied {
+	if applied := f.applied.get(); index != applied {
 		return nil, fmt.Errorf("checkpoint holds index %d, applied is %d", index, applied)
 	}
 	f.entries.Store(0)
@@ -124,8 +124,8 @@ func (f *fsm) Restore(archive io.ReadCloser) error {
 	if applied := f.machine.AppliedIndex(); applied != index {
 		return fmt.Errorf("restored state holds index %d, its snapshot said %d", applied, index)
 	}
-	f.seen, f.held = index, index
+	f.lastSeen, f.skipThrough = index, index
 	f.backlog.applied(index)
-	f.position.advance(index)
+	f.applied.advance(index)
 	return nil
 }

@@ -186,7 +186,7 @@ func (g *Group) HandTo(ctx context.Context, id string) error {
 	if !seat.Voter {
 		return fmt.Errorf("shard %d: %w: %s has no vote", g.shard, ErrConfiguration, id)
 	}
-	g.inStep([]Member{{ID: id}}, nil)
+	g.caughtUpFirst([]Member{{ID: id}}, nil)
 	return g.readError(g.await(ctx, func() raft.Future {
 		return g.raft.LeadershipTransferToServer(raft.ServerID(id), raft.ServerAddress(seat.Address))
 	}))
@@ -208,7 +208,7 @@ func (g *Group) Voters() []string {
 	return lists.Map(g.voters(), func(m Member) string { return m.ID })
 }
 
-// votes reports whether this node is one of the voters.
-func (g *Group) votes() bool {
+// isVoter reports whether this node is one of the voters.
+func (g *Group) isVoter() bool {
 	return slices.ContainsFunc(g.voters(), func(m Member) bool { return m.ID == g.host.cfg.NodeID })
 }

@@ -75,11 +75,11 @@ func TestMembersComeAndGo(t *testing.T) {
 	i := c.enter("n3")
 	c.alter(AddNonvoter, i)
 	c.await("the log at the new member", func() bool { return c.nodes[i].toy.AppliedIndex() >= last })
-	if c.nodes[i].group.votes() {
+	if c.nodes[i].group.isVoter() {
 		t.Fatal("a member without a vote has one")
 	}
 	c.alter(Promote, i)
-	c.await("the vote", c.nodes[i].group.votes)
+	c.await("the vote", c.nodes[i].group.isVoter)
 	leader := c.leader()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
@@ -126,8 +126,8 @@ func TestAloneAndNotAloneAnyMore(t *testing.T) {
 		t.Fatal("the first node does not lead")
 	}
 	c.alter(Promote, i)
-	c.await("the vote", c.nodes[i].group.votes)
-	if c.nodes[0].group.alone() || c.nodes[i].group.alone() {
+	c.await("the vote", c.nodes[i].group.isVoter)
+	if c.nodes[0].group.onlyVoter() || c.nodes[i].group.onlyVoter() {
 		t.Fatal("one of two is alone")
 	}
 	term := c.nodes[0].group.raft.CurrentTerm()

@@ -94,7 +94,7 @@ func TestAGroupWithoutTrunks(t *testing.T) {
 	for i := range 5 {
 		index := c.propose(fmt.Sprint(i))
 		for _, n := range c.nodes {
-			c.await("all to have applied it", func() bool { return n.group.position.get() >= index })
+			c.await("all to have applied it", func() bool { return n.group.applied.get() >= index })
 		}
 	}
 }
@@ -106,7 +106,7 @@ func TestFollowersLearnSoonWhatIsCommitted(t *testing.T) {
 		index := c.propose(text)
 		c.await("all to have applied "+text, func() bool {
 			for _, n := range c.nodes {
-				if n.group.position.get() < index {
+				if n.group.applied.get() < index {
 					return false
 				}
 			}

@@ -10,8 +10,8 @@ import (
 
 // pebbleLogger forwards Pebble's messages. What is fatal to Pebble poisons the stores.
 type pebbleLogger struct {
-	logger hclog.Logger
-	guard  *guard
+	logger   hclog.Logger
+	watchdog *watchdog
 }
 
 var _ pebble.Logger = pebbleLogger{}
@@ -24,6 +24,6 @@ func (l pebbleLogger) Errorf(format string, args ...any) {
 
 // Fatalf never returns, as Pebble expects: it ends the process, or (where Fatal returns) the goroutine.
 func (l pebbleLogger) Fatalf(format string, args ...any) {
-	l.guard.fail(fmt.Errorf(format, args...))
+	l.watchdog.fail(fmt.Errorf(format, args...))
 	runtime.Goexit()
 }

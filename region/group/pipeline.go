@@ -53,15 +53,15 @@ type pipeline struct {
 	closing   sync.Once
 	closed    chan struct{}
 	closeErr  error
-	said      said                        // what AppendEntries sent last; only that uses it
+	sent      sentState                   // what AppendEntries sent last; only that uses it
 	term      atomic.Uint64               // of its messages; 0 before the first
 	onTrunk   chan struct{}               // holds a value while a message is on the trunk
 	onOwn     atomic.Int32                // messages on the pipeline's own connection
 	burst     atomic.Pointer[clock.Burst] // that the next message is expected in
 }
 
-// said is what a follower was told: up to which entry it has the log, and what is committed.
-type said struct {
+// sentState is what a follower was told: up to which entry it has the log, and what is committed.
+type sentState struct {
 	last, commit uint64
 	ended        uint64 // how many connections of the group had ended by then
 }
@@ -70,15 +70,15 @@ type said struct {
 // has missed it. The pipeline sends a repeat only after a connection has ended: otherwise nothing can be missed, and repeats would be
 // most of what an idle group costs.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	if err := p.transport.hold(args.Term); err != nil {
+	if err := p.transport.awaitDisk(args.Term); err != nil {
 		return nil, err
 	}
 	p.term.Store(args.Term)
-	now := said{args.PrevLogEntry + uint64(len(args.Entries)), args.LeaderCommitIndex, p.transport.ended()}
+	now := sentState{args.PrevLogEntry + uint64(len(args.Entries)), args.LeaderCommitIndex, p.transport.ended()}
 	if mutant.On("told-once-for-all") {
 		now.ended = 0
 	}
-	if len(args.Entries) == 0 && now == p.said {
+	if len(args.Entries) == 0 && now == p.sent {
 		select {
 		case <-p.closed:
 			return nil, raft.ErrPipelineShutdown
@@ -86,13 +86,13 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 			return nil, nil // which Raft does not look at
 		}
 	}
-	p.said = now
+	p.sent = now
 	select {
 	case p.onTrunk <- struct{}{}:
 	case <-p.closed:
 		return nil, raft.ErrPipelineShutdown
 	}
-	p.transport.notices.sent(p.id, p.target, args)
+	p.transport.commitNotices.sent(p.id, p.target, args)
 	burst := p.burst.Swap(nil)
 	k := p.transport.trunkFor(p.id, p.target, args)
 	if k == nil || p.onOwn.Load() > 0 && !mutant.On("small-overtakes-large") {

@@ -19,7 +19,7 @@ import (
 //	11            deployment, region, node: each one byte of length and as many bytes
 //	end-4   4     CRC-32C of the above, big-endian
 //
-// The listener answers with one byte, an admission, before anything else is sent; refusedVersion is followed by its own
+// The listener answers with one byte, a prefaceReply, before anything else is sent; refusedVersion is followed by its own
 // version. All that follows travels in frames.
 type preface struct {
 	Deployment string
@@ -39,11 +39,11 @@ func transportFormats() map[string]int { return map[string]int{"raft connection"
 type prefaceKind byte
 
 const (
-	prefaceRaft   prefaceKind = iota // Raft's own messages
-	prefaceTables                    // files of a snapshot; see tables.go
+	prefaceRaft     prefaceKind = iota // Raft's own messages
+	prefaceSnapshot                    // files of a snapshot; see sender.go
 )
 
-var prefaceMagics = [...]string{prefaceRaft: "WSRP", prefaceTables: "WSTP"}
+var prefaceMagics = [...]string{prefaceRaft: "WSRP", prefaceSnapshot: "WSTP"}
 
 const (
 	prefaceVersion = 2
@@ -51,11 +51,11 @@ const (
 	maxPrefaceBody = 4 + 3*(1+MaxName) + 4
 )
 
-// admission is the listener's answer to a preface.
-type admission byte
+// prefaceReply is the listener's answer to a preface.
+type prefaceReply byte
 
 const (
-	accepted admission = iota
+	accepted prefaceReply = iota
 	refusedVersion
 	refusedFrame
 	refusedDeployment
@@ -66,7 +66,7 @@ const (
 )
 
 // String says why in a few words.
-func (v admission) String() string {
+func (v prefaceReply) String() string {
 	if v > refusedCertificate {
 		return fmt.Sprintf("admission %d", byte(v))
 	}

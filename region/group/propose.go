@@ -45,11 +45,11 @@ func (g *Group) propose(ctx context.Context, command []byte, submit func(context
 		g.awaitLeader(ctx, from)
 		index, result, err = submit(ctx, command).Wait(ctx)
 		var elsewhere *NotLeaderError
-		open := errors.Is(err, errMoving) || errors.As(err, &elsewhere) && elsewhere.Leader.ID == ""
-		if !open || time.Since(from) > openWithin || ctx.Err() != nil {
+		open := errors.Is(err, errTransferring) || errors.As(err, &elsewhere) && elsewhere.Leader.ID == ""
+		if !open || time.Since(from) > leaderWait || ctx.Err() != nil {
 			return index, result, err
 		}
-		g.pauseUntil(ctx, g.leaderships.known(), openPause)
+		g.pauseUntil(ctx, g.leaderships.known(), leaderRetryPause)
 	}
 }
 
@@ -60,7 +60,7 @@ func (g *Group) Submit(ctx context.Context, command []byte) *Proposal {
 }
 
 func (g *Group) submit(ctx context.Context, command []byte, batched bool) *Proposal {
-	g.transport.delayNotices(batched)
+	g.transport.delayCommitNotices(batched)
 	p := &Proposal{group: g, done: make(chan struct{})}
 	timeout := g.host.cfg.ProposeTimeout
 	if deadline, ok := ctx.Deadline(); ok {
@@ -75,8 +75,8 @@ func (g *Group) submit(ctx context.Context, command []byte, batched bool) *Propo
 	if p.err == nil && g.host.Stalled() {
 		p.err = &NotLeaderError{Leader: g.Leader()}
 	}
-	if heir, moves := g.handedTo(); p.err == nil && moves {
-		p.err = &NotLeaderError{Leader: heir}
+	if transferee, moves := g.transferringTo(); p.err == nil && moves {
+		p.err = &NotLeaderError{Leader: transferee}
 	}
 	if p.err == nil {
 		p.err = g.backlog.room(g.raft.CommitIndex())
@@ -113,7 +113,7 @@ func (g *Group) submit(ctx context.Context, command []byte, batched bool) *Propo
 // Wait waits for the outcome, which Propose describes. It may be called more than once.
 func (p *Proposal) Wait(ctx context.Context) (index uint64, result any, err error) {
 	for {
-		stalled, changed := p.group.host.guard.stall()
+		stalled, changed := p.group.host.watchdog.stall()
 		select {
 		case <-p.done:
 			return p.index, p.result, p.err

@@ -13,13 +13,13 @@ import (
 // takes, and that the files of a snapshot travel beside Raft.
 type raftTransport struct {
 	*transport
-	sender   *sender
-	book     *book
-	ages     *ages
-	patience time.Duration // how long a request for a vote waits for the check of this node's disk
-	ballot   ballot
-	silence  silence
-	inbox    chan raft.RPC
+	sender      *sender
+	addresses   *addressBook
+	diskCheck   *staleDiskCheck
+	clearWithin time.Duration // how long a request for a vote waits for the check of this node's disk
+	tally       voteTally
+	fence       voteFence
+	inbox       chan raft.RPC
 }
 
 var (
@@ -32,8 +32,8 @@ var (
 func (g *Group) newRaftTransport() *raftTransport {
 	h, cfg := g.host, &g.host.cfg
 	t := newTransport(transportConfig{
-		Shard: g.shard, Listener: h.listener, Trunks: h.trunks, Log: g.log, Guard: h.guard, Logger: g.logger.Named("transport"),
-		Snapshots: g.staging.take, Timeout: cfg.TransportTimeout,
+		Shard: g.shard, Listener: h.listener, Trunks: h.trunks, Log: g.log, Watchdog: h.watchdog, Logger: g.logger.Named("transport"),
+		Snapshots: g.receiver.take, Timeout: cfg.TransportTimeout,
 		HeartbeatTimeout: cfg.HeartbeatTimeout, ElectionTimeout: cfg.ElectionTimeout, LeaderLeaseTimeout: cfg.LeaderLeaseTimeout,
 	})
 	damaged := func(error) {}
@@ -41,7 +41,7 @@ func (g *Group) newRaftTransport() *raftTransport {
 		damaged = m.Damaged
 	}
 	return &raftTransport{
-		transport: t, sender: newSender(t, h.tables, damaged), book: h.book, ages: h.ages, patience: cfg.ElectionTimeout / 2,
+		transport: t, sender: newSender(t, h.transfers, damaged), addresses: h.addresses, diskCheck: h.diskCheck, clearWithin: cfg.ElectionTimeout / 2,
 		inbox: make(chan raft.RPC),
 	}
 }
@@ -50,8 +50,8 @@ func (g *Group) newRaftTransport() *raftTransport {
 // on following.
 func (t *raftTransport) Consumer() <-chan raft.RPC { return t.inbox }
 
-// pass fills the inbox until the transport is closed.
-func (t *raftTransport) pass(b *Backlog, commit func() uint64, refuses func(raft.RPC) bool) {
+// fillInbox fills the inbox until the transport is closed.
+func (t *raftTransport) fillInbox(b *Backlog, commit func() uint64, refuses func(raft.RPC) bool) {
 	var waiting sync.WaitGroup
 	defer waiting.Wait()
 	hand := func(rpc raft.RPC) {
@@ -65,10 +65,10 @@ func (t *raftTransport) pass(b *Backlog, commit func() uint64, refuses func(raft
 		if !ok {
 			return
 		}
-		if from, address := candidate(rpc); from != "" && !t.ages.met(from) {
-			t.book.mention(from, address)
+		if from, address := candidate(rpc); from != "" && !t.diskCheck.cleared(from) {
+			t.addresses.addIfUnknown(from, address)
 			waiting.Go(func() { // its connection delivers nothing more meanwhile
-				if err := t.ages.exchanges(from, t.patience, t.done()); err != nil {
+				if err := t.diskCheck.awaitCleared(from, t.clearWithin, t.done()); err != nil {
 					rpc.Respond(nil, err)
 				} else if !refuses(rpc) {
 					hand(rpc)
@@ -102,20 +102,20 @@ func candidate(rpc raft.RPC) (id, address string) {
 	return "", ""
 }
 
-// exchanges returns when this node may ask another one, which the group's log has at an address, for its vote, or why not.
-func (t *raftTransport) exchanges(id raft.ServerID, target raft.ServerAddress) error {
-	if t.silence.holds() {
-		return errSilent
+// mayRequestVote returns when this node may ask another one, which the group's log has at an address, for its vote, or why not.
+func (t *raftTransport) mayRequestVote(id raft.ServerID, target raft.ServerAddress) error {
+	if t.fence.active() {
+		return errRebuilding
 	}
-	t.book.mention(string(id), string(target))
-	return t.ages.exchanges(string(id), t.patience, t.done())
+	t.addresses.addIfUnknown(string(id), string(target))
+	return t.diskCheck.awaitCleared(string(id), t.clearWithin, t.done())
 }
 
 // RequestVote asks for a vote, if this node may.
 func (t *raftTransport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest,
 	resp *raft.RequestVoteResponse) (err error) {
-	defer func() { t.ballot.answer(args.Term, err == nil && resp.Granted) }()
-	if err := t.exchanges(id, target); err != nil {
+	defer func() { t.tally.record(args.Term, err == nil && resp.Granted) }()
+	if err := t.mayRequestVote(id, target); err != nil {
 		return err
 	}
 	return t.transport.RequestVote(id, target, args, resp)
@@ -124,8 +124,8 @@ func (t *raftTransport) RequestVote(id raft.ServerID, target raft.ServerAddress,
 // RequestPreVote asks whether a vote would be given, if this node may.
 func (t *raftTransport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest,
 	resp *raft.RequestPreVoteResponse) error {
-	t.ballot.poll(args.Term - 1)
-	if err := t.exchanges(id, target); err != nil {
+	t.tally.preVote(args.Term - 1)
+	if err := t.mayRequestVote(id, target); err != nil {
 		return err
 	}
 	return t.transport.RequestPreVote(id, target, args, resp)

@@ -46,9 +46,9 @@ func (g *Group) WaitApplied(ctx context.Context, index uint64) error {
 	if mutant.On("read-without-waiting") {
 		return nil
 	}
-	err := g.position.wait(ctx, index, g.stopped)
+	err := g.applied.wait(ctx, index, g.stopped)
 	if err != nil && !errors.Is(err, ErrStopped) {
-		return fmt.Errorf("%w: state is at index %d, not at %d: %w", ErrUnavailable, g.position.get(), index, err)
+		return fmt.Errorf("%w: state is at index %d, not at %d: %w", ErrUnavailable, g.applied.get(), index, err)
 	}
 	return err
 }
@@ -56,7 +56,7 @@ func (g *Group) WaitApplied(ctx context.Context, index uint64) error {
 // barrier applies here everything that earlier leaders committed, once a term: before that a new leader does not know its commit index.
 func (g *Group) barrier(ctx context.Context) error {
 	term := g.raft.CurrentTerm()
-	if g.barred(term) {
+	if g.barrierPassed(term) {
 		return nil
 	}
 	timeout := g.host.cfg.ProposeTimeout
@@ -76,8 +76,8 @@ func (g *Group) barrier(ctx context.Context) error {
 	return &NotLeaderError{Leader: g.Leader()}
 }
 
-// barred reports whether the barrier of a term has been passed.
-func (g *Group) barred(term uint64) bool {
+// barrierPassed reports whether the barrier of a term has been passed.
+func (g *Group) barrierPassed(term uint64) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.mu.barrier == term
@@ -94,7 +94,7 @@ func (g *Group) await(ctx context.Context, ask func() raft.Future) error {
 		done <- future.Error()
 	}()
 	for {
-		stalled, changed := g.host.guard.stall()
+		stalled, changed := g.host.watchdog.stall()
 		if stalled {
 			return errStalled
 		}
@@ -110,7 +110,7 @@ func (g *Group) await(ctx context.Context, ask func() raft.Future) error {
 
 // lastCommand returns the index of the last command at or below index: Raft's own entries never reach the machine.
 func (g *Group) lastCommand(index uint64) (uint64, error) {
-	for applied := g.position.get(); index > applied; index-- {
+	for applied := g.applied.get(); index > applied; index-- {
 		var entry raft.Log
 		err := g.log.GetLog(index, &entry)
 		if errors.Is(err, raft.ErrLogNotFound) {
@@ -123,13 +123,13 @@ func (g *Group) lastCommand(index uint64) (uint64, error) {
 			return index, nil
 		}
 	}
-	return min(index, g.position.get()), nil
+	return min(index, g.applied.get()), nil
 }
 
 // ReadLog returns the command at index, if it has been applied here and the log still holds it. It is not ok for
 // indexes of Raft's own entries either: LogBounds tells those apart.
 func (g *Group) ReadLog(index uint64) (command []byte, ok bool, err error) {
-	if index > g.position.get() {
+	if index > g.applied.get() {
 		return nil, false, nil
 	}
 	return g.host.logs.Read(g.shard, index)
@@ -142,7 +142,7 @@ type Seen struct{ index, term uint64 }
 // After a crash there are many until somebody leads, and some may never be committed. It continues after seen if the log
 // still has that entry. It leaves out commands that can't be read.
 func (g *Group) Unapplied(seen Seen, each func(index uint64, command []byte)) Seen {
-	next := g.position.get() + 1
+	next := g.applied.get() + 1
 	if seen.index >= next && g.termAt(seen.index) == seen.term {
 		next = seen.index + 1
 	}
@@ -174,7 +174,7 @@ func (g *Group) termAt(index uint64) uint64 {
 // LogBounds returns the first index that the log still holds and the last one that the machine has applied.
 func (g *Group) LogBounds() (first, applied uint64) {
 	first, _ = g.log.FirstIndex()
-	return first, g.position.get()
+	return first, g.applied.get()
 }
 
 // Status is what a group knows about itself without asking others.
@@ -201,7 +201,7 @@ func (g *Group) Status() Status {
 	role := g.raft.State()
 	s := Status{
 		Shard: g.shard, Role: role.String(), Leader: g.Leader(), Term: g.raft.CurrentTerm(), Commit: g.raft.CommitIndex(),
-		LastLog: g.raft.LastIndex(), Staleness: math.MaxInt64, Blank: g.blank(),
+		LastLog: g.raft.LastIndex(), Staleness: math.MaxInt64, Blank: g.isEmpty(),
 	}
 	s.FirstLog, s.Applied = g.LogBounds()
 	switch contact := g.raft.LastContact(); {

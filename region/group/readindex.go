@@ -86,22 +86,22 @@ func (g *Group) readRound() (uint64, error) {
 		return 0, err
 	}
 	commit := g.raft.CommitIndex()
-	if mutant.On("read-when-deposed") || g.agreed(ctx, term) && g.raft.CurrentTerm() == term {
+	if mutant.On("read-when-deposed") || g.quorumAtTerm(ctx, term) && g.raft.CurrentTerm() == term {
 		return commit, nil
 	}
-	return commit, g.verified(ctx, term, began)
+	return commit, g.verifyByHeartbeats(ctx, term, began)
 }
 
-// agreedWithin is how long the others have to say their terms. After that Raft's own check is made.
-const agreedWithin = 250 * time.Millisecond
+// termQueryWithin is how long the others have to say their terms. After that Raft's own check is made.
+const termQueryWithin = 250 * time.Millisecond
 
-// agreed reports whether, at some time after the call, enough others to make a majority with this node are at no later term
+// quorumAtTerm reports whether, at some time after the call, enough others to make a majority with this node are at no later term
 // than the given one. This node must not be either. A later leader would have needed the vote of one of them, and members
 // vote only at their own term: so nobody had acknowledged anything at a later term when the call began. A false result
 // proves nothing.
-func (g *Group) agreed(ctx context.Context, term uint64) bool {
-	stalled, changed := g.host.guard.stall()
-	others, missing := g.electors()
+func (g *Group) quorumAtTerm(ctx context.Context, term uint64) bool {
+	stalled, changed := g.host.watchdog.stall()
+	others, missing := g.otherVoters()
 	if stalled || missing < 0 {
 		return false
 	}
@@ -109,7 +109,7 @@ func (g *Group) agreed(ctx context.Context, term uint64) bool {
 	for _, id := range others {
 		g.host.terms.ask(id, g.shard, answers)
 	}
-	late := time.NewTimer(agreedWithin)
+	late := time.NewTimer(termQueryWithin)
 	defer late.Stop()
 	for ; missing > 0 && asked >= missing; asked-- {
 		select {
@@ -128,8 +128,8 @@ func (g *Group) agreed(ctx context.Context, term uint64) bool {
 	return missing == 0
 }
 
-// electors lists the other voters, and how many of them make a majority with this node; less than 0 where it has no vote.
-func (g *Group) electors() (others []raft.ServerID, missing int) {
+// otherVoters lists the other voters, and how many of them make a majority with this node; less than 0 where it has no vote.
+func (g *Group) otherVoters() (others []raft.ServerID, missing int) {
 	self := false
 	for _, s := range g.raft.GetConfiguration().Configuration().Servers {
 		switch {
@@ -159,16 +159,16 @@ func (g *Group) Witness() Witness {
 	if leader == "" {
 		return Witness{}
 	}
-	return Witness{g.host.cfg.NodeID, g.saidTerm(leader)}
+	return Witness{g.host.cfg.NodeID, g.reportedTerm(leader)}
 }
 
-// witnessed returns the commit index if one other member's term makes it certain, for the same reasons as in agreed.
+// witnessed returns the commit index if one other member's term makes it certain, for the same reasons as in quorumAtTerm.
 func (g *Group) witnessed(w Witness) (commit uint64, ok bool) {
 	term := g.raft.CurrentTerm()
-	if w.Term == 0 || w.Term > term || !g.barred(term) {
+	if w.Term == 0 || w.Term > term || !g.barrierPassed(term) {
 		return 0, false
 	}
-	others, missing := g.electors()
+	others, missing := g.otherVoters()
 	if missing != 1 || !slices.Contains(others, raft.ServerID(w.Node)) {
 		return 0, false
 	}
@@ -179,9 +179,9 @@ func (g *Group) witnessed(w Witness) (commit uint64, ok bool) {
 // asks for may be left out where another is just in progress.
 const askAgain = 20 * time.Millisecond
 
-// verified makes sure by heartbeats that a majority followed after a time, at the same term throughout. It is for members of older
+// verifyByHeartbeats makes sure by heartbeats that a majority followed after a time, at the same term throughout. It is for members of older
 // builds, which don't say their terms.
-func (g *Group) verified(ctx context.Context, term uint64, began time.Time) error {
+func (g *Group) verifyByHeartbeats(ctx context.Context, term uint64, began time.Time) error {
 	defer g.transport.hurryHeartbeats()()
 	for {
 		if err := g.readError(g.await(ctx, g.raft.VerifyLeader)); err != nil { // it sends heartbeats at once
@@ -190,12 +190,12 @@ func (g *Group) verified(ctx context.Context, term uint64, began time.Time) erro
 		if g.raft.CurrentTerm() != term {
 			return &NotLeaderError{Leader: g.Leader()}
 		}
-		followed, moved := g.followed(term, began)
+		followed, moved := g.quorumAcked(term, began)
 		again := time.NewTimer(askAgain)
 		for waiting := true; waiting && !followed; {
 			select {
 			case <-moved:
-				followed, moved = g.followed(term, began)
+				followed, moved = g.quorumAcked(term, began)
 			case <-again.C:
 				waiting = false
 			case <-ctx.Done():
@@ -210,8 +210,8 @@ func (g *Group) verified(ctx context.Context, term uint64, began time.Time) erro
 	}
 }
 
-// followed reports whether a majority, this node among them, has taken a heartbeat of a term that was sent after a time.
-func (g *Group) followed(term uint64, after time.Time) (bool, <-chan struct{}) {
+// quorumAcked reports whether a majority, this node among them, has taken a heartbeat of a term that was sent after a time.
+func (g *Group) quorumAcked(term uint64, after time.Time) (bool, <-chan struct{}) {
 	followers, moved := g.transport.ackedSince(term, after)
 	voters := g.Voters()
 	votes := lists.Count(voters, func(id string) bool { return followers[raft.ServerID(id)] || id == g.host.cfg.NodeID })

@@ -42,12 +42,12 @@ func TestALaterTermDoesNotAgree(t *testing.T) {
 	defer cancel()
 	for round := range 3 {
 		old := c.leader()
-		deposed, heir := c.nodes[old].group, c.nodes[(old+1)%3].group
+		deposed, transferee := c.nodes[old].group, c.nodes[(old+1)%3].group
 		term := deposed.raft.CurrentTerm()
-		c.await("agreement with the leader", func() bool { return deposed.agreed(ctx, term) })
+		c.await("agreement with the leader", func() bool { return deposed.quorumAtTerm(ctx, term) })
 		c.await("a later term", func() bool {
-			if heir.raft.CurrentTerm() == term {
-				heir.Campaign()
+			if transferee.raft.CurrentTerm() == term {
+				transferee.Campaign()
 			}
 			for i, n := range c.nodes {
 				if i != old && n.group.raft.CurrentTerm() == term {
@@ -56,7 +56,7 @@ func TestALaterTermDoesNotAgree(t *testing.T) {
 			}
 			return true
 		})
-		if deposed.agreed(ctx, term) { // as it would ask if it had not heard of it
+		if deposed.quorumAtTerm(ctx, term) { // as it would ask if it had not heard of it
 			t.Fatalf("round %d: others are said to be at term %d, which they have left", round, term)
 		}
 	}
@@ -96,7 +96,7 @@ func TestReadsGoOnWithoutTerms(t *testing.T) {
 	index := c.propose("x")
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	if leader.group.agreed(ctx, leader.group.raft.CurrentTerm()) {
+	if leader.group.quorumAtTerm(ctx, leader.group.raft.CurrentTerm()) {
 		t.Error("nobody answers, and a majority agrees")
 	}
 	c.await("a read", func() bool {
@@ -124,8 +124,8 @@ func BenchmarkReadIndex(b *testing.B) {
 		name  string
 		check func(term uint64) bool
 	}{
-		{"terms", func(term uint64) bool { return group.agreed(ctx, term) }},
-		{"heartbeats", func(term uint64) bool { return group.verified(ctx, term, time.Now()) == nil }},
+		{"terms", func(term uint64) bool { return group.quorumAtTerm(ctx, term) }},
+		{"heartbeats", func(term uint64) bool { return group.verifyByHeartbeats(ctx, term, time.Now()) == nil }},
 	} {
 		b.Run(way.name, func(b *testing.B) {
 			b.ReportAllocs()

@@ -13,7 +13,7 @@ import (
 )
 
 // To rebuild a replica, the node drops everything that it holds of the group, except term and vote, and takes it from the leader. It
-// has then forgotten entries that it once acknowledged, and on which the group may rely. So it is silent until its log is as long as it
+// has then forgotten entries that it once acknowledged, and on which the group may rely. So it is fenced until its log is as long as it
 // was: it neither gives votes nor asks for them, and nobody is elected who lacks entries that only this node and a dead leader had.
 
 // keyRebuild is where the stable store keeps how a rebuilding stands: one byte of rebuildStage, then the last index that
@@ -23,12 +23,12 @@ var keyRebuild = []byte("Rebuild")
 type rebuildStage byte
 
 const (
-	rebuildNone     rebuildStage = iota
-	rebuildDropping              // what there is goes; after a crash all of it goes again
-	rebuildSilent                // it comes from the leader
+	rebuildNone       rebuildStage = iota
+	rebuildDropping                // what there is goes; after a crash all of it goes again
+	rebuildCatchingUp              // it comes from the leader
 )
 
-var errSilent = errors.New("the replica is being rebuilt and has no vote yet")
+var errRebuilding = errors.New("the replica is being rebuilt and has no vote yet")
 
 func readRebuild(s *shardStable) (stage rebuildStage, last uint64, err error) {
 	value, err := s.Get(keyRebuild)
@@ -37,7 +37,7 @@ func readRebuild(s *shardStable) (stage rebuildStage, last uint64, err error) {
 		return 0, 0, fmt.Errorf("read the progress of a rebuild: %w", err)
 	case len(value) == 0:
 		return rebuildNone, 0, nil
-	case len(value) != 9 || value[0] > byte(rebuildSilent):
+	case len(value) != 9 || value[0] > byte(rebuildCatchingUp):
 		return 0, 0, fmt.Errorf("%w: rebuilding record %x", ErrCorrupt, value)
 	}
 	return rebuildStage(value[0]), binary.BigEndian.Uint64(value[1:]), nil
@@ -53,7 +53,7 @@ func (h *Host) Rebuild(shard uint32, drop func() error) error {
 	if h.Group(shard) != nil {
 		return fmt.Errorf("rebuild shard %d: it runs", shard)
 	}
-	if len(h.book.present(h.cfg.NodeID)) == 0 {
+	if len(h.addresses.others(h.cfg.NodeID)) == 0 {
 		return fmt.Errorf("rebuild shard %d: %w", shard, ErrAlone)
 	}
 	log, err := h.logs.Shard(shard)
@@ -94,17 +94,17 @@ func (h *Host) ResumeRebuild(shard uint32, drop func() error) error {
 	if err := os.RemoveAll(h.groupDir(shard)); err != nil {
 		return fmt.Errorf("rebuild shard %d: %w", shard, err)
 	}
-	return writeRebuild(stable, rebuildSilent, last)
+	return writeRebuild(stable, rebuildCatchingUp, last)
 }
 
-// silence blocks the calls of a member that has forgotten what it acknowledged. The zero silence blocks nothing.
-type silence struct {
+// voteFence blocks the calls of a member that has forgotten what it acknowledged. The zero fence blocks nothing.
+type voteFence struct {
 	until atomic.Uint64             // the index that the log must reach
 	raft  atomic.Pointer[raft.Raft] // nil at first
 }
 
-// keepSilence makes the group's transport hold back what a rebuilding still forbids.
-func (g *Group) keepSilence() error {
+// fenceVotes makes the group's transport hold back what a rebuilding still forbids.
+func (g *Group) fenceVotes() error {
 	stage, until, err := readRebuild(g.stable)
 	if err != nil || stage == rebuildNone {
 		return err
@@ -116,11 +116,11 @@ func (g *Group) keepSilence() error {
 	if last, _ := g.log.LastIndex(); max(last, newest.Raft.Index) >= until {
 		return writeRebuild(g.stable, rebuildNone, 0)
 	}
-	g.transport.silence.until.Store(until)
+	g.transport.fence.until.Store(until)
 	return nil
 }
 
-func (s *silence) holds() bool {
+func (s *voteFence) active() bool {
 	until := s.until.Load()
 	if until == 0 || mutant.On("rebuilt-votes-at-once") {
 		return false
@@ -129,12 +129,12 @@ func (s *silence) holds() bool {
 	return r == nil || r.LastIndex() < until
 }
 
-// refuses answers calls that want a vote or a candidate while the silence holds, and returns false for any other.
-func (s *silence) refuses(rpc raft.RPC) bool {
+// refuses answers calls that want a vote or a candidate while the fence is active, and returns false for any other.
+func (s *voteFence) refuses(rpc raft.RPC) bool {
 	switch rpc.Command.(type) {
 	case *raft.RequestVoteRequest, *raft.RequestPreVoteRequest, *raft.TimeoutNowRequest:
-		if s.holds() {
-			rpc.Respond(nil, errSilent)
+		if s.active() {
+			rpc.Respond(nil, errRebuilding)
 			return true
 		}
 	}

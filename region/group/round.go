@@ -92,7 +92,7 @@ func (s *LogStore) finish(r *round) {
 	s.rounds.open = nil
 	s.rounds.mu.Unlock()
 	if r.err != nil {
-		r.err = s.guard.fail(r.err)
+		r.err = s.watchdog.fail(r.err)
 		return
 	}
 	r.err = s.commit("store log entries", r.batch)

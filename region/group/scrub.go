@@ -4,7 +4,7 @@ import "fmt"
 
 // Tables returns the names of the log store's tables and their folder, for the scrubber. They may be deleted at any time.
 func (s *LogStore) Tables() (dir string, names []string, err error) {
-	if err := s.guard.err(); err != nil {
+	if err := s.watchdog.err(); err != nil {
 		return "", nil, err
 	}
 	levels, err := s.db.SSTables()
@@ -20,4 +20,4 @@ func (s *LogStore) Tables() (dir string, names []string, err error) {
 }
 
 // Damaged ends the process for damage that somebody else has found in the log store's files.
-func (s *LogStore) Damaged(err error) { s.guard.fail(fmt.Errorf("%w: %w", ErrLogDamaged, err)) }
+func (s *LogStore) Damaged(err error) { s.watchdog.fail(fmt.Errorf("%w: %w", ErrLogDamaged, err)) }

@@ -46,7 +46,7 @@ func (h *Host) Seed(shard uint32, dir string, index uint64, first []Seat) (err e
 	if err != nil {
 		return err
 	}
-	_, snapshot, err := snapshots.newest()
+	_, hasSnapshot, err := snapshots.newest()
 	if err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func (h *Host) Seed(shard uint32, dir string, index uint64, first []Seat) (err e
 	if err != nil {
 		return err
 	}
-	if last, _ := log.LastIndex(); snapshot || last != 0 || term > seedTerm {
+	if last, _ := log.LastIndex(); hasSnapshot || last != 0 || term > seedTerm {
 		return nil
 	}
 	if err := stable.setTerm(seedTerm); err != nil {

@@ -22,7 +22,7 @@ import (
 // Folders of a group, next to each other on one file system.
 const (
 	snapshotFolder = "snapshots"
-	incomingFolder = "incoming" // files of a snapshot that is on its way here; see tables.go
+	incomingFolder = "incoming" // files of a snapshot that is on its way here; see sender.go
 )
 
 const (
@@ -176,14 +176,14 @@ func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 		return nil, nil, err
 	}
 	state := s.fs.PathJoin(s.dir, id, stateFolder)
-	archive, size, err := newPacker(s.fs, state, meta.StateIndex)
+	archive, size, err := newArchiveReader(s.fs, state, meta.StateIndex)
 	if err != nil {
 		s.release(id)
 		return nil, nil, err
 	}
 	meta.Raft.Size = size
 	return &meta.Raft, &snapshotReader{
-		packer: archive, index: meta.StateIndex, sums: meta.Files, close: sync.OnceFunc(func() { s.release(id) }),
+		archiveReader: archive, index: meta.StateIndex, sums: meta.Files, close: sync.OnceFunc(func() { s.release(id) }),
 	}, nil
 }
 
@@ -198,7 +198,7 @@ func (s *snapshotStore) release(id string) {
 
 // snapshotReader reads a snapshot's archive, and knows the snapshot itself.
 type snapshotReader struct {
-	*packer
+	*archiveReader
 	index uint64
 	sums  []snapshotFile // with checksums; empty if none were kept
 	close func()
@@ -206,7 +206,7 @@ type snapshotReader struct {
 
 func (r *snapshotReader) Close() error {
 	defer r.close()
-	return r.packer.Close()
+	return r.archiveReader.Close()
 }
 
 // reap removes all snapshots but the newest and those being read.
@@ -330,7 +330,7 @@ func (s *snapshotSink) finish() error {
 	if s.meta.StateIndex > s.meta.Raft.Index {
 		return fmt.Errorf("%w snapshot: state at index %d, log at %d", ErrCorrupt, s.meta.StateIndex, s.meta.Raft.Index)
 	}
-	sizer, size, err := newPacker(fsys, state, s.meta.StateIndex)
+	sizer, size, err := newArchiveReader(fsys, state, s.meta.StateIndex)
 	if err != nil {
 		return err
 	}

@@ -38,8 +38,8 @@ func (g *Group) takeSnapshots() {
 // longer than a leader's entries can wait.
 func (g *Group) snapshotInTurn() error {
 	select {
-	case g.host.turns <- struct{}{}:
-		defer func() { <-g.host.turns }()
+	case g.host.snapshotSlot <- struct{}{}:
+		defer func() { <-g.host.snapshotSlot }()
 		return g.Snapshot()
 	case <-g.stopped:
 		return ErrStopped
@@ -61,7 +61,7 @@ func (g *Group) Snapshot() error {
 	err := g.raft.Snapshot().Error()
 	switch {
 	case err == nil:
-		g.host.tables.countMade()
+		g.host.transfers.countMade()
 		return nil
 	case errors.Is(err, raft.ErrNothingNewToSnapshot):
 		return nil
@@ -81,7 +81,7 @@ func (g *Group) reloadable() raft.ReloadableConfig {
 	if bytes := g.fsm.bytes.Load(); bytes > 0 {
 		mean := max(bytes/max(g.fsm.entries.Load(), 1), 1)
 		cfg.TrailingLogs = min(cfg.TrailingLogs, max(g.host.cfg.TrailingBytes/mean, least))
-		holdable = g.host.cfg.HoldBytes / mean
+		holdable = g.host.cfg.RetainBytes / mean
 	}
 	if from, ok := g.transport.sender.retainFrom(time.Now()); ok && !mutant.On("log-not-held") {
 		if last := g.raft.LastIndex(); last > from { // with the entry at from, whose term what follows is sent with
@@ -96,4 +96,4 @@ func (g *Group) reloadable() raft.ReloadableConfig {
 func (g *Group) NewestSnapshot() (dir string, err error) { return g.snapshots.newestState() }
 
 // Snapshots returns what was counted so far.
-func (h *Host) Snapshots() Snapshots { return h.tables.stats() }
+func (h *Host) Snapshots() Snapshots { return h.transfers.stats() }

@@ -90,7 +90,7 @@ func TestAnOlderNodeGetsTheWholeSnapshot(t *testing.T) {
 		c.startWith(behind, cfg)
 	})
 	last := c.propose("last")
-	c.await("the node that was behind", func() bool { return c.nodes[behind].group.position.get() >= last })
+	c.await("the node that was behind", func() bool { return c.nodes[behind].group.applied.get() >= last })
 	for _, n := range c.nodes {
 		if s := n.host.Snapshots(); s.Sent != 0 {
 			t.Errorf("%d bytes went beside Raft's own message", s.Sent)
@@ -117,7 +117,7 @@ func TestASlowSnapshotIsNotOvertaken(t *testing.T) {
 		cuts++
 	}
 	last := c.propose("last")
-	c.await("the node that was behind", func() bool { return c.nodes[behind].group.position.get() >= last })
+	c.await("the node that was behind", func() bool { return c.nodes[behind].group.applied.get() >= last })
 	if cuts < 3 {
 		t.Fatalf("only %d snapshots were made while one was sent", cuts)
 	}

@@ -26,8 +26,8 @@ import (
 // holds how many others there are, in 4 bytes, and the exclusive or of their checksums, in 4. It reveals a record that the
 // database lost, which would mean a forgotten vote. Version 1 had neither.
 type stableStore struct {
-	bolt  *bbolt.DB
-	guard *guard
+	bolt     *bbolt.DB
+	watchdog *watchdog
 
 	mu      sync.RWMutex
 	records map[string][]byte // as stored
@@ -57,8 +57,8 @@ var (
 )
 
 // openStableStore opens or creates the file at path. A damaged one is ErrLogDamaged.
-func openStableStore(path string, guard *guard) (*stableStore, error) {
-	s := &stableStore{guard: guard, records: map[string][]byte{}}
+func openStableStore(path string, dog *watchdog) (*stableStore, error) {
+	s := &stableStore{watchdog: dog, records: map[string][]byte{}}
 	if err := s.open(path); err != nil {
 		return nil, fmt.Errorf("open stable store: %w", err)
 	}
@@ -124,7 +124,7 @@ func (s *stableStore) load(path string) error {
 	}
 	delete(stored, string(storeVersionKey))
 	if version > 1 {
-		return s.unseal(stored)
+		return s.verify(stored)
 	}
 	if stored[string(stableSum)] != nil {
 		return fmt.Errorf("%w: version 1 had no sum of the records", ErrCorrupt)
@@ -133,10 +133,10 @@ func (s *stableStore) load(path string) error {
 	return nil
 }
 
-// unseal accepts the records if each has its own checksum and their sum is that of all.
-func (s *stableStore) unseal(stored map[string][]byte) error {
+// verify accepts the records if each has its own checksum and their sum is that of all.
+func (s *stableStore) verify(stored map[string][]byte) error {
 	for key, value := range stored {
-		value, err := unsealed([]byte(key), value)
+		value, err := withoutChecksum([]byte(key), value)
 		if err != nil {
 			return err
 		}
@@ -169,11 +169,11 @@ func (s *stableStore) fill(tx *bbolt.Tx) error {
 		return err
 	}
 	for key, value := range s.records {
-		if err := bucket.Put([]byte(key), sealed([]byte(key), value)); err != nil {
+		if err := bucket.Put([]byte(key), withChecksum([]byte(key), value)); err != nil {
 			return err
 		}
 	}
-	if err := bucket.Put(stableSum, sealed(stableSum, sumOf(s.records))); err != nil {
+	if err := bucket.Put(stableSum, withChecksum(stableSum, sumOf(s.records))); err != nil {
 		return err
 	}
 	return bucket.Put(storeVersionKey, binary.BigEndian.AppendUint32(nil, stableVersion))
@@ -208,11 +208,11 @@ func (s *stableStore) put(bucket *bbolt.Bucket, writes []*stableWrite) error {
 	defer s.mu.Unlock()
 	for _, w := range writes {
 		s.records[string(w.key)] = w.value // a write that fails ends the process
-		if err := bucket.Put(w.key, sealed(w.key, w.value)); err != nil {
+		if err := bucket.Put(w.key, withChecksum(w.key, w.value)); err != nil {
 			return err
 		}
 	}
-	return bucket.Put(stableSum, sealed(stableSum, sumOf(s.records)))
+	return bucket.Put(stableSum, withChecksum(stableSum, sumOf(s.records)))
 }
 
 func sumOf(records map[string][]byte) []byte {
@@ -227,11 +227,11 @@ func stableCRC(key, value []byte) uint32 {
 	return crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value)
 }
 
-func sealed(key, value []byte) []byte {
+func withChecksum(key, value []byte) []byte {
 	return binary.BigEndian.AppendUint32(bytes.Clone(value), stableCRC(key, value))
 }
 
-func unsealed(key, stored []byte) ([]byte, error) {
+func withoutChecksum(key, stored []byte) ([]byte, error) {
 	n := len(stored) - stableChecksum
 	if n < 0 || binary.BigEndian.Uint32(stored[n:]) != stableCRC(key, stored[:n]) {
 		return nil, fmt.Errorf("%w: record %q does not match its checksum", ErrCorrupt, key)
@@ -241,7 +241,7 @@ func unsealed(key, stored []byte) ([]byte, error) {
 
 // close closes the file. No group may use the store any more.
 func (s *stableStore) close() error {
-	if s.guard.err() != nil {
+	if s.watchdog.err() != nil {
 		return nil
 	}
 	if err := s.bolt.Close(); err != nil {
@@ -283,12 +283,12 @@ func (s *shardStable) key(key []byte) []byte {
 // Set stores a value durably.
 func (s *shardStable) Set(key, value []byte) error {
 	w := &stableWrite{key: s.key(key), value: append([]byte{}, value...)}
-	return s.store.guard.do("store vote", func() error { return s.store.set(w) })
+	return s.store.watchdog.do("store vote", func() error { return s.store.set(w) })
 }
 
 // Get returns a value, or nil if there is none.
 func (s *shardStable) Get(key []byte) ([]byte, error) {
-	if err := s.store.guard.err(); err != nil {
+	if err := s.store.watchdog.err(); err != nil {
 		return nil, err
 	}
 	s.store.mu.RLock()

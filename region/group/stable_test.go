@@ -18,7 +18,7 @@ import (
 
 func testStable(t *testing.T, path string) (*stableStore, error) {
 	t.Helper()
-	return openStableStore(path, newGuard(patience, patience, func(err error) { t.Errorf("fatal: %v", err) }))
+	return openStableStore(path, newWatchdog(patience, patience, func(err error) { t.Errorf("fatal: %v", err) }))
 }
 
 // changeStable changes a stable store behind its back.
@@ -150,7 +150,7 @@ func TestAStableStoreOfVersion1IsTakenOver(t *testing.T) {
 func BenchmarkElection(b *testing.B) {
 	for _, groups := range []int{1, 4, 16} {
 		b.Run(fmt.Sprintf("groups=%d", groups), func(b *testing.B) {
-			store, err := openStableStore(filepath.Join(b.TempDir(), "stable.db"), newGuard(patience, patience, func(err error) { b.Error(err) }))
+			store, err := openStableStore(filepath.Join(b.TempDir(), "stable.db"), newWatchdog(patience, patience, func(err error) { b.Error(err) }))
 			if err != nil {
 				b.Fatal(err)
 			}

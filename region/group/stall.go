@@ -8,7 +8,7 @@ import (
 )
 
 // A leader whose disk hangs would lead forever: Raft's main loop waits for the write while heartbeats go out beside it, so
-// its followers call no election and nothing commits. Therefore, while a call of the node's stores is late (guard), a group
+// its followers call no election and nothing commits. Therefore, while a call of the node's stores is late (watchdog), a group
 // that this node leads tells its subscribers that it does not lead, takes no proposals and reads, sends its followers
 // nothing, and makes one of them campaign. Raft itself learns of it when the call returns.
 
@@ -17,13 +17,13 @@ var errStalled = fmt.Errorf("%w: %w", ErrUnavailable, ErrStalled)
 // watchDisk hands over leadership when the disk stalls.
 func (g *Group) watchDisk() {
 	for {
-		stalled, changed := g.host.guard.stall()
+		stalled, changed := g.host.watchdog.stall()
 		if stalled && g.raft.State() == raft.Leader {
 			g.logger.Warn("disk stalls: handing on leadership", "term", g.raft.CurrentTerm())
-			g.handOn()
+			g.forceTransfer()
 		}
 		if !stalled {
-			g.heir.Store(nil)
+			g.transferee.Store(nil)
 		}
 		select {
 		case <-changed:
@@ -33,22 +33,22 @@ func (g *Group) watchDisk() {
 	}
 }
 
-// handOn makes another member campaign at once. Raft's own transfer would wait for its main loop, which may be what hangs.
+// forceTransfer makes another member campaign at once. Raft's own transfer would wait for its main loop, which may be what hangs.
 // If that member's log lacks too much to win, the others campaign after a heartbeat timeout.
-func (g *Group) handOn() {
+func (g *Group) forceTransfer() {
 	args := g.campaignRequest()
 	members := g.voters()
 	for i := range members {
 		m := members[(int(g.shard)+i)%len(members)]
 		if m.ID != g.host.cfg.NodeID && g.timeoutNow(m, args) {
-			g.heir.Store(&m)
+			g.transferee.Store(&m)
 			return
 		}
 	}
 }
 
-// handOnWithin bounds how long a member may take to answer that it campaigns.
-const handOnWithin = 300 * time.Millisecond
+// forceTransferWithin bounds how long a member may take to answer that it campaigns.
+const forceTransferWithin = 300 * time.Millisecond
 
 func (g *Group) timeoutNow(m Member, args *raft.TimeoutNowRequest) (done bool) {
 	answer := make(chan error, 1)
@@ -58,7 +58,7 @@ func (g *Group) timeoutNow(m Member, args *raft.TimeoutNowRequest) (done bool) {
 	select {
 	case err := <-answer:
 		return err == nil
-	case <-time.After(handOnWithin):
+	case <-time.After(forceTransferWithin):
 		return false
 	case <-g.stopped:
 		return false

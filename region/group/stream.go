@@ -18,11 +18,11 @@ import (
 // maxDial bounds how long it may take to connect. A peer is in the same region.
 const maxDial = time.Second
 
-// maxTaken bounds the connections of one group that others have dialled: a member has one or two, and those of a process
+// maxInbound bounds the connections of one group that others have dialled: a member has one or two, and those of a process
 // that ended may not have been found dead yet.
-const maxTaken = 64
+const maxInbound = 64
 
-var errTaken = errors.New("a group has too many connections")
+var errTooManyInbound = errors.New("a group has too many connections")
 
 // dialError says that a peer could not be reached, or would not take the connection.
 type dialError struct {
@@ -34,9 +34,9 @@ func (e *dialError) Error() string { return fmt.Sprintf("dial %s: %v", e.address
 func (e *dialError) Unwrap() error { return e.err }
 
 // refusal is a listener's answer other than accepted.
-type refusal admission
+type refusal prefaceReply
 
-func (r refusal) Error() string { return "refused: " + admission(r).String() }
+func (r refusal) Error() string { return "refused: " + prefaceReply(r).String() }
 
 // The refusals that a caller can act on.
 var (
@@ -60,39 +60,39 @@ func (a advertised) String() string { return string(a) }
 // stream is one group's share of the listener, and its way to the peers. It is a raft.StreamLayer that knows its
 // connections, so that closing it ends them all.
 type stream struct {
-	listener *listener
-	shard    uint32
-	incoming chan net.Conn
-	tables   func(conn net.Conn) // takes connections with files of snapshots; it must not wait
-	lost     chan string         // nodes whose connections to here have ended; some may be left out while it is full
-	closed   chan struct{}
-	ended    atomic.Uint64 // connections that were closed
-	life     uint64        // differs from that of the group's earlier streams
-	trunked  chan raft.RPC // calls that trunks have brought
-	log      *ShardLog     // of its group; nil for the streams of the whole node
+	listener    *listener
+	shard       uint32
+	incoming    chan net.Conn
+	snapshots   func(conn net.Conn) // takes connections with files of snapshots; it must not wait
+	lost        chan string         // nodes whose connections to here have ended; some may be left out while it is full
+	closed      chan struct{}
+	ended       atomic.Uint64 // connections that were closed
+	incarnation uint64        // differs from that of the group's earlier streams
+	trunked     chan raft.RPC // calls that trunks have brought
+	log         *ShardLog     // of its group; nil for the streams of the whole node
 
 	mu struct {
 		sync.Mutex
-		closed bool
-		conns  map[*streamConn]struct{}
-		taken  int // of conns, those that others have dialled
+		closed  bool
+		conns   map[*streamConn]struct{}
+		inbound int // of conns, those that others have dialled
 	}
 }
 
 var _ raft.StreamLayer = (*stream)(nil)
 
 // newStream returns a stream that is open.
-func newStream(l *listener, shard uint32, tables func(conn net.Conn)) (*stream, error) {
-	s := closedStream(l, shard, tables)
+func newStream(l *listener, shard uint32, snapshots func(conn net.Conn)) (*stream, error) {
+	s := newUnopenedStream(l, shard, snapshots)
 	return s, s.open()
 }
 
-// closedStream returns a stream that no other node reaches before it is open.
-func closedStream(l *listener, shard uint32, tables func(conn net.Conn)) *stream {
+// newUnopenedStream returns a stream that no other node reaches before it is open.
+func newUnopenedStream(l *listener, shard uint32, snapshots func(conn net.Conn)) *stream {
 	s := &stream{
-		listener: l, shard: shard, tables: tables,
-		incoming: make(chan net.Conn, backlog), lost: make(chan string, backlog), closed: make(chan struct{}),
-		life: l.lives.Add(1), trunked: make(chan raft.RPC, trunkBacklog),
+		listener: l, shard: shard, snapshots: snapshots,
+		incoming: make(chan net.Conn, acceptBacklog), lost: make(chan string, acceptBacklog), closed: make(chan struct{}),
+		incarnation: l.incarnations.Add(1), trunked: make(chan raft.RPC, trunkBacklog),
 	}
 	s.mu.conns = make(map[*streamConn]struct{})
 	return s
@@ -120,7 +120,7 @@ type streamConn struct {
 func (c *streamConn) Close() error {
 	c.stream.mu.Lock()
 	if _, ok := c.stream.mu.conns[c]; ok && c.from != "" {
-		c.stream.mu.taken--
+		c.stream.mu.inbound--
 	}
 	delete(c.stream.mu.conns, c)
 	c.stream.mu.Unlock()
@@ -143,12 +143,12 @@ func (s *stream) track(conn net.Conn, from string) (net.Conn, error) {
 		conn.Close()
 		return nil, net.ErrClosed
 	}
-	if from != "" && s.mu.taken >= maxTaken {
+	if from != "" && s.mu.inbound >= maxInbound {
 		conn.Close()
-		return nil, errTaken
+		return nil, errTooManyInbound
 	}
 	if from != "" {
-		s.mu.taken++
+		s.mu.inbound++
 	}
 	s.mu.conns[c] = struct{}{}
 	return c, nil
@@ -161,8 +161,8 @@ func (s *stream) deliver(conn net.Conn, p preface) {
 	if err != nil {
 		return
 	}
-	if p.Kind == prefaceTables {
-		s.tables(tracked)
+	if p.Kind == prefaceSnapshot {
+		s.snapshots(tracked)
 		return
 	}
 	select {
@@ -199,7 +199,7 @@ func (s *stream) Close() error {
 		c.Conn.Close()
 	}
 	clear(s.mu.conns)
-	s.mu.taken = 0
+	s.mu.inbound = 0
 	return nil
 }
 
@@ -230,14 +230,14 @@ func (s *stream) dialFor(address string, timeout time.Duration, kind prefaceKind
 	if err != nil {
 		return nil, err
 	}
-	if err := s.introduce(raw, timeout, kind); err != nil { // before the first frame
+	if err := s.sendPreface(raw, timeout, kind); err != nil { // before the first frame
 		conn.Close()
 		return nil, err
 	}
 	return conn, nil
 }
 
-func (s *stream) introduce(conn net.Conn, timeout time.Duration, kind prefaceKind) error {
+func (s *stream) sendPreface(conn net.Conn, timeout time.Duration, kind prefaceKind) error {
 	conn.SetDeadline(time.Now().Add(timeout))
 	self := s.listener.self
 	self.Shard, self.Kind = s.shard, kind
@@ -248,7 +248,7 @@ func (s *stream) introduce(conn net.Conn, timeout time.Duration, kind prefaceKin
 	if _, err := io.ReadFull(conn, answer[:]); err != nil {
 		return fmt.Errorf("await answer to the first frame: %w", err)
 	}
-	switch v := admission(answer[0]); v {
+	switch v := prefaceReply(answer[0]); v {
 	case accepted:
 	case refusedVersion:
 		if _, err := io.ReadFull(conn, answer[:]); err != nil {

@@ -9,9 +9,9 @@ import (
 // tailBytes bounds the tail of a shard's log.
 const tailBytes = 1 << 20
 
-// tail holds the last entries of a log in memory: what was just stored is read at once by the machine, and on a leader for each
+// tailCache holds the last entries of a log in memory: what was just stored is read at once by the machine, and on a leader for each
 // follower. Nobody changes the data of an entry.
-type tail struct {
+type tailCache struct {
 	entries []raft.Log // without a gap
 	bytes   int
 }
@@ -20,7 +20,7 @@ type tail struct {
 func inMemory(e *raft.Log) int { return int(unsafe.Sizeof(*e)) + len(e.Data) + len(e.Extensions) }
 
 // add takes entries that follow those before. It copies them: a leader's are parts of Raft's futures, which hold the answers to commands too.
-func (t *tail) add(entries []*raft.Log) {
+func (t *tailCache) add(entries []*raft.Log) {
 	for _, e := range entries {
 		t.entries = append(t.entries, *e)
 		t.bytes += inMemory(e)
@@ -34,7 +34,7 @@ func (t *tail) add(entries []*raft.Log) {
 }
 
 // get fills entry with the one at index. It returns false if that is not here.
-func (t *tail) get(index uint64, entry *raft.Log) bool {
+func (t *tailCache) get(index uint64, entry *raft.Log) bool {
 	if len(t.entries) == 0 || index < t.entries[0].Index || index-t.entries[0].Index >= uint64(len(t.entries)) {
 		return false
 	}

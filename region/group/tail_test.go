@@ -9,7 +9,7 @@ import (
 
 // The tail has the newest entries of its size, and no older ones.
 func TestTail(t *testing.T) {
-	var recent tail
+	var recent tailCache
 	var all []*raft.Log
 	for i := uint64(10); i < 40; i++ {
 		e := &raft.Log{Index: i, Data: bytes.Repeat([]byte{byte(i)}, tailBytes/10)}

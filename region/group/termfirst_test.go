@@ -22,7 +22,7 @@ func TestATermIsKeptBeforeWhatFollowsFromIt(t *testing.T) {
 		if err := os.WriteFile(path, must(os.ReadFile(filepath.Join(host.cfg.Dir, "stable.db"))), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		stable := must(openStableStore(path, host.guard))
+		stable := must(openStableStore(path, host.watchdog))
 		t.Cleanup(func() { stable.close() })
 		return stable.of(1)
 	}
@@ -44,10 +44,10 @@ func TestATermIsKeptBeforeWhatFollowsFromIt(t *testing.T) {
 		},
 		"an entry": func(term uint64) {
 			last, _ := log.LastIndex()
-			do(votedLog{countedLog{log, &Backlog{}}, v}.StoreLog(&raft.Log{Index: last + 1, Term: term}))
+			do(termFirstLog{countedLog{log, &Backlog{}}, v}.StoreLog(&raft.Log{Index: last + 1, Term: term}))
 		},
 		"a snapshot": func(term uint64) {
-			sink := must(votedSnapshots{must(openSnapshotStore(vfs.Default, dir)), v}.Create(raft.SnapshotVersionMax, 1, term, raft.Configuration{}, 1, nil))
+			sink := must(termFirstSnapshots{must(openSnapshotStore(vfs.Default, dir)), v}.Create(raft.SnapshotVersionMax, 1, term, raft.Configuration{}, 1, nil))
 			do(sink.Cancel())
 		},
 	} {

@@ -21,7 +21,7 @@ import (
 //	answers:  for each, 8 bytes: the term; 0 where the group doesn't run there
 //
 // The first frame names a shard that does not exist. A node of an older build refuses that, and Raft's own check is used. To a question
-// about that shard a node answers what it has counted of the one that asks (ages.go).
+// about that shard a node answers what it has counted of the one that asks (staledisk.go).
 const (
 	// nodeWide is that shard.
 	nodeWide = math.MaxUint32
@@ -34,15 +34,15 @@ const (
 // errNotAsked says that a question was not sent: the node has just failed to answer, too many wait, or this one is closing.
 var errNotAsked = errors.New("the node is not asked for terms now")
 
-// terms asks other nodes for the terms of groups, and answers them.
-type terms struct {
+// termQueries asks other nodes for the terms of groups, and answers them.
+type termQueries struct {
 	stream  *stream
-	here    func(node string, shard uint32) (term uint64)
+	termOf  func(node string, shard uint32) (term uint64)
 	running sync.WaitGroup
 
 	mu struct {
 		sync.Mutex
-		peers  map[raft.ServerID]*inquirer
+		peers  map[raft.ServerID]*termClient
 		closed bool
 	}
 }
@@ -58,14 +58,14 @@ type termQuestion struct {
 	to    chan<- termAnswer
 }
 
-// newTerms begins to answer at the node's listener, with what here returns for the node that asks.
-func newTerms(l *listener, here func(node string, shard uint32) uint64) (*terms, error) {
+// newTermQueries begins to answer at the node's listener, with what here returns for the node that asks.
+func newTermQueries(l *listener, here func(node string, shard uint32) uint64) (*termQueries, error) {
 	s, err := newStream(l, nodeWide, func(conn net.Conn) { conn.Close() })
 	if err != nil {
 		return nil, err
 	}
-	t := &terms{stream: s, here: here}
-	t.mu.peers = map[raft.ServerID]*inquirer{}
+	t := &termQueries{stream: s, termOf: here}
+	t.mu.peers = map[raft.ServerID]*termClient{}
 	t.running.Go(func() {
 		for {
 			conn, err := s.Accept()
@@ -82,7 +82,7 @@ func newTerms(l *listener, here func(node string, shard uint32) uint64) (*terms,
 }
 
 // close ends all connections, and waits. Questions that come later are answered with errors.
-func (t *terms) close() error {
+func (t *termQueries) close() error {
 	t.mu.Lock()
 	t.mu.closed = true
 	t.mu.Unlock()
@@ -92,7 +92,7 @@ func (t *terms) close() error {
 }
 
 // answer answers a node until its connection ends.
-func (t *terms) answer(conn io.ReadWriter, node string) error {
+func (t *termQueries) answer(conn io.ReadWriter, node string) error {
 	for {
 		shards, err := readTermQuestions(conn)
 		if err != nil {
@@ -100,7 +100,7 @@ func (t *terms) answer(conn io.ReadWriter, node string) error {
 		}
 		out := make([]byte, 0, 8*len(shards))
 		for _, s := range shards {
-			out = binary.BigEndian.AppendUint64(out, t.here(node, s))
+			out = binary.BigEndian.AppendUint64(out, t.termOf(node, s))
 		}
 		if _, err := conn.Write(out); err != nil {
 			return err
@@ -130,12 +130,12 @@ func readTermQuestions(r io.Reader) ([]uint32, error) {
 
 // ask asks a node for its term in a group, as of some time after the call. The answer goes to a channel, which must have
 // room for it.
-func (t *terms) ask(id raft.ServerID, shard uint32, to chan<- termAnswer) {
+func (t *termQueries) ask(id raft.ServerID, shard uint32, to chan<- termAnswer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	q := t.mu.peers[id]
 	if q == nil {
-		q = &inquirer{terms: t, id: id}
+		q = &termClient{terms: t, id: id}
 		t.mu.peers[id] = q
 	}
 	if t.mu.closed || len(q.next) == maxAsked {
@@ -149,9 +149,9 @@ func (t *terms) ask(id raft.ServerID, shard uint32, to chan<- termAnswer) {
 	}
 }
 
-// inquirer asks one node. What comes while it waits for an answer is asked together, next.
-type inquirer struct {
-	terms *terms
+// termClient asks one node. What comes while it waits for an answer is asked together, next.
+type termClient struct {
+	terms *termQueries
 	id    raft.ServerID
 
 	next    []termQuestion // of terms.mu
@@ -162,7 +162,7 @@ type inquirer struct {
 }
 
 // run makes one round trip after the other, for as long as there are questions.
-func (q *inquirer) run() {
+func (q *termClient) run() {
 	for {
 		q.terms.mu.Lock()
 		asked := q.next
@@ -183,7 +183,7 @@ func (q *inquirer) run() {
 }
 
 // exchange makes one round trip, on a new connection where there is none or the last one turns out to be dead.
-func (q *inquirer) exchange(asked []termQuestion) (answers []byte, err error) {
+func (q *termClient) exchange(asked []termQuestion) (answers []byte, err error) {
 	if q.conn != nil {
 		if answers, err = q.trip(asked); err == nil {
 			return answers, nil
@@ -192,7 +192,7 @@ func (q *inquirer) exchange(asked []termQuestion) (answers []byte, err error) {
 	if time.Since(q.failed) < termsPause {
 		return nil, errNotAsked
 	}
-	address, err := q.terms.stream.listener.book.ServerAddr(q.id)
+	address, err := q.terms.stream.listener.addresses.ServerAddr(q.id)
 	if err == nil {
 		var conn net.Conn
 		if conn, err = q.terms.stream.Dial(address, termsWithin); err == nil {
@@ -206,7 +206,7 @@ func (q *inquirer) exchange(asked []termQuestion) (answers []byte, err error) {
 	return answers, err
 }
 
-func (q *inquirer) trip(asked []termQuestion) (answers []byte, err error) {
+func (q *termClient) trip(asked []termQuestion) (answers []byte, err error) {
 	defer func() {
 		if err != nil {
 			q.conn.Close()

@@ -18,9 +18,9 @@ type Snapshots struct {
 	Waiting                 int64  // transfers that wait for a turn or are in progress
 }
 
-// tables is what a node's groups share for sending files of snapshots.
-type tables struct {
-	turns chan struct{}
+// transfers is what a node's groups share for sending files of snapshots.
+type transfers struct {
+	slots chan struct{}
 	rate  int64 // bytes a second, 0 for no bound
 	pace  struct {
 		sync.Mutex
@@ -30,24 +30,24 @@ type tables struct {
 	waiting                                        atomic.Int64
 }
 
-// newTables returns tables that send at most rate bytes a second; 0 is no bound.
-func newTables(rate int64) *tables {
-	return &tables{turns: make(chan struct{}, SendsAtOnce), rate: rate}
+// newTransfers returns transfers that send at most rate bytes a second; 0 is no bound.
+func newTransfers(rate int64) *transfers {
+	return &transfers{slots: make(chan struct{}, SendsAtOnce), rate: rate}
 }
 
 // countMade counts a snapshot that was made on this node.
-func (t *tables) countMade() { t.made.Add(1) }
+func (t *transfers) countMade() { t.made.Add(1) }
 
 // stats returns what was counted so far.
-func (t *tables) stats() Snapshots {
+func (t *transfers) stats() Snapshots {
 	return Snapshots{
 		Made: t.made.Load(), Installed: t.installed.Load(), Failed: t.failed.Load(), Sent: t.sent.Load(),
-		Reused: t.reused.Load(), Resumed: t.resumed.Load(), Waiting: t.waiting.Load(), Sending: int64(len(t.turns)),
+		Reused: t.reused.Load(), Resumed: t.resumed.Load(), Waiting: t.waiting.Load(), Sending: int64(len(t.slots)),
 	}
 }
 
-// slow returns how long to wait before n more bytes are sent.
-func (t *tables) slow(n int, now time.Time) time.Duration {
+// throttle returns how long to wait before n more bytes are sent.
+func (t *transfers) throttle(n int, now time.Time) time.Duration {
 	if t.rate == 0 {
 		return 0
 	}

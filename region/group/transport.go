@@ -25,20 +25,20 @@ const (
 // logs diverge (hashicorp/raft#695). A request for a vote is repeated if a pooled connection turns out to be dead: otherwise the first
 // election after a peer's restart would count a refusal. Replication to a peer that can't be reached waits for it here, because Raft's
 // own pauses grow to ten seconds. A leader whose disk stalls sends nothing; any other tells its followers soon what was committed last
-// (notices). The files of snapshots travel on connections of their own (dialSnapshot).
+// (commitNotices). The files of snapshots travel on connections of their own (dialSnapshot).
 type transport struct {
 	*raft.NetworkTransport
-	stream    *stream
-	trunks    *trunks  // nil for none
-	pipelines sync.Map // the open ones, as keys
-	lives     sync.Map // of the followers' groups, as trunks last told them
-	acks      acks
-	beat      *beat
-	patience  time.Duration // within which a failed request for a vote is worth repeating
-	attached  atomic.Pointer[localGroup]
-	stall     func() (stalled bool, changed <-chan struct{})
-	notices   notices
-	handed    atomic.Pointer[handed] // the last one, nil before
+	stream        *stream
+	trunks        *trunks  // nil for none
+	pipelines     sync.Map // the open ones, as keys
+	incarnations  sync.Map // of the followers' groups, as trunks last told them
+	acks          acks
+	heartbeat     *heartbeat
+	retryWithin   time.Duration // within which a failed request for a vote is worth repeating
+	attached      atomic.Pointer[localGroup]
+	stall         func() (stalled bool, changed <-chan struct{})
+	commitNotices commitNotices
+	transfer      atomic.Pointer[leadershipTransfer] // the last one, nil before
 }
 
 var (
@@ -53,7 +53,7 @@ type transportConfig struct {
 	Listener *listener
 	Trunks   *trunks   // nil for none
 	Log      *ShardLog // shares its fsyncs with the groups that a trunk brings entries for; nil to take no calls from trunks
-	Guard    *guard    // of the node's stores: while they stall, a leader sends nothing
+	Watchdog *watchdog // of the node's stores: while they stall, a leader sends nothing
 	Logger   hclog.Logger
 	// Snapshots takes the connections that another node has opened with dialSnapshot. It must not block.
 	Snapshots func(net.Conn)
@@ -65,24 +65,24 @@ type transportConfig struct {
 
 // newTransport returns a transport that can dial. No other node reaches it before it is opened.
 func newTransport(cfg transportConfig) *transport {
-	s := closedStream(cfg.Listener, cfg.Shard, cfg.Snapshots)
+	s := newUnopenedStream(cfg.Listener, cfg.Shard, cfg.Snapshots)
 	s.log = cfg.Log
 	t := &transport{
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-			ServerAddressProvider: s.listener.book,
+			ServerAddressProvider: s.listener.addresses,
 			Logger:                cfg.Logger,
 			Stream:                s,
 			MaxPool:               pooledConns,
 			Timeout:               cfg.Timeout,
 		}),
-		stream:   s,
-		trunks:   cfg.Trunks,
-		beat:     newBeat(cfg.HeartbeatTimeout, cfg.LeaderLeaseTimeout),
-		patience: cfg.ElectionTimeout / 2,
-		stall:    cfg.Guard.stall,
+		stream:      s,
+		trunks:      cfg.Trunks,
+		heartbeat:   newHeartbeat(cfg.HeartbeatTimeout, cfg.LeaderLeaseTimeout),
+		retryWithin: cfg.ElectionTimeout / 2,
+		stall:       cfg.Watchdog.stall,
 	}
-	t.notices.send, t.notices.reign = t.sendNotice, t.reign
-	t.notices.mu.to = map[raft.ServerID]*notice{}
+	t.commitNotices.send, t.commitNotices.leading = t.sendCommitNotice, t.leading
+	t.commitNotices.mu.to = map[raft.ServerID]*commitNotice{}
 	return t
 }
 
@@ -120,12 +120,12 @@ func (t *transport) gone(id raft.ServerID) bool {
 
 // dialSnapshot opens a connection for the files of a snapshot. It ends with the transport.
 func (t *transport) dialSnapshot(id raft.ServerID, target raft.ServerAddress) (net.Conn, error) {
-	return t.stream.dialFor(string(t.addressOf(id, target)), maxDial, prefaceTables)
+	return t.stream.dialFor(string(t.addressOf(id, target)), maxDial, prefaceSnapshot)
 }
 
 // addressOf returns where a node is now. target is where the group's configuration has it.
 func (t *transport) addressOf(id raft.ServerID, target raft.ServerAddress) raft.ServerAddress {
-	return raft.ServerAddress(t.stream.listener.book.address(string(id), string(target)))
+	return raft.ServerAddress(t.stream.listener.addresses.address(string(id), string(target)))
 }
 
 // SetHeartbeatHandler does nothing, which sends heartbeats through the main loop.
@@ -133,7 +133,7 @@ func (t *transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
 // Close ends every connection, pooled ones too, and all calls that wait.
 func (t *transport) Close() error {
-	t.notices.close()
+	t.commitNotices.close()
 	err := t.NetworkTransport.Close()
 	t.CloseStreams()
 	return err
@@ -144,13 +144,13 @@ func (t *transport) Close() error {
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
 	if isHeartbeat(args) {
-		return t.heartbeat(id, target, args, resp)
+		return t.sendHeartbeats(id, target, args, resp)
 	}
 	for {
-		if err := t.hold(args.Term); err != nil {
+		if err := t.awaitDisk(args.Term); err != nil {
 			return err
 		}
-		t.notices.sent(id, target, args)
+		t.commitNotices.sent(id, target, args)
 		err := t.NetworkTransport.AppendEntries(id, target, args, resp)
 		if err == nil {
 			t.reached(id, args, resp)
@@ -201,7 +201,7 @@ func (t *transport) retry(call func() error) error {
 	start := time.Now()
 	for attempt := 0; ; attempt++ {
 		err := call()
-		if err == nil || attempt >= pooledConns || errors.As(err, new(*dialError)) || time.Since(start) > t.patience {
+		if err == nil || attempt >= pooledConns || errors.As(err, new(*dialError)) || time.Since(start) > t.retryWithin {
 			return err
 		}
 	}
@@ -215,9 +215,9 @@ func (t *transport) wait(d time.Duration) error {
 	return nil
 }
 
-// hold keeps a leader's message back while the disk stalls: it would keep followers from electing another one. It returns
+// awaitDisk keeps a leader's message back while the disk stalls: it would keep followers from electing another one. It returns
 // nil when the message may go, and an error when there is nothing more to say.
-func (t *transport) hold(term uint64) error {
+func (t *transport) awaitDisk(term uint64) error {
 	for {
 		stalled, changed := t.stall()
 		if !stalled {

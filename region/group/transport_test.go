@@ -11,7 +11,7 @@ import (
 // testTransport opens a transport at a node. It answers nothing by itself.
 func testTransport(t *testing.T, cfg transportConfig) *transport {
 	t.Helper()
-	cfg.Guard, cfg.Logger, cfg.Timeout, cfg.ElectionTimeout = newGuard(patience, patience, nil), hclog.NewNullLogger(), patience, patience
+	cfg.Watchdog, cfg.Logger, cfg.Timeout, cfg.ElectionTimeout = newWatchdog(patience, patience, nil), hclog.NewNullLogger(), patience, patience
 	tr := newTransport(cfg)
 	t.Cleanup(func() { tr.Close() })
 	if err := tr.open(); err != nil {

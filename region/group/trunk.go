@@ -163,7 +163,7 @@ func (k *trunk) send(shard uint32, args *raft.AppendEntriesRequest, burst *clock
 
 // write writes the queued calls until the trunk ends.
 func (k *trunk) write() {
-	var parcel []byte
+	var batch []byte
 	for {
 		select {
 		case <-k.due:
@@ -175,12 +175,12 @@ func (k *trunk) write() {
 		k.mu.queued = nil
 		k.mu.Unlock()
 		for len(calls) > 0 {
-			parcel = append(parcel[:0], 0, 0, 0, 0)
-			for ; len(calls) > 0 && len(parcel)+maxTrunkCall <= maxParcel; calls = calls[1:] {
-				parcel = calls[0].appendTo(parcel)
+			batch = append(batch[:0], 0, 0, 0, 0)
+			for ; len(calls) > 0 && len(batch)+maxTrunkCall <= maxBatch; calls = calls[1:] {
+				batch = calls[0].appendTo(batch)
 			}
-			binary.BigEndian.PutUint32(parcel, uint32(len(parcel)-4))
-			if _, err := k.conn.Write(parcel); err != nil {
+			binary.BigEndian.PutUint32(batch, uint32(len(batch)-4))
+			if _, err := k.conn.Write(batch); err != nil {
 				k.end(err)
 				return
 			}

@@ -136,7 +136,7 @@ func TestATrunkThatEndsFailsItsCalls(t *testing.T) {
 	}
 }
 
-func parcelOf(calls ...trunkCall) []byte {
+func batchOf(calls ...trunkCall) []byte {
 	b := make([]byte, 4)
 	for _, c := range calls {
 		b = c.appendTo(b)
@@ -162,10 +162,10 @@ func TestATrunkCarriesEveryField(t *testing.T) {
 		}
 	}
 	want := []trunkCall{fullCall, fullCall}
-	if got, err := readParcel(bytes.NewReader(parcelOf(want...))); err != nil || !reflect.DeepEqual(got, want) {
+	if got, err := readBatch(bytes.NewReader(batchOf(want...))); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	for _, a := range []trunkAnswer{{id: 1, none: true}, {life: 2, resp: raft.AppendEntriesResponse{Term: 3, LastLog: 4, Success: true}},
+	for _, a := range []trunkAnswer{{id: 1, none: true}, {incarnation: 2, resp: raft.AppendEntriesResponse{Term: 3, LastLog: 4, Success: true}},
 		{resp: raft.AppendEntriesResponse{NoRetryBackoff: true}}} {
 		if got := decodeAnswer((*[answerSize]byte)(a.appendTo(nil))); !reflect.DeepEqual(got, a) {
 			t.Errorf("%+v came as %+v", a, got)
@@ -173,10 +173,10 @@ func TestATrunkCarriesEveryField(t *testing.T) {
 	}
 }
 
-func FuzzParcel(f *testing.F) {
-	f.Add(parcelOf(fullCall))
+func FuzzTrunkBatch(f *testing.F) {
+	f.Add(batchOf(fullCall))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		if calls, err := readParcel(bytes.NewReader(raw)); err == nil && !bytes.HasPrefix(raw, parcelOf(calls...)) {
+		if calls, err := readBatch(bytes.NewReader(raw)); err == nil && !bytes.HasPrefix(raw, batchOf(calls...)) {
 			t.Errorf("%x is read as %+v", raw, calls)
 		}
 	})

@@ -8,15 +8,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// After its first frame, a trunk carries parcels of calls one way and answers the other way. Numbers are big-endian.
+// After its first frame, a trunk carries batches of calls one way and answers the other way. Numbers are big-endian.
 //
-//	parcel:  4 bytes: the length of the rest, 1 to maxParcel; then calls, each with 4 bytes of length before it
+//	batch:  4 bytes: the length of the rest, 1 to maxParcel; then calls, each with 4 bytes of length before it
 //	call:    4 id; 4 shard; 1 Raft's protocol version; 8 each: term, previous index, previous term, commit index;
 //	         the leader's id, and its address in Raft's two fields; then the entries, as the log store has them.
 //	         Each of these has 4 bytes of length before it.
-//	answer:  4 id; 1 flags; 8 each: term, last index, life
+//	answer:  4 id; 1 flags; 8 each: term, last index, incarnation
 const (
-	maxParcel  = 256 << 10
+	maxBatch   = 256 << 10
 	callHead   = 4 + 4 + 1 + 4*8
 	answerSize = 4 + 1 + 3*8
 )
@@ -36,17 +36,17 @@ type trunkCall struct {
 
 // trunkAnswer is the answer to one.
 type trunkAnswer struct {
-	id   uint32
-	none bool
-	life uint64 // differs each time that the group is started
-	resp raft.AppendEntriesResponse
+	id          uint32
+	none        bool
+	incarnation uint64 // differs each time that the group is started
+	resp        raft.AppendEntriesResponse
 }
 
-// callSize returns the bytes that a call takes in a parcel.
+// callSize returns the bytes that a call takes in a batch.
 func callSize(args *raft.AppendEntriesRequest) int {
 	size := 4 + callHead + 3*4 + len(args.ID) + len(args.Addr) + len(*leaderField(args))
 	for _, e := range args.Entries {
-		size += 4 + logValueSize(e)
+		size += 4 + entrySize(e)
 	}
 	return size
 }
@@ -67,14 +67,14 @@ func (c trunkCall) appendTo(b []byte) []byte {
 		b = append(binary.BigEndian.AppendUint32(b, uint32(len(name))), name...)
 	}
 	for _, e := range a.Entries {
-		size := logValueSize(e)
+		size := entrySize(e)
 		b = append(binary.BigEndian.AppendUint32(b, uint32(size)), make([]byte, size)...)
-		putLogValue(b[len(b)-size:], e)
+		putEntry(b[len(b)-size:], e)
 	}
 	return b
 }
 
-var errParcel = fmt.Errorf("%w parcel of a trunk", ErrCorrupt)
+var errBatch = fmt.Errorf("%w batch of a trunk", ErrCorrupt)
 
 // cutSized splits off bytes that have their length before them.
 func cutSized(b []byte) (first, rest []byte, ok bool) {
@@ -85,15 +85,15 @@ func cutSized(b []byte) (first, rest []byte, ok bool) {
 	return b[4:end:end], b[end:], true
 }
 
-// readParcel reads the calls of one parcel.
-func readParcel(r io.Reader) (calls []trunkCall, err error) {
+// readBatch reads the calls of one batch.
+func readBatch(r io.Reader) (calls []trunkCall, err error) {
 	var head [4]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
 		return nil, err
 	}
 	size := binary.BigEndian.Uint32(head[:])
-	if size == 0 || size > maxParcel {
-		return nil, errParcel
+	if size == 0 || size > maxBatch {
+		return nil, errBatch
 	}
 	rest := make([]byte, size)
 	if _, err := io.ReadFull(r, rest); err != nil {
@@ -113,14 +113,14 @@ func readParcel(r io.Reader) (calls []trunkCall, err error) {
 
 func decodeCall(b []byte) (c trunkCall, err error) {
 	if len(b) < callHead {
-		return c, errParcel
+		return c, errBatch
 	}
 	number := func(i int) uint64 { return binary.BigEndian.Uint64(b[9+8*i:]) }
 	var names [3][]byte
 	rest, ok := b[callHead:], false
 	for i := range names {
 		if names[i], rest, ok = cutSized(rest); !ok {
-			return c, errParcel
+			return c, errBatch
 		}
 	}
 	a := &raft.AppendEntriesRequest{
@@ -132,7 +132,7 @@ func decodeCall(b []byte) (c trunkCall, err error) {
 		var value []byte
 		value, rest, _ = cutSized(rest)
 		e := &raft.Log{Index: a.PrevLogEntry + 1 + uint64(len(a.Entries))}
-		if err := decodeLogValue(value, e); err != nil {
+		if err := decodeEntry(value, e); err != nil {
 			return c, err
 		}
 		a.Entries = append(a.Entries, e)
@@ -152,7 +152,7 @@ func (a trunkAnswer) appendTo(b []byte) []byte {
 		flags |= answerNone
 	}
 	b = append(binary.BigEndian.AppendUint32(b, a.id), flags)
-	for _, n := range [...]uint64{a.resp.Term, a.resp.LastLog, a.life} {
+	for _, n := range [...]uint64{a.resp.Term, a.resp.LastLog, a.incarnation} {
 		b = binary.BigEndian.AppendUint64(b, n)
 	}
 	return b
@@ -161,7 +161,7 @@ func (a trunkAnswer) appendTo(b []byte) []byte {
 func decodeAnswer(b *[answerSize]byte) trunkAnswer {
 	flags := b[4]
 	return trunkAnswer{
-		id: binary.BigEndian.Uint32(b[:]), none: flags&answerNone != 0, life: binary.BigEndian.Uint64(b[21:]),
+		id: binary.BigEndian.Uint32(b[:]), none: flags&answerNone != 0, incarnation: binary.BigEndian.Uint64(b[21:]),
 		resp: raft.AppendEntriesResponse{
 			Success: flags&answerSuccess != 0, NoRetryBackoff: flags&answerNoBackoff != 0,
 			Term: binary.BigEndian.Uint64(b[5:]), LastLog: binary.BigEndian.Uint64(b[13:]),

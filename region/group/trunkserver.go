@@ -11,11 +11,11 @@ import (
 )
 
 const (
-	// trunkBacklog is how many calls from trunks may wait for one group. A leader has a heartbeat, entries and a notice under way.
+	// trunkBacklog is how many calls from trunks may wait for one group. A leader has a heartbeat, entries and a commit notice under way.
 	trunkBacklog = 16
-	// maxParcels is how many parcels of one trunk may be without all their answers. The next one is not read meanwhile.
-	maxParcels = 256
-	// answersWithin is how long the answers to a parcel wait for each other.
+	// maxBatches is how many batches of one trunk may be without all their answers. The next one is not read meanwhile.
+	maxBatches = 256
+	// answersWithin is how long the answers to a batch wait for each other.
 	answersWithin = 3 * time.Millisecond
 )
 
@@ -27,8 +27,8 @@ type trunkServer struct {
 	running sync.WaitGroup
 }
 
-// handedCall is a call that was handed to its group.
-type handedCall struct {
+// dispatchedCall is a call that was handed to its group.
+type dispatchedCall struct {
 	id       uint32
 	to       *stream // nil if the group has not taken it
 	response chan raft.RPCResponse
@@ -40,18 +40,18 @@ func serveTrunk(conn net.Conn, l *listener, timeout time.Duration) {
 	defer s.running.Wait()
 	defer close(s.ended)
 	defer conn.Close()
-	room := make(chan struct{}, maxParcels)
+	room := make(chan struct{}, maxBatches)
 	for {
 		select {
 		case room <- struct{}{}:
 		case <-time.After(timeout): // the caller has given up
 			return
 		}
-		calls, err := readParcel(conn)
+		calls, err := readBatch(conn)
 		if err != nil {
 			return // the caller finds out by itself
 		}
-		handed := hand(calls, l)
+		handed := dispatch(calls, l)
 		s.running.Go(func() {
 			stack.Grow()
 			s.answer(handed)
@@ -60,12 +60,12 @@ func serveTrunk(conn net.Conn, l *listener, timeout time.Duration) {
 	}
 }
 
-// hand gives each call to its group. The groups that get entries share an fsync.
-func hand(calls []trunkCall, l *listener) []handedCall {
-	handed := make([]handedCall, len(calls))
+// dispatch gives each call to its group. The groups that get entries share an fsync.
+func dispatch(calls []trunkCall, l *listener) []dispatchedCall {
+	handed := make([]dispatchedCall, len(calls))
 	var logs []*ShardLog
 	for i, c := range calls {
-		handed[i] = handedCall{id: c.id, response: make(chan raft.RPCResponse, 1)}
+		handed[i] = dispatchedCall{id: c.id, response: make(chan raft.RPCResponse, 1)}
 		if to := l.streamOf(c.shard); to != nil && to.log != nil {
 			handed[i].to = to
 			if len(c.args.Entries) > 0 {
@@ -86,8 +86,8 @@ func hand(calls []trunkCall, l *listener) []handedCall {
 	return handed
 }
 
-// answer writes the answers to a parcel together. Those that take long follow one by one.
-func (s *trunkServer) answer(calls []handedCall) {
+// answer writes the answers to a batch together. Those that take long follow one by one.
+func (s *trunkServer) answer(calls []dispatchedCall) {
 	late := time.NewTimer(answersWithin)
 	defer late.Stop()
 	var stragglers sync.WaitGroup
@@ -115,12 +115,12 @@ func (s *trunkServer) answer(calls []handedCall) {
 }
 
 // await returns the answer to a call, or false when late is signalled.
-func (s *trunkServer) await(c handedCall, late <-chan time.Time) (trunkAnswer, bool) {
+func (s *trunkServer) await(c dispatchedCall, late <-chan time.Time) (trunkAnswer, bool) {
 	if c.to != nil {
 		select {
 		case r := <-c.response:
 			if resp, ok := r.Response.(*raft.AppendEntriesResponse); ok && r.Error == nil {
-				return trunkAnswer{id: c.id, life: c.to.life, resp: *resp}, true
+				return trunkAnswer{id: c.id, incarnation: c.to.incarnation, resp: *resp}, true
 			}
 		case <-c.to.closed:
 		case <-s.ended:

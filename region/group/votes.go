@@ -47,7 +47,7 @@ func (v *votes) Set(key, value []byte) error {
 		v.term, v.vote = nil, nil
 		return nil
 	}
-	return v.store.guard.err()
+	return v.store.watchdog.err()
 }
 
 // SetUint64 is Set.
@@ -61,7 +61,7 @@ func (v *votes) Get(key []byte) ([]byte, error) {
 	defer v.mu.Unlock()
 	for _, w := range [...]*stableWrite{v.term, v.vote} {
 		if w != nil && bytes.Equal(w.key, v.key(key)) {
-			return bytes.Clone(w.value), v.store.guard.err()
+			return bytes.Clone(w.value), v.store.watchdog.err()
 		}
 	}
 	return v.shardStable.Get(key)
@@ -70,8 +70,8 @@ func (v *votes) Get(key []byte) ([]byte, error) {
 // GetUint64 is Get.
 func (v *votes) GetUint64(key []byte) (uint64, error) { return stableUint64(key, v.Get) }
 
-// settle stores the term, if it is held back. Raft's snapshots call it beside its main loop, which may be about to vote.
-func (v *votes) settle() error {
+// flushTerm stores the term, if it is held back. Raft's snapshots call it beside its main loop, which may be about to vote.
+func (v *votes) flushTerm() error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if err := v.storeLocked(v.term); err != nil {
@@ -87,5 +87,5 @@ func (v *votes) storeLocked(writes ...*stableWrite) error {
 	if len(writes) == 0 {
 		return nil
 	}
-	return v.store.guard.do("store vote", func() error { return v.store.set(writes...) })
+	return v.store.watchdog.do("store vote", func() error { return v.store.set(writes...) })
 }

@@ -13,7 +13,7 @@ func TestHalfAVoteIsNotKept(t *testing.T) {
 	v := &votes{shardStable: &shardStable{store: store, shard: 1}}
 	for _, err := range []error{
 		v.SetUint64(raftStableTerm, 3), v.SetUint64(raftVoteTerm, 3), v.Set([]byte("LastVoteCand"), []byte("n1")),
-		v.SetUint64(raftStableTerm, 4), v.SetUint64(raftVoteTerm, 4), v.settle(), store.close(),
+		v.SetUint64(raftStableTerm, 4), v.SetUint64(raftVoteTerm, 4), v.flushTerm(), store.close(),
 	} {
 		if err != nil {
 			t.Fatal(err)

@@ -9,19 +9,19 @@ import (
 )
 
 // watch returns fs with every call that reaches a disk put under the hard deadline alone.
-func (g *guard) watch(fs vfs.FS) vfs.FS { return &watchFS{FS: fs, guard: g} }
+func (d *watchdog) watch(fs vfs.FS) vfs.FS { return &watchFS{FS: fs, watchdog: d} }
 
 type watchFS struct {
 	vfs.FS
-	guard *guard
+	watchdog *watchdog
 }
 
-// beginBehind puts a call under the hard deadline alone, until the function returned is called.
-func (g *guard) beginBehind(what, name string) (end func()) {
-	w := &watched{guard: g, what: what, file: name}
+// beginBackground puts a call under the hard deadline alone, until the function returned is called.
+func (d *watchdog) beginBackground(what, name string) (end func()) {
+	w := &watchedCall{watchdog: d, what: what, file: name}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.timer = time.AfterFunc(g.hard, w.hung)
+	w.timer = time.AfterFunc(d.hard, w.hung)
 	return w.end
 }
 
@@ -29,77 +29,77 @@ func (f *watchFS) file(file vfs.File, name string, err error) (vfs.File, error) 
 	if err != nil {
 		return nil, err
 	}
-	return &watchFile{File: file, guard: f.guard, name: name}, nil
+	return &watchFile{File: file, watchdog: f.watchdog, name: name}, nil
 }
 
 // Create implements vfs.FS, as do all methods below.
 func (f *watchFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	defer f.guard.beginBehind("create", name)()
+	defer f.watchdog.beginBackground("create", name)()
 	file, err := f.FS.Create(name, category)
 	return f.file(file, name, err)
 }
 
 func (f *watchFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
-	defer f.guard.beginBehind("open", name)()
+	defer f.watchdog.beginBackground("open", name)()
 	file, err := f.FS.Open(name, opts...)
 	return f.file(file, name, err)
 }
 
 func (f *watchFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
-	defer f.guard.beginBehind("open", name)()
+	defer f.watchdog.beginBackground("open", name)()
 	file, err := f.FS.OpenReadWrite(name, category, opts...)
 	return f.file(file, name, err)
 }
 
 func (f *watchFS) OpenDir(name string) (vfs.File, error) {
-	defer f.guard.beginBehind("open", name)()
+	defer f.watchdog.beginBackground("open", name)()
 	file, err := f.FS.OpenDir(name)
 	return f.file(file, name, err)
 }
 
 func (f *watchFS) ReuseForWrite(old, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	defer f.guard.beginBehind("reuse", name)()
+	defer f.watchdog.beginBackground("reuse", name)()
 	file, err := f.FS.ReuseForWrite(old, name, category)
 	return f.file(file, name, err)
 }
 
 func (f *watchFS) Link(old, name string) error {
-	defer f.guard.beginBehind("link", name)()
+	defer f.watchdog.beginBackground("link", name)()
 	return f.FS.Link(old, name)
 }
 
 func (f *watchFS) Remove(name string) error {
-	defer f.guard.beginBehind("remove", name)()
+	defer f.watchdog.beginBackground("remove", name)()
 	return f.FS.Remove(name)
 }
 
 func (f *watchFS) Rename(old, name string) error {
-	defer f.guard.beginBehind("rename", name)()
+	defer f.watchdog.beginBackground("rename", name)()
 	return f.FS.Rename(old, name)
 }
 
 func (f *watchFS) MkdirAll(dir string, perm os.FileMode) error {
-	defer f.guard.beginBehind("make", dir)()
+	defer f.watchdog.beginBackground("make", dir)()
 	return f.FS.MkdirAll(dir, perm)
 }
 
 func (f *watchFS) Lock(name string) (io.Closer, error) {
-	defer f.guard.beginBehind("lock", name)()
+	defer f.watchdog.beginBackground("lock", name)()
 	return f.FS.Lock(name)
 }
 
 func (f *watchFS) List(dir string) ([]string, error) {
-	defer f.guard.beginBehind("list", dir)()
+	defer f.watchdog.beginBackground("list", dir)()
 	return f.FS.List(dir)
 }
 
 func (f *watchFS) Stat(name string) (vfs.FileInfo, error) {
-	defer f.guard.beginBehind("stat", name)()
+	defer f.watchdog.beginBackground("stat", name)()
 	return f.FS.Stat(name)
 }
 
 func (f *watchFS) GetDiskUsage(path string) (vfs.DiskUsage, error) {
-	defer f.guard.beginBehind("measure", path)()
+	defer f.watchdog.beginBackground("measure", path)()
 	return f.FS.GetDiskUsage(path)
 }
 
@@ -107,56 +107,56 @@ func (f *watchFS) Unwrap() vfs.FS { return f.FS }
 
 type watchFile struct {
 	vfs.File
-	guard *guard
-	name  string
+	watchdog *watchdog
+	name     string
 }
 
 func (f *watchFile) Close() error {
-	defer f.guard.beginBehind("close", f.name)()
+	defer f.watchdog.beginBackground("close", f.name)()
 	return f.File.Close()
 }
 
 func (f *watchFile) Read(p []byte) (int, error) {
-	defer f.guard.beginBehind("read", f.name)()
+	defer f.watchdog.beginBackground("read", f.name)()
 	return f.File.Read(p)
 }
 
 func (f *watchFile) ReadAt(p []byte, at int64) (int, error) {
-	defer f.guard.beginBehind("read", f.name)()
+	defer f.watchdog.beginBackground("read", f.name)()
 	return f.File.ReadAt(p, at)
 }
 
 func (f *watchFile) Write(p []byte) (int, error) {
-	defer f.guard.beginBehind("write", f.name)()
+	defer f.watchdog.beginBackground("write", f.name)()
 	return f.File.Write(p)
 }
 
 func (f *watchFile) WriteAt(p []byte, at int64) (int, error) {
-	defer f.guard.beginBehind("write", f.name)()
+	defer f.watchdog.beginBackground("write", f.name)()
 	return f.File.WriteAt(p, at)
 }
 
 func (f *watchFile) Preallocate(at, length int64) error {
-	defer f.guard.beginBehind("preallocate", f.name)()
+	defer f.watchdog.beginBackground("preallocate", f.name)()
 	return f.File.Preallocate(at, length)
 }
 
 func (f *watchFile) Stat() (vfs.FileInfo, error) {
-	defer f.guard.beginBehind("stat", f.name)()
+	defer f.watchdog.beginBackground("stat", f.name)()
 	return f.File.Stat()
 }
 
 func (f *watchFile) Sync() error {
-	defer f.guard.beginBehind("sync", f.name)()
+	defer f.watchdog.beginBackground("sync", f.name)()
 	return f.File.Sync()
 }
 
 func (f *watchFile) SyncTo(length int64) (bool, error) {
-	defer f.guard.beginBehind("sync", f.name)()
+	defer f.watchdog.beginBackground("sync", f.name)()
 	return f.File.SyncTo(length)
 }
 
 func (f *watchFile) SyncData() error {
-	defer f.guard.beginBehind("sync", f.name)()
+	defer f.watchdog.beginBackground("sync", f.name)()
 	return f.File.SyncData()
 }

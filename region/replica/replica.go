@@ -166,7 +166,7 @@ func (r *Replica) Alter(ctx context.Context, what group.Alter, node, address str
 // Apart reports whether the replica holds nothing and takes part in nothing yet; see group.Host.Await.
 func (r *Replica) Apart() bool {
 	g := r.life.Load().group
-	return g != nil && g.Apart()
+	return g != nil && g.AwaitsAdmission()
 }
 
 // Admit lets a replica that is apart join its group. The caller must know that this node has no vote in it.
@@ -354,7 +354,7 @@ func (r *Replica) IsLeader() bool {
 // Steady returns for how long the shard has had leaders without a break; see group.Group.
 func (r *Replica) Steady() time.Duration {
 	if g := r.life.Load().group; g != nil {
-		return g.Steady()
+		return g.LeaderUptime()
 	}
 	return 0
 }

@@ -15,7 +15,7 @@ import (
 // TestHungReadEndsTheProcess: reads stand under the deadlines too.
 func TestHungReadEndsTheProcess(t *testing.T) {
 	fatal := make(chan error, 1)
-	g := newGuard(10*time.Millisecond, 30*time.Millisecond, func(err error) { fatal <- err })
+	g := newWatchdog(10*time.Millisecond, 30*time.Millisecond, func(err error) { fatal <- err })
 	release := make(chan struct{})
 	done := make(chan error)
 	go func() {
@@ -39,7 +39,7 @@ func TestHungReadEndsTheProcess(t *testing.T) {
 // TestHungStoreEndsTheProcess: what the machines' stores ask of the disk stands under the hard deadline alone.
 func TestHungStoreEndsTheProcess(t *testing.T) {
 	fatal := make(chan error, 1)
-	g := newGuard(time.Millisecond, 50*time.Millisecond, func(err error) { fatal <- err })
+	g := newWatchdog(time.Millisecond, 50*time.Millisecond, func(err error) { fatal <- err })
 	var hangs atomic.Bool
 	release := make(chan struct{})
 	fs := g.watch(errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -71,7 +71,7 @@ func TestHungStoreEndsTheProcess(t *testing.T) {
 func TestNobodyHearsOfAFailureBeforeFatalReturned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		failing, said := make(chan struct{}), false
-		g := newGuard(patience, patience, func(error) {
+		g := newWatchdog(patience, patience, func(error) {
 			close(failing)
 			synctest.Wait() // until all calls wait, or have returned
 			said = true
@@ -97,7 +97,7 @@ func TestNobodyHearsOfAFailureBeforeFatalReturned(t *testing.T) {
 func TestAPanicOverTheDiskIsAFailedWrite(t *testing.T) {
 	full := errors.New("no space left on device")
 	var said error
-	g := newGuard(patience, patience, func(err error) { said = err })
+	g := newWatchdog(patience, patience, func(err error) { said = err })
 	if err := g.do("write", func() error { panic(full) }); !errors.Is(err, full) || !errors.Is(said, full) {
 		t.Errorf("returned %v, and said %v", err, said)
 	}

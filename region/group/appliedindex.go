@@ -7,8 +7,8 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 )
 
-// position is how far a machine has applied the log. It may be used by any goroutine.
-type position struct {
+// appliedIndex is how far a machine has applied the log. It may be used by any goroutine.
+type appliedIndex struct {
 	mu struct {
 		sync.Mutex
 		index uint64
@@ -16,14 +16,14 @@ type position struct {
 	}
 }
 
-func (p *position) get() uint64 {
+func (p *appliedIndex) get() uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.mu.index
 }
 
-// advance raises the position; a lower index changes nothing.
-func (p *position) advance(index uint64) {
+// advance raises the index; a lower index changes nothing.
+func (p *appliedIndex) advance(index uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if index > p.mu.index {
@@ -32,8 +32,8 @@ func (p *position) advance(index uint64) {
 	}
 }
 
-// wait returns when the position is at index or above, when ctx is done, or with ErrStopped when stopped is closed.
-func (p *position) wait(ctx context.Context, index uint64, stopped <-chan struct{}) error {
+// wait returns when the machine is at index or above, when ctx is done, or with ErrStopped when stopped is closed.
+func (p *appliedIndex) wait(ctx context.Context, index uint64, stopped <-chan struct{}) error {
 	for {
 		p.mu.Lock()
 		if p.mu.index >= index {

@@ -28,7 +28,7 @@ type mover struct {
 	from     *snapshotStore
 	to       *snapshotStore
 	sender   *sender
-	receiver *staging
+	receiver *receiver
 	address  string // of the receiver
 	damaged  atomic.Pointer[error]
 }
@@ -36,10 +36,10 @@ type mover struct {
 func newMover(t *testing.T) *mover {
 	t.Helper()
 	m := &mover{t: t, from: openedStore(t), to: openedStore(t)}
-	m.receiver = newStaging(m.to, hclog.NewNullLogger())
+	m.receiver = newReceiver(m.to, hclog.NewNullLogger())
 	t.Cleanup(m.receiver.close)
 	m.address = string(openTransport(t, m.receiver.take).LocalAddr())
-	m.sender = newSender(openTransport(t, nil), newTables(0), func(err error) { m.damaged.Store(&err) })
+	m.sender = newSender(openTransport(t, nil), newTransfers(0), func(err error) { m.damaged.Store(&err) })
 	return m
 }
 
@@ -51,8 +51,8 @@ func openTransport(t *testing.T, snapshots func(net.Conn)) *transport {
 		t.Fatal(err)
 	}
 	logger := hclog.NewNullLogger()
-	node := newListener(l, listenerConfig{Address: l.Addr().String(), Book: newBook(), Logger: logger})
-	tr := newTransport(transportConfig{Listener: node, Guard: newGuard(patience, patience, nil), Logger: logger, Snapshots: snapshots, Timeout: patience})
+	node := newListener(l, listenerConfig{Address: l.Addr().String(), Addresses: newAddressBook(), Logger: logger})
+	tr := newTransport(transportConfig{Listener: node, Watchdog: newWatchdog(patience, patience, nil), Logger: logger, Snapshots: snapshots, Timeout: patience})
 	t.Cleanup(func() {
 		if err := errors.Join(tr.Close(), node.close()); err != nil {
 			t.Error(err)
@@ -96,7 +96,7 @@ func (m *mover) send(id string) ([]byte, error) {
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	return manifest, m.sender.sendTables("b", raft.ServerAddress(m.address), 0, manifest, s, func() {})
+	return manifest, m.sender.sendFiles("b", raft.ServerAddress(m.address), 0, manifest, s, func() {})
 }
 
 // install puts together what came, as Raft's own message has it.
@@ -134,7 +134,7 @@ func TestOnlyWhatIsMissingTravels(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if sent, want := m.sender.tables.sent.Load(), uint64(len(more)+len("new")); sent != want {
+	if sent, want := m.sender.transfers.sent.Load(), uint64(len(more)+len("new")); sent != want {
 		t.Errorf("%d bytes were sent, %d are missing", sent, want)
 	}
 	if got := m.install(manifest, 20); !maps.Equal(got, files) {
@@ -142,11 +142,11 @@ func TestOnlyWhatIsMissingTravels(t *testing.T) {
 	}
 	// The next one shares most of it: nothing that both have is sent.
 	files["000011.sst"] = noise(3, 100)
-	before := m.sender.tables.sent.Load()
+	before := m.sender.transfers.sent.Load()
 	if manifest, err = m.send(keep(t, m.from, 30, files)); err != nil {
 		t.Fatal(err)
 	}
-	if sent := m.sender.tables.sent.Load() - before; sent != 100 {
+	if sent := m.sender.transfers.sent.Load() - before; sent != 100 {
 		t.Errorf("%d bytes were sent, 100 are new", sent)
 	}
 	if got := m.install(manifest, 30); !maps.Equal(got, files) {
@@ -203,11 +203,11 @@ func TestATransferGoesOnAfterACut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if m.sender.tables.resumed.Load() != 1 {
+	if m.sender.transfers.resumed.Load() != 1 {
 		t.Error("it was not cut")
 	}
 	// What was in progress at a cut goes again, which buffers bound; without going on, twice 6 chunks would.
-	if had := m.sender.tables.reused.Load(); had < 8*chunkSize {
+	if had := m.sender.transfers.reused.Load(); had < 8*chunkSize {
 		t.Errorf("only %d bytes were kept over two cuts after %d each", had, 6*chunkSize)
 	}
 	if got := m.install(manifest, 20); !maps.Equal(got, files) {
@@ -246,11 +246,11 @@ func TestADamagedSnapshotIsNotSent(t *testing.T) {
 		t.Fatal(err)
 	}
 	flip(t, filepath.Join(m.to.dir, newest.Raft.ID, stateFolder, "1.sst"), 3)
-	before := m.sender.tables.sent.Load()
+	before := m.sender.transfers.sent.Load()
 	if _, err := m.send(id); err != nil {
 		t.Fatal(err)
 	}
-	if sent := m.sender.tables.sent.Load() - before; sent != 3*chunkSize {
+	if sent := m.sender.transfers.sent.Load() - before; sent != 3*chunkSize {
 		t.Errorf("%d bytes were sent in place of a damaged file of %d", sent, 3*chunkSize)
 	}
 }
@@ -337,7 +337,7 @@ func TestAMemberThatIsDownHoldsUpNoOther(t *testing.T) {
 	m.sender.transport.attach(tried)
 	var sending sync.WaitGroup
 	for range SendsAtOnce {
-		sending.Go(func() { _ = m.sender.sendTables("c", down, 0, manifest, s, func() {}) })
+		sending.Go(func() { _ = m.sender.sendFiles("c", down, 0, manifest, s, func() {}) })
 	}
 	<-tried
 	done := make(chan error, 1)

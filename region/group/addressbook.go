@@ -8,23 +8,25 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// book holds the current addresses of the region's nodes, which override groups' stored configurations, and the list of
+// addressBook holds the current addresses of the region's nodes, which override groups' stored configurations, and the list of
 // removed nodes.
-type book struct {
+type addressBook struct {
 	mu        sync.RWMutex
 	addresses map[string]string
 	removed   map[string]bool
 }
 
-var _ raft.ServerAddressProvider = (*book)(nil)
+var _ raft.ServerAddressProvider = (*addressBook)(nil)
 
 var errUnknownMember = errors.New("not among the nodes that are known")
 
-// newBook returns a book that knows no node.
-func newBook() *book { return &book{addresses: map[string]string{}, removed: map[string]bool{}} }
+// newAddressBook returns an address book that knows no node.
+func newAddressBook() *addressBook {
+	return &addressBook{addresses: map[string]string{}, removed: map[string]bool{}}
+}
 
 // learn records nodes' addresses, by id, and returns the nodes that it did not yet know to be removed.
-func (b *book) learn(addresses map[string]string, removed []string) []string {
+func (b *addressBook) learn(addresses map[string]string, removed []string) []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for id, address := range addresses {
@@ -38,8 +40,8 @@ func (b *book) learn(addresses map[string]string, removed []string) []string {
 	return news
 }
 
-// mention adds a node that a group's log names, and that nobody has told of yet: configurations may be older than the group's members.
-func (b *book) mention(id, address string) {
+// addIfUnknown adds a node that a group's log names, and that nobody has told of yet: configurations may be older than the group's members.
+func (b *addressBook) addIfUnknown(id, address string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if _, known := b.addresses[id]; !known && id != "" && address != "" {
@@ -47,14 +49,14 @@ func (b *book) mention(id, address string) {
 	}
 }
 
-func (b *book) isRemoved(id string) bool {
+func (b *addressBook) isRemoved(id string) bool {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	return b.removed[id]
 }
 
-// present lists the nodes besides id that were not removed.
-func (b *book) present(id string) []string {
+// others lists the nodes besides id that were not removed.
+func (b *addressBook) others(id string) []string {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	var out []string
@@ -67,7 +69,7 @@ func (b *book) present(id string) []string {
 }
 
 // address returns where a node is, or fallback if that is not known.
-func (b *book) address(id, fallback string) string {
+func (b *addressBook) address(id, fallback string) string {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	if known, ok := b.addresses[id]; ok {
@@ -77,7 +79,7 @@ func (b *book) address(id, fallback string) string {
 }
 
 // ServerAddr tells Raft's transport where a node is.
-func (b *book) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
+func (b *addressBook) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	if address, ok := b.addresses[string(id)]; ok {

@@ -61,10 +61,10 @@ func TestAnHeirHasTheWholeLog(t *testing.T) {
 	leader := c.nodes[c.leader()].group
 	c.propose("x")
 	leader.transport.attach(oneEntryAhead{raftView{leader}})
-	up, down := leader.heirs()
-	heir := append(up, down...)[0]
+	up, down := leader.transferees()
+	transferee := append(up, down...)[0]
 	term := leader.raft.CurrentTerm()
-	err := leader.raft.LeadershipTransferToServer(raft.ServerID(heir.ID), raft.ServerAddress(heir.Address)).Error()
+	err := leader.raft.LeadershipTransferToServer(raft.ServerID(transferee.ID), raft.ServerAddress(transferee.Address)).Error()
 	if err == nil || leader.raft.CurrentTerm() != term {
 		t.Errorf("leadership went to one that is behind: %v, term %d and then %d", err, term, leader.raft.CurrentTerm())
 	}
@@ -75,7 +75,7 @@ func TestAnHeirHasTheWholeLog(t *testing.T) {
 	})
 }
 
-// A candidate is no heir: Raft would have it say yes and go on as it was, and the old leader would wait for it in vain.
+// A candidate is no transferee: Raft would have it say yes and go on as it was, and the old leader would wait for it in vain.
 func TestACandidateIsNoHeir(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	leader := c.leader()
@@ -96,10 +96,10 @@ func TestAnHeirInStepComesFirst(t *testing.T) {
 	leader := c.nodes[c.leader()].group
 	c.propose("x")
 	var up []Member
-	c.await("both others to be up", func() bool { up, _ = leader.heirs(); return len(up) == 2 })
+	c.await("both others to be up", func() bool { up, _ = leader.transferees(); return len(up) == 2 })
 	behind := Member{ID: "nobody"}
 	c.await("one to have all of the log", func() bool {
-		got := leader.inStep([]Member{behind, up[1]}, up[:1])
+		got := leader.caughtUpFirst([]Member{behind, up[1]}, up[:1])
 		return slices.Equal(got, []Member{up[1], behind, up[0]})
 	})
 }
@@ -117,7 +117,7 @@ func TestACallWithoutALeaderEnds(t *testing.T) {
 	if !errors.Is(err, ErrNotLeader) || errors.Is(err, ErrIndefinite) {
 		t.Errorf("without a leader: %v", err)
 	}
-	if took := time.Since(start); took < openWithin/2 {
+	if took := time.Since(start); took < leaderWait/2 {
 		t.Errorf("it waited for %v only", took)
 	}
 }

@@ -35,9 +35,9 @@ const (
 	// sendAgain is the pause before an interrupted transfer is retried.
 	sendAgain = 100 * time.Millisecond
 
-	takenTables   = 0
-	refusedTables = 1
-	maxRefusal    = 1 << 10
+	replyOK      = 0
+	replyRefused = 1
+	maxRefusal   = 1 << 10
 )
 
 // errSnapshotRefused says that a follower can't take the files of a snapshot, and why.
@@ -47,21 +47,23 @@ var errSnapshotRefused = errors.New("the follower refuses the files of a snapsho
 // for concurrent use.
 type sender struct {
 	transport *transport
-	tables    *tables
+	transfers *transfers
 	damaged   func(error)
-	holds     holds
+	retention retention
 }
 
 // newSender returns a sender that calls damaged when it finds that a local snapshot has changed.
-func newSender(t *transport, shared *tables, damaged func(error)) *sender {
-	return &sender{transport: t, tables: shared, damaged: damaged}
+func newSender(t *transport, shared *transfers, damaged func(error)) *sender {
+	return &sender{transport: t, transfers: shared, damaged: damaged}
 }
 
 // matched notes that a follower has the log up to an index, while the leader has committed up to commit.
-func (s *sender) matched(id raft.ServerID, index, commit uint64) { s.holds.reached(id, index, commit) }
+func (s *sender) matched(id raft.ServerID, index, commit uint64) {
+	s.retention.reached(id, index, commit)
+}
 
 // retainFrom returns the index from which the log must be kept for followers. ok is false if none needs it.
-func (s *sender) retainFrom(now time.Time) (index uint64, ok bool) { return s.holds.least(now) }
+func (s *sender) retainFrom(now time.Time) (index uint64, ok bool) { return s.retention.lowest(now) }
 
 // install is raft.Transport's InstallSnapshot. It sends first the files that the follower lacks, then the message that names
 // them. A node of an older build gets all of it in Raft's own message.
@@ -71,15 +73,15 @@ func (s *sender) install(id raft.ServerID, target raft.ServerAddress, args *raft
 	if !ok {
 		return fmt.Errorf("snapshot to send is a %T", data)
 	}
-	s.tables.waiting.Add(1)
-	defer s.tables.waiting.Add(-1)
+	s.transfers.waiting.Add(1)
+	defer s.transfers.waiting.Add(-1)
 	err := s.sendAndInstall(id, target, args, resp, r)
-	s.holds.sent(id, err == nil && resp.Success)
+	s.retention.sent(id, err == nil && resp.Success)
 	if err != nil {
-		s.tables.failed.Add(1)
+		s.transfers.failed.Add(1)
 		return err
 	}
-	s.tables.installed.Add(1)
+	s.transfers.installed.Add(1)
 	return nil
 }
 
@@ -89,10 +91,10 @@ func (s *sender) sendAndInstall(id raft.ServerID, target raft.ServerAddress, arg
 	if err != nil {
 		return err
 	}
-	needs := func() { s.holds.need(id, args.LastLogIndex) }
-	err = s.sendTables(id, target, args.Term, manifest, r, needs)
+	needs := func() { s.retention.need(id, args.LastLogIndex) }
+	err = s.sendFiles(id, target, args.Term, manifest, r, needs)
 	if errors.Is(err, errUnknownKind) {
-		end, err := s.turn(needs)
+		end, err := s.awaitSlot(needs)
 		if err != nil {
 			return err
 		}
@@ -123,15 +125,15 @@ func (r *snapshotReader) manifest() ([]byte, error) {
 	return manifest, nil
 }
 
-// turn waits until this node may send one snapshot more. needs is called now and then meanwhile.
-func (s *sender) turn(needs func()) (end func(), err error) {
-	again := time.NewTicker(holdFor / 4)
+// awaitSlot waits until this node may send one snapshot more. needs is called now and then meanwhile.
+func (s *sender) awaitSlot(needs func()) (end func(), err error) {
+	again := time.NewTicker(retainFor / 4)
 	defer again.Stop()
 	for {
 		needs()
 		select {
-		case s.tables.turns <- struct{}{}:
-			return func() { <-s.tables.turns }, nil
+		case s.transfers.slots <- struct{}{}:
+			return func() { <-s.transfers.slots }, nil
 		case <-s.transport.done():
 			return nil, raft.ErrTransportShutdown
 		case <-again.C:
@@ -139,13 +141,13 @@ func (s *sender) turn(needs func()) (end func(), err error) {
 	}
 }
 
-// sendTables sends a follower the files that it lacks, and resumes after an interruption, for as long as this node leads.
+// sendFiles sends a follower the files that it lacks, and resumes after an interruption, for as long as this node leads.
 // needs is called while the follower is there and takes them.
-func (s *sender) sendTables(id raft.ServerID, target raft.ServerAddress, term uint64, manifest []byte, r *snapshotReader,
+func (s *sender) sendFiles(id raft.ServerID, target raft.ServerAddress, term uint64, manifest []byte, r *snapshotReader,
 	needs func()) error {
 	for cuts := 0; ; cuts++ {
 		if cuts == 1 {
-			s.tables.resumed.Add(1)
+			s.transfers.resumed.Add(1)
 		}
 		err := s.sendOnce(id, target, term, manifest, r, needs)
 		if err == nil || endsSending(err) || !s.transport.leads(term) {
@@ -172,7 +174,7 @@ func (s *sender) sendOnce(id raft.ServerID, target raft.ServerAddress, term uint
 		return err
 	}
 	defer conn.Close()
-	end, err := s.turn(needs) // not before: a member that is down must not keep others waiting
+	end, err := s.awaitSlot(needs) // not before: a member that is down must not keep others waiting
 	if err != nil {
 		return err
 	}
@@ -189,7 +191,7 @@ func (s *sender) sendOnce(id raft.ServerID, target raft.ServerAddress, term uint
 		if from[i] < 0 || from[i] > f.Size {
 			return fmt.Errorf("%w: %s is wanted from byte %d of %d", errSnapshotRefused, f.Name, from[i], f.Size)
 		}
-		s.tables.reused.Add(uint64(from[i]))
+		s.transfers.reused.Add(uint64(from[i]))
 	}
 	for i, f := range r.sums {
 		if from[i] == f.Size {
@@ -200,7 +202,7 @@ func (s *sender) sendOnce(id raft.ServerID, target raft.ServerAddress, term uint
 		}
 	}
 	conn.SetDeadline(time.Now().Add(answerWithin))
-	return awaitTaken(conn)
+	return awaitOK(conn)
 }
 
 // sendFile sends a file from some byte on. It reads the whole file, so that it notices a changed one, and only then counts it as sent.
@@ -231,14 +233,14 @@ func (s *sender) sendFile(conn net.Conn, term uint64, r *snapshotReader, f snaps
 			continue
 		}
 		chunk := buf[max(0, int64(n)-(at-from)):n]
-		if err := s.transport.wait(s.tables.slow(len(chunk), time.Now())); err != nil {
+		if err := s.transport.wait(s.transfers.throttle(len(chunk), time.Now())); err != nil {
 			return err
 		}
 		conn.SetDeadline(time.Now().Add(answerWithin))
 		if _, err := conn.Write(chunk); err != nil {
 			return fmt.Errorf("send a snapshot: %w", err)
 		}
-		s.tables.sent.Add(uint64(len(chunk)))
+		s.transfers.sent.Add(uint64(len(chunk)))
 		needs()
 	}
 	return nil
@@ -246,7 +248,7 @@ func (s *sender) sendFile(conn net.Conn, term uint64, r *snapshotReader, f snaps
 
 // readNeed reads the offset from which a file is needed.
 func readNeed(r io.Reader) (int64, error) {
-	if err := awaitTaken(r); err != nil {
+	if err := awaitOK(r); err != nil {
 		return 0, err
 	}
 	var need [8]byte
@@ -260,13 +262,13 @@ func readNeed(r io.Reader) (int64, error) {
 	return int64(n), nil
 }
 
-// awaitTaken reads the follower's acceptance, or its reason for refusing.
-func awaitTaken(r io.Reader) error {
+// awaitOK reads the follower's acceptance, or its reason for refusing.
+func awaitOK(r io.Reader) error {
 	var head [3]byte
 	if _, err := io.ReadFull(r, head[:1]); err != nil {
 		return fmt.Errorf("await a follower's answer: %w", err)
 	}
-	if head[0] == takenTables {
+	if head[0] == replyOK {
 		return nil
 	}
 	if _, err := io.ReadFull(r, head[1:]); err != nil {

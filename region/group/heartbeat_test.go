@@ -11,7 +11,7 @@ import (
 
 func TestHeartbeatsGoOutTogether(t *testing.T) {
 	const timeout, lease = 1200 * time.Millisecond, 600 * time.Millisecond
-	groups := []*beat{newBeat(timeout, lease), newBeat(timeout, lease)}
+	groups := []*heartbeat{newHeartbeat(timeout, lease), newHeartbeat(timeout, lease)}
 	every := groups[0].every
 	var waiting sync.WaitGroup
 	began := time.Now()
@@ -27,10 +27,10 @@ func TestHeartbeatsGoOutTogether(t *testing.T) {
 }
 
 func TestHeartbeatsThatAreWaitedFor(t *testing.T) {
-	b := newBeat(100*patience, 50*patience)
+	b := newHeartbeat(100*patience, 50*patience)
 	gone := make(chan error)
 	go func() { gone <- b.await(nil, 1) }()
-	first, second := b.now(), b.now()
+	first, second := b.hurry(), b.hurry()
 	if err := <-gone; err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +50,7 @@ func TestHeartbeatsThatAreWaitedFor(t *testing.T) {
 func TestBeatKeepsTheLease(t *testing.T) {
 	for _, lease := range []time.Duration{750 * time.Millisecond, 1500 * time.Millisecond, 3 * time.Second} {
 		const timeout = 3 * time.Second
-		if b := newBeat(timeout, lease); max(timeout/5, b.every)+b.every >= lease {
+		if b := newHeartbeat(timeout, lease); max(timeout/5, b.every)+b.every >= lease {
 			t.Errorf("a lease of %v ends between two heartbeats, up to %v apart", lease, timeout/5+b.every)
 		}
 	}

@@ -22,7 +22,7 @@ func (g *Group) transferLeadership() {
 	}
 	deadline := time.NewTimer(4 * g.host.cfg.ElectionTimeout)
 	defer deadline.Stop()
-	for _, m := range g.inStep(g.heirs()) {
+	for _, m := range g.caughtUpFirst(g.transferees()) {
 		done := make(chan error, 1)
 		transfer := g.raft.LeadershipTransferToServer(raft.ServerID(m.ID), raft.ServerAddress(m.Address))
 		go func() { done <- transfer.Error() }()
@@ -38,9 +38,9 @@ func (g *Group) transferLeadership() {
 	}
 }
 
-// heirs returns the other voters, starting with those that acknowledged a heartbeat lately: one that is down would delay
+// transferees returns the other voters, starting with those that acknowledged a heartbeat lately: one that is down would delay
 // the others by an election timeout. The first differs from shard to shard, so that no single node inherits everything.
-func (g *Group) heirs() (up, down []Member) {
+func (g *Group) transferees() (up, down []Member) {
 	heard, _ := g.transport.ackedSince(g.raft.CurrentTerm(), time.Now().Add(-g.host.cfg.LeaderLeaseTimeout))
 	for _, m := range g.voters() {
 		switch {
@@ -58,13 +58,13 @@ func (g *Group) heirs() (up, down []Member) {
 	return up, down
 }
 
-// inStepWithin is how long a leader waits until an heir has all of its log. The leader takes commands during that time, so the heir may
-// fall behind again. Once Raft hands over, it takes none until the heir has the rest and is elected.
-const inStepWithin = 100 * time.Millisecond
+// catchUpWithin is how long a leader waits until a transferee has all of its log. The leader takes commands during that time, so the transferee may
+// fall behind again. Once Raft hands over, it takes none until the transferee has the rest and is elected.
+const catchUpWithin = 100 * time.Millisecond
 
-// inStep waits for one of up to have all of the log, and returns all of them, that one first.
-func (g *Group) inStep(up, down []Member) []Member {
-	late := time.NewTimer(inStepWithin)
+// caughtUpFirst waits for one of up to have all of the log, and returns all of them, that one first.
+func (g *Group) caughtUpFirst(up, down []Member) []Member {
+	late := time.NewTimer(catchUpWithin)
 	defer late.Stop()
 	for len(up) > 0 {
 		_, moved := g.transport.matchIndex("")
@@ -84,11 +84,11 @@ func (g *Group) inStep(up, down []Member) []Member {
 	return append(up, down...)
 }
 
-// handedTo returns the heir that campaigns because this leader told it to just now. The heir may win before this node hears of it, so a
+// transferringTo returns the transferee that campaigns because this leader told it to just now. The transferee may win before this node hears of it, so a
 // command can wait there.
-func (g *Group) handedTo() (heir Member, ok bool) {
-	h := g.transport.lastHanded()
-	if h == nil || time.Since(h.at) > openWithin || h.term != g.raft.CurrentTerm() || g.raft.State() != raft.Leader {
+func (g *Group) transferringTo() (transferee Member, ok bool) {
+	h := g.transport.lastTransfer()
+	if h == nil || time.Since(h.at) > leaderWait || h.term != g.raft.CurrentTerm() || g.raft.State() != raft.Leader {
 		return Member{}, false
 	}
 	return g.host.member(string(h.to), ""), true
@@ -97,11 +97,11 @@ func (g *Group) handedTo() (heir Member, ok bool) {
 // errNoFollower says that a member does not campaign.
 var errNoFollower = errors.New("it is a candidate already, or leads")
 
-// refuseHeir answers a leader that hands leadership to a member that is not a follower, and returns false for any other
+// refuseTransfer answers a leader that hands leadership to a member that is not a follower, and returns false for any other
 // call. Raft would accept, but a candidate does nothing then. A member that was told to campaign and lost stays a candidate
 // for up to two election timeouts, beside the leader that won. If that leader handed over to it, nobody would lead until
-// then, since a leader takes no commands while it waits for its heir.
-func refuseHeir(rpc raft.RPC, state raft.RaftState) bool {
+// then, since a leader takes no commands while it waits for its transferee.
+func refuseTransfer(rpc raft.RPC, state raft.RaftState) bool {
 	if _, ok := rpc.Command.(*raft.TimeoutNowRequest); !ok || state == raft.Follower || mutant.On("candidate-as-heir") {
 		return false
 	}
@@ -110,23 +110,23 @@ func refuseHeir(rpc raft.RPC, state raft.RaftState) bool {
 }
 
 const (
-	// openWithin is how long a call waits while no leader is known: long enough to transfer leadership, or to elect a
+	// leaderWait is how long a call waits while no leader is known: long enough to transfer leadership, or to elect a
 	// member that knows that the leader is gone. Then the answer names the leader, and the caller need not ask one node
 	// after the other.
-	openWithin = 200 * time.Millisecond
-	// openPause is how long a command waits if it arrived during a leadership change and the node hears nothing of the
+	leaderWait = 200 * time.Millisecond
+	// leaderRetryPause is how long a command waits if it arrived during a leadership change and the node hears nothing of the
 	// outcome.
-	openPause = 10 * time.Millisecond
+	leaderRetryPause = 10 * time.Millisecond
 )
 
-// errMoving says that this node is transferring its leadership. Nothing was proposed.
-var errMoving = errors.New("leadership is moving")
+// errTransferring says that this node is transferring its leadership. Nothing was proposed.
+var errTransferring = errors.New("leadership is moving")
 
-// awaitLeader returns when a leader is known, or when there was none for openWithin after a time.
+// awaitLeader returns when a leader is known, or when there was none for leaderWait after a time.
 func (g *Group) awaitLeader(ctx context.Context, from time.Time) {
 	for g.raft.State() != raft.Leader {
 		known := g.leaderships.known()
-		if g.Leader().ID != "" || g.host.Stalled() || !g.pauseUntil(ctx, known, openWithin-time.Since(from)) {
+		if g.Leader().ID != "" || g.host.Stalled() || !g.pauseUntil(ctx, known, leaderWait-time.Since(from)) {
 			return
 		}
 	}

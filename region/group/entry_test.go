@@ -8,19 +8,19 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-func FuzzLogValue(f *testing.F) {
+func FuzzEntry(f *testing.F) {
 	for _, entry := range []*raft.Log{{}, {Term: 2, Data: []byte("entry"), AppendedAt: time.Unix(1, 2)}, {Type: raft.LogConfiguration, Extensions: []byte("e"), Data: []byte("d")}} {
-		value := make([]byte, logValueSize(entry))
-		putLogValue(value, entry)
+		value := make([]byte, entrySize(entry))
+		putEntry(value, entry)
 		f.Add(value)
 	}
 	f.Fuzz(func(t *testing.T, value []byte) {
 		var entry raft.Log
-		if decodeLogValue(value, &entry) != nil {
+		if decodeEntry(value, &entry) != nil {
 			return
 		}
-		again := make([]byte, logValueSize(&entry))
-		putLogValue(again, &entry)
+		again := make([]byte, entrySize(&entry))
+		putEntry(again, &entry)
 		if !bytes.Equal(value, again) {
 			t.Fatalf("%x became %x", value, again)
 		}

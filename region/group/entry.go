@@ -19,18 +19,18 @@ import (
 //	22      n        extensions
 //	22+n    to end   data
 const (
-	logVersion    = 1
-	logHeaderSize = 22
+	entryVersion    = 1
+	entryHeaderSize = 22
 )
 
-// logValueSize returns the bytes that entry takes.
-func logValueSize(entry *raft.Log) int {
-	return logHeaderSize + len(entry.Extensions) + len(entry.Data)
+// entrySize returns the bytes that entry takes.
+func entrySize(entry *raft.Log) int {
+	return entryHeaderSize + len(entry.Extensions) + len(entry.Data)
 }
 
-// putLogValue writes the value of entry into dst, which has logValueSize bytes.
-func putLogValue(dst []byte, entry *raft.Log) {
-	dst[0], dst[1] = logVersion, byte(entry.Type)
+// putEntry writes the value of entry into dst, which has logValueSize bytes.
+func putEntry(dst []byte, entry *raft.Log) {
+	dst[0], dst[1] = entryVersion, byte(entry.Type)
 	binary.BigEndian.PutUint64(dst[2:], entry.Term)
 	var appended int64
 	if !entry.AppendedAt.IsZero() {
@@ -38,20 +38,20 @@ func putLogValue(dst []byte, entry *raft.Log) {
 	}
 	binary.BigEndian.PutUint64(dst[10:], uint64(appended))
 	binary.BigEndian.PutUint32(dst[18:], uint32(len(entry.Extensions)))
-	n := copy(dst[logHeaderSize:], entry.Extensions)
-	copy(dst[logHeaderSize+n:], entry.Data)
+	n := copy(dst[entryHeaderSize:], entry.Extensions)
+	copy(dst[entryHeaderSize+n:], entry.Data)
 }
 
-// decodeLogValue fills entry, but for its index, with copies of what value holds.
-func decodeLogValue(value []byte, entry *raft.Log) error {
-	if len(value) < logHeaderSize {
+// decodeEntry fills entry, but for its index, with copies of what value holds.
+func decodeEntry(value []byte, entry *raft.Log) error {
+	if len(value) < entryHeaderSize {
 		return fmt.Errorf("%w log entry: %d bytes", ErrCorrupt, len(value))
 	}
-	if err := checkVersion("log entry", int(value[0]), logVersion); err != nil {
+	if err := checkVersion("log entry", int(value[0]), entryVersion); err != nil {
 		return err
 	}
 	extensions := uint64(binary.BigEndian.Uint32(value[18:]))
-	rest := value[logHeaderSize:]
+	rest := value[entryHeaderSize:]
 	if extensions > uint64(len(rest)) {
 		return fmt.Errorf("%w log entry: extensions of %d bytes in %d", ErrCorrupt, extensions, len(rest))
 	}

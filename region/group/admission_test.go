@@ -24,7 +24,7 @@ func (c *cluster) comesBack(i int) {
 	}
 }
 
-// Only n0 and n1 have the last command when n1 loses its disk. It is taught nothing while it counts as one of them: a part of the log
+// Only n0 and n1 have the last command when n1 loses its disk. It is sent nothing while it counts as one of them: a part of the log
 // would let it elect n2, or be elected, without the rest.
 func TestAMemberThatForgotStaysApart(t *testing.T) {
 	c := newCluster(t, 3, nil)
@@ -36,7 +36,7 @@ func TestAMemberThatForgotStaysApart(t *testing.T) {
 	c.wipe(1)
 	c.comesBack(1)
 	c.nodes[0].group.Campaign()
-	if !c.nodes[1].group.Apart() || c.nodes[1].group.raft.LastIndex() != 0 {
+	if !c.nodes[1].group.AwaitsAdmission() || c.nodes[1].group.raft.LastIndex() != 0 {
 		t.Error("it takes part")
 	}
 	c.start(2)
@@ -74,8 +74,8 @@ func TestMembersBeginTogether(t *testing.T) {
 	c.propose("first")
 	c.kill(1)
 	c.comesBack(1)
-	if c.nodes[1].group.Apart() {
-		t.Error("a member that holds something stays apart")
+	if c.nodes[1].group.AwaitsAdmission() {
+		t.Error("a member that holds something awaits admission")
 	}
 	c.await("n1 to follow", func() bool { return c.nodes[1].toy.count("first") == 1 })
 }

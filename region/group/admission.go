@@ -10,20 +10,20 @@ import (
 )
 
 // A member whose disk was lost comes back under its name with nothing. It has forgotten what it acknowledged. While it
-// catches up, it could elect a leader, or be elected, with only part of that. So a member that begins with nothing stays
-// apart: no other node reaches its group here. It takes part when it is told one of two things: all members found the group
+// catches up, it could elect a leader, or be elected, with only part of that. So a member that begins with nothing awaits
+// admission: no other node reaches its group here. It takes part when it is told one of two things: all members found the group
 // at this moment, or it has no vote in the group any more. In the second case what it forgot does not count, and it gets a
 // vote again like any new member.
 
-// Await is Join for a node that may have been a member before. If it holds nothing of the group, it stays apart until Admit or Begin.
+// Await is Join for a node that may have been a member before. If it holds nothing of the group, no other node reaches it until Admit or Begin.
 func (h *Host) Await(shard uint32, machine Machine) (*Group, error) {
 	return h.start(shard, machine, nil, true)
 }
 
-// setApart keeps the group apart if it holds nothing. For a replica that is being rebuilt see rebuild.go.
-func (g *Group) setApart() error {
+// awaitAdmissionIfEmpty makes the group await admission if it holds nothing. For a replica that is being rebuilt see rebuild.go.
+func (g *Group) awaitAdmissionIfEmpty() error {
 	last, _ := g.log.LastIndex()
-	_, snapshot, err := g.snapshots.newest()
+	_, hasSnapshot, err := g.snapshots.newest()
 	if err != nil {
 		return err
 	}
@@ -31,29 +31,29 @@ func (g *Group) setApart() error {
 	if err != nil {
 		return err
 	}
-	g.apart.Store(last == 0 && !snapshot && stage == rebuildNone && !mutant.On("forgetful-member"))
+	g.awaitsAdmission.Store(last == 0 && !hasSnapshot && stage == rebuildNone && !mutant.On("forgetful-member"))
 	return nil
 }
 
-// Apart reports whether the group waits for Admit or Begin.
-func (g *Group) Apart() bool { return g.apart.Load() }
+// AwaitsAdmission reports whether the group waits for Admit or Begin.
+func (g *Group) AwaitsAdmission() bool { return g.awaitsAdmission.Load() }
 
-// Admit lets a group that is apart take part. The caller knows that this node has no vote in it.
+// Admit lets a group that awaits admission take part. The caller knows that this node has no vote in it.
 func (g *Group) Admit() error {
-	if !g.apart.Load() {
+	if !g.awaitsAdmission.Load() {
 		return nil
 	}
 	if err := g.transport.open(); err != nil {
 		return fmt.Errorf("shard %d takes part: %w", g.shard, err)
 	}
-	g.apart.Store(false)
+	g.awaitsAdmission.Store(false)
 	return nil
 }
 
-// Begin founds a group that is apart, and lets it take part. The caller knows that no member holds anything of it. All members must be
+// Begin founds a group that awaits admission, and lets it take part. The caller knows that no member holds anything of it. All members must be
 // given the same first.
 func (g *Group) Begin(first []Seat) error {
-	if !g.apart.Load() {
+	if !g.awaitsAdmission.Load() {
 		return nil
 	}
 	for _, s := range first {

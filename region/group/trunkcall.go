@@ -29,7 +29,7 @@ func (t *transport) call(id raft.ServerID, target raft.ServerAddress, args *raft
 	var answer trunkAnswer
 	done := make(chan error, 1)
 	t.trunks.soon.Expect()
-	t.trunks.soon.Expect() // for the other groups, whose heartbeats or notices come at about this time
+	t.trunks.soon.Expect() // for the other groups, whose heartbeats or commit notices come at about this time
 	k.send(t.stream.shard, args, &t.trunks.soon, func(a trunkAnswer, err error) {
 		answer = a
 		done <- err
@@ -45,7 +45,7 @@ func (t *transport) call(id raft.ServerID, target raft.ServerAddress, args *raft
 			return t.NetworkTransport.AppendEntries(id, target, args, resp)
 		}
 	}
-	if was, _ := t.lives.Swap(id, answer.life); was != answer.life && !mutant.On("restart-behind-a-trunk") {
+	if was, _ := t.incarnations.Swap(id, answer.incarnation); was != answer.incarnation && !mutant.On("restart-behind-a-trunk") {
 		t.stream.ended.Add(1) // the follower's group has started again, which has closed its connections
 	}
 	*resp = answer.resp

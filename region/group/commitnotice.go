@@ -16,28 +16,28 @@ import (
 const (
 	// noticeAfter is how long after an entry was sent a follower is first told that it is committed.
 	noticeAfter = 15 * time.Millisecond
-	// patientAfter is the same where workers flush. Their next Advances tell it sooner than that, at no cost.
-	patientAfter = 30 * time.Millisecond
+	// batchedNoticeAfter is the same where workers flush. Their next Advances tell it sooner than that, at no cost.
+	batchedNoticeAfter = 30 * time.Millisecond
 	// noticeTries is how often the leader checks whether the entry is committed, each time after twice the pause.
 	noticeTries = 6
 )
 
-// notices are those of one group's transport, by follower.
-type notices struct {
+// commitNotices are those of one group's transport, by follower.
+type commitNotices struct {
 	send func(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest)
-	// reign returns the term at which this node leads, 0 where it doesn't, and its commit index.
-	reign   func() (term, commit uint64)
-	patient atomic.Bool // the last command was one of a batch
+	// leading returns the term at which this node leads, 0 where it doesn't, and its commit index.
+	leading func() (term, commit uint64)
+	batched atomic.Bool // the last command was one of a batch
 
 	mu struct {
 		sync.Mutex
 		closed bool
-		to     map[raft.ServerID]*notice
+		to     map[raft.ServerID]*commitNotice
 	}
 }
 
-// notice is what one follower is still to be told.
-type notice struct {
+// commitNotice is what one follower is still to be told.
+type commitNotice struct {
 	id     raft.ServerID
 	target raft.ServerAddress
 	timer  *time.Timer
@@ -47,7 +47,7 @@ type notice struct {
 }
 
 // sent records a message to a follower.
-func (n *notices) sent(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest) {
+func (n *commitNotices) sent(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest) {
 	if len(args.Entries) == 0 {
 		return
 	}
@@ -58,11 +58,11 @@ func (n *notices) sent(id raft.ServerID, target raft.ServerAddress, args *raft.A
 		return
 	}
 	to, after := n.mu.to[id], noticeAfter
-	if n.patient.Load() {
-		after = patientAfter
+	if n.batched.Load() {
+		after = batchedNoticeAfter
 	}
 	if to == nil {
-		to = &notice{id: id}
+		to = &commitNotice{id: id}
 		n.mu.to[id] = to
 		to.timer = time.AfterFunc(after, func() { n.fire(to) })
 	} else {
@@ -74,8 +74,8 @@ func (n *notices) sent(id raft.ServerID, target raft.ServerAddress, args *raft.A
 }
 
 // fire tells a follower how much is committed of what it was sent, and repeats that until all of it is.
-func (n *notices) fire(to *notice) {
-	term, commit := n.reign()
+func (n *commitNotices) fire(to *commitNotice) {
+	term, commit := n.leading()
 	n.mu.Lock()
 	args := to.args
 	if n.mu.closed || args.Term != term {
@@ -97,7 +97,7 @@ func (n *notices) fire(to *notice) {
 }
 
 // close ends all of them; one that is being sent may still be.
-func (n *notices) close() {
+func (n *commitNotices) close() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.mu.closed = true
@@ -106,11 +106,11 @@ func (n *notices) close() {
 	}
 }
 
-// delayNotices says whether the last command was one of a batch. The next batch then tells followers the commit index soon enough.
-func (t *transport) delayNotices(batched bool) { t.notices.patient.Store(batched) }
+// delayCommitNotices says whether the last command was one of a batch. The next batch then tells followers the commit index soon enough.
+func (t *transport) delayCommitNotices(batched bool) { t.commitNotices.batched.Store(batched) }
 
-// sendNotice sends a follower just the commit index. If that fails, Raft's next message covers it.
-func (t *transport) sendNotice(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest) {
+// sendCommitNotice sends a follower just the commit index. If that fails, Raft's next message covers it.
+func (t *transport) sendCommitNotice(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest) {
 	if stalled, _ := t.stall(); !stalled {
 		_ = t.call(id, target, args, new(raft.AppendEntriesResponse))
 	}

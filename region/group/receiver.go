@@ -23,16 +23,16 @@ import (
 // such a name.
 const partSuffix = ".part"
 
-// staging takes files of snapshots that a leader sends, into a folder where the snapshot finds them. It takes one transfer at a time: a
+// receiver takes files of snapshots that a leader sends, into a folder where the snapshot finds them. It takes one transfer at a time: a
 // new one ends the one before.
-type staging struct {
+type receiver struct {
 	fs        vfs.FS
 	dir       string
 	snapshots *snapshotStore
 	logger    hclog.Logger
 
-	taking sync.Mutex // held by the transfer that writes
-	mu     struct {
+	writing sync.Mutex // held by the transfer that writes
+	mu      struct {
 		sync.Mutex
 		conn   net.Conn // of the newest transfer
 		closed bool
@@ -40,13 +40,13 @@ type staging struct {
 	running sync.WaitGroup
 }
 
-// newStaging returns a staging for the snapshots of s.
-func newStaging(s *snapshotStore, logger hclog.Logger) *staging {
-	return &staging{fs: s.fs, dir: s.incoming, snapshots: s, logger: logger}
+// newReceiver returns a receiver for the snapshots of s.
+func newReceiver(s *snapshotStore, logger hclog.Logger) *receiver {
+	return &receiver{fs: s.fs, dir: s.incoming, snapshots: s, logger: logger}
 }
 
 // take begins a transfer. It doesn't wait for it.
-func (s *staging) take(conn net.Conn) {
+func (s *receiver) take(conn net.Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.closed {
@@ -59,8 +59,8 @@ func (s *staging) take(conn net.Conn) {
 	s.mu.conn = conn
 	s.running.Go(func() {
 		defer conn.Close()
-		s.taking.Lock()
-		defer s.taking.Unlock()
+		s.writing.Lock()
+		defer s.writing.Unlock()
 		if err := s.receive(conn); err != nil {
 			s.logger.Warn("a snapshot transfer is incomplete; the part received is kept", "error", err)
 			refuse(conn, err)
@@ -69,7 +69,7 @@ func (s *staging) take(conn net.Conn) {
 }
 
 // close ends the transfer in progress.
-func (s *staging) close() {
+func (s *receiver) close() {
 	s.mu.Lock()
 	s.mu.closed = true
 	if s.mu.conn != nil {
@@ -83,12 +83,12 @@ func (s *staging) close() {
 func refuse(conn net.Conn, err error) {
 	why := err.Error()
 	why = why[:min(len(why), maxRefusal)]
-	answer := binary.BigEndian.AppendUint16([]byte{refusedTables}, uint16(len(why)))
+	answer := binary.BigEndian.AppendUint16([]byte{replyRefused}, uint16(len(why)))
 	_, _ = conn.Write(append(answer, why...)) // it may be gone
 }
 
 // receive handles the data of one connection.
-func (s *staging) receive(conn net.Conn) error {
+func (s *receiver) receive(conn net.Conn) error {
 	from := bufio.NewReaderSize(timedReader{conn}, 64<<10)
 	files, err := readOffer(from)
 	if err != nil {
@@ -113,7 +113,7 @@ func (s *staging) receive(conn net.Conn) error {
 			}
 		}
 		asked[f.Sum] = true
-		answer = binary.BigEndian.AppendUint64(append(answer, takenTables), uint64(need[i]))
+		answer = binary.BigEndian.AppendUint64(append(answer, replyOK), uint64(need[i]))
 	}
 	if _, err := conn.Write(answer); err != nil {
 		return err
@@ -129,7 +129,7 @@ func (s *staging) receive(conn net.Conn) error {
 	if err := syncDir(s.fs, s.dir); err != nil {
 		return err
 	}
-	_, err = conn.Write([]byte{takenTables})
+	_, err = conn.Write([]byte{replyOK})
 	return err
 }
 
@@ -159,10 +159,10 @@ func readOffer(r io.Reader) ([]snapshotFile, error) {
 	return files, err
 }
 
-func (s *staging) path(f snapshotFile) string { return s.fs.PathJoin(s.dir, f.Sum.String()) }
+func (s *receiver) path(f snapshotFile) string { return s.fs.PathJoin(s.dir, f.Sum.String()) }
 
 // clear removes the files received for another snapshot.
-func (s *staging) clear(files []snapshotFile) error {
+func (s *receiver) clear(files []snapshotFile) error {
 	wanted := make(map[string]bool, len(files))
 	for _, f := range files {
 		wanted[f.Sum.String()] = true
@@ -182,7 +182,7 @@ func (s *staging) clear(files []snapshotFile) error {
 }
 
 // reuse links files here that the newest snapshot of this member holds, once they are found to be what it says.
-func (s *staging) reuse(files []snapshotFile) error {
+func (s *receiver) reuse(files []snapshotFile) error {
 	newest, _, err := s.snapshots.newest()
 	if err != nil {
 		return err
@@ -207,7 +207,7 @@ func (s *staging) reuse(files []snapshotFile) error {
 }
 
 // have returns how many bytes of a file are here.
-func (s *staging) have(f snapshotFile) (int64, error) {
+func (s *receiver) have(f snapshotFile) (int64, error) {
 	if info, err := s.fs.Stat(s.path(f)); err == nil {
 		if info.Size() == f.Size {
 			return f.Size, nil
@@ -225,7 +225,7 @@ func (s *staging) have(f snapshotFile) (int64, error) {
 }
 
 // write takes the rest of a file, and gives it its name when it has its checksum.
-func (s *staging) write(from io.Reader, f snapshotFile, at int64) error {
+func (s *receiver) write(from io.Reader, f snapshotFile, at int64) error {
 	part := s.path(f) + partSuffix
 	file, err := s.openPart(part, at)
 	if err != nil {
@@ -266,7 +266,7 @@ func (s *staging) write(from io.Reader, f snapshotFile, at int64) error {
 }
 
 // openPart opens the received part of a file, up to a byte, for appending.
-func (s *staging) openPart(path string, at int64) (vfs.File, error) {
+func (s *receiver) openPart(path string, at int64) (vfs.File, error) {
 	if at == 0 {
 		f, err := s.fs.Create(path, vfs.WriteCategoryUnspecified) // shorter than what may be there
 		if err == nil {

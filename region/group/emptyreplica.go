@@ -13,11 +13,11 @@ import (
 // lack entries that only this member and an absent leader had. Members of a group that is being founded hold nothing, and elect each
 // other. A majority of all members either holds something or holds nothing, so some majority can always elect a leader.
 
-var errBlank = errors.New("the replica holds no data yet, and votes for no node that has data")
+var errEmptyReplica = errors.New("the replica holds no data yet, and votes for no node that has data")
 
-// blank reports whether no leader has given this member anything yet, as far as it knows.
-func (g *Group) blank() bool {
-	if g.taught.Load() {
+// isEmpty reports whether no leader has given this member anything yet, as far as it knows.
+func (g *Group) isEmpty() bool {
+	if g.hasData.Load() {
 		return false
 	}
 	last, _ := g.log.LastIndex()
@@ -32,7 +32,7 @@ func (g *Group) blank() bool {
 	case term == 0: // of a tail that was dropped, which a leader had given
 		term = seedTerm + 1
 	}
-	g.taught.Store(term > seedTerm)
+	g.hasData.Store(term > seedTerm)
 	return term <= seedTerm
 }
 
@@ -41,33 +41,33 @@ func (g *Group) refuses(rpc raft.RPC) bool {
 	switch args := rpc.Command.(type) {
 	case *raft.RequestVoteRequest:
 		if g.mayElect(args.LastLogTerm) {
-			g.judge(args)
+			g.noteOutdatedCandidate(args)
 			break
 		}
-		rpc.Respond(nil, errBlank)
+		rpc.Respond(nil, errEmptyReplica)
 		return true
 	case *raft.RequestPreVoteRequest:
 		if g.mayElect(args.LastLogTerm) {
 			break
 		}
-		rpc.Respond(nil, errBlank)
+		rpc.Respond(nil, errEmptyReplica)
 		return true
 	}
-	if _, heir := rpc.Command.(*raft.TimeoutNowRequest); heir && g.host.Old() {
-		rpc.Respond(nil, errOldCopy)
+	if _, transfer := rpc.Command.(*raft.TimeoutNowRequest); transfer && g.host.Old() {
+		rpc.Respond(nil, errStaleDisk)
 		return true
 	}
-	return refuseHeir(rpc, g.raft.State()) || g.transport.silence.refuses(rpc)
+	return refuseTransfer(rpc, g.raft.State()) || g.transport.fence.refuses(rpc)
 }
 
 // mayElect reports whether a candidate whose log ends in a term may have this member's vote, if Raft gives it.
 func (g *Group) mayElect(lastTerm uint64) bool {
-	return lastTerm <= seedTerm || !g.blank() || mutant.On("blank-elects")
+	return lastTerm <= seedTerm || !g.isEmpty() || mutant.On("blank-elects")
 }
 
-// saidTerm returns the term that this member reports to others, or 0 if it may have forgotten a vote at a later term.
-func (g *Group) saidTerm(to string) uint64 {
-	if g.blank() || !g.host.ages.met(to) && !mutant.On("old-copy-vouches") {
+// reportedTerm returns the term that this member reports to others, or 0 if it may have forgotten a vote at a later term.
+func (g *Group) reportedTerm(to string) uint64 {
+	if g.isEmpty() || !g.host.diskCheck.cleared(to) && !mutant.On("old-copy-vouches") {
 		return 0
 	}
 	return g.raft.CurrentTerm()
