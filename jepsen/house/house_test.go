@@ -62,8 +62,6 @@ var may = map[string][]string{
 	"region/config":                 {"crdt", "internal/strict", "internal/objects", "internal/secure"},
 	"region/checkpoint":             {"internal/objects"},
 	"internal/objects":              {"internal/redial"},
-	"region/group/campaign":         {},
-	"region/group":                  {"region/group/campaign", "region/limit", "internal/secure"},
 	"region/internal/state/foldlog": {"crdt", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "processor/fold", "processor/job"},
 	"region/folding":                {"region/internal/stall", "crdt", "failover/ownedtable", "failover/election", "processor/emit", "processor/fold", "processor/job", "region/internal/state/foldlog", "region/internal/state/registry", "region/shard"},
 	"region/internal/stall":         {"crdt", "proto"},
@@ -137,6 +135,13 @@ var may = map[string][]string{
 	"internal/sinks":        {"internal/recordformat"},
 
 	"deploy": {},
+
+	"region/group":                    {"region/group/...", "region/limit", "internal/secure"},
+	"region/group/campaign":           {},
+	"region/group/internal/codec":     {},
+	"region/group/internal/store":     {"region/group/internal/codec"},
+	"region/group/internal/transport": {"region/group/internal/codec", "region/group/internal/store", "internal/secure"},
+	"region/group/internal/snapshot":  {"region/group/internal/codec", "region/group/internal/store", "region/group/internal/transport"},
 
 	"jepsen":              {},
 	"jepsen/oracle":       {},

@@ -23,7 +23,7 @@ func (h *Host) Await(shard uint32, machine Machine) (*Group, error) {
 // awaitAdmissionIfEmpty makes the group await admission if it holds nothing. For a replica that is being rebuilt see rebuild.go.
 func (g *Group) awaitAdmissionIfEmpty() error {
 	last, _ := g.log.LastIndex()
-	_, hasSnapshot, err := g.snapshots.newest()
+	_, hasSnapshot, err := g.snapshots.Newest()
 	if err != nil {
 		return err
 	}
@@ -43,7 +43,7 @@ func (g *Group) Admit() error {
 	if !g.awaitsAdmission.Load() {
 		return nil
 	}
-	if err := g.transport.open(); err != nil {
+	if err := g.transport.Open(); err != nil {
 		return fmt.Errorf("shard %d takes part: %w", g.shard, err)
 	}
 	g.awaitsAdmission.Store(false)

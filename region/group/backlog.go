@@ -8,6 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/region/group/internal/store"
 	"github.com/watershed-db/watershed/region/limit"
 )
 
@@ -133,7 +134,7 @@ func (b *Backlog) Refused() uint64 {
 
 // countedLog is the log as Raft writes it.
 type countedLog struct {
-	*ShardLog
+	*store.ShardLog
 	backlog *Backlog
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/region/group/internal/store"
 )
 
 const (
@@ -78,14 +79,14 @@ func (b *batcher) release() {
 	}
 	b.mu.Unlock()
 	byGroup := map[*Group][]*waiter{}
-	var logs []*ShardLog
+	var logs []*store.ShardLog
 	for _, x := range all {
 		if byGroup[x.group] == nil {
 			logs = append(logs, x.group.log)
 		}
 		byGroup[x.group] = append(byGroup[x.group], x)
 	}
-	expectWrites(logs)
+	store.ExpectWrites(logs)
 	for _, list := range byGroup {
 		list[0].released <- list
 	}

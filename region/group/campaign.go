@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group/campaign"
+	"github.com/watershed-db/watershed/region/group/internal/transport"
 )
 
 const (
@@ -26,7 +27,7 @@ const (
 func (g *Group) watchPeers() {
 	for {
 		select {
-		case peer := <-g.transport.lost():
+		case peer := <-g.transport.Lost():
 			if g.shouldCampaign(peer) {
 				g.Campaign()
 			}
@@ -108,9 +109,9 @@ func (g *Group) shouldCampaign(peer string) bool {
 func (g *Group) newestTerm(lost string) uint64 {
 	others, _ := g.otherVoters()
 	others = slices.DeleteFunc(others, func(id raft.ServerID) bool { return string(id) == lost })
-	answers := make(chan termAnswer, len(others))
+	answers := make(chan transport.TermAnswer, len(others))
 	for _, id := range others {
-		g.host.terms.ask(id, g.shard, answers)
+		g.host.terms.Ask(id, g.shard, answers)
 	}
 	late := time.NewTimer(termQueryWithin)
 	defer late.Stop()
@@ -118,7 +119,7 @@ func (g *Group) newestTerm(lost string) uint64 {
 	for range others {
 		select {
 		case a := <-answers:
-			term = max(term, a.term)
+			term = max(term, a.Term)
 		case <-late.C:
 			return term
 		case <-g.stopped:
@@ -144,7 +145,7 @@ func (g *Group) unwinnable() bool {
 }
 
 // gone reports whether the peer's process has ended. A peer that merely does not answer is left to the heartbeat timeout.
-func (g *Group) gone(peer string) bool { return g.transport.gone(raft.ServerID(peer)) }
+func (g *Group) gone(peer string) bool { return g.transport.Gone(raft.ServerID(peer)) }
 
 // rank is this node's place in the order in which the survivors of peer campaign. It differs from shard to shard, so that
 // not all leaderships of a node move to one other.
@@ -188,7 +189,7 @@ func (g *Group) Campaign() {
 		return
 	}
 	if err == nil {
-		err = g.transport.campaign(raft.ServerID(g.host.cfg.NodeID), g.transport.LocalAddr(), g.campaignRequest())
+		err = g.transport.Campaign(raft.ServerID(g.host.cfg.NodeID), g.transport.LocalAddr(), g.campaignRequest())
 	}
 	if err != nil {
 		g.logger.Warn("campaigning at once failed", "error", err)

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/region/group/internal/codec"
 )
 
 // Every command carries its CRC-32C, big-endian, in its entry's extensions, from the leader that took it through every log to where it
@@ -15,7 +16,7 @@ import (
 const entryChecksum = 4
 
 func appendChecksum(dst, command []byte) []byte {
-	return binary.BigEndian.AppendUint32(dst, crc32.Checksum(command, castagnoli))
+	return binary.BigEndian.AppendUint32(dst, crc32.Checksum(command, codec.Castagnoli))
 }
 
 // checkEntry fails with ErrCorrupt if a command is not what was proposed.
@@ -24,7 +25,7 @@ func checkEntry(entry *raft.Log) error {
 		return nil
 	}
 	if len(entry.Extensions) != entryChecksum ||
-		binary.BigEndian.Uint32(entry.Extensions) != crc32.Checksum(entry.Data, castagnoli) {
+		binary.BigEndian.Uint32(entry.Extensions) != crc32.Checksum(entry.Data, codec.Castagnoli) {
 		return fmt.Errorf("%w log entry %d of term %d: %d bytes that do not match its checksum", ErrCorrupt,
 			entry.Index, entry.Term, len(entry.Data))
 	}

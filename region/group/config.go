@@ -13,6 +13,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/secure"
+	"github.com/watershed-db/watershed/region/group/internal/transport"
 )
 
 // Member is one node of a region as its Raft groups know it. A node whose disk was lost has forgotten its votes, and could
@@ -21,6 +22,9 @@ type Member struct {
 	ID      string // names the node, at most MaxName bytes
 	Address string // host:port of its Raft listener, as the other members dial it
 }
+
+// MaxName bounds the deployment, region and node names in bytes: they travel in the first frame of every connection.
+const MaxName = transport.MaxName
 
 // Config describes a node's Host. Zero fields take the defaults that their comments name.
 type Config struct {

@@ -19,6 +19,9 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/group/internal/snapshot"
+	"github.com/watershed-db/watershed/region/group/internal/store"
+	"github.com/watershed-db/watershed/region/group/internal/transport"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -28,7 +31,7 @@ var crashEvery = flag.Int("crash.every", 1, "TestCrashAnywhere crashes at every 
 type member struct {
 	fs      vfs.FS
 	logs    *LogStore
-	log     *ShardLog
+	log     *store.ShardLog
 	machine *shard.Machine
 	group   *Group
 }
@@ -57,15 +60,15 @@ func openMember(fsys vfs.FS) (m *member, err error) {
 	if err != nil {
 		return nil, err
 	}
-	snapshots, err := openSnapshotStore(fsys, memberDir)
+	snapshots, err := snapshot.Open(fsys, memberDir)
 	if err != nil {
 		return nil, err
 	}
 	m.group = &Group{shard: testShard, log: m.log, snapshots: snapshots}
 	m.group.fsm = &fsm{machine: m.machine, fs: fsys, dir: memberDir, applied: &m.group.applied, backlog: &m.group.backlog, due: make(chan struct{}, 1),
 		limitEntries: 1 << 40, limitBytes: 1 << 40}
-	for _, dir := range []string{memberDir, snapshots.folder(), ""} {
-		if err := syncDir(fsys, dir); err != nil {
+	for _, dir := range []string{memberDir, snapshots.Dir(), ""} {
+		if err := store.SyncDir(fsys, dir); err != nil {
 			return nil, err
 		}
 	}
@@ -74,7 +77,7 @@ func openMember(fsys vfs.FS) (m *member, err error) {
 	}
 	first, _ := m.log.FirstIndex()
 	last, _ := m.log.LastIndex()
-	newest, _, err := snapshots.newest()
+	newest, _, err := snapshots.Newest()
 	if err != nil {
 		return nil, err
 	}
@@ -128,22 +131,22 @@ func (m *member) snapshot(index uint64) error {
 }
 
 // loopbackTransport returns the open transport of a node without Raft. stop may be called twice.
-func loopbackTransport(snapshots func(net.Conn)) (tr *transport, stop func()) {
+func loopbackTransport(snapshots func(net.Conn)) (tr *transport.Transport, stop func()) {
 	l, logger := must(net.Listen("tcp", "127.0.0.1:0")), hclog.NewNullLogger()
-	port := newListener(l, listenerConfig{Address: l.Addr().String(), Addresses: newAddressBook(), Logger: logger})
-	tr = newTransport(transportConfig{Listener: port, Watchdog: newWatchdog(patience, patience, nil), Logger: logger, Snapshots: snapshots, Timeout: patience})
-	if err := tr.open(); err != nil {
+	port := transport.NewListener(l, transport.ListenerConfig{Address: l.Addr().String(), Addresses: transport.NewAddressBook(), Logger: logger})
+	tr = transport.New(transport.Config{Listener: port, Watchdog: store.NewWatchdog(patience, patience, nil), Logger: logger, Snapshots: snapshots, Timeout: patience})
+	if err := tr.Open(); err != nil {
 		panic(err)
 	}
 	return tr, sync.OnceFunc(func() {
 		tr.Close()
-		port.close()
+		port.Close()
 	})
 }
 
 // install takes the newest snapshot of another member, as a leader sends it.
 func (m *member) install(from *member, index uint64) error {
-	newest, _, err := from.group.snapshots.newest()
+	newest, _, err := from.group.snapshots.Newest()
 	if err != nil {
 		return err
 	}
@@ -152,19 +155,19 @@ func (m *member) install(from *member, index uint64) error {
 		return err
 	}
 	defer archive.Close()
-	taking := newReceiver(m.group.snapshots, hclog.NewNullLogger())
-	defer taking.close()
+	taking := snapshot.NewReceiver(m.group.snapshots, hclog.NewNullLogger())
+	defer taking.Close()
 	leader, stopLeader := loopbackTransport(nil)
 	defer stopLeader()
-	follower, stopFollower := loopbackTransport(taking.take)
+	follower, stopFollower := loopbackTransport(taking.Take)
 	defer stopFollower()
 	sent := make(chan error, 1)
 	go func() {
 		defer stopFollower() // which ends the wait for Raft's message, if the transfer fails
-		sending := newSender(leader, newTransfers(0), func(error) {})
-		sent <- sending.install("follower", follower.LocalAddr(), new(raft.InstallSnapshotRequest), new(raft.InstallSnapshotResponse), archive)
+		sending := snapshot.NewSender(leader, snapshot.NewTransfers(0), func(error) {})
+		sent <- sending.Install("follower", follower.LocalAddr(), new(raft.InstallSnapshotRequest), new(raft.InstallSnapshotResponse), archive)
 	}()
-	rpc, ok := follower.next()
+	rpc, ok := follower.Next()
 	if !ok {
 		return <-sent
 	}

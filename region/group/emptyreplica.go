@@ -24,7 +24,7 @@ func (g *Group) isEmpty() bool {
 	term := g.log.LastTerm()
 	switch {
 	case last == 0:
-		newest, _, err := g.snapshots.newest()
+		newest, _, err := g.snapshots.Newest()
 		if err != nil {
 			return true
 		}

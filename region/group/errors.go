@@ -5,6 +5,9 @@ import (
 	"fmt"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/watershed-db/watershed/region/group/internal/codec"
+	"github.com/watershed-db/watershed/region/group/internal/store"
 )
 
 var (
@@ -33,8 +36,20 @@ var (
 	// ErrStateAhead is explained with ErrStateBehind.
 	ErrStateAhead = errors.New("state is ahead of the log")
 
+	// ErrLogDamaged says that the node's Raft log, which all its groups share, is not what was written: the node may have
+	// forgotten what it acknowledged, and must not vote under its name any more.
+	ErrLogDamaged = store.ErrLogDamaged
+
 	// ErrAlone says that a group with one member has nobody to be rebuilt from.
 	ErrAlone = errors.New("the region has no other node")
+
+	// ErrStalled says that a call of the node's stores took longer than Config.StoreTimeout: all later calls fail too. Together with
+	// ErrUnavailable it says that a call has taken longer than Config.StallTimeout: until it returns, nothing is proposed or read.
+	ErrStalled = store.ErrStalled
+	// ErrNewer marks what a newer build has written or said: the message says both versions.
+	ErrNewer = codec.ErrNewer
+	// ErrCorrupt marks stored bytes that can't be what was written.
+	ErrCorrupt = codec.ErrCorrupt
 )
 
 // NotLeaderError says that another node leads the group, and which one as far as this node knows. Nothing was proposed,

@@ -13,6 +13,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
+	"github.com/watershed-db/watershed/region/group/internal/snapshot"
+	"github.com/watershed-db/watershed/region/group/internal/store"
 	"github.com/watershed-db/watershed/region/limit"
 )
 
@@ -21,10 +23,10 @@ type Group struct {
 	host                  *Host
 	shard                 uint32
 	logger                *quietLogger
-	log                   *ShardLog
-	stable                *shardStable
-	snapshots             *snapshotStore
-	receiver              *receiver
+	log                   *store.ShardLog
+	stable                *store.ShardStable
+	snapshots             *snapshot.Store
+	receiver              *snapshot.Receiver
 	transport             *raftTransport
 	fsm                   *fsm
 	applied               appliedIndex
@@ -73,7 +75,7 @@ func (h *Host) Join(shard uint32, machine Machine) (*Group, error) {
 func (h *Host) start(shard uint32, machine Machine, first []Seat, awaits bool) (*Group, error) {
 	g, err := h.newGroup(shard, machine, first, awaits)
 	if err != nil {
-		markDamage(h.cfg.Dir, err)
+		store.MarkDamage(h.cfg.Dir, err)
 		return nil, fmt.Errorf("start group of shard %d: %w", shard, err)
 	}
 	return g, nil
@@ -91,18 +93,18 @@ func (h *Host) newGroup(shard uint32, machine Machine, first []Seat, awaits bool
 	if err != nil {
 		return nil, err
 	}
-	snapshots, err := openSnapshotStore(vfs.Default, dir)
+	snapshots, err := snapshot.Open(vfs.Default, dir)
 	if err != nil {
 		return nil, err
 	}
 	// Raft truncates the log up to a snapshot, so a snapshot's folder must survive whatever the log survives.
-	for _, path := range [...]string{h.cfg.Dir, filepath.Dir(dir), dir, snapshots.folder()} {
-		if err := syncDir(vfs.Default, path); err != nil {
+	for _, path := range [...]string{h.cfg.Dir, filepath.Dir(dir), dir, snapshots.Dir()} {
+		if err := store.SyncDir(vfs.Default, path); err != nil {
 			return nil, err
 		}
 	}
 	g := &Group{
-		host: h, shard: shard, log: log, stable: h.stable.of(shard), snapshots: snapshots, leaderships: newLeaderships(),
+		host: h, shard: shard, log: log, stable: h.stable.Shard(shard), snapshots: snapshots, leaderships: newLeaderships(),
 		logger: newQuietLogger(h.cfg.Logger.Named("raft").With("shard", shard)),
 		calls:  newPendingCalls(), stopped: make(chan struct{}), ended: make(chan struct{}), watched: make(chan struct{}),
 	}
@@ -115,7 +117,7 @@ func (h *Host) newGroup(shard uint32, machine Machine, first []Seat, awaits bool
 	if err := g.reconcile(); err != nil {
 		return nil, err
 	}
-	if err := g.stable.checkTerm(log); err != nil {
+	if err := g.stable.CheckTerm(log); err != nil {
 		return nil, err
 	}
 	if err := g.bootstrap(first); err != nil {
@@ -140,7 +142,7 @@ func (h *Host) newGroup(shard uint32, machine Machine, first []Seat, awaits bool
 // reconcile makes machine, snapshot and log fit each other after a crash. Raft assumes that the state is at least that of the newest
 // snapshot, and that the log continues from it.
 func (g *Group) reconcile() error {
-	newest, _, err := g.snapshots.newest()
+	newest, _, err := g.snapshots.Newest()
 	if err != nil {
 		return err
 	}
@@ -183,11 +185,11 @@ func (g *Group) bootstrap(first []Seat) error {
 	if len(first) == 0 {
 		return nil
 	}
-	_, hasSnapshot, err := g.snapshots.newest()
+	_, hasSnapshot, err := g.snapshots.Newest()
 	if err != nil {
 		return err
 	}
-	term, err := g.stable.currentTerm()
+	term, err := g.stable.CurrentTerm()
 	if err != nil {
 		return err
 	}
@@ -198,7 +200,7 @@ func (g *Group) bootstrap(first []Seat) error {
 	if last, _ := g.log.LastIndex(); hasSnapshot || last != 0 || term > 1 {
 		return nil
 	}
-	if err := g.stable.setTerm(1); err != nil {
+	if err := g.stable.SetTerm(1); err != nil {
 		return err
 	}
 	return g.log.StoreLog(&raft.Log{
@@ -208,10 +210,10 @@ func (g *Group) bootstrap(first []Seat) error {
 
 func (g *Group) run() error {
 	cfg := &g.host.cfg
-	g.receiver = newReceiver(g.snapshots, g.logger)
+	g.receiver = snapshot.NewReceiver(g.snapshots, g.logger)
 	g.transport = g.newRaftTransport()
 	if !g.awaitsAdmission.Load() {
-		if err := g.transport.open(); err != nil {
+		if err := g.transport.Open(); err != nil {
 			return errors.Join(err, g.transport.Close())
 		}
 	}
@@ -232,16 +234,16 @@ func (g *Group) run() error {
 	rc.NoLegacyTelemetry = true
 	rc.TrailingLogs = cfg.TrailingEntries
 	rc.SnapshotThreshold = math.MaxUint64 // takeSnapshots decides
-	v := newVotes(g.stable)
+	v := store.NewVotes(g.stable)
 	var err error
 	g.raft, err = raft.NewRaft(rc, g.fsm, termFirstLog{countedLog{g.log, &g.backlog}, v}, v, termFirstSnapshots{g.snapshots, v}, g.transport)
 	if err != nil {
 		return errors.Join(fmt.Errorf("start raft: %w", err), g.transport.Close())
 	}
-	g.log.afterRounds(g.transport.expectSends)
+	g.log.AfterRounds(g.transport.ExpectSends)
 	g.transport.fence.raft.Store(g.raft)
 	g.running.Go(func() { g.transport.fillInbox(&g.backlog, g.raft.CommitIndex, g.refuses) })
-	g.transport.attach(raftView{g})
+	g.transport.Attach(raftView{g})
 	known := make(chan raft.Observation, 1)
 	g.raft.RegisterObserver(raft.NewObserver(known, false, func(o *raft.Observation) bool {
 		_, ok := o.Data.(raft.LeaderObservation)
@@ -281,8 +283,8 @@ func (g *Group) halt(transfer bool) error {
 		g.logger.mute()
 		close(g.stopped)
 		closed := g.transport.Close() // first: Raft waits for calls in progress
-		g.log.afterRounds(nil)
-		g.receiver.close()
+		g.log.AfterRounds(nil)
+		g.receiver.Close()
 		stopped := g.raft.Shutdown().Error()
 		close(g.ended)
 		g.running.Wait()

@@ -14,20 +14,23 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/region/group/internal/snapshot"
+	"github.com/watershed-db/watershed/region/group/internal/store"
+	"github.com/watershed-db/watershed/region/group/internal/transport"
 )
 
 // Host is what a node's groups share: the lock on its folder, the listener, the log and the stable store.
 type Host struct {
 	cfg          Config
 	lock         *os.File
-	watchdog     *watchdog
+	watchdog     *store.Watchdog
 	logs         *LogStore
-	stable       *stableStore
-	addresses    *addressBook
-	listener     *listener
-	transfers    *transfers
-	terms        *termQueries
-	trunks       *trunks
+	stable       *store.StableStore
+	addresses    *transport.AddressBook
+	listener     *transport.Listener
+	transfers    *snapshot.Transfers
+	terms        *transport.TermQueries
+	trunks       *transport.Trunks
 	batcher      batcher
 	diskCheck    *staleDiskCheck
 	snapshotSlot chan struct{} // of groups that make a snapshot because one is due: one at a time
@@ -53,12 +56,12 @@ func open(cfg Config) (host *Host, err error) {
 		return nil, err
 	}
 	cfg = cfg.withDefaults()
-	h := &Host{cfg: cfg, snapshotSlot: make(chan struct{}, 1), transfers: newTransfers(cfg.SnapshotRate), watchdog: newWatchdog(cfg.StallTimeout, cfg.StoreTimeout, func(err error) {
-		markDamage(cfg.Dir, err)
+	h := &Host{cfg: cfg, snapshotSlot: make(chan struct{}, 1), transfers: snapshot.NewTransfers(cfg.SnapshotRate), watchdog: store.NewWatchdog(cfg.StallTimeout, cfg.StoreTimeout, func(err error) {
+		store.MarkDamage(cfg.Dir, err)
 		cfg.Fatal(err)
 	})}
-	h.addresses = newAddressBook()
-	h.addresses.learn(addressesOf(cfg.Members), nil)
+	h.addresses = transport.NewAddressBook()
+	h.addresses.Learn(addressesOf(cfg.Members), nil)
 	h.mu.groups = make(map[uint32]*Group)
 	h.lock, err = lockFolder(cfg.Dir)
 	if err != nil {
@@ -66,11 +69,11 @@ func open(cfg Config) (host *Host, err error) {
 	}
 	defer func() {
 		if err != nil {
-			markDamage(cfg.Dir, err)
+			store.MarkDamage(cfg.Dir, err)
 			err = errors.Join(err, h.closeStores())
 		}
 	}()
-	if err = checkDamaged(cfg.Dir); err != nil {
+	if err = store.CheckDamaged(cfg.Dir); err != nil {
 		return nil, err
 	}
 	listener := cfg.Listener
@@ -85,46 +88,46 @@ func open(cfg Config) (host *Host, err error) {
 		}()
 	}
 	logger := cfg.Logger.Named("log-store")
-	h.logs, err = openLogStore(filepath.Join(cfg.Dir, "log"), cfg.logFS, cfg.LogMemory, logger, h.watchdog)
+	h.logs, err = store.OpenLogStore(filepath.Join(cfg.Dir, "log"), cfg.logFS, cfg.LogMemory, logger, h.watchdog)
 	if err != nil {
 		return nil, err
 	}
-	h.stable, err = openStableStore(filepath.Join(cfg.Dir, "stable.db"), h.watchdog)
+	h.stable, err = store.OpenStableStore(filepath.Join(cfg.Dir, "stable.db"), h.watchdog)
 	if err != nil {
 		return nil, err
 	}
-	if err = syncDir(vfs.Default, cfg.Dir); err != nil {
+	if err = store.SyncDir(vfs.Default, cfg.Dir); err != nil {
 		return nil, err
 	}
 	if cfg.Guard != nil {
 		listener = cfg.Guard(listener)
 	}
 	self, _ := cfg.member(cfg.NodeID)
-	h.listener = newListener(listener, listenerConfig{
+	h.listener = transport.NewListener(listener, transport.ListenerConfig{
 		Deployment: cfg.Deployment, Region: cfg.Region, Node: cfg.NodeID, Address: self.Address,
 		Addresses: h.addresses, Identity: cfg.Identity, Expelled: cfg.Expelled, Logger: cfg.Logger.Named("raft"),
 	})
-	h.terms, err = newTermQueries(h.listener, h.termOf)
+	h.terms, err = transport.NewTermQueries(h.listener, h.termOf)
 	if err != nil {
-		return nil, errors.Join(err, h.listener.close())
+		return nil, errors.Join(err, h.listener.Close())
 	}
-	h.trunks, err = newTrunks(h.listener, cfg.TransportTimeout)
+	h.trunks, err = transport.NewTrunks(h.listener, cfg.TransportTimeout)
 	if err != nil {
-		return nil, errors.Join(err, h.terms.close(), h.listener.close())
+		return nil, errors.Join(err, h.terms.Close(), h.listener.Close())
 	}
 	h.diskCheck = newStaleDiskCheck(h.terms, h.addresses, &h.cfg)
 	return h, nil
 }
 
 // Addr returns the address that the node listens on.
-func (h *Host) Addr() net.Addr { return h.listener.addr() }
+func (h *Host) Addr() net.Addr { return h.listener.Addr() }
 
 // Learn tells the host where the region's nodes are, and which were removed from it. From now on those are refused by name,
 // and their connections are closed.
 func (h *Host) Learn(members []Member, removed []string) {
-	news := h.addresses.learn(addressesOf(members), removed)
+	news := h.addresses.Learn(addressesOf(members), removed)
 	if len(news) > 0 {
-		h.listener.hangUp(news)
+		h.listener.HangUp(news)
 	}
 }
 
@@ -138,15 +141,15 @@ func addressesOf(members []Member) map[string]string {
 
 // member returns a node by its id, at address unless a better one is known.
 func (h *Host) member(id, address string) Member {
-	return Member{ID: id, Address: h.addresses.address(id, address)}
+	return Member{ID: id, Address: h.addresses.Address(id, address)}
 }
 
 // Stalled reports whether a call of the node's stores has taken longer than Config.StallTimeout and still has not returned.
 // While that is so the node's groups lead nothing: leadership was handed over, and no votes are asked for.
-func (h *Host) Stalled() bool { return h.watchdog.stalled() }
+func (h *Host) Stalled() bool { return h.watchdog.Stalled() }
 
 // Stalls returns how many calls of the node's stores have taken longer than Config.StallTimeout so far.
-func (h *Host) Stalls() uint64 { return h.watchdog.stallCount() }
+func (h *Host) Stalls() uint64 { return h.watchdog.Stalls() }
 
 // Log returns the log store of the node, for readers.
 func (h *Host) Log() *LogStore { return h.logs }
@@ -163,7 +166,7 @@ func (h *Host) Group(shard uint32) *Group {
 
 // termOf returns the term that a group is at here, 0 where it doesn't run. For nodeWide it is what was counted of the node that asks.
 func (h *Host) termOf(node string, shard uint32) uint64 {
-	if shard == nodeWide {
+	if shard == transport.NodeWide {
 		return h.startCountOf(node)
 	}
 	if g := h.Group(shard); g != nil {
@@ -188,20 +191,20 @@ func (h *Host) startCountOf(node string) uint64 {
 func (h *Host) Old() bool { return h.diskCheck.stale.Load() }
 
 // Refused returns how many connections were refused so far, by reason.
-func (h *Host) Refused() map[string]uint64 { return h.listener.refusals() }
+func (h *Host) Refused() map[string]uint64 { return h.listener.Refusals() }
 
 // DamagedFrames returns how many frames came in from other nodes with wrong checksums.
-func (h *Host) DamagedFrames() uint64 { return h.listener.damagedFrames() }
+func (h *Host) DamagedFrames() uint64 { return h.listener.DamagedFrames() }
 
 // Connections returns how many connections others have dialled, MaxConnections how many they may.
 func (h *Host) Connections() int64 {
-	n, _ := h.listener.connections()
+	n, _ := h.listener.Connections()
 	return n
 }
 
 // MaxConnections is explained with Connections.
 func (h *Host) MaxConnections() int64 {
-	_, most := h.listener.connections()
+	_, most := h.listener.Connections()
 	return most
 }
 
@@ -218,15 +221,15 @@ func (h *Host) close(transfer bool) error {
 	groups := slices.Collect(maps.Values(h.mu.groups))
 	h.mu.Unlock()
 	errs := lists.Concurrently(groups, func(g *Group) error { return g.halt(transfer) })
-	errs = append(errs, h.terms.close(), h.trunks.close())
+	errs = append(errs, h.terms.Close(), h.trunks.Close())
 	h.diskCheck.close()
-	return errors.Join(errors.Join(errs...), h.listener.close(), h.closeStores())
+	return errors.Join(errors.Join(errs...), h.listener.Close(), h.closeStores())
 }
 
 func (h *Host) closeStores() error {
 	var errs []error
 	if h.stable != nil {
-		errs = append(errs, h.stable.close())
+		errs = append(errs, h.stable.Close())
 	}
 	if h.logs != nil {
 		errs = append(errs, h.logs.Close())
@@ -278,7 +281,7 @@ func (h *Host) Drop(shard uint32) error {
 
 // WatchFS returns fs with every call that reaches a disk put under Config.StoreTimeout: one that takes longer is Fatal. It
 // is for the stores of a node's machines, which write in the background, so a slow call there does not cost leadership.
-func (h *Host) WatchFS(fs vfs.FS) vfs.FS { return h.watchdog.watch(fs) }
+func (h *Host) WatchFS(fs vfs.FS) vfs.FS { return h.watchdog.WatchFS(fs) }
 
 func listen(address string) (net.Listener, error) {
 	l, err := net.Listen("tcp", address)

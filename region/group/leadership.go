@@ -99,7 +99,7 @@ func (g *Group) watchLeader(notify <-chan bool, known <-chan raft.Observation) {
 	for {
 		leader, _ := g.raft.LeaderWithID()
 		g.uptime.see(leader != "", time.Now())
-		stalled, changed := g.host.watchdog.stall()
+		stalled, changed := g.host.watchdog.Stall()
 		if stalled {
 			g.leaderships.set(Leadership{Term: now.Term})
 		} else {

@@ -6,7 +6,12 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/region/group/internal/store"
 )
+
+// LogStore holds the Raft logs of all groups of a node.
+type LogStore = store.LogStore
 
 // LogStoreConfig says how to open a LogStore.
 type LogStoreConfig struct {
@@ -20,5 +25,5 @@ type LogStoreConfig struct {
 func OpenLogStore(dir string, cfg LogStoreConfig) (*LogStore, error) {
 	cfg.Logger = cmp.Or(cfg.Logger, hclog.NewNullLogger())
 	or(&cfg.Timeout, 10*time.Second)
-	return openLogStore(dir, cfg.FS, 0, cfg.Logger, newWatchdog(cfg.Timeout, cfg.Timeout, cfg.Fatal))
+	return store.OpenLogStore(dir, cfg.FS, 0, cfg.Logger, store.NewWatchdog(cfg.Timeout, cfg.Timeout, cfg.Fatal))
 }

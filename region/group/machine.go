@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/region/group/internal/snapshot"
 )
 
 // Machine is the deterministic state machine behind a group. It persists itself. Its disk may lag behind what was applied, as long as
@@ -108,13 +109,13 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	}
 	f.entries.Store(0)
 	f.bytes.Store(0)
-	return newCheckpoint(f.fs, dir, index), nil
+	return snapshot.NewCheckpoint(f.fs, dir, index), nil
 }
 
 // Restore replaces the machine's state with a snapshot.
 func (f *fsm) Restore(archive io.ReadCloser) error {
 	defer archive.Close()
-	dir, index, err := stateOf(archive)
+	dir, index, err := snapshot.StateOf(archive)
 	if err != nil {
 		return err
 	}

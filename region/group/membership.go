@@ -83,12 +83,12 @@ var _ raft.ConfigurationStore = (*fsm)(nil)
 // Membership returns the group's last configuration that this node knows to be committed; the zero Membership where it
 // knows of none. Only after Linearizable is it sure to be the current one.
 func (g *Group) Membership() (Membership, error) {
-	c, made := &g.fsm.configurations, g.snapshots.count()+1
+	c, made := &g.fsm.configurations, g.snapshots.Count()+1
 	if mutant.On("members-of-the-first-look") {
 		made = 1
 	}
 	if c.looked.Load() != made { // read the folder as rarely as possible: this is called often
-		newest, ok, err := g.snapshots.newest()
+		newest, ok, err := g.snapshots.Newest()
 		if err != nil {
 			return Membership{}, err
 		}

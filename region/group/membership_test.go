@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/jepsen/port"
+	"github.com/watershed-db/watershed/region/group/internal/snapshot"
 )
 
 // enter starts a node more, which knows the others and waits to be added.
@@ -221,7 +222,7 @@ func TestARemovedNodeIsTurnedAway(t *testing.T) {
 	c.start(gone)
 	// It may have learned meanwhile that it is no member, and would not dial by itself: others of its groups would.
 	other := c.configs[(gone+1)%3].Members[(gone+1)%3]
-	if _, err := c.nodes[gone].group.transport.dialSnapshot(raft.ServerID(other.ID), raft.ServerAddress(other.Address)); err == nil {
+	if _, err := c.nodes[gone].group.transport.DialSnapshot(raft.ServerID(other.ID), raft.ServerAddress(other.Address)); err == nil {
 		t.Fatal("a removed node is let in")
 	}
 	<-expelled
@@ -249,14 +250,14 @@ func TestDropLeavesTheVote(t *testing.T) {
 	if err := n.group.Stop(); err != nil {
 		t.Fatal(err)
 	}
-	stable := n.host.stable.of(testShard)
-	before := must(stable.currentTerm())
+	stable := n.host.stable.Shard(testShard)
+	before := must(stable.CurrentTerm())
 	for range 2 {
 		if err := n.host.Drop(testShard); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if after := must(stable.currentTerm()); after != before || before == 0 {
+	if after := must(stable.CurrentTerm()); after != before || before == 0 {
 		t.Fatalf("term %d, before %d", after, before)
 	}
 	if last := must(must(n.host.logs.Shard(testShard)).LastIndex()); last != 0 {
@@ -280,15 +281,15 @@ func TestMembershipIsReadOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	away := g.snapshots.folder() + ".away"
-	if err := os.Rename(g.snapshots.folder(), away); err != nil {
+	away := g.snapshots.Dir() + ".away"
+	if err := os.Rename(g.snapshots.Dir(), away); err != nil {
 		t.Fatal(err)
 	}
 	now, err := g.Membership()
 	if err != nil || len(now.Seats) != 1 || now.Index != before.Index {
 		t.Errorf("%+v, %+v: %v", before, now, err)
 	}
-	if err := os.Rename(away, g.snapshots.folder()); err != nil {
+	if err := os.Rename(away, g.snapshots.Dir()); err != nil {
 		t.Fatal(err)
 	}
 
@@ -300,7 +301,7 @@ func TestMembershipIsReadOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	state := filepath.Join(t.TempDir(), "state")
-	if err := errors.Join(os.Mkdir(state, 0o755), newCheckpoint(vfs.Default, state, 1).Persist(sink), sink.Close()); err != nil {
+	if err := errors.Join(os.Mkdir(state, 0o755), snapshot.NewCheckpoint(vfs.Default, state, 1).Persist(sink), sink.Close()); err != nil {
 		t.Fatal(err)
 	}
 	if now, err = g.Membership(); err != nil || len(now.Seats) != 2 || now.Index != at {

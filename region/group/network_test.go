@@ -89,7 +89,7 @@ func TestAFlippedByteBetweenNodes(t *testing.T) {
 func TestAGroupWithoutTrunks(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	for _, n := range c.nodes[1:] {
-		n.host.trunks.close()
+		n.host.trunks.Close()
 	}
 	for i := range 5 {
 		index := c.propose(fmt.Sprint(i))

@@ -60,7 +60,7 @@ func (g *Group) Submit(ctx context.Context, command []byte) *Proposal {
 }
 
 func (g *Group) submit(ctx context.Context, command []byte, batched bool) *Proposal {
-	g.transport.delayCommitNotices(batched)
+	g.transport.DelayCommitNotices(batched)
 	p := &Proposal{group: g, done: make(chan struct{})}
 	timeout := g.host.cfg.ProposeTimeout
 	if deadline, ok := ctx.Deadline(); ok {
@@ -113,7 +113,7 @@ func (g *Group) submit(ctx context.Context, command []byte, batched bool) *Propo
 // Wait waits for the outcome, which Propose describes. It may be called more than once.
 func (p *Proposal) Wait(ctx context.Context) (index uint64, result any, err error) {
 	for {
-		stalled, changed := p.group.host.watchdog.stall()
+		stalled, changed := p.group.host.watchdog.Stall()
 		select {
 		case <-p.done:
 			return p.index, p.result, p.err

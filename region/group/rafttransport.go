@@ -7,14 +7,17 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/watershed-db/watershed/region/group/internal/snapshot"
+	"github.com/watershed-db/watershed/region/group/internal/transport"
 )
 
 // raftTransport is the transport as Raft uses it. It adds the group's own rules: with whom votes are exchanged, how much a follower
 // takes, and that the files of a snapshot travel beside Raft.
 type raftTransport struct {
-	*transport
-	sender      *sender
-	addresses   *addressBook
+	*transport.Transport
+	sender      *snapshot.Sender
+	addresses   *transport.AddressBook
 	diskCheck   *staleDiskCheck
 	clearWithin time.Duration // how long a request for a vote waits for the check of this node's disk
 	tally       voteTally
@@ -31,9 +34,9 @@ var (
 // newRaftTransport returns the group's transport, which no other node reaches yet.
 func (g *Group) newRaftTransport() *raftTransport {
 	h, cfg := g.host, &g.host.cfg
-	t := newTransport(transportConfig{
+	t := transport.New(transport.Config{
 		Shard: g.shard, Listener: h.listener, Trunks: h.trunks, Log: g.log, Watchdog: h.watchdog, Logger: g.logger.Named("transport"),
-		Snapshots: g.receiver.take, Timeout: cfg.TransportTimeout,
+		Snapshots: g.receiver.Take, Timeout: cfg.TransportTimeout,
 		HeartbeatTimeout: cfg.HeartbeatTimeout, ElectionTimeout: cfg.ElectionTimeout, LeaderLeaseTimeout: cfg.LeaderLeaseTimeout,
 	})
 	damaged := func(error) {}
@@ -41,7 +44,7 @@ func (g *Group) newRaftTransport() *raftTransport {
 		damaged = m.Damaged
 	}
 	return &raftTransport{
-		transport: t, sender: newSender(t, h.transfers, damaged), addresses: h.addresses, diskCheck: h.diskCheck, clearWithin: cfg.ElectionTimeout / 2,
+		Transport: t, sender: snapshot.NewSender(t, h.transfers, damaged), addresses: h.addresses, diskCheck: h.diskCheck, clearWithin: cfg.ElectionTimeout / 2,
 		inbox: make(chan raft.RPC),
 	}
 }
@@ -57,18 +60,18 @@ func (t *raftTransport) fillInbox(b *Backlog, commit func() uint64, refuses func
 	hand := func(rpc raft.RPC) {
 		select {
 		case t.inbox <- rpc:
-		case <-t.done():
+		case <-t.Done():
 		}
 	}
 	for {
-		rpc, ok := t.next()
+		rpc, ok := t.Next()
 		if !ok {
 			return
 		}
 		if from, address := candidate(rpc); from != "" && !t.diskCheck.cleared(from) {
-			t.addresses.addIfUnknown(from, address)
+			t.addresses.AddIfUnknown(from, address)
 			waiting.Go(func() { // its connection delivers nothing more meanwhile
-				if err := t.diskCheck.awaitCleared(from, t.clearWithin, t.done()); err != nil {
+				if err := t.diskCheck.awaitCleared(from, t.clearWithin, t.Done()); err != nil {
 					rpc.Respond(nil, err)
 				} else if !refuses(rpc) {
 					hand(rpc)
@@ -85,7 +88,7 @@ func (t *raftTransport) fillInbox(b *Backlog, commit func() uint64, refuses func
 			continue
 		}
 		waiting.Go(func() { // as above
-			b.await(t.done())
+			b.await(t.Done())
 			hand(rpc)
 		})
 	}
@@ -107,8 +110,8 @@ func (t *raftTransport) mayRequestVote(id raft.ServerID, target raft.ServerAddre
 	if t.fence.active() {
 		return errRebuilding
 	}
-	t.addresses.addIfUnknown(string(id), string(target))
-	return t.diskCheck.awaitCleared(string(id), t.clearWithin, t.done())
+	t.addresses.AddIfUnknown(string(id), string(target))
+	return t.diskCheck.awaitCleared(string(id), t.clearWithin, t.Done())
 }
 
 // RequestVote asks for a vote, if this node may.
@@ -118,7 +121,7 @@ func (t *raftTransport) RequestVote(id raft.ServerID, target raft.ServerAddress,
 	if err := t.mayRequestVote(id, target); err != nil {
 		return err
 	}
-	return t.transport.RequestVote(id, target, args, resp)
+	return t.Transport.RequestVote(id, target, args, resp)
 }
 
 // RequestPreVote asks whether a vote would be given, if this node may.
@@ -128,13 +131,13 @@ func (t *raftTransport) RequestPreVote(id raft.ServerID, target raft.ServerAddre
 	if err := t.mayRequestVote(id, target); err != nil {
 		return err
 	}
-	return t.transport.RequestPreVote(id, target, args, resp)
+	return t.Transport.RequestPreVote(id, target, args, resp)
 }
 
 // InstallSnapshot sends a follower a snapshot.
 func (t *raftTransport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
 	resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	return t.sender.install(id, target, args, resp, data)
+	return t.sender.Install(id, target, args, resp, data)
 }
 
 // raftView is a group as its transport sees it.
@@ -155,5 +158,5 @@ func (v raftView) LastIndex() uint64 { return v.g.lastStored() }
 
 func (v raftView) Matched(id raft.ServerID, index uint64) {
 	_, commit := v.Leading()
-	v.g.transport.sender.matched(id, index, commit)
+	v.g.transport.sender.Matched(id, index, commit)
 }

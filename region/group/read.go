@@ -94,7 +94,7 @@ func (g *Group) await(ctx context.Context, ask func() raft.Future) error {
 		done <- future.Error()
 	}()
 	for {
-		stalled, changed := g.host.watchdog.stall()
+		stalled, changed := g.host.watchdog.Stall()
 		if stalled {
 			return errStalled
 		}

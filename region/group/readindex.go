@@ -11,6 +11,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/region/group/internal/transport"
 )
 
 // readRounds lets reads that come at the same time share one check of leadership. A read joins the next round, never the one in progress:
@@ -100,21 +101,21 @@ const termQueryWithin = 250 * time.Millisecond
 // vote only at their own term: so nobody had acknowledged anything at a later term when the call began. A false result
 // proves nothing.
 func (g *Group) quorumAtTerm(ctx context.Context, term uint64) bool {
-	stalled, changed := g.host.watchdog.stall()
+	stalled, changed := g.host.watchdog.Stall()
 	others, missing := g.otherVoters()
 	if stalled || missing < 0 {
 		return false
 	}
-	answers, asked := make(chan termAnswer, len(others)), len(others)
+	answers, asked := make(chan transport.TermAnswer, len(others)), len(others)
 	for _, id := range others {
-		g.host.terms.ask(id, g.shard, answers)
+		g.host.terms.Ask(id, g.shard, answers)
 	}
 	late := time.NewTimer(termQueryWithin)
 	defer late.Stop()
 	for ; missing > 0 && asked >= missing; asked-- {
 		select {
 		case a := <-answers:
-			if a.err == nil && a.term > 0 && (a.term <= term || mutant.On("any-term-agrees")) {
+			if a.Err == nil && a.Term > 0 && (a.Term <= term || mutant.On("any-term-agrees")) {
 				missing--
 			}
 		case <-late.C:
@@ -182,7 +183,7 @@ const askAgain = 20 * time.Millisecond
 // verifyByHeartbeats makes sure by heartbeats that a majority followed after a time, at the same term throughout. It is for members of older
 // builds, which don't say their terms.
 func (g *Group) verifyByHeartbeats(ctx context.Context, term uint64, began time.Time) error {
-	defer g.transport.hurryHeartbeats()()
+	defer g.transport.HurryHeartbeats()()
 	for {
 		if err := g.readError(g.await(ctx, g.raft.VerifyLeader)); err != nil { // it sends heartbeats at once
 			return err
@@ -212,7 +213,7 @@ func (g *Group) verifyByHeartbeats(ctx context.Context, term uint64, began time.
 
 // quorumAcked reports whether a majority, this node among them, has taken a heartbeat of a term that was sent after a time.
 func (g *Group) quorumAcked(term uint64, after time.Time) (bool, <-chan struct{}) {
-	followers, moved := g.transport.ackedSince(term, after)
+	followers, moved := g.transport.AckedSince(term, after)
 	voters := g.Voters()
 	votes := lists.Count(voters, func(id string) bool { return followers[raft.ServerID(id)] || id == g.host.cfg.NodeID })
 	return votes > len(voters)/2, moved

@@ -89,7 +89,7 @@ func TestReadsGoOnWithoutTerms(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	leader := c.nodes[c.leader()]
 	for _, n := range c.nodes {
-		if err := n.host.terms.close(); err != nil {
+		if err := n.host.terms.Close(); err != nil {
 			t.Fatal(err)
 		}
 	}

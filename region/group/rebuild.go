@@ -10,6 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/region/group/internal/snapshot"
+	"github.com/watershed-db/watershed/region/group/internal/store"
 )
 
 // To rebuild a replica, the node drops everything that it holds of the group, except term and vote, and takes it from the leader. It
@@ -30,7 +32,7 @@ const (
 
 var errRebuilding = errors.New("the replica is being rebuilt and has no vote yet")
 
-func readRebuild(s *shardStable) (stage rebuildStage, last uint64, err error) {
+func readRebuild(s *store.ShardStable) (stage rebuildStage, last uint64, err error) {
 	value, err := s.Get(keyRebuild)
 	switch {
 	case err != nil:
@@ -43,7 +45,7 @@ func readRebuild(s *shardStable) (stage rebuildStage, last uint64, err error) {
 	return rebuildStage(value[0]), binary.BigEndian.Uint64(value[1:]), nil
 }
 
-func writeRebuild(s *shardStable, stage rebuildStage, last uint64) error {
+func writeRebuild(s *store.ShardStable, stage rebuildStage, last uint64) error {
 	return s.Set(keyRebuild, binary.BigEndian.AppendUint64([]byte{byte(stage)}, last))
 }
 
@@ -53,20 +55,20 @@ func (h *Host) Rebuild(shard uint32, drop func() error) error {
 	if h.Group(shard) != nil {
 		return fmt.Errorf("rebuild shard %d: it runs", shard)
 	}
-	if len(h.addresses.others(h.cfg.NodeID)) == 0 {
+	if len(h.addresses.Others(h.cfg.NodeID)) == 0 {
 		return fmt.Errorf("rebuild shard %d: %w", shard, ErrAlone)
 	}
 	log, err := h.logs.Shard(shard)
 	if err != nil {
 		return err
 	}
-	stable := h.stable.of(shard)
+	stable := h.stable.Shard(shard)
 	_, before, err := readRebuild(stable)
 	if err != nil {
 		return err
 	}
 	last, _ := log.LastIndex()
-	if err := writeRebuild(stable, rebuildDropping, max(before, last, highestIndex(h.groupDir(shard)))); err != nil {
+	if err := writeRebuild(stable, rebuildDropping, max(before, last, snapshot.HighestIndex(h.groupDir(shard)))); err != nil {
 		return err
 	}
 	return h.ResumeRebuild(shard, drop)
@@ -74,7 +76,7 @@ func (h *Host) Rebuild(shard uint32, drop func() error) error {
 
 // ResumeRebuild finishes a Rebuild that was cut short, if there is one. It is to be called before the machine is opened.
 func (h *Host) ResumeRebuild(shard uint32, drop func() error) error {
-	stable := h.stable.of(shard)
+	stable := h.stable.Shard(shard)
 	stage, last, err := readRebuild(stable)
 	if err != nil || stage != rebuildDropping {
 		return err
@@ -109,7 +111,7 @@ func (g *Group) fenceVotes() error {
 	if err != nil || stage == rebuildNone {
 		return err
 	}
-	newest, _, err := g.snapshots.newest()
+	newest, _, err := g.snapshots.Newest()
 	if err != nil {
 		return err
 	}

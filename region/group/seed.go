@@ -10,6 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/region/group/internal/snapshot"
+	"github.com/watershed-db/watershed/region/group/internal/store"
 )
 
 // seedTerm is the term of a state that no leader of this group has produced.
@@ -42,31 +44,31 @@ func (h *Host) Seed(shard uint32, dir string, index uint64, first []Seat) (err e
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return folderError(folder, err)
 	}
-	snapshots, err := openSnapshotStore(vfs.Default, folder)
+	snapshots, err := snapshot.Open(vfs.Default, folder)
 	if err != nil {
 		return err
 	}
-	_, hasSnapshot, err := snapshots.newest()
+	_, hasSnapshot, err := snapshots.Newest()
 	if err != nil {
 		return err
 	}
-	stable := h.stable.of(shard)
-	term, err := stable.currentTerm()
+	stable := h.stable.Shard(shard)
+	term, err := stable.CurrentTerm()
 	if err != nil {
 		return err
 	}
 	if last, _ := log.LastIndex(); hasSnapshot || last != 0 || term > seedTerm {
 		return nil
 	}
-	if err := stable.setTerm(seedTerm); err != nil {
+	if err := stable.SetTerm(seedTerm); err != nil {
 		return err
 	}
 	for _, path := range [...]string{h.cfg.Dir, filepath.Dir(folder), folder} {
-		if err := syncDir(vfs.Default, path); err != nil {
+		if err := store.SyncDir(vfs.Default, path); err != nil {
 			return err
 		}
 	}
-	return snapshots.seed(dir, index, seedTerm, configurationOf(first))
+	return snapshots.Seed(dir, index, seedTerm, configurationOf(first))
 }
 
 // seats returns all members as voters.

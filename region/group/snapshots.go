@@ -10,7 +10,14 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/region/group/internal/snapshot"
 )
+
+// SendsAtOnce is how many snapshots a node sends at a time.
+const SendsAtOnce = snapshot.SendsAtOnce
+
+// Snapshots counts what a node's groups have done with snapshots.
+type Snapshots = snapshot.Stats
 
 // takeSnapshots makes snapshots when the state machine says they are due.
 func (g *Group) takeSnapshots() {
@@ -61,7 +68,7 @@ func (g *Group) Snapshot() error {
 	err := g.raft.Snapshot().Error()
 	switch {
 	case err == nil:
-		g.host.transfers.countMade()
+		g.host.transfers.CountMade()
 		return nil
 	case errors.Is(err, raft.ErrNothingNewToSnapshot):
 		return nil
@@ -83,7 +90,7 @@ func (g *Group) reloadable() raft.ReloadableConfig {
 		cfg.TrailingLogs = min(cfg.TrailingLogs, max(g.host.cfg.TrailingBytes/mean, least))
 		holdable = g.host.cfg.RetainBytes / mean
 	}
-	if from, ok := g.transport.sender.retainFrom(time.Now()); ok && !mutant.On("log-not-held") {
+	if from, ok := g.transport.sender.RetainFrom(time.Now()); ok && !mutant.On("log-not-held") {
 		if last := g.raft.LastIndex(); last > from { // with the entry at from, whose term what follows is sent with
 			cfg.TrailingLogs = max(cfg.TrailingLogs, min(last-from+1, holdable))
 		}
@@ -93,7 +100,7 @@ func (g *Group) reloadable() raft.ReloadableConfig {
 
 // NewestSnapshot returns the folder with the state of the newest snapshot, "" where there is none. It goes away when there
 // is a newer one.
-func (g *Group) NewestSnapshot() (dir string, err error) { return g.snapshots.newestState() }
+func (g *Group) NewestSnapshot() (dir string, err error) { return g.snapshots.NewestState() }
 
 // Snapshots returns what was counted so far.
-func (h *Host) Snapshots() Snapshots { return h.transfers.stats() }
+func (h *Host) Snapshots() Snapshots { return h.transfers.Stats() }

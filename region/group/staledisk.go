@@ -12,6 +12,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/region/group/internal/transport"
 )
 
 // A node that runs on an old copy of its disk has forgotten votes and entries, and nothing shows that. So the region's
@@ -44,8 +45,8 @@ type StartCounter interface {
 
 // staleDiskCheck asks the other nodes what they have counted of this one.
 type staleDiskCheck struct {
-	terms     *termQueries
-	addresses *addressBook
+	terms     *transport.TermQueries
+	addresses *transport.AddressBook
 	cfg       *Config
 	began     time.Time
 	stale     atomic.Bool
@@ -60,7 +61,7 @@ type staleDiskCheck struct {
 	}
 }
 
-func newStaleDiskCheck(t *termQueries, addresses *addressBook, cfg *Config) *staleDiskCheck {
+func newStaleDiskCheck(t *transport.TermQueries, addresses *transport.AddressBook, cfg *Config) *staleDiskCheck {
 	c := &staleDiskCheck{terms: t, addresses: addresses, cfg: cfg, began: time.Now(), closed: make(chan struct{})}
 	c.mu.asking, c.mu.tried, c.mu.cleared = map[string]bool{}, map[string]bool{}, map[string]bool{}
 	if cfg.Starts != nil {
@@ -72,7 +73,7 @@ func newStaleDiskCheck(t *termQueries, addresses *addressBook, cfg *Config) *sta
 // run asks all nodes that have not answered, until the host is closed or one has said that the folder is an old copy, which is final.
 func (c *staleDiskCheck) run() {
 	for !c.stale.Load() {
-		for _, id := range c.addresses.others(c.cfg.NodeID) {
+		for _, id := range c.addresses.Others(c.cfg.NodeID) {
 			c.mu.Lock()
 			due := !c.mu.cleared[id] && !c.mu.asking[id]
 			if due {
@@ -93,12 +94,12 @@ func (c *staleDiskCheck) run() {
 
 // ask asks one node, once.
 func (c *staleDiskCheck) ask(id string) {
-	to := make(chan termAnswer, 1)
-	c.terms.ask(raft.ServerID(id), nodeWide, to)
+	to := make(chan transport.TermAnswer, 1)
+	c.terms.Ask(raft.ServerID(id), transport.NodeWide, to)
 	answer := <-to
-	older := errors.Is(answer.err, errNotServed)
-	later := errors.Is(answer.err, errNotAsked) || answer.err == nil && answer.term == startCountUnknown
-	stale := answer.err == nil && !later && answer.term > 0 && c.cfg.Starts.IsStale(id, answer.term) && !mutant.On("old-copy-votes")
+	older := errors.Is(answer.Err, transport.ErrNotServed)
+	later := errors.Is(answer.Err, transport.ErrNotAsked) || answer.Err == nil && answer.Term == startCountUnknown
+	stale := answer.Err == nil && !later && answer.Term > 0 && c.cfg.Starts.IsStale(id, answer.Term) && !mutant.On("old-copy-votes")
 	if stale {
 		c.stale.Store(true)
 	}
@@ -108,7 +109,7 @@ func (c *staleDiskCheck) ask(id string) {
 	if later {
 		return
 	}
-	c.mu.cleared[id] = !stale && (answer.err == nil || older)
+	c.mu.cleared[id] = !stale && (answer.Err == nil || older)
 	c.mu.tried[id] = true
 }
 
@@ -120,7 +121,7 @@ func (c *staleDiskCheck) cleared(id string) bool {
 	}
 	var awaited []string
 	if time.Since(c.began) < diskCheckWithin {
-		awaited = c.addresses.others(c.cfg.NodeID)
+		awaited = c.addresses.Others(c.cfg.NodeID)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

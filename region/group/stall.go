@@ -17,7 +17,7 @@ var errStalled = fmt.Errorf("%w: %w", ErrUnavailable, ErrStalled)
 // watchDisk hands over leadership when the disk stalls.
 func (g *Group) watchDisk() {
 	for {
-		stalled, changed := g.host.watchdog.stall()
+		stalled, changed := g.host.watchdog.Stall()
 		if stalled && g.raft.State() == raft.Leader {
 			g.logger.Warn("disk stalls: handing on leadership", "term", g.raft.CurrentTerm())
 			g.forceTransfer()
@@ -53,7 +53,7 @@ const forceTransferWithin = 300 * time.Millisecond
 func (g *Group) timeoutNow(m Member, args *raft.TimeoutNowRequest) (done bool) {
 	answer := make(chan error, 1)
 	g.running.Go(func() {
-		answer <- g.transport.campaign(raft.ServerID(m.ID), raft.ServerAddress(m.Address), args)
+		answer <- g.transport.Campaign(raft.ServerID(m.ID), raft.ServerAddress(m.Address), args)
 	})
 	select {
 	case err := <-answer:

@@ -4,12 +4,14 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/region/group/internal/snapshot"
+	"github.com/watershed-db/watershed/region/group/internal/store"
 )
 
 // termFirstLog is the log as Raft writes it. It stores the term before any entries of that term.
 type termFirstLog struct {
 	countedLog
-	votes *votes
+	votes *store.Votes
 }
 
 // StoreLog stores one entry durably.
@@ -18,7 +20,7 @@ func (l termFirstLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*ra
 // StoreLogs stores entries durably.
 func (l termFirstLog) StoreLogs(entries []*raft.Log) error {
 	if !mutant.On("term-behind-its-entries") {
-		if err := l.votes.flushTerm(); err != nil {
+		if err := l.votes.FlushTerm(); err != nil {
 			return err
 		}
 	}
@@ -27,15 +29,15 @@ func (l termFirstLog) StoreLogs(entries []*raft.Log) error {
 
 // termFirstSnapshots is the same for snapshots.
 type termFirstSnapshots struct {
-	*snapshotStore
-	votes *votes
+	*snapshot.Store
+	votes *store.Votes
 }
 
 // Create begins a snapshot, see snapshotStore.
 func (s termFirstSnapshots) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration,
 	configurationIndex uint64, t raft.Transport) (raft.SnapshotSink, error) {
-	if err := s.votes.flushTerm(); err != nil {
+	if err := s.votes.FlushTerm(); err != nil {
 		return nil, err
 	}
-	return s.snapshotStore.Create(version, index, term, configuration, configurationIndex, t)
+	return s.Store.Create(version, index, term, configuration, configurationIndex, t)
 }

@@ -7,6 +7,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
+
+	"github.com/watershed-db/watershed/region/group/internal/snapshot"
+	"github.com/watershed-db/watershed/region/group/internal/store"
 )
 
 // What a crash would leave of terms and votes: a vote with its term once it is given, and a term before anything of it is in
@@ -16,18 +19,18 @@ func TestATermIsKeptBeforeWhatFollowsFromIt(t *testing.T) {
 	c.leader() // Raft has nothing more to store
 	host := c.nodes[0].host
 	termKey, voteTermKey := []byte("CurrentTerm"), []byte("LastVoteTerm") // as Raft names them
-	crashed := func() *shardStable {                                      // opens what is on disk
+	crashed := func() *store.ShardStable {                                // opens what is on disk
 		t.Helper()
 		path := filepath.Join(t.TempDir(), "stable.db")
 		if err := os.WriteFile(path, must(os.ReadFile(filepath.Join(host.cfg.Dir, "stable.db"))), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		stable := must(openStableStore(path, host.watchdog))
-		t.Cleanup(func() { stable.close() })
-		return stable.of(1)
+		stable := must(store.OpenStableStore(path, host.watchdog))
+		t.Cleanup(func() { stable.Close() })
+		return stable.Shard(1)
 	}
 	log, dir := must(host.logs.Shard(1)), t.TempDir()
-	v := newVotes(host.stable.of(1))
+	v := store.NewVotes(host.stable.Shard(1))
 	do := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -47,7 +50,7 @@ func TestATermIsKeptBeforeWhatFollowsFromIt(t *testing.T) {
 			do(termFirstLog{countedLog{log, &Backlog{}}, v}.StoreLog(&raft.Log{Index: last + 1, Term: term}))
 		},
 		"a snapshot": func(term uint64) {
-			sink := must(termFirstSnapshots{must(openSnapshotStore(vfs.Default, dir)), v}.Create(raft.SnapshotVersionMax, 1, term, raft.Configuration{}, 1, nil))
+			sink := must(termFirstSnapshots{must(snapshot.Open(vfs.Default, dir)), v}.Create(raft.SnapshotVersionMax, 1, term, raft.Configuration{}, 1, nil))
 			do(sink.Cancel())
 		},
 	} {

@@ -41,7 +41,7 @@ func (g *Group) transferLeadership() {
 // transferees returns the other voters, starting with those that acknowledged a heartbeat lately: one that is down would delay
 // the others by an election timeout. The first differs from shard to shard, so that no single node inherits everything.
 func (g *Group) transferees() (up, down []Member) {
-	heard, _ := g.transport.ackedSince(g.raft.CurrentTerm(), time.Now().Add(-g.host.cfg.LeaderLeaseTimeout))
+	heard, _ := g.transport.AckedSince(g.raft.CurrentTerm(), time.Now().Add(-g.host.cfg.LeaderLeaseTimeout))
 	for _, m := range g.voters() {
 		switch {
 		case m.ID == g.host.cfg.NodeID:
@@ -67,9 +67,9 @@ func (g *Group) caughtUpFirst(up, down []Member) []Member {
 	late := time.NewTimer(catchUpWithin)
 	defer late.Stop()
 	for len(up) > 0 {
-		_, moved := g.transport.matchIndex("")
+		_, moved := g.transport.MatchIndex("")
 		for i, m := range up {
-			if has, _ := g.transport.matchIndex(raft.ServerID(m.ID)); has >= g.lastStored() {
+			if has, _ := g.transport.MatchIndex(raft.ServerID(m.ID)); has >= g.lastStored() {
 				return slices.Concat(up[i:i+1], up[:i], up[i+1:], down)
 			}
 		}
@@ -87,11 +87,11 @@ func (g *Group) caughtUpFirst(up, down []Member) []Member {
 // transferringTo returns the transferee that campaigns because this leader told it to just now. The transferee may win before this node hears of it, so a
 // command can wait there.
 func (g *Group) transferringTo() (transferee Member, ok bool) {
-	h := g.transport.lastTransfer()
-	if h == nil || time.Since(h.at) > leaderWait || h.term != g.raft.CurrentTerm() || g.raft.State() != raft.Leader {
+	h := g.transport.LastTransfer()
+	if h == nil || time.Since(h.At) > leaderWait || h.Term != g.raft.CurrentTerm() || g.raft.State() != raft.Leader {
 		return Member{}, false
 	}
-	return g.host.member(string(h.to), ""), true
+	return g.host.member(string(h.To), ""), true
 }
 
 // errNoFollower says that a member does not campaign.

@@ -60,7 +60,7 @@ func TestAnHeirHasTheWholeLog(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	leader := c.nodes[c.leader()].group
 	c.propose("x")
-	leader.transport.attach(oneEntryAhead{raftView{leader}})
+	leader.transport.Attach(oneEntryAhead{raftView{leader}})
 	up, down := leader.transferees()
 	transferee := append(up, down...)[0]
 	term := leader.raft.CurrentTerm()
@@ -68,7 +68,7 @@ func TestAnHeirHasTheWholeLog(t *testing.T) {
 	if err == nil || leader.raft.CurrentTerm() != term {
 		t.Errorf("leadership went to one that is behind: %v, term %d and then %d", err, term, leader.raft.CurrentTerm())
 	}
-	leader.transport.attach(raftView{leader})
+	leader.transport.Attach(raftView{leader})
 	c.await("leadership to go to one that is not", func() bool {
 		leader.StepDown()
 		return !leader.IsLeader()
@@ -85,7 +85,7 @@ func TestACandidateIsNoHeir(t *testing.T) {
 	c.await("one that is left alone to ask for votes", func() bool { return last.raft.State() == raft.Candidate })
 	self, address := raft.ServerID(last.host.cfg.NodeID), last.transport.LocalAddr()
 	args := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(self), Addr: []byte(address)}}
-	if err := last.transport.campaign(self, address, args); err == nil || !strings.Contains(err.Error(), errNoFollower.Error()) {
+	if err := last.transport.Campaign(self, address, args); err == nil || !strings.Contains(err.Error(), errNoFollower.Error()) {
 		t.Errorf("a candidate that is to campaign says %v", err)
 	}
 }

@@ -1,0 +1,108 @@
+package store
+
+import (
+	"sync"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/mutant"
+)
+
+// maxRoundWrite bounds the bytes of a write that joins a round. A larger one gains little by it, and is written by itself.
+const maxRoundWrite = 64 << 10
+
+// rounds joins the small writes of a node's groups into one write and one fsync. Pebble alone would sync as soon as the first
+// group has written, and again for the others.
+type rounds struct {
+	writing sync.Mutex // held by the round that is being written
+
+	mu   sync.Mutex
+	open *round // that a write can still join; nil for none
+}
+
+// round is one batch of the log store. The goroutine that begins it also commits it.
+type round struct {
+	batch *pebble.Batch
+	logs  []*ShardLog
+	due   chan struct{} // signalled when nobody else is expected
+	done  chan struct{}
+	err   error
+}
+
+// ExpectWrites says that the logs are about to be written to, so that the first one waits for the others.
+func ExpectWrites(logs []*ShardLog) {
+	if len(logs) < 2 {
+		return
+	}
+	burst := new(clock.Burst)
+	burst.Expect() // so that it does not end while it is being counted
+	defer burst.Arrive(nil)
+	for _, l := range logs {
+		if !l.inRound.Load() { // else it comes after the round that it is in
+			burst.Expect()
+			l.burst.Swap(burst).Arrive(nil)
+		}
+	}
+}
+
+// AfterRounds has call told of each round that the log has shared with others, before its write returns. All logs of a round
+// get the same burst. call must not block; nil ends the calls.
+func (l *ShardLog) AfterRounds(call func(*clock.Burst)) {
+	if call == nil {
+		l.onRound.Store(nil)
+		return
+	}
+	l.onRound.Store(&call)
+}
+
+// writeInRound adds what fill writes to the next round, and returns when that is durable.
+func (l *ShardLog) writeInRound(fill func(*pebble.Batch) error) error {
+	rs := &l.store.rounds
+	l.inRound.Store(true)
+	defer l.inRound.Store(false)
+	rs.mu.Lock()
+	r, begins := rs.open, rs.open == nil
+	if begins {
+		r = &round{batch: l.store.db.NewBatch(), due: make(chan struct{}, 1), done: make(chan struct{})}
+		rs.open = r
+	}
+	r.logs = append(r.logs, l)
+	if r.err == nil {
+		r.err = fill(r.batch)
+	}
+	rs.mu.Unlock()
+	l.burst.Swap(nil).Arrive(func() { clock.Wake(r.due) })
+	if begins {
+		<-r.due
+		l.store.finish(r)
+	}
+	if !mutant.On("round-not-awaited") {
+		<-r.done
+	}
+	return r.err
+}
+
+// finish commits a round, after the one before it.
+func (s *LogStore) finish(r *round) {
+	defer close(r.done)
+	s.rounds.writing.Lock()
+	defer s.rounds.writing.Unlock()
+	s.rounds.mu.Lock()
+	s.rounds.open = nil
+	s.rounds.mu.Unlock()
+	if r.err != nil {
+		r.err = s.watchdog.fail(r.err)
+		return
+	}
+	r.err = s.commit("store log entries", r.batch)
+	if r.err != nil || len(r.logs) < 2 {
+		return
+	}
+	sends := new(clock.Burst) // leaders send their entries next
+	for _, l := range r.logs {
+		if call := l.onRound.Load(); call != nil {
+			(*call)(sends)
+		}
+	}
+}

@@ -1,0 +1,23 @@
+package store
+
+import "fmt"
+
+// Tables returns the names of the log store's tables and their folder, for the scrubber. They may be deleted at any time.
+func (s *LogStore) Tables() (dir string, names []string, err error) {
+	if err := s.watchdog.err(); err != nil {
+		return "", nil, err
+	}
+	levels, err := s.db.SSTables()
+	if err != nil {
+		return "", nil, fmt.Errorf("list tables of the log: %w", err)
+	}
+	for _, level := range levels {
+		for _, t := range level {
+			names = append(names, fmt.Sprintf("%06d.sst", uint64(t.BackingSSTNum)))
+		}
+	}
+	return s.dir, names, nil
+}
+
+// Damaged ends the process for damage that somebody else has found in the log store's files.
+func (s *LogStore) Damaged(err error) { s.watchdog.fail(fmt.Errorf("%w: %w", ErrLogDamaged, err)) }

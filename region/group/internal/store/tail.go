@@ -1,0 +1,43 @@
+package store
+
+import (
+	"unsafe"
+
+	"github.com/hashicorp/raft"
+)
+
+// tailBytes bounds the tail of a shard's log.
+const tailBytes = 1 << 20
+
+// tailCache holds the last entries of a log in memory: what was just stored is read at once by the machine, and on a leader for each
+// follower. Nobody changes the data of an entry.
+type tailCache struct {
+	entries []raft.Log // without a gap
+	bytes   int
+}
+
+// inMemory returns about how many bytes an entry takes.
+func inMemory(e *raft.Log) int { return int(unsafe.Sizeof(*e)) + len(e.Data) + len(e.Extensions) }
+
+// add takes entries that follow those before. It copies them: a leader's are parts of Raft's futures, which hold the answers to commands too.
+func (t *tailCache) add(entries []*raft.Log) {
+	for _, e := range entries {
+		t.entries = append(t.entries, *e)
+		t.bytes += inMemory(e)
+	}
+	drop := 0
+	for ; t.bytes > tailBytes; drop++ {
+		t.bytes -= inMemory(&t.entries[drop])
+	}
+	clear(t.entries[:drop]) // data that is left behind in the array would stay in memory
+	t.entries = t.entries[drop:]
+}
+
+// get fills entry with the one at index. It returns false if that is not here.
+func (t *tailCache) get(index uint64, entry *raft.Log) bool {
+	if len(t.entries) == 0 || index < t.entries[0].Index || index-t.entries[0].Index >= uint64(len(t.entries)) {
+		return false
+	}
+	*entry = t.entries[index-t.entries[0].Index]
+	return true
+}

@@ -1,0 +1,185 @@
+package transport
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/watershed-db/watershed/region/group/internal/store"
+)
+
+// trunked is two nodes with trunks, of which the first leads.
+type trunked struct {
+	t       *testing.T
+	a, b    *Listener
+	trunks  [2]*Trunks
+	address raft.ServerAddress // of b
+}
+
+func newTrunked(t *testing.T) *trunked {
+	self := preface{Deployment: "d", Region: "eu", Node: "a"}
+	x := &trunked{t: t, a: testListener(t, self), b: testListener(t, self)}
+	x.address = raft.ServerAddress(x.b.net.Addr().String())
+	for i, l := range []*Listener{x.a, x.b} {
+		x.trunks[i] = must(NewTrunks(l, patience))
+		t.Cleanup(func() { x.trunks[i].Close() })
+	}
+	awaitCondition(t, "a trunk", func() bool { return x.trunks[0].to(x.address) != nil })
+	return x
+}
+
+// transport starts the transport of a shard at a node. It answers nothing.
+func (x *trunked) transport(l *Listener, shard uint32) *Transport {
+	cfg := Config{Listener: l, Shard: shard, Log: new(store.ShardLog)}
+	if l == x.a {
+		cfg.Trunks = x.trunks[0]
+	}
+	return testTransport(x.t, cfg)
+}
+
+// follower starts a transport at b that accepts all calls, and passes them on.
+func (x *trunked) follower(shard uint32) (*Transport, <-chan *raft.AppendEntriesRequest) {
+	tr, calls := x.transport(x.b, shard), make(chan *raft.AppendEntriesRequest, 1000)
+	answered(tr, func(args *raft.AppendEntriesRequest) *raft.AppendEntriesResponse {
+		calls <- args
+		return &raft.AppendEntriesResponse{Term: 1, Success: true}
+	})
+	return tr, calls
+}
+
+func (x *trunked) pipeline(from *Transport) raft.AppendPipeline {
+	p := must(from.AppendEntriesPipeline("b", x.address))
+	x.t.Cleanup(func() { p.Close() })
+	return p
+}
+
+func entryAt(index uint64, size int) *raft.AppendEntriesRequest {
+	return &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: index - 1, PrevLogTerm: 1, Entries: []*raft.Log{{Index: index, Term: 1, Data: make([]byte, size)}}}
+}
+
+func TestMessagesKeepTheirOrderOverBothConnections(t *testing.T) {
+	x := newTrunked(t)
+	_, calls := x.follower(1)
+	p := x.pipeline(x.transport(x.a, 1))
+	const n = unreadAnswers
+	for i := range uint64(n) {
+		must(p.AppendEntries(entryAt(i+2, []int{10, 10, 1 << 20, 10}[i%4]), new(raft.AppendEntriesResponse)))
+	}
+	for i := range uint64(n) {
+		if call, answer := <-calls, <-p.Consumer(); call.Entries[0].Index != i+2 || answer.Request().Entries[0].Index != i+2 || !answer.Response().Success {
+			t.Fatalf("message %d came as %d, and was answered as %d", i+2, call.Entries[0].Index, answer.Request().Entries[0].Index)
+		}
+	}
+	if k := x.trunks[0].to(x.address); k.mu.last == 0 || k.mu.last > n*3/4 {
+		t.Errorf("%d of %d messages took the trunk, of which a quarter are large", k.mu.last, n)
+	}
+}
+
+func TestASlowGroupHoldsUpNoOtherOnATrunk(t *testing.T) {
+	x := newTrunked(t)
+	x.transport(x.b, 1) // answers nothing
+	x.follower(2)
+	answers := make(chan error, 100)
+	send := func(shard uint32) {
+		x.trunks[0].to(x.address).send(shard, entryAt(2, 10), nil, func(a trunkAnswer, err error) {
+			if shard != 1 {
+				answers <- err
+			}
+		})
+	}
+	for range 2 * trunkBacklog {
+		send(1)
+		send(2)
+		if err := <-answers; err != nil {
+			t.Fatal(err)
+		}
+	}
+	if send(3); !errors.Is(<-answers, errNoAnswer) {
+		t.Error("a group that does not run there has answered")
+	}
+}
+
+// A follower that starts again has forgotten what is committed, and no connection that the leader uses need end by that.
+func TestARestartIsSeenThroughATrunk(t *testing.T) {
+	x := newTrunked(t)
+	leader := x.transport(x.a, 1)
+	var seen []uint64
+	for range 2 {
+		follower, _ := x.follower(1)
+		for range 2 {
+			if err := leader.call("b", x.address, &raft.AppendEntriesRequest{Term: 1}, new(raft.AppendEntriesResponse)); err != nil {
+				t.Fatal(err)
+			}
+			seen = append(seen, leader.ended())
+		}
+		follower.Close()
+	}
+	if seen[0] != seen[1] || seen[1] == seen[2] || seen[2] != seen[3] {
+		t.Errorf("connections that have ended, with a restart after the second heartbeat: %v", seen)
+	}
+}
+
+func TestATrunkThatEndsFailsItsCalls(t *testing.T) {
+	x := newTrunked(t)
+	x.transport(x.b, 1) // answers nothing
+	p := x.pipeline(x.transport(x.a, 1))
+	must(p.AppendEntries(entryAt(2, 10), new(raft.AppendEntriesResponse)))
+	x.trunks[1].Close()
+	if f := <-p.Consumer(); f.Error() == nil || f.Response().Success {
+		t.Errorf("the answer is %+v", f.Response())
+	}
+	if _, err := p.AppendEntries(entryAt(3, 10), new(raft.AppendEntriesResponse)); err == nil {
+		t.Error("the pipeline goes on")
+	}
+}
+
+func batchOf(calls ...trunkCall) []byte {
+	b := make([]byte, 4)
+	for _, c := range calls {
+		b = c.appendTo(b)
+	}
+	binary.BigEndian.PutUint32(b, uint32(len(b)-4))
+	return b
+}
+
+var fullCall = trunkCall{id: 1, shard: 2, args: &raft.AppendEntriesRequest{
+	RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: []byte("a"), Addr: []byte("a:1")},
+	//lint:ignore SA1019 Raft still fills it in
+	Leader: []byte("a:2"),
+	Term:   4, PrevLogEntry: 5, PrevLogTerm: 6, LeaderCommitIndex: 7,
+	Entries: []*raft.Log{{Index: 6, Term: 8, Type: raft.LogBarrier, Data: []byte("d"), Extensions: []byte("e"), AppendedAt: time.Unix(0, 9)}, {Index: 7}},
+}}
+
+func TestATrunkCarriesEveryField(t *testing.T) {
+	for of, n := range map[reflect.Type]int{
+		reflect.TypeFor[raft.AppendEntriesRequest](): 7, reflect.TypeFor[raft.RPCHeader](): 3, reflect.TypeFor[raft.AppendEntriesResponse](): 5,
+	} {
+		if of.NumField() != n {
+			t.Errorf("%v has %d fields, and trunks know %d", of, of.NumField(), n)
+		}
+	}
+	want := []trunkCall{fullCall, fullCall}
+	if got, err := readBatch(bytes.NewReader(batchOf(want...))); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v", got, err)
+	}
+	for _, a := range []trunkAnswer{{id: 1, none: true}, {incarnation: 2, resp: raft.AppendEntriesResponse{Term: 3, LastLog: 4, Success: true}},
+		{resp: raft.AppendEntriesResponse{NoRetryBackoff: true}}} {
+		if got := decodeAnswer((*[answerSize]byte)(a.appendTo(nil))); !reflect.DeepEqual(got, a) {
+			t.Errorf("%+v came as %+v", a, got)
+		}
+	}
+}
+
+func FuzzTrunkBatch(f *testing.F) {
+	f.Add(batchOf(fullCall))
+	f.Fuzz(func(t *testing.T, raw []byte) {
+		if calls, err := readBatch(bytes.NewReader(raw)); err == nil && !bytes.HasPrefix(raw, batchOf(calls...)) {
+			t.Errorf("%x is read as %+v", raw, calls)
+		}
+	})
+}
