@@ -45,7 +45,7 @@ func newCaller(k *looker) *caller {
 	in := *k.input
 	in.Fields = in.Process.Fields
 	return &caller{takes: make([]crdt.Value, len(in.Process.Takes)),
-		looker: looker{input: &in, ops: k.ops, takes: k.takes, programs: k.programs, row: decode.NewRow(len(in.Fields))}}
+		looker: looker{input: &in, ops: k.ops, takes: k.takes, programs: k.programs, event: k.event, row: decode.NewRow(len(in.Fields))}}
 }
 
 // ask evaluates what the function takes. It returns why the record is invalid, or nothing.
@@ -171,7 +171,7 @@ func (s *Scout) answer(to *Looked, m *made, answer *sheet.Answer, record int) (c
 		for i := range s.input.Process.Gives {
 			k.row.Values[i], k.row.States[i] = answer.Value(row, i), decode.Present
 		}
-		l := look{key: s.key, args: make([]crdt.Value, len(k.ops))}
+		l := look{key: s.key, args: make([]crdt.Value, k.width())}
 		reason := k.key(&l)
 		s.key = l.key
 		if reason == "" {

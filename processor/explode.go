@@ -24,7 +24,7 @@ func (k *looker) explode(l *look) (crdt.Outcome, string) {
 	}
 	var rows []madeRow
 	size := 0
-	one := look{key: l.key, args: make([]crdt.Value, len(k.ops))}
+	one := look{key: l.key, args: make([]crdt.Value, k.width())}
 	for i := range from.row.Items.N {
 		from.row.LoadItem(i)
 		for f, slot := range from.slots {

@@ -19,7 +19,7 @@ type look struct {
 	moves    bool           // its time moves the watermark
 	states   []decode.State // of its fields; nil where it can't be decoded, or they are no news to a Sight
 	key      []byte
-	args     []crdt.Value // of the aggregates; what count() takes stays null
+	args     []crdt.Value // of the aggregates, or the one event; what count() takes stays null
 	taken    int          // how many of args were evaluated
 	written  crdt.Hash    // of the schema that it was read with
 	made     *made        // by the input's function or of an array's elements; nil without, then key and args are the record's
@@ -32,6 +32,7 @@ type looker struct {
 	ops      []crdt.Op            // of the input's aggregates
 	takes    []aggregate.Argument // what each of them takes
 	programs []*job.Program       // of their arguments, nil for count()
+	event    *job.Event           // what a fold keeps of a record, in place of aggregates; else nil
 	decoder  decode.Decoder       // nil if there is a view
 	view     *view
 	time     clock
@@ -53,6 +54,9 @@ func newLooker(j *job.Job, source crdt.Source, layout decode.Layout) (k looker, 
 	for _, a := range j.Aggregates[in.FirstAggregate : in.FirstAggregate+in.Aggregates] {
 		k.ops, k.takes, k.programs = append(k.ops, a.Op), append(k.takes, a.Op.Spec().Takes), append(k.programs, a.Arg)
 	}
+	if j.Fold != nil {
+		k.event = &j.Fold.Events[source.Input]
+	}
 	k.textExtremes = textExtremes(in, k.ops, k.programs)
 	k.time, err = newClock(in.Time)
 	if err != nil {
@@ -70,6 +74,14 @@ func newLooker(j *job.Job, source crdt.Source, layout decode.Layout) (k looker, 
 		k.call = newCaller(&k)
 	}
 	return k, nil
+}
+
+// width returns how many values a record gives to its cell.
+func (k *looker) width() int {
+	if k.event != nil {
+		return 1
+	}
+	return len(k.ops)
 }
 
 // look looks at a record. l shares bytes with it and with the looker: they are valid until the next look.
@@ -239,8 +251,16 @@ func (k *looker) key(l *look) (reason string) {
 	return ""
 }
 
-// arguments evaluates what the input's aggregates take. It returns why the record is invalid, or nothing.
+// arguments evaluates what the input's aggregates take, or its event. It returns why the record is invalid, or nothing.
 func (k *looker) arguments(l *look) (reason string) {
+	if k.event != nil {
+		v, err := k.event.Pack(k.row.Values)
+		if err != nil {
+			return err.Error()
+		}
+		l.args[0], l.taken = v, 1
+		return ""
+	}
 	for i, takes := range k.takes {
 		p := k.programs[i]
 		if p == nil {

@@ -46,7 +46,6 @@ type Decision struct {
 type Operator struct {
 	looker
 	window keyspace.Placer
-	folds  bool // the job has a fold
 	source *crdt.Source
 	point  crdt.Point
 	sight  *Sight // nil if nobody asks for it
@@ -70,8 +69,8 @@ func NewOperator(j *job.Job, source crdt.Source, layout decode.Layout, at crdt.P
 	if err != nil {
 		return nil, err
 	}
-	o := &Operator{looker: k, window: j.Window.Placer(j.Lateness), folds: j.Fold != nil, source: &source, point: at}
-	o.own.args = make([]crdt.Value, len(k.ops))
+	o := &Operator{looker: k, window: j.Window.Placer(j.Lateness), source: &source, point: at}
+	o.own.args = make([]crdt.Value, k.width())
 	return o, nil
 }
 
@@ -112,7 +111,7 @@ func (o *Operator) settle(offset int64, l *look) (Decision, error) {
 	}
 	if v.Outcome == crdt.Counted {
 		o.place = v.Time
-		if o.folds {
+		if o.event != nil {
 			o.place = max(v.Time, before) // so no event of a fold is too late, and the log alone decides where it stands
 		}
 		if slot, class, ok := o.window.Place(o.place, before); ok {
@@ -144,9 +143,9 @@ func (o *Operator) contribute(c *contribution, keyHash uint64) {
 	c.at.Time, c.at.Source, c.at.Offset = o.at, o.source, o.point.Offset-1
 	c.values, c.column = o.args, o.input.FirstAggregate
 	c.hash, c.guess = hashOf(keyHash, o.slot.Time, o.slot.Class), 0
-	if o.folds {
+	if o.event != nil {
 		e := crdt.Event{Order: c.at, Number: uint32(o.number), Place: o.place, Values: o.args[0].Text()}
-		c.values = []crdt.Value{e.Member()}
+		c.values, c.column = []crdt.Value{e.Member()}, o.event.Input
 	}
 }
 

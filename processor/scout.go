@@ -66,7 +66,7 @@ func (s *Scout) Look(records []log.Record, to *Looked) {
 	if to.lent {
 		panic("processor: what was taken is written over before it was folded")
 	}
-	args := len(s.ops)
+	args := s.width()
 	to.looks = slices.Grow(to.looks[:0], len(records))[:len(records)]
 	to.args = slices.Grow(to.args[:0], args*len(records))[:args*len(records)]
 	to.bytes = to.bytes[:0]

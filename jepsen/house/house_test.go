@@ -39,7 +39,7 @@ var may = map[string][]string{
 	"processor":         {"processor/schema", "crdt", "keyspace", "log", "processor/job", "processor/decode", "processor/sheet", "processor/zone"},
 	"processor/fold":    {"crdt", "crdt/wire", "keyspace", "processor/job"},
 	"processor/sheet":   {"crdt"},
-	"processor/job":     {"internal/recordformat", "internal/sinks", "processor/schema", "crdt", "keyspace", "processor/zone", "internal/strict"},
+	"processor/job":     {"internal/expr", "internal/recordformat", "internal/sinks", "processor/schema", "crdt", "keyspace", "processor/zone", "internal/strict"},
 	"processor/decode":  {"processor/schema", "crdt", "processor/zone"},
 	"processor/zone":    {},
 	"processor/pipe":    {"crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet"},
@@ -133,6 +133,8 @@ var may = map[string][]string{
 
 	"internal/recordformat": {},
 	"internal/sinks":        {"internal/recordformat"},
+
+	"internal/expr": {"crdt", "internal/strict"},
 
 	"deploy": {},
 

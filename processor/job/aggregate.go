@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/expr-lang/expr/ast"
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/strict"
 )
 
@@ -33,8 +33,8 @@ var reserved = map[string]struct {
 	"approx_distinct": {1, 1, "approx_distinct(x)"},
 	"quantile":        {2, 2, "quantile(x, 0.99)"},
 	"topk":            {2, 2, "topk(x, n)"},
-	"argmax":          {2, maxArguments, "argmax(v, x...)"},
-	"argmin":          {2, maxArguments, "argmin(v, x...)"},
+	"argmax":          {2, expr.MaxArguments, "argmax(v, x...)"},
+	"argmin":          {2, expr.MaxArguments, "argmin(v, x...)"},
 	"collect":         {2, 2, "collect(x, n)"},
 }
 
@@ -70,58 +70,55 @@ func (p *parser) aggregates(n *yaml.Node, what string, s *scope, input int) {
 
 // aggregate reads one call of an aggregate.
 func (p *parser) aggregate(n *yaml.Node, what string, s *scope) (Aggregate, bool) {
-	tree, ok := p.tree(n, what)
+	call, ok := p.syntax(n, what)
 	if !ok {
 		return Aggregate{}, false
 	}
-	c := &compiler{p: p, at: n, what: what, s: s, v: p.job.versions, uses: make(map[string]bool)}
-	op, arguments, ok := c.aggregateCall(tree)
-	if !ok {
+	op, arguments, problems := p.aggregateCall(call, what, s)
+	if problems != nil {
+		p.report(n, problems...)
 		return Aggregate{}, false
 	}
 	spec := op.Spec()
-	pin := Pinned{spec.Pin(), c.v.of(spec.Pin())}
+	pin := Pinned{spec.Pin(), p.job.versions.of(spec.Pin())}
 	switch {
 	case pin.Version == 0:
-		c.fail(tree, "a newer format in force (watershed upgrade)", "aggregate %s is newer than the job's versions", op)
+		p.report(n, expr.Problem{At: call.At(), What: fmt.Sprintf("aggregate %s is newer than the job's versions", op),
+			Expected: "a newer format in force (watershed upgrade)"})
 		return Aggregate{}, false
 	case spec.Takes == aggregate.Nothing:
 		return Aggregate{Op: op}, true
 	}
-	want := anyType
+	want := expr.Any
 	if spec.Takes == aggregate.Number {
-		want = numberType
+		want = expr.Number
 	}
-	arg, typ := c.program(arguments[0], n.Value, want)
+	arg := p.check(n, arguments[0], s, expr.Use{Where: what, Want: want})
 	if arg == nil || spec.Takes != aggregate.Ordered {
 		return Aggregate{Op: op, Arg: arg}, arg != nil
 	}
-	if s.raw() && pin.Format() > 1 { // the first format compares untyped texts as texts
-		arg.eval = spelled(arg.eval, n.Value)
-		s.compute(c.fields...)
+	untyped := s.raw() && pin.Format() > 1 // the first format compares untyped texts as texts
+	enveloped := s.input != nil && s.input.Envelope != NoEnvelope
+	if untyped || enveloped {
+		s.computeWith(arg)
 	}
-	if s.input != nil && s.input.Envelope != NoEnvelope {
-		if s.compute(c.fields...); s.digits && typ&numberType != 0 {
-			arg.eval = spelled(arg.eval, n.Value)
-		}
+	if untyped || enveloped && s.digits && expr.Tree(arg).Type&expr.Number != 0 {
+		arg = expr.Spelled(arg)
 	}
 	return Aggregate{Op: op, Arg: arg}, true
 }
 
-// aggregateCall returns the aggregate that an expression calls, and its arguments.
-func (c *compiler) aggregateCall(tree ast.Node) (crdt.Op, []ast.Node, bool) {
+// aggregateCall returns the aggregate that an expression calls and its arguments, or what is wrong.
+func (p *parser) aggregateCall(call expr.Parsed, what string, s *scope) (crdt.Op, []expr.Parsed, []expr.Problem) {
+	fail := func(expected, format string, args ...any) []expr.Problem {
+		return []expr.Problem{{At: call.At(), What: fmt.Sprintf(format, args...), Expected: expected}}
+	}
 	one := "one of " + strings.Join(aggregatorNames, ", ")
-	call, ok := tree.(*ast.CallNode)
+	name, arguments, ok := call.Call()
 	if !ok {
-		c.fail(tree, "an aggregate such as sum(fare): "+one, "%s is no call of an aggregate", c.what)
-		return 0, nil, false
+		return 0, nil, fail("an aggregate such as sum(fare): "+one, "%s is no call of an aggregate", what)
 	}
-	id, ok := call.Callee.(*ast.IdentifierNode)
-	if !ok {
-		c.fail(tree, one, "%s is no call of an aggregate", c.what)
-		return 0, nil, false
-	}
-	name, given := id.Value, len(call.Arguments)
+	given := len(arguments)
 	var usages []string
 	for _, op := range aggregators[name] {
 		takes, usage := 1, name+"(x)"
@@ -129,40 +126,24 @@ func (c *compiler) aggregateCall(tree ast.Node) (crdt.Op, []ast.Node, bool) {
 			takes, usage = 0, name+"()"
 		}
 		if given == takes {
-			return op, call.Arguments, true
+			return op, arguments, nil
 		}
 		usages = append(usages, usage)
 	}
 	switch later, ok := reserved[name]; {
+	case name == "":
+		return 0, nil, fail(one, "%s is no call of an aggregate", what)
 	case usages != nil:
-		c.fail(tree, strings.Join(usages, " or "), "%s with %d arguments", name, given)
+		return 0, nil, fail(strings.Join(usages, " or "), "%s with %d arguments", name, given)
 	case !ok:
-		c.fail(tree, one, "unknown aggregate %q%s", strict.Shorten(name), strict.DidYouMean(name, aggregatorNames))
+		return 0, nil, fail(one, "unknown aggregate %q%s", strict.Shorten(name), strict.DidYouMean(name, aggregatorNames))
 	case given < later.least || given > later.most:
-		c.fail(tree, later.usage, "%s with %d arguments", name, given)
-	default:
-		c.fail(tree, one, "aggregate %s is not supported yet", name)
-		for _, arg := range call.Arguments {
-			c.node(arg)
-		}
+		return 0, nil, fail(later.usage, "%s with %d arguments", name, given)
 	}
-	return 0, nil, false
-}
-
-// spelled converts an untyped text that spells a number, and leaves other values alone. A text that is a number only in
-// another notation is not a valid argument for the aggregate what.
-func spelled(eval evalFn, what string) evalFn {
-	return func(rec []crdt.Value) (crdt.Value, error) {
-		v, err := eval(rec)
-		if v.Kind() == crdt.KindRaw {
-			if n, ok := v.Spelled(); ok {
-				return n, err
-			}
-			if v.Elsewhere() {
-				_, err := crdt.ParseNumber(v.Text())
-				return v, fmt.Errorf("%s: %w: %w", what, crdt.ErrArgument, err)
-			}
-		}
-		return v, err
+	problems := fail(one, "aggregate %s is not supported yet", name)
+	for _, arg := range arguments {
+		_, more := p.expressions.Check(arg, expr.Use{Where: what, Scope: s.forExpressions(), Want: expr.Any})
+		problems = append(problems, more...)
 	}
+	return 0, nil, problems[:min(len(problems), expr.MaxProblems)]
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/processor/zone"
 )
 
@@ -41,7 +42,7 @@ func TestReleasedFormatsKeepTheirVersions(t *testing.T) {
 
 func TestEveryBuiltinHasARow(t *testing.T) {
 	var names []string
-	for _, name := range functionNames {
+	for _, name := range expr.Functions {
 		names = append(names, "function."+name)
 	}
 	for op := crdt.OpRecords; !strings.HasPrefix(op.String(), "op("); op++ {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/watershed-db/watershed/internal/expr"
 )
 
 // documented returns the names in the first column of the table under a heading of a page.
@@ -65,7 +67,7 @@ func TestJobsPage(t *testing.T) {
 	if got := documented(t, page, "Aggregates"); !slices.Equal(got, aggregatorNames) {
 		t.Errorf("aggregates: the page has %v, the parser %v", got, aggregatorNames)
 	}
-	if got := documented(t, page, "Expressions"); !slices.Equal(got, functionNames) {
-		t.Errorf("functions: the page has %v, the parser %v", got, functionNames)
+	if got := documented(t, page, "Expressions"); !slices.Equal(got, expr.Functions) {
+		t.Errorf("functions: the page has %v, the parser %v", got, expr.Functions)
 	}
 }

@@ -3,18 +3,18 @@ package job
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
 )
 
 // Fold is a user's function that gets each key's events in the order of their times, with a state and timers. A job with one has no
-// windows or aggregates of the user's: its events wait in tumbling slots, in one column for each input (crdt.Event).
+// windows or aggregates: its events wait in tumbling slots, in one set for each input (crdt.Event).
 type Fold struct {
 	Processor string
 	Function  string
@@ -29,8 +29,17 @@ type Fold struct {
 	// overdue to the time at which it fires.
 	Past int64
 
-	at      position
-	columns [][]int // by input: the index in Takes of each value of its events
+	// Events says what is kept of each input's records, by input.
+	Events []Event
+
+	at position
+}
+
+// Event says what a fold keeps of a record of one input.
+type Event struct {
+	Input   int
+	Takes   []Taken
+	Columns []int // the index in Fold.Takes of each of Takes
 }
 
 // Call returns processor.function.
@@ -143,10 +152,8 @@ func (p *parser) events(n *yaml.Node, m map[string]strict.Pair, what string, s *
 	if !ok {
 		return
 	}
-	takes := p.takes(t, m["with"], what, s)
-	var columns []int
-	var canon, uses []string
-	for _, c := range takes {
+	e := Event{Input: input, Takes: p.takes(t, m["with"], what, s)}
+	for _, c := range e.Takes {
 		i := slices.IndexFunc(f.Takes, func(x Column) bool { return x.Name == c.Name })
 		if i < 0 {
 			i, f.Takes = len(f.Takes), append(f.Takes, c.Column)
@@ -154,31 +161,24 @@ func (p *parser) events(n *yaml.Node, m map[string]strict.Pair, what string, s *
 		if f.Takes[i].Type != c.Type {
 			p.Fail(t, "one type for a name in all sources", "%s.takes has %s: %s, an earlier source has %s", what, c.Name, c.Type, f.Takes[i].Type)
 		}
-		if columns = append(columns, i); c.Program != nil {
-			canon, uses = append(canon, fmt.Sprintf("%q %s %s", c.Name, c.Type, c.Program.canon)), append(uses, c.Program.uses...)
-		}
+		e.Columns = append(e.Columns, i)
 	}
-	f.columns = append(f.columns, columns)
-	p.job.Aggregates = append(p.job.Aggregates, Aggregate{Name: "takes", Input: input, Op: crdt.OpDistinct,
-		Arg: &Program{source: what + ".takes", canon: strings.Join(canon, ", "), eval: packed(takes, what), uses: uses, bare: -1}})
+	f.Events = append(f.Events, e)
 }
 
-// packed evaluates what a fold takes of a record, and gives it as one text: the Values of a crdt.Event.
-func packed(takes []Taken, what string) evalFn {
-	tooLong := &EvalError{Where: what + ".takes", At: 1, Reason: fmt.Sprintf("more than %d bytes", maxEvent)}
-	return func(rec []crdt.Value) (crdt.Value, error) {
-		b := make([]byte, 0, 64)
-		for _, t := range takes {
-			v, err := t.Program.Eval(rec)
-			if err != nil {
-				return v, err
-			}
-			if b = crdt.AppendValues(b, v); len(b) > maxEvent {
-				return crdt.Null(), tooLong
-			}
+// Pack evaluates what the fold takes of a record, and gives it as one text: the Values of a crdt.Event.
+func (e *Event) Pack(record []crdt.Value) (crdt.Value, error) {
+	b := make([]byte, 0, 64)
+	for _, t := range e.Takes {
+		v, err := t.Program.Eval(record)
+		if err != nil {
+			return v, err
 		}
-		return crdt.Text(string(b)), nil
+		if b = crdt.AppendValues(b, v); len(b) > maxEvent {
+			return crdt.Null(), &expr.EvalError{Where: fmt.Sprintf("sources[%d].takes", e.Input), At: 1, Reason: fmt.Sprintf("more than %d bytes", maxEvent)}
+		}
 	}
+	return crdt.Text(string(b)), nil
 }
 
 // Values fills row with an event's values, in the order of Takes. What its input does not take is null.
@@ -188,11 +188,11 @@ func (f *Fold) Values(e *crdt.Event, row []crdt.Value) error {
 	if err != nil {
 		return err
 	}
-	if input := int(e.Source.Input); input >= len(f.columns) || len(values) != len(f.columns[input]) {
+	if input := int(e.Source.Input); input >= len(f.Events) || len(values) != len(f.Events[input].Columns) {
 		return fmt.Errorf("%w: an event of input %d with %d values", crdt.ErrEncoding, input, len(values))
 	}
 	clear(row)
-	for i, column := range f.columns[e.Source.Input] {
+	for i, column := range f.Events[e.Source.Input].Columns {
 		row[column] = values[i]
 	}
 	return nil

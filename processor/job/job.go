@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/strict"
@@ -15,7 +16,7 @@ import (
 // Bounds of a job file.
 const (
 	MaxFileBytes       = 1 << 20
-	MaxExpressionBytes = 4096
+	MaxExpressionBytes = expr.MaxBytes
 	MaxSources         = 64
 	MaxKeyParts        = 16
 	MaxAggregates      = crdt.MaxColumns
@@ -34,7 +35,7 @@ type Job struct {
 	File   []byte  // as it was parsed
 	Inputs []Input // the file's sources, in order; a crdt.Source's Input is an index into it
 
-	Fold *Fold // nil without; with one, Window and Aggregates say where its events wait
+	Fold *Fold // nil without; with one, Window says where its events wait, and there are no Aggregates
 
 	Window     keyspace.Window
 	Trigger    Trigger // of a global window
@@ -177,6 +178,9 @@ type Emit struct {
 
 // Schema returns what the job's cells hold.
 func (j *Job) Schema() *crdt.Schema {
+	if j.Fold != nil {
+		return &crdt.Schema{Ops: slices.Repeat([]crdt.Op{crdt.OpDistinct}, len(j.Fold.Events))}
+	}
 	s := &crdt.Schema{Spans: j.Window.Kind == keyspace.Session}
 	s.Ops = lists.Map(j.Aggregates, func(a Aggregate) crdt.Op { return a.Op })
 	return s

@@ -43,7 +43,7 @@ func TestALongListIsReadAndPinned(t *testing.T) {
 
 func TestOnlyListsAreFreeOfAnExpressionsLimits(t *testing.T) {
 	for where, want := range map[string]string{
-		"id in " + ids(MaxListItems+maxParts, "%d"):           "100000 numbers and texts",
+		"id in " + ids(MaxListItems+2000, "%d"):               "100000 numbers and texts",
 		strings.Repeat("(", 500_000) + "id in [1]":            "at most 4096",
 		"id in [" + strings.Repeat("-", 500_000) + "1]":       "at most 4096",
 		"id in " + strings.Repeat("[", 500_000):               "at most 4096",
@@ -52,23 +52,6 @@ func TestOnlyListsAreFreeOfAnExpressionsLimits(t *testing.T) {
 	} {
 		if _, err := Parse("job.yaml", withWhere(where)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.40s: %.300v, want %s", where, err, want)
-		}
-	}
-}
-
-func TestASortedListAnswersAsAChainDoes(t *testing.T) {
-	var items []evalFn
-	for _, v := range []crdt.Value{crdt.Int(7), crdt.Float(2.5), crdt.Float(3), crdt.Text("x"), crdt.Text("12"), crdt.Text("true"), crdt.Int(1<<53 + 1)} {
-		items = append(items, constant(v, anyType, "").eval)
-	}
-	x := func(rec []crdt.Value) (crdt.Value, error) { return rec[0], nil }
-	for _, v := range []crdt.Value{crdt.Null(), crdt.Bool(true), crdt.Int(3), crdt.Int(12), crdt.Float(7), crdt.Float(1 << 53), crdt.Text("7"), crdt.Text("x"),
-		crdt.Raw("007"), crdt.Raw("2.50"), crdt.Raw("12"), crdt.Raw("012"), crdt.Raw("true"), crdt.Raw("y"), crdt.Raw("")} {
-		for _, equal := range []func(x, y crdt.Value) bool{equal, equalSpelled} {
-			want, _ := inTurn(x, items, equal)([]crdt.Value{v})
-			if got, _ := inSorted(x, items)([]crdt.Value{v}); got != want {
-				t.Errorf("%v: %v, want %v", v, got, want)
-			}
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/lists"
 )
 
@@ -40,13 +41,15 @@ func (j *Job) items() []item {
 		names = append(names, a.Name)
 		arg := ""
 		if a.Arg != nil {
-			arg = a.Arg.canon
-		}
-		if j.Fold != nil {
-			meaning(fmt.Sprintf("sources[%d].takes", a.Input), "%s", arg)
-			continue
+			arg = expr.Tree(a.Arg).Canon()
 		}
 		meaning(fmt.Sprintf("sources[%d].aggregates.%s", a.Input, a.Name), "%d %s(%s)", a.Op, a.Op, arg)
+	}
+	if j.Fold != nil {
+		for _, e := range j.Fold.Events {
+			names = append(names, "takes")
+			meaning(fmt.Sprintf("sources[%d].takes", e.Input), "%s", describeTakes(e.Takes))
+		}
 	}
 	meaning("the order of aggregates", "%q", names)
 	meaning("window", "%s %d %d", j.Window.Kind, j.Window.Size, j.Window.Every)
@@ -55,11 +58,11 @@ func (j *Job) items() []item {
 	names = nil
 	for _, d := range j.Derived {
 		names = append(names, d.Name)
-		meaning("derive."+d.Name, "%s", d.Program.canon)
+		meaning("derive."+d.Name, "%s", expr.Tree(d.Program).Canon())
 	}
 	meaning("the order of derive", "%q", names)
 	if j.Having != nil {
-		meaning("having", "%s", j.Having.canon)
+		meaning("having", "%s", expr.Tree(j.Having).Canon())
 	}
 	if j.Fold != nil {
 		j.Fold.items(meaning, inPlace)
@@ -96,13 +99,13 @@ func (in *Input) items(prefix string, keys []string, meaning, inPlace func(name,
 	}
 	inPlace(prefix+"idle_after", "%d", in.IdleAfter)
 	if in.Where != nil {
-		meaning(prefix+"where", "%s", in.Where.canon)
+		meaning(prefix+"where", "%s", expr.Tree(in.Where).Canon())
 	}
 	if in.Process != nil {
 		in.Process.items(prefix, meaning)
 	}
 	for i, k := range in.Key {
-		meaning(prefix+"key."+keys[i], "%s", k.canon)
+		meaning(prefix+"key."+keys[i], "%s", expr.Tree(k).Canon())
 	}
 }
 

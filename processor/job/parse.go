@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
 )
@@ -41,7 +42,7 @@ func ParsePinned(filename string, src []byte, pins []Pinned) (*Job, error) {
 const jobMembers = "name, sources and window"
 
 func parseAs(filename string, src []byte, v versions, what, members string, read func(*parser, *yaml.Node)) (*Job, error) {
-	p := &parser{Reader: strict.Reader{File: filename}, job: &Job{File: src, versions: v}}
+	p := newParser(filename, src, v)
 	if root := p.Root(src, MaxFileBytes, what, members); root != nil {
 		read(p, root)
 	}
@@ -50,7 +51,7 @@ func parseAs(filename string, src []byte, v versions, what, members string, read
 		p.NoteSpaces()
 		return nil, p.Errs.Sorted()
 	}
-	p.job.aliases = p.Aliased
+	p.job.aliases, p.job.longLists = p.Aliased, p.expressions.LongLists
 	p.job.makeLabels()
 	return p.job, nil
 }
@@ -65,10 +66,14 @@ type parser struct {
 	ids   []*yaml.Node     // names of the parameters that get a record's id
 	cut   []span           // values that YAML has ended too early
 
-	listed int // numbers and texts in lists; see MaxListItems
+	expressions expr.Checker
 
 	written []string // topics
 	schemas schemaFiles
+}
+
+func newParser(filename string, src []byte, v versions) *parser {
+	return &parser{Reader: strict.Reader{File: filename}, job: &Job{File: src, versions: v}, expressions: v.checker()}
 }
 
 // taken says what already has a name.
@@ -194,15 +199,15 @@ func (p *parser) claim(n *yaml.Node, what, name string, pattern *regexp.Regexp) 
 
 // derive reads derive and having, over the key's members, the aggregates, and the derived values before.
 func (p *parser) derive(m map[string]strict.Pair) {
-	s := &scope{what: "the row", types: make(map[string]typeSet), slots: make(map[string]int), digits: p.job.readsDigits()}
+	s := &scope{what: "the row", types: make(map[string]expr.Type), slots: make(map[string]int), digits: p.job.readsDigits()}
 	for i, name := range p.job.KeyNames {
-		s.add(name, anyType, p.untypedKey(i))
+		s.add(name, expr.Any, p.untypedKey(i))
 	}
 	for _, a := range p.job.Aggregates {
 		s.add(a.Name, resultType(a.Op), p.untypedResult(a))
 	}
 	for _, name := range p.wrong {
-		s.add(name, anyType, nil) // what went wrong there is told already, here as below
+		s.add(name, expr.Any, nil) // what went wrong there is told already, here as below
 	}
 	if len(p.job.Inputs) == 0 || len(p.job.Aggregates) == 0 {
 		s.unknown = true
@@ -215,19 +220,19 @@ func (p *parser) derive(m map[string]strict.Pair) {
 			}
 			name := member.Key.Value
 			claimed := p.claim(member.Key, "derived value", name, memberName)
-			prog, typ := p.expression(member.Value, "derive."+name, s, anyType)
+			prog := p.expression(member.Value, "derive."+name, s, expr.Any)
 			if claimed {
 				p.job.Derived = append(p.job.Derived, Derived{name, prog})
-				var texts *crdt.Notation
-				if prog != nil {
-					texts = prog.texts
+				if prog == nil {
+					s.add(name, expr.Any, nil)
+				} else {
+					s.add(name, expr.Tree(prog).Type|expr.Null, expr.Tree(prog).Texts)
 				}
-				s.add(name, typ|nullType, texts)
 			}
 		}
 	}
 	if h := m["having"]; h.Given() {
-		p.job.Having, _ = p.expression(h.Value, "having", s, boolType)
+		p.job.Having = p.expression(h.Value, "having", s, expr.Bool)
 	}
 }
 
@@ -236,10 +241,14 @@ func (p *parser) derive(m map[string]strict.Pair) {
 func (p *parser) untypedKey(i int) *crdt.Notation {
 	var first *crdt.Notation
 	for _, in := range p.job.Inputs {
-		if i >= len(in.Key) || in.Key[i] == nil || in.Key[i].texts == nil || first != nil && *first != *in.Key[i].texts {
+		if i >= len(in.Key) || in.Key[i] == nil {
 			return nil
 		}
-		first = in.Key[i].texts
+		texts := expr.Tree(in.Key[i]).Texts
+		if texts == nil || first != nil && *first != *texts {
+			return nil
+		}
+		first = texts
 	}
 	return first
 }
@@ -249,7 +258,7 @@ func (p *parser) untypedResult(a Aggregate) *crdt.Notation {
 	if spec := a.Op.Spec(); a.Arg == nil || spec.Takes != aggregate.Any || spec.Gives != aggregate.OneOfInput {
 		return nil
 	}
-	return a.Arg.texts
+	return expr.Tree(a.Arg).Texts
 }
 
 func (p *parser) emit(n *yaml.Node) {

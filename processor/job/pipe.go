@@ -7,6 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
 )
@@ -30,7 +31,7 @@ type Kept struct {
 // recordID is the name under which a pipe's function takes the record's id, and idProgram stands for it.
 const recordID = "$id"
 
-var idProgram = &Program{source: recordID, canon: recordID}
+var idProgram = expr.Placeholder(recordID)
 
 // IsID reports whether the argument is the record's id. Its Program must not be evaluated then.
 func (t Taken) IsID() bool { return t.Program == idProgram }
@@ -133,7 +134,7 @@ func (p *parser) from(n *yaml.Node, in *Input, unknown *scope) *scope {
 	p.unwrap(m, "from", in, s)
 	p.duration(&in.IdleAfter, m["idle_after"], "from.idle_after", 1)
 	if w := m["where"]; w.Given() {
-		in.Where, _ = p.decision(w.Value, "from.where", s, boolType)
+		in.Where = p.decision(w.Value, "from.where", s, expr.Bool)
 	}
 	return s
 }
@@ -186,10 +187,10 @@ func (p *parser) kept(n *yaml.Node, s *scope, in *Input) {
 		if s.nested {
 			path = strings.Split(name, ".")
 		} else if prog := p.field(item, name, s); prog != nil {
-			field = prog.bare
+			field, _ = prog.Bare()
 		}
 		switch {
-		case slices.Contains(path, "") || len(name) > maxFieldName:
+		case slices.Contains(path, "") || len(name) > expr.MaxFieldName:
 			p.Fail(item, "the name of a field", "%q names no field", strict.Shorten(name))
 		case in.Process != nil && slices.ContainsFunc(in.Process.Gives, func(c Column) bool { return c.Name == path[0] }):
 			p.Fail(item, "each name of a row once", "keep has %q, and the function gives %s", strict.Shorten(name), path[0])

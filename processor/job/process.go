@@ -8,9 +8,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/strict"
 )
 
@@ -142,54 +141,21 @@ func (p *parser) argument(c declared, expression strict.Pair, what string, s *sc
 	}
 	var prog *Program
 	if expression.Given() {
-		want := anyType
+		want := expr.Any
 		if c.Type == Boolean {
-			want = boolType
+			want = expr.Bool
 		}
-		prog, _ = p.expression(expression.Value, what+".with."+c.Name, s, want)
+		prog = p.expression(expression.Value, what+".with."+c.Name, s, want)
 	} else {
 		prog = p.field(c.at.Key, c.Name, s)
 	}
 	if prog == nil {
 		return nil
 	}
-	convert := map[Type]string{Text: "string", Integer: "int", Float: "float"}[c.Type]
-	typed := *prog
-	typed.eval = conversion(prog.eval, convert, what+".takes."+c.Name)
-	if convert != "" {
-		typed.uses = slices.Compact(slices.Sorted(slices.Values(append(slices.Clone(prog.uses), convert))))
+	if c.Type == Boolean {
+		return expr.AsBool(prog, what+".takes."+c.Name)
 	}
-	return &typed
-}
-
-// conversion makes what an expression gives a value of one type, as the built-in function does, or a boolean where it names none.
-// Null stays null.
-func conversion(eval evalFn, function, what string) evalFn {
-	if function == "" {
-		wrong := &EvalError{Where: what, At: 1, Reason: "neither true nor false"}
-		return func(rec []crdt.Value) (crdt.Value, error) {
-			v, err := eval(rec)
-			if v.Kind() == crdt.KindRaw {
-				if b, ok := word(v.Text()); ok {
-					v = crdt.Bool(b)
-				}
-			}
-			if err == nil && !v.IsNull() && v.Kind() != crdt.KindBool {
-				return v, wrong.of(v)
-			}
-			return v, err
-		}
-	}
-	if mutant.On("values-as-they-stand") {
-		return eval
-	}
-	f := functions[function]
-	faults := make(map[string]*EvalError)
-	for _, reason := range functionReasons {
-		faults[reason] = &EvalError{Where: what, At: 1, Reason: function + " " + reason}
-	}
-	wrong := &EvalError{Where: what, At: 1, Reason: fmt.Sprintf("%s takes %s", function, f.takes)}
-	return calls(f, []evalFn{eval}, wrong, faults)
+	return expr.As(prog, map[Type]string{Text: "string", Integer: "int", Float: "float"}[c.Type], what+".takes."+c.Name)
 }
 
 // behind returns the scope of what comes after a function: its fields hide those of the record that have their names.
@@ -204,7 +170,7 @@ func (s *scope) behind(gives []Column) *scope {
 }
 
 // keep returns the slot of a field that the function gives or, where it gives none of that name, of the record's.
-func (s *scope) keep(path []string) (slot int, t typeSet, problem string) {
+func (s *scope) keep(path []string) (slot int, t expr.Type, problem string) {
 	name := strings.Join(path, ".")
 	slot, known := s.slots[name]
 	if known && slot < s.given {
@@ -218,9 +184,6 @@ func (s *scope) keep(path []string) (slot int, t typeSet, problem string) {
 		slot = len(s.fields)
 		s.slots[name], s.columns[name] = slot, s.before.fields[from].Type
 		s.fields, s.kept = append(s.fields, s.before.fields[from]), append(s.kept, from)
-	}
-	if s.reads != nil && s.optional == 0 {
-		s.reads[slot] = true
 	}
 	return slot, t, ""
 }
@@ -236,9 +199,13 @@ func (s *scope) close(f *Process) {
 }
 
 func (f *Process) items(prefix string, meaning func(name, format string, args ...any)) {
-	takes := lists.Map(f.Takes, func(t Taken) string { return fmt.Sprintf("%q %s %s", t.Name, t.Type, t.Program.canon) })
 	meaning(prefix+"process.call", "%s", f.Call())
 	meaning(prefix+"process.version", "%d", f.Version)
-	meaning(prefix+"process.takes", "%s", strings.Join(takes, ", "))
+	meaning(prefix+"process.takes", "%s", describeTakes(f.Takes))
 	meaning(prefix+"process.gives", "%s", describeColumns(f.Gives))
+}
+
+// describeTakes returns the canonical form of a function's arguments.
+func describeTakes(takes []Taken) string {
+	return strings.Join(lists.Map(takes, func(t Taken) string { return fmt.Sprintf("%q %s %s", t.Name, t.Type, expr.Tree(t.Program).Canon()) }), ", ")
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/schema"
 )
@@ -130,11 +131,13 @@ func (p *parser) pinRecord(in *Input) {
 	in.OrdersRows = v.has("row_order") && in.needsRowOrder(aggregates)
 	in.Connect = v.has("connect") && (in.Format == JSON || in.Encoding != nil && in.Encoding.JSON) &&
 		(in.Envelope != NoEnvelope || slices.ContainsFunc(in.Fields, func(f Field) bool { return strings.HasPrefix(f.Name, "payload.") }))
-	in.Undoes = in.Envelope != NoEnvelope && in.Process == nil && p.job.Fold == nil && slices.ContainsFunc(aggregates, func(a Aggregate) bool {
+	in.Undoes = in.Envelope != NoEnvelope && in.Process == nil && slices.ContainsFunc(aggregates, func(a Aggregate) bool {
 		if a.Arg == nil || !a.Op.Spec().Additive {
 			return false
 		}
-		return strings.Contains(a.Arg.canon, `$["$envelope"]["before"]`) || strings.Contains(a.Arg.canon, `$["$envelope"]["op"]`)
+		return slices.ContainsFunc(expr.Tree(a.Arg).Fields(), func(f *expr.Node) bool {
+			return len(f.Path) > 1 && f.Path[0]+"." == envelopePrefix && (f.Path[1] == string(Before) || f.Path[1] == OpPath[0])
+		})
 	})
 }
 
@@ -239,7 +242,7 @@ func (p *parser) unwrap(m map[string]strict.Pair, what string, in *Input, s *sco
 		return
 	}
 	array := Field{Name: name, Array: true}
-	if slices.Contains(strings.Split(name, "."), "") || len(name) > maxFieldName || ownOf(name) != 0 {
+	if slices.Contains(strings.Split(name, "."), "") || len(name) > expr.MaxFieldName || ownOf(name) != 0 {
 		p.Fail(e.Value, expected, "%s.explode is %q", what, strict.Shorten(name))
 		return
 	}
@@ -253,7 +256,7 @@ func (p *parser) unwrap(m map[string]strict.Pair, what string, in *Input, s *sco
 }
 
 // ownType returns the type of one of the record's own fields, or what is wrong with it. ok is false for a field of the value.
-func (s *scope) ownType(path []string) (t typeSet, problem string, ok bool) {
+func (s *scope) ownType(path []string) (t expr.Type, problem string, ok bool) {
 	name := strings.Join(path, ".")
 	own := ownOf(name)
 	if _, column := s.columns[name]; !s.owns || own == 0 || column {
@@ -262,7 +265,7 @@ func (s *scope) ownType(path []string) (t typeSet, problem string, ok bool) {
 	if own == OwnHeader && strings.HasPrefix(name, HeaderPrefix+crdt.HeaderPrefix) {
 		return 0, fmt.Sprintf("%s: headers that begin with %s differ between a log and its copies, so no job reads them", name, crdt.HeaderPrefix), true
 	}
-	return anyType, "", true
+	return expr.Any, "", true
 }
 
 // describe returns the field of a name in a record.

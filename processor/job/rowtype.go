@@ -1,9 +1,8 @@
 package job
 
 import (
-	"github.com/expr-lang/expr/ast"
-
 	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/lists"
 )
 
@@ -35,9 +34,9 @@ type RowColumn struct {
 func (j *Job) KeyColumns() []RowColumn {
 	columns := make([]RowColumn, len(j.KeyNames))
 	for i, name := range j.KeyNames {
-		columns[i] = RowColumn{name, j.Inputs[0].Key[i].gives}
+		columns[i] = RowColumn{name, rowTypeOf(j.Inputs[0].Key[i])}
 		for _, in := range j.Inputs[1:] {
-			columns[i].Type = columns[i].Type.or(in.Key[i].gives)
+			columns[i].Type = columns[i].Type.or(rowTypeOf(in.Key[i]))
 		}
 	}
 	return columns
@@ -50,7 +49,7 @@ func (j *Job) ValueColumns() []RowColumn {
 	}
 	columns := lists.Map(j.Aggregates, func(a Aggregate) RowColumn { return RowColumn{a.Name, a.rowType()} })
 	for _, d := range j.Derived {
-		columns = append(columns, RowColumn{d.Name, d.Program.gives})
+		columns = append(columns, RowColumn{d.Name, rowTypeOf(d.Program)})
 	}
 	return columns
 }
@@ -64,7 +63,7 @@ func (a Aggregate) rowType() RowType {
 	case aggregate.Total:
 		return RowNumber
 	case aggregate.OneOfInput:
-		return a.Arg.gives
+		return rowTypeOf(a.Arg)
 	}
 	return RowAny
 }
@@ -82,31 +81,15 @@ func (t RowType) or(o RowType) RowType {
 	return RowAny
 }
 
-// rowType returns the type of an expression's values. It tells integers from floats only for a declared column, and for a call
-// of int or float.
-func (c *compiler) rowType(tree ast.Node, t typeSet) RowType {
-	switch t &^ nullType {
-	case boolType:
+// rowTypeOf returns the type of an expression's values.
+func rowTypeOf(p *expr.Program) RowType {
+	switch tree := expr.Tree(p); tree.Type &^ expr.Null {
+	case expr.Bool:
 		return RowBool
-	case textType:
+	case expr.Text:
 		return RowText
-	case numberType:
-	default:
-		return RowAny
+	case expr.Number:
+		return [...]RowType{0: RowNumber, expr.Integers: RowInt, expr.Floats: RowFloat}[tree.Numbers]
 	}
-	name := ""
-	if path, ok := pathOf(tree); ok && len(path) == 1 {
-		name = c.s.columns[path[0]].String()
-	} else if call, ok := tree.(*ast.CallNode); ok {
-		if id, ok := call.Callee.(*ast.IdentifierNode); ok {
-			name = id.Value
-		}
-	}
-	switch name {
-	case "int":
-		return RowInt
-	case "float":
-		return RowFloat
-	}
-	return RowNumber
+	return RowAny
 }

@@ -11,6 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/schema"
@@ -40,7 +41,8 @@ func (j *Job) NeedsRegistry() bool {
 // Bundle returns a job file with the schema files that it names added under `schemas`, so that it means the same wherever it is read. Its lines
 // keep their numbers. read gets paths with slashes, from the job file's folder. Bundle reports nothing: Parse finds what is wrong or missing.
 func Bundle(src []byte, read func(name string) ([]byte, error)) []byte {
-	p := &parser{job: &Job{File: src, versions: newestVersions}, schemas: schemaFiles{read: read}}
+	p := newParser("", src, newestVersions)
+	p.schemas.read = read
 	root := p.Root(src, MaxFileBytes, "job", "")
 	if root == nil {
 		return src
@@ -217,9 +219,9 @@ func (p *parser) schema(n *yaml.Node, what string, e *Encoding) *schema.Schema {
 }
 
 // typeOf returns what the job's schema says of a field's values, or what is wrong with the field.
-func (in *Input) typeOf(f Field) (t typeSet, problem string) {
+func (in *Input) typeOf(f Field) (t expr.Type, problem string) {
 	if in == nil || in.Encoding == nil || in.Encoding.Type == nil || f.Own != 0 {
-		return anyType, ""
+		return expr.Any, ""
 	}
 	path := in.Path(f, After)
 	types, found, names := in.Encoding.Type.Find(path)
@@ -232,7 +234,7 @@ func (in *Input) typeOf(f Field) (t typeSet, problem string) {
 	}
 	for _, one := range types {
 		if f.Array && (one.Kind == schema.Array || one.Within(schema.Each) != nil) {
-			return anyType, ""
+			return expr.Any, ""
 		}
 		t |= valuesOf(one)
 	}
@@ -242,9 +244,9 @@ func (in *Input) typeOf(f Field) (t typeSet, problem string) {
 	case t == 0:
 		return 0, fmt.Sprintf("in the schema %s is %s", f.Name, noValue(last, f.Name))
 	case in.Encoding.JSON:
-		return anyType, ""
+		return expr.Any, ""
 	}
-	return t | nullType, ""
+	return t | expr.Null, ""
 }
 
 // noValue names a type that a job can't read as it tries to.
@@ -263,16 +265,16 @@ func noValue(t *schema.Type, name string) string {
 }
 
 // valuesOf returns the kinds of a type's values; none for null, and for what is no value.
-func valuesOf(t *schema.Type) typeSet {
+func valuesOf(t *schema.Type) expr.Type {
 	switch t.Logical {
 	case schema.Wrapper:
 		return valuesOf(t.Fields[0].Type)
 	case schema.Decimal, schema.BigDecimal, schema.VariableDecimal, schema.TextDecimal, schema.Timestamp, schema.Span, schema.TimeOfDay:
-		return numberType
+		return expr.Number
 	case schema.Date:
-		return textType
+		return expr.Text
 	case schema.Dynamic:
-		return anyType
+		return expr.Any
 	case schema.BrokenDecimal:
 		return 0
 	}
@@ -280,16 +282,16 @@ func valuesOf(t *schema.Type) typeSet {
 	case schema.Null, schema.Record, schema.Array, schema.Map, schema.Unknown:
 		return 0
 	case schema.Bool:
-		return boolType
+		return expr.Bool
 	case schema.String, schema.Bytes, schema.Fixed:
-		return textType
+		return expr.Text
 	case schema.Enum:
 		if t.Numbers != nil {
-			return textType | numberType // a number that has no name
+			return expr.Text | expr.Number // a number that has no name
 		}
-		return textType
+		return expr.Text
 	}
-	return numberType
+	return expr.Number
 }
 
 // checkUnit asks for the unit of event times that the schema has as plain numbers.
@@ -298,7 +300,7 @@ func (p *parser) checkUnit(n *yaml.Node, what string, in *Input, s *scope) {
 		return
 	}
 	f := s.fields[in.Time.Field]
-	if t, _ := in.typeOf(f); t&textType != 0 {
+	if t, _ := in.typeOf(f); t&expr.Text != 0 {
 		return
 	}
 	hasUnit := func(t *schema.Type) bool { return t.Logical.Instant() || t.Logical.Unit().From == schema.Epoch }

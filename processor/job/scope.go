@@ -2,61 +2,36 @@ package job
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/strict"
 )
 
-// typeSet is what is known of a value before any record is seen: the kinds it may have.
-type typeSet uint8
-
-const (
-	nullType typeSet = 1 << iota
-	boolType
-	numberType
-	textType
-	anyType = nullType | boolType | numberType | textType
-)
-
-// String names the types other than null.
-func (t typeSet) String() string {
-	if t&^nullType == 0 {
-		return "null"
-	}
-	if t|nullType == anyType {
-		return "anything"
-	}
-	names := map[typeSet]string{boolType: "true or false", numberType: "a number", textType: "a text"}
-	has := lists.Filter([]typeSet{boolType, numberType, textType}, func(one typeSet) bool { return t&one != 0 })
-	return strings.Join(lists.Map(has, func(one typeSet) string { return names[one] }), " or ")
-}
-
-// fits reports whether a value of type t may be of a type in want. Null fits everywhere.
-func (t typeSet) fits(want typeSet) bool { return t&^nullType == 0 || t&want != 0 }
-
-func declaredType(t Type) typeSet {
+func declaredType(t Type) expr.Type {
 	switch t {
 	case Text:
-		return textType | nullType
+		return expr.Text | expr.Null
 	case Integer, Float:
-		return numberType | nullType
+		return expr.Number | expr.Null
 	case Boolean:
-		return boolType | nullType
+		return expr.Bool | expr.Null
 	}
-	return anyType
+	return expr.Any
 }
 
-func resultType(op crdt.Op) typeSet {
+func resultType(op crdt.Op) expr.Type {
 	switch op.Spec().Gives {
 	case aggregate.Count:
-		return numberType
+		return expr.Number
 	case aggregate.Total, aggregate.Float:
-		return numberType | nullType
+		return expr.Number | expr.Null
 	}
-	return anyType
+	return expr.Any
 }
 
 // scope says what the names in an expression mean: fields of a record, which are gathered as they are used, or members
@@ -65,7 +40,7 @@ type scope struct {
 	what     string // for messages
 	record   bool   // names are a record's fields
 	nested   bool   // of nested objects
-	types    map[string]typeSet
+	types    map[string]expr.Type
 	texts    map[string]*crdt.Notation // of a row: members whose texts come from columns without a type
 	notation *crdt.Notation            // of a CSV record: how its numbers are written
 	columns  map[string]Type           // CSV: declared columns
@@ -74,11 +49,9 @@ type scope struct {
 	slots    map[string]int
 	fields   []Field
 	numbers  map[int]bool // fields that are computed with or compared
-	reads    map[int]bool // where not nil, fields read are marked
-	optional int          // above zero, fields read are not marked: the expression answers for their absence
 	input    *Input       // of a record
 	owns     bool         // $key and the like are the record's own
-	digits   bool         // see loosen
+	digits   bool         // texts may be Debezium's decimals
 	again    map[int]bool // fields that are named more than once
 
 	// Behind a function: the record's scope, the number of fields that the function gives, and the record's fields that are read besides.
@@ -87,8 +60,8 @@ type scope struct {
 	kept   []int
 }
 
-// add gives a member of a row the next slot. texts is as for Program.
-func (s *scope) add(name string, t typeSet, texts *crdt.Notation) {
+// add gives a member of a row the next slot. texts is as in expr.Node.
+func (s *scope) add(name string, t expr.Type, texts *crdt.Notation) {
 	if texts != nil {
 		if s.texts == nil {
 			s.texts = make(map[string]*crdt.Notation)
@@ -122,21 +95,48 @@ func (s *scope) untyped(path []string) *crdt.Notation {
 	return s.notation
 }
 
-// compute marks fields that are computed with or compared.
-func (s *scope) compute(slots ...int) {
+// compute marks a field that is computed with or compared.
+func (s *scope) compute(slot int) {
 	if s.numbers == nil {
 		s.numbers = make(map[int]bool)
 	}
-	for _, slot := range slots {
-		s.numbers[slot] = true
+	s.numbers[slot] = true
+}
+
+// computeWith marks all fields that an expression reads.
+func (s *scope) computeWith(p *Program) {
+	for _, f := range expr.Tree(p).Fields() {
+		s.compute(f.Slot)
 	}
+}
+
+// required returns the slots of the record's fields that expressions can't do without, in order.
+func (s *scope) required(programs []*Program) (slots []int) {
+	for _, p := range programs {
+		if slot, ok := p.Bare(); ok {
+			slots = append(slots, slot)
+		}
+		for _, f := range expr.Tree(p).RequiredFields() {
+			slots = append(slots, f.Slot)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(lists.Filter(slots, func(slot int) bool { return slot >= s.given }))))
+}
+
+// forExpressions returns the scope as it stands, for an expression.
+func (s *scope) forExpressions() expr.Scope {
+	return expr.Scope{What: s.what, Record: s.record, Raw: s.raw(), Digits: s.digits, Field: func(path []string) (expr.Binding, string) {
+		slot, t, problem := s.field(path)
+		numbers := map[Type]expr.Numbers{Integer: expr.Integers, Float: expr.Floats}[s.columns[strings.Join(path, ".")]]
+		return expr.Binding{Slot: slot, Type: t, Numbers: numbers, Texts: s.untyped(path)}, problem
+	}}
 }
 
 // raw reports whether an expression may meet untyped texts.
 func (s *scope) raw() bool { return s.notation != nil || s.texts != nil }
 
 // field returns the slot and type of a name, or what is wrong with it.
-func (s *scope) field(path []string) (slot int, t typeSet, problem string) {
+func (s *scope) field(path []string) (slot int, t expr.Type, problem string) {
 	if !s.record {
 		return s.member(strings.Join(path, "."))
 	}
@@ -147,16 +147,16 @@ func (s *scope) field(path []string) (slot int, t typeSet, problem string) {
 	t, problem, own := s.ownType(path)
 	if own {
 		if problem != "" {
-			return 0, anyType, problem
+			return 0, expr.Any, problem
 		}
-	} else if t = anyType; s.nested {
+	} else if t = expr.Any; s.nested {
 		for _, part := range path {
 			if strings.Contains(part, ".") {
 				return 0, t, fmt.Sprintf("%q: a json name with a dot in it is not supported (nested names are written a.b)", part)
 			}
 		}
 		if t, problem = s.input.typeOf(s.describe(name, false)); problem != "" {
-			return 0, anyType, problem
+			return 0, expr.Any, problem
 		}
 	} else {
 		if len(path) > 1 {
@@ -181,18 +181,15 @@ func (s *scope) field(path []string) (slot int, t typeSet, problem string) {
 	} else if s.again != nil {
 		s.again[slot] = true
 	}
-	if s.reads != nil && s.optional == 0 {
-		s.reads[slot] = true
-	}
 	return slot, t, ""
 }
 
-func (s *scope) member(name string) (slot int, t typeSet, problem string) {
+func (s *scope) member(name string) (slot int, t expr.Type, problem string) {
 	if slot, ok := s.slots[name]; ok {
 		return slot, s.types[name], ""
 	}
 	if s.unknown {
-		return 0, anyType, ""
+		return 0, expr.Any, ""
 	}
-	return 0, anyType, fmt.Sprintf("unknown name %q%s", strict.Shorten(name), strict.DidYouMean(name, s.names))
+	return 0, expr.Any, fmt.Sprintf("unknown name %q%s", strict.Shorten(name), strict.DidYouMean(name, s.names))
 }

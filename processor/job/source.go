@@ -7,6 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/strict"
 )
 
@@ -62,7 +63,7 @@ func (p *parser) source(n *yaml.Node, index int) {
 	p.duration(&in.MaxPast, m["max_past"], what+".max_past", 1)
 	p.checkStart(m["start"])
 	if w := m["where"]; w.Given() {
-		in.Where, _ = p.decision(w.Value, what+".where", s, boolType)
+		in.Where = p.decision(w.Value, what+".where", s, expr.Bool)
 	}
 	after := p.process(m["process"], what+".process", s, &in)
 	if k, ok := p.Need(n, m, what, "key", keyExpected); ok {
@@ -111,7 +112,7 @@ func (p *parser) recordScope(n *yaml.Node, m map[string]strict.Pair, what string
 		p.Fail(c.Key, "columns with format: csv only", "%s has columns, which %s has not", what, in.Format)
 		return s
 	}
-	s.types = make(map[string]typeSet)
+	s.types = make(map[string]expr.Type)
 	for i, member := range p.Pairs(c.Value, what+".columns", "names and types such as {city: text, fare: float}") {
 		if i == MaxColumns {
 			p.Fail(member.Key, "", "more than %d columns", MaxColumns)
@@ -140,8 +141,6 @@ const keyExpected = `a list of fields such as [channel], or names and expression
 func (p *parser) key(n *yaml.Node, what string, s *scope, in *Input) {
 	var names []string
 	var nodes []*yaml.Node
-	s.reads = make(map[int]bool)
-	defer func() { s.reads = nil }()
 	add := func(at *yaml.Node, name string, prog *Program) {
 		if prog == nil {
 			return
@@ -163,7 +162,7 @@ func (p *parser) key(n *yaml.Node, what string, s *scope, in *Input) {
 		}
 	case yaml.MappingNode:
 		for _, member := range p.Pairs(n, what, keyExpected) {
-			prog, _ := p.decision(member.Value, what+"."+member.Key.Value, s, anyType)
+			prog := p.decision(member.Value, what+"."+member.Key.Value, s, expr.Any)
 			add(member.Key, member.Key.Value, prog)
 		}
 	default:
@@ -176,11 +175,7 @@ func (p *parser) key(n *yaml.Node, what string, s *scope, in *Input) {
 	case len(names) > MaxKeyParts:
 		p.Fail(n, "", "%s has more than %d parts", what, MaxKeyParts)
 	}
-	for i := range s.fields {
-		if s.reads[i] {
-			in.KeyFields = append(in.KeyFields, i)
-		}
-	}
+	in.KeyFields = s.required(in.Key)
 	p.agreeOnKey(n, what, names, nodes, in)
 }
 
@@ -214,26 +209,4 @@ func (p *parser) agreeOnKey(n *yaml.Node, what string, names []string, nodes []*
 		return
 	}
 	in.Key = ordered
-}
-
-// maxFieldName bounds the name of a field.
-const maxFieldName = 1024
-
-// field compiles a field that is named plainly: in key lists and in time.
-func (p *parser) field(n *yaml.Node, name string, s *scope) *Program {
-	path := []string{name}
-	if s.nested {
-		path = strings.Split(name, ".")
-	}
-	if slices.Contains(path, "") || len(name) > maxFieldName {
-		p.Fail(n, "the name of a field", "%q names no field", strict.Shorten(name))
-		return nil
-	}
-	slot, typ, problem := s.field(path)
-	if problem != "" {
-		p.Fail(n, "a field of "+s.what, "%s", problem)
-		return nil
-	}
-	c := fieldNode(slot, path, typ)
-	return &Program{source: name, eval: s.bareField(slot, path), canon: c.canon, bare: slot, texts: s.untyped(path)}
 }

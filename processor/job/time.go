@@ -7,6 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/processor/zone"
 )
@@ -58,15 +59,15 @@ func (p *parser) time(n *yaml.Node, what string, s *scope) Time {
 	if prog == nil {
 		return t
 	}
-	t.Field = prog.bare
+	t.Field, _ = prog.Bare()
 	if s.fields[t.Field].Item {
 		p.Fail(at, "a field outside the array", "%s: %s is of an element, and a record has one time for all its elements", what, name)
 	}
-	want, typ := textType, declaredType(s.fields[t.Field].Type)
+	want, typ := expr.Text, declaredType(s.fields[t.Field].Type)
 	if t.Unit != "" {
-		want = numberType
+		want = expr.Number
 		if t.Reader > 1 {
-			want |= textType // that spell numbers
+			want |= expr.Text // that spell numbers
 		}
 	}
 	if typ&want == 0 {

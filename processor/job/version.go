@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
 )
@@ -59,13 +61,19 @@ func (j *Job) Builtins() []Pinned {
 		if p == nil {
 			return
 		}
-		for _, name := range p.uses {
+		for _, name := range expr.Tree(p).Functions() {
 			use("function." + name)
 		}
 	}
 	use("expression")
 	if j.Fold != nil {
 		use("fold")
+		use(crdt.OpDistinct.Spec().Pin())
+		for _, e := range j.Fold.Events {
+			for _, t := range e.Takes {
+				program(t.Program)
+			}
+		}
 	}
 	j.windowPins(use)
 	if j.Pipe != nil {

@@ -9,37 +9,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// TestExpressionVersions: what a running job has pinned keeps its meaning, and what is new has the right one.
-func TestExpressionVersions(t *testing.T) {
-	bindings["raw9"], bindings["raw10"], bindings["raw007"] = crdt.Raw("9"), crdt.Raw("10"), crdt.Raw("007")
-	bindings["rawTRUE"], bindings["rawFalse"], bindings["rawy"] = crdt.Raw("TRUE"), crdt.Raw("False"), crdt.Raw("y")
-	bindings["grouped"], bindings["grouped2"] = crdt.Raw("9,000"), crdt.Raw("10,000")
-	bindings["comma"] = crdt.RawIn("1.101,25", crdt.NewNotation(',', '.'))
-	for _, c := range []struct{ src, first, second string }{
-		{`raw9 > raw10`, "true", "false"}, {`raw9 <= raw10`, "false", "true"}, {`raw9 > 10`, "false", "false"},
-		{`raw007 == "007"`, "true", "true"}, {`raw007 == "7"`, "false", "false"}, {`raw007 == 7`, "true", "true"},
-		{`raw10 == raw12`, "false", "false"}, {`raw007 in [raw10, 7]`, "true", "true"}, {`raw10 < "9"`, "true", "true"},
-		{`rawx < rawy`, "true", "true"}, {`rawx == rawx`, "true", "true"}, {`rawx > raw9`, "true", "!no order"},
-		{`rawx == raw9`, "false", "false"}, {`rawTRUE == true`, "false", "true"}, {`true != rawFalse`, "true", "true"},
-		{`rawFalse == false`, "false", "true"}, {`rawTRUE && true`, "!neither", "true"}, {`!rawFalse`, "!neither", "true"},
-		{`rawTRUE ? 1 : 2`, "!condition", "1"}, {`rawx || false`, "!neither", "!neither"}, {`comma * 2`, "2202.5", "2202.5"},
-		{`grouped < grouped2`, "false", "!no order"}, {`grouped == grouped`, "true", "true"}, {`comma > raw9`, "false", "true"}, {`comma + "x"`, `"1.101,25x"`, `"1.101,25x"`},
-	} {
-		for i, v := range []versions{firstVersions, newestVersions} {
-			want, got := []string{c.first, c.second}[i], evaluateIn(c.src, v)
-			if reason, fails := strings.CutPrefix(want, "!"); fails && got[0] == '!' && strings.Contains(got, reason) {
-				continue
-			}
-			if got != want {
-				t.Errorf("%s in version %d: %s, want %s", c.src, v.of("expression"), got, want)
-			}
-		}
-	}
-	if _, fields, err := compile("null ?? 1"); err != nil || len(fields) != 0 {
-		t.Errorf("null reads %v, %v", fields, err)
-	}
-}
-
 // TestMaxPastIsPinned: a build that doesn't know it must not run such a job, so it is a version of its own, and only of jobs that use it.
 func TestMaxPastIsPinned(t *testing.T) {
 	with, past := []byte(strings.Replace(minimal, "time:", "max_past: 1d\n    time:", 1)), Pinned{"max_past", 1}

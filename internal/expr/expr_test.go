@@ -1,32 +1,38 @@
-package job
+package expr
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/strict"
-	"go.yaml.in/yaml/v3"
+	"github.com/watershed-db/watershed/internal/lists"
 )
 
 // compile compiles an expression over the fields of a record, whose names are the result's slots.
-func compile(src string) (*Program, []Field, error) { return compileIn(src, newestVersions) }
+func compile(src string) (*Program, []string, error) { return compileIn(src, 2) }
 
-func compileIn(src string, v versions) (*Program, []Field, error) {
-	p := &parser{Reader: strict.Reader{File: "expr"}, job: &Job{versions: v}}
-	for _, line := range strings.Split(src, "\n") {
-		p.Lines = append(p.Lines, []rune(line))
+func compileIn(src string, version uint16) (*Program, []string, error) {
+	var fields []string
+	scope := Scope{What: "the record", Record: true, Raw: true, Field: func(path []string) (Binding, string) {
+		name := strings.Join(path, ".")
+		if !slices.Contains(fields, name) {
+			fields = append(fields, name)
+		}
+		return Binding{Slot: slices.Index(fields, name), Type: Any, Texts: new(crdt.Notation)}, ""
+	}}
+	told := func(p Problem) error { return fmt.Errorf("expr:%d: %s; expected %s", p.At+1, p.What, p.Expected) }
+	c := Checker{Version: version, HasFunction: func(string) bool { return true }, IsAggregate: func(name string) bool { return name == "sum" }}
+	parsed, problem := c.Parse(src, "expr")
+	if problem != nil {
+		return nil, nil, told(*problem)
 	}
-	s := &scope{what: "the record", record: true, nested: true, slots: make(map[string]int), notation: new(crdt.Notation)}
-	n := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: src, Line: 1, Column: 1}
-	prog, _ := p.expression(n, "expr", s, anyType)
-	if len(p.Errs) > 0 {
-		return nil, nil, p.Errs.Sorted()
-	}
-	return prog, s.fields, nil
+	prog, problems := c.Check(parsed, Use{Where: "expr", Scope: scope, Want: Any})
+	return prog, fields, errors.Join(lists.Map(problems, told)...)
 }
 
 var bindings = map[string]crdt.Value{
@@ -38,18 +44,18 @@ var bindings = map[string]crdt.Value{
 	"lat": crdt.Float(57.64911), "lon": crdt.Float(10.40744), "empty": crdt.Text(""), "two53": crdt.Int(1<<53 + 1),
 }
 
-func record(fields []Field) []crdt.Value {
+func record(fields []string) []crdt.Value {
 	rec := make([]crdt.Value, len(fields))
 	for i, f := range fields {
-		rec[i] = bindings[f.Name]
+		rec[i] = bindings[f]
 	}
 	return rec
 }
 
 // evaluate returns the value as JSON, "!reason" for a failure, "?message" for what does not compile.
-func evaluate(src string) string { return evaluateIn(src, newestVersions) }
+func evaluate(src string) string { return evaluateIn(src, 2) }
 
-func evaluateIn(src string, v versions) string {
+func evaluateIn(src string, v uint16) string {
 	prog, fields, err := compileIn(src, v)
 	if err != nil {
 		return "?" + err.Error()
@@ -122,22 +128,22 @@ var semantics = []struct{ src, want string }{
 	{`geohash(0, -180.5, 5)`, `!not on Earth`}, {`geohash(lat, lon, i - 7)`, `!length`}, {`geohash(raw12, raw25, 5)`, `"s41u2"`},
 	{`geohash(rawx, 1, 5)`, `!takes a number`}, {`geohash(90, 180, 12)`, `"zzzzzzzzzzzz"`}, {`geohash(-90, -180, 3)`, `"000"`},
 	// what does not compile, with its place
-	{`i +`, `?expr:1:3: expr: unexpected token EOF`}, {`foo(1)`, `?expr:1:1: unknown function "foo"`},
-	{`i + now()`, `?expr:1:5: unknown function "now"`}, {`lowr(t)`, `?did you mean "lower"?`}, {`sum(i)`, `?an aggregate`},
+	{`i +`, `?expr:3: expr: unexpected token EOF`}, {`foo(1)`, `?expr:1: unknown function "foo"`},
+	{`i + now()`, `?expr:5: unknown function "now"`}, {`lowr(t)`, `?did you mean "lower"?`}, {`sum(i)`, `?an aggregate`},
 	{`filter([1], # > 0)`, `?unexpected token`}, {`j | abs()`, `3`}, {`t matches "a"`, `?operator matches is not supported`},
 	{`i ** 2`, `?operator ** is not supported`}, {`1..3`, `?operator .. is not supported`}, {`[1, 2]`, `?a list but behind in`},
 	{`{a: 1}`, `?a map is not supported`}, {`t[0]`, `?an index is not supported`}, {`t[1:2]`, `?a slice is not supported`},
 	{`user?.id`, `?is not supported`}, {`let x = 1; x`, `?more than one expression`}, {`1; 2`, `?more than one expression`},
 	{`t.lower()`, `?a call of what is no function`}, {`abs()`, `?abs with 0 arguments; expected abs(x)`},
 	{`abs(1, 2)`, `?abs with 2 arguments`}, {`geohash(1, 2)`, `?geohash with 2 arguments`}, {`geohash(1, 2, 13)`, `?length 13`},
-	{`geohash(1, 2, 0)`, `?expr:1:15: a geohash of length 0`}, {`coalesce()`, `?coalesce with 0 arguments`},
-	{`i in t`, `?the right of in is no list`}, {`"a" - 1`, `?expr:1:1: the left of - is a text; expected a number`},
+	{`geohash(1, 2, 0)`, `?expr:15: a geohash of length 0`}, {`coalesce()`, `?coalesce with 0 arguments`},
+	{`i in t`, `?the right of in is no list`}, {`"a" - 1`, `?expr:1: the left of - is a text; expected a number`},
 	{`1 + true`, `?the right of + is true or false`}, {`!"a"`, `?what ! negates is a text`}, {`"a" && true`, `?the left of &&`},
 	{`1 < "a"`, `?< between a number and a text`}, {`lower(1)`, `?argument 1 of lower is a number; expected a text`},
 	{`1 ? 2 : 3`, `?the condition of ?: is a number`}, {`"\xff"`, `"ÿ"`}, {`-"a"`, `?what - is put before`},
-	{`99999999999999999999`, `?invalid integer literal`}, {`b"a"`, `?is not supported`}, {`$["a.b"]`, `?a dot in it`},
-	{`$`, `?is not supported`}, {`if yes {1} else {2}`, `1`}, {`"é" + foo()`, `?expr:1:7: unknown function`},
-	{"i +\n  foo()", `?expr:2:3: unknown function`}, {`1e400`, `?float`}, {``, `?expr is the text ""`},
+	{`99999999999999999999`, `?invalid integer literal`}, {`b"a"`, `?is not supported`},
+	{`$`, `?is not supported`}, {`if yes {1} else {2}`, `1`}, {`"é" + foo()`, `?expr:7: unknown function`},
+	{`1e400`, `?float`},
 }
 
 func TestSemantics(t *testing.T) {
@@ -193,8 +199,8 @@ func TestCanonOfEqualExpressions(t *testing.T) {
 		if err != nil || err2 != nil {
 			t.Fatal(err, err2)
 		}
-		if (p.canon == q.canon) != c.same {
-			t.Errorf("%s: %s\n%s: %s", c.a, p.canon, c.b, q.canon)
+		if (p.tree.Canon() == q.tree.Canon()) != c.same {
+			t.Errorf("%s: %s\n%s: %s", c.a, p.tree.Canon(), c.b, q.tree.Canon())
 		}
 	}
 }
@@ -275,7 +281,7 @@ func BenchmarkEval(b *testing.B) {
 			}
 			rec := make([]crdt.Value, len(fields))
 			for i, f := range fields {
-				rec[i] = bindings[f.Name]
+				rec[i] = bindings[f]
 			}
 			b.ReportAllocs()
 			for b.Loop() {
@@ -287,25 +293,63 @@ func BenchmarkEval(b *testing.B) {
 	}
 }
 
-func TestNullFailsInADecision(t *testing.T) {
-	for _, c := range []struct{ where, want string }{
-		{"fare > 0", "> of null"}, {"fare + 1 == 2", "+ of null"}, {"-fare < 0", "- of null"},
-		{`city contains "x"`, "contains of null"}, {"lower(city) == \"x\"", "lower of null"},
-		{"fare == nil", "true"}, {"(fare ?? 1) > 0", "true"}, {"flag", "null"}, {"fare != nil && fare > 0", "false"},
+// TestExpressionVersions: what a running job has pinned keeps its meaning, and what is new has the right one.
+func TestExpressionVersions(t *testing.T) {
+	bindings["raw9"], bindings["raw10"], bindings["raw007"] = crdt.Raw("9"), crdt.Raw("10"), crdt.Raw("007")
+	bindings["rawTRUE"], bindings["rawFalse"], bindings["rawy"] = crdt.Raw("TRUE"), crdt.Raw("False"), crdt.Raw("y")
+	bindings["grouped"], bindings["grouped2"] = crdt.Raw("9,000"), crdt.Raw("10,000")
+	bindings["comma"] = crdt.RawIn("1.101,25", crdt.NewNotation(',', '.'))
+	for _, c := range []struct{ src, first, second string }{
+		{`raw9 > raw10`, "true", "false"}, {`raw9 <= raw10`, "false", "true"}, {`raw9 > 10`, "false", "false"},
+		{`raw007 == "007"`, "true", "true"}, {`raw007 == "7"`, "false", "false"}, {`raw007 == 7`, "true", "true"},
+		{`raw10 == raw12`, "false", "false"}, {`raw007 in [raw10, 7]`, "true", "true"}, {`raw10 < "9"`, "true", "true"},
+		{`rawx < rawy`, "true", "true"}, {`rawx == rawx`, "true", "true"}, {`rawx > raw9`, "true", "!no order"},
+		{`rawx == raw9`, "false", "false"}, {`rawTRUE == true`, "false", "true"}, {`true != rawFalse`, "true", "true"},
+		{`rawFalse == false`, "false", "true"}, {`rawTRUE && true`, "!neither", "true"}, {`!rawFalse`, "!neither", "true"},
+		{`rawTRUE ? 1 : 2`, "!condition", "1"}, {`rawx || false`, "!neither", "!neither"}, {`comma * 2`, "2202.5", "2202.5"},
+		{`grouped < grouped2`, "false", "!no order"}, {`grouped == grouped`, "true", "true"}, {`comma > raw9`, "false", "true"}, {`comma + "x"`, `"1.101,25x"`, `"1.101,25x"`},
 	} {
-		j, err := Parse("job.yaml", []byte("name: a\nsources:\n  - topic: t\n    format: json\n"+
-			"    time: {field: ts, unit: ms}\n    key: [k]\n    where: '"+c.where+"'\n"+
-			"    aggregates: {n: count()}\nwindow: {tumbling: 1s}\n"))
-		if err != nil {
-			t.Fatalf("%s: %v", c.where, err)
+		for i, v := range []uint16{1, 2} {
+			want, got := []string{c.first, c.second}[i], evaluateIn(c.src, v)
+			if reason, fails := strings.CutPrefix(want, "!"); fails && got[0] == '!' && strings.Contains(got, reason) {
+				continue
+			}
+			if got != want {
+				t.Errorf("%s in version %d: %s, want %s", c.src, v, got, want)
+			}
 		}
-		v, err := j.Inputs[0].Where.Eval(make([]crdt.Value, len(j.Inputs[0].Fields)))
-		got := string(v.AppendJSON(nil))
-		if err != nil {
-			got = err.Error()
+	}
+	if _, fields, err := compile("null ?? 1"); err != nil || len(fields) != 0 {
+		t.Errorf("null reads %v, %v", fields, err)
+	}
+}
+
+func TestASortedListAnswersAsAChainDoes(t *testing.T) {
+	var items []evalFn
+	for _, v := range []crdt.Value{crdt.Int(7), crdt.Float(2.5), crdt.Float(3), crdt.Text("x"), crdt.Text("12"), crdt.Text("true"), crdt.Int(1<<53 + 1)} {
+		items = append(items, constant(v))
+	}
+	x := func(rec []crdt.Value) (crdt.Value, error) { return rec[0], nil }
+	for _, v := range []crdt.Value{crdt.Null(), crdt.Bool(true), crdt.Int(3), crdt.Int(12), crdt.Float(7), crdt.Float(1 << 53), crdt.Text("7"), crdt.Text("x"),
+		crdt.Raw("007"), crdt.Raw("2.50"), crdt.Raw("12"), crdt.Raw("012"), crdt.Raw("true"), crdt.Raw("y"), crdt.Raw("")} {
+		for _, equal := range []func(x, y crdt.Value) bool{equal, equalSpelled} {
+			want, _ := inTurn(x, items, equal)([]crdt.Value{v})
+			if got, _ := inSorted(x, items)([]crdt.Value{v}); got != want {
+				t.Errorf("%v: %v, want %v", v, got, want)
+			}
 		}
-		if !strings.Contains(got, c.want) {
-			t.Errorf("%s over nulls is %s, want %s", c.where, got, c.want)
-		}
+	}
+}
+
+func TestATreeTellsWhatItReadsAndCalls(t *testing.T) {
+	prog, _, err := compile(`abs(a) + coalesce(b, len(c)) + (d ?? 1)`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	tree := Tree(As(prog, "int", "expr"))
+	names := func(fields []*Node) []string { return lists.Map(fields, func(n *Node) string { return n.Name }) }
+	got := fmt.Sprint(names(tree.Fields()), names(tree.RequiredFields()), tree.Functions(), tree.Fields()[2].At)
+	if want := "[a b c d] [a] [int abs coalesce len] 25"; got != want {
+		t.Errorf("%s, want %s", got, want)
 	}
 }

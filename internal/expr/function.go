@@ -1,128 +1,68 @@
-package job
+package expr
 
 import (
-	"cmp"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
-	"github.com/expr-lang/expr/ast"
-
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/internal/strict"
 )
 
-// function is one built-in of expressions. Running jobs pin its version, so a change of what it computes is a new row of builtins.
+// function is one built-in of expressions. Running jobs pin its version, so a change of what it computes is a new version.
 type function struct {
 	least    int // arguments
 	most     int // at most 3; 0: any number, folded two by two from the left
-	takes    typeSet
-	gives    typeSet
+	takes    Type
+	gives    Type
 	usage    string
 	evaluate func(x, y, z crdt.Value) (v crdt.Value, reason string)
 }
-
-// maxArguments bounds the arguments of a call.
-const maxArguments = 16
 
 // functions is the allow-list. Except for coalesce, which compiles to control flow, each is called with arguments that are
 // not null: a null argument makes the result null.
 //
 // lower, upper and trim follow the Unicode tables of the Go release: another Unicode version is another version of them.
 var functions = map[string]function{
-	"abs":   {1, 1, numberType, numberType, "abs(x)", fnAbs},
-	"ceil":  {1, 1, numberType, numberType, "ceil(x)", rounding(math.Ceil)},
-	"floor": {1, 1, numberType, numberType, "floor(x)", rounding(math.Floor)},
-	"round": {1, 1, numberType, numberType, "round(x), halves away from zero", rounding(math.Round)},
-	"min":   {1, 0, numberType, numberType, "min(x, y, ...) of numbers", fnLeast(-1)},
-	"max":   {1, 0, numberType, numberType, "max(x, y, ...) of numbers", fnLeast(1)},
-	"int":   {1, 1, numberType | textType, numberType, "int(x), cut towards zero", fnInt},
-	"float": {1, 1, numberType | textType, numberType, "float(x)", fnFloat},
-	"string": {1, 1, boolType | numberType | textType, textType, "string(x)",
+	"abs":   {1, 1, Number, Number, "abs(x)", fnAbs},
+	"ceil":  {1, 1, Number, Number, "ceil(x)", rounding(math.Ceil)},
+	"floor": {1, 1, Number, Number, "floor(x)", rounding(math.Floor)},
+	"round": {1, 1, Number, Number, "round(x), halves away from zero", rounding(math.Round)},
+	"min":   {1, 0, Number, Number, "min(x, y, ...) of numbers", fnLeast(-1)},
+	"max":   {1, 0, Number, Number, "max(x, y, ...) of numbers", fnLeast(1)},
+	"int":   {1, 1, Number | Text, Number, "int(x), cut towards zero", fnInt},
+	"float": {1, 1, Number | Text, Number, "float(x)", fnFloat},
+	"string": {1, 1, Bool | Number | Text, Text, "string(x)",
 		func(x, _, _ crdt.Value) (crdt.Value, string) { return crdt.Text(plain(x)), "" }},
-	"len": {1, 1, textType, numberType, "len(text), in characters",
+	"len": {1, 1, Text, Number, "len(text), in characters",
 		func(x, _, _ crdt.Value) (crdt.Value, string) {
 			return crdt.Int(int64(utf8.RuneCountInString(x.Text()))), ""
 		}},
-	"lower":   {1, 1, textType, textType, "lower(text)", textFunction(strings.ToLower)},
-	"upper":   {1, 1, textType, textType, "upper(text)", textFunction(strings.ToUpper)},
-	"trim":    {1, 1, textType, textType, "trim(text)", textFunction(strings.TrimSpace)},
-	"geohash": {3, 3, numberType, textType, "geohash(latitude, longitude, length 1 to 12)", fnGeohash},
+	"lower":   {1, 1, Text, Text, "lower(text)", textFunction(strings.ToLower)},
+	"upper":   {1, 1, Text, Text, "upper(text)", textFunction(strings.ToUpper)},
+	"trim":    {1, 1, Text, Text, "trim(text)", textFunction(strings.TrimSpace)},
+	"geohash": {3, 3, Number, Text, "geohash(latitude, longitude, length 1 to 12)", fnGeohash},
 }
+
+// numbersOf has the functions that give numbers of one kind.
+var numbersOf = map[string]Numbers{"int": Integers, "float": Floats}
 
 const coalesceName = "coalesce"
 
-var functionNames = slices.Sorted(slices.Values(append(slices.Collect(maps.Keys(functions)), coalesceName)))
+// Functions lists the names of the built-in functions, sorted.
+var Functions = slices.Sorted(slices.Values(append(slices.Collect(maps.Keys(functions)), coalesceName)))
 
-func (c *compiler) call(n *ast.CallNode) node {
-	id, ok := n.Callee.(*ast.IdentifierNode)
-	if !ok {
-		c.fail(n, "one of "+strings.Join(functionNames, ", "), "a call of what is no function")
-		return c.broken()
-	}
-	if id.Value == coalesceName {
-		return c.coalesce(n)
-	}
-	f, ok := functions[id.Value]
-	if !ok || !c.v.has("function."+id.Value) {
-		hint, expected := strict.DidYouMean(id.Value, functionNames), "one of "+strings.Join(functionNames, ", ")
-		if isAggregate(id.Value) {
-			hint = ", an aggregate: those stand alone, under aggregates"
-		} else if hint == "" {
-			expected += ", or " + oddName
-		}
-		c.fail(n, expected, "unknown function %q%s", strict.Shorten(id.Value), hint)
-		return c.broken()
-	}
-	if len(n.Arguments) < f.least || len(n.Arguments) > cmp.Or(f.most, maxArguments) {
-		c.fail(n, f.usage, "%s with %d arguments", id.Value, len(n.Arguments))
-		return c.broken()
-	}
-	return c.function(n, id.Value, f)
-}
-
-func (c *compiler) coalesce(n *ast.CallNode) node {
-	if len(n.Arguments) < 1 || len(n.Arguments) > maxArguments {
-		c.fail(n, "coalesce(x, y, ...)", "coalesce with %d arguments", len(n.Arguments))
-		return c.broken()
-	}
-	c.uses[coalesceName] = true
-	c.s.optional++
-	defer func() { c.s.optional-- }()
-	return coalesce(lists.Map(n.Arguments, c.node))
-}
-
-// function compiles a call of a built-in whose name and number of arguments are right.
-func (c *compiler) function(n *ast.CallNode, name string, f function) node {
-	c.uses[name] = true
-	out := node{typ: f.gives, canon: "(" + name}
-	evals := make([]evalFn, len(n.Arguments))
-	for i, a := range n.Arguments {
-		arg := c.node(a)
-		c.want(a, arg, f.takes, "argument "+strconv.Itoa(i+1)+" of "+name)
-		evals[i] = arg.eval
-		out.typ |= arg.typ & nullType
-		out.canon += " " + arg.canon
-		if v, err := arg.literal(); err == nil && name == "geohash" && i == 2 && !lengthOK(v) {
-			c.fail(a, f.usage, "a geohash of length %s", plain(v))
-		}
-	}
-	out.canon += ")"
-	wrong := c.fault(n, "%s takes %s", name, f.takes)
+// call evaluates the arguments in order, up to the first that fails or is null, and then the function. It stands at a character of
+// the expression where.
+func call(name string, evals []evalFn, where string, at int) evalFn {
+	f := functions[name]
+	wrong := &EvalError{Where: where, At: at + 1, Reason: fmt.Sprintf("%s takes %s", name, f.takes)}
 	faults := make(map[string]*EvalError)
 	for _, reason := range functionReasons {
-		faults[reason] = c.fault(n, "%s", name+" "+reason)
+		faults[reason] = &EvalError{Where: where, At: at + 1, Reason: name + " " + reason}
 	}
-	out.eval = calls(f, evals, wrong, faults)
-	return c.checked(n, out, name)
-}
-
-// calls evaluates the arguments in order, up to the first that fails or is null, and then the function.
-func calls(f function, evals []evalFn, wrong *EvalError, faults map[string]*EvalError) evalFn {
 	one := func(e evalFn, rec []crdt.Value) (crdt.Value, error) {
 		v, err := e(rec)
 		if err != nil || v.IsNull() {
@@ -170,28 +110,20 @@ func calls(f function, evals []evalFn, wrong *EvalError, faults map[string]*Eval
 	}
 }
 
-// literal returns the value of a constant, and an error for anything else.
-func (n node) literal() (crdt.Value, error) {
-	if !n.konst {
-		return crdt.Value{}, ErrEval
-	}
-	return n.eval(nil)
-}
-
 // argument converts v to a type that a function takes: an untyped text to a number where it takes no texts.
-func argument(v crdt.Value, takes typeSet) (crdt.Value, bool) {
+func argument(v crdt.Value, takes Type) (crdt.Value, bool) {
 	switch v.Kind() {
 	case crdt.KindInt, crdt.KindFloat:
-		return v, takes&numberType != 0
+		return v, takes&Number != 0
 	case crdt.KindText:
-		return v, takes&textType != 0
+		return v, takes&Text != 0
 	case crdt.KindRaw:
-		if takes&textType != 0 {
+		if takes&Text != 0 {
 			return crdt.Text(v.Text()), true
 		}
 		return number(v)
 	case crdt.KindBool:
-		return v, takes&boolType != 0
+		return v, takes&Bool != 0
 	}
 	return v, false
 }

@@ -1,4 +1,4 @@
-package job
+package expr
 
 // maxGeohash is the greatest length of a geohash: 60 bits, 30 for each axis.
 const maxGeohash = 12

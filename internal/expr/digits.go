@@ -1,4 +1,4 @@
-package job
+package expr
 
 import (
 	"strings"
@@ -32,8 +32,8 @@ func SpellsDecimal(s string) bool {
 
 // loosen makes the texts of a field untyped, as those of a CSV file are, if they spell a decimal and the scope is that of Debezium's rows.
 // No schema tells its decimals from other texts.
-func (s *scope) loosen(eval evalFn) evalFn {
-	if !s.digits || mutant.On("decimal-text-stays-text") {
+func (s Scope) loosen(eval evalFn) evalFn {
+	if !s.Digits || mutant.On("decimal-text-stays-text") {
 		return eval
 	}
 	return func(rec []crdt.Value) (crdt.Value, error) {
@@ -46,8 +46,8 @@ func (s *scope) loosen(eval evalFn) evalFn {
 }
 
 // tighten undoes loosen for the result of an expression over a row, which sinks take as it is.
-func (s *scope) tighten(eval evalFn) evalFn {
-	if !s.digits || s.record || s.raw() {
+func (s Scope) tighten(eval evalFn) evalFn {
+	if !s.Digits || s.Record || s.Raw {
 		return eval
 	}
 	return func(rec []crdt.Value) (crdt.Value, error) {

@@ -1,4 +1,4 @@
-package job
+package expr
 
 import (
 	"strings"
@@ -93,19 +93,18 @@ func word(s string) (b, ok bool) {
 }
 
 func (c *compiler) equal() func(x, y crdt.Value) bool {
-	if c.v.of("expression") > 1 {
+	if c.version > 1 {
 		return equalSpelled
 	}
 	return equal
 }
 
 // truth makes a part that is used as a condition accept the words of an untyped column.
-func (c *compiler) truth(n node) node {
-	if c.v.of("expression") < 2 || !c.s.raw() {
-		return n
+func (c *compiler) truth(eval evalFn) evalFn {
+	if c.version < 2 || !c.Scope.Raw {
+		return eval
 	}
-	eval := n.eval
-	n.eval = func(rec []crdt.Value) (crdt.Value, error) {
+	return func(rec []crdt.Value) (crdt.Value, error) {
 		v, err := eval(rec)
 		if v.Kind() == crdt.KindRaw {
 			if b, ok := word(v.Text()); ok {
@@ -114,7 +113,6 @@ func (c *compiler) truth(n node) node {
 		}
 		return v, err
 	}
-	return n
 }
 
 func equality(l, r evalFn, equal func(x, y crdt.Value) bool, negate bool) evalFn {
@@ -166,7 +164,7 @@ func orderSpelled(x, y crdt.Value) (int, bool) {
 }
 
 func (c *compiler) order() func(x, y crdt.Value) (int, bool) {
-	if c.v.of("expression") > 1 {
+	if c.version > 1 {
 		return orderSpelled
 	}
 	return order
@@ -222,27 +220,4 @@ func textual(l, r evalFn, test func(string, string) bool, f *EvalError) evalFn {
 		}
 		return crdt.Bool(test(x.Text(), y.Text())), nil
 	}
-}
-
-// coalesce is the first of its parts that is not null; those behind it are not evaluated.
-func coalesce(parts []node) node {
-	out := node{canon: "(??"}
-	evals := make([]evalFn, len(parts))
-	for i, p := range parts {
-		out.canon += " " + p.canon
-		out.typ |= p.typ &^ nullType
-		evals[i] = p.eval
-	}
-	out.canon += ")"
-	out.typ |= parts[len(parts)-1].typ & nullType
-	out.texts = eitherTexts(parts...)
-	out.eval = func(rec []crdt.Value) (crdt.Value, error) {
-		for _, e := range evals {
-			if v, err := e(rec); err != nil || !v.IsNull() {
-				return v, err
-			}
-		}
-		return crdt.Null(), nil
-	}
-	return out
 }

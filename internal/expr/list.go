@@ -1,8 +1,7 @@
-package job
+package expr
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/expr-lang/expr/ast"
 	"github.com/expr-lang/expr/file"
@@ -34,7 +33,7 @@ func lengthWithoutLists(src string) int {
 	return length
 }
 
-// literalParts returns how many parts a list compiles to, if it has only numbers and texts.
+// literalParts returns how many parts a list has, if it has only numbers and texts.
 func literalParts(list *ast.ArrayNode) (parts int, ok bool) {
 	for _, item := range list.Nodes {
 		if minus, is := item.(*ast.UnaryNode); is && minus.Operator == "-" {
@@ -51,29 +50,19 @@ func literalParts(list *ast.ArrayNode) (parts int, ok bool) {
 }
 
 // in compiles x in [a, b, ...]: a chain of ==.
-func (c *compiler) in(n *ast.BinaryNode) node {
-	x := c.node(n.Left)
-	list, ok := n.Right.(*ast.ArrayNode)
-	if !ok {
-		c.fail(n.Right, `a list such as ["a", "b"]`, "the right of in is no list")
-		return c.broken()
+func (c *compiler) in(n *Node, x evalFn, items []evalFn) evalFn {
+	if len(items) > 8 && !slices.ContainsFunc(n.Args[1:], func(item *Node) bool { return !item.isNumberOrText() }) {
+		return inSorted(x, items)
 	}
-	parts, literal := literalParts(list)
-	if literal && c.p.listed+len(list.Nodes) <= MaxListItems {
-		c.p.listed += len(list.Nodes)
-		c.listed += parts
+	return inTurn(x, items, c.equal())
+}
+
+// isNumberOrText reports whether a part is a literal number, with or without a minus, or a literal text.
+func (n *Node) isNumberOrText() bool {
+	if n.Op == Unary && n.Name == "-" {
+		n = n.Args[0]
 	}
-	canon := []string{"(in", x.canon}
-	items := make([]evalFn, len(list.Nodes))
-	for i, item := range list.Nodes {
-		k := c.node(item)
-		items[i], canon = k.eval, append(canon, k.canon)
-	}
-	out := node{typ: boolType, canon: strings.Join(canon, " ") + ")", eval: inTurn(x.eval, items, c.equal())}
-	if literal && !c.wrong && len(items) > 8 {
-		out.eval = inSorted(x.eval, items)
-	}
-	return out
+	return n.Op == Literal && n.Type&(Number|Text) != 0
 }
 
 func inTurn(x evalFn, items []evalFn, equal func(x, y crdt.Value) bool) evalFn {

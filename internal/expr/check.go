@@ -1,0 +1,309 @@
+package expr
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/expr-lang/expr/ast"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/strict"
+)
+
+// Scope says what the names in an expression mean.
+type Scope struct {
+	What   string // for messages, such as "the record"
+	Record bool   // the names are fields of a record; else members of a row
+	Raw    bool   // a value may be an untyped text
+	Digits bool   // texts may be Debezium's decimals; see loosen
+	// Field returns what a name stands for, or what is wrong with it.
+	Field func(path []string) (b Binding, problem string)
+}
+
+// Binding is what a Scope knows of a name. Its members are as in Node.
+type Binding struct {
+	Slot    int
+	Type    Type
+	Numbers Numbers
+	Texts   *crdt.Notation
+}
+
+// Use says where an expression stands, and what is asked of it there.
+type Use struct {
+	Where string // for messages, such as sources[0].where
+	Scope Scope
+	Want  Type // what it must be able to give, beside null
+	// NullFails makes an operator or function over null an error. A null fare is neither above 0 nor at most 0, so `fare > 0`
+	// fails on it.
+	NullFails bool
+}
+
+// Checker checks and compiles the expressions of one job.
+type Checker struct {
+	Version     uint16                 // of the meaning of expressions
+	HasFunction func(name string) bool // the job may use a built-in function
+	IsAggregate func(name string) bool // for a hint where one is called as a function
+	// LongLists is set once an expression is within its limits only because lists don't count.
+	LongLists bool
+
+	listed int // numbers and texts in lists; see MaxListItems
+}
+
+// MaxProblems bounds what is reported of one expression, since an inner error often causes outer ones.
+const MaxProblems = 3
+
+// maxParts bounds the nodes of an expression, and so what one evaluation costs: a < b < c has b twice, and so on inwards.
+const maxParts = 2000
+
+// Check checks an expression and compiles it. It returns a program or problems, never both.
+func (k *Checker) Check(p Parsed, use Use) (*Program, []Problem) {
+	c := &check{job: k, Use: use}
+	tree := c.node(p.root)
+	c.want(tree, use.Want, use.Where)
+	if c.problems != nil {
+		return nil, c.problems
+	}
+	g := compiler{Use: use, version: k.Version}
+	prog := &Program{source: p.source, tree: tree, bare: -1}
+	if path, ok := pathOf(p.root); ok { // so the word null alone reads a field too, which running jobs may rely on
+		b, _ := use.Scope.Field(path)
+		prog.bare, prog.eval = b.Slot, use.Scope.loosen(use.Scope.bareField(b.Slot, path))
+	} else {
+		prog.eval = g.compile(tree)
+	}
+	if use.Want == Bool {
+		prog.eval = g.truth(prog.eval)
+	}
+	prog.eval = use.Scope.tighten(prog.eval)
+	return prog, nil
+}
+
+// Named returns the program of a field that is named plainly, as in a list of a key's members. It gives the value as it is, and
+// declares no type.
+func Named(path []string, s Scope) (p *Program, problem string) {
+	b, problem := s.Field(path)
+	if problem != "" {
+		return nil, problem
+	}
+	tree := &Node{Op: Field, Type: Any, Name: strings.Join(path, "."), Path: path, Slot: b.Slot, Texts: b.Texts}
+	return &Program{source: tree.Name, tree: tree, eval: s.bareField(b.Slot, path), bare: b.Slot}, ""
+}
+
+// check makes the tree of one expression.
+type check struct {
+	Use
+	job      *Checker
+	problems []Problem
+	tooLarge bool // that has been reported
+	parts    int  // checked so far
+	listed   int  // of these, in lists of numbers and texts, which maxParts does not count
+}
+
+// fail reports a problem at a character. It returns a node that stands for the broken part, and fits everywhere.
+func (c *check) fail(at int, expected, format string, args ...any) *Node {
+	if len(c.problems) < MaxProblems {
+		c.problems = append(c.problems, Problem{At: at, What: fmt.Sprintf(format, args...), Expected: expected})
+	}
+	return &Node{Type: Any, At: at}
+}
+
+// want reports a part that can never have a type that its position accepts.
+func (c *check) want(n *Node, t Type, what string) {
+	if !n.Type.fits(t) {
+		c.fail(n.At, t.String(), "%s is %s", what, n.Type)
+	}
+}
+
+// passesNull finishes a part that gives null where an operand is null: it fails there instead, if the Use says so.
+func (c *check) passesNull(n *Node) *Node {
+	if c.NullFails && n.Type&Null != 0 {
+		n.Type, n.NullFails = n.Type&^Null, true
+	}
+	return n
+}
+
+func (c *check) node(n ast.Node) *Node {
+	at := n.Location().From
+	c.parts++
+	if c.tooLarge {
+		return &Node{Type: Any, At: at}
+	}
+	if c.parts > maxParts+c.listed {
+		c.tooLarge = true
+		return c.fail(at, fmt.Sprintf("at most %d parts, beside %d numbers and texts in the file's lists", maxParts, MaxListItems), "the expression is too large")
+	}
+	if c.parts > maxParts {
+		c.job.LongLists = true
+	}
+	literal := func(v crdt.Value, t Type, canon string) *Node {
+		return &Node{Op: Literal, Type: t, At: at, Name: canon, Value: v}
+	}
+	if id, ok := n.(*ast.IdentifierNode); ok && id.Value == "null" && c.job.Version > 1 {
+		return literal(crdt.Null(), Null, "nil")
+	}
+	if path, ok := pathOf(n); ok {
+		return c.field(at, path)
+	}
+	switch n := n.(type) {
+	case *ast.NilNode:
+		return literal(crdt.Null(), Null, "nil")
+	case *ast.BoolNode:
+		return literal(crdt.Bool(n.Value), Bool, strconv.FormatBool(n.Value))
+	case *ast.IntegerNode:
+		return literal(crdt.Int(int64(n.Value)), Number, strconv.Itoa(n.Value))
+	case *ast.FloatNode:
+		if math.IsInf(n.Value, 0) || math.IsNaN(n.Value) {
+			return c.fail(at, "a number that a float64 holds", "a float out of range")
+		}
+		return literal(crdt.Float(n.Value), Number, "float:"+strconv.FormatFloat(n.Value, 'g', -1, 64))
+	case *ast.StringNode:
+		if !utf8.ValidString(n.Value) {
+			return c.fail(at, "UTF-8", "a text that is not UTF-8")
+		}
+		return literal(crdt.Text(n.Value), Text, strconv.Quote(n.Value))
+	case *ast.UnaryNode:
+		return c.unary(at, n)
+	case *ast.BinaryNode:
+		return c.binary(at, n)
+	case *ast.ConditionalNode:
+		cond, a, b := c.node(n.Cond), c.node(n.Exp1), c.node(n.Exp2)
+		c.want(cond, Bool, "the condition of ?:")
+		return &Node{Op: Conditional, Type: a.Type | b.Type, At: at, Name: "?", Args: []*Node{cond, a, b}, Texts: eitherTexts(a, b)}
+	case *ast.CallNode:
+		return c.call(at, n)
+	}
+	return c.fail(at, "fields, literals, operators and functions: "+strings.Join(Functions, ", "), "%s is not supported", construct(n))
+}
+
+func (c *check) field(at int, path []string) *Node {
+	b, problem := c.Scope.Field(path)
+	if problem != "" {
+		return c.fail(at, "a field of "+c.Scope.What, "%s", problem)
+	}
+	return &Node{Op: Field, Type: b.Type, Numbers: b.Numbers, At: at, Name: strings.Join(path, "."), Path: path, Slot: b.Slot, Texts: b.Texts}
+}
+
+func (c *check) unary(at int, n *ast.UnaryNode) *Node {
+	x := c.node(n.Node)
+	switch n.Operator {
+	case "!", "not":
+		c.want(x, Bool, "what ! negates")
+		return &Node{Op: Unary, Type: Bool | x.Type&Null, At: at, Name: "!", Args: []*Node{x}}
+	case "-", "+":
+		c.want(x, Number, "what "+n.Operator+" is put before")
+		return c.passesNull(&Node{Op: Unary, Type: Number | x.Type&Null, At: at, Name: n.Operator, Args: []*Node{x}})
+	}
+	return c.fail(at, "! or -", "operator %s is not supported", n.Operator)
+}
+
+func (c *check) binary(at int, n *ast.BinaryNode) *Node {
+	op := n.Operator
+	if op == "in" {
+		return c.in(at, n)
+	}
+	a, b := c.node(n.Left), c.node(n.Right)
+	nulls := (a.Type | b.Type) & Null
+	out := &Node{Op: Binary, Type: Bool | nulls, At: at, Name: op, Args: []*Node{a, b}}
+	takes := func(t Type) {
+		c.want(a, t, "the left of "+op)
+		c.want(b, t, "the right of "+op)
+	}
+	unlike := func() { c.fail(at, "two numbers or two texts", "%s between %s and %s", op, a.Type, b.Type) }
+	switch op {
+	case "??":
+		return firstOf(at, op, out.Args)
+	case "&&", "and", "||", "or":
+		takes(Bool)
+		out.Name = cmp.Or(map[string]string{"and": "&&", "or": "||"}[op], op)
+		return out
+	case "==", "!=":
+		out.Type = Bool
+		return out
+	case "<", "<=", ">", ">=":
+		if a.Type&b.Type&(Number|Text) == 0 && a.Type != Null && b.Type != Null {
+			unlike()
+		}
+	case "+", "-", "*", "/", "%":
+		t := Number
+		if op == "+" {
+			t |= Text
+		}
+		takes(t)
+		out.Type = nulls | a.Type&b.Type&t
+		if c.problems == nil && out.Type == 0 {
+			unlike()
+		}
+	case "contains", "startsWith", "endsWith":
+		takes(Text)
+	default:
+		return c.fail(at, "one of + - * / % == != < <= > >= && || ! in contains startsWith endsWith ?? ?:", "operator %s is not supported", op)
+	}
+	return c.passesNull(out)
+}
+
+// in checks x in [a, b, ...].
+func (c *check) in(at int, n *ast.BinaryNode) *Node {
+	x := c.node(n.Left)
+	list, ok := n.Right.(*ast.ArrayNode)
+	if !ok {
+		return c.fail(n.Right.Location().From, `a list such as ["a", "b"]`, "the right of in is no list")
+	}
+	if parts, literal := literalParts(list); literal && c.job.listed+len(list.Nodes) <= MaxListItems {
+		c.job.listed += len(list.Nodes)
+		c.listed += parts
+	}
+	return &Node{Op: In, Type: Bool, At: at, Name: "in", Args: append([]*Node{x}, lists.Map(list.Nodes, c.node)...)}
+}
+
+// firstOf returns the node that gives the first of its parts that is not null.
+func firstOf(at int, name string, parts []*Node) *Node {
+	out := &Node{Op: Coalesce, Type: parts[len(parts)-1].Type & Null, At: at, Name: name, Args: parts, Texts: eitherTexts(parts...)}
+	for _, p := range parts {
+		out.Type |= p.Type &^ Null
+	}
+	return out
+}
+
+func (c *check) call(at int, n *ast.CallNode) *Node {
+	oneOf := "one of " + strings.Join(Functions, ", ")
+	id, ok := n.Callee.(*ast.IdentifierNode)
+	if !ok {
+		return c.fail(at, oneOf, "a call of what is no function")
+	}
+	name, given := id.Value, len(n.Arguments)
+	if name == coalesceName {
+		if given < 1 || given > MaxArguments {
+			return c.fail(at, "coalesce(x, y, ...)", "coalesce with %d arguments", given)
+		}
+		return firstOf(at, name, lists.Map(n.Arguments, c.node))
+	}
+	f, ok := functions[name]
+	if !ok || !c.job.HasFunction(name) {
+		hint := strict.DidYouMean(name, Functions)
+		if c.job.IsAggregate(name) {
+			hint = ", an aggregate: those stand alone, under aggregates"
+		} else if hint == "" {
+			oneOf += ", or " + oddName
+		}
+		return c.fail(at, oneOf, "unknown function %q%s", strict.Shorten(name), hint)
+	}
+	if given < f.least || given > cmp.Or(f.most, MaxArguments) {
+		return c.fail(at, f.usage, "%s with %d arguments", name, given)
+	}
+	out := &Node{Op: Call, Type: f.gives, Numbers: numbersOf[name], At: at, Name: name}
+	for i, a := range n.Arguments {
+		arg := c.node(a)
+		c.want(arg, f.takes, "argument "+strconv.Itoa(i+1)+" of "+name)
+		out.Args = append(out.Args, arg)
+		out.Type |= arg.Type & Null
+		if arg.Op == Literal && name == "geohash" && i == 2 && !lengthOK(arg.Value) {
+			c.fail(arg.At, f.usage, "a geohash of length %s", plain(arg.Value))
+		}
+	}
+	return c.passesNull(out)
+}

@@ -1,0 +1,178 @@
+package expr
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+)
+
+// What operators do with values, so that every replica computes the same:
+//
+//   - An operator or function over null gives null. But == and != compare null like any value, && and ||
+//     are three-valued, ?? and coalesce look for the first that is not null, and in is a chain of ==.
+//   - Integers stay integers under + - * % and unary -; a result beyond 64 bits is an error. One float makes the result a
+//     float. / always divides as floats. A result that is NaN or infinite is an error, and so is % of a float.
+//   - An untyped text of a CSV file counts as a number where a number is asked for, and in comparisons with a number or with
+//     another untyped text; beside a text proper it is a text. + joins texts where one side is a text proper; two untyped ones
+//     are added. In version 1 of expressions two untyped texts compare as texts.
+//   - Numbers compare exactly by size, texts by bytes. < <= > >= between other types are an error, == is false.
+
+// compiler turns the tree of one expression into closures.
+type compiler struct {
+	Use
+	version uint16 // of expressions
+}
+
+// fault makes the error of an evaluation that fails at n.
+func (c *compiler) fault(n *Node, format string, args ...any) *EvalError {
+	return &EvalError{Where: c.Where, At: n.At + 1, Reason: fmt.Sprintf(format, args...)}
+}
+
+func (c *compiler) compile(n *Node) evalFn {
+	eval := c.part(n, lists.Map(n.Args, c.compile))
+	if !n.NullFails {
+		return eval
+	}
+	f := c.fault(n, "%s of null", n.Name)
+	return func(rec []crdt.Value) (crdt.Value, error) {
+		v, err := eval(rec)
+		if err == nil && v.IsNull() {
+			return v, f
+		}
+		return v, err
+	}
+}
+
+// part compiles a node whose arguments are compiled.
+func (c *compiler) part(n *Node, args []evalFn) evalFn {
+	switch n.Op {
+	case Literal:
+		return constant(n.Value)
+	case Field:
+		return c.field(n)
+	case Unary:
+		if n.Name == "!" {
+			return not(c.truth(args[0]), c.fault(n, "! of what is neither true nor false"))
+		}
+		return c.sign(n, args[0])
+	case Binary:
+		return c.binary(n, args[0], args[1])
+	case In:
+		return c.in(n, args[0], args[1:])
+	case Coalesce:
+		return coalesce(args)
+	case Conditional:
+		return conditional(c.truth(args[0]), args[1], args[2], c.fault(n, "the condition of ?: is neither true nor false"))
+	case Call:
+		return call(n.Name, args, c.Where, n.At)
+	}
+	panic(fmt.Sprintf("expr: a checked tree has a node of kind %d", n.Op))
+}
+
+func (c *compiler) binary(n *Node, l, r evalFn) evalFn {
+	switch op := n.Name; op {
+	case "&&", "||":
+		return logic(c.truth(l), c.truth(r), op == "||", c.fault(n, "%s of what is neither true nor false", op))
+	case "==", "!=":
+		return equality(l, r, c.equal(), op == "!=")
+	case "<", "<=", ">", ">=":
+		return ordering(l, r, c.order(), op, c.fault(n, "%s of values that have no order", op))
+	case "contains", "startsWith", "endsWith":
+		test := map[string]func(string, string) bool{"contains": strings.Contains, "startsWith": strings.HasPrefix, "endsWith": strings.HasSuffix}[op]
+		return textual(l, r, test, c.fault(n, "%s of what is no text", op))
+	}
+	return c.arithmetic(n, l, r)
+}
+
+func constant(v crdt.Value) evalFn {
+	return func([]crdt.Value) (crdt.Value, error) { return v, nil }
+}
+
+func (c *compiler) field(n *Node) evalFn {
+	slot, name := n.Slot, n.Name
+	tooBig := c.fault(n, "%s is an integer too big for a float", name)
+	eval := func(rec []crdt.Value) (crdt.Value, error) {
+		v := rec[slot]
+		switch {
+		case v.Kind() != crdt.KindBig:
+			return v, nil
+		case v.IsUnusable():
+			return crdt.Value{}, tooBig.unusable(name, v)
+		}
+		return bigToFloat(v, tooBig)
+	}
+	if n.Texts != nil && !c.Scope.Record && c.version > 1 { // the row has kept the text, and not that it had no type
+		member, notation := eval, *n.Texts
+		eval = func(rec []crdt.Value) (crdt.Value, error) {
+			v, err := member(rec)
+			if v.Kind() == crdt.KindText {
+				v = crdt.RawIn(v.Text(), notation)
+			}
+			return v, err
+		}
+	}
+	return c.Scope.loosen(eval)
+}
+
+// bareField is an expression that is a field alone: nothing converts the value, and an integer beyond 64 bits of a record
+// is invalid where it is used.
+func (s Scope) bareField(slot int, path []string) evalFn {
+	if !s.Record {
+		return func(rec []crdt.Value) (crdt.Value, error) { return rec[slot], nil }
+	}
+	tooBig := &EvalError{Where: strings.Join(path, "."), At: 1, Reason: "an integer beyond 64 bits"}
+	return func(rec []crdt.Value) (crdt.Value, error) {
+		v := rec[slot]
+		switch {
+		case v.Kind() != crdt.KindBig:
+			return v, nil
+		case v.IsUnusable():
+			return crdt.Value{}, tooBig.unusable("the field", v)
+		}
+		return crdt.Value{}, tooBig
+	}
+}
+
+func not(x evalFn, f *EvalError) evalFn {
+	return func(rec []crdt.Value) (crdt.Value, error) {
+		v, err := x(rec)
+		switch {
+		case err != nil || v.IsNull():
+			return v, err
+		case v.Kind() != crdt.KindBool:
+			return crdt.Value{}, f
+		}
+		return crdt.Bool(!v.Bool()), nil
+	}
+}
+
+// conditional is cond ? a : b. A null condition counts as false.
+func conditional(cond, a, b evalFn, f *EvalError) evalFn {
+	return func(rec []crdt.Value) (crdt.Value, error) {
+		v, err := cond(rec)
+		if err != nil {
+			return v, err
+		}
+		switch {
+		case v.Kind() == crdt.KindBool && v.Bool():
+			return a(rec)
+		case v.Kind() == crdt.KindBool || v.Kind() == crdt.KindNull:
+			return b(rec)
+		}
+		return crdt.Value{}, f
+	}
+}
+
+// coalesce is the first of its parts that is not null; those behind it are not evaluated.
+func coalesce(parts []evalFn) evalFn {
+	return func(rec []crdt.Value) (crdt.Value, error) {
+		for _, e := range parts {
+			if v, err := e(rec); err != nil || !v.IsNull() {
+				return v, err
+			}
+		}
+		return crdt.Null(), nil
+	}
+}

@@ -1,0 +1,88 @@
+// Package expr holds the expressions of jobs. A Checker reads a text as a typed tree whose parts know their place in the text, and
+// compiles the tree to closures over the values of a record or a row. It is pure, and knows no file format.
+package expr
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/strict"
+)
+
+// Bounds of an expression.
+const (
+	MaxBytes     = 4096 // outside lists of numbers and texts
+	MaxArguments = 16   // of a call
+	MaxFieldName = 1024
+)
+
+// ErrEval is wrapped by every error of Program.Eval.
+var ErrEval = errors.New("evaluation failed")
+
+// EvalError says why an expression has no value for a record. Errors are made when the expression is compiled, so that a
+// failing record costs no allocation, unless a text is to blame.
+type EvalError struct {
+	Where  string // the place in the job file, such as sources[0].where
+	At     int    // the character of the expression, from 1
+	Reason string
+	Text   string // the text that is to blame, quoted; "" if none is
+}
+
+// Error returns where: reason at character N: text.
+func (e *EvalError) Error() string {
+	s := fmt.Sprintf("%s: %s at character %d", e.Where, e.Reason, e.At)
+	if e.Text != "" {
+		s += ": " + e.Text
+	}
+	return s
+}
+
+// of returns the error with the text that is to blame: the first of the values that is a text and does not count as a number.
+func (e *EvalError) of(values ...crdt.Value) *EvalError {
+	for _, v := range values {
+		if _, ok := number(v); !ok && isText(v) {
+			return &EvalError{e.Where, e.At, e.Reason, strconv.Quote(strict.Shorten(v.Text()))}
+		}
+	}
+	return e
+}
+
+// unusable returns an error at the same place for a field that holds no value.
+func (e *EvalError) unusable(name string, v crdt.Value) *EvalError {
+	return &EvalError{Where: e.Where, At: e.At, Reason: name + " holds " + v.Text() + ", which can't be used here,"}
+}
+
+// Unwrap returns ErrEval.
+func (e *EvalError) Unwrap() error { return ErrEval }
+
+// evalFn is a compiled expression over the slots of a record or row.
+type evalFn func(rec []crdt.Value) (crdt.Value, error)
+
+// Program is a compiled expression. It is immutable and safe for concurrent use.
+type Program struct {
+	source string
+	tree   *Node
+	eval   evalFn
+	bare   int // the slot where the expression is one field alone, else -1
+}
+
+// Eval computes the expression over a record's values or a row's (key members, aggregates, derived values). The result may
+// share texts with rec. It may be KindRaw where a field of that kind is passed through, and KindBig where a row's sum is.
+// Errors wrap ErrEval.
+func (p *Program) Eval(rec []crdt.Value) (crdt.Value, error) { return p.eval(rec) }
+
+// String returns the expression as it is written in the file.
+func (p *Program) String() string { return p.source }
+
+// Bare returns the index of the field that the expression is, if it is one field and nothing else.
+func (p *Program) Bare() (slot int, ok bool) { return p.bare, p.bare >= 0 }
+
+// Tree returns the tree that a program was compiled from. It is no method, since Program is public as job.Program.
+func Tree(p *Program) *Node { return p.tree }
+
+// Placeholder returns a program that stands for a value which no expression computes. It must not be evaluated.
+func Placeholder(name string) *Program {
+	return &Program{source: name, tree: &Node{Op: Literal, Name: name, Type: Any}, bare: -1}
+}

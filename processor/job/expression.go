@@ -1,0 +1,142 @@
+package job
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/watershed-db/watershed/internal/expr"
+	"github.com/watershed-db/watershed/internal/strict"
+)
+
+// Program is a compiled expression. It is immutable and safe for concurrent use. Its Eval computes it over a record's values
+// (Input.Fields) or a row's (key members, aggregates, derived values).
+type Program = expr.Program
+
+// EvalError says why an expression has no value for a record.
+type EvalError = expr.EvalError
+
+// ErrEval is wrapped by every error of Program.Eval.
+var ErrEval = expr.ErrEval
+
+// MaxListItems bounds the numbers and texts in all `in` lists of a file that don't count towards an expression's own limits.
+const MaxListItems = expr.MaxListItems
+
+// SpellsDecimal reports whether a text is a number as Debezium writes one with decimal.handling.mode=string: 9.90 or -5, but not 007, +5 or 1e3.
+func SpellsDecimal(s string) bool { return expr.SpellsDecimal(s) }
+
+// checker returns what checks the expressions of a job with these versions.
+func (v versions) checker() expr.Checker {
+	return expr.Checker{Version: v.of("expression"), HasFunction: func(name string) bool { return v.has("function." + name) }, IsAggregate: isAggregate}
+}
+
+// expression compiles the text of a scalar; its values must be of a type in want (or null). It returns nil when it has
+// reported an error.
+func (p *parser) expression(n *yaml.Node, what string, s *scope, want expr.Type) *Program {
+	if parsed, ok := p.syntax(n, what); ok {
+		return p.check(n, parsed, s, expr.Use{Where: what, Want: want})
+	}
+	return nil
+}
+
+// decision compiles a where or a key as expression does, but null does not propagate: the record is invalid.
+func (p *parser) decision(n *yaml.Node, what string, s *scope, want expr.Type) *Program {
+	if parsed, ok := p.syntax(n, what); ok {
+		return p.check(n, parsed, s, expr.Use{Where: what, Want: want, NullFails: true})
+	}
+	return nil
+}
+
+// syntax parses the text of a scalar.
+func (p *parser) syntax(n *yaml.Node, what string) (expr.Parsed, bool) {
+	if n.Kind != yaml.ScalarNode || n.ShortTag() == "!!null" || strings.TrimSpace(n.Value) == "" {
+		p.Fail(n, expr.Expected, "%s is %s", what, strict.KindOf(n))
+		return expr.Parsed{}, false
+	}
+	parsed, problem := p.expressions.Parse(n.Value, what)
+	if problem != nil && (!problem.Syntax || !p.cutAtComma(n, what)) {
+		p.report(n, *problem)
+	}
+	return parsed, problem == nil
+}
+
+// check compiles an expression in the text of n over a scope, and notes the fields that it computes with.
+func (p *parser) check(n *yaml.Node, parsed expr.Parsed, s *scope, use expr.Use) *Program {
+	use.Scope = s.forExpressions()
+	prog, problems := p.expressions.Check(parsed, use)
+	if problems != nil {
+		p.report(n, problems...)
+		return nil
+	}
+	if _, bare := prog.Bare(); s.record && (!bare || use.Want == expr.Number) {
+		s.computeWith(prog)
+	}
+	return prog
+}
+
+// report gives the problems of the expression in n their places in the file.
+func (p *parser) report(n *yaml.Node, problems ...expr.Problem) {
+	for _, x := range problems {
+		line, column := n.Line, n.Column
+		if x.At != expr.Whole {
+			line, column = p.Place(n, x.At)
+		}
+		p.FailAt(line, column, x.Expected, "%s", x.What)
+	}
+}
+
+// field compiles a field that is named plainly: in key lists and in time.
+func (p *parser) field(n *yaml.Node, name string, s *scope) *Program {
+	path := []string{name}
+	if s.nested {
+		path = strings.Split(name, ".")
+	}
+	if slices.Contains(path, "") || len(name) > expr.MaxFieldName {
+		p.Fail(n, "the name of a field", "%q names no field", strict.Shorten(name))
+		return nil
+	}
+	prog, problem := expr.Named(path, s.forExpressions())
+	if problem != "" {
+		p.Fail(n, "a field of "+s.what, "%s", problem)
+	}
+	return prog
+}
+
+// cutAtComma reports a call without quotes in a flow mapping, whose value YAML ends at the first comma, and keeps what follows in the
+// row from being reported too.
+func (p *parser) cutAtComma(n *yaml.Node, what string) bool {
+	if n.Style != 0 || strings.Count(n.Value, "(") <= strings.Count(n.Value, ")") || n.Line > len(p.Lines) {
+		return false
+	}
+	row := p.Lines[n.Line-1]
+	depth := 0
+	for i := n.Column - 1; i < len(row); i++ {
+		switch row[i] {
+		case '(':
+			depth++
+		case ')':
+			if depth--; depth == 0 {
+				call := string(row[n.Column-1 : i+1])
+				if !strings.HasPrefix(call, n.Value+",") {
+					return false
+				}
+				p.Fail(n, fmt.Sprintf("quotes around it: %q", call), "%s: YAML ends the value at the comma", what)
+				p.cut = append(p.cut, span{n.Line, n.Column, i + 1})
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// span is a piece of a line, columns from first to last.
+type span struct{ line, first, last int }
+
+// withoutCuts drops the errors reported for the remainder of values that YAML has cut short.
+func (p *parser) withoutCuts() {
+	p.Errs = slices.DeleteFunc(p.Errs, func(e strict.Error) bool {
+		return slices.ContainsFunc(p.cut, func(c span) bool { return e.Line == c.line && e.Column > c.first && e.Column <= c.last+1 })
+	})
+}
