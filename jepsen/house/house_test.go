@@ -36,6 +36,8 @@ var may = map[string][]string{
 	"internal/long":     {},
 	"internal/redial":   {},
 
+	"internal/transaction": {},
+
 	"processor":         {"processor/schema", "crdt", "keyspace", "log", "processor/job", "processor/decode", "processor/sheet", "processor/zone"},
 	"processor/fold":    {"crdt", "crdt/wire", "keyspace", "processor/job"},
 	"processor/sheet":   {"crdt"},
@@ -157,7 +159,7 @@ var may = map[string][]string{
 }
 
 // everywhere may be imported by every room: they import nothing themselves.
-var everywhere = []string{"internal/aggregate", "internal/long", "internal/clock", "internal/durable", "internal/lists", "internal/mutant", "internal/prefetch", "internal/stack"}
+var everywhere = []string{"internal/aggregate", "internal/long", "internal/clock", "internal/durable", "internal/lists", "internal/mutant", "internal/prefetch", "internal/stack", "internal/transaction"}
 
 // longer lists the files that may pass the bound on lines, each with its reason.
 var longer = map[string]string{}

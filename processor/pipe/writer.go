@@ -10,6 +10,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -18,10 +19,10 @@ import (
 var ErrCursorLost = errors.New("the pipe's cursor is lost")
 
 // Writer writes the messages of one source in transactions. Each holds a cursor: the point below which everything is
-// written. After an error it must be closed, and the next Writer finds out whether the transaction committed. It is not
+// written. An error closes it, and the next Writer finds out whether the transaction committed. It is not
 // safe for concurrent use.
 type Writer struct {
-	t     log.Transactor
+	out   transaction.Writer[log.Message, log.Cursor]
 	topic string
 	at    crdt.Point
 }
@@ -40,21 +41,20 @@ func Open(ctx context.Context, cluster log.Cluster, id string, j *job.Job, s Sta
 	if err := checkTopics(ctx, cluster, j, s.Source.Partition); err != nil {
 		return nil, err
 	}
-	t, err := cluster.Transact(ctx, id, logger)
+	w := &Writer{topic: j.Pipe.To}
+	err := w.out.Fence(func() (transaction.Sink[log.Message, log.Cursor], error) { return cluster.Transact(ctx, id, logger) })
 	if err != nil {
 		return nil, err
 	}
-	w := &Writer{t: t, topic: j.Pipe.To}
-	cursors, err := t.Cursors(ctx) // only now: until here an earlier Writer could commit
-	if err == nil {
+	err = w.out.Resume(ctx, nil, func(cursors []log.Cursor) (err error) {
 		w.at, err = begin(cursors, s)
-	}
-	if errors.Is(err, ErrCursorLost) && j.Pipe.Resume {
-		logger.Warn("a pipe resumes from the region's point: later rows may be written twice", "offset", s.Known.Offset, "why", err)
-		w.at, err = s.Known, nil
-	}
+		if errors.Is(err, ErrCursorLost) && j.Pipe.Resume {
+			logger.Warn("a pipe resumes from the region's point: later rows may be written twice", "offset", s.Known.Offset, "why", err)
+			w.at, err = s.Known, nil
+		}
+		return err
+	})
 	if err != nil {
-		t.Close()
 		return nil, err
 	}
 	return w, nil
@@ -112,17 +112,17 @@ func (w *Writer) Point() crdt.Point { return w.at }
 
 // Write adds messages to the transaction.
 func (w *Writer) Write(ctx context.Context, messages []log.Message) error {
-	return w.t.Write(ctx, messages)
+	return w.out.Write(ctx, messages)
 }
 
 // Commit commits what was written, which may be nothing, and the point that it leads to.
 func (w *Writer) Commit(ctx context.Context, to crdt.Point) error {
 	if mutant.On("pipe-rows-before-the-cursor") {
-		if err := w.t.Commit(ctx, w.cursor(w.at)); err != nil {
+		if err := w.out.Commit(ctx, w.cursor(w.at)); err != nil {
 			return err
 		}
 	}
-	if err := w.t.Commit(ctx, w.cursor(to)); err != nil {
+	if err := w.out.Commit(ctx, w.cursor(to)); err != nil {
 		return err
 	}
 	w.at = to
@@ -134,4 +134,4 @@ func (w *Writer) cursor(at crdt.Point) log.Cursor {
 }
 
 // Close aborts what is not committed.
-func (w *Writer) Close() { w.t.Close() }
+func (w *Writer) Close() { w.out.Close() }

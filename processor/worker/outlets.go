@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor"
 )
@@ -37,9 +38,9 @@ type outlets struct {
 type outlet struct {
 	work   work
 	mu     sync.Mutex
-	left   bool           // another outlet has replaced this one
-	t      log.Transactor // nil until it is opened
-	cursor sideCursor     // as t has read or last committed it
+	left   bool // another outlet has replaced this one
+	writer transaction.Writer[log.Message, log.Cursor]
+	cursor sideCursor // as writer has read or last committed it
 }
 
 func newOutlets(w *Worker) *outlets { return &outlets{w: w, of: make(map[string]*outlet)} }
@@ -53,11 +54,12 @@ func (a *outlets) write(ctx context.Context, generation crdt.GenerationID, suffi
 	}
 	o := a.lock(id, work{generation, source.Region})
 	defer o.mu.Unlock()
-	err := a.writeTo(ctx, o, id, list)
-	if err != nil {
-		o.shut() // the next outlet finds out whether the transaction stands
+	if !o.writer.IsOpen() {
+		if err := a.open(ctx, o, id, list[0].stream); err != nil {
+			return err
+		}
 	}
-	return err
+	return a.commit(ctx, o, list)
 }
 
 // lock returns the outlet of an id, locked. The caller unlocks it.
@@ -77,18 +79,30 @@ func (a *outlets) lock(id string, of work) *outlet {
 	}
 }
 
-func (a *outlets) writeTo(ctx context.Context, o *outlet, id string, list []sideRecord) error {
-	if o.t == nil {
-		t, err := a.w.config.Cluster.Transact(ctx, id, a.w.logger)
-		if err != nil {
-			return err
-		}
-		o.t = t
-		o.cursor, err = written(ctx, t, list[0].stream)
-		if err != nil {
-			return err
-		}
+// open fences the other writers of a stream, and reads which of its records are written. One cursor may lie beside each topic.
+func (a *outlets) open(ctx context.Context, o *outlet, id string, of sideStream) error {
+	err := o.writer.Fence(func() (transaction.Sink[log.Message, log.Cursor], error) {
+		return a.w.config.Cluster.Transact(ctx, id, a.w.logger)
+	})
+	if err != nil {
+		return err
 	}
+	o.cursor = new(offsetCursor)
+	if of.expired {
+		o.cursor = expiredCursor{}
+	}
+	return o.writer.Resume(ctx, nil, func(cursors []log.Cursor) error {
+		for _, c := range cursors {
+			if err := o.cursor.merge(c.Text); err != nil {
+				return fmt.Errorf("cursor beside topic %s: %w", c.Topic, err)
+			}
+		}
+		return nil
+	})
+}
+
+// commit writes the records that the cursor does not cover, in one transaction.
+func (a *outlets) commit(ctx context.Context, o *outlet, list []sideRecord) error {
 	var messages []log.Message
 	for i := range list {
 		if m := &list[i]; !o.cursor.has(m) || mutant.On("aside-twice") {
@@ -99,36 +113,14 @@ func (a *outlets) writeTo(ctx context.Context, o *outlet, id string, list []side
 	if len(messages) == 0 {
 		return nil
 	}
-	if err := o.t.Write(ctx, messages); err != nil {
+	if err := o.writer.Write(ctx, messages); err != nil {
 		return err
 	}
-	if err := o.t.Commit(ctx, log.Cursor{Topic: messages[0].Topic, Text: o.cursor.encode()}); err != nil {
+	if err := o.writer.Commit(ctx, log.Cursor{Topic: messages[0].Topic, Text: o.cursor.encode()}); err != nil {
 		return err
 	}
 	a.w.metrics.aside.Add(float64(len(messages)))
 	return nil
-}
-
-// written returns which records of a stream are written, by all of its cursors: one may lie beside each topic.
-func written(ctx context.Context, t log.Transactor, of sideStream) (sideCursor, error) {
-	var all sideCursor = new(offsetCursor)
-	if of.expired {
-		all = expiredCursor{}
-	}
-	cursors, err := t.Cursors(ctx)
-	for _, c := range cursors {
-		if err := all.merge(c.Text); err != nil {
-			return nil, fmt.Errorf("cursor beside topic %s: %w", c.Topic, err)
-		}
-	}
-	return all, err
-}
-
-func (o *outlet) shut() {
-	if o.t != nil {
-		o.t.Close()
-		o.t = nil
-	}
 }
 
 // leave closes the outlets of work that has ended.
@@ -144,7 +136,7 @@ func (a *outlets) leave(ended work) {
 	a.mu.Unlock()
 	for _, o := range left {
 		o.mu.Lock()
-		o.shut()
+		o.writer.Close()
 		o.left = true
 		o.mu.Unlock()
 	}
@@ -153,6 +145,6 @@ func (a *outlets) leave(ended work) {
 // close closes all outlets. Nothing may write any more.
 func (a *outlets) close() {
 	for _, o := range a.of {
-		o.shut()
+		o.writer.Close()
 	}
 }

@@ -161,9 +161,7 @@ func (p *piping) openWriter(ctx context.Context) (*pipe.Writer, error) {
 	id := fmt.Sprintf("%s-%x%s-%s", p.f.w.config.Group, p.f.id[:], p.f.suffix, p.ID)
 	w, err := pipe.Open(ctx, p.f.w.config.Cluster, id, p.f.job, pipe.Start{Source: p.ID, First: p.First, Known: known}, p.logger)
 	if err == nil && time.Since(p.written) >= renewEvery { // also while the function does not answer
-		if err = p.commit(ctx, w, 0, w.Point()); err != nil {
-			w.Close()
-		}
+		err = p.commit(ctx, w, 0, w.Point())
 	}
 	return w, err
 }

@@ -20,7 +20,7 @@ type Batch struct {
 // tell reports the open batch to Config.Sent, if it was delivered.
 func (r *runner) tell(w *writer, index uint64, began time.Time) {
 	o := w.g.Outbox
-	if r.e.c.Sent != nil && r.outlet != nil && r.cursor.N == o.Last && r.cursor.Index == index {
+	if r.e.c.Sent != nil && r.outlet.IsOpen() && r.cursor.N == o.Last && r.cursor.Index == index {
 		r.e.c.Sent(Batch{Generation: w.g, Index: index, End: max(o.Open.To, o.Full), Rows: w.sent, Sinks: r.spec.Sinks, Began: began})
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
+	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -36,13 +37,13 @@ func (e *Emission) spec(g *shard.Generation, outlet string, epoch election.Epoch
 		Sinks: g.Job.Emit.SinksOf(outlet)}
 }
 
-// open opens the outlet, which fences all other writers.
-func (r *runner) open(ctx context.Context, g *shard.Generation, epoch election.Epoch) error {
+// fence opens the outlet, which fences all other writers.
+func (r *runner) fence(ctx context.Context, g *shard.Generation, epoch election.Epoch) error {
 	spec := r.e.spec(g, r.sink, epoch)
 	spec.Steps = &r.steps
-	outlet, err := r.e.c.Sinks.Open(ctx, spec)
+	err := r.outlet.Fence(func() (transaction.Sink[job.Row, string], error) { return r.e.c.Sinks.Open(ctx, spec) })
 	if err == nil {
-		r.outlet, r.spec = outlet, spec
+		r.spec = spec
 	}
 	return err
 }
@@ -50,14 +51,6 @@ func (r *runner) open(ctx context.Context, g *shard.Generation, epoch election.E
 // stale reports whether the epoch or the job's file has changed since it was opened.
 func (r *runner) stale(st *shard.State, g *shard.Generation) bool {
 	return r.spec.Epoch != uint64(st.Epoch()) || r.cursor.Epoch != r.spec.Epoch || r.spec.Job != g.Job
-}
-
-// release closes the outlet.
-func (r *runner) release() {
-	if r.outlet != nil {
-		r.outlet.Close()
-		r.outlet = nil
-	}
 }
 
 // closes reports whether a plan has windows that were not sent before, and not only rows that have changed.
@@ -74,7 +67,7 @@ func (r *runner) doneIn(now time.Time) time.Duration {
 
 // gathering returns how long a plan is yet to wait for more. A window that closes does not wait because changes were just sent.
 func (r *runner) gathering(g *shard.Generation, plan *outbox.Plan, now time.Time) time.Duration {
-	switch p, paced := r.outlet.(emit.MinInterval); {
+	switch p, paced := r.outlet.Sink().(emit.MinInterval); {
 	case r.cut || r.cursor.Bounded: // the last batch was full: the sink catches up
 		return 0
 	case paced:

@@ -13,7 +13,9 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/shard"
@@ -30,7 +32,8 @@ type runner struct {
 	complained time.Time
 	steps      stall.Steps // within the open batch
 
-	outlet    emit.Outlet   // nil: not claimed, and cursor says nothing
+	outlet transaction.Writer[job.Row, string] // while it is closed, cursor says nothing
+
 	spec      emit.Spec     // that it was opened with
 	cursor    cursor        // the last batch that the sinks have
 	stored    cursor        // the last one that this runner has committed
@@ -81,7 +84,7 @@ func (e *Emission) start(ctx context.Context, n name, job string) *runner {
 			e.c.Metrics.end(r.job, r.sink, st.Generation(r.id) == nil, r.in(st) == nil)
 		}()
 		defer r.hold(nil)
-		defer r.release()
+		defer r.outlet.Close()
 		r.run(ctx)
 	}()
 	return r
@@ -190,15 +193,15 @@ func (r *runner) end(ctx context.Context, g *shard.Generation) bool {
 		}
 	}
 	r.ended = true
-	r.release()
+	r.outlet.Close()
 	return true
 }
 
 // finish closes the batch that was open when the region lost the shard, as sent or as never sent. The sinks say which, once nobody can
 // write any more.
 func (r *runner) finish(ctx context.Context, g *shard.Generation) error {
-	if r.outlet == nil {
-		if err := r.open(ctx, g, 0); err != nil {
+	if !r.outlet.IsOpen() {
+		if err := r.fence(ctx, g, 0); err != nil {
 			return err
 		}
 		r.cursor = cursor{}
@@ -214,7 +217,6 @@ func (r *runner) finish(ctx context.Context, g *shard.Generation) error {
 	if r.cursor.N != g.Outbox.Last {
 		found, err := r.outlet.Cursors(ctx)
 		if err != nil {
-			r.release()
 			return err
 		}
 		r.cursor, _, err = stand(st, g, found)
@@ -260,10 +262,10 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.Generation,
 		return r.inherit(ctx, st, g)
 	case !g.Job.Emit.EveryRegion && !st.Known():
 		return r.awaitQuorum(ctx, g)
-	case r.outlet == nil:
+	case !r.outlet.IsOpen():
 		return r.claim(ctx, st, g)
 	case r.stale(st, g) && !r.written(g):
-		r.release() // the next claim raises the epoch in the sink first
+		r.outlet.Close() // the next claim raises the epoch in the sink first
 		return nil
 	case r.wide(g) && !r.stale(st, g) && g.Outbox.Pending < r.e.back/2: // else those that wait go first
 		return r.retractHidden(ctx, st, r.e.c.Others.Shown(g))
@@ -315,39 +317,34 @@ func (r *runner) awaitQuorum(ctx context.Context, g *shard.Generation) error {
 
 // claim fences all other writers, and finds out what the sinks have.
 func (r *runner) claim(ctx context.Context, st *shard.State, g *shard.Generation) error {
-	if err := r.open(ctx, g, st.Epoch()); err != nil {
+	if err := r.fence(ctx, g, st.Epoch()); err != nil {
 		if newer := new(emit.EpochError); errors.As(err, &newer) {
 			return r.raise(ctx, st, election.Epoch(newer.Epoch), election.Epoch(newer.Epoch).Owner())
 		}
 		return err
 	}
-	if err := r.begin(ctx); err != nil {
-		r.release()
-		return err
+	emits := func(ctx context.Context) error {
+		if err := r.e.c.Replica.Linearizable(ctx); err != nil {
+			return err
+		}
+		st = r.e.c.Replica.State()
+		g = r.in(st)
+		if g == nil || !st.Emits(g) {
+			return errors.New("the region does not emit the job any more")
+		}
+		return nil
 	}
-	return nil
+	return r.outlet.Resume(ctx, emits, func(found []string) error { return r.resume(ctx, st, g, found) })
 }
 
-func (r *runner) begin(ctx context.Context) error {
-	// A leader that was deposed before it took the outlet must not keep it; one deposed later loses it to the next one.
-	if err := r.e.c.Replica.Linearizable(ctx); err != nil {
-		return err
-	}
-	st := r.e.c.Replica.State()
-	g := r.in(st)
-	if g == nil || !st.Emits(g) {
-		return errors.New("the region does not emit the job any more")
-	}
-	found, err := r.outlet.Cursors(ctx)
-	if err != nil {
-		return err
-	}
+// resume continues from the cursors that were found in the sink.
+func (r *runner) resume(ctx context.Context, st *shard.State, g *shard.Generation, found []string) error {
 	if g.Outbox.Open != nil && slices.Contains(found, "") && !mutant.On("exposed-row-stays") {
 		r.exposed = g.Outbox.Last
 	}
 	c, begin, err := stand(st, g, found)
 	if errors.Is(err, ErrNewerEpoch) {
-		r.release()
+		r.outlet.Close()
 		return r.raise(ctx, st, election.Epoch(c.Epoch), c.Member)
 	}
 	if err != nil {
@@ -397,7 +394,7 @@ func (r *runner) write(ctx context.Context, c cursor) error {
 	err := r.commit(ctx, c)
 	if err == nil {
 		if err = r.e.c.Replica.Linearizable(ctx); err != nil {
-			r.release()
+			r.outlet.Close()
 		}
 	}
 	return err
@@ -407,7 +404,6 @@ func (r *runner) write(ctx context.Context, c cursor) error {
 func (r *runner) commit(ctx context.Context, c cursor) error {
 	if err := r.outlet.Commit(ctx, c.String()); err != nil {
 		r.retracted = nil // the sink may have the batch or not
-		r.release()
 		return err
 	}
 	r.cursor, r.stored, r.committed = c, c, time.Now()

@@ -9,6 +9,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -68,7 +69,7 @@ func (r *runner) batch(ctx context.Context) error {
 		if !g.Reached(r.own.at) { // a log was sealed below: what it held beyond was sent, and counts no more
 			r.own.end, r.own.at = crdt.MinTime, nil
 		}
-		w := &writer{ctx: ctx, outlet: r.outlet, g: g, cursor: r.cursor, there: r.there, retracted: r.retracted, settled: g.Settled(r.own.end, r.own.at)}
+		w := &writer{ctx: ctx, outlet: &r.outlet, g: g, cursor: r.cursor, there: r.there, retracted: r.retracted, settled: g.Settled(r.own.end, r.own.at)}
 		r.steps.Begin(g.Outbox.Last)
 		w.gathered, w.steps = spareRows.Get().(*gathered), &r.steps
 		defer w.gathered.free()
@@ -76,7 +77,7 @@ func (r *runner) batch(ctx context.Context) error {
 		w.exposed = r.exposed == g.Outbox.Last
 		if err := w.send(snap); err != nil {
 			r.retracted = nil // it has those of this batch
-			r.release()
+			r.outlet.Close()
 			return err
 		}
 		r.scanning = w.scanning
@@ -171,7 +172,7 @@ func firstDirty(snap *shard.Snapshot, g *shard.Generation) (dirty []outbox.Dirty
 // writer gathers the rows of a batch and writes them to an outlet.
 type writer struct {
 	ctx    context.Context // of one batch
-	outlet emit.Outlet
+	outlet *transaction.Writer[job.Row, string]
 	steps  emit.Steps
 	g      *shard.Generation
 	cursor cursor // of the batch; before send, of the last one
@@ -312,7 +313,7 @@ func (w *writer) put(row job.Row, retracted bool) error {
 		return nil
 	}
 	if w.sent == 0 && len(w.rows) == 0 { // from here on there will be a transaction
-		if prefetcher, ok := w.outlet.(emit.CursorPrefetcher); ok {
+		if prefetcher, ok := w.outlet.Sink().(emit.CursorPrefetcher); ok {
 			prefetcher.PrefetchCursor(w.ctx, w.cursor.String())
 		}
 	}

@@ -122,7 +122,7 @@ func (r *runner) recall(ctx context.Context, st *shard.State, g *shard.Generatio
 	if g.Job.Emit.EveryRegion {
 		last = 0 // its epoch is not this region's to raise
 	}
-	t, err := read(ctx, r.outlet, r.e.c.Replica.Config(), g)
+	t, err := read(ctx, r.outlet.Sink(), r.e.c.Replica.Config(), g)
 	switch {
 	case err == nil:
 		r.logger.Warn("the region's state is an old copy: rows that its sink has are left out", "job", g.Name)

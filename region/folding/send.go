@@ -10,6 +10,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/transaction"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
@@ -37,7 +38,7 @@ type sender struct {
 	wake  chan struct{} // holds one when a step is confirmed
 	ended chan struct{}
 
-	outlet emit.Outlet
+	outlet transaction.Writer[job.Row, string]
 	at     foldlog.Position  // of the sink
 	unsure error             // why the sink may be ahead of at; nil if it is not
 	looked election.Position // the owned log has no unsent rows up to here
@@ -61,7 +62,7 @@ var errForgotten = fmt.Errorf("%w, the sink has rows that the region has forgott
 
 func (s *sender) run(ctx context.Context) {
 	defer close(s.ended)
-	defer s.close()
+	defer s.outlet.Close()
 	s.unsure = errNotAsked
 	for failing := time.Duration(0); ; {
 		pause, err := s.turn(ctx)
@@ -135,7 +136,6 @@ func (s *sender) turn(ctx context.Context) (pause time.Duration, err error) {
 	}
 	s.unsure = s.commit(ctx, rows, cursor)
 	if s.unsure != nil {
-		s.close()
 		return 0, s.unsure
 	}
 	full := end.Bytes-s.at.Bytes >= s.commitBytes
@@ -143,7 +143,7 @@ func (s *sender) turn(ctx context.Context) (pause time.Duration, err error) {
 	if s.name != job.RefusalsOutlet {
 		s.c.Metrics.rows.WithLabelValues(s.job.Name).Add(float64(len(rows)))
 	}
-	if p, ok := s.outlet.(emit.MinInterval); ok && !full {
+	if p, ok := s.outlet.Sink().(emit.MinInterval); ok && !full {
 		return p.MinInterval(), nil
 	}
 	return 0, nil
@@ -195,33 +195,24 @@ func (s *sender) commit(ctx context.Context, rows []job.Row, cursor string) erro
 
 // open fences all other writers, and then finds out which rows the sink has.
 func (s *sender) open(ctx context.Context) error {
-	s.close()
-	outlet, err := s.c.Sinks.Open(ctx, s.spec)
+	err := s.outlet.Fence(func() (transaction.Sink[job.Row, string], error) { return s.c.Sinks.Open(ctx, s.spec) })
 	if newer := new(emit.EpochError); errors.As(err, &newer) {
 		return errors.Join(err, s.owner.Raise(ctx, election.Epoch(newer.Epoch)))
 	}
 	if err != nil {
 		return err
 	}
-	s.outlet = outlet
-	var forgotten election.Epoch
-	// A leader that was deposed before it took the outlet must not keep it; one deposed later loses it to the next one.
-	if err = s.c.Replica.Linearizable(ctx); err == nil {
-		var cursors []string
-		if cursors, err = outlet.Cursors(ctx); err == nil {
-			err = s.viewing(held, func(v *foldlog.View) (err error) {
-				forgotten, err = s.resume(v, cursors)
-				return err
-			})
+	return s.outlet.Resume(ctx, s.c.Replica.Linearizable, func(cursors []string) error {
+		var forgotten election.Epoch
+		err := s.viewing(held, func(v *foldlog.View) (err error) {
+			forgotten, err = s.resume(v, cursors)
+			return err
+		})
+		if err == nil && forgotten >= s.epoch && !mutant.On("fold-rows-in-their-epoch") {
+			return errors.Join(errForgotten, s.owner.Raise(ctx, forgotten))
 		}
-	}
-	if err == nil && forgotten >= s.epoch && !mutant.On("fold-rows-in-their-epoch") {
-		err = errors.Join(errForgotten, s.owner.Raise(ctx, forgotten))
-	}
-	if err != nil {
-		s.close()
-	}
-	return err
+		return err
+	})
 }
 
 // resume continues from the position recorded in the owned log or from the sink's cursors, whichever is further. If a cursor
@@ -261,11 +252,4 @@ func (s *sender) reach(at foldlog.Position) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.mu.sent[s.name] = s.at
-}
-
-func (s *sender) close() {
-	if s.outlet != nil {
-		s.outlet.Close()
-		s.outlet = nil
-	}
 }
