@@ -36,6 +36,7 @@ var may = map[string][]string{
 	"internal/long":     {},
 	"internal/redial":   {},
 
+	"internal/logtest":     {"crdt", "log"},
 	"internal/transaction": {},
 
 	"processor":         {"processor/schema", "crdt", "keyspace", "log", "processor/job", "processor/decode", "processor/sheet", "processor/zone"},

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/watershed-db/watershed/internal/logtest"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 )
@@ -76,12 +77,12 @@ func TestTheBypassCanBeTurnedOff(t *testing.T) {
 	c := newCluster(t, fake.ListenAddrs())
 	first, records := c.largeBatches(t, c.topic(t, 1), 1, 3)
 	for _, off := range []bool{false, true} {
-		c.client, err = kafka.Dial(t.Context(), kafka.Config{Brokers: c.addrs, DisableBypass: off}, logger(t))
+		c.client, err = kafka.Dial(t.Context(), kafka.Config{Brokers: c.addrs, DisableBypass: off}, logtest.Logger(t))
 		check(t, "dial", err)
 		t.Cleanup(c.client.Close)
 		r := c.reader(t, kafka.ConsumerConfig{})
 		check(t, "assign", r.Assign(t.Context(), first...)[0])
-		readUntil(t, r, records)
+		logtest.Read(t, r, records)
 		if _, bypassed := r.Held(); (bypassed == 0) != off {
 			t.Errorf("turned off: %t, and %d bytes have bypassed the client", off, bypassed)
 		}

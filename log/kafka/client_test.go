@@ -27,6 +27,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/goleak"
 
+	"github.com/watershed-db/watershed/internal/logtest"
 	"github.com/watershed-db/watershed/internal/secure"
 	"github.com/watershed-db/watershed/jepsen/port"
 	"github.com/watershed-db/watershed/log"
@@ -187,7 +188,7 @@ func TestProducerOutlivesItsBroker(t *testing.T) {
 	defer func() { b.Close() }()
 	c := newCluster(t, []string{addr})
 	topic := c.topic(t, 1)
-	p, err := kafka.NewProducer(c.client, kafka.ProducerConfig{Timeout: 500 * time.Millisecond}, logger(t))
+	p, err := kafka.NewProducer(c.client, kafka.ProducerConfig{Timeout: 500 * time.Millisecond}, logtest.Logger(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -214,7 +215,7 @@ func TestProducerOutlivesItsBroker(t *testing.T) {
 	if err := r.Assign(t.Context(), c.position(t, topic, 0, false))[0]; err != nil {
 		t.Fatal(err)
 	}
-	got := readUntil(t, r, 2)
+	got := logtest.Read(t, r, 2)
 	if string(got[0].Value) != "before" || string(got[len(got)-1].Value) != "after" {
 		t.Errorf("got %q ... %q", got[0].Value, got[len(got)-1].Value)
 	}

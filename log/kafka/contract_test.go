@@ -4,230 +4,131 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
-	"os"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/logtest"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/embedded"
 	"github.com/watershed-db/watershed/log/kafka"
 )
 
-// cluster is what the contract runs on: a broker, a client of this package, and one of the library for what this package can't
-// do (transactions, deletions).
-type cluster struct {
-	addrs  []string
-	client *kafka.Client
-	raw    *kgo.Client
-	adm    *kadm.Client
+// fixture is a cluster as the contract wants it.
+type fixture struct {
+	log.Cluster
+	c *cluster
 }
 
-func newCluster(t *testing.T, addrs []string) *cluster {
+func connect(addrs []string) func(*testing.T) logtest.Fixture {
+	return func(t *testing.T) logtest.Fixture {
+		c := newCluster(t, addrs)
+		return fixture{c.client, c}
+	}
+}
+
+// Open is the client's, but believes sooner that a topic is missing.
+func (f fixture) Open(logger hclog.Logger) (log.Consumer, error) {
+	return kafka.NewConsumer(f.c.client, kafka.ConsumerConfig{MissingAfter: time.Second}, logger)
+}
+
+// CreateTopic waits until the broker tells the new topic's id: until then it appends records to a deleted one of that name.
+func (f fixture) CreateTopic(t *testing.T, name string, partitions int32) {
 	t.Helper()
-	client, err := kafka.Dial(t.Context(), kafka.Config{Brokers: addrs}, logger(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(client.Close)
-	raw, err := kgo.NewClient(kgo.SeedBrokers(addrs...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(raw.Close)
-	return &cluster{addrs: addrs, client: client, raw: raw, adm: kadm.NewClient(raw)}
-}
-
-func logger(t *testing.T) hclog.Logger {
-	level := hclog.Off
-	if os.Getenv("WATERSHED_TEST_LOG") != "" {
-		level = hclog.Debug
-	}
-	return hclog.New(&hclog.LoggerOptions{Name: t.Name(), Level: level})
-}
-
-// topic creates a topic for the test.
-func (c *cluster) topic(t *testing.T, partitions int32) string {
-	t.Helper()
-	name := strings.Map(func(r rune) rune {
-		if strings.ContainsRune("/,", r) {
-			return '-'
-		}
-		return r
-	}, t.Name())
-	made, err := c.client.CreateTopic(t.Context(), name, partitions, 1, nil)
-	if err != nil || !made {
-		t.Fatalf("make topic %s: made %v, %v", name, made, err)
-	}
-	return name
-}
-
-func (c *cluster) producer(t *testing.T) *kafka.Producer {
-	t.Helper()
-	p, err := kafka.NewProducer(c.client, kafka.ProducerConfig{}, logger(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(p.Close)
-	return p
-}
-
-func (c *cluster) reader(t *testing.T, config kafka.ConsumerConfig) *kafka.Consumer {
-	t.Helper()
-	r, err := kafka.NewConsumer(c.client, config, logger(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(r.Close)
-	return r
-}
-
-// produce writes n records to partition 0, with the values prefix0, prefix1, ...
-func (c *cluster) produce(t *testing.T, topic, prefix string, n int) {
-	t.Helper()
-	messages := make([]log.Message, n)
-	for i := range messages {
-		messages[i] = log.Message{Topic: topic, Value: fmt.Appendf(nil, "%s%d", prefix, i), Timestamp: 1000 + int64(i)}
-	}
-	if err := c.producer(t).Produce(t.Context(), messages); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func (c *cluster) topicID(t *testing.T, topic string) log.TopicID {
-	t.Helper()
-	d, err := c.client.Describe(t.Context(), topic)
-	if err != nil || d[topic].ID == (log.TopicID{}) {
-		t.Fatalf("describe %s: %+v, %v", topic, d, err)
-	}
-	return d[topic].ID
-}
-
-// position returns the position of offset in partition 0 of topic, with the hash of the record before it if hashed.
-func (c *cluster) position(t *testing.T, topic string, offset int64, hashed bool) log.Position {
-	t.Helper()
-	p := log.Partition{Topic: topic}
-	pos := log.Position{Partition: p, TopicID: c.topicID(t, topic), Offset: offset}
-	if hashed {
-		r, err := c.client.At(t.Context(), p, offset-1)
-		if err != nil {
-			t.Fatal(err)
-		}
-		pos.Last = r.Hash(new(crdt.Hasher))
-	}
-	return pos
-}
-
-// readUntil polls until it has n records, and returns copies of them.
-func readUntil(t *testing.T, r *kafka.Consumer, n int) []log.Record {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	var out []log.Record
-	for len(out) < n {
-		batches, err := r.Poll(ctx, 100)
-		if err != nil {
-			t.Fatalf("after %d of %d records: %v", len(out), n, err)
-		}
-		for _, b := range batches {
-			if b.Err != nil {
-				t.Fatal(b.Err)
-			}
-			for i := range b.Records {
-				out = append(out, b.Records[i].Clone())
-			}
-		}
+	made, err := f.c.adm.CreateTopic(ctx, partitions, 1, nil, name)
+	for errors.Is(err, kerr.TopicAlreadyExists) { // the cluster is still deleting it
+		made, err = f.c.adm.CreateTopic(ctx, partitions, 1, nil, name)
 	}
-	return out
-}
-
-// awaitStop polls until a partition stops, and returns the number of records before that, and the reason.
-func awaitStop(t *testing.T, r *kafka.Consumer) (int, error) {
-	t.Helper()
-	return awaitStopOr(t, r, math.MaxInt)
-}
-
-// awaitStopOr is awaitStop, but also returns, without an error, when it has enough records.
-func awaitStopOr(t *testing.T, r *kafka.Consumer, enough int) (int, error) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
-	defer cancel()
-	n := 0
-	for n < enough {
-		batches, err := r.Poll(ctx, 100)
-		if err != nil {
-			t.Fatalf("no partition stopped: %v", err)
+	check(t, "make a topic", err)
+	for {
+		found, err := f.c.client.Describe(ctx, name)
+		check(t, "wait for the topic", ctx.Err())
+		if err == nil && found[name].Refused == nil && found[name].ID == log.TopicID(made.ID) {
+			return
 		}
-		for _, b := range batches {
-			if b.Err != nil {
-				return n, b.Err
-			}
-			n += len(b.Records)
-		}
-	}
-	return n, nil
-}
-
-func wantErr(t *testing.T, err, want error) {
-	t.Helper()
-	if !errors.Is(err, want) {
-		t.Errorf("got error %v, want %v", err, want)
 	}
 }
 
-// contract lists the tests that every kind of cluster must pass.
-var contract = []struct {
+func (f fixture) DeleteTopic(t *testing.T, name string) { f.c.deleteTopic(t, name) }
+
+func (f fixture) DeleteRecords(t *testing.T, topic string, before int64) {
+	f.c.deleteRecords(t, topic, before)
+}
+
+func (f fixture) Produce(t *testing.T, messages []log.Message) {
+	t.Helper()
+	check(t, "produce", f.c.producer(t).Produce(t.Context(), messages))
+}
+
+func (f fixture) Committed(t *testing.T, topic string) []string { return f.c.committed(t, topic) }
+
+func (f fixture) Begin(t *testing.T, topic string, values ...string) func(commit bool) {
+	t.Helper()
+	cl, err := kgo.NewClient(kgo.SeedBrokers(f.c.addrs...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.TransactionalID(fmt.Sprint(t.Name(), values)))
+	check(t, "make a producer", err)
+	t.Cleanup(cl.Close)
+	check(t, "begin", cl.BeginTransaction())
+	for _, v := range values {
+		check(t, "produce", cl.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: []byte(v)}).FirstErr())
+	}
+	return func(commit bool) {
+		check(t, "end", cl.EndTransaction(t.Context(), kgo.TransactionEndTry(commit)))
+		for { // the transaction ends before its marker is in the partition
+			stable, err := f.c.adm.ListCommittedOffsets(t.Context(), topic)
+			check(t, "list stable ends", err)
+			ends, err := f.c.adm.ListEndOffsets(t.Context(), topic)
+			check(t, "list ends", err)
+			if stable[topic][0].Offset == ends[topic][0].Offset {
+				return
+			}
+		}
+	}
+}
+
+// kafkaOnly lists what every broker must pass beyond the contract of a log.Cluster.
+var kafkaOnly = []struct {
 	name string
 	test func(*testing.T, *cluster)
 }{
-	{"records come back as they were written", testRoundTrip},
-	{"a position begins at its offset", testStartAtOffset},
-	{"transactions leave gaps", testTransactions},
-	{"an open transaction is not read", testOpenTransaction},
 	{"a single record by its offset", testAt},
-	{"records that are gone stop the partition", testRecordsGone},
+	{"markers and aborted records are no records", testAtAGap},
 	{"records that go while reading stop the partition", testRecordsGoWhileReading},
-	{"retention behind transaction markers loses nothing", testRetentionBehindMarkers},
-	{"an empty log beyond what was read has lost records", testEmptyLogBeyondWhatWasRead},
-	{"ends tell of open transactions", testEnds},
-	{"a position above the end is a cut log", testTruncated},
-	{"a rewritten log does not fit", testRewritten},
-	{"a topic made again stops the partition", testTopicReplaced},
-	{"a missing topic stops the partition", testTopicMissing},
-	{"a missing topic stops its partition beside one that stays", testTopicMissingBesideAnother},
 	{"large batches are read as the library reads them", testLargeBatches},
 	{"polls and buffers are bounded", testBounds},
-	{"partitions can be given up and taken again", testReassign},
-	{"spans, topics and lag", testAdmin},
+	{"compaction is told, and lag is shown", testAdmin},
 	{"a refused message leaves the producer working", testProduceRefused},
 	{"a cancelled call leaves the producer working", testProduceCancelled},
-	{"records and cursor stand together", testTransactor},
-	{"a cursor that is sent early counts with its records", testEarlyCursor},
-	{"one writer of a transactional id", testTransactorFences},
 	{"cursors apart show no lag", testCursorsApart},
-	{"a writer that is stopped leaves nothing open", testTransactorStopped},
 	{"a writer takes large records", testTransactorTakesLargeRecords},
 	{"a writer writes the records that the library would", testTransactorWritesAsTheLibrary},
 	{"a writer and a producer of the library fence each other", testTransactorFencesTheLibrary},
 	{"a writer of a topic that is made again fails", testTransactorOfAReplacedTopic},
 }
 
-func TestContractEmbedded(t *testing.T) {
-	b, err := embedded.Start(embedded.Config{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(b.Close)
-	for _, c := range contract {
+func testContract(t *testing.T, addrs []string) {
+	logtest.Run(t, connect(addrs))
+	for _, c := range kafkaOnly {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			c.test(t, newCluster(t, b.Addrs()))
+			c.test(t, newCluster(t, addrs))
 		})
 	}
+}
+
+func TestContractEmbedded(t *testing.T) {
+	b, err := embedded.Start(embedded.Config{})
+	check(t, "start a broker", err)
+	t.Cleanup(b.Close)
+	testContract(t, b.Addrs())
+}
+
+func TestContractReal(t *testing.T) {
+	b := realBroker(t, t.TempDir(), map[string]string{"log.retention.ms": "-1"}) // the records' times are of 1970
+	testContract(t, []string{b.Addr()})
 }

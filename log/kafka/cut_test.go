@@ -9,21 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/logtest"
 	"github.com/watershed-db/watershed/jepsen/port"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/embedded"
 	"github.com/watershed-db/watershed/log/kafka"
 )
-
-func TestContractReal(t *testing.T) {
-	b := realBroker(t, t.TempDir(), map[string]string{"log.retention.ms": "-1"}) // the records' times are of 1970
-	for _, c := range contract {
-		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
-			c.test(t, newCluster(t, []string{b.Addr()}))
-		})
-	}
-}
 
 // Clusters before Kafka 4, and those that were upgraded from them, have version 1 of the transaction protocol.
 func TestTheFirstTransactionProtocolReal(t *testing.T) {
@@ -37,8 +28,8 @@ func TestTheFirstTransactionProtocolReal(t *testing.T) {
 	check(t, "downgrade", kerr.ErrorForCode(resp.ErrorCode))
 	for c.client.AddsImplicitly(t.Context()) { // the broker learns of it after the controller
 	}
-	for name, test := range map[string]func(*testing.T, *cluster){"cursor": testTransactor, "early": testEarlyCursor, "fence": testTransactorFences,
-		"stop": testTransactorStopped, "records": testTransactorWritesAsTheLibrary, "library": testTransactorFencesTheLibrary} {
+	logtest.RunTransactors(t, connect(c.addrs))
+	for name, test := range map[string]func(*testing.T, *cluster){"records": testTransactorWritesAsTheLibrary, "library": testTransactorFencesTheLibrary} {
 		t.Run(name, func(t *testing.T) { test(t, newCluster(t, c.addrs)) })
 	}
 }
@@ -97,7 +88,7 @@ func testCutLog(t *testing.T, broker restartable) {
 	if err := r.Assign(t.Context(), c.position(t, topic, 0, false))[0]; err != nil {
 		t.Fatal(err)
 	}
-	readUntil(t, r, 20)
+	logtest.Read(t, r, 20)
 
 	broker.stop(t)
 	if err := os.RemoveAll(broker.dir); err != nil {
@@ -107,11 +98,7 @@ func testCutLog(t *testing.T, broker restartable) {
 		t.Fatal(err)
 	}
 	broker.start(t)
-	n, err := awaitStop(t, r)
-	wantErr(t, err, log.ErrDoubtful)
-	if n != 0 {
-		t.Errorf("%d records came after the cut", n)
-	}
+	logtest.WantStop(t, r, log.ErrDoubtful)
 	wantErr(t, r.Assign(t.Context(), pos)[0], log.ErrTruncated)
 
 	// Even when new records reach the position again, the log does not fit.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/watershed-db/watershed/internal/logtest"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/embedded"
 	"github.com/watershed-db/watershed/log/kafka"
@@ -64,7 +65,7 @@ func TestEmbeddedKilledWhileItCommits(t *testing.T) {
 	}
 	write := func(t *testing.T, c *cluster, rows string, before func()) {
 		t.Helper()
-		tr, err := kafka.NewTransactor(t.Context(), c.client, "sink", logger(t))
+		tr, err := kafka.NewTransactor(t.Context(), c.client, "sink", logtest.Logger(t))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -129,7 +130,7 @@ func TestEmbeddedKilledWhileItCommits(t *testing.T) {
 			if got := committed(t, c, "rows"); !slices.Equal(got, at.rows) {
 				t.Errorf("there are %q, want %q", got, at.rows)
 			}
-			tr, err := kafka.NewTransactor(t.Context(), c.client, "sink", logger(t))
+			tr, err := kafka.NewTransactor(t.Context(), c.client, "sink", logtest.Logger(t))
 			if err != nil {
 				t.Fatal(err)
 			}

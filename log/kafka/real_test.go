@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/watershed-db/watershed/internal/logtest"
 	real "github.com/watershed-db/watershed/jepsen/kafka"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
@@ -182,12 +183,12 @@ func TestLoginsAndRights(t *testing.T) {
 		config := kafka.Config{Brokers: []string{b.LoginAddr()}, SASL: &how.sasl}
 		secret("wrong")
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-		if _, err := kafka.Dial(ctx, config, logger(t)); !errors.Is(err, kafka.ErrRefused) {
+		if _, err := kafka.Dial(ctx, config, logtest.Logger(t)); !errors.Is(err, kafka.ErrRefused) {
 			t.Errorf("%s: a wrong one: %v", name, err)
 		}
 		cancel()
 		secret(how.right)
-		client, err := kafka.Dial(t.Context(), config, logger(t))
+		client, err := kafka.Dial(t.Context(), config, logtest.Logger(t))
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 			continue

@@ -3,7 +3,6 @@ package kafka_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -17,13 +16,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/watershed-db/watershed/internal/logtest"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/kafka"
 )
 
 func (c *cluster) transactor(t *testing.T, id string) *kafka.Transactor {
 	t.Helper()
-	tr, err := kafka.NewTransactor(t.Context(), c.client, id, logger(t))
+	tr, err := kafka.NewTransactor(t.Context(), c.client, id, logtest.Logger(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,59 +94,6 @@ func (c *cluster) wantOutput(t *testing.T, tr *kafka.Transactor, topic, cursor s
 	}
 }
 
-func testTransactor(t *testing.T, c *cluster) {
-	topic := c.topic(t, 3)
-	tr := c.transactor(t, topic)
-	if found, err := cursorsOf(t, tr); err != nil || len(found) > 0 {
-		t.Fatalf("the cursors of a new id are %q, %v", found, err)
-	}
-	check(t, "a cursor alone", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "0"}))
-	var want []string
-	for i := range 3 {
-		for j := range 2 {
-			v := fmt.Sprintf("%d-%d", i, j)
-			check(t, "produce", tr.Produce(t.Context(), messages(topic, v)))
-			want = append(want, v)
-		}
-		check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: fmt.Sprint(i + 1)}))
-	}
-	c.wantOutput(t, tr, topic, "3", want...)
-	check(t, "a cursor alone", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "4"}))
-	check(t, "produce", tr.Produce(t.Context(), messages(topic, "x")))
-	tr.Close() // takes it back
-	tr = c.transactor(t, topic)
-	check(t, "produce", tr.Produce(t.Context(), messages(topic, "y")))
-	check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "5"}))
-	c.wantOutput(t, tr, topic, "5", append(want, "y")...)
-}
-
-func testEarlyCursor(t *testing.T, c *cluster) {
-	topic := c.topic(t, 3)
-	tr := c.transactor(t, topic)
-	send := func(expected, cursor string, values ...string) error {
-		tr.PrefetchCursor(t.Context(), log.Cursor{Topic: topic, Text: expected})
-		return errors.Join(tr.Write(t.Context(), messages(topic, values...)), tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: cursor}))
-	}
-	check(t, "as expected", send("1", "1", "a"))
-	tr = c.transactor(t, topic)
-	c.wantOutput(t, tr, topic, "1", "a")
-	check(t, "another cursor", send("wrong", "2", "b"))
-	c.wantOutput(t, tr, topic, "2", "a", "b")
-	check(t, "no records", send("3", "3"))
-	for _, values := range [][]string{nil, {"x"}} {
-		tr.PrefetchCursor(t.Context(), log.Cursor{Topic: topic, Text: "never"})
-		check(t, "produce", tr.Produce(t.Context(), messages(topic, values...)))
-		tr.Close()
-		tr = c.transactor(t, topic)
-		c.wantOutput(t, tr, topic, "3", "a", "b")
-	}
-	young := c.transactor(t, topic)
-	if err := send("4", "4", "c"); err == nil {
-		t.Error("a writer that was taken over from has written")
-	}
-	c.wantOutput(t, young, topic, "3", "a", "b")
-}
-
 // With an early cursor, nothing is left to do after the records but to end the transaction.
 func TestTheRequestsOfATransaction(t *testing.T) {
 	fake, err := kfake.NewCluster(kfake.NumBrokers(1))
@@ -175,29 +122,6 @@ func TestTheRequestsOfATransaction(t *testing.T) {
 	}
 }
 
-// A writer that is stopped halfway leaves no open transaction that consumers would wait for.
-func testTransactorStopped(t *testing.T, c *cluster) {
-	topic := c.topic(t, 1)
-	tr := c.transactor(t, topic)
-	check(t, "produce", tr.Produce(t.Context(), messages(topic, "a")))
-	stopped, cancel := context.WithCancel(t.Context())
-	cancel()
-	wantErr(t, tr.Produce(stopped, messages(topic, "b")), context.Canceled)
-	tr.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // else the cluster would end it, after transactionTimeout
-	defer cancel()
-	for {
-		stable, err := c.adm.ListCommittedOffsets(ctx, topic)
-		check(t, "list stable ends", err)
-		ends, err := c.adm.ListEndOffsets(ctx, topic)
-		check(t, "list ends", err)
-		end, _ := ends.Lookup(topic, 0)
-		if at, _ := stable.Lookup(topic, 0); at.Offset == end.Offset && end.Offset > 0 {
-			return
-		}
-	}
-}
-
 // The topic alone decides how large a record may be. A large record does not hold up smaller ones that go to other topics with
 // it.
 func testTransactorTakesLargeRecords(t *testing.T, c *cluster) {
@@ -223,27 +147,6 @@ func testTransactorTakesLargeRecords(t *testing.T, c *cluster) {
 	if committed != len(list) {
 		t.Errorf("%d of %d records are committed", committed, len(list))
 	}
-}
-
-func testTransactorFences(t *testing.T, c *cluster) {
-	topic := c.topic(t, 1)
-	old := c.transactor(t, topic)
-	check(t, "produce", old.Produce(t.Context(), messages(topic, "a")))
-	check(t, "commit", old.Commit(t.Context(), log.Cursor{Topic: topic, Text: "1"}))
-	check(t, "produce", old.Produce(t.Context(), messages(topic, "b")))
-	young := c.transactor(t, topic)
-	c.wantOutput(t, young, topic, "1", "a")
-	err := old.Produce(t.Context(), messages(topic, "c"))
-	if err == nil {
-		err = old.Commit(t.Context(), log.Cursor{Topic: topic, Text: "2"})
-	}
-	if err == nil {
-		t.Error("a writer that was taken over from has written")
-	}
-	old.Close()
-	check(t, "produce", young.Produce(t.Context(), messages(topic, "d")))
-	check(t, "commit", young.Commit(t.Context(), log.Cursor{Topic: topic, Text: "2"}))
-	c.wantOutput(t, young, topic, "2", "a", "d")
 }
 
 // Whichever request of a commit fails, and whether or not the cluster had executed it, the records exist exactly if the cursor
@@ -333,7 +236,7 @@ func TestACoordinatorThatHangsOrRefuses(t *testing.T) {
 	}
 	tr.Close()
 	fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.InitProducerID}, TxnID: topic, Err: kerr.TransactionalIDAuthorizationFailed})
-	if _, err := kafka.NewTransactor(t.Context(), c.client, topic, logger(t)); !errors.Is(err, kafka.ErrRefused) {
+	if _, err := kafka.NewTransactor(t.Context(), c.client, topic, logtest.Logger(t)); !errors.Is(err, kafka.ErrRefused) {
 		t.Errorf("a writer that may not: %v", err)
 	}
 }
