@@ -8,7 +8,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
-	"github.com/watershed-db/watershed/log/maker"
+	"github.com/watershed-db/watershed/log/kafka"
 	"github.com/watershed-db/watershed/log/mirror"
 	"github.com/watershed-db/watershed/processor/worker"
 	"github.com/watershed-db/watershed/region/coordinator"
@@ -54,12 +54,12 @@ func (k *cluster) CopyEnd(ctx context.Context, of crdt.Source, topicID string) (
 
 // Maker implements coordinator.Logs.
 func (k *cluster) Maker(ctx context.Context, names []string) (coordinator.Maker, error) {
-	out := coordinator.Maker{From: maker.From(names)}
+	out := coordinator.Maker{From: kafka.MirrorMakerSources(names)}
 	client, err := k.now()
 	if err != nil {
 		return out, err
 	}
-	copies, whole, err := maker.Copies(ctx, client, names)
+	copies, whole, err := client.MirrorMakerCopies(ctx, names)
 	for c := range copies {
 		out.Copies = append(out.Copies, coordinator.MadeCopy(c))
 		if !slices.Contains(out.From, c.From) {

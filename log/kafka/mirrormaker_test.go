@@ -1,4 +1,4 @@
-package maker
+package kafka
 
 import (
 	"maps"
@@ -9,11 +9,10 @@ import (
 
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/log/embedded"
-	"github.com/watershed-db/watershed/log/kafka"
 )
 
 // notes are keys that MirrorMaker 2 (4.3.1) wrote, and what they say.
-var notes = map[string]Copy{
+var notes = map[string]MirrorMakerCopy{
 	`["MirrorSourceConnector",{"cluster":"us-east","partition":0,"topic":"rides"}]`:                {"us-east", "rides"},
 	`["MirrorSourceConnector",{"cluster":"us-east","partition":1,"topic":"rides"}]`:                {"us-east", "rides"},
 	`["MirrorSourceConnector",{"cluster":"us-east","partition":1,"topic":"rides2"}]`:               {"us-east", "rides2"},
@@ -22,12 +21,12 @@ var notes = map[string]Copy{
 	`["file",{"filename":"/tmp/x"}]`: {},
 	``:                               {},
 	`[]`:                             {},
-	`["a",{"cluster":"` + strings.Repeat("x", maxKey) + `","partition":0,"topic":"t"}]`: {},
+	`["a",{"cluster":"` + strings.Repeat("x", maxNoteKey) + `","partition":0,"topic":"t"}]`: {},
 }
 
 func TestNotes(t *testing.T) {
 	for key, want := range notes {
-		if got, ok := parseKey([]byte(key)); got != want || ok != (want != Copy{}) {
+		if got, ok := parseNoteKey([]byte(key)); got != want || ok != (want != MirrorMakerCopy{}) {
 			t.Errorf("%.100s: %+v, %v", key, got, ok)
 		}
 	}
@@ -38,7 +37,7 @@ func FuzzNote(f *testing.F) {
 		f.Add([]byte(key))
 	}
 	f.Fuzz(func(t *testing.T, key []byte) {
-		if c, ok := parseKey(key); ok && (c.From == "" || c.Topic == "") {
+		if c, ok := parseNoteKey(key); ok && (c.From == "" || c.Topic == "") {
 			t.Errorf("%q is %+v", key, c)
 		}
 	})
@@ -51,12 +50,12 @@ func TestCopies(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer b.Close()
-	client, err := kafka.Dial(t.Context(), kafka.Config{Brokers: b.Addrs()}, hclog.NewNullLogger())
+	client, err := Dial(t.Context(), Config{Brokers: b.Addrs()}, hclog.NewNullLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	p, err := kafka.NewProducer(client, kafka.ProducerConfig{}, hclog.NewNullLogger())
+	p, err := NewProducer(client, ProducerConfig{}, hclog.NewNullLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,16 +82,16 @@ func TestCopies(t *testing.T) {
 	if err := p.Produce(t.Context(), all); err != nil {
 		t.Fatal(err)
 	}
-	got, whole, err := Copies(t.Context(), client, names)
-	if want := (map[Copy]bool{{"us-east", "rides"}: true}); err != nil || !whole || !maps.Equal(got, want) {
+	got, whole, err := client.MirrorMakerCopies(t.Context(), names)
+	if want := (map[MirrorMakerCopy]bool{{"us-east", "rides"}: true}); err != nil || !whole || !maps.Equal(got, want) {
 		t.Errorf("%v, %v, %v; want %v", got, whole, err, want)
 	}
-	for range recent / len(all) {
+	for range recentNotes / len(all) {
 		if err := p.Produce(t.Context(), all); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, whole, err := Copies(t.Context(), client, names); err != nil || whole {
+	if _, whole, err := client.MirrorMakerCopies(t.Context(), names); err != nil || whole {
 		t.Errorf("of many notes it says whole: %v, %v", whole, err)
 	}
 }
