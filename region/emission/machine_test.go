@@ -173,7 +173,7 @@ func (o *outlet) Cursors(context.Context) ([]string, error) {
 
 func (o *outlet) Close() {}
 
-func (o *outlet) Expect(_ context.Context, cursor string) { o.expects = cursor }
+func (o *outlet) PrefetchCursor(_ context.Context, cursor string) { o.expects = cursor }
 
 func (o *outlet) Commit(_ context.Context, cursor string) error {
 	o.s.mu.Lock()
