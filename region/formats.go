@@ -30,7 +30,7 @@ func Formats() map[string]int {
 		"probe envelope": probe.EnvelopeVersion,
 		"room":           probe.RoomVersion, "addresses": peering.AddressesVersion, "sink cursor": emission.CursorVersion,
 		"beginning": workflow.BeginningVersion, "messages between nodes": router.Version, "messages between regions": peer.Version,
-		"readings": coordinator.ReadingsVersion,
+		"readings": coordinator.EmptyRangesVersion,
 	}
 	for _, of := range []map[string]int{crdt.Formats(), keyspace.Formats(), group.Formats(), shard.Formats()} {
 		maps.Copy(all, of)

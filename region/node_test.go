@@ -64,8 +64,8 @@ func (f *fakeLogs) CopyEnd(context.Context, crdt.Source, string) (int64, bool, e
 	return 0, false, nil
 }
 
-func (f *fakeLogs) Maker(context.Context, []string) (coordinator.Maker, error) {
-	return coordinator.Maker{}, nil
+func (f *fakeLogs) MirrorMaker(context.Context, []string) (coordinator.MirrorMaker, error) {
+	return coordinator.MirrorMaker{}, nil
 }
 
 func (f *fakeLogs) Spans(_ context.Context, topics ...string) (map[log.Partition]log.Span, error) {

@@ -158,7 +158,7 @@ func newReader(path string, f io.ReadCloser, options Options) (*Reader, error) {
 	if !options.RecordTime.IsZero() {
 		r.timestamp = options.RecordTime.UnixMilli()
 	}
-	r.skipMark()
+	r.skipBOM()
 	r.begin()
 	if r.err != nil {
 		err := r.err
@@ -168,8 +168,8 @@ func newReader(path string, f io.ReadCloser, options Options) (*Reader, error) {
 	return r, nil
 }
 
-// skipMark skips a byte order mark.
-func (r *Reader) skipMark() {
+// skipBOM skips a byte order mark.
+func (r *Reader) skipBOM() {
 	for r.w-r.r < 3 && !r.eof && r.err == nil {
 		r.fill()
 	}
@@ -201,7 +201,7 @@ func (r *Reader) begin() {
 	}
 	beginning := r.buf[r.r:r.w]
 	if bytes.IndexByte(beginning, '\n') < 0 && bytes.IndexByte(beginning, '\r') >= 0 { // as old Macs end lines
-		r.src = returns{r.src}
+		r.src = carriageReturns{r.src}
 		newlines(beginning)
 	}
 	if r.options.Format == JSON {
@@ -333,7 +333,7 @@ func (r *Reader) frame(rec *log.Record) bool {
 			return r.lastValue(rec)
 		case len(win) == 0:
 			return false
-		case r.scan.takeBack(win):
+		case r.scan.backtrack(win):
 		case full:
 			return r.oversized(rec)
 		case r.consume(len(win), len(win), rec):

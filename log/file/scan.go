@@ -127,10 +127,10 @@ func (f *Framing) closes(win []byte, i int) (closes, known bool) {
 
 var newline = []byte{'\n'}
 
-// takeBack is called when win has reached a record's maximum length without an end. If a field's quote is still open and a
+// backtrack is called when win has reached a record's maximum length without an end. If a field's quote is still open and a
 // newline follows it, the quote is reinterpreted as an ordinary character and it returns true: the record may end now. No
 // later field in win can end there either, so nothing is scanned more than twice.
-func (s *scan) takeBack(win []byte) bool {
+func (s *scan) backtrack(win []byte) bool {
 	if s.quoted && s.at < len(win) && win[s.at] == '"' && len(bytes.TrimRight(win[s.at+1:], " \r")) == 0 {
 		s.quoted = false // closed by the last quote
 		s.at = len(win)

@@ -170,11 +170,11 @@ func toUTF8(f io.Reader, declared encoding.Encoding) (io.Reader, error) {
 	return transform.NewReader(whole, declared.NewDecoder()), nil
 }
 
-// returns reads a file whose lines end in a lone carriage return, and replaces those with newlines.
-type returns struct{ src io.Reader }
+// carriageReturns reads a file whose lines end in a lone carriage return, and replaces those with newlines.
+type carriageReturns struct{ src io.Reader }
 
 // Read implements io.Reader.
-func (r returns) Read(p []byte) (int, error) {
+func (r carriageReturns) Read(p []byte) (int, error) {
 	n, err := r.src.Read(p)
 	newlines(p[:n])
 	return n, err

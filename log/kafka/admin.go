@@ -266,8 +266,8 @@ func (c *Client) Settings(ctx context.Context, topic string) (map[string]string,
 	return out, nil
 }
 
-// Widen raises a topic to at least the given number of partitions, and its message limit to at least messageBytes.
-func (c *Client) Widen(ctx context.Context, topic string, partitions int32, messageBytes int) error {
+// GrowTopic raises a topic to at least the given number of partitions, and its message limit to at least messageBytes.
+func (c *Client) GrowTopic(ctx context.Context, topic string, partitions int32, messageBytes int) error {
 	details, err := c.details(ctx, topic)
 	if err != nil {
 		return err

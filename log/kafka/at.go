@@ -28,10 +28,10 @@ const (
 )
 
 var (
-	// errSilent is an answer without a batch, though the log has more. It proves nothing: a quota may hold the broker back, or
+	// errEmptyFetch is an answer without a batch, though the log has more. It proves nothing: a quota may hold the broker back, or
 	// its remote storage may be slower than the broker waits. Like any consumer, the client asks again for as long as it
 	// takes.
-	errSilent = errors.New("the broker has not sent any of the log's records yet (a quota, or slow remote storage)")
+	errEmptyFetch = errors.New("the broker has not sent any of the log's records yet (a quota, or slow remote storage)")
 	// errUncommitted is a log that reaches the offset, but not yet with its committed end. That resolves itself when a
 	// transaction ends or a new leader has caught up.
 	errUncommitted = errors.New("the log's committed end is below the offset")
@@ -45,7 +45,7 @@ var (
 // come from the environment. An answer without records proves nothing: At retries until ctx ends.
 func (c *Client) At(ctx context.Context, p log.Partition, offset int64) (log.Record, error) {
 	var out log.Record
-	err := c.ask(ctx, p, offset, atBytes, func(fp *kgo.FetchPartition, next int64) error {
+	err := c.fetchWithRetries(ctx, p, offset, atBytes, func(fp *kgo.FetchPartition, next int64) error {
 		switch {
 		case len(fp.Records) > 0 && fp.Records[0].Offset == offset:
 			r := toRecord(fp.Records[0], nil)
@@ -64,7 +64,7 @@ func (c *Client) At(ctx context.Context, p log.Partition, offset int64) (log.Rec
 
 // Fetch implements log.Cluster. Its errors are those of At.
 func (c *Client) Fetch(ctx context.Context, p log.Partition, offset int64, maxBytes int32) (records []log.Record, next int64, err error) {
-	err = c.ask(ctx, p, offset, maxBytes, func(fp *kgo.FetchPartition, after int64) error {
+	err = c.fetchWithRetries(ctx, p, offset, maxBytes, func(fp *kgo.FetchPartition, after int64) error {
 		records, next = make([]log.Record, len(fp.Records)), after
 		var headers []crdt.Header
 		for i, r := range fp.Records {
@@ -75,9 +75,9 @@ func (c *Client) Fetch(ctx context.Context, p log.Partition, offset int64, maxBy
 	return records, next, err
 }
 
-// ask fetches up to bytes from offset, but at least one batch, and passes the result and the offset after it to take. It
+// fetchWithRetries fetches up to bytes from offset, but at least one batch, and passes the result and the offset after it to take. It
 // retries while the broker sends nothing, and a few times while the partition's leader moves or catches up.
-func (c *Client) ask(ctx context.Context, p log.Partition, offset int64, bytes int32, take func(*kgo.FetchPartition, int64) error) error {
+func (c *Client) fetchWithRetries(ctx context.Context, p log.Partition, offset int64, bytes int32, take func(*kgo.FetchPartition, int64) error) error {
 	for failed := 0; ; {
 		fp, next, err := c.fetchOnce(ctx, p, offset, bytes)
 		if err == nil {
@@ -86,8 +86,8 @@ func (c *Client) ask(ctx context.Context, p log.Partition, offset int64, bytes i
 		switch {
 		case err == nil:
 			return nil
-		case errors.Is(err, errSilent):
-		case passes(err) && failed < atAttempts-1:
+		case errors.Is(err, errEmptyFetch):
+		case retriableRead(err) && failed < atAttempts-1:
 			failed++
 		default:
 			return fmt.Errorf("read %s at %d: %w", p, offset, asLogError(err))
@@ -98,9 +98,9 @@ func (c *Client) ask(ctx context.Context, p log.Partition, offset int64, bytes i
 	}
 }
 
-// passes reports whether an error is worth retrying at once: the broker has just started, or has just become the partition's
+// retriableRead reports whether an error is worth retrying at once: the broker has just started, or has just become the partition's
 // leader.
-func passes(err error) bool {
+func retriableRead(err error) bool {
 	return kerr.IsRetriable(err) || errors.Is(err, errUncommitted) || errors.Is(err, errInRange) || errors.Is(err, log.ErrUnknownTopic)
 }
 
@@ -127,7 +127,7 @@ func (c *Client) fetchOnce(ctx context.Context, p log.Partition, offset int64, b
 		return fp, 0, err
 	}
 	if len(fetch.Topics) == 0 { // a broker answers so when a quota makes the client wait
-		return fp, 0, errSilent
+		return fp, 0, errEmptyFetch
 	}
 	if len(fetch.Topics) != 1 || len(fetch.Topics[0].Partitions) != 1 {
 		return fp, 0, errors.New("the broker's answer does not match the request")
@@ -146,7 +146,7 @@ func (c *Client) fetchOnce(ctx context.Context, p log.Partition, offset int64, b
 		if mutant.On("silence-is-no-record") {
 			return fp, offset + 1, nil
 		}
-		return fp, 0, errSilent
+		return fp, 0, errEmptyFetch
 	}
 	return fp, next, fp.Err
 }

@@ -59,14 +59,14 @@ func (c *Client) check(ctx context.Context, pos log.Position) (log.TopicID, erro
 		return id, fmt.Errorf("%w: its id is %s, recorded was %s", log.ErrTopicReplaced, id, pos.TopicID)
 	}
 	if pos.Last == (crdt.Hash{}) { // a first point, which has no record before it
-		_, err = c.reaches(ctx, pos)
+		_, err = c.checkBounds(ctx, pos)
 		return id, err
 	}
 	return id, c.checkLast(ctx, pos, id)
 }
 
-// reaches returns a log's first offset if the log begins no later than it was read to and reaches at least the position.
-func (c *Client) reaches(ctx context.Context, pos log.Position) (start int64, err error) {
+// checkBounds returns a log's first offset if the log begins no later than it was read to and reaches at least the position.
+func (c *Client) checkBounds(ctx context.Context, pos log.Position) (start int64, err error) {
 	start, err = c.bounds(ctx, pos.Partition, pos.Offset)
 	if errors.Is(err, log.ErrRecordsGone) && pos.Covers(start) {
 		err = nil
@@ -79,7 +79,7 @@ func (c *Client) checkLast(ctx context.Context, pos log.Position, id log.TopicID
 	r, err := c.At(ctx, pos.Partition, pos.Offset-1)
 	switch {
 	case errors.Is(err, log.ErrRecordsGone):
-		start, err := c.reaches(ctx, pos)
+		start, err := c.checkBounds(ctx, pos)
 		if err == nil && (id == (log.TopicID{}) || id != pos.TopicID || start < pos.Offset) {
 			return fmt.Errorf("%w: it begins at %d", log.ErrRecordsGone, start)
 		}

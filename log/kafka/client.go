@@ -28,11 +28,11 @@ var ErrRefused = errors.New("the cluster refuses this client")
 
 // Client is a Kafka cluster as a log.Cluster. It also makes topics. It is safe for concurrent use.
 type Client struct {
-	config Config
-	logger hclog.Logger
-	cl     *kgo.Client
-	adm    *kadm.Client
-	apart  atomic.Bool // cursors lie beside CursorTopic
+	config          Config
+	logger          hclog.Logger
+	cl              *kgo.Client
+	adm             *kadm.Client
+	usesCursorTopic atomic.Bool // cursors lie beside CursorTopic
 
 	library            *clientLogger
 	explicit, implicit *shared // the connections of Transactors, with versions 1 and 2 of the transaction protocol

@@ -77,7 +77,7 @@ type Consumer struct {
 	parts map[log.Partition]*assigned
 
 	bypass       *bypass.Bypass
-	pool         *pool
+	pool         *bufferPool
 	decompressor kgo.Decompressor
 
 	// What the client has returned: all of its records, and the partitions that Poll has not finished.
@@ -107,7 +107,7 @@ func NewConsumer(client *Client, config ConsumerConfig, logger hclog.Logger) (*C
 		return nil, fmt.Errorf("kafka %s: %w", client.config, err)
 	}
 	config = config.withDefaults()
-	r := &Consumer{client: client, config: config, logger: logger, parts: make(map[log.Partition]*assigned), bypass: bypass.New(), pool: new(pool)}
+	r := &Consumer{client: client, config: config, logger: logger, parts: make(map[log.Partition]*assigned), bypass: bypass.New(), pool: new(bufferPool)}
 	opts = append(opts,
 		kgo.WithLogger(newClientLogger(logger)),
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
@@ -135,7 +135,7 @@ func NewConsumer(client *Client, config ConsumerConfig, logger hclog.Logger) (*C
 }
 
 func (r *Consumer) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := r.client.config.dialPaced(ctx, network, address)
+	conn, err := r.client.config.dialThrottled(ctx, network, address)
 	if err != nil || r.client.config.DisableBypass {
 		return conn, err
 	}
@@ -155,7 +155,7 @@ func (r *Consumer) Assign(ctx context.Context, positions ...log.Position) []erro
 			ids[i], errs[i] = r.client.Check(ctx, pos)
 			begin[i] = pos.Offset
 			if errs[i] == nil && pos.Read > pos.Offset { // the log may begin later than at the last check
-				start, err := r.client.reaches(ctx, pos)
+				start, err := r.client.checkBounds(ctx, pos)
 				if log.Unfit(err) { // one answer proves nothing: the next Check asks again
 					err = fmt.Errorf("%w: %v", log.ErrDoubtful, err)
 				}
@@ -243,7 +243,7 @@ func (r *Consumer) fail(ctx context.Context, p log.Partition, a *assigned, err e
 		r.stop(p, fmt.Errorf("%w: %d was next: %w", log.ErrDoubtful, a.next, err))
 	case errors.Is(err, kerr.UnknownTopicID), errors.Is(err, kerr.UnknownTopicOrPartition),
 		errors.Is(err, kerr.InconsistentTopicID):
-		r.lookForTopic(ctx, p, a)
+		r.checkUnknownTopic(ctx, p, a)
 	case kerr.IsRetriable(err), errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		r.logger.Debug("fetch failed, trying again", "partition", p, "error", err)
 	default:
@@ -251,9 +251,9 @@ func (r *Consumer) fail(ctx context.Context, p log.Partition, a *assigned, err e
 	}
 }
 
-// lookForTopic handles a topic that a broker does not know. The topic may have been replaced, be missing for good, or just not
+// checkUnknownTopic handles a topic that a broker does not know. The topic may have been replaced, be missing for good, or just not
 // be known to that broker yet.
-func (r *Consumer) lookForTopic(ctx context.Context, p log.Partition, a *assigned) {
+func (r *Consumer) checkUnknownTopic(ctx context.Context, p log.Partition, a *assigned) {
 	lookup, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	details, err := r.client.details(lookup, p.Topic)

@@ -20,10 +20,10 @@ import (
 // consumers.
 const CursorTopic = "watershed-cursors"
 
-// KeepCursorsApart makes CursorTopic, unless it exists. From then on Transactors move their cursors there as they commit.
+// UseCursorTopic makes CursorTopic, unless it exists. From then on Transactors move their cursors there as they commit.
 // Until then, and when somebody has deleted the topic, a cursor lies beside the topic that its records go to.
-func (c *Client) KeepCursorsApart(ctx context.Context) error {
-	if c.apart.Load() {
+func (c *Client) UseCursorTopic(ctx context.Context) error {
+	if c.usesCursorTopic.Load() {
 		return nil
 	}
 	_, err := c.CreateTopic(ctx, CursorTopic, 1, 0, nil)
@@ -37,7 +37,7 @@ func (c *Client) KeepCursorsApart(ctx context.Context) error {
 	case !may(kadm.OpRead, t.AuthorizedOperations):
 		return fmt.Errorf("%w: it may not read topic %s", ErrRefused, CursorTopic)
 	}
-	c.apart.Store(true)
+	c.usesCursorTopic.Store(true)
 	return nil
 }
 
@@ -86,16 +86,16 @@ func (t *Transactor) readCursors(ctx context.Context) error {
 	}
 }
 
-// beside returns the topics beside which the next cursor is written, for records that go to a topic. Where a cursor lies already, it is
+// cursorTopics returns the topics beside which the next cursor is written, for records that go to a topic. Where a cursor lies already, it is
 // overwritten: an old one must never outrank a newer one.
-func (t *Transactor) beside(ctx context.Context, topic string) ([]string, error) {
+func (t *Transactor) cursorTopics(ctx context.Context, topic string) ([]string, error) {
 	if t.cursors == nil {
 		if err := t.readCursors(ctx); err != nil {
 			return nil, err
 		}
 	}
 	to := topic
-	if t.client.apart.Load() {
+	if t.client.usesCursorTopic.Load() {
 		to = CursorTopic
 	}
 	list := []string{to}
@@ -110,9 +110,9 @@ func (t *Transactor) beside(ctx context.Context, topic string) ([]string, error)
 // removeTries is how often the removal of old cursors may fail before they are left where they are.
 const removeTries = 3
 
-// moved notes a cursor that was committed. If it lies apart, those beside other topics are removed. If that fails, the next
+// cursorCommitted notes a cursor that was committed. If it lies apart, those beside other topics are removed. If that fails, the next
 // commit writes them as well and tries again, removeTries times in all.
-func (t *Transactor) moved(ctx context.Context, beside []string, cursor string) {
+func (t *Transactor) cursorCommitted(ctx context.Context, beside []string, cursor string) {
 	for _, topic := range beside {
 		t.cursors[topic] = cursor
 	}
@@ -147,7 +147,7 @@ func (t *Transactor) moved(ctx context.Context, beside []string, cursor string) 
 }
 
 func (t *Transactor) commitOffset(ctx context.Context, beside []string, cursor string) error {
-	return concurrently(ctx, func() error {
+	return retryWhileConcurrent(ctx, func() error {
 		req := kmsg.NewPtrTxnOffsetCommitRequest()
 		req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = t.id, t.producer, t.epoch, t.id
 		for _, topic := range beside {

@@ -72,9 +72,9 @@ func testCursorsApart(t *testing.T, c *cluster) {
 	write(tr, "a")
 	c.wantLag(t, topic, 2, topic) // the record, and the marker of its transaction
 	other := newCluster(t, c.addrs)
-	err := other.client.KeepCursorsApart(t.Context())
+	err := other.client.UseCursorTopic(t.Context())
 	for errors.Is(err, kerr.InvalidReplicationFactor) { // the only broker is slow, and does not count for a moment
-		err = other.client.KeepCursorsApart(t.Context())
+		err = other.client.UseCursorTopic(t.Context())
 	}
 	check(t, "keep cursors apart", err)
 	tr = other.transactor(t, topic)
@@ -110,7 +110,7 @@ func TestOldCursorsThatStay(t *testing.T) {
 	topic := c.topic(t, 1)
 	tr := c.transactor(t, topic)
 	check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "1"}))
-	check(t, "keep cursors apart", c.client.KeepCursorsApart(t.Context()))
+	check(t, "keep cursors apart", c.client.UseCursorTopic(t.Context()))
 	for _, cursor := range []string{"2", "3"} {
 		check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: cursor}))
 		for _, beside := range []string{topic, kafka.CursorTopic} {
@@ -133,7 +133,7 @@ func TestOldCursorsAreRemovedLater(t *testing.T) {
 	topic := c.topic(t, 1)
 	tr := c.transactor(t, topic)
 	check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "1"}))
-	check(t, "keep cursors apart", c.client.KeepCursorsApart(t.Context()))
+	check(t, "keep cursors apart", c.client.UseCursorTopic(t.Context()))
 	check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "2"}))
 	c.wantLag(t, topic, 0, topic, kafka.CursorTopic)
 	check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "3"}))
@@ -147,7 +147,7 @@ func TestTheTopicOfCursorsIsDeleted(t *testing.T) {
 	t.Cleanup(fake.Close)
 	c := newCluster(t, fake.ListenAddrs())
 	topic := c.topic(t, 1)
-	check(t, "keep cursors apart", c.client.KeepCursorsApart(t.Context()))
+	check(t, "keep cursors apart", c.client.UseCursorTopic(t.Context()))
 	tr := c.transactor(t, topic)
 	check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "1"}))
 	gone, err := kadm.NewClient(c.raw).DeleteTopics(t.Context(), kafka.CursorTopic)
@@ -160,7 +160,7 @@ func TestTheTopicOfCursorsIsDeleted(t *testing.T) {
 	tr = c.transactor(t, topic)
 	check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "3"}))
 	c.wantOutput(t, tr, topic, "3")
-	check(t, "keep cursors apart", c.client.KeepCursorsApart(t.Context()))
+	check(t, "keep cursors apart", c.client.UseCursorTopic(t.Context()))
 	check(t, "commit", tr.Commit(t.Context(), log.Cursor{Topic: topic, Text: "4"}))
 	c.wantLag(t, topic, 0, kafka.CursorTopic)
 }

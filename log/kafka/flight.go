@@ -41,27 +41,27 @@ type flight struct {
 	unanswered atomic.Bool // a request got no answer, and may still arrive
 }
 
-// depart sends batches in the background.
-func (t *Transactor) depart(batches []*batch) *flight {
+// startFlight sends batches in the background.
+func (t *Transactor) startFlight(batches []*batch) *flight {
 	f := &flight{identity: t.identity, shared: t.shared, coordinators: t.cl, batches: batches, done: make(chan struct{})}
 	requests, drop := context.WithCancel(context.Background())
 	waits, stop := stepContext(requests)
 	f.stop, f.drop = stop, drop
-	early := t.early
+	prefetched := t.prefetched
 	go func() {
 		defer close(f.done)
 		defer drop()
 		for _, b := range batches {
 			b.seal(f.identity)
 		}
-		early.await(waits) // two requests that add to a transaction at once collide in the coordinator, and the later one waits 20 ms
+		prefetched.await(waits) // two requests that add to a transaction at once collide in the coordinator, and the later one waits 20 ms
 		left, tried := slices.Clone(batches), false
-		f.err = persist(waits, func() (err error) {
+		f.err = retry(waits, func() (err error) {
 			if tried {
 				err = f.reroute(waits, left)
 			}
 			if tried = true; err == nil {
-				err = f.announce(waits, left)
+				err = f.addPartitions(waits, left)
 			}
 			if err == nil {
 				left, err = f.try(waits, requests, left)
@@ -72,8 +72,8 @@ func (t *Transactor) depart(batches []*batch) *flight {
 	return f
 }
 
-// persist tries until it succeeds, fails for good, or ctx ends.
-func persist(ctx context.Context, try func() error) error {
+// retry tries until it succeeds, fails for good, or ctx ends.
+func retry(ctx context.Context, try func() error) error {
 	backoff, unknown := clock.Backoff{First: concurrentPause, Last: maxRetryPause}, 0
 	var last error // not for want of time
 	for {
@@ -81,7 +81,7 @@ func persist(ctx context.Context, try func() error) error {
 		if errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID) {
 			unknown++
 		}
-		if err == nil || !passing(err) || unknown == unknownTries {
+		if err == nil || !retriable(err) || unknown == unknownTries {
 			return err
 		}
 		if last == nil || ctx.Err() == nil {
@@ -96,18 +96,18 @@ func persist(ctx context.Context, try func() error) error {
 	}
 }
 
-// passing reports whether a later try may succeed. An error about the producer's id, epoch or sequence numbers never passes: only a new
+// retriable reports whether a later try may succeed. An error about the producer's id, epoch or sequence numbers never passes: only a new
 // epoch would mend it, and that aborts what the transaction has so far.
-func passing(err error) bool {
+func retriable(err error) bool {
 	if answer, ok := errors.AsType[*kerr.Error](err); ok {
 		return answer == kerr.ConcurrentTransactions || answer.Retriable && answer != kerr.CorruptMessage
 	}
 	return !errors.Is(err, kgo.ErrClientClosed) && !errors.Is(err, errReplaced)
 }
 
-// worse returns the error that decides what happens next: one that does not pass, else the first.
-func worse(a, b error) error {
-	if a == nil || b != nil && passing(a) && !passing(b) {
+// decisive returns the error that decides what happens next: one that does not pass, else the first.
+func decisive(a, b error) error {
+	if a == nil || b != nil && retriable(a) && !retriable(b) {
 		return b
 	}
 	return a
@@ -160,8 +160,8 @@ func grouped[K comparable](batches []*batch, by func(*batch) K) map[K][]*batch {
 	return groups
 }
 
-// announce tells the coordinator of the partitions that are new in the transaction.
-func (f *flight) announce(ctx context.Context, batches []*batch) error {
+// addPartitions tells the coordinator of the partitions that are new in the transaction.
+func (f *flight) addPartitions(ctx context.Context, batches []*batch) error {
 	fresh := slices.DeleteFunc(slices.Clone(batches), func(b *batch) bool { return b.known })
 	if len(fresh) == 0 {
 		return nil
@@ -175,7 +175,7 @@ func (f *flight) announce(ctx context.Context, batches []*batch) error {
 		}
 		req.Topics = append(req.Topics, of)
 	}
-	err := concurrently(ctx, func() error {
+	err := retryWhileConcurrent(ctx, func() error {
 		resp, err := req.RequestWith(ctx, f.coordinators)
 		if err != nil {
 			return fmt.Errorf("add partitions to a transaction of %s: %w", f.id, err)
@@ -205,7 +205,7 @@ func (f *flight) try(waits, requests context.Context, batches []*batch) (left []
 			failed, why := f.deliver(waits, requests, leader, list)
 			mu.Lock()
 			defer mu.Unlock()
-			left, err = append(left, failed...), worse(err, why)
+			left, err = append(left, failed...), decisive(err, why)
 		})
 	}
 	all.Wait()
@@ -219,13 +219,13 @@ func (f *flight) deliver(waits, requests context.Context, broker int32, batches 
 		return batches, fmt.Errorf("produce to %s: %w", batches[0].Partition, kerr.LeaderNotAvailable)
 	}
 	req, topics := f.request(batches)
-	lender := f.shared.lender(broker)
-	loan, err := lender.borrow(waits, topics)
+	connections := f.shared.poolOf(broker)
+	leased, err := connections.acquire(waits, topics)
 	if err != nil {
 		return batches, fmt.Errorf("produce to %s: earlier requests to broker %d are still under way: %w", topics, broker, err)
 	}
-	defer func() { lender.giveBack(loan, err != nil) }()
-	cl, err := f.shared.numbered(loan.connection)
+	defer func() { connections.release(leased, err != nil) }()
+	cl, err := f.shared.numbered(leased.connection)
 	if err != nil {
 		return batches, fmt.Errorf("produce to %s: %w", topics, err)
 	}
@@ -281,7 +281,7 @@ func unacknowledged(batches []*batch, resp *kmsg.ProduceResponse) (left []*batch
 		default:
 			why = kerr.ErrorForCode(a.ErrorCode)
 		}
-		left, err = append(left, b), worse(err, fmt.Errorf("produce to %s: partition %d: %w", b.Topic, b.Index, why))
+		left, err = append(left, b), decisive(err, fmt.Errorf("produce to %s: partition %d: %w", b.Topic, b.Index, why))
 	}
 	return left, err
 }

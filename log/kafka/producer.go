@@ -86,9 +86,9 @@ func (p *Producer) client() (*kgo.Client, error) {
 	return p.mu.cl, nil
 }
 
-// giveUp closes connections that are in an unknown state after a failure, and so ends their producer id. Calls in progress on
+// discard closes connections that are in an unknown state after a failure, and so ends their producer id. Calls in progress on
 // them fail.
-func (p *Producer) giveUp(cl *kgo.Client) {
+func (p *Producer) discard(cl *kgo.Client) {
 	p.mu.Lock()
 	if p.mu.cl == cl {
 		p.mu.cl = nil
@@ -128,7 +128,7 @@ func (p *Producer) Produce(ctx context.Context, messages []log.Message) error {
 		}
 	default:
 	}
-	p.giveUp(cl) // fails the records in progress, so that done is closed
+	p.discard(cl) // fails the records in progress, so that done is closed
 	<-call.done
 	if ctx.Err() != nil {
 		return fmt.Errorf("produce: %w", context.Cause(ctx))

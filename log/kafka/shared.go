@@ -22,14 +22,14 @@ type shared struct {
 	implicit bool // version 2: the cluster adds partitions and groups to a transaction by itself
 
 	mu      sync.Mutex
-	clients []*kgo.Client     // nil where none was needed yet
-	lenders map[int32]*lender // by broker
-	turn    int               // the client that the next Transactor gets
+	clients []*kgo.Client             // nil where none was needed yet
+	pools   map[int32]*connectionPool // by broker
+	turn    int                       // the client that the next Transactor gets
 	closed  bool
 }
 
 func newShared(client *Client, implicit bool, clients int) *shared {
-	return &shared{client: client, implicit: implicit, clients: make([]*kgo.Client, clients), lenders: make(map[int32]*lender)}
+	return &shared{client: client, implicit: implicit, clients: make([]*kgo.Client, clients), pools: make(map[int32]*connectionPool)}
 }
 
 // shared returns the connections for the newest transaction protocol that the cluster has. Version 2 (KIP-890) saves a writer two requests in
@@ -47,7 +47,7 @@ func (c *Client) shared(ctx context.Context) *shared {
 	return c.explicit
 }
 
-// next returns a client for the requests of one Transactor to its coordinators. These don't wait for any topic, so it is not lent.
+// next returns a client for the requests of one Transactor to its coordinators. These don't wait for any topic, so it is not leased.
 func (s *shared) next() (*kgo.Client, error) {
 	s.mu.Lock()
 	i := s.turn
@@ -56,14 +56,14 @@ func (s *shared) next() (*kgo.Client, error) {
 	return s.numbered(i)
 }
 
-// lender returns who lends the connections for records to a broker.
-func (s *shared) lender(broker int32) *lender {
+// poolOf returns the pool of connections for records to a broker.
+func (s *shared) poolOf(broker int32) *connectionPool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.lenders[broker] == nil {
-		s.lenders[broker] = newLender(len(s.clients))
+	if s.pools[broker] == nil {
+		s.pools[broker] = newConnectionPool(len(s.clients))
 	}
-	return s.lenders[broker]
+	return s.pools[broker]
 }
 
 // numbered returns client number i.

@@ -59,9 +59,9 @@ type Transactor struct {
 	open   bool              // the cluster may have a transaction that is not ended
 	err    error             // the first failure
 
-	cursors map[string]string // the committed ones, by the topic that they lie beside; nil: not read yet
-	early   *early            // the cursor that was sent ahead of the records; nil for none
-	failed  int               // how often old cursors could not be removed
+	cursors    map[string]string // the committed ones, by the topic that they lie beside; nil: not read yet
+	prefetched *prefetchedCursor // the cursor that was sent ahead of the records; nil for none
+	failed     int               // how often old cursors could not be removed
 }
 
 // identity is what the cluster knows a writer by.
@@ -87,19 +87,19 @@ func newTransactor(ctx context.Context, client *Client, id string, fill, largest
 	defer cancel()
 	t := &Transactor{identity: identity{id: id}, client: client, shared: client.shared(ctx), logger: logger, fill: fill, largest: largest,
 		routes: make(map[string]*route)}
-	if err := t.claim(ctx); err != nil {
+	if err := t.initProducer(ctx); err != nil {
 		return nil, fmt.Errorf("begin to write as %s: %w", id, asTransactorError(ctx, err))
 	}
 	return t, nil
 }
 
-// claim gets a new epoch, and so fences every other producer of the id.
-func (t *Transactor) claim(ctx context.Context) (err error) {
+// initProducer gets a new epoch, and so fences every other producer of the id.
+func (t *Transactor) initProducer(ctx context.Context) (err error) {
 	t.cl, err = t.shared.next()
 	if err != nil {
 		return err
 	}
-	return concurrently(ctx, func() error {
+	return retryWhileConcurrent(ctx, func() error {
 		req := kmsg.NewPtrInitProducerIDRequest()
 		req.TransactionalID, req.TransactionTimeoutMillis = &t.id, int32(transactionTimeout.Milliseconds())
 		resp, err := req.RequestWith(ctx, t.cl)
@@ -149,7 +149,7 @@ func (t *Transactor) step(ctx context.Context, do func(context.Context) error) e
 
 // Commit implements log.Transactor. It stores the cursor beside partition 0 of its topic, or of CursorTopic.
 func (t *Transactor) Commit(ctx context.Context, c log.Cursor) error {
-	if mutant.On("cursor-behind") && t.early == nil {
+	if mutant.On("cursor-behind") && t.prefetched == nil {
 		_ = t.CommitRecords(ctx) // the next step has its error
 	}
 	if err := t.step(ctx, t.flush); err != nil {
@@ -159,7 +159,7 @@ func (t *Transactor) Commit(ctx context.Context, c log.Cursor) error {
 	defer cancel()
 	beside, err := t.stage(ctx, c.Topic, c.Text)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
-		t.client.apart.Store(false) // somebody has deleted CursorTopic
+		t.client.usesCursorTopic.Store(false) // somebody has deleted CursorTopic
 	}
 	if err != nil {
 		t.err = fmt.Errorf("commit the cursor of %s: %w", t.id, asTransactorError(ctx, err))
@@ -168,7 +168,7 @@ func (t *Transactor) Commit(ctx context.Context, c log.Cursor) error {
 	if err := t.commit(ctx); err != nil {
 		return err
 	}
-	t.moved(ctx, beside, c.Text)
+	t.cursorCommitted(ctx, beside, c.Text)
 	return nil
 }
 
@@ -189,8 +189,8 @@ func (t *Transactor) commit(ctx context.Context) error {
 	return t.err
 }
 
-// concurrently retries while the cluster is still ending the previous transaction.
-func concurrently(ctx context.Context, try func() error) error {
+// retryWhileConcurrent retries while the cluster is still ending the previous transaction.
+func retryWhileConcurrent(ctx context.Context, try func() error) error {
 	for pause := (clock.Backoff{First: concurrentPause / 2, Last: 10 * concurrentPause}); ; {
 		err := try()
 		if !errors.Is(err, kerr.ConcurrentTransactions) || !pause.Sleep(ctx) {
@@ -200,7 +200,7 @@ func concurrently(ctx context.Context, try func() error) error {
 }
 
 func (t *Transactor) addGroup(ctx context.Context) error {
-	return concurrently(ctx, func() error {
+	return retryWhileConcurrent(ctx, func() error {
 		req := kmsg.NewPtrAddOffsetsToTxnRequest()
 		req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = t.id, t.producer, t.epoch, t.id
 		resp, err := req.RequestWith(ctx, t.cl)
@@ -216,7 +216,7 @@ func (t *Transactor) end(ctx context.Context, commit bool) error {
 	req := kmsg.NewPtrEndTxnRequest()
 	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Commit = t.id, t.producer, t.epoch, commit
 	var resp *kmsg.EndTxnResponse
-	err := concurrently(ctx, func() (err error) {
+	err := retryWhileConcurrent(ctx, func() (err error) {
 		if resp, err = req.RequestWith(ctx, t.cl); err != nil {
 			return err
 		}
@@ -256,7 +256,7 @@ func (t *Transactor) Close() {
 		// With version 1 of the protocol, records that arrive after the abort would begin a transaction that nothing ends.
 		abort = abort && (t.shared.implicit || !f.unanswered.Load())
 	}
-	if t.takeEarly(ctx); abort {
+	if t.takePrefetched(ctx); abort {
 		if err := t.end(ctx, false); err != nil {
 			t.logger.Debug("a transaction is left to the next writer", "id", t.id, "error", err)
 		}

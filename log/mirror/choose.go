@@ -14,12 +14,12 @@ import (
 const (
 	// lostAfter is how many times in a row an origin must fail to answer before its records are read from another copy.
 	lostAfter = 2
-	// leastPatience is the shortest time to wait for a cluster that is asked once a heartbeat.
-	leastPatience = 500 * time.Millisecond
+	// minTimeout is the shortest time to wait for a cluster that is asked once a heartbeat.
+	minTimeout = 500 * time.Millisecond
 )
 
-// errElsewhere ends an attempt because the topic should be read from another cluster.
-var errElsewhere = errors.New("another cluster must be read")
+// errSwitchFeed ends an attempt because the topic should be read from another cluster.
+var errSwitchFeed = errors.New("another cluster must be read")
 
 // relays reports whether another region's copy is being read.
 func (c *copier) relays() bool { return c.feed != nil && c.feed.region() != c.m.config.From.Region }
@@ -30,7 +30,7 @@ func (c *copier) relays() bool { return c.feed != nil && c.feed.region() != c.m.
 func (c *copier) choose(ctx context.Context) error {
 	config := &c.m.config
 	if len(config.Others) > 0 {
-		if err := c.answers(ctx); err != nil {
+		if err := c.pingOrigin(ctx); err != nil {
 			if c.lost() {
 				if f := c.furthest(ctx); f != nil {
 					c.feed = f
@@ -50,26 +50,26 @@ func (c *copier) choose(ctx context.Context) error {
 }
 
 // lost reports whether the origin has not answered for a while.
-func (c *copier) lost() bool { return c.unheard >= lostAfter }
+func (c *copier) lost() bool { return c.missedHeartbeats >= lostAfter }
 
-// answers asks the origin for the topic, and counts how many times in a row it has not answered.
-func (c *copier) answers(ctx context.Context) error {
-	err := c.m.ask(ctx, c.topic)
+// pingOrigin asks the origin for the topic, and counts how many times in a row it has not answered.
+func (c *copier) pingOrigin(ctx context.Context) error {
+	err := c.m.ping(ctx, c.topic)
 	if err == nil {
-		c.unheard = 0
+		c.missedHeartbeats = 0
 		return nil
 	}
-	c.unheard++
+	c.missedHeartbeats++
 	return err
 }
 
-// ask returns nil if the origin answers a question about a topic. "No such topic" is an answer too.
-func (m *Mirror) ask(ctx context.Context, topic string) error {
+// ping returns nil if the origin answers a question about a topic. "No such topic" is an answer too.
+func (m *Mirror) ping(ctx context.Context, topic string) error {
 	client, err := m.config.From.Client()
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, max(m.config.Heartbeat, leastPatience))
+	ctx, cancel := context.WithTimeout(ctx, max(m.config.Heartbeat, minTimeout))
 	defer cancel()
 	if _, err = client.Spans(ctx, topic); errors.Is(err, log.ErrUnknownTopic) {
 		return nil
@@ -99,7 +99,7 @@ func (c *copier) furthest(ctx context.Context) feed {
 		var gain int64
 		for i, r := range theirs {
 			if !c.stopped[stop{from, i}] && !c.stopped[stop{o.Region, i}] {
-				gain += lacks(own, i, r)
+				gain += missingOffsets(own, i, r)
 			}
 		}
 		if gain > most {
@@ -113,14 +113,14 @@ func (c *copier) furthest(ctx context.Context) feed {
 }
 
 func (c *copier) reaches(ctx context.Context, cluster log.Cluster) (map[int32]Reach, error) {
-	ctx, cancel := context.WithTimeout(ctx, max(standbyBeats*c.m.config.Heartbeat, leastPatience))
+	ctx, cancel := context.WithTimeout(ctx, max(standbyHeartbeats*c.m.config.Heartbeat, minTimeout))
 	defer cancel()
 	return NewCopies(cluster, c.m.config.From.Region).reaches(ctx, c.topic)
 }
 
-// lacks returns how many offsets of a partition another region's copy has and the local one lacks. Copies of topics that
+// missingOffsets returns how many offsets of a partition another region's copy has and the local one lacks. Copies of topics that
 // were created at different times can't be compared.
-func lacks(own map[int32]Reach, i int32, theirs Reach) int64 {
+func missingOffsets(own map[int32]Reach, i int32, theirs Reach) int64 {
 	mine, ok := own[i]
 	switch {
 	case !ok:
@@ -131,14 +131,14 @@ func lacks(own map[int32]Reach, i int32, theirs Reach) int64 {
 	return max(0, theirs.Next-mine.Next)
 }
 
-// untilBack returns a context that ends, with errElsewhere as its cause, when the origin answers again. The returned function
+// untilOriginAnswers returns a context that ends, with errSwitchFeed as its cause, when the origin answers again. The returned function
 // stops watching.
-func (c *copier) untilBack(ctx context.Context) (context.Context, func()) {
+func (c *copier) untilOriginAnswers(ctx context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	stop := clock.Beside(ctx, func(ctx context.Context) {
 		for clock.Sleep(ctx, c.m.config.Heartbeat) {
-			if c.m.ask(ctx, c.topic) == nil {
-				cancel(errElsewhere)
+			if c.m.ping(ctx, c.topic) == nil {
+				cancel(errSwitchFeed)
 			}
 		}
 	})

@@ -10,8 +10,8 @@ import (
 	"github.com/watershed-db/watershed/log"
 )
 
-// errWaits says that nothing was heard from a cluster yet.
-var errWaits = errors.New("its Kafka has not answered since the mirror was started")
+// errUnconnected says that nothing was heard from a cluster yet.
+var errUnconnected = errors.New("its Kafka has not answered since the mirror was started")
 
 // Client is a cluster that the mirror copies from.
 type Client interface {
@@ -37,7 +37,7 @@ type Cluster struct {
 // NewCluster returns a cluster that has not answered yet.
 func NewCluster(region crdt.RegionID) *Cluster {
 	c := &Cluster{Region: region}
-	c.mu.why = errWaits
+	c.mu.why = errUnconnected
 	return c
 }
 

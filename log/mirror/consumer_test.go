@@ -171,7 +171,7 @@ func TestACommittedEndThatWentBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	span.End++
-	if r, err := c.reach(t.Context(), origin.Partition, span); err == nil || final(err) || errors.Is(err, ErrNoCopy) {
+	if r, err := c.reach(t.Context(), origin.Partition, span); err == nil || permanent(err) || errors.Is(err, ErrNoCopy) {
 		t.Errorf("reaches %+v, %v", r, err)
 	}
 }

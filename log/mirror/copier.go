@@ -27,8 +27,8 @@ const (
 	openWithin = time.Minute
 	// firstPause and maxPause bound the pause before a topic is retried.
 	firstPause, maxPause = 250 * time.Millisecond, 10 * time.Second
-	// standbyBeats is how many heartbeats the end of a copy must stand still before a fenced mirror takes the copy over again.
-	standbyBeats = 5
+	// standbyHeartbeats is how many heartbeats the end of a copy must stand still before a fenced mirror takes the copy over again.
+	standbyHeartbeats = 5
 	// minBatch and maxBatch bound the bytes of a copy's batch before compression. If the copy refuses a batch as too large,
 	// the mirror retries with twice the limit.
 	minBatch, maxBatch = 1 << 20, 64 << 20
@@ -36,9 +36,9 @@ const (
 	entryRoom = 1 << 10
 )
 
-// final reports whether an error ends the copying of a partition. A missing topic is not final: it may come back, and its id
+// permanent reports whether an error ends the copying of a partition. A missing topic is not final: it may come back, and its id
 // tells whether it is the same.
-func final(err error) bool {
+func permanent(err error) bool {
 	return log.Unfit(err) || errors.Is(err, ErrOtherOrigin) || errors.Is(err, ErrCopy) || errors.Is(err, ErrFormat)
 }
 
@@ -47,22 +47,22 @@ var errGrown = errors.New("the topic has more partitions")
 
 // copier copies one topic, with all its partitions in common transactions. It is one goroutine.
 type copier struct {
-	m       *Mirror
-	topic   string
-	logger  hclog.Logger
-	batch   int32         // bound on a batch's bytes
-	stopped map[stop]bool // partitions that are stopped: by the origin for good, by another copy until the origin answers again
-	unheard int           // how many times in a row the origin has not answered
-	restFor time.Duration
-	failing map[int32]bool // partitions that could not be read or opened in the last attempt
+	m                *Mirror
+	topic            string
+	logger           hclog.Logger
+	batch            int32         // bound on a batch's bytes
+	stopped          map[stop]bool // partitions that are stopped: by the origin for good, by another copy until the origin answers again
+	missedHeartbeats int           // how many times in a row the origin has not answered
+	pauseFor         time.Duration
+	failing          map[int32]bool // partitions that could not be read or opened in the last attempt
 
 	// For the current attempt:
-	feed       feed
-	partitions int32 // number of partitions in feed when it was opened
-	tapes      map[int32]*tape
-	ends       map[int32]end // of the origin, as last known
-	still      int           // number of heartbeats without records
-	resting    rests
+	feed           feed
+	partitions     int32 // number of partitions in feed when it was opened
+	encoders       map[int32]*encoder
+	ends           map[int32]end // of the origin, as last known
+	idleHeartbeats int           // number of heartbeats without records
+	paused         pauses
 
 	messages []log.Message // memory of the last write, to be used again
 }
@@ -74,7 +74,7 @@ type stop struct {
 }
 
 func newCopier(m *Mirror, topic string) *copier {
-	return &copier{m: m, topic: topic, batch: minBatch, restFor: restFor, stopped: map[stop]bool{}, failing: map[int32]bool{},
+	return &copier{m: m, topic: topic, batch: minBatch, pauseFor: pauseFor, stopped: map[stop]bool{}, failing: map[int32]bool{},
 		logger: m.config.Logger.With("topic", fmt.Sprintf("%s/%s", m.config.From.Region, topic))}
 }
 
@@ -96,15 +96,15 @@ func (c *copier) run(ctx context.Context) {
 			backoff.Reset()
 		}
 		switch {
-		case errors.Is(err, errGrown), errors.Is(err, errElsewhere), errors.Is(err, errRested):
+		case errors.Is(err, errGrown), errors.Is(err, errSwitchFeed), errors.Is(err, errPauseOver):
 			continue
 		case errors.Is(err, errTopic):
 			c.logger.Error("the topic is not mirrored", "error", err)
-			c.tell(Stopped, err)
+			c.setState(Stopped, err)
 			return
 		case errors.Is(err, log.ErrFenced):
 			c.logger.Warn("another mirror writes this copy; standing by", "error", err)
-			c.tell(Standby, err)
+			c.setState(Standby, err)
 			c.standBy(ctx)
 			continue
 		case errors.Is(err, kerr.MessageTooLarge) && c.batch < maxBatch:
@@ -118,26 +118,26 @@ func (c *copier) run(ctx context.Context) {
 		}
 		said = err.Error()
 		c.logger.Log(level, "the topic can't be mirrored now; retrying", "error", err, "in", backoff.Pause())
-		c.tell(Retrying, err)
+		c.setState(Retrying, err)
 		if !backoff.Sleep(ctx) {
 			return
 		}
 	}
 }
 
-// tell records a state for all partitions that are not stopped.
-func (c *copier) tell(state State, err error) {
+// setState records a state for all partitions that are not stopped.
+func (c *copier) setState(state State, err error) {
 	note := func(s *Status) {
 		s.State, s.Err, s.Via = state, err, ""
 		if state == Relaying {
 			s.Via = c.feed.region()
 		}
 	}
-	if len(c.tapes) == 0 && len(c.stopped) == 0 { // no partition is known: the first stands for all
-		c.m.note(c.partition(0), note)
+	if len(c.encoders) == 0 && len(c.stopped) == 0 { // no partition is known: the first stands for all
+		c.m.updateStatus(c.partition(0), note)
 	}
-	for i := range c.tapes {
-		c.m.note(c.partition(i), note)
+	for i := range c.encoders {
+		c.m.updateStatus(c.partition(i), note)
 	}
 }
 
@@ -145,16 +145,16 @@ func (c *copier) tell(state State, err error) {
 // restarted. If another region's copy is the reason, it stays stopped until the origin answers, since only the origin decides.
 func (c *copier) stop(i int32, err error) {
 	c.stopped[stop{c.feed.region(), i}] = true
-	delete(c.tapes, i)
+	delete(c.encoders, i)
 	if c.relays() {
 		err = fmt.Errorf("the copy in %s does not go on from this one: %w", c.feed.region(), err)
 	}
 	c.logger.Error("partition has stopped", "partition", i, "error", err)
-	c.m.note(c.partition(i), func(s *Status) { s.State, s.Err, s.Via = Stopped, err, "" })
+	c.m.updateStatus(c.partition(i), func(s *Status) { s.State, s.Err, s.Via = Stopped, err, "" })
 }
 
-// none says that no partition is left to copy.
-func (c *copier) none() error {
+// noPartitions says that no partition is left to copy.
+func (c *copier) noPartitions() error {
 	if c.relays() {
 		return fmt.Errorf("the copy in %s goes on with none of its partitions", c.feed.region())
 	}
@@ -165,7 +165,7 @@ func (c *copier) none() error {
 // may have stopped some of them.
 func (c *copier) standBy(ctx context.Context) {
 	var last map[log.Partition]log.Span
-	for still := 0; still < standbyBeats && clock.Sleep(ctx, c.m.config.Heartbeat); still++ {
+	for still := 0; still < standbyHeartbeats && clock.Sleep(ctx, c.m.config.Heartbeat); still++ {
 		spans, err := c.m.to.Spans(ctx, Topic(c.m.config.From.Region, c.topic))
 		if err != nil || !maps.Equal(spans, last) {
 			still = -1
@@ -180,11 +180,11 @@ func (c *copier) attempt(ctx context.Context) error {
 	if !c.relays() {
 		return c.try(ctx)
 	}
-	ctx, end := c.untilBack(ctx)
+	ctx, end := c.untilOriginAnswers(ctx)
 	defer end()
 	err := c.try(ctx)
-	if errors.Is(context.Cause(ctx), errElsewhere) && !errors.Is(err, log.ErrFenced) {
-		return errElsewhere
+	if errors.Is(context.Cause(ctx), errSwitchFeed) && !errors.Is(err, log.ErrFenced) {
+		return errSwitchFeed
 	}
 	return err
 }
@@ -236,7 +236,7 @@ func (c *copier) prepare(ctx context.Context, settings map[string]string) error 
 	if _, err := NewCopies(c.m.to, config.From.Region).reaches(ctx, c.topic); errors.Is(err, ErrForeign) {
 		return fmt.Errorf("%s is not written: %w", name, err)
 	}
-	return c.m.to.Widen(ctx, name, c.partitions, largest)
+	return c.m.to.GrowTopic(ctx, name, c.partitions, largest)
 }
 
 // messageBytes is the topic setting that bounds the size of batches.
@@ -244,17 +244,17 @@ const messageBytes = "max.message.bytes"
 
 // open finds out where each partition's copy ends, and begins to read there.
 func (c *copier) open(ctx context.Context, reader log.Consumer) error {
-	c.tapes, c.ends, c.still, c.resting = make(map[int32]*tape), make(map[int32]end), 0, rests{}
-	tapes, errs := make([]*tape, c.partitions), make([]error, c.partitions)
+	c.encoders, c.ends, c.idleHeartbeats, c.paused = make(map[int32]*encoder), make(map[int32]end), 0, pauses{}
+	encoders, errs := make([]*encoder, c.partitions), make([]error, c.partitions)
 	positions, ends := make([]log.Position, c.partitions), make([]end, c.partitions)
 	opening, cancel := context.WithTimeout(ctx, openWithin)
 	defer cancel()
 	var g errgroup.Group
 	g.SetLimit(openers)
 	for i := range c.partitions {
-		if !c.stays(i) {
+		if !c.isStopped(i) {
 			g.Go(func() error {
-				tapes[i], positions[i], ends[i], errs[i] = c.find(opening, c.partition(i))
+				encoders[i], positions[i], ends[i], errs[i] = c.find(opening, c.partition(i))
 				return nil
 			})
 		}
@@ -266,21 +266,21 @@ func (c *copier) open(ctx context.Context, reader log.Consumer) error {
 		switch err := errs[i]; {
 		case errors.Is(err, ErrForeign):
 			return err
-		case c.stays(i), errors.Is(err, ErrNoCopy): // there may be a copy later
-		case final(err):
+		case c.isStopped(i), errors.Is(err, ErrNoCopy): // there may be a copy later
+		case permanent(err):
 			c.stop(i, err)
 		case err != nil:
 			failed = errors.Join(failed, c.fail(ctx, i, err))
 		default:
-			c.tapes[i], c.ends[i] = tapes[i], ends[i]
+			c.encoders[i], c.ends[i] = encoders[i], ends[i]
 			assigned = append(assigned, positions[i])
 		}
 	}
 	for i, err := range reader.Assign(opening, assigned...) {
 		switch p := assigned[i].Index; {
 		case errors.Is(err, ErrNoCopy):
-			delete(c.tapes, p)
-		case final(err):
+			delete(c.encoders, p)
+		case permanent(err):
 			c.stop(p, err)
 		case err != nil:
 			failed = errors.Join(failed, c.fail(ctx, p, err))
@@ -291,29 +291,29 @@ func (c *copier) open(ctx context.Context, reader log.Consumer) error {
 	switch {
 	case failed != nil:
 		return failed
-	case len(c.tapes) == 0 && c.resting.err != nil: // all of them rest, so this is not one partition's trouble
+	case len(c.encoders) == 0 && c.paused.err != nil: // all are paused, so this is not one partition's trouble
 		clear(c.failing)
-		return c.resting.err
-	case len(c.tapes) == 0:
-		return c.none()
+		return c.paused.err
+	case len(c.encoders) == 0:
+		return c.noPartitions()
 	}
 	state := Copying
 	if c.relays() {
 		state = Relaying
 		c.logger.Warn("the origin does not answer; reading another region's copy", "region", c.feed.region())
 	}
-	c.tell(state, nil)
+	c.setState(state, nil)
 	return nil
 }
 
-// stays reports whether a partition is stopped, for good or while the current feed is read.
-func (c *copier) stays(i int32) bool {
+// isStopped reports whether a partition is stopped, for good or while the current feed is read.
+func (c *copier) isStopped(i int32) bool {
 	return c.stopped[stop{c.m.config.From.Region, i}] || c.stopped[stop{c.feed.region(), i}]
 }
 
-// find returns the tape that continues a partition's copy, the position where reading begins, and the last known committed end
+// find returns the encoder that continues a partition's copy, the position where reading begins, and the last known committed end
 // of the origin.
-func (c *copier) find(ctx context.Context, p log.Partition) (*tape, log.Position, end, error) {
+func (c *copier) find(ctx context.Context, p log.Partition) (*encoder, log.Position, end, error) {
 	reach, err := NewCopies(c.m.to, c.m.config.From.Region).Reach(ctx, p)
 	if errors.Is(err, ErrNoCopy) && !errors.Is(err, ErrForeign) {
 		t, at, err := c.feed.find(ctx, p, nil)

@@ -210,8 +210,8 @@ type located struct {
 	at int64
 }
 
-// stretch is the part of a copy's own log that a search has read.
-type stretch struct {
+// entryRange is the part of a copy's own log that a search has read.
+type entryRange struct {
 	entries []located // empty only at the search's limit
 	foreign int       // number of records before and between them that no mirror wrote
 	next    int64     // where to continue
@@ -220,16 +220,16 @@ type stretch struct {
 // entries returns the next entries of a copy from an offset on. It returns none only at limit, which the copy's committed
 // end had reached before. If the committed end is lower now, the partition's leader has moved, and the new one does not
 // know yet what is committed. That must not be mistaken for the end of the copy: a mirror would copy again what is there.
-func (c Copies) entries(ctx context.Context, p log.Partition, from, limit int64) (out stretch, err error) {
+func (c Copies) entries(ctx context.Context, p log.Partition, from, limit int64) (out entryRange, err error) {
 	for from < limit {
 		records, next, err := c.cluster.Fetch(ctx, p, from, oneBatch)
 		if err != nil {
-			return stretch{}, fmt.Errorf("search %s: %w", p, ofCopy(err))
+			return entryRange{}, fmt.Errorf("search %s: %w", p, ofCopy(err))
 		}
 		for i := range records {
 			e, ok, err := parseCopyRecord(&records[i])
 			if err != nil {
-				return stretch{}, fmt.Errorf("%s at %d: %w", p, records[i].Offset, err)
+				return entryRange{}, fmt.Errorf("%s at %d: %w", p, records[i].Offset, err)
 			}
 			if ok {
 				out.entries = append(out.entries, located{e, records[i].Offset})
@@ -242,7 +242,7 @@ func (c Copies) entries(ctx context.Context, p log.Partition, from, limit int64)
 			return out, nil
 		}
 		if next <= from {
-			return stretch{}, fmt.Errorf("search %s: it was committed up to %d, now only to %d", p, limit, from)
+			return entryRange{}, fmt.Errorf("search %s: it was committed up to %d, now only to %d", p, limit, from)
 		}
 		from = next
 	}

@@ -20,9 +20,9 @@ type feed interface {
 	region() crdt.RegionID
 	// describe returns the topic's number of partitions and its settings. It is called first.
 	describe(ctx context.Context) (partitions int32, settings map[string]string, err error)
-	// find returns the tape that continues a partition's copy, which reaches to own (nil: there is no copy yet), and the
+	// find returns the encoder that continues a partition's copy, which reaches to own (nil: there is no copy yet), and the
 	// position where reading begins.
-	find(ctx context.Context, p log.Partition, own *Reach) (*tape, log.Position, error)
+	find(ctx context.Context, p log.Partition, own *Reach) (*encoder, log.Position, error)
 	// Open returns a consumer that names partitions and offsets as the origin does.
 	Open(logger hclog.Logger) (log.Consumer, error)
 	// ends returns the committed ends of the origin's partitions.
@@ -84,7 +84,7 @@ func (f *originFeed) refuseCopy(ctx context.Context) error {
 			case err != nil:
 				return err
 			case len(records) > 0:
-				t := newTape(Origin{Region: f.config.From.Region, Partition: p, TopicID: f.id}, at)
+				t := newEncoder(Origin{Region: f.config.From.Region, Partition: p, TopicID: f.id}, at)
 				if _, err := t.record(nil, &records[0]); err != nil {
 					return fmt.Errorf("%w: %w", errTopic, err)
 				}
@@ -97,11 +97,11 @@ func (f *originFeed) refuseCopy(ctx context.Context) error {
 }
 
 // find continues a copy only if the origin still holds what was copied.
-func (f *originFeed) find(ctx context.Context, p log.Partition, own *Reach) (*tape, log.Position, error) {
+func (f *originFeed) find(ctx context.Context, p log.Partition, own *Reach) (*encoder, log.Position, error) {
 	at := log.Position{Partition: p, TopicID: f.id}
 	if own != nil && own.TopicID == f.id {
 		at.Offset = own.Next
-		return resume(f.config.From.Region, *own), at, f.unchanged(ctx, own)
+		return resumeEncoder(f.config.From.Region, *own), at, f.unchanged(ctx, own)
 	}
 	origin := Origin{Region: f.config.From.Region, Partition: p, TopicID: f.id}
 	if own != nil {
@@ -112,7 +112,7 @@ func (f *originFeed) find(ctx context.Context, p log.Partition, own *Reach) (*ta
 	}
 	spans, err := f.client.Spans(ctx, p.Topic)
 	at.Offset = spans[p].Start
-	return newTape(origin, at.Offset), at, err
+	return newEncoder(origin, at.Offset), at, err
 }
 
 // unchanged checks that the origin still holds the last copied record. If retention has removed that record, it proves
@@ -178,17 +178,17 @@ func (f *relayFeed) describe(ctx context.Context) (int32, map[string]string, err
 }
 
 // find makes the reader compare the last copied record with the same one in the other copy.
-func (f *relayFeed) find(ctx context.Context, p log.Partition, own *Reach) (*tape, log.Position, error) {
+func (f *relayFeed) find(ctx context.Context, p log.Partition, own *Reach) (*encoder, log.Position, error) {
 	if own != nil {
 		at := own.Position
 		if mutant.On("another-history") {
 			at.Last = crdt.Hash{}
 		}
-		return resume(f.Copies.region, *own), at, nil
+		return resumeEncoder(f.Copies.region, *own), at, nil
 	}
 	reach, start, err := f.begin(ctx, p)
 	at := log.Position{Partition: p, TopicID: reach.TopicID, Offset: start}
-	return newTape(Origin{Region: f.Copies.region, Partition: p, TopicID: reach.TopicID, Life: reach.Life}, start), at, err
+	return newEncoder(Origin{Region: f.Copies.region, Partition: p, TopicID: reach.TopicID, Life: reach.Life}, start), at, err
 }
 
 func (f *relayFeed) ends(ctx context.Context) (map[int32]end, error) {

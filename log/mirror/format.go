@@ -113,24 +113,24 @@ func parseProgress(b []byte) (Progress, error) {
 	return m, nil
 }
 
-// place is the content of a RecordHeader.
-type place struct{ from, offset, timestamp int64 }
+// recordHeader is the content of a RecordHeader.
+type recordHeader struct{ from, offset, timestamp int64 }
 
-func (p place) append(b []byte) []byte {
+func (p recordHeader) append(b []byte) []byte {
 	b = append(strconv.AppendInt(b, p.from, 10), ' ')
 	b = append(strconv.AppendInt(b, p.offset, 10), ' ')
 	return strconv.AppendInt(b, p.timestamp, 10)
 }
 
-func parsePlace(b []byte) (place, error) {
-	var p place
+func parseRecordHeader(b []byte) (recordHeader, error) {
+	var p recordHeader
 	from, rest, ok := number(b, true)
 	p.from = from
 	p.offset, rest, ok = number(rest, ok)
 	timestamp, err := strconv.ParseInt(string(rest), 10, 64)
 	p.timestamp = timestamp
 	if !ok || err != nil || p.from < 0 || p.offset < p.from || p.offset == math.MaxInt64 {
-		return place{}, fmt.Errorf("%w: %s is %.100q", ErrFormat, RecordHeader, b)
+		return recordHeader{}, fmt.Errorf("%w: %s is %.100q", ErrFormat, RecordHeader, b)
 	}
 	return p, nil
 }
@@ -164,7 +164,7 @@ func parseCopyRecord(r *log.Record) (e copyRecord, ok bool, err error) {
 	e.origin = r.Headers[n-2].Value
 	switch last := r.Headers[n-1]; last.Key {
 	case RecordHeader:
-		p, err := parsePlace(last.Value)
+		p, err := parseRecordHeader(last.Value)
 		if err != nil {
 			return copyRecord{}, false, err
 		}

@@ -17,7 +17,7 @@ var origin = Origin{Region: "us-east", Partition: log.Partition{Topic: "ride_req
 
 // copied returns a record of a copy as a mirror writes it.
 func copied(o Origin, from int64, r log.Record) log.Record {
-	p := place{from, r.Offset, r.Timestamp}
+	p := recordHeader{from, r.Offset, r.Timestamp}
 	r.Headers = append(r.Headers[:len(r.Headers):len(r.Headers)], crdt.Header{Key: OriginHeader, Value: o.Append(nil)},
 		crdt.Header{Key: RecordHeader, Value: p.append(nil)})
 	r.Offset, r.Timestamp = r.Offset+1000, 1
@@ -70,7 +70,7 @@ func TestParseRefuses(t *testing.T) {
 		t.Error(err)
 	}
 	for _, text := range []string{"", "1", "1 2", "2 1 0", "-1 1 0", "1 2 x", "1 9223372036854775807 0", "1 2 3 4"} {
-		if _, err := parsePlace([]byte(text)); !errors.Is(err, ErrFormat) {
+		if _, err := parseRecordHeader([]byte(text)); !errors.Is(err, ErrFormat) {
 			t.Errorf("place %q: %v", text, err)
 		}
 	}
@@ -86,7 +86,7 @@ const zeroID = "00000000000000000000000000000000"
 
 // FuzzEntry: arbitrary headers are parsed without a panic, and what is accepted is written back the same.
 func FuzzEntry(f *testing.F) {
-	f.Add(origin.Append(nil), place{1, 2, 3}.append(nil), false)
+	f.Add(origin.Append(nil), recordHeader{1, 2, 3}.append(nil), false)
 	f.Add(origin.Append(nil), Progress{From: 1, Next: 2, End: 3, Heard: 4, Offset: 1}.Append(nil), true)
 	f.Fuzz(func(t *testing.T, first, second []byte, mark bool) {
 		r := log.Record{Headers: []crdt.Header{{Key: OriginHeader, Value: first}, {Key: RecordHeader, Value: second}}}
@@ -109,7 +109,7 @@ func FuzzEntry(f *testing.F) {
 			if m, err := parseProgress(e.Append(nil)); err != nil || m != e.Progress {
 				t.Errorf("%q is %+v", second, e.Progress)
 			}
-		} else if p, err := parsePlace(place{e.from, e.record.Offset, e.record.Timestamp}.append(nil)); err != nil || p.offset != e.next-1 {
+		} else if p, err := parseRecordHeader(recordHeader{e.from, e.record.Offset, e.record.Timestamp}.append(nil)); err != nil || p.offset != e.next-1 {
 			t.Errorf("%q is %+v", second, p)
 		}
 	})

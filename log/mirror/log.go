@@ -16,15 +16,15 @@ import (
 type Log struct {
 	copies Copies
 	mu     sync.Mutex
-	heard  map[log.Partition]heard // by partition of the origin
+	ends   map[log.Partition]knownEnd // by partition of the origin
 }
 
-// heard is the last known end of an origin's partition, and the end of the copy's own log when that was read.
-type heard struct{ grown, end int64 }
+// knownEnd is the last known end of an origin's partition, and the end of the copy's own log when that was read.
+type knownEnd struct{ grown, end int64 }
 
 // NewLog returns the log of a region, as its copies in a cluster have it.
 func NewLog(cluster log.Cluster, region crdt.RegionID) *Log {
-	return &Log{copies: NewCopies(cluster, region), heard: map[log.Partition]heard{}}
+	return &Log{copies: NewCopies(cluster, region), ends: map[log.Partition]knownEnd{}}
 }
 
 // Open implements log.Readable.
@@ -80,14 +80,14 @@ func (l *Log) Ends(ctx context.Context, partitions ...log.Partition) (map[log.Pa
 		if !ok {
 			continue
 		}
-		last, known := l.heard[p]
+		last, known := l.ends[p]
 		if !known || last.grown != span.End {
 			r, err := l.copies.reach(ctx, p, span)
 			if err != nil {
 				continue
 			}
-			last = heard{span.End, r.End}
-			l.heard[p] = last
+			last = knownEnd{span.End, r.End}
+			l.ends[p] = last
 		}
 		out[p] = log.End{Committed: last.end, Written: log.UnknownEnd}
 	}

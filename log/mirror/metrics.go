@@ -21,11 +21,11 @@ type Mirrors []*Mirror
 type metrics struct{ copied, lag, behind, stopped, waiting *prometheus.Desc }
 
 var (
-	// shown has no label that scrapers set themselves.
-	shown = describe("origin", "watershed_mirror_copied_records_total", "watershed_mirror_behind_records", "watershed_mirror_behind_seconds",
+	// currentMetrics has no label that scrapers set themselves.
+	currentMetrics = describe("origin", "watershed_mirror_copied_records_total", "watershed_mirror_behind_records", "watershed_mirror_behind_seconds",
 		"watershed_mirror_halted", "watershed_mirror_unanswered")
-	// released are the names and the label of the first release.
-	released = describe("region", "watershed_mirror_records_total", "watershed_mirror_lag_records", "watershed_mirror_lag_seconds",
+	// legacyMetrics are the names and the label of the first release.
+	legacyMetrics = describe("region", "watershed_mirror_records_total", "watershed_mirror_lag_records", "watershed_mirror_lag_seconds",
 		"watershed_mirror_stopped", "watershed_mirror_waiting")
 )
 
@@ -44,7 +44,7 @@ func describe(of, copied, lag, behind, stopped, waiting string) metrics {
 
 // Describe implements prometheus.Collector.
 func (m Mirrors) Describe(out chan<- *prometheus.Desc) {
-	for _, x := range []metrics{shown, released} {
+	for _, x := range []metrics{currentMetrics, legacyMetrics} {
 		for _, d := range []*prometheus.Desc{x.copied, x.lag, x.behind, x.stopped, x.waiting} {
 			out <- d
 		}
@@ -54,9 +54,9 @@ func (m Mirrors) Describe(out chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (m Mirrors) Collect(out chan<- prometheus.Metric) {
 	now, status := time.Now(), m.status()
-	for _, as := range []metrics{shown, released} {
+	for _, as := range []metrics{currentMetrics, legacyMetrics} {
 		for _, x := range m {
-			out <- prometheus.MustNewConstMetric(as.waiting, prometheus.GaugeValue, truth(x.waits() != nil), string(x.config.From.Region))
+			out <- prometheus.MustNewConstMetric(as.waiting, prometheus.GaugeValue, boolValue(x.waits() != nil), string(x.config.From.Region))
 		}
 		for _, s := range status {
 			names := []string{string(s.Region), s.Partition.Topic, strconv.Itoa(int(s.Partition.Index))}
@@ -64,12 +64,12 @@ func (m Mirrors) Collect(out chan<- prometheus.Metric) {
 			out <- prometheus.MustNewConstMetric(as.copied, prometheus.CounterValue, float64(s.Copied), names...)
 			out <- prometheus.MustNewConstMetric(as.lag, prometheus.GaugeValue, float64(lag), names...)
 			out <- prometheus.MustNewConstMetric(as.behind, prometheus.GaugeValue, behind.Seconds(), names...)
-			out <- prometheus.MustNewConstMetric(as.stopped, prometheus.GaugeValue, truth(s.State == Stopped), names...)
+			out <- prometheus.MustNewConstMetric(as.stopped, prometheus.GaugeValue, boolValue(s.State == Stopped), names...)
 		}
 	}
 }
 
-func truth(b bool) float64 {
+func boolValue(b bool) float64 {
 	if b {
 		return 1
 	}

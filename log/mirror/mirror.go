@@ -125,7 +125,7 @@ func (m *Mirror) waits() error {
 	runs := m.mu.runs
 	m.mu.Unlock()
 	if !runs {
-		return fmt.Errorf("region %s: %w", m.config.To, errWaits)
+		return fmt.Errorf("region %s: %w", m.config.To, errUnconnected)
 	}
 	_, err := m.config.From.Client()
 	return err
@@ -144,8 +144,8 @@ type Status struct {
 	// Copied counts records since the start. Next is the offset of the origin below which everything is copied. End is the
 	// origin's last known committed end.
 	Copied, Next, End int64
-	// Level is when the copy was last up to date with the origin, or when this mirror began to copy, if that is later.
-	Level time.Time
+	// CaughtUp is when the copy was last up to date with the origin, or when this mirror began to copy, if that is later.
+	CaughtUp time.Time
 }
 
 // State is what a mirror is doing with a partition.
@@ -165,7 +165,7 @@ func (s Status) Lag(now time.Time) (offsets int64, behind time.Duration) {
 	if s.Next >= s.End && s.State == Copying {
 		return 0, 0
 	}
-	return max(0, s.End-s.Next), now.Sub(s.Level)
+	return max(0, s.End-s.Next), now.Sub(s.CaughtUp)
 }
 
 // Status returns the state of every partition, ordered by name.
@@ -189,13 +189,13 @@ func (m *Mirror) forget(topic string) {
 	maps.DeleteFunc(m.mu.status, func(p log.Partition, _ *Status) bool { return p.Topic == topic })
 }
 
-// note updates the status of a partition.
-func (m *Mirror) note(p log.Partition, change func(*Status)) {
+// updateStatus updates the status of a partition.
+func (m *Mirror) updateStatus(p log.Partition, change func(*Status)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := m.mu.status[p]
 	if s == nil {
-		s = &Status{Region: m.config.From.Region, Partition: p, Level: time.Now()}
+		s = &Status{Region: m.config.From.Region, Partition: p, CaughtUp: time.Now()}
 		m.mu.status[p] = s
 	}
 	change(s)

@@ -93,7 +93,7 @@ func TestACopyGoesOnFromAnother(t *testing.T) {
 			relayed(b, d)(config)
 			config.From = NewCluster(a.Region)
 		}, "rides")
-		clock.Sleep(t.Context(), leastPatience*lostAfter+rand.N(leastPatience))
+		clock.Sleep(t.Context(), minTimeout*lostAfter+rand.N(minTimeout))
 		stop()
 	}
 	a.mirrorTo(t, c, relayed(b, d), "rides")

@@ -27,11 +27,11 @@ func (c *copier) copy(ctx context.Context, reader log.Consumer, writer *kafka.Tr
 			return err
 		}
 		if !time.Now().Before(due) {
-			if err := c.listen(ctx); err != nil {
+			if err := c.heartbeat(ctx); err != nil {
 				return err
 			}
-			for i, tape := range c.tapes {
-				t.next[i] = max(t.next[i], tape.next)
+			for i, enc := range c.encoders {
+				t.next[i] = max(t.next[i], enc.next)
 			}
 			due = time.Now().Add(c.m.config.Heartbeat)
 		}
@@ -44,13 +44,13 @@ func (c *copier) copy(ctx context.Context, reader log.Consumer, writer *kafka.Tr
 			c.stop(i, err)
 		}
 		for i, err := range t.unread {
-			c.rest(i, err)
+			c.pause(i, err)
 		}
-		if err := c.rested(); err != nil {
+		if err := c.pauseOver(); err != nil {
 			return err
 		}
-		if len(c.tapes) == 0 {
-			return c.none()
+		if len(c.encoders) == 0 {
+			return c.noPartitions()
 		}
 	}
 }
@@ -86,13 +86,13 @@ func (c *copier) write(ctx context.Context, reader log.Consumer, writer *kafka.T
 	messages := c.messages[:0]
 	for i := range batches {
 		b := &batches[i]
-		tape := c.tapes[b.Index]
+		enc := c.encoders[b.Index]
 		switch {
-		case tape == nil || t.failed[b.Index] != nil:
+		case enc == nil || t.failed[b.Index] != nil:
 			continue
-		case b.Err != nil && !final(b.Err) && (c.relays() || errors.Is(b.Err, log.ErrDoubtful)): // a new attempt finds out
+		case b.Err != nil && !permanent(b.Err) && (c.relays() || errors.Is(b.Err, log.ErrDoubtful)): // a new attempt finds out
 			return b.Err
-		case b.Err != nil && !final(b.Err):
+		case b.Err != nil && !permanent(b.Err):
 			t.unread[b.Index] = b.Err
 			continue
 		case b.Err != nil:
@@ -102,7 +102,7 @@ func (c *copier) write(ctx context.Context, reader log.Consumer, writer *kafka.T
 		before := len(messages)
 		for j := range b.Records {
 			var err error
-			if messages, err = tape.record(messages, &b.Records[j]); err != nil {
+			if messages, err = enc.record(messages, &b.Records[j]); err != nil {
 				t.failed[b.Index] = err
 				reader.Remove(b.Partition)
 				break
@@ -110,7 +110,7 @@ func (c *copier) write(ctx context.Context, reader log.Consumer, writer *kafka.T
 		}
 		t.records += len(messages) - before
 		t.took[b.Index] += int64(len(messages) - before)
-		t.next[b.Index] = tape.next
+		t.next[b.Index] = enc.next
 		if !c.relays() { // records of a copy don't say when the end was heard of
 			c.ends[b.Index] = end{b.End, now}
 		}
@@ -121,48 +121,48 @@ func (c *copier) write(ctx context.Context, reader log.Consumer, writer *kafka.T
 	err := writer.Produce(ctx, messages)
 	clear(messages) // they refer to memory that the reader lent
 	c.messages = messages
-	for _, tape := range c.tapes {
-		tape.reset()
+	for _, enc := range c.encoders {
+		enc.reset()
 	}
 	return err
 }
 
-// listen asks for the origin's ends, and whether to read from another cluster. If nobody can tell the ends, it keeps the last
+// heartbeat asks for the origin's ends, and whether to read from another cluster. If nobody can tell the ends, it keeps the last
 // ones.
-func (c *copier) listen(ctx context.Context) error {
-	asking, cancel := context.WithTimeout(ctx, max(c.m.config.Heartbeat, leastPatience))
+func (c *copier) heartbeat(ctx context.Context) error {
+	asking, cancel := context.WithTimeout(ctx, max(c.m.config.Heartbeat, minTimeout))
 	defer cancel()
 	ends, err := c.feed.ends(asking)
-	c.still++
+	c.idleHeartbeats++
 	if err != nil {
 		c.logger.Debug("the origin's end is not known", "error", err)
 		if !c.relays() {
-			c.unheard++
+			c.missedHeartbeats++
 		}
-		return c.elsewhere(ctx)
+		return c.checkFeed(ctx)
 	}
 	for i, e := range ends {
 		if i >= c.partitions {
 			return errGrown
 		}
-		if c.tapes[i] != nil {
+		if c.encoders[i] != nil {
 			c.ends[i] = e
 		}
 	}
 	if !c.relays() {
-		c.unheard = 0
+		c.missedHeartbeats = 0
 		return nil
 	}
-	return c.elsewhere(ctx)
+	return c.checkFeed(ctx)
 }
 
-// elsewhere returns errElsewhere if the topic should be read from another cluster: the origin is lost, or the copy that is
+// checkFeed returns errSwitchFeed if the topic should be read from another cluster: the origin is lost, or the copy that is
 // read instead has brought nothing for a while and another one goes further.
-func (c *copier) elsewhere(ctx context.Context) error {
-	if len(c.m.config.Others) > 0 && c.lost() && (!c.relays() || c.still >= standbyBeats) {
-		c.still = 0
+func (c *copier) checkFeed(ctx context.Context) error {
+	if len(c.m.config.Others) > 0 && c.lost() && (!c.relays() || c.idleHeartbeats >= standbyHeartbeats) {
+		c.idleHeartbeats = 0
 		if c.furthest(ctx) != nil {
-			return errElsewhere
+			return errSwitchFeed
 		}
 	}
 	return ctx.Err()
@@ -172,7 +172,7 @@ func (c *copier) elsewhere(ctx context.Context) error {
 func (c *copier) commit(ctx context.Context, writer *kafka.Transactor, t *transaction) error {
 	var marks []log.Message
 	for i, next := range t.next {
-		marks = c.tapes[i].mark(marks, next, c.ends[i].offset, c.ends[i].heard.UnixMilli())
+		marks = c.encoders[i].mark(marks, next, c.ends[i].offset, c.ends[i].heard.UnixMilli())
 	}
 	if err := writer.Produce(ctx, marks); err != nil {
 		return err
@@ -181,15 +181,15 @@ func (c *copier) commit(ctx context.Context, writer *kafka.Transactor, t *transa
 		return err
 	}
 	for i := range t.next {
-		tape, e := c.tapes[i], c.ends[i]
-		tape.reset()
+		enc, e := c.encoders[i], c.ends[i]
+		enc.reset()
 		if t.took[i] > 0 {
-			c.still = 0
+			c.idleHeartbeats = 0
 		}
-		c.m.note(c.partition(i), func(s *Status) {
-			s.Copied, s.Next, s.End = s.Copied+t.took[i], tape.next, max(tape.next, e.offset)
-			if s.Next >= s.End && e.heard.After(s.Level) {
-				s.Level = e.heard
+		c.m.updateStatus(c.partition(i), func(s *Status) {
+			s.Copied, s.Next, s.End = s.Copied+t.took[i], enc.next, max(enc.next, e.offset)
+			if s.Next >= s.End && e.heard.After(s.CaughtUp) {
+				s.CaughtUp = e.heard
 			}
 		})
 	}

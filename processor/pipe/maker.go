@@ -43,14 +43,14 @@ type Maker struct {
 
 // Poll is a Maker's view of some decoded records. It shares their bytes.
 type Poll struct {
-	records []log.Record
-	fates   []fate       // by record
-	asked   *sheet.Sheet // what the function takes
-	numbers []int        // by row of asked: the record
+	records   []log.Record
+	decisions []decision   // by record
+	asked     *sheet.Sheet // what the function takes
+	numbers   []int        // by row of asked: the record
 }
 
-// fate is a record's outcome before the function is called. It is Counted if the function decides.
-type fate struct {
+// decision is a record's outcome before the function is called. It is Counted if the function decides.
+type decision struct {
 	outcome crdt.Outcome
 	reason  string
 	kept    []byte // members of a JSON object
@@ -76,10 +76,10 @@ func ID(s crdt.Source, offset int64) string {
 
 // Look decodes the source's next records, and gathers the function's arguments.
 func (m *Maker) Look(records []log.Record) *Poll {
-	p := &Poll{records: records, fates: make([]fate, len(records)), asked: sheet.NewFor(m.takes, len(records))}
+	p := &Poll{records: records, decisions: make([]decision, len(records)), asked: sheet.NewFor(m.takes, len(records))}
 	takes := make([]crdt.Value, len(m.takes))
 	for i := range records {
-		f := &p.fates[i]
+		f := &p.decisions[i]
 		var err error
 		f.outcome, f.kept, err = m.look(&records[i], takes)
 		if err != nil {
@@ -152,7 +152,7 @@ func (m *Maker) Make(at crdt.Point, p *Poll, answer *sheet.Answer, send func([]l
 	asked, size := 0, 0
 	invalid, why := -1, ""
 	for i := range p.records {
-		r, f := &p.records[i], p.fates[i]
+		r, f := &p.records[i], p.decisions[i]
 		if f.outcome == crdt.Counted {
 			from, to := answer.Rows(asked)
 			f.reason = answer.Refused(asked)

@@ -25,8 +25,8 @@ const (
 	rowlessAfter = 10 * time.Minute
 )
 
-// Witness remembers a record that a pipe's function has answered. The sources of a pipe share one. The zero value is empty.
-type Witness struct {
+// Canary remembers a record that a pipe's function has answered. The sources of a pipe share one. The zero value is empty.
+type Canary struct {
 	record atomic.Pointer[sheet.Sheet]
 	gives  atomic.Bool // the function has been seen to give a row
 }
@@ -36,33 +36,33 @@ type Witness struct {
 type Retrier struct {
 	Call func(context.Context, *sheet.Sheet) (*sheet.Answer, error)
 	// Ahead returns a few of the source's records beyond an offset, as the function takes them.
-	Ahead   func(ctx context.Context, offset int64) []Later
-	Sleep   func(context.Context, time.Duration) bool
-	Witness *Witness
+	Ahead  func(ctx context.Context, offset int64) []Lookahead
+	Sleep  func(context.Context, time.Duration) bool
+	Canary *Canary
 
-	run    int           // records in a row that have gone aside
-	paused time.Duration // lately; it shrinks as time passes
-	began  time.Time     // of the first poll,
-	seen   time.Time     // and of the latest
-	later  Later         // the last one that was answered
+	run       int           // records in a row that have gone aside
+	paused    time.Duration // lately; it shrinks as time passes
+	began     time.Time     // of the first poll,
+	seen      time.Time     // and of the latest
+	lookahead Lookahead     // the last one that was answered
 }
 
-// Later is a record that the source has not reached.
-type Later struct {
+// Lookahead is a record that the source has not reached.
+type Lookahead struct {
 	Offset int64
 	Record *sheet.Sheet
 }
 
-// Settle asks again about the doubtful refusals in the answer to a poll, and returns the final answer. It fails with a sheet.Fault, for the
+// Retry asks again about the doubtful refusals in the answer to a poll, and returns the final answer. It fails with a sheet.Fault, for the
 // first record that has to wait, if nothing shows that the function works.
-func (r *Retrier) Settle(ctx context.Context, now time.Time, p *Poll, a *sheet.Answer) (*sheet.Answer, error) {
+func (r *Retrier) Retry(ctx context.Context, now time.Time, p *Poll, a *sheet.Answer) (*sheet.Answer, error) {
 	if r.began.IsZero() {
 		r.began = now
 	}
 	r.paused, r.seen = max(0, r.paused-now.Sub(r.seen)/pauseShare), now
 	for try := 0; try < retries && len(a.Doubtful()) > 0 && !mutant.On("pipe-takes-the-first-error"); try++ {
 		if try == 1 { // one more call mends most errors, and costs no call about another record
-			if err := r.vouch(ctx, p, a); err != nil {
+			if err := r.checkHealthy(ctx, p, a); err != nil {
 				return nil, err
 			}
 		}
@@ -82,7 +82,7 @@ func (r *Retrier) Settle(ctx context.Context, now time.Time, p *Poll, a *sheet.A
 	}
 	if last := r.last(a); last >= 0 {
 		r.run = 0
-		r.Witness.record.Store(p.asked.Copy(last))
+		r.Canary.record.Store(p.asked.Copy(last))
 	}
 	r.run += len(r.trailing(a))
 	return a, nil
@@ -92,9 +92,9 @@ func (r *Retrier) Settle(ctx context.Context, now time.Time, p *Poll, a *sheet.A
 // that never gives a row: others may filter before they call their service.
 func (r *Retrier) last(a *sheet.Answer) int {
 	if _, rows := a.Size(); rows > 0 {
-		r.Witness.gives.Store(true)
+		r.Canary.gives.Store(true)
 	}
-	rowless := !r.Witness.gives.Load() && r.seen.Sub(r.began) >= rowlessAfter
+	rowless := !r.Canary.gives.Load() && r.seen.Sub(r.began) >= rowlessAfter
 	for record := a.Records() - 1; record >= 0; record-- {
 		if from, to := a.Rows(record); a.Refused(record) == "" && (from < to || rowless) {
 			return record
@@ -109,13 +109,13 @@ func (r *Retrier) trailing(a *sheet.Answer) []int {
 	return a.Doubtful()[i:]
 }
 
-// vouch fails unless the function has answered some record since it first failed on the doubtful ones.
-func (r *Retrier) vouch(ctx context.Context, p *Poll, a *sheet.Answer) error {
+// checkHealthy fails unless the function has answered some record since it first failed on the doubtful ones.
+func (r *Retrier) checkHealthy(ctx context.Context, p *Poll, a *sheet.Answer) error {
 	trailing := r.trailing(a)
 	if len(trailing) == 0 || mutant.On("pipe-drops-through-an-outage") {
 		return nil
 	}
-	run, known := r.run+len(trailing), r.Witness.record.Load()
+	run, known := r.run+len(trailing), r.Canary.record.Load()
 	if last := r.last(a); last >= 0 {
 		run, known = len(trailing), p.asked.Copy(last)
 	}
@@ -123,12 +123,12 @@ func (r *Retrier) vouch(ctx context.Context, p *Poll, a *sheet.Answer) error {
 		return nil
 	}
 	end := p.Offset(p.asked.Rows - 1)
-	if r.later.Offset > end && r.answers(ctx, r.later.Record) {
+	if r.lookahead.Offset > end && r.answers(ctx, r.lookahead.Record) {
 		return nil
 	}
 	for _, later := range r.Ahead(ctx, end) {
 		if r.answers(ctx, later.Record) {
-			r.later = later
+			r.lookahead = later
 			return nil
 		}
 	}

@@ -30,16 +30,16 @@ type service struct {
 
 func newService() *service {
 	s := &service{calls: map[string]int{}, now: time.Unix(0, 0)}
-	s.Retrier = Retrier{Witness: new(Witness), Call: s.call,
+	s.Retrier = Retrier{Canary: new(Canary), Call: s.call,
 		Sleep: func(_ context.Context, d time.Duration) bool {
 			s.slept, s.now = s.slept+d, s.now.Add(d)
 			return true
 		},
-		Ahead: func(_ context.Context, offset int64) []Later {
+		Ahead: func(_ context.Context, offset int64) []Lookahead {
 			if s.rest == "" {
 				return nil
 			}
-			return []Later{{offset + int64(len(s.rest)), sheetOf(s.rest[len(s.rest)-1:])}}
+			return []Lookahead{{offset + int64(len(s.rest)), sheetOf(s.rest[len(s.rest)-1:])}}
 		}}
 	return s
 }
@@ -78,7 +78,7 @@ func (s *service) poll(records string) (got string) {
 	}
 	a, err := s.call(context.Background(), p.asked)
 	if err == nil {
-		a, err = s.Settle(context.Background(), s.now, p, a)
+		a, err = s.Retry(context.Background(), s.now, p, a)
 	}
 	if fault, ok := errors.AsType[*sheet.Fault](err); ok && strings.Contains(fault.What, "OperationalError") {
 		return strings.Repeat(".", fault.Record) + "waits"

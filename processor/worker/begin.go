@@ -19,37 +19,37 @@ func (t *task) begin(ctx context.Context, list []Source) error {
 	shards := t.f.w.config.Shards
 	t.feed = processor.NewFeed(t.f.job, t.f.id, t.f.origin, shards)
 	t.targets = make([]*target, shards)
-	stands, err := t.points(ctx)
+	byShard, err := t.points(ctx)
 	if err != nil {
 		return err
 	}
-	list, t.waiting = t.f.standDown(time.Now(), list, stands)
+	list, t.waiting = t.f.splitDeferred(time.Now(), list, byShard)
 	for shard := range t.targets {
 		t.targets[shard] = &target{shard: shard, horizon: crdt.MinTime, flushed: time.Now(), flags: make(map[crdt.Source]crdt.Mark), wanted: make(map[crdt.Source]int64)}
-		if stands[shard] == nil {
+		if byShard[shard] == nil {
 			t.feed.Park(shard)
 		} else {
-			t.targets[shard].horizon = stands[shard].Horizon
+			t.targets[shard].horizon = byShard[shard].Horizon
 		}
 	}
 	now := time.Now()
 	for _, s := range list {
 		at := make([]crdt.Point, shards)
-		for shard, stand := range stands {
-			if stand == nil {
+		for shard, progress := range byShard {
+			if progress == nil {
 				continue
 			}
 			var ok bool
-			if at[shard], ok = stand.Points[s.ID]; !ok {
+			if at[shard], ok = progress.Points[s.ID]; !ok {
 				err := fmt.Errorf("shard %d does not know source %s yet", shard, s.ID)
 				if t.f.copied() { // its region is lost and may stay silent for long: the other sources continue without it
-					t.f.halt(s.ID, err)
+					t.f.stopSource(s.ID, err)
 				}
 				return err
 			}
 		}
 		if _, err := t.feed.Add(s.ID, layoutOf(t.f.job, s.ID, t.f.w.config.Catalogs), at); err != nil {
-			t.f.halt(s.ID, err)
+			t.f.stopSource(s.ID, err)
 			return err
 		}
 		r, err := t.feed.Reader(s.ID)
@@ -73,20 +73,20 @@ func (t *task) begin(ctx context.Context, list []Source) error {
 		t.sources = append(t.sources, x)
 		t.inputs[key{int(s.ID.Input), partition(s.ID)}] = x
 	}
-	t.findFlags(stands)
+	t.findFlags(byShard)
 	return nil
 }
 
 // findFlags notes which of the task's sources the shards hold as idle. Idle flags for sources of an unreachable region don't
 // count.
-func (t *task) findFlags(stands []*Progress) {
-	for shard, stand := range stands {
-		if stand == nil || t.f.copied() {
+func (t *task) findFlags(byShard []*Progress) {
+	for shard, progress := range byShard {
+		if progress == nil || t.f.copied() {
 			continue
 		}
-		for _, s := range stand.Idle {
+		for _, s := range progress.Idle {
 			if t.inputs[key{int(s.Input), partition(s)}] != nil {
-				t.targets[shard].flags[s] = stand.Points[s].Mark()
+				t.targets[shard].flags[s] = progress.Points[s].Mark()
 			}
 		}
 	}
@@ -107,9 +107,9 @@ func (t *task) points(ctx context.Context) ([]*Progress, error) {
 		}
 		asked++
 		go func() {
-			stand, err := t.f.w.region.Points(asking, shard, t.f.id)
+			progress, err := t.f.w.region.Points(asking, shard, t.f.id)
 			if errs[shard] = err; err == nil {
-				out[shard] = &stand
+				out[shard] = &progress
 			}
 			answers <- shard
 		}()
@@ -138,7 +138,7 @@ func (t *task) points(ctx context.Context) ([]*Progress, error) {
 }
 
 // awaitAnswers returns when all shards that were asked have answered. It gives up those that take much longer than the others.
-func (t *task) awaitAnswers(asked int, answers <-chan int, began time.Time, giveUp func()) {
+func (t *task) awaitAnswers(asked int, answers <-chan int, began time.Time, abandon func()) {
 	least := t.f.w.config.ParkAfter
 	look := time.NewTimer(least)
 	defer look.Stop()
@@ -150,8 +150,8 @@ func (t *task) awaitAnswers(asked int, answers <-chan int, began time.Time, give
 		case <-look.C:
 			silent := time.Since(began)
 			others := append(slices.Clone(took), slices.Repeat([]time.Duration{silent}, asked-len(took)-1)...)
-			if silent >= min(bearable(least, others), 10*least) {
-				giveUp()
+			if silent >= min(parkTimeout(least, others), 10*least) {
+				abandon()
 			} else {
 				look.Reset(least / 4)
 			}
@@ -167,10 +167,10 @@ func (t *task) skips(shard int) bool {
 	return t.f.isParked(shard)
 }
 
-// awaitPeers waits until a source that another region was ahead in can be worked, and then returns errAgain.
+// awaitPeers waits until a source that another region was ahead in can be worked, and then returns errRestart.
 func (t *task) awaitPeers(ctx context.Context) error {
-	for clock.Sleep(ctx, lookPause) {
-		stands, err := t.points(ctx)
+	for clock.Sleep(ctx, peerCheckEvery) {
+		byShard, err := t.points(ctx)
 		if err != nil {
 			continue // the loop finds out what is wrong with the shards
 		}
@@ -178,8 +178,8 @@ func (t *task) awaitPeers(ctx context.Context) error {
 		for i, s := range t.waiting {
 			sources[i].ID = s
 		}
-		if free, _ := t.f.standDown(time.Now(), sources, stands); len(free) > 0 {
-			return errAgain
+		if free, _ := t.f.splitDeferred(time.Now(), sources, byShard); len(free) > 0 {
+			return errRestart
 		}
 	}
 	return nil

@@ -43,20 +43,20 @@ type feeder struct {
 
 	mu struct {
 		sync.Mutex
-		sources  map[crdt.Source]Source
-		changed  chan struct{} // closed when the main task has to begin again
-		parked   map[int]bool
-		at       map[crdt.Source]stood   // the main task's progress in each source
-		read     map[crdt.Source]Reading // how far others have read the logs
-		reads    map[crdt.Source]bool    // sources whose logs are being read
-		stopped  map[crdt.Source]string  // why a source is stopped: its log does not fit, or no shard takes its records
-		batch    int                     // bytes that a shard's batch may grow to
-		stop     bool
-		holds    holds
-		left     map[uint16]leftOut // by input
-		expired  map[crdt.Source]expiry
-		omitted  map[omissionKind]Omission
-		answered map[key]int64 // see Report
+		sources   map[crdt.Source]Source
+		changed   chan struct{} // closed when the main task has to begin again
+		parked    map[int]bool
+		at        map[crdt.Source]sourceProgress // the main task's progress in each source
+		read      map[crdt.Source]EmptyRange     // how far others have read the logs
+		reads     map[crdt.Source]bool           // sources whose logs are being read
+		stopped   map[crdt.Source]string         // why a source is stopped: its log does not fit, or no shard takes its records
+		batch     int                            // bytes that a shard's batch may grow to
+		stop      bool
+		deferrals deferrals
+		suspended map[uint16]suspension // by input
+		expired   map[crdt.Source]expiry
+		omitted   map[omissionKind]Omission
+		answered  map[key]int64 // see Report
 
 		upstream map[crdt.Source][]Upstream // see Assigned
 		passed   map[crdt.Source][]int64    // see Assigned
@@ -64,10 +64,10 @@ type feeder struct {
 	}
 }
 
-// stood is the main task's progress in a source when it last looked.
-type stood struct {
+// sourceProgress is the main task's progress in a source when it last looked.
+type sourceProgress struct {
 	offset int64
-	read   Reading
+	read   EmptyRange
 	end    int64 // of the log; -1 until the log reports it
 	idle   bool
 	waits  string
@@ -98,11 +98,11 @@ func newFeeder(w *Worker, j *job.Job, a Assigned) *feeder {
 	if f.copied() {
 		f.logger = f.logger.With("of", a.Origin)
 	}
-	f.mu.holds, f.mu.expired, f.mu.left = holds{}, make(map[crdt.Source]expiry), make(map[uint16]leftOut)
+	f.mu.deferrals, f.mu.expired, f.mu.suspended = deferrals{}, make(map[crdt.Source]expiry), make(map[uint16]suspension)
 	f.mu.changed, f.mu.answered = make(chan struct{}), make(map[key]int64)
 	f.mu.batch, f.mu.passed, f.mu.suspects = maxBatch, a.Passed, make(map[crdt.Source]*suspect)
 	f.mu.parked, f.mu.omitted = make(map[int]bool), make(map[omissionKind]Omission)
-	f.mu.at, f.mu.reads, f.mu.stopped = make(map[crdt.Source]stood), make(map[crdt.Source]bool), make(map[crdt.Source]string)
+	f.mu.at, f.mu.reads, f.mu.stopped = make(map[crdt.Source]sourceProgress), make(map[crdt.Source]bool), make(map[crdt.Source]string)
 	f.mu.sources, f.mu.read, f.mu.upstream = bySource(a.Sources), a.Read, a.Upstream
 	return f
 }
@@ -131,11 +131,11 @@ func (f *feeder) assign(a Assigned) bool {
 				delete(f.mu.at, s)
 				delete(f.mu.reads, s)
 				delete(f.mu.expired, s)
-				f.reviveLocked(s)
+				f.resumeLocked(s)
 			}
 		}
 		f.mu.sources = sources
-		f.againLocked()
+		f.restartLocked()
 	}
 	f.mu.read, f.mu.upstream = a.Read, a.Upstream
 	f.passLocked(a.Passed)
@@ -160,7 +160,7 @@ func (f *feeder) heard(now time.Time, s crdt.Source, offset int64) time.Time {
 	return now
 }
 
-func (f *feeder) againLocked() {
+func (f *feeder) restartLocked() {
 	close(f.mu.changed)
 	f.mu.changed = make(chan struct{})
 }
@@ -188,12 +188,12 @@ func (f *feeder) run(ctx context.Context) {
 		cancel()
 	}
 	f.mu.Unlock()
-	defer f.w.outlets.leave(work{f.id, f.origin})
+	defer f.w.sideWriters.closeWork(work{f.id, f.origin})
 	defer f.forgetParked()
 	defer f.tasks.Wait()
 	defer cancel()
 	if c, ok := f.log.(log.Cluster); ok && !f.copied() {
-		f.tasks.Go(func() { f.lookAgain(ctx, c) })
+		f.tasks.Go(func() { f.recheckStopped(ctx, c) })
 	}
 	if f.job.Pipe != nil {
 		f.runPipe(ctx)
@@ -215,13 +215,13 @@ func (f *feeder) stop() {
 const (
 	firstPause = 20 * time.Millisecond
 	maxPause   = 2 * time.Second
-	// complainEvery is the least time between two warnings about a task that keeps failing.
-	complainEvery = time.Minute
+	// warnEvery is the least time between two warnings about a task that keeps failing.
+	warnEvery = time.Minute
 )
 
 // repeat calls once until ctx ends or once returns errDone. While once fails quickly, the pauses between calls grow.
 func (f *feeder) repeat(ctx context.Context, once func() error) {
-	backoff, complained := clock.Backoff{First: firstPause, Last: maxPause}, time.Time{}
+	backoff, warned := clock.Backoff{First: firstPause, Last: maxPause}, time.Time{}
 	for ctx.Err() == nil {
 		began := time.Now()
 		err := once()
@@ -233,8 +233,8 @@ func (f *feeder) repeat(ctx context.Context, once func() error) {
 		}
 		switch {
 		case err == nil:
-		case backoff.Pause() == maxPause && time.Since(complained) >= complainEvery:
-			complained = time.Now()
+		case backoff.Pause() == maxPause && time.Since(warned) >= warnEvery:
+			warned = time.Now()
 			f.logger.Warn("the worker can't run the job; retrying", "error", err)
 		default:
 			f.logger.Debug("task begins again", "error", err, "pause", backoff.Pause())
@@ -260,11 +260,11 @@ func (f *feeder) park(shard int) {
 	})
 }
 
-// near reports whether a task that feeds a shard alone, and has reached the offsets at, is so close to the main task that both can go on as
+// caughtUp reports whether a task that feeds a shard alone, and has reached the offsets at, is so close to the main task that both can go on as
 // one. What lies between them is read again for that, while the other shards wait. That costs less than two tasks that read the same
 // records, if there are few, or if the logs have at least as many that the main task has not read either. A shard that has taken nothing yet
 // may still be one that takes no writes: it is near only if it lacks nothing.
-func (f *feeder) near(at map[crdt.Source]int64, takes bool) bool {
+func (f *feeder) caughtUp(at map[crdt.Source]int64, takes bool) bool {
 	const few = 4096
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -307,9 +307,9 @@ func (f *feeder) isParked(shard int) bool {
 	return f.mu.parked[shard]
 }
 
-// halt stops a source in this worker, because its log does not fit the shards' points or the shards refuse its records. It
+// stopSource stops a source in this worker, because its log does not fit the shards' points or the shards refuse its records. It
 // logs an error, and the next report tells the coordinator.
-func (f *feeder) halt(s crdt.Source, why error) {
+func (f *feeder) stopSource(s crdt.Source, why error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.mu.stopped[s] == "" {
@@ -320,7 +320,7 @@ func (f *feeder) halt(s crdt.Source, why error) {
 			level = hclog.Debug
 		}
 		f.logger.Log(level, "source stopped", "source", s.String(), "error", why)
-		f.againLocked()
+		f.restartLocked()
 	}
 }
 
@@ -353,7 +353,7 @@ func (f *feeder) report(out []Report) []Report {
 			r.Offset, r.Read, r.LogEnd, r.Idle, r.Waits = at.offset, at.read.Beyond(at.offset), at.end, at.idle, at.waits
 			r.Unanswered, r.Fails = at.unanswered, at.fails || at.unanswered
 		}
-		f.accuseLocked(&r)
+		f.reportSuspectLocked(&r)
 		out = append(out, r)
 	}
 	return out

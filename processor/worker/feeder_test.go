@@ -40,12 +40,12 @@ func TestSideOutputsThatFallBehindHoldUpReading(t *testing.T) {
 func TestAStoppedSourceKeepsNoShardBehind(t *testing.T) {
 	f := bareFeeder(t)
 	read, stopped := crdt.Source{Topic: "events"}, crdt.Source{Topic: "events", Partition: 1}
-	f.mu.at[read], f.mu.at[stopped] = stood{offset: 10_000}, stood{offset: 10_000}
+	f.mu.at[read], f.mu.at[stopped] = sourceProgress{offset: 10_000}, sourceProgress{offset: 10_000}
 	f.mu.stopped[stopped], f.mu.parked[3] = "its log does not fit", true
-	if f.near(map[crdt.Source]int64{read: 100}, true) {
+	if f.caughtUp(map[crdt.Source]int64{read: 100}, true) {
 		t.Fatal("a shard that is far behind is taken back")
 	}
-	if !f.near(map[crdt.Source]int64{read: 9_999}, true) {
+	if !f.caughtUp(map[crdt.Source]int64{read: 9_999}, true) {
 		t.Fatal("a shard that has caught up stays behind")
 	}
 }
@@ -58,11 +58,11 @@ func TestAShardThatLacksLessThanAllIsTakenBack(t *testing.T) {
 		end  int64
 		want bool
 	}{{-1, false}, {100_000, false}, {140_000, false}, {200_000, true}} {
-		f.mu.at[read] = stood{offset: 100_000, end: c.end}
-		if got := f.near(map[crdt.Source]int64{read: 50_000}, true); got != c.want {
+		f.mu.at[read] = sourceProgress{offset: 100_000, end: c.end}
+		if got := f.caughtUp(map[crdt.Source]int64{read: 50_000}, true); got != c.want {
 			t.Errorf("with a log that ends at %d it is %t", c.end, got)
 		}
-		if f.near(map[crdt.Source]int64{read: 99_999}, false) || !f.near(map[crdt.Source]int64{read: 100_000}, false) {
+		if f.caughtUp(map[crdt.Source]int64{read: 99_999}, false) || !f.caughtUp(map[crdt.Source]int64{read: 100_000}, false) {
 			t.Error("a shard that may take no writes is near if, and only if, it lacks nothing")
 		}
 	}

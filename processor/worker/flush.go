@@ -41,28 +41,28 @@ var errParked = errors.New("the shard takes no writes")
 // flushDue sends the batches that are due. Each shard has one Advance in progress, while its next one gathers.
 func (t *task) flushDue(ctx context.Context, group *errgroup.Group) {
 	now := time.Now()
-	if since(t.judged, now) >= 2*settleInterval { // the process was suspended or busy: what is known of idle sources may be out of date
-		t.judge(now)
+	if since(t.idleChecked, now) >= 2*tickInterval { // the process was suspended or busy: what is known of idle sources may be out of date
+		t.detectIdle(now)
 	}
-	t.lose(now)
+	t.abandonSlowFlushes(now)
 	if now.Before(t.yields) {
 		t.flush.Reset(t.yields.Sub(now))
 		return
 	}
 	t.yields = time.Time{}
-	if t.rest == nil && t.ending == nil && !t.full() && t.retraces() {
+	if t.remainder == nil && t.ending == nil && !t.full() && t.replaying() {
 		return // the next records come before the timer would
 	}
 	t.unseen = t.isUnseen(now)
 	next := time.Duration(-1)
 	var ready []*target
 	for _, to := range t.targets {
-		if to.flying != nil || !t.feed.Moved(to.shard) || t.wakes(ctx, group, to) {
+		if to.inFlight != nil || !t.feed.Moved(to.shard) || t.clearsFlags(ctx, group, to) {
 			continue
 		}
 		var due time.Duration
 		if to.urgent || t.feed.BatchLen(to.shard) > 0 {
-			due = t.gathering(to).due()
+			due = t.flushPolicyOf(to).due()
 		} else {
 			due = untilSlot(to.flushed, t.f.w.config.EmptyInterval)
 		}
@@ -89,7 +89,7 @@ func (t *task) flushDue(ctx context.Context, group *errgroup.Group) {
 
 // flushed reports whether all shards, except those left behind, have taken what was read.
 func (t *task) flushed() bool {
-	return !slices.ContainsFunc(t.targets, func(to *target) bool { return to.flying != nil || t.feed.Moved(to.shard) })
+	return !slices.ContainsFunc(t.targets, func(to *target) bool { return to.inFlight != nil || t.feed.Moved(to.shard) })
 }
 
 // untilSlot returns the wait from after until the next multiple of period. So all workers flush all shards at the same moments, and
@@ -98,19 +98,19 @@ func untilSlot(after time.Time, period time.Duration) time.Duration {
 	return period - time.Duration(after.UnixNano())%period
 }
 
-// pace returns how long a shard's records gather: the interval, or about three times the time of the last flush if flushes take
+// linger returns how long a shard's records gather: the interval, or about three times the time of the last flush if flushes take
 // long, up to four intervals. A region that is short of processors or disks so gets fewer and larger Advances, which cost it
 // less. The result is a whole number of intervals, so that all workers still flush a shard at the same moments.
-func pace(interval, took time.Duration) time.Duration {
+func linger(interval, took time.Duration) time.Duration {
 	return interval * min(max((3*took+interval/2)/interval, 1), 4)
 }
 
 // note records how long a flush took.
 func (to *target) note(took time.Duration) { to.took, to.before = took, to.took }
 
-// lately returns how long flushes take: the shorter of the last two. One long flush says nothing about the next. If its
+// recentFlushTime returns how long flushes take: the shorter of the last two. One long flush says nothing about the next. If its
 // duration counted, a single hiccup of a disk would delay records twice.
-func (to *target) lately() time.Duration {
+func (to *target) recentFlushTime() time.Duration {
 	if mutant.On("slow-after-one") {
 		return to.took
 	}
@@ -125,17 +125,17 @@ func (t *task) send(ctx context.Context, group *errgroup.Group, to *target, now 
 		clock.BurstOf(ctx).Arrive(nil)
 		return
 	}
-	to.closing = to.closes && t.gathering(to).live
-	to.flying, to.urgent, to.closes, to.flushed, to.bytes = a, false, false, now, int64(size)
+	to.closing = to.closes && t.flushPolicyOf(to).live
+	to.inFlight, to.urgent, to.closes, to.flushed, to.bytes = a, false, false, now, int64(size)
 	t.sent(to)
-	aside := t.side.flush(ctx, group)
-	trying, giveUp := context.WithCancel(ctx)
-	to.giveUp = giveUp
+	sideWritten := t.side.flush(ctx, group)
+	trying, abandon := context.WithCancel(ctx)
+	to.abandon = abandon
 	group.Go(func() error {
 		stack.Grow()
-		defer giveUp()
+		defer abandon()
 		select {
-		case <-aside:
+		case <-sideWritten:
 		case <-ctx.Done():
 			return nil
 		}
@@ -184,46 +184,46 @@ func sourcesOf(a *crdt.Advance) (out []crdt.Source) {
 // replied handles a shard's answer.
 func (t *task) replied(r reply) error {
 	to := t.targets[r.shard]
-	to.flying, to.bytes = nil, 0
+	to.inFlight, to.bytes = nil, 0
 	to.note(time.Since(to.flushed))
 	t.yield(to, time.Now())
-	t.hold()
+	t.updateMemory()
 	switch {
 	case errors.Is(r.err, ErrTooLarge) && t.f.shrink():
-		return errAgain
+		return errRestart
 	case errors.Is(r.err, ErrTooLarge), errors.Is(r.err, ErrInvalid):
 		for _, s := range r.sources {
-			t.f.halt(s, fmt.Errorf("shard %d will not take it: %w", r.shard, r.err))
+			t.f.stopSource(s, fmt.Errorf("shard %d will not take it: %w", r.shard, r.err))
 		}
-		return errAgain
+		return errRestart
 	case r.err != nil:
-		return t.leave(r.shard, r.err)
+		return t.park(r.shard, r.err)
 	case r.reply == Accepted:
 		t.f.w.metrics.flushes.Inc()
 		return nil
 	case r.reply == Misfit:
 		t.f.w.metrics.refused.Inc()
 		for _, s := range r.misfits {
-			if t.askers[int(s.Input)] != nil { // another worker's function may have answered differently; the next task compares
-				t.f.leaveOut(s.Input, processor.ErrAnswers.Error())
+			if t.callers[int(s.Input)] != nil { // another worker's function may have answered differently; the next task compares
+				t.f.suspend(s.Input, processor.ErrAnswers.Error())
 				continue
 			}
-			t.f.halt(s, errors.New("the shard holds a different history of this log"))
+			t.f.stopSource(s, errors.New("the shard holds a different history of this log"))
 		}
-		return errAgain
+		return errRestart
 	}
 	t.f.w.metrics.refused.Inc()
-	return errAgain
+	return errRestart
 }
 
-// leave leaves behind a shard that takes nothing. A task that feeds only this shard begins again.
-func (t *task) leave(shard int, err error) error {
+// park leaves behind a shard that takes nothing. A task that feeds only this shard begins again.
+func (t *task) park(shard int, err error) error {
 	if t.only >= 0 {
 		return err
 	}
 	t.feed.Park(shard)
 	if !mutant.On("counts-what-was-dropped") {
-		t.hold() // what it had gathered is gone: else reading might wait for memory that nobody uses
+		t.updateMemory() // what it had gathered is gone: else reading might wait for memory that nobody uses
 	}
 	t.f.park(shard)
 	return nil

@@ -14,12 +14,12 @@ import (
 )
 
 const (
-	// endsInterval is how often the logs are asked for their ends. endsWithin bounds the wait for an answer, and besideWithin
+	// endsInterval is how often the logs are asked for their ends. endsWithin bounds the wait for an answer, and sideCallWithin
 	// the wait for anything else that is asked at the same time. Together they are shorter than freshFor, so that only the
 	// logs decide which sources are idle.
-	endsInterval, endsWithin, besideWithin = time.Second, 2 * time.Second, 500 * time.Millisecond
-	// toldFor is how long a shard is not told again that a source is idle. Shards forget it when their region was away.
-	toldFor = 5 * time.Second
+	endsInterval, endsWithin, sideCallWithin = time.Second, 2 * time.Second, 500 * time.Millisecond
+	// reflagAfter is how long a shard is not told again that a source is idle. Shards forget it when their region was away.
+	reflagAfter = 5 * time.Second
 )
 
 // ends is what the logs answered, and when they were asked. A partition that did not answer is missing.
@@ -74,28 +74,28 @@ func (t *task) askEnds(ctx context.Context) ends {
 // askHorizons returns the horizons of shards that this node has no copy of. Records below them are counted as expired.
 func (t *task) askHorizons(ctx context.Context) map[int]int64 {
 	out := map[int]int64{}
-	ctx, cancel := context.WithTimeout(ctx, besideWithin)
+	ctx, cancel := context.WithTimeout(ctx, sideCallWithin)
 	defer cancel()
 	for shard := range t.f.w.config.Shards {
 		if _, here := t.f.w.region.Horizon(shard, t.f.id); here || t.skips(shard) {
 			continue
 		}
-		if stand, err := t.f.w.region.Points(ctx, shard, t.f.id); err == nil {
-			out[shard] = stand.Horizon
+		if progress, err := t.f.w.region.Points(ctx, shard, t.f.id); err == nil {
+			out[shard] = progress.Horizon
 		}
 	}
 	return out
 }
 
-// expire gives the feed the shards' horizons, before records are judged or sent. It returns errAgain if records have expired in a batch. Those
+// expire gives the feed the shards' horizons, before records are judged or sent. It returns errRestart if records have expired in a batch. Those
 // that expire later make the shard refuse their Advance.
 func (t *task) expire() error {
 	for _, to := range t.targets {
 		if h, here := t.f.w.region.Horizon(to.shard, t.f.id); here {
 			to.horizon = max(to.horizon, h)
 		}
-		if !t.feed.Expire(to.shard, to.horizon, to.flying != nil) {
-			return errAgain
+		if !t.feed.Expire(to.shard, to.horizon, to.inFlight != nil) {
+			return errRestart
 		}
 	}
 	return nil
@@ -111,16 +111,16 @@ func (t *task) ended(e ends) {
 		s.answer(e.asked, end, ok)
 		s.awaits = awaited(e.upstream[s.ID], e.of)
 	}
-	t.judge(time.Now())
+	t.detectIdle(time.Now())
 }
 
-// judge finds out which sources are idle. A source is idle only if its log is known to be the one that was read before. A
+// detectIdle finds out which sources are idle. A source is idle only if its log is known to be the one that was read before. A
 // source that is read from a copy is never idle: its region can't be reached, and may have written more.
-func (t *task) judge(now time.Time) {
-	t.judged = now
+func (t *task) detectIdle(now time.Time) {
+	t.idleChecked = now
 	for _, s := range t.sources {
 		was := s.state
-		s.state = s.rest(now)
+		s.state = s.activityAt(now)
 		switch {
 		case t.f.copied():
 			s.state = awake
@@ -128,32 +128,32 @@ func (t *task) judge(now time.Time) {
 			s.state = quiet
 		}
 		if s.state == idle && was != idle {
-			t.hurry() // the shards must stand at the point before they take the flag
+			t.markUrgent() // the shards must stand at the point before they take the flag
 		}
 	}
 }
 
-// wakes removes the idle flags of sources that are awake from a shard, before the shard hears of anything that advances
+// clearsFlags removes the idle flags of sources that are awake from a shard, before the shard hears of anything that advances
 // time: otherwise their next records would be late. It reports whether the shard has to do so first.
-func (t *task) wakes(ctx context.Context, group *errgroup.Group, to *target) bool {
+func (t *task) clearsFlags(ctx context.Context, group *errgroup.Group, to *target) bool {
 	at := make(map[crdt.Source]crdt.Mark)
 	for s, m := range to.flags {
 		if x := t.inputs[key{int(s.Input), partition(s)}]; x != nil && x.state == awake && !mutant.On("idle-kept-when-unread") {
 			at[s] = m
 		}
 	}
-	if len(at) > 0 && !to.telling {
-		t.tell(ctx, group, to, at, false)
+	if len(at) > 0 && !to.flagging {
+		t.sendFlags(ctx, group, to, at, false)
 	}
 	return len(at) > 0
 }
 
-// tellIdle tells a shard which sources are idle, once the shard has reached their points.
-func (t *task) tellIdle(ctx context.Context, group *errgroup.Group, to *target) {
-	if to.telling || to.flying != nil || t.feed.Parked(to.shard) || t.feed.Moved(to.shard) {
+// flagIdle tells a shard which sources are idle, once the shard has reached their points.
+func (t *task) flagIdle(ctx context.Context, group *errgroup.Group, to *target) {
+	if to.flagging || to.inFlight != nil || t.feed.Parked(to.shard) || t.feed.Moved(to.shard) {
 		return
 	}
-	again := time.Since(to.toldAt) >= toldFor
+	again := time.Since(to.flaggedAt) >= reflagAfter
 	at := make(map[crdt.Source]crdt.Mark)
 	for _, s := range t.sources {
 		p, _ := t.feed.Point(s.ID)
@@ -162,15 +162,15 @@ func (t *task) tellIdle(ctx context.Context, group *errgroup.Group, to *target) 
 		}
 	}
 	if again {
-		to.toldAt = time.Now()
+		to.flaggedAt = time.Now()
 	}
 	if len(at) > 0 {
-		t.tell(ctx, group, to, at, true)
+		t.sendFlags(ctx, group, to, at, true)
 	}
 }
 
-// told is the result of telling a shard.
-type told struct {
+// flagResult is the result of telling a shard.
+type flagResult struct {
 	shard int
 	at    map[crdt.Source]crdt.Mark
 	idle  bool
@@ -178,16 +178,16 @@ type told struct {
 	err   error
 }
 
-// tell sets or removes idle flags. A shard that does not answer may have applied them.
-func (t *task) tell(ctx context.Context, group *errgroup.Group, to *target, at map[crdt.Source]crdt.Mark, idle bool) {
-	to.telling = true
+// sendFlags sets or removes idle flags. A shard that does not answer may have applied them.
+func (t *task) sendFlags(ctx context.Context, group *errgroup.Group, to *target, at map[crdt.Source]crdt.Mark, idle bool) {
+	to.flagging = true
 	if idle {
 		for s, m := range at {
 			to.flags[s] = m
 		}
 	}
 	group.Go(func() error {
-		x := told{shard: to.shard, at: at, idle: idle}
+		x := flagResult{shard: to.shard, at: at, idle: idle}
 		for began := time.Now(); ; {
 			trying, cancel := context.WithTimeout(ctx, t.f.w.config.ParkAfter)
 			if idle {
@@ -196,26 +196,26 @@ func (t *task) tell(ctx context.Context, group *errgroup.Group, to *target, at m
 				x.err = t.f.w.region.Awake(trying, to.shard, t.f.id, at)
 			}
 			cancel()
-			if idle || x.err == nil || time.Since(began) >= hiccups*t.f.w.config.ParkAfter || !clock.Sleep(ctx, retryPause) {
+			if idle || x.err == nil || time.Since(began) >= stallFactor*t.f.w.config.ParkAfter || !clock.Sleep(ctx, retryPause) {
 				break
 			}
 		}
 		select {
-		case t.tolds <- x:
+		case t.flagResults <- x:
 		case <-ctx.Done():
 		}
 		return nil
 	})
 }
 
-// wasTold handles a shard's answer. A shard that can't remove its idle flags because it takes no writes is left behind, as if
+// flagsAnswered handles a shard's answer. A shard that can't remove its idle flags because it takes no writes is left behind, as if
 // it took no records.
-func (t *task) wasTold(x told) error {
+func (t *task) flagsAnswered(x flagResult) error {
 	to := t.targets[x.shard]
-	to.telling = false
+	to.flagging = false
 	switch {
 	case x.err != nil && !x.idle:
-		return t.leave(x.shard, fmt.Errorf("%w: %w", errParked, x.err))
+		return t.park(x.shard, fmt.Errorf("%w: %w", errParked, x.err))
 	case x.idle && (x.done || x.err != nil):
 		return nil
 	}

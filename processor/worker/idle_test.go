@@ -106,7 +106,7 @@ func TestIdleFlagsGoBeforeTimeGoesOn(t *testing.T) {
 func testIdleFlagsGo(t *testing.T, read int64) {
 	b := newBench(t, 3)
 	quick, slow := b.sources[0].ID, b.sources[1].ID
-	b.read = map[crdt.Source]Reading{slow: {To: read}}
+	b.read = map[crdt.Source]EmptyRange{slow: {To: read}}
 	b.flag(slow)
 	b.feed(&slowLog{quick: partition(quick), slow: partition(slow), end: 5})
 	b.await("all shards have the record", func() bool {

@@ -16,18 +16,18 @@ type fetched struct {
 	input   int
 	batches []log.Batch
 	ack     chan struct{}
-	looked  *processor.Looked // by the asker of an input with a function, else nil
+	looked  *processor.Looked // by the caller of an input with a function, else nil
 	next    int               // the number in looked of the next record
 }
 
 // readInput hands every poll of an input's reader to out, one at a time. The next poll begins when the task has acknowledged
-// the last one, so a task that takes nothing fetches nothing. It returns nil when ctx ends. ask is nil for an input without a function.
-func readInput(ctx context.Context, r log.Consumer, input int, ask *asker, out chan<- fetched) error {
-	if !ask.rest(ctx) {
+// the last one, so a task that takes nothing fetches nothing. It returns nil when ctx ends. calls is nil for an input without a function.
+func readInput(ctx context.Context, r log.Consumer, input int, calls *caller, out chan<- fetched) error {
+	if !calls.awaitResume(ctx) {
 		return nil
 	}
 	for {
-		batches, err := r.Poll(ctx, ask.most())
+		batches, err := r.Poll(ctx, calls.pollSize())
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -35,8 +35,8 @@ func readInput(ctx context.Context, r log.Consumer, input int, ask *asker, out c
 			return fmt.Errorf("read input %d: %w", input, err)
 		}
 		f := fetched{input: input, batches: batches, ack: make(chan struct{})}
-		if ask != nil {
-			f.looked, err = ask.look(ctx, batches)
+		if calls != nil {
+			f.looked, err = calls.prepare(ctx, batches)
 			if ctx.Err() != nil {
 				return nil
 			} else if err != nil {

@@ -15,9 +15,9 @@ func TestLagOfATopic(t *testing.T) {
 		return crdt.Source{Region: "a", Topic: "events", Partition: partition}
 	}
 	f := &feeder{job: &job.Job{Name: "toy"}}
-	f.mu.at = map[crdt.Source]stood{
+	f.mu.at = map[crdt.Source]sourceProgress{
 		source(0): {offset: 3, end: 10},
-		source(1): {offset: 5, end: 7, read: Reading{From: 5, To: 6}},
+		source(1): {offset: 5, end: 7, read: EmptyRange{From: 5, To: 6}},
 		source(2): {offset: 1, end: -1},
 	}
 	f.mu.sources = map[crdt.Source]Source{source(0): {}, source(1): {}, source(2): {}, source(3): {}}

@@ -8,22 +8,22 @@ import (
 
 // Metrics are a worker's counters.
 type Metrics struct {
-	records   [crdt.Outcomes]prometheus.Counter
-	doubtful  prometheus.Counter
-	flushes   prometheus.Counter
-	refused   prometheus.Counter
-	throttled prometheus.Counter
-	resumed   prometheus.Counter
-	parked    prometheus.Gauge
-	stopped   prometheus.Gauge
-	aside     prometheus.Counter
-	memory    prometheus.Gauge
+	records     [crdt.Outcomes]prometheus.Counter
+	doubtful    prometheus.Counter
+	flushes     prometheus.Counter
+	refused     prometheus.Counter
+	throttled   prometheus.Counter
+	resumed     prometheus.Counter
+	parked      prometheus.Gauge
+	stopped     prometheus.Gauge
+	sideRecords prometheus.Counter
+	memory      prometheus.Gauge
 
 	schemaWaits *prometheus.GaugeVec // by topic
 
 	// By function.
 	answered, polls, refusals, asking, unanswered *prometheus.CounterVec
-	underWay, waiting                             *prometheus.GaugeVec
+	calls, waiting                                *prometheus.GaugeVec
 
 	// By pipe.
 	piped     *prometheus.CounterVec
@@ -48,7 +48,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 			Help: "Shards, over all jobs, that take no writes and are left behind."}),
 		stopped: prometheus.NewGauge(prometheus.GaugeOpts{Name: "watershed_worker_stopped_sources",
 			Help: "Sources whose log does not fit their point, or whose Advances shards will not take."}),
-		aside: prometheus.NewCounter(prometheus.CounterOpts{Name: "watershed_worker_side_records_total",
+		sideRecords: prometheus.NewCounter(prometheus.CounterOpts{Name: "watershed_worker_side_records_total",
 			Help: "Late, implausible and invalid records written to side outputs."}),
 		memory: prometheus.NewGauge(prometheus.GaugeOpts{Name: "watershed_worker_memory_bytes",
 			Help: "Bytes of batches and of flushes under way."}),
@@ -60,7 +60,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 			Help: "Polls of records that a user's function has answered."}, []string{"function"}),
 		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_function_refused_total",
 			Help: "Records for which a user's function raised an error, or returned an invalid value."}, []string{"function"}),
-		underWay: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_function_calls",
+		calls: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_function_calls",
 			Help: "Calls of a user's function that are under way."}, []string{"function"}),
 		asking: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_function_seconds_total",
 			Help: "Time for which the worker waited for a user's function."}, []string{"function"}),
@@ -81,8 +81,8 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		m.records[o] = records.WithLabelValues(crdt.Outcome(o).String())
 	}
 	if r != nil {
-		r.MustRegister(records, m.doubtful, m.flushes, m.refused, m.throttled, m.resumed, m.parked, m.stopped, m.aside, m.memory, m.schemaWaits,
-			m.answered, m.polls, m.refusals, m.underWay, m.asking, m.unanswered, m.waiting, m.piped, m.retried, m.pipeWaits)
+		r.MustRegister(records, m.doubtful, m.flushes, m.refused, m.throttled, m.resumed, m.parked, m.stopped, m.sideRecords, m.memory, m.schemaWaits,
+			m.answered, m.polls, m.refusals, m.calls, m.asking, m.unanswered, m.waiting, m.piped, m.retried, m.pipeWaits)
 	}
 	return m
 }

@@ -31,13 +31,13 @@ func (t *task) openAll(ctx context.Context, group *errgroup.Group) error {
 				return fmt.Errorf("read input %d: %w", input, err)
 			}
 			t.readers[input] = r
-			ask, err := t.newAsker(s)
+			calls, err := t.newCaller(s)
 			if err != nil {
 				return fmt.Errorf("read input %d: %w", input, err)
 			}
-			t.askers[input] = ask
+			t.callers[input] = calls
 			group.Go(func() error {
-				t.fail(t.accuse(input, readInput(ctx, r, input, ask, t.fetched)))
+				t.fail(t.noteSuspect(input, readInput(ctx, r, input, calls, t.fetched)))
 				return nil
 			})
 		}
@@ -53,7 +53,7 @@ func (t *task) openAll(ctx context.Context, group *errgroup.Group) error {
 		})
 	}
 	for _, s := range t.sources {
-		t.reopen(s, t.restFor(s.ID))
+		t.reopen(s, t.readDelay(s.ID))
 	}
 	return nil
 }
@@ -79,16 +79,16 @@ func (t *task) positions(s *source) []log.Position {
 // open starts reading a log that fits its source, and stops the source if the log proves to be another one. Until the log says
 // either, open asks again, without holding up other logs.
 func (t *task) open(ctx context.Context, s *source, positions []log.Position) {
-	backoff, complained := clock.Backoff{First: firstPause, Last: maxPause}, time.Now()
+	backoff, warned := clock.Backoff{First: firstPause, Last: maxPause}, time.Now()
 	for {
 		err := t.tryOpen(ctx, s, positions)
 		switch {
 		case ctx.Err() != nil:
 			return
-		case !t.say(ctx, opened{s, err}) || err == nil || log.Unfit(err):
+		case !t.sendOpened(ctx, opened{s, err}) || err == nil || log.Unfit(err):
 			return
-		case time.Since(complained) >= complainEvery:
-			complained = time.Now()
+		case time.Since(warned) >= warnEvery:
+			warned = time.Now()
 			t.logger.Warn("a source's log can't be read; retrying", "source", s.ID, "error", err)
 		default:
 			t.logger.Debug("a source's log can't be read yet", "source", s.ID, "error", err)
@@ -125,8 +125,8 @@ type opened struct {
 	why    error
 }
 
-// say tells the task's loop the result of opening a log. It returns false when ctx has ended.
-func (t *task) say(ctx context.Context, o opened) bool {
+// sendOpened tells the task's loop the result of opening a log. It returns false when ctx has ended.
+func (t *task) sendOpened(ctx context.Context, o opened) bool {
 	select {
 	case t.opened <- o:
 		return true
@@ -139,16 +139,16 @@ func (t *task) say(ctx context.Context, o opened) bool {
 func (t *task) wasOpened(o opened) {
 	switch {
 	case o.why == nil:
-		o.source.open, o.source.shut = true, ""
+		o.source.open, o.source.openError = true, ""
 	case log.Unfit(o.why):
-		t.halt(o.source, o.why)
+		t.stopAfterFlush(o.source, o.why)
 	default:
-		o.source.shut = o.why.Error()
+		o.source.openError = o.why.Error()
 	}
 }
 
-// halt stops a source once the shards have taken what was read so far: it may be impossible to read that again.
-func (t *task) halt(s *source, why error) {
-	t.broken = append(t.broken, halted{s.ID, why})
-	t.end(errAgain)
+// stopAfterFlush stops a source once the shards have taken what was read so far: it may be impossible to read that again.
+func (t *task) stopAfterFlush(s *source, why error) {
+	t.broken = append(t.broken, stoppedSource{s.ID, why})
+	t.end(errRestart)
 }

@@ -34,11 +34,11 @@ var renewEvery = time.Hour
 
 var errUnanswered = errors.New("its function has not answered")
 
-// piping works one source of a pipe: it reads, asks and writes, and has connections of its own, so that it waits for no other source. It begins at
+// pipeTask works one source of a pipe: it reads, asks and writes, and has connections of its own, so that it waits for no other source. It begins at
 // the cursor in Kafka. The shards learn of its points afterwards.
-type piping struct {
+type pipeTask struct {
 	Source
-	underWay
+	callTimer
 	f       *feeder
 	logger  hclog.Logger
 	stop    context.CancelFunc
@@ -49,26 +49,26 @@ type piping struct {
 
 	mu struct {
 		sync.Mutex
-		silence               // counts only what is committed as taken
-		point      crdt.Point // committed; First until a cursor was read
-		reads      bool
-		trouble    string // why it does not continue
-		unanswered bool   // the trouble is its function
+		idleDetector            // counts only what is committed as taken
+		point        crdt.Point // committed; First until a cursor was read
+		reads        bool
+		failure      string // why it does not continue
+		unanswered   bool   // the failure is its function
 	}
 }
 
-func (f *feeder) newPiping(s Source, witness *pipe.Witness) *piping {
-	p := &piping{Source: s, f: f, logger: f.logger.With("source", s.ID.String()), limit: firstPipePoll, passed: make(map[int64]string)}
-	p.retrier = p.newRetrier(witness)
+func (f *feeder) newPipeTask(s Source, canary *pipe.Canary) *pipeTask {
+	p := &pipeTask{Source: s, f: f, logger: f.logger.With("source", s.ID.String()), limit: firstPipePoll, passed: make(map[int64]string)}
+	p.retrier = p.newRetrier(canary)
 	p.mu.point = s.First
-	p.mu.silence = silence{after: time.Duration(f.job.Inputs[0].IdleAfter) * time.Millisecond, heard: time.Now(),
+	p.mu.idleDetector = idleDetector{after: time.Duration(f.job.Inputs[0].IdleAfter) * time.Millisecond, heard: time.Now(),
 		end: log.End{Committed: -1, Written: log.UnknownEnd}}
 	return p
 }
 
 // run works until ctx ends or the log proves to be a different one.
-func (p *piping) run(ctx context.Context) {
-	backoff := clock.Backoff{First: firstPause, Last: maxAskPause}
+func (p *pipeTask) run(ctx context.Context) {
+	backoff := clock.Backoff{First: firstPause, Last: maxCallPause}
 	for {
 		before := p.point()
 		err := p.work(ctx)
@@ -76,8 +76,8 @@ func (p *piping) run(ctx context.Context) {
 			return
 		}
 		if log.Unfit(err) {
-			p.f.tellAll(ctx, []*piping{p}) // a seal ends the source where the shards stand
-			p.f.halt(p.ID, err)
+			p.f.publishAll(ctx, []*pipeTask{p}) // a seal ends the source where the shards stand
+			p.f.stopSource(p.ID, err)
 			return
 		}
 		p.waitsFor(err)
@@ -94,25 +94,25 @@ func (p *piping) run(ctx context.Context) {
 	}
 }
 
-func (p *piping) point() crdt.Point {
+func (p *pipeTask) point() crdt.Point {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.mu.point
 }
 
 // waitsFor notes why the source does not continue.
-func (p *piping) waitsFor(err error) {
+func (p *pipeTask) waitsFor(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if why := err.Error(); why != p.mu.trouble {
-		p.mu.trouble = why
+	if why := err.Error(); why != p.mu.failure {
+		p.mu.failure = why
 		p.logger.Warn("a pipe's source waits; retrying", "error", err)
 	}
 	p.mu.reads, p.mu.unanswered = false, errors.Is(err, errUnanswered)
 }
 
 // work continues from the cursor until something fails.
-func (p *piping) work(ctx context.Context) error {
+func (p *pipeTask) work(ctx context.Context) error {
 	maker, err := pipe.NewMaker(p.f.job, p.ID)
 	if err != nil {
 		return err
@@ -153,7 +153,7 @@ func unread(err error) error {
 
 // openWriter takes the right to write the source. It asks the shards first: what they hold was committed before, and a node that is cut off
 // from them takes the right from nobody.
-func (p *piping) openWriter(ctx context.Context) (*pipe.Writer, error) {
+func (p *pipeTask) openWriter(ctx context.Context) (*pipe.Writer, error) {
 	known, err := p.f.furthest(ctx, p.ID)
 	if err != nil {
 		return nil, err
@@ -167,7 +167,7 @@ func (p *piping) openWriter(ctx context.Context) (*pipe.Writer, error) {
 }
 
 // commit commits the given number of written messages, and the point that they lead to.
-func (p *piping) commit(ctx context.Context, w *pipe.Writer, messages int, to crdt.Point) error {
+func (p *pipeTask) commit(ctx context.Context, w *pipe.Writer, messages int, to crdt.Point) error {
 	from := w.Point()
 	if err := w.Commit(ctx, to); err != nil {
 		return fmt.Errorf("its rows can't be written: %w", err)
@@ -181,8 +181,8 @@ func (p *piping) commit(ctx context.Context, w *pipe.Writer, messages int, to cr
 }
 
 // committed notes that everything is written up to a point, and that the log has no record from there up to read. With goesOn the source has
-// no trouble any more.
-func (p *piping) committed(at crdt.Point, read int64, goesOn bool) {
+// no failure any more.
+func (p *pipeTask) committed(at crdt.Point, read int64, goesOn bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if at != p.mu.point {
@@ -190,12 +190,12 @@ func (p *piping) committed(at crdt.Point, read int64, goesOn bool) {
 	}
 	p.mu.take(max(at.Offset, read))
 	if goesOn {
-		p.mu.trouble = ""
+		p.mu.failure = ""
 	}
 }
 
 // pump writes one transaction for each poll that gives rows. The transaction begins when the function has answered.
-func (p *piping) pump(ctx context.Context, r log.Consumer, maker *pipe.Maker, w *pipe.Writer) error {
+func (p *pipeTask) pump(ctx context.Context, r log.Consumer, maker *pipe.Maker, w *pipe.Writer) error {
 	at, read := w.Point(), int64(0)
 	for {
 		polling, cancel := context.WithTimeout(ctx, cursorEvery)
@@ -240,7 +240,7 @@ func (p *piping) pump(ctx context.Context, r log.Consumer, maker *pipe.Maker, w 
 }
 
 // ask returns the function's answer to a poll, nil if there is nothing to ask. It fits the size of the next poll to this one's time and size.
-func (p *piping) ask(ctx context.Context, poll *pipe.Poll) (*sheet.Answer, error) {
+func (p *pipeTask) ask(ctx context.Context, poll *pipe.Poll) (*sheet.Answer, error) {
 	asked := poll.Asked()
 	if asked == nil {
 		p.limit = min(2*p.limit, max(p.limit, firstPoll))
@@ -250,11 +250,11 @@ func (p *piping) ask(ctx context.Context, poll *pipe.Poll) (*sheet.Answer, error
 	answer, err := p.call(ctx, p.f.w.config.Functions, p.f.job.Inputs[0].Process, asked, p.f.w.metrics)
 	took := time.Since(began)
 	if err == nil {
-		answer, err = p.retrier.Settle(ctx, began, poll, answer)
+		answer, err = p.retrier.Retry(ctx, began, poll, answer)
 	}
 	if fault, ok := errors.AsType[*sheet.Fault](err); ok {
 		// The next try commits the records before it, so that they are not sent to the function repeatedly. The records
-		// after it then serve as its witnesses.
+		// after it then serve as its canaries.
 		p.limit = cmp.Or(fault.Record, firstPipePoll)
 		offset := poll.Offset(fault.Record)
 		if fault.Proved && !mutant.On("pipe-waits-for-ever") { // the transaction is the verdict: no other region asks about the record

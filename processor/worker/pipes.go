@@ -16,30 +16,30 @@ import (
 	"github.com/watershed-db/watershed/processor/pipe"
 )
 
-// pipings are the sources of a pipe that a feeder works.
-type pipings struct {
+// pipeTasks are the sources of a pipe that a feeder works.
+type pipeTasks struct {
 	mu sync.Mutex
-	of map[Source]*piping
+	of map[Source]*pipeTask
 
-	witness pipe.Witness
+	canary pipe.Canary
 }
 
 // list returns them in the order of their sources.
-func (all *pipings) list() []*piping {
+func (all *pipeTasks) list() []*pipeTask {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	return slices.SortedFunc(maps.Values(all.of), func(a, b *piping) int { return crdt.CompareSources(a.ID, b.ID) })
+	return slices.SortedFunc(maps.Values(all.of), func(a, b *pipeTask) int { return crdt.CompareSources(a.ID, b.ID) })
 }
 
 // runPipe works the sources of a pipe until ctx ends. A new assignment does not disturb the sources that stay: the function would be asked again.
 func (f *feeder) runPipe(ctx context.Context) {
-	all := &pipings{of: make(map[Source]*piping)}
+	all := &pipeTasks{of: make(map[Source]*pipeTask)}
 	f.tasks.Go(func() { f.watchPipe(ctx, all) })
 	for shard := range f.w.config.Shards {
 		f.tasks.Go(func() {
-			told := make(crdt.Frontier)
+			published := make(crdt.Frontier)
 			for clock.Sleep(ctx, f.w.config.EmptyInterval) {
-				f.tellPoints(ctx, shard, all.list(), told)
+				f.publishPoints(ctx, shard, all.list(), published)
 			}
 		})
 	}
@@ -54,7 +54,7 @@ func (f *feeder) runPipe(ctx context.Context) {
 		}
 		for _, s := range list {
 			if all.of[s] == nil {
-				p := f.newPiping(s, &all.witness)
+				p := f.newPipeTask(s, &all.canary)
 				working, stop := context.WithCancel(ctx)
 				all.of[s], p.stop = p, stop
 				f.tasks.Go(func() { p.run(working) })
@@ -70,7 +70,7 @@ func (f *feeder) runPipe(ctx context.Context) {
 }
 
 // watchPipe asks for the ends of the logs, and notes for the reports how the sources stand.
-func (f *feeder) watchPipe(ctx context.Context, all *pipings) {
+func (f *feeder) watchPipe(ctx context.Context, all *pipeTasks) {
 	defer f.w.metrics.pipeWaits.DeleteLabelValues(f.job.Name)
 	for n := 1; clock.Sleep(ctx, endsInterval); n++ {
 		list := all.list()
@@ -96,18 +96,18 @@ func (f *feeder) watchPipe(ctx context.Context, all *pipings) {
 	}
 }
 
-// note takes the log's answer about its end, and records how the source stands. It reports whether the source has trouble.
-func (p *piping) note(asked time.Time, end log.End, known bool) bool {
+// note takes the log's answer about its end, and records how the source stands. It reports whether the source fails.
+func (p *pipeTask) note(asked time.Time, end log.End, known bool) bool {
 	p.mu.Lock()
 	now := time.Now()
 	p.mu.answer(asked, end, known)
-	at := stood{offset: p.mu.point.Offset, read: Reading{p.mu.point.Offset, p.mu.taken}, end: p.mu.end.Committed, waits: p.mu.trouble}
-	reads, trouble := p.mu.reads, p.mu.trouble != ""
+	at := sourceProgress{offset: p.mu.point.Offset, read: EmptyRange{p.mu.point.Offset, p.mu.taken}, end: p.mu.end.Committed, waits: p.mu.failure}
+	reads, fails := p.mu.reads, p.mu.failure != ""
 	switch {
-	case trouble:
+	case fails:
 		at.unanswered, at.fails = p.mu.unanswered, true
 	case reads:
-		at.idle, at.waits = p.mu.rest(now) == idle, cmp.Or(p.slow(), p.mu.waits(now))
+		at.idle, at.waits = p.mu.activityAt(now) == idle, cmp.Or(p.slow(), p.mu.waits(now))
 	default:
 		at.waits = "its cursor is being read"
 	}
@@ -115,24 +115,24 @@ func (p *piping) note(asked time.Time, end log.End, known bool) bool {
 	p.f.mu.Lock()
 	defer p.f.mu.Unlock()
 	if _, ours := p.f.mu.sources[p.ID]; ours {
-		p.f.mu.at[p.ID], p.f.mu.reads[p.ID] = at, reads && !trouble && p.f.mu.stopped[p.ID] == ""
+		p.f.mu.at[p.ID], p.f.mu.reads[p.ID] = at, reads && !fails && p.f.mu.stopped[p.ID] == ""
 	}
-	return trouble
+	return fails
 }
 
 // furthest returns the furthest point of a source in the shards that answer.
 func (f *feeder) furthest(ctx context.Context, s crdt.Source) (crdt.Point, error) {
 	ctx, cancel := context.WithTimeout(ctx, f.w.config.ParkAfter)
 	defer cancel()
-	stands, errs := make([]Progress, f.w.config.Shards), make([]error, f.w.config.Shards)
+	byShard, errs := make([]Progress, f.w.config.Shards), make([]error, f.w.config.Shards)
 	var asking sync.WaitGroup
-	for shard := range stands {
-		asking.Go(func() { stands[shard], errs[shard] = f.w.region.Points(ctx, shard, f.id) })
+	for shard := range byShard {
+		asking.Go(func() { byShard[shard], errs[shard] = f.w.region.Points(ctx, shard, f.id) })
 	}
 	asking.Wait()
 	furthest := crdt.Point{Offset: -1}
-	for _, stand := range stands {
-		if p, ok := stand.Points[s]; ok && p.Offset > furthest.Offset {
+	for _, progress := range byShard {
+		if p, ok := progress.Points[s]; ok && p.Offset > furthest.Offset {
 			furthest = p
 		}
 	}
@@ -145,34 +145,34 @@ func (f *feeder) furthest(ctx context.Context, s crdt.Source) (crdt.Point, error
 	return furthest, errors.New("no shard knows it yet")
 }
 
-// tellAll tells every shard once about the committed points of sources.
-func (f *feeder) tellAll(ctx context.Context, list []*piping) {
-	var telling sync.WaitGroup
+// publishAll tells every shard once about the committed points of sources.
+func (f *feeder) publishAll(ctx context.Context, list []*pipeTask) {
+	var publishing sync.WaitGroup
 	for shard := range f.w.config.Shards {
-		telling.Go(func() { f.tellPoints(ctx, shard, list, make(crdt.Frontier)) })
+		publishing.Go(func() { f.publishPoints(ctx, shard, list, make(crdt.Frontier)) })
 	}
-	telling.Wait()
+	publishing.Wait()
 }
 
-// tellPoints moves a shard to the committed points of sources, by Advances without cells. told has the points that the shard is known to have
+// publishPoints moves a shard to the committed points of sources, by Advances without cells. told has the points that the shard is known to have
 // reached. What fails is left to the next call: no row depends on it.
-func (f *feeder) tellPoints(ctx context.Context, shard int, list []*piping, told crdt.Frontier) {
-	if !slices.ContainsFunc(list, func(p *piping) bool { return p.point().Offset > max(p.First.Offset, told[p.ID].Offset) }) {
+func (f *feeder) publishPoints(ctx context.Context, shard int, list []*pipeTask, published crdt.Frontier) {
+	if !slices.ContainsFunc(list, func(p *pipeTask) bool { return p.point().Offset > max(p.First.Offset, published[p.ID].Offset) }) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, openWithin)
 	defer cancel()
-	stand, err := f.w.region.Points(ctx, shard, f.id)
+	progress, err := f.w.region.Points(ctx, shard, f.id)
 	if err != nil {
 		return
 	}
 	var ranges []crdt.Range
 	for _, p := range list {
-		from, known := stand.Points[p.ID]
+		from, known := progress.Points[p.ID]
 		if to := p.point(); known && to.Offset > from.Offset {
 			ranges = append(ranges, crdt.Range{Source: p.ID, From: from.Mark(), To: to})
 		}
-		told[p.ID] = from
+		published[p.ID] = from
 	}
 	send := func(ranges []crdt.Range) (refused bool) {
 		reply, _, err := f.w.region.Advance(ctx, shard, &crdt.Advance{Generation: f.id, Origin: f.origin, Ranges: ranges})
@@ -180,7 +180,7 @@ func (f *feeder) tellPoints(ctx context.Context, shard int, list []*piping, told
 			return err == nil
 		}
 		for _, r := range ranges {
-			told[r.Source] = r.To
+			published[r.Source] = r.To
 		}
 		return false
 	}

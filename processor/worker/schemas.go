@@ -14,7 +14,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// schemas is what an asker needs to look up the schemas that an input's records name.
+// schemas is what a caller needs to look up the schemas that an input's records name.
 type schemas struct {
 	catalog processor.Catalog // nil: none is configured
 	origin  crdt.RegionID
@@ -36,7 +36,7 @@ func layoutOf(j *job.Job, s crdt.Source, catalogs processor.Catalogs) decode.Lay
 }
 
 // lookUp asks the schema registry until it has told every schema of a poll. It fails only when ctx ends.
-func (a *asker) lookUp(ctx context.Context, batches []log.Batch) error {
+func (a *caller) lookUp(ctx context.Context, batches []log.Batch) error {
 	s := a.schemas
 	if s == nil {
 		return nil
@@ -52,16 +52,16 @@ func (a *asker) lookUp(ctx context.Context, batches []log.Batch) error {
 }
 
 // await tries again, after record i of a batch has failed with err.
-func (a *asker) await(ctx context.Context, b log.Batch, i int, err error) error {
+func (a *caller) await(ctx context.Context, b log.Batch, i int, err error) error {
 	s := a.schemas
 	defer a.waitsForSchema()()
-	backoff := clock.Backoff{First: firstPause, Last: maxAskPause}
+	backoff := clock.Backoff{First: firstPause, Last: maxCallPause}
 	for err != nil && ctx.Err() == nil {
 		why := fmt.Sprintf("record %s/%d@%d waits for %v", b.Topic, b.Index, b.Records[i].Offset, err)
 		if errors.Is(err, processor.ErrNoCatalog) {
 			why += fmt.Sprintf(" for the topics of %s (schema_registries in the node's configuration)", s.origin)
 		}
-		if was := a.trouble.Swap(&why); was == nil || *was != why {
+		if was := a.failure.Swap(&why); was == nil || *was != why {
 			a.logger.Warn("a schema is lacking; its sources wait", "why", why)
 		}
 		if backoff.Sleep(ctx) {
@@ -69,20 +69,20 @@ func (a *asker) await(ctx context.Context, b log.Batch, i int, err error) error 
 		}
 	}
 	if ctx.Err() == nil {
-		a.trouble.Store(nil)
+		a.failure.Store(nil)
 	}
 	return ctx.Err()
 }
 
 // waitsForSchema counts the input as waiting until done is called.
-func (a *asker) waitsForSchema() (done func()) {
+func (a *caller) waitsForSchema() (done func()) {
 	waiting := a.metrics.schemaWaits.WithLabelValues(a.schemas.topic)
 	waiting.Inc()
 	return waiting.Dec
 }
 
-// whyLeftOut names the schema registry where points differ in what was asked, and an input asks it.
-func whyLeftOut(in *job.Input, why string) string {
+// whySuspended names the schema registry where points differ in what was asked, and an input asks it.
+func whySuspended(in *job.Input, why string) string {
 	const other = "its schema registry returns different schemas than when a shard applied the same records: compare schema_registries of all nodes"
 	switch {
 	case in.Process == nil:

@@ -147,7 +147,7 @@ func (s *side) write(ctx context.Context, list []sideRecord) bool {
 	for _, list := range of {
 		all.Go(func() {
 			for {
-				err := s.f.w.outlets.write(ctx, s.f.id, s.f.suffix, list)
+				err := s.f.w.sideWriters.write(ctx, s.f.id, s.f.suffix, list)
 				if err == nil {
 					break
 				}

@@ -100,18 +100,18 @@ func (f *feeder) passLocked(passed map[crdt.Source][]int64) {
 	}
 	f.mu.passed = passed
 	if changed {
-		f.againLocked()
+		f.restartLocked()
 	}
 }
 
-// accuse notes a suspect of an input, if err is one. The task begins again either way, and does not read its source for a while.
-func (t *task) accuse(input int, err error) error {
+// noteSuspect notes a suspect of an input, if err is one. The task begins again either way, and does not read its source for a while.
+func (t *task) noteSuspect(input int, err error) error {
 	x, ok := errors.AsType[*suspect](err)
 	if !ok {
 		return err
 	}
 	s := t.inputs[key{input, x.partition}]
-	pause := maxAskPause
+	pause := maxCallPause
 	if x.fault.Proved {
 		pause = provedPause
 	}
@@ -124,11 +124,11 @@ func (t *task) accuse(input int, err error) error {
 		}
 		t.f.mu.suspects[s.ID] = x
 	}
-	return errAgain
+	return errRestart
 }
 
-// restFor returns how long a task leaves a source alone before it reads.
-func (t *task) restFor(s crdt.Source) time.Duration {
+// readDelay returns how long a task leaves a source alone before it reads.
+func (t *task) readDelay(s crdt.Source) time.Duration {
 	at, _ := t.feed.Point(s)
 	t.f.mu.Lock()
 	defer t.f.mu.Unlock()
@@ -138,8 +138,8 @@ func (t *task) restFor(s crdt.Source) time.Duration {
 	return 0
 }
 
-// accuseLocked adds to a report the record that the source waits at, unless it has been answered meanwhile.
-func (f *feeder) accuseLocked(r *Report) {
+// reportSuspectLocked adds to a report the record that the source waits at, unless it has been answered meanwhile.
+func (f *feeder) reportSuspectLocked(r *Report) {
 	x := f.mu.suspects[r.Source]
 	switch {
 	case x == nil:

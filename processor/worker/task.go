@@ -20,12 +20,12 @@ import (
 var (
 	// errDone ends a catch-up task: the main task feeds its shard again.
 	errDone = errors.New("shard caught up")
-	// errAgain makes a task begin again at the shards' points.
-	errAgain = errors.New("begin again")
+	// errRestart makes a task begin again at the shards' points.
+	errRestart = errors.New("begin again")
 )
 
-// settleInterval is how often a task looks for idle sources and notes how far it has come.
-const settleInterval = time.Second
+// tickInterval is how often a task looks for idle sources and notes how far it has come.
+const tickInterval = time.Second
 
 // task reads sources and feeds shards: the main task feeds all that are not parked, a catch-up task feeds a single parked one.
 // It runs in one goroutine.
@@ -34,39 +34,39 @@ type task struct {
 	only   int // the parked shard that this task catches up; -1 for the main task
 	logger hclog.Logger
 
-	feed     *processor.Feed
-	sources  []*source
-	inputs   map[key]*source
-	waiting  []crdt.Source // left out for now: another region is ahead in them
-	targets  []*target     // by shard
-	side     side
-	batch    int           // bytes that a shard's batch may grow to
-	rest     *fetched      // the rest of a poll that filled a batch; nil for none
-	held     int64         // bytes that this task holds of the worker's memory
-	ending   error         // if not nil, nothing more is read, and the task ends with it when the shards have taken what was read
-	broken   []halted      // logs that can't be read on: their sources stop when the task ends so
-	judged   time.Time     // when idle sources were last looked for
-	reached  time.Time     // when a poll last reached the end of its log
-	closed   time.Time     // when shards were last flushed because a window closed
-	apart    time.Duration // between the last two of those times
-	yields   time.Time     // until when it neither reads nor flushes; see yield
-	spent    time.Time     // until when the flushes for reads have used up their allowance; see affords
-	asked    time.Time     // when a read last asked
-	unserved time.Time     // when a read last had to do without records that a batch may hold
-	unseen   bool          // see isUnseen
+	feed        *processor.Feed
+	sources     []*source
+	inputs      map[key]*source
+	waiting     []crdt.Source // left out for now: another region is ahead in them
+	targets     []*target     // by shard
+	side        side
+	batch       int             // bytes that a shard's batch may grow to
+	remainder   *fetched        // the rest of a poll that filled a batch; nil for none
+	memoryUsed  int64           // bytes that this task holds of the worker's memory
+	ending      error           // if not nil, nothing more is read, and the task ends with it when the shards have taken what was read
+	broken      []stoppedSource // logs that can't be read on: their sources stop when the task ends so
+	idleChecked time.Time       // when idle sources were last looked for
+	reached     time.Time       // when a poll last reached the end of its log
+	closed      time.Time       // when shards were last flushed because a window closed
+	apart       time.Duration   // between the last two of those times
+	yields      time.Time       // until when it neither reads nor flushes; see yield
+	spent       time.Time       // until when the flushes for reads have used up their allowance; see allowsFlush
+	asked       time.Time       // when a read last asked
+	unserved    time.Time       // when a read last had to do without records that a batch may hold
+	unseen      bool            // see isUnseen
 
 	readers map[int]log.Consumer // by input
-	askers  map[int]*asker       // by input; nil for one without a function
+	callers map[int]*caller      // by input; nil for one without a function
 	reopen  func(s *source, after time.Duration)
 	openers chan struct{} // holds one value for each log that is being checked
 
-	fetched chan fetched
-	replies chan reply
-	ends    chan ends
-	opened  chan opened
-	tolds   chan told
-	failed  chan error
-	flush   *time.Timer // for the next flush that is due
+	fetched     chan fetched
+	replies     chan reply
+	ends        chan ends
+	opened      chan opened
+	flagResults chan flagResult
+	failed      chan error
+	flush       *time.Timer // for the next flush that is due
 }
 
 // key identifies the source of a batch.
@@ -78,45 +78,45 @@ type key struct {
 // source is what the task knows of one source.
 type source struct {
 	Source
-	reader   processor.Reader
-	furthest crdt.Point // of any shard, when the task began
-	open     bool       // its log is being read
-	shut     string     // why its log can't be opened
-	trouble  string     // why its log could not be read on, until records come again
-	watch    int64      // the last window end that its watermark had passed when a flush was last considered
-	silence
-	state rest // as of task.judged
+	reader    processor.Reader
+	furthest  crdt.Point // of any shard, when the task began
+	open      bool       // its log is being read
+	openError string     // why its log can't be opened
+	readError string     // why its log could not be read on, until records come again
+	watch     int64      // the last window end that its watermark had passed when a flush was last considered
+	idleDetector
+	state activity // as of task.judged
 }
 
 // target is what the task knows of a shard that it feeds.
 type target struct {
-	shard   int
-	horizon int64 // as last heard of
-	flushed time.Time
-	took    time.Duration         // of the last flush
-	before  time.Duration         // of the one before
-	flying  *crdt.Advance         // the Advance in progress; nil for none
-	wanted  map[crdt.Source]int64 // offsets below which somebody waits for records
-	giveUp  func()                // cancels the Advance, so that the shard is left behind
-	urgent  bool                  // the next flush has to tell the shard of progress
-	closes  bool                  // the next flush closes a window
-	closing bool                  // the Advance in progress does
-	bytes   int64
-	flags   map[crdt.Source]crdt.Mark // idle flags that the shard may hold
-	toldAt  time.Time                 // when it was last told of all idle sources
-	telling bool
+	shard     int
+	horizon   int64 // as last heard of
+	flushed   time.Time
+	took      time.Duration         // of the last flush
+	before    time.Duration         // of the one before
+	inFlight  *crdt.Advance         // the Advance in progress; nil for none
+	wanted    map[crdt.Source]int64 // offsets below which somebody waits for records
+	abandon   func()                // cancels the Advance, so that the shard is left behind
+	urgent    bool                  // the next flush has to tell the shard of progress
+	closes    bool                  // the next flush closes a window
+	closing   bool                  // the Advance in progress does
+	bytes     int64
+	flags     map[crdt.Source]crdt.Mark // idle flags that the shard may hold
+	flaggedAt time.Time                 // when it was last told of all idle sources
+	flagging  bool
 }
 
-type halted struct {
+type stoppedSource struct {
 	source crdt.Source
 	why    error
 }
 
 func newTask(f *feeder, only int) *task {
-	t := &task{f: f, batch: f.batchBytes(), only: only, logger: f.logger, inputs: make(map[key]*source), readers: make(map[int]log.Consumer), askers: make(map[int]*asker),
+	t := &task{f: f, batch: f.batchBytes(), only: only, logger: f.logger, inputs: make(map[key]*source), readers: make(map[int]log.Consumer), callers: make(map[int]*caller),
 		fetched: make(chan fetched), replies: make(chan reply, 4*f.w.config.Shards),
 		ends: make(chan ends), opened: make(chan opened),
-		tolds: make(chan told), failed: make(chan error, 1)}
+		flagResults: make(chan flagResult), failed: make(chan error, 1)}
 	return t
 }
 
@@ -173,16 +173,16 @@ func (t *task) fail(err error) {
 func (t *task) loop(ctx context.Context, group *errgroup.Group, changed <-chan struct{}) error {
 	t.flush = time.NewTimer(time.Hour)
 	defer t.flush.Stop()
-	slow := time.NewTicker(min(t.f.w.config.EmptyInterval, settleInterval))
+	slow := time.NewTicker(min(t.f.w.config.EmptyInterval, tickInterval))
 	defer slow.Stop()
 	if t.only >= 0 {
-		t.settle(ctx, group) // it may have nothing to do
+		t.tick(ctx, group) // it may have nothing to do
 	} else {
 		defer t.f.reached.Store(nil)
 	}
 	for {
 		in := t.fetched
-		if t.full() || t.rest != nil || !t.yields.IsZero() {
+		if t.full() || t.remainder != nil || !t.yields.IsZero() {
 			in = nil
 		}
 		var written <-chan struct{}
@@ -200,11 +200,11 @@ func (t *task) loop(ctx context.Context, group *errgroup.Group, changed <-chan s
 		case <-ctx.Done():
 			return nil
 		case <-written:
-			t.hold()
+			t.updateMemory()
 		case <-changed:
 			return nil
 		case <-rejoined:
-			t.end(errAgain)
+			t.end(errRestart)
 		case x := <-wanted:
 			t.want(x)
 		case x := <-reads:
@@ -214,16 +214,16 @@ func (t *task) loop(ctx context.Context, group *errgroup.Group, changed <-chan s
 		case o := <-t.opened:
 			t.wasOpened(o)
 		case f := <-in:
-			t.rest = &f
+			t.remainder = &f
 		case r := <-t.replies:
 			err = t.replied(r)
 		case ends := <-t.ends:
 			t.ended(ends)
-		case x := <-t.tolds:
-			err = t.wasTold(x)
+		case x := <-t.flagResults:
+			err = t.flagsAnswered(x)
 		case <-t.flush.C:
 		case <-slow.C:
-			t.settle(ctx, group)
+			t.tick(ctx, group)
 		}
 		if err == nil {
 			err = t.proceed()
@@ -242,7 +242,7 @@ func (t *task) proceed() error {
 		err = t.take()
 	}
 	if err == nil {
-		err = t.retreat()
+		err = t.abandonReplay()
 	}
 	if err == nil && t.ending != nil && t.flushed() {
 		err = t.finish()
@@ -254,13 +254,13 @@ func (t *task) proceed() error {
 // them than to read all of that again.
 func (t *task) end(err error) {
 	t.ending, t.yields = err, time.Time{}
-	t.hurry()
+	t.markUrgent()
 }
 
 // finish ends a task that has nothing left to flush.
 func (t *task) finish() error {
 	for _, h := range t.broken {
-		t.f.halt(h.source, h.why)
+		t.f.stopSource(h.source, h.why)
 	}
 	if t.ending == errDone {
 		t.f.rejoin(t.only)
@@ -271,7 +271,7 @@ func (t *task) finish() error {
 // full reports whether reading has to wait for a flush: the worker's memory is used up, one shard's next Advance would become
 // too large, or the side outputs fall behind.
 func (t *task) full() bool {
-	return t.side.bytes.Load() >= maxBatch || slices.ContainsFunc(t.targets, func(to *target) bool { return t.room(to).full() })
+	return t.side.bytes.Load() >= maxBatch || slices.ContainsFunc(t.targets, func(to *target) bool { return t.budgetOf(to).full() })
 }
 
 // lookEvery is the number of records after which a task checks whether a batch is full.
@@ -279,15 +279,15 @@ const lookEvery = 64
 
 // take folds the records of a poll until a batch is full.
 func (t *task) take() error {
-	if t.rest == nil || t.ending != nil {
+	if t.remainder == nil || t.ending != nil {
 		return nil
 	}
-	defer t.hold()
+	defer t.updateMemory()
 	every := lookEvery
 	if t.batch < maxBatch { // a shard refused an Advance as too large, so the limit is near
 		every = 1
 	}
-	f, now, n := t.rest, time.Now(), 0
+	f, now, n := t.remainder, time.Now(), 0
 	for ; len(f.batches) > 0; f.batches = f.batches[1:] {
 		b := &f.batches[0]
 		s := t.inputs[key{f.input, b.Partition}]
@@ -298,11 +298,11 @@ func (t *task) take() error {
 		if b.Err != nil {
 			f.next += len(b.Records)
 			if log.Unfit(b.Err) {
-				t.halt(s, b.Err)
+				t.stopAfterFlush(s, b.Err)
 				return nil
 			}
 			t.logger.Warn("reading a source's log failed; reopening it", "source", s.ID, "error", b.Err)
-			s.trouble = b.Err.Error()
+			s.readError = b.Err.Error()
 			t.reopen(s, reopenPause)
 			continue
 		}
@@ -322,13 +322,13 @@ func (t *task) take() error {
 			return nil
 		}
 		s.take(b.Next) // transaction markers may follow its last record
-		s.trouble = ""
+		s.readError = ""
 		if b.Next >= b.End {
 			t.reach(now)
 		}
 	}
 	close(f.ack)
-	t.rest = nil
+	t.remainder = nil
 	return nil
 }
 
@@ -337,7 +337,7 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 	var counts crdt.Counts
 	defer t.f.w.metrics.count(&counts)
 	var last lastOmitted
-	defer last.tell(t.f, s.ID)
+	defer last.report(t.f, s.ID)
 	done := func(r *log.Record, v processor.Decision) {
 		counts[v.Outcome]++
 		if v.Reason != "" && t.only < 0 {
@@ -363,11 +363,11 @@ func (t *task) fold(s *source, f *fetched, records []log.Record) error {
 	}
 	switch {
 	case errors.Is(err, processor.ErrAnswers) && !mutant.On("stopped-by-one-node"):
-		t.f.leaveOut(s.ID.Input, err.Error())
-		return errAgain
+		t.f.suspend(s.ID.Input, err.Error())
+		return errRestart
 	case err != nil:
-		t.f.halt(s.ID, err)
-		return errAgain
+		t.f.stopSource(s.ID, err)
+		return errRestart
 	}
 	return nil
 }
@@ -382,20 +382,20 @@ func (t *task) moved(s *source, now time.Time) {
 	}
 	if w := t.f.job.Window.LastEnd(p.Watermark); w != s.watch {
 		s.watch = w
-		t.hurry()
+		t.markUrgent()
 		t.closeWindow(s, now)
 	}
 }
 
-// hurry makes the next flush tell every shard of progress, including shards whose keys it does not touch.
-func (t *task) hurry() {
+// markUrgent makes the next flush tell every shard of progress, including shards whose keys it does not touch.
+func (t *task) markUrgent() {
 	for _, to := range t.targets {
 		to.urgent = true
 	}
 }
 
-// hold updates the memory that the feed and the Advances in progress use.
-func (t *task) hold() {
+// updateMemory updates the memory that the feed and the Advances in progress use.
+func (t *task) updateMemory() {
 	bytes := int64(t.feed.Size()) + t.side.bytes.Load()
 	for _, to := range t.targets {
 		bytes += to.bytes
@@ -404,18 +404,18 @@ func (t *task) hold() {
 }
 
 func (t *task) account(bytes int64) {
-	used := t.f.w.used.Add(bytes - t.held)
-	t.held = bytes
+	used := t.f.w.used.Add(bytes - t.memoryUsed)
+	t.memoryUsed = bytes
 	t.f.w.metrics.memory.Set(float64(used))
 }
 
-// settle runs about once a second. It tells the shards which sources have fallen idle, commits the lag, and lets a catch-up
+// tick runs about once a second. It tells the shards which sources have fallen idle, commits the lag, and lets a catch-up
 // task check whether it is done.
-func (t *task) settle(ctx context.Context, group *errgroup.Group) {
-	t.judge(time.Now())
+func (t *task) tick(ctx context.Context, group *errgroup.Group) {
+	t.detectIdle(time.Now())
 	for _, to := range t.targets {
 		if !t.feed.Parked(to.shard) {
-			t.wakes(ctx, group, to)
+			t.clearsFlags(ctx, group, to)
 		}
 	}
 	offsets := make(map[crdt.Source]int64, len(t.sources))
@@ -424,14 +424,14 @@ func (t *task) settle(ctx context.Context, group *errgroup.Group) {
 		offsets[s.ID] = p.Offset
 	}
 	if t.only >= 0 {
-		if t.ending == nil && t.f.near(offsets, t.targets[t.only].took > 0) {
+		if t.ending == nil && t.f.caughtUp(offsets, t.targets[t.only].took > 0) {
 			t.end(errDone)
 		}
 		return
 	}
 	t.note(offsets)
 	for _, to := range t.targets {
-		t.tellIdle(ctx, group, to)
+		t.flagIdle(ctx, group, to)
 	}
 }
 
@@ -443,21 +443,21 @@ func (t *task) note(offsets map[crdt.Source]int64) {
 		if _, ok := t.f.mu.sources[s.ID]; !ok {
 			continue // another worker has this source: the task ends soon
 		}
-		at := stood{offset: offsets[s.ID], read: Reading{offsets[s.ID], s.taken}, end: s.end.Committed, idle: s.state == idle, heard: s.heard}
+		at := sourceProgress{offset: offsets[s.ID], read: EmptyRange{offsets[s.ID], s.taken}, end: s.end.Committed, idle: s.state == idle, heard: s.heard}
 		switch {
 		case t.f.copied():
-		case !s.open && s.shut != "":
-			at.waits, at.fails = unreadable(s.shut), true
-		case s.trouble != "" && s.state == awake: // in other states all is taken
-			at.waits, at.fails = unreadable(s.trouble), true
+		case !s.open && s.openError != "":
+			at.waits, at.fails = unreadable(s.openError), true
+		case s.readError != "" && s.state == awake: // in other states all is taken
+			at.waits, at.fails = unreadable(s.readError), true
 		case !s.open:
 			at.waits = "its log can't be read yet"
-		case t.askers[int(s.ID.Input)].waits() != "":
-			at.waits, at.unanswered = t.askers[int(s.ID.Input)].waits(), true
+		case t.callers[int(s.ID.Input)].waits() != "":
+			at.waits, at.unanswered = t.callers[int(s.ID.Input)].waits(), true
 		default:
-			at.waits = s.waits(t.judged)
-			if t.askers[int(s.ID.Input)] != nil && s.taken < s.end.Committed {
-				at.waits = cmp.Or(t.askers[int(s.ID.Input)].slow(), at.waits)
+			at.waits = s.waits(t.idleChecked)
+			if t.callers[int(s.ID.Input)] != nil && s.taken < s.end.Committed {
+				at.waits = cmp.Or(t.callers[int(s.ID.Input)].slow(), at.waits)
 			}
 		}
 		if was, ok := t.f.mu.at[s.ID]; ok && at.end < 0 {
@@ -485,7 +485,7 @@ func (f *feeder) commitLag(ctx context.Context) {
 		}
 	}
 	f.mu.Unlock()
-	trying, cancel := context.WithTimeout(ctx, besideWithin)
+	trying, cancel := context.WithTimeout(ctx, sideCallWithin)
 	defer cancel()
 	if err := f.w.config.Cluster.CommitLag(trying, f.w.config.Group+"-"+f.job.Name+f.suffix, least); err != nil && ctx.Err() == nil {
 		f.logger.Debug("the lag could not be committed", "error", err)

@@ -61,28 +61,28 @@ func (t *task) reach(now time.Time) {
 func (t *task) unflushed(r read, now time.Time) map[crdt.Source]int64 {
 	t.asked, t.yields = now, time.Time{}
 	to := t.targets[r.shard]
-	if to.flying != nil && now.Sub(to.flushed) > t.f.w.config.FlushInterval {
+	if to.inFlight != nil && now.Sub(to.flushed) > t.f.w.config.FlushInterval {
 		return nil // something holds the flush up, and would hold up the read
 	}
-	if n := t.feed.BatchLen(to.shard); n > maxSearched || n > 0 && !t.gathering(to).live {
+	if n := t.feed.BatchLen(to.shard); n > maxSearched || n > 0 && !t.flushPolicyOf(to).live {
 		t.unserved = now
 	} else if s, offset, ok := t.feed.Gathered(to.shard, r.matches); ok {
-		if t.waitedFor(to) || t.affords(now) {
+		if t.waitedFor(to) || t.allowsFlush(now) {
 			to.wanted[s] = max(to.wanted[s], offset)
 			return map[crdt.Source]int64{s: offset}
 		}
 		t.unserved = now
 	}
-	if a := to.flying; a != nil && len(a.Deltas) <= maxSearched &&
+	if a := to.inFlight; a != nil && len(a.Deltas) <= maxSearched &&
 		slices.ContainsFunc(a.Deltas, func(d crdt.Delta) bool { return r.matches(d.Slot.Key) }) {
 		return map[crdt.Source]int64{a.Ranges[0].Source: a.Ranges[0].To.Offset}
 	}
 	return nil
 }
 
-// affords reports whether a read may cause one more flush, and counts it. Reads get as many flushes in an interval as there are
+// allowsFlush reports whether a read may cause one more flush, and counts it. Reads get as many flushes in an interval as there are
 // shards: what a follower causes.
-func (t *task) affords(now time.Time) bool {
+func (t *task) allowsFlush(now time.Time) bool {
 	interval := t.f.w.config.FlushInterval
 	if t.spent.Before(now) {
 		t.spent = now

@@ -43,7 +43,7 @@ func TestReadsCauseFewFlushes(t *testing.T) {
 	k := &task{f: &feeder{w: &Worker{config: Config{FlushInterval: 40 * time.Millisecond}}}, targets: make([]*target, 8)}
 	flushes := 0
 	for ms := range 401 {
-		if k.affords(time.UnixMilli(int64(ms))) {
+		if k.allowsFlush(time.UnixMilli(int64(ms))) {
 			flushes++
 		}
 	}

@@ -79,7 +79,7 @@ type Assigned struct {
 	File       []byte
 	Pinned     []job.Pinned // versions of built-ins that the file is read with
 	Sources    []Source
-	Read       map[crdt.Source]Reading // how far logs were read before, if that is known
+	Read       map[crdt.Source]EmptyRange // how far logs were read before, if that is known
 	// Passed has the rising offsets of the records that verdicts have skipped.
 	Passed map[crdt.Source][]int64
 	// Upstream holds the logs whose records reach a source through pipes.
@@ -89,12 +89,12 @@ type Assigned struct {
 	Suffix string
 }
 
-// Reading is a stretch of a log that was read and holds no records, only transaction markers and aborted records. A point lies
+// EmptyRange is a stretch of a log that was read and holds no records, only transaction markers and aborted records. A point lies
 // right after the last record, and retention may have deleted the log up to the end of the stretch.
-type Reading struct{ From, To int64 }
+type EmptyRange struct{ From, To int64 }
 
 // Beyond returns how far a log was read by a reader whose point is at offset.
-func (r Reading) Beyond(offset int64) int64 {
+func (r EmptyRange) Beyond(offset int64) int64 {
 	if offset < r.From {
 		return offset
 	}
@@ -141,8 +141,8 @@ type Config struct {
 	FlushInterval time.Duration // how long records may wait for their flush (default 40 ms)
 	EmptyInterval time.Duration // how often a shard hears of progress that touched none of its keys (default 1 s)
 	ParkAfter     time.Duration // how long reading waits, at least, for a shard that takes no writes before it leaves the shard behind (default 2 s)
-	// LookAgainEvery is how often logs that did not fit are checked again (default 30 s).
-	LookAgainEvery time.Duration
+	// RecheckEvery is how often logs that did not fit are checked again (default 30 s).
+	RecheckEvery time.Duration
 
 	// Followed reports whether somebody sees the shards without calling Unflushed, as watchers and other regions do. While nobody
 	// does, records gather for longer. Default: always.
@@ -172,7 +172,7 @@ func (c Config) withDefaults() Config {
 		field    *time.Duration
 		fallback time.Duration
 	}{{&c.FlushInterval, 40 * time.Millisecond}, {&c.EmptyInterval, time.Second}, {&c.ParkAfter, 2 * time.Second},
-		{&c.LookAgainEvery, 30 * time.Second}} {
+		{&c.RecheckEvery, 30 * time.Second}} {
 		if *d.field <= 0 {
 			*d.field = d.fallback
 		}
@@ -195,12 +195,12 @@ type work struct {
 
 // Worker works what the coordinator assigns. New returns it stopped; Run runs it once.
 type Worker struct {
-	config  Config
-	region  Region
-	logger  hclog.Logger
-	metrics *Metrics
-	outlets *outlets
-	used    atomic.Int64 // bytes of memory in use; see Config.Memory
+	config      Config
+	region      Region
+	logger      hclog.Logger
+	metrics     *Metrics
+	sideWriters *sideWriters
+	used        atomic.Int64 // bytes of memory in use; see Config.Memory
 
 	mu struct {
 		sync.Mutex
@@ -215,7 +215,7 @@ func New(config Config) (*Worker, error) {
 		return nil, errors.New("worker: a region, a cluster and a number of shards are needed")
 	}
 	w := &Worker{config: c, region: c.Region.Link, logger: c.Logger.Named("worker"), metrics: c.Metrics}
-	w.outlets = newOutlets(w)
+	w.sideWriters = newSideWriters(w)
 	w.mu.feeders = make(map[work]*feeder)
 	return w, nil
 }
@@ -239,7 +239,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	var all sync.WaitGroup
-	defer w.outlets.close()
+	defer w.sideWriters.close()
 	defer all.Wait()
 	defer stop()
 	err := w.region.Session(ctx, w.report, func(as []Assigned) { w.take(ctx, &all, as) })

@@ -202,7 +202,7 @@ type bench struct {
 	broker  *kfake.Cluster
 	client  *kafka.Client
 	sources []Source
-	read    map[crdt.Source]Reading // how far others have read their logs
+	read    map[crdt.Source]EmptyRange // how far others have read their logs
 	worker  *Worker
 	stop    func()
 	copies  log.Readable // of other regions' logs
@@ -276,7 +276,7 @@ func (b *bench) start() {
 	b.t.Helper()
 	w, err := New(Config{Region: RegionConfig{"here", b.region}, Cluster: b.client, Shards: len(b.region.shards),
 		Copies: func(crdt.RegionID) log.Readable { return b.copies }, Group: "lag", ParkAfter: 200 * time.Millisecond, FlushInterval: b.flush,
-		EmptyInterval: b.empty, LookAgainEvery: b.again, Memory: b.memory, Functions: b.functions, Catalogs: b.catalogs})
+		EmptyInterval: b.empty, RecheckEvery: b.again, Memory: b.memory, Functions: b.functions, Catalogs: b.catalogs})
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -524,7 +524,7 @@ func TestWhatIsAsideIsWrittenOnce(t *testing.T) {
 		for i := from; i < to; i++ {
 			list = append(list, sideRecord{Message: log.Message{Topic: "broken", Value: []byte{byte(i)}}, stream: sideStream{source: b.sources[0].ID}, offset: i})
 		}
-		if err := w.outlets.write(t.Context(), generation, "", list); err != nil {
+		if err := w.sideWriters.write(t.Context(), generation, "", list); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -534,13 +534,13 @@ func TestWhatIsAsideIsWrittenOnce(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer w.outlets.close()
+		defer w.sideWriters.close()
 		workers = append(workers, w)
 	}
 	write(workers[0], 0, 3)
 	write(workers[0], 2, 4)
 	write(workers[1], 0, 5)
-	if err := workers[0].outlets.write(t.Context(), generation, "", []sideRecord{{Message: log.Message{Topic: "broken"}, stream: sideStream{source: b.sources[0].ID}, offset: 9}}); err == nil {
+	if err := workers[0].sideWriters.write(t.Context(), generation, "", []sideRecord{{Message: log.Message{Topic: "broken"}, stream: sideStream{source: b.sources[0].ID}, offset: 9}}); err == nil {
 		t.Error("a worker that was taken over from has written")
 	}
 	write(workers[0], 3, 6)
@@ -620,7 +620,7 @@ func TestBearable(t *testing.T) {
 		{[]time.Duration{700 * ms, 1500 * ms, 900 * ms}, 3600 * ms},
 		{nil, math.MaxInt64}, // it holds up nobody
 	} {
-		if got := bearable(2000*ms, c.others); got != c.want {
+		if got := parkTimeout(2000*ms, c.others); got != c.want {
 			t.Errorf("beside shards that take %v one is waited for %v, want %v", c.others, got, c.want)
 		}
 	}
@@ -633,7 +633,7 @@ func TestAHiccupLeavesNoShardBehind(t *testing.T) {
 		{time.Millisecond, 10 * time.Second}, {7 * time.Second, 10 * time.Second}, {3 * time.Second, 2 * time.Second},
 	} {
 		to.note(c.took)
-		if got := to.hiccup(2 * time.Second); got != c.want {
+		if got := to.minParkTimeout(2 * time.Second); got != c.want {
 			t.Errorf("after flush %d the shard is waited for %v, want %v", i, got, c.want)
 		}
 	}
@@ -684,7 +684,7 @@ func TestWhatNoShardTakesStopsItsSources(t *testing.T) {
 func TestFlushesGetFewerWhereTheyTakeLong(t *testing.T) {
 	const ms = time.Millisecond
 	for _, c := range []struct{ took, want time.Duration }{{0, 40 * ms}, {19 * ms, 40 * ms}, {40 * ms, 120 * ms}, {time.Hour, 160 * ms}} {
-		if got := pace(40*ms, c.took); got != c.want {
+		if got := linger(40*ms, c.took); got != c.want {
 			t.Errorf("after a flush of %v the next gathers for %v, want %v", c.took, got, c.want)
 		}
 	}
@@ -698,7 +698,7 @@ func TestOneSlowFlush(t *testing.T) {
 		{5 * ms, 40 * ms}, {60 * ms, 40 * ms}, {5 * ms, 40 * ms}, {60 * ms, 40 * ms}, {40 * ms, 120 * ms}, {60 * ms, 120 * ms}, {5 * ms, 40 * ms},
 	} {
 		l.note(c.took)
-		if got := pace(40*ms, l.lately()); got != c.want {
+		if got := linger(40*ms, l.recentFlushTime()); got != c.want {
 			t.Errorf("after flush %d, of %v, the next gathers for %v, want %v", i, c.took, got, c.want)
 		}
 	}

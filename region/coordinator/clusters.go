@@ -60,11 +60,11 @@ func (c *Coordinator) watchClusters(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		c.notes.mu.Lock()
-		c.notes.shared = found
-		c.notes.mu.Unlock()
+		c.warnings.mu.Lock()
+		c.warnings.shared = found
+		c.warnings.mu.Unlock()
 		for _, s := range found {
-			c.notes.warn(crdt.GenerationID{}, s)
+			c.warnings.warn(crdt.GenerationID{}, s)
 		}
 	}
 }

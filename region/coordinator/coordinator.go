@@ -60,11 +60,11 @@ const proposeWithin = 3 * time.Second
 
 // Coordinator is a region's coordinator. It is active only on the leader of shard 0. It is safe for concurrent use.
 type Coordinator struct {
-	o      Options
-	topics topics
-	notes  notes
-	told   []*registry.Registry // by shard: for a shard without a copy here, the registry it was last told completely; used by Run only
-	wrote  time.Time            // when ReadingsNote was written; used by Run only
+	o        Options
+	topics   topics
+	warnings warningLog
+	told     []*registry.Registry // by shard: for a shard without a copy here, the registry it was last told completely; used by Run only
+	wrote    time.Time            // when EmptyRangesNote was written; used by Run only
 
 	mu struct {
 		sync.Mutex
@@ -77,7 +77,7 @@ type Coordinator struct {
 		registry *registry.Registry // the registry that the assignment is based on
 		reported map[Task]SourceStatus
 		upstream map[Task][]upstream // as the assignment tells it
-		heir     *heir
+		takeover *takeover
 	}
 }
 
@@ -93,14 +93,14 @@ func New(o Options) *Coordinator {
 		o.Dead = func(string) bool { return false }
 	}
 	c := &Coordinator{o: o}
-	c.notes.logger = o.Logger
-	c.mu.lead = over
+	c.warnings.logger = o.Logger
+	c.mu.lead = notLeading
 	c.forgetLocked()
 	return c
 }
 
-// over is a context that has ended: this node does not lead.
-var over = func() context.Context {
+// notLeading is a context that has ended: this node does not lead.
+var notLeading = func() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	return ctx
@@ -109,7 +109,7 @@ var over = func() context.Context {
 func (c *Coordinator) forgetLocked() {
 	c.mu.settled, c.mu.members, c.mu.assigned = false, map[string]*worker{}, map[Task]string{}
 	c.mu.registry, c.mu.reported = nil, map[Task]SourceStatus{}
-	c.mu.heir = newHeir(c.o.Region, c.o.TakeoverAfter)
+	c.mu.takeover = newTakeover(c.o.Region, c.o.TakeoverAfter)
 }
 
 // Run coordinates the region until ctx ends. It is a task of shard 0's leader.
@@ -121,13 +121,13 @@ func (c *Coordinator) Run(ctx context.Context) {
 	defer func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		c.mu.lead = over
+		c.mu.lead = notLeading
 		for _, w := range c.mu.members {
 			w.session.wake() // the session notices that this node no longer leads
 		}
 		c.forgetLocked()
 	}()
-	c.notes.clear()
+	c.warnings.clear()
 	c.topics.clear()
 	c.told = make([]*registry.Registry, c.o.Shards.Shards())
 
@@ -137,7 +137,7 @@ func (c *Coordinator) Run(ctx context.Context) {
 	tasks.Go(func() { c.watchClusters(ctx) })
 	for {
 		changed, reg := c.o.Changed(), c.registry()
-		c.settle(ctx)
+		c.reconcile(ctx)
 		tick := clock.At(c.o.Tick)
 		for waiting := true; waiting; {
 			select {
@@ -155,22 +155,22 @@ func (c *Coordinator) Run(ctx context.Context) {
 
 func (c *Coordinator) registry() *registry.Registry { return c.o.Shards.State(0).Registry() }
 
-// settle brings the shards up to date with the registry, and the sources up to date with the log.
-func (c *Coordinator) settle(ctx context.Context) {
+// reconcile brings the shards up to date with the registry, and the sources up to date with the log.
+func (c *Coordinator) reconcile(ctx context.Context) {
 	reg := c.registry()
-	c.spread(ctx, reg)
+	c.updateShards(ctx, reg)
 	c.decide(ctx, reg)
-	c.keepReadings(ctx, reg)
-	c.spread(ctx, c.registry())
+	c.storeEmptyRanges(ctx, reg)
+	c.updateShards(ctx, c.registry())
 }
 
-// spread sends every shard the commands that it lacks, to all shards at once.
-func (c *Coordinator) spread(ctx context.Context, reg *registry.Registry) {
+// updateShards sends every shard the commands that it lacks, to all shards at once.
+func (c *Coordinator) updateShards(ctx context.Context, reg *registry.Registry) {
 	var shards sync.WaitGroup
 	defer shards.Wait()
 	for i := range c.o.Shards.Shards() {
 		id := keyspace.ShardID(i)
-		todo, blind := c.todo(id, reg)
+		todo, noCopy := c.todo(id, reg)
 		if len(todo) == 0 {
 			continue
 		}
@@ -180,7 +180,7 @@ func (c *Coordinator) spread(ctx context.Context, reg *registry.Registry) {
 					return
 				}
 			}
-			if blind {
+			if noCopy {
 				c.told[id] = reg
 			}
 		})
@@ -189,7 +189,7 @@ func (c *Coordinator) spread(ctx context.Context, reg *registry.Registry) {
 
 // todo lists the commands that a shard lacks. If this node has no copy of the shard, todo lists all commands, once per
 // registry.
-func (c *Coordinator) todo(id keyspace.ShardID, reg *registry.Registry) (list []shard.Command, blind bool) {
+func (c *Coordinator) todo(id keyspace.ShardID, reg *registry.Registry) (list []shard.Command, noCopy bool) {
 	if state := c.o.Shards.State(id); state != nil {
 		return Lacking(reg, state, c.o.Region), false
 	}
@@ -212,7 +212,7 @@ func (c *Coordinator) propose(ctx context.Context, id keyspace.ShardID, command 
 	case err != nil && ctx.Err() == context.Canceled:
 		return false
 	case err != nil:
-		c.notes.warn(crdt.GenerationID{}, "a shard did not accept the registry's changes; retrying",
+		c.warnings.warn(crdt.GenerationID{}, "a shard did not accept the registry's changes; retrying",
 			"shard", id, "error", err)
 		return false
 	case result.Code.Accepted():
@@ -220,7 +220,7 @@ func (c *Coordinator) propose(ctx context.Context, id keyspace.ShardID, command 
 	case result.Code == shard.Unknown: // the generation was dropped in the meantime, or the next look tells the shard again
 		return false
 	}
-	c.notes.warn(crdt.GenerationID{}, "a shard refuses the registry's changes", "shard", id, "outcome", result.Code,
+	c.warnings.warn(crdt.GenerationID{}, "a shard refuses the registry's changes", "shard", id, "outcome", result.Code,
 		"reason", result.Reason)
 	return false
 }

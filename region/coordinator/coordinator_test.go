@@ -101,7 +101,9 @@ func (f *fakeLogs) CopyEnd(_ context.Context, _ crdt.Source, topicID string) (in
 
 func (f *fakeLogs) Cluster(context.Context) (string, error) { return "ours", nil }
 
-func (f *fakeLogs) Maker(context.Context, []string) (Maker, error) { return Maker{}, nil }
+func (f *fakeLogs) MirrorMaker(context.Context, []string) (MirrorMaker, error) {
+	return MirrorMaker{}, nil
+}
 
 func (f *fakeLogs) Spans(_ context.Context, topics ...string) (map[log.Partition]log.Span, error) {
 	f.mu.Lock()

@@ -21,7 +21,7 @@ func (c *Coordinator) Due(ctx context.Context) (list []stall.Sight) {
 	state := c.o.Shards.State(0)
 	for _, g := range state.Generations() {
 		if len(state.Registry().Decided(g.ID)) == 0 {
-			list = append(list, c.notes.undescribed(g)...)
+			list = append(list, c.warnings.undescribed(g)...)
 		}
 		for _, origin := range g.Origins() {
 			for _, at := range g.SourceStates(origin) {
@@ -88,13 +88,13 @@ func sourceSight(g *shard.Generation, s crdt.Source, done, due int64) stall.Sigh
 }
 
 // undescribed returns the topics of a job without sources as due, if that is because the log does not answer.
-func (n *notes) undescribed(g *shard.Generation) (list []stall.Sight) {
+func (n *warningLog) undescribed(g *shard.Generation) (list []stall.Sight) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for i, in := range g.Job.Inputs {
-		if n.silent != "" {
+		if n.describeError != "" {
 			list = append(list, stall.Sight{Part: stall.Part{Work: stall.Work{Generation: g.ID, Kind: stall.Source, Subject: in.Topic}, Number: uint64(i)},
-				Due: stall.Endless, What: "its partitions are not known", Cause: n.silent})
+				Due: stall.Endless, What: "its partitions are not known", Cause: n.describeError})
 		}
 	}
 	return list

@@ -18,8 +18,8 @@ type Logs interface {
 	CopyEnd(ctx context.Context, of crdt.Source, topicID string) (end int64, ok bool, err error)
 	// Cluster returns the id of the cluster that keeps the log, or "" if it is not known.
 	Cluster(ctx context.Context) (string, error)
-	// Maker returns what MirrorMaker 2 copies to the region's log. names are the log's topics.
-	Maker(ctx context.Context, names []string) (Maker, error)
+	// MirrorMaker returns what MirrorMaker 2 copies to the region's log. names are the log's topics.
+	MirrorMaker(ctx context.Context, names []string) (MirrorMaker, error)
 }
 
 // partitionOf returns the partition that a source reads.
@@ -35,12 +35,12 @@ func topicID(t log.Topic) string {
 	return t.ID.String()
 }
 
-// Maker is what MirrorMaker 2 copies to a log, according to its own notes there.
-type Maker struct {
-	From   []string   // its names for the clusters that it copies from
-	Copies []MadeCopy // copied topics that were found
-	Whole  bool       // Copies is complete
+// MirrorMaker is what MirrorMaker 2 copies to a log, according to its own notes there.
+type MirrorMaker struct {
+	From   []string          // its names for the clusters that it copies from
+	Copies []MirrorMakerCopy // copied topics that were found
+	Whole  bool              // Copies is complete
 }
 
-// MadeCopy is a topic that MirrorMaker 2 copies, with its name in the cluster From.
-type MadeCopy struct{ From, Topic string }
+// MirrorMakerCopy is a topic that MirrorMaker 2 copies, with its name in the cluster From.
+type MirrorMakerCopy struct{ From, Topic string }

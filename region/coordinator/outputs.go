@@ -42,8 +42,8 @@ func topicsOf(j *job.Job) (list []string) {
 	return slices.Compact(list)
 }
 
-// narrow returns warnings about topics that lack a partition for some shard.
-func narrow(j *job.Job, known map[string]log.Topic, shards int, region crdt.RegionID) (out []string) {
+// tooFewPartitions returns warnings about topics that lack a partition for some shard.
+func tooFewPartitions(j *job.Job, known map[string]log.Topic, shards int, region crdt.RegionID) (out []string) {
 	for _, topic := range j.Emit.TopicsByShard() {
 		if n := int(known[topic].Partitions); n > 0 && n < shards {
 			out = append(out, fmt.Sprintf("topic %s of emit.sinks has too few partitions in %s: %d, and partition_by: shard needs %d, one for each shard: "+

@@ -67,10 +67,10 @@ func TestATopicByShardNeedsAPartitionForEach(t *testing.T) {
 		t.Fatal(err)
 	}
 	known := map[string]log.Topic{"rows": {Partitions: 4}, "keyed": {Partitions: 1}}
-	if got := narrow(j, known, 4, "a"); got != nil {
+	if got := tooFewPartitions(j, known, 4, "a"); got != nil {
 		t.Errorf("with enough partitions: %q", got)
 	}
-	if got := narrow(j, known, 8, "a"); len(got) != 1 || !strings.Contains(got[0], "4, and partition_by: shard needs 8") {
+	if got := tooFewPartitions(j, known, 8, "a"); len(got) != 1 || !strings.Contains(got[0], "4, and partition_by: shard needs 8") {
 		t.Errorf("with too few: %q", got)
 	}
 }

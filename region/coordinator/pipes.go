@@ -101,8 +101,8 @@ func pipeProblems(j *job.Job, known map[string]log.Topic, decided []registry.Dec
 	return append(out, unwritable(j, known, region)...)
 }
 
-// circle returns the pipes through which the rows of a pipe would come back to it, or nil.
-func circle(j *job.Job, others []livePipe) []string {
+// cycle returns the pipes through which the rows of a pipe would come back to it, or nil.
+func cycle(j *job.Job, others []livePipe) []string {
 	ways := map[string][]string{j.Pipe.To: {j.Name}} // by topic: the pipes that lead there
 	for topics := []string{j.Pipe.To}; len(topics) > 0; topics = topics[1:] {
 		for _, p := range others {

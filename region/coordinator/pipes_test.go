@@ -43,10 +43,10 @@ func TestUpstreams(t *testing.T) {
 			t.Errorf("%v waits for %s, want %s", task.Source, got, want)
 		}
 	}
-	if way := circle(pipeOf(t, 4, "c", "a", 1).job, pipes); !slices.Equal(way, []string{"c-a", "a-b", "b-c"}) {
+	if way := cycle(pipeOf(t, 4, "c", "a", 1).job, pipes); !slices.Equal(way, []string{"c-a", "a-b", "b-c"}) {
 		t.Errorf("the circle is %q", way)
 	}
-	if way := circle(pipeOf(t, 4, "a", "c", 1).job, pipes); way != nil {
+	if way := cycle(pipeOf(t, 4, "a", "c", 1).job, pipes); way != nil {
 		t.Errorf("a second way to a topic is a circle: %q", way)
 	}
 }
@@ -62,7 +62,7 @@ func TestAPipeHasNoHeir(t *testing.T) {
 		f.propose(&shard.AddSources{Generation: g, Origin: "b", Sources: []crdt.SourcePoint{{Source: source, Point: crdt.FirstPoint(source, 0)}}})
 	}
 	f.propose(&shard.Reach{Unreachable: []crdt.RegionID{"b"}})
-	at := orphans(f.shards.State(0), nil)
+	at := takeoverCandidates(f.shards.State(0), nil)
 	if _, ofTheJob := at[Task{id, source}]; !ofTheJob || len(at) != 1 {
 		t.Errorf("the orphans are %v", at)
 	}

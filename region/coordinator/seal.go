@@ -46,7 +46,7 @@ func (c *Coordinator) Log(ctx context.Context, log crdt.Source) (out LogState, e
 			}
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookWithin)
+	ctx, cancel := context.WithTimeout(ctx, describeWithin)
 	defer cancel()
 	known, err := c.o.Logs.Describe(ctx, log.Topic)
 	if err != nil {

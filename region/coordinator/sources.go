@@ -17,8 +17,8 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// lookWithin bounds one look at the log.
-const lookWithin = 5 * time.Second
+// describeWithin bounds one look at the log.
+const describeWithin = 5 * time.Second
 
 // topics is the log's last answer about topics.
 type topics struct {
@@ -33,16 +33,16 @@ func (t *topics) clear() {
 	t.known, t.looked = nil, time.Time{}
 }
 
-// look returns what the log tells about the wanted topics. It asks at most once in every, except for topics that it has not
+// describe returns what the log tells about the wanted topics. It asks at most once in every, except for topics that it has not
 // asked about before.
-func (t *topics) look(ctx context.Context, logs Logs, wanted []string, every time.Duration) (map[string]log.Topic, bool, error) {
+func (t *topics) describe(ctx context.Context, logs Logs, wanted []string, every time.Duration) (map[string]log.Topic, bool, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	asked := !slices.ContainsFunc(wanted, func(name string) bool { _, ok := t.known[name]; return !ok })
 	if asked && time.Since(t.looked) < every {
 		return t.known, false, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookWithin)
+	ctx, cancel := context.WithTimeout(ctx, describeWithin)
 	defer cancel()
 	found, err := logs.Describe(ctx, wanted...)
 	if err != nil {
@@ -71,12 +71,12 @@ func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
 	if len(wanted) == 0 {
 		return
 	}
-	known, fresh, err := c.topics.look(ctx, c.o.Logs, slices.Sorted(maps.Keys(wanted)), c.o.Look)
+	known, fresh, err := c.topics.describe(ctx, c.o.Logs, slices.Sorted(maps.Keys(wanted)), c.o.Look)
 	if ctx.Err() != nil {
 		return
 	}
-	if c.notes.silence(err); err != nil {
-		c.notes.warn(crdt.GenerationID{}, "the log did not describe its topics; retrying", "error", err)
+	if c.warnings.setDescribeError(err); err != nil {
+		c.warnings.warn(crdt.GenerationID{}, "the log did not describe its topics; retrying", "error", err)
 		return
 	}
 	var read []registry.Decided // by any job
@@ -87,9 +87,9 @@ func (c *Coordinator) decide(ctx context.Context, reg *registry.Registry) {
 		if !fresh && len(liveSources(reg, id)) > 0 {
 			continue // a new job does not wait for the next look, new partitions do
 		}
-		c.notes.judge(id, append(problems(j, known, read, c.o.Region), narrow(j, known, c.o.Shards.Shards(), c.o.Region)...))
+		c.warnings.set(id, append(problems(j, known, read, c.o.Region), tooFewPartitions(j, known, c.o.Shards.Shards(), c.o.Region)...))
 		if err := c.decideJob(ctx, reg, id, j, known, read); err != nil && ctx.Err() == nil {
-			c.notes.warn(id, "the first points of a job's sources are not decided; trying again", "job", j.Name, "error", err)
+			c.warnings.warn(id, "the first points of a job's sources are not decided; trying again", "job", j.Name, "error", err)
 			c.topics.clear()
 		}
 	}
@@ -169,7 +169,7 @@ func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, id 
 	if len(missing) == 0 {
 		return nil
 	}
-	ask, cancel := context.WithTimeout(ctx, lookWithin)
+	ask, cancel := context.WithTimeout(ctx, describeWithin)
 	defer cancel()
 	spans, err := c.o.Logs.Spans(ask, slices.Sorted(maps.Keys(names))...)
 	if err != nil {
@@ -184,7 +184,7 @@ func (c *Coordinator) decideJob(ctx context.Context, reg *registry.Registry, id 
 		if d, ok := begin(reg, id, s, known[s.Topic], span.Start); ok {
 			command.Sources = append(command.Sources, d)
 		} else {
-			c.notes.warn(id, "a log was sealed without this region, and still holds what was taken: say by `watershed source seal --from` "+
+			c.warnings.warn(id, "a log was sealed without this region, and still holds what was taken: say by `watershed source seal --from` "+
 				"where it goes on", "source", s)
 		}
 	}
@@ -232,7 +232,7 @@ func begin(reg *registry.Registry, id crdt.GenerationID, s crdt.Source, t log.To
 // returns warnings for the job's author, also if the region's log does not answer.
 func (c *Coordinator) Check(ctx context.Context, j *job.Job) (warnings []string, err error) {
 	if j.Pipe != nil {
-		if way := circle(j, pipesOf(c.o.Shards.State(0))); way != nil {
+		if way := cycle(j, pipesOf(c.o.Shards.State(0))); way != nil {
 			return nil, fmt.Errorf("its rows would come back to topic %s without end, through the pipes %s", j.Inputs[0].Topic, strings.Join(way, ", "))
 		}
 	}
@@ -241,7 +241,7 @@ func (c *Coordinator) Check(ctx context.Context, j *job.Job) (warnings []string,
 			return nil, errors.New(why)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookWithin)
+	ctx, cancel := context.WithTimeout(ctx, describeWithin)
 	defer cancel()
 	known, err := c.o.Logs.Describe(ctx, topicsOf(j)...)
 	if err != nil {
@@ -259,11 +259,11 @@ func (c *Coordinator) Check(ctx context.Context, j *job.Job) (warnings []string,
 	if err != nil {
 		warnings = append(warnings, fmt.Sprintf("the topics of %s can't be listed, so it is not known whether any is a copy", c.o.Region))
 	}
-	maker, err := c.o.Logs.Maker(ctx, all)
+	maker, err := c.o.Logs.MirrorMaker(ctx, all)
 	if err != nil {
 		c.o.Logger.Debug("it is not known what MirrorMaker 2 copies here", "error", err) // its names for the region's topics are still checked
 	}
-	warnings = append(warnings, narrow(j, known, c.o.Shards.Shards(), c.o.Region)...)
+	warnings = append(warnings, tooFewPartitions(j, known, c.o.Shards.Shards(), c.o.Region)...)
 	return slices.Concat(problems(j, known, nil, c.o.Region), copied(j, all, maker, c.o.Region, c.o.Members), warnings), nil
 }
 

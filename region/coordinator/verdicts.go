@@ -25,12 +25,12 @@ func (c *Coordinator) Suspects() (list []registry.Verdict) {
 
 // Undecided replaces the warnings about records that end their processors and are not decided.
 func (c *Coordinator) Undecided(warnings map[crdt.GenerationID][]string) {
-	c.notes.mu.Lock()
-	c.notes.undecided = warnings
-	c.notes.mu.Unlock()
+	c.warnings.mu.Lock()
+	c.warnings.undecided = warnings
+	c.warnings.mu.Unlock()
 	for id, list := range warnings {
 		for _, w := range list {
-			c.notes.warn(id, w)
+			c.warnings.warn(id, w)
 		}
 	}
 }

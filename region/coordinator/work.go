@@ -34,7 +34,7 @@ type worker struct {
 	session *session  // the latest; a new one replaces it
 	gone    time.Time // when the session ended; zero while it lasts
 	heard   time.Time // when the worker last sent a report
-	ability
+	workerFunctions
 }
 
 // session is one stream of a worker.
@@ -115,7 +115,7 @@ func (c *Coordinator) Work(stream regionv1.CoordinatorService_WorkServer) error 
 			return c.o.NotLeader()
 		case err := <-reports:
 			if errors.Is(err, io.EOF) {
-				c.part(name, now)
+				c.handOver(name, now)
 				return nil
 			}
 			return err
@@ -130,13 +130,13 @@ func (c *Coordinator) join(name string) (context.Context, *session) {
 	if c.mu.lead.Err() != nil {
 		return nil, nil
 	}
-	var before ability
+	var before workerFunctions
 	if w := c.mu.members[name]; w != nil {
 		w.session.wake() // it ends
-		before = w.ability
+		before = w.workerFunctions
 	}
 	s := &session{make(chan struct{}, 1)}
-	c.mu.members[name] = &worker{session: s, heard: time.Now(), ability: before}
+	c.mu.members[name] = &worker{session: s, heard: time.Now(), workerFunctions: before}
 	return c.mu.lead, s
 }
 
@@ -148,9 +148,9 @@ func (c *Coordinator) leave(name string, s *session) {
 	}
 }
 
-// part gives the sources of a worker that has said goodbye to others. A worker whose session broke may come back and keep its
+// handOver gives the sources of a worker that has said goodbye to others. A worker whose session broke may come back and keep its
 // sources.
-func (c *Coordinator) part(name string, s *session) {
+func (c *Coordinator) handOver(name string, s *session) {
 	c.mu.Lock()
 	w := c.mu.members[name]
 	if w == nil || w.session != s {
@@ -170,7 +170,7 @@ func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.Worke
 	c.mu.Lock()
 	if w := c.mu.members[name]; w != nil {
 		w.heard = time.Now()
-		w.tell(w.heard, r)
+		w.update(w.heard, r)
 	}
 	c.mu.Unlock()
 	for _, sr := range r.GetSources() {
@@ -192,7 +192,7 @@ func (c *Coordinator) report(ctx context.Context, name string, r *regionv1.Worke
 		case source.Region == c.o.Region:
 			c.stop(ctx, task, sr.GetStopped())
 		default:
-			c.putAside(task, sr.GetStopped())
+			c.postpone(task, sr.GetStopped())
 		}
 	}
 	return nil
@@ -210,12 +210,12 @@ func leftOut(s crdt.Source, list []*watershedv1.LeftOut) []*watershedv1.LeftOut 
 // shorten cuts a worker's text to maxReason bytes.
 func shorten(text string) string { return strings.ToValidUTF8(text[:min(len(text), maxReason)], "") }
 
-// putAside gives up a source of a lost region for a while. The copy here can't be used, though the source itself may be fine.
-func (c *Coordinator) putAside(t Task, reason string) {
-	c.notes.warn(t.Generation, "a lost region's source can't be continued here", "source", t.Source, "reason", reason)
+// postpone gives up a source of a lost region for a while. The copy here can't be used, though the source itself may be fine.
+func (c *Coordinator) postpone(t Task, reason string) {
+	c.warnings.warn(t.Generation, "a lost region's source can't be continued here", "source", t.Source, "reason", reason)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.mu.heir.put(time.Now(), t)
+	c.mu.takeover.postpone(time.Now(), t)
 }
 
 // take records a report about a source. It returns false if the source is not known.
@@ -308,8 +308,8 @@ func (c *Coordinator) assign() {
 	}
 	state := c.o.Shards.State(0)
 	unfinished, regions := Unfinished(state), state.Members(&shard.Config{Regions: c.o.Members})
-	lost := orphans(state, unfinished)
-	tasks := append(tasksOf(state), c.mu.heir.look(time.Now(), regions, state.Unreachable, lost, unfinished...)...)
+	lost := takeoverCandidates(state, unfinished)
+	tasks := append(tasksOf(state), c.mu.takeover.tasks(time.Now(), regions, state.Unreachable, lost, unfinished...)...)
 	if stage, _ := reg.Region(c.o.Region); stage > registry.Member || state.Removed() {
 		tasks = nil // this region takes no new records
 	}
@@ -362,7 +362,7 @@ func (c *Coordinator) assignment(name string, s *session) (*regionv1.Assignment,
 		return nil, true
 	}
 	out := &regionv1.Assignment{Revision: c.mu.revision, LeaseMs: c.o.Lease.Milliseconds()}
-	read := readings(c.o.Shards.State(0))
+	read := emptyRanges(c.o.Shards.State(0))
 	for _, e := range c.mu.registry.Jobs() {
 		part := &regionv1.JobAssignment{Generation: e.Generation[:], File: e.File, Suffix: e.Tag.Suffix()}
 		for _, p := range e.Pinned {
@@ -374,7 +374,7 @@ func (c *Coordinator) assignment(name string, s *session) (*regionv1.Assignment,
 					Source: crdt.AppendSource(nil, sp.Source), First: crdt.AppendPoint(nil, sp.Point), TopicId: sp.TopicID,
 					Passed: c.mu.registry.Passed(e.Generation, sp.Source),
 				}
-				if i, ok := slices.BinarySearchFunc(read, registry.LogOf(sp.Source), compareReading); ok {
+				if i, ok := slices.BinarySearchFunc(read, registry.LogOf(sp.Source), compareEmptyRange); ok {
 					s.ReadFrom, s.ReadTo = read[i].from, read[i].to
 				}
 				s.Upstream = lists.Map(c.mu.upstream[Task{e.Generation, sp.Source}], upstream.proto)

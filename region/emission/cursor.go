@@ -119,10 +119,10 @@ func lastEpoch(found []string) (epoch uint64) {
 	return epoch
 }
 
-// stand decides how a shard's leader continues from the cursors it found in a sink, once all other writers are fenced. It
+// resumePoint decides how a shard's leader continues from the cursors it found in a sink, once all other writers are fenced. It
 // continues from cursor c; with begin, c must be written first. With ErrNewerEpoch, c is the cursor that was found. It is a
 // pure function.
-func stand(st *shard.State, g *shard.Generation, found []string) (c cursor, begin bool, err error) {
+func resumePoint(st *shard.State, g *shard.Generation, found []string) (c cursor, begin bool, err error) {
 	var last *cursor
 	for _, s := range found {
 		if s == "" { // an operator has set the offset: what is open is to be sent

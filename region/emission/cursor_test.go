@@ -78,7 +78,7 @@ func TestStand(t *testing.T) {
 			if c.open {
 				g.Outbox.Open = &outbox.OpenPlan{}
 			}
-			got, begin, err := stand(st, &g, c.found)
+			got, begin, err := resumePoint(st, &g, c.found)
 			if !errors.Is(err, c.err) || (err != nil) != (c.err != nil) {
 				t.Fatalf("error %v, want %v", err, c.err)
 			}

@@ -25,11 +25,11 @@ func (e *Emission) Due() (list []stall.Sight) {
 			if !due {
 				continue
 			}
-			s.Cause = e.reasons.of(name{whole.ID, outlet})
+			s.Cause = e.reasons.of(outletID{whole.ID, outlet})
 			if !st.Emits(whole) {
 				s.Cause = "no region is known to own the shard"
 			}
-			if r, runs := e.runners.Load(name{whole.ID, outlet}); runs && !mutant.On("long-batch-stalls") {
+			if r, runs := e.runners.Load(outletID{whole.ID, outlet}); runs && !mutant.On("long-batch-stalls") {
 				s.Steps = r.(*runner).steps.Total()
 			}
 			list = append(list, s)

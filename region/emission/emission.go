@@ -65,14 +65,14 @@ const (
 	largeWindow = 20_000
 	// maxDone bounds the keys of the dirty rows that one plan takes and one command clears, in bytes.
 	maxDone = 8 << 20
-	// gather is the least time between two batches of changed rows, and between two batches of closed windows.
-	gather = 200 * time.Millisecond
+	// linger is the least time between two batches of changed rows, and between two batches of closed windows.
+	linger = 200 * time.Millisecond
 	// renewEvery is how often a cursor is written again while nothing is sent: Kafka forgets it after a week.
 	renewEvery = 24 * time.Hour
-	// lookEvery is how often an idle generation is checked while nothing changes.
-	lookEvery = 15 * time.Second
-	// restEvery bounds how often a generation is checked when only others change.
-	restEvery = 5 * time.Millisecond
+	// checkEvery is how often an idle generation is checked while nothing changes.
+	checkEvery = 15 * time.Second
+	// minCheckInterval bounds how often a generation is checked when only others change.
+	minCheckInterval = 5 * time.Millisecond
 	// Pauses between tries of a sink that fails, or of a command that was not accepted.
 	firstPause = 50 * time.Millisecond
 	maxPause   = 5 * time.Second
@@ -80,21 +80,21 @@ const (
 	// strangerFor how long it reports that after the last time.
 	strangerAfter = 3
 	strangerFor   = 10 * time.Minute
-	// complainEvery bounds how often a sink that fails is logged.
-	complainEvery = time.Minute
+	// warnEvery bounds how often a sink that fails is logged.
+	warnEvery = time.Minute
 )
 
 // Emission emits for one shard.
 type Emission struct {
-	c       Config
-	owner   Owner // nil: its epoch can't be raised
-	running atomic.Bool
-	holds   chan *hold
-	ended   chan struct{} // signalled when a runner has ended
-	reasons reasons
-	runners sync.Map      // by name, for Due
-	back    int           // rows that one command has taken back: maxBack, less in tests
-	renew   time.Duration // renewEvery, less in tests
+	c            Config
+	owner        Owner // nil: its epoch can't be raised
+	running      atomic.Bool
+	pauses       chan *pauseRequest
+	ended        chan struct{} // signalled when a runner has ended
+	reasons      reasons
+	runners      sync.Map      // by outletID, for Due
+	retractBatch int           // rows that one command has taken back: maxRetractBatch, less in tests
+	renew        time.Duration // renewEvery, less in tests
 }
 
 // New returns the emission of a shard.
@@ -108,9 +108,9 @@ func New(c Config) *Emission {
 		c.Tell = func(crdt.GenerationID, string) {}
 	}
 	if c.Others == nil {
-		c.Others = nobody{}
+		c.Others = noOthers{}
 	}
-	return &Emission{c: c, holds: make(chan *hold), ended: make(chan struct{}, 1), reasons: reasons{tell: c.Tell}, back: maxBack, renew: renewEvery}
+	return &Emission{c: c, pauses: make(chan *pauseRequest), ended: make(chan struct{}, 1), reasons: reasons{tell: c.Tell}, retractBatch: maxRetractBatch, renew: renewEvery}
 }
 
 // Run emits while this node leads the shard: until ctx ends. Each outlet has a goroutine of its own, so that a slow
@@ -119,7 +119,7 @@ func (e *Emission) Run(ctx context.Context, owner Owner) {
 	e.owner = owner
 	e.running.Store(true)
 	defer e.running.Store(false)
-	running := make(map[name]*runner)
+	running := make(map[outletID]*runner)
 	defer func() {
 		for _, r := range running { // ctx has ended them all
 			r.stop()
@@ -129,7 +129,7 @@ func (e *Emission) Run(ctx context.Context, owner Owner) {
 		changed := e.c.Replica.Changed()
 		st := e.c.Replica.State()
 		for n, r := range running {
-			if g := n.in(st); g == nil || !concerns(st, g) {
+			if g := n.in(st); g == nil || !needsRunner(st, g) {
 				r.cancel()
 			}
 			if r.stopped() { // until then the outlet gets no other runner
@@ -138,44 +138,44 @@ func (e *Emission) Run(ctx context.Context, owner Owner) {
 		}
 		e.startAll(ctx, st, running)
 		select {
-		case h := <-e.holds:
+		case h := <-e.pauses:
 			st = e.c.Replica.State()
 			e.startAll(ctx, st, running) // the region may have become the owner just now, and has to inherit first
-			e.keep(ctx, st, running, h)
+			e.servePause(ctx, st, running, h)
 		case <-changed:
 		case <-e.ended:
 		case <-ctx.Done():
 			return
 		}
-		if !clock.Sleep(ctx, restEvery) {
+		if !clock.Sleep(ctx, minCheckInterval) {
 			return
 		}
 	}
 }
 
 // startAll starts a runner for each outlet that needs one and has none.
-func (e *Emission) startAll(ctx context.Context, st *shard.State, running map[name]*runner) {
+func (e *Emission) startAll(ctx context.Context, st *shard.State, running map[outletID]*runner) {
 	for _, g := range st.Generations() {
 		for outlet := range g.Outboxes() {
-			if n := (name{g.ID, outlet}); running[n] == nil && concerns(st, n.in(st)) {
+			if n := (outletID{g.ID, outlet}); running[n] == nil && needsRunner(st, n.in(st)) {
 				running[n] = e.start(ctx, n, g.Name)
 			}
 		}
 	}
 }
 
-// concerns reports whether there is anything to do for an outlet: the region sends its rows, or left a batch open when it lost the
+// needsRunner reports whether there is anything to do for an outlet: the region sends its rows, or left a batch open when it lost the
 // shard, and with it a transaction that consumers may wait for.
-func concerns(st *shard.State, g *shard.Generation) bool {
+func needsRunner(st *shard.State, g *shard.Generation) bool {
 	return st.Emits(g) || g.Outbox.Open != nil
 }
 
-// rest waits for a change, and no less than restEvery; false when ctx has ended.
-func rest(ctx context.Context, changed <-chan struct{}) bool {
+// awaitChange waits for a change, and no less than minCheckInterval; false when ctx has ended.
+func awaitChange(ctx context.Context, changed <-chan struct{}) bool {
 	select {
 	case <-ctx.Done():
 		return false
 	case <-changed:
 	}
-	return clock.Sleep(ctx, restEvery)
+	return clock.Sleep(ctx, minCheckInterval)
 }

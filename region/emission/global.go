@@ -22,7 +22,7 @@ func (w *writer) global(snap *shard.Snapshot, dirty []outbox.DirtyRow, from int6
 		case !row.Hidden:
 			return w.add(row)
 		case o.Shown == crdt.MinTime && !w.exposed: // nobody has sent anything
-			return w.takeBack(row)
+			return w.retractIfSent(row)
 		}
 		return w.retract(row)
 	}

@@ -28,12 +28,12 @@ type Others interface {
 	Account(ctx context.Context, from crdt.RegionID, id crdt.GenerationID, outlet string, epoch uint64, at crdt.Frontier) (*shard.Account, error)
 }
 
-// nobody is the Others of a deployment without other regions.
-type nobody struct{}
+// noOthers is the Others of a deployment without other regions.
+type noOthers struct{}
 
-func (nobody) Shown(*shard.Generation) int64 { return crdt.MinTime }
+func (noOthers) Shown(*shard.Generation) int64 { return crdt.MinTime }
 
-func (nobody) Account(context.Context, crdt.RegionID, crdt.GenerationID, string, uint64, crdt.Frontier) (*shard.Account, error) {
+func (noOthers) Account(context.Context, crdt.RegionID, crdt.GenerationID, string, uint64, crdt.Frontier) (*shard.Account, error) {
 	return nil, shard.ErrNoAccount
 }
 
@@ -51,7 +51,7 @@ const (
 // inherit finds out what the former owner of the shard has sent. If that region can't be reached or does not know, the
 // region sends everything.
 func (r *runner) inherit(ctx context.Context, st *shard.State, g *shard.Generation) error {
-	h := &heir{runner: r, from: g.Outbox.From, epoch: st.Epoch()}
+	h := &successor{runner: r, from: g.Outbox.From, epoch: st.Epoch()}
 	within, cancel := context.WithTimeout(ctx, accountWithin)
 	defer cancel()
 	err := h.take(within)
@@ -63,22 +63,22 @@ func (r *runner) inherit(ctx context.Context, st *shard.State, g *shard.Generati
 	return err
 }
 
-// heir takes over what one region has sent.
-type heir struct {
+// successor takes over what one region has sent.
+type successor struct {
 	*runner
 	from  crdt.RegionID
 	epoch election.Epoch // of this region
 }
 
 // waits reports whether the region still waits for that.
-func (h *heir) waits(st *shard.State) bool {
+func (h *successor) waits(st *shard.State) bool {
 	g := h.in(st)
 	return g != nil && st.Epoch() == h.epoch && g.Outbox.From != ""
 }
 
 // take takes over the former owner's cursors first. Once the former owner stands at or above the points where this shard began to mark
 // changes, it takes over the dirty rows: together both lists name exactly the rows that have changed since they were sent.
-func (h *heir) take(ctx context.Context) error {
+func (h *successor) take(ctx context.Context) error {
 	first, err := h.ask(ctx, nil)
 	if err != nil {
 		return err
@@ -116,7 +116,7 @@ func (h *heir) take(ctx context.Context) error {
 }
 
 // ask asks until there is an answer, the region is lost, or ctx ends. Without points it is about the cursors alone.
-func (h *heir) ask(ctx context.Context, at crdt.Frontier) (*shard.Account, error) {
+func (h *successor) ask(ctx context.Context, at crdt.Frontier) (*shard.Account, error) {
 	for began := time.Now(); ; {
 		a, err := h.e.c.Others.Account(ctx, h.from, h.id, h.sink, uint64(h.epoch), at)
 		if err == nil || errors.Is(err, shard.ErrNoAccount) {
@@ -126,7 +126,7 @@ func (h *heir) ask(ctx context.Context, at crdt.Frontier) (*shard.Account, error
 			return nil, errors.Join(gone, err)
 		}
 		if time.Since(began) > accountSlow {
-			h.hold(fmt.Errorf("region %s, the owner before, has yet to say what it has sent: %w", h.from, err))
+			h.setWaitReason(fmt.Errorf("region %s, the owner before, has yet to say what it has sent: %w", h.from, err))
 		}
 		if !clock.Sleep(ctx, accountPause) {
 			return nil, err
@@ -135,7 +135,7 @@ func (h *heir) ask(ctx context.Context, at crdt.Frontier) (*shard.Account, error
 }
 
 // gone says why the former owner can't be asked, or that nothing is to be asked any more.
-func (h *heir) gone() error {
+func (h *successor) gone() error {
 	st := h.e.c.Replica.State()
 	switch {
 	case !h.waits(st):
@@ -147,7 +147,7 @@ func (h *heir) gone() error {
 }
 
 // reach proposes a step once the shard stands at or above points, and returns its index.
-func (h *heir) reach(ctx context.Context, at crdt.Frontier, c *outbox.Inherit) (uint64, error) {
+func (h *successor) reach(ctx context.Context, at crdt.Frontier, c *outbox.Inherit) (uint64, error) {
 	for _, s := range at.Sources() {
 		c.At = append(c.At, crdt.SourcePoint{Source: s, Point: at[s]})
 	}
@@ -159,13 +159,13 @@ func (h *heir) reach(ctx context.Context, at crdt.Frontier, c *outbox.Inherit) (
 		if err := h.gone(); err != nil {
 			return 0, err
 		}
-		if !rest(ctx, changed) {
+		if !awaitChange(ctx, changed) {
 			return 0, fmt.Errorf("the region is behind what region %s has sent: %w", h.from, ctx.Err())
 		}
 	}
 }
 
-func (h *heir) propose(ctx context.Context, c *outbox.Inherit) (uint64, error) {
+func (h *successor) propose(ctx context.Context, c *outbox.Inherit) (uint64, error) {
 	c.Generation, c.Epoch = h.id, h.epoch
 	res, err := h.e.c.Replica.Propose(ctx, h.command(c))
 	if err == nil && res.Code != shard.Applied {
@@ -174,11 +174,11 @@ func (h *heir) propose(ctx context.Context, c *outbox.Inherit) (uint64, error) {
 	return res.Index, err
 }
 
-// maxBack bounds the rows that one command has taken back: with those that may wait already it leaves room for others in the outbox.
-const maxBack = outbox.MaxDirty / 2
+// maxRetractBatch bounds the rows that one command has taken back: with those that may wait already it leaves room for others in the outbox.
+const maxRetractBatch = outbox.MaxDirty / 2
 
-// back is where retractHidden continues, under an epoch, in a window with more rows to retract than one command takes: behind this row.
-type back struct {
+// retractProgress is where retractHidden continues, under an epoch, in a window with more rows to retract than one command takes: behind this row.
+type retractProgress struct {
 	epoch      election.Epoch
 	start, end int64
 	key        []byte
@@ -190,8 +190,8 @@ type back struct {
 // It leaves out those that this epoch has retracted. Where it does not know them, it begins a new epoch.
 func (r *runner) retractHidden(ctx context.Context, st *shard.State, shown int64) error {
 	c := &outbox.Inherit{Generation: r.id, Epoch: st.Epoch(), Step: outbox.InheritShown, Shown: shown}
-	last, size, enough, unknown := back{}, 0, errors.New("enough"), errors.New("unknown")
-	err := r.reading(func(snap *shard.Snapshot, g *shard.Generation) error {
+	last, size, enough, unknown := retractProgress{}, 0, errors.New("enough"), errors.New("unknown")
+	err := r.withSnapshot(func(snap *shard.Snapshot, g *shard.Generation) error {
 		span := job.Span{From: g.Outbox.Theirs, To: min(shown, g.Outbox.Partial), Hidden: true}
 		if g.Job.Window.Kind == keyspace.Session { // a part of one that ends later may have been sent
 			span.To = g.Outbox.Partial
@@ -200,8 +200,8 @@ func (r *runner) retractHidden(ctx context.Context, st *shard.State, shown int64
 			return nil
 		}
 		return snap.Rows(g, span, func(row *job.Row) error {
-			done := r.back.epoch == c.Epoch &&
-				cmp.Or(cmp.Compare(row.End, r.back.end), cmp.Compare(row.Start, r.back.start), bytes.Compare(row.Key, r.back.key)) <= 0
+			done := r.retracting.epoch == c.Epoch &&
+				cmp.Or(cmp.Compare(row.End, r.retracting.end), cmp.Compare(row.Start, r.retracting.start), bytes.Compare(row.Key, r.retracting.key)) <= 0
 			if !row.Hidden || done || row.Start >= shown {
 				return nil
 			}
@@ -209,16 +209,16 @@ func (r *runner) retractHidden(ctx context.Context, st *shard.State, shown int64
 			case mutant.On("retracted-twice"):
 			case r.retracted.has(idOf(g.Job, row), rank{revision: row.Revision}):
 				return nil
-			case (r.retracted == nil || row.End <= r.retracted.after) && r.e.owner != nil && r.back.epoch == 0:
+			case (r.retracted == nil || row.End <= r.retracted.after) && r.e.owner != nil && r.retracting.epoch == 0:
 				// But not between two pieces, under whichever epoch: the next one begins with the first piece again, so two outlets
 				// would raise the epoch in turn for ever.
 				return unknown
 			}
 			c.Dirty = append(c.Dirty, outbox.DirtyRowOf(g.Job, row))
-			if size += len(row.Key); size < inheritBytes && len(c.Dirty) < r.e.back {
+			if size += len(row.Key); size < inheritBytes && len(c.Dirty) < r.e.retractBatch {
 				return nil
 			}
-			c.Shown, last = min(row.End, shown)-1, back{c.Epoch, row.Start, row.End, slices.Clone(row.Key)}
+			c.Shown, last = min(row.End, shown)-1, retractProgress{c.Epoch, row.Start, row.End, slices.Clone(row.Key)}
 			return enough
 		})
 	})
@@ -234,6 +234,6 @@ func (r *runner) retractHidden(ctx context.Context, st *shard.State, shown int64
 	if err != nil {
 		return fmt.Errorf("take back what another region has sent: %w", err)
 	}
-	r.back = last
+	r.retracting = last
 	return nil
 }

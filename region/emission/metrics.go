@@ -15,7 +15,7 @@ type Metrics struct {
 	delay    *prometheus.HistogramVec
 	lost     *prometheus.CounterVec
 	bySink   bySink
-	old      released
+	old      legacyMetrics
 
 	mu      sync.Mutex
 	running map[string]map[string]int // runners, by job and sink
@@ -27,8 +27,8 @@ type bySink struct {
 	held *prometheus.GaugeVec
 }
 
-// released holds the first release's versions of these metrics.
-type released struct {
+// legacyMetrics holds the first release's versions of these metrics.
+type legacyMetrics struct {
 	rows     *prometheus.CounterVec
 	failures *prometheus.CounterVec
 	held     *prometheus.GaugeVec
@@ -55,7 +55,7 @@ func NewMetrics(now, old prometheus.Registerer) *Metrics {
 			held: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "watershed_sink_held_shards",
 				Help: "Shards that this node leads and whose rows wait for a sink, by reason."}, []string{"job_name", "sink", "reason"}),
 		},
-		old: released{
+		old: legacyMetrics{
 			rows: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_emitted_rows_total",
 				Help: "Rows that every sink of a job has taken."}, []string{"job"}),
 			failures: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "watershed_emission_failures_total",
@@ -133,8 +133,8 @@ func (m *Metrics) failed(job string) {
 	m.old.failures.WithLabelValues(job).Inc()
 }
 
-// hold replaces the reason that a shard's rows for a sink were held under, "" for none.
-func (m *Metrics) hold(job, sink, was, is string) {
+// setHeld replaces the reason that a shard's rows for a sink were held under, "" for none.
+func (m *Metrics) setHeld(job, sink, was, is string) {
 	if was == is {
 		return
 	}

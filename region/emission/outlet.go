@@ -13,17 +13,17 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// name names an outlet of a shard.
-type name struct {
+// outletID identifies an outlet of a shard.
+type outletID struct {
 	id   crdt.GenerationID
 	sink string // see job.OutletOf
 }
 
 // in returns the generation as the outlet sees it, nil if either is gone.
-func (n name) in(st *shard.State) *shard.Generation { return st.Generation(n.id).For(n.sink) }
+func (n outletID) in(st *shard.State) *shard.Generation { return st.Generation(n.id).For(n.sink) }
 
 // command directs a command at the outlet's outbox.
-func (n name) command(c outbox.Command) shard.Command {
+func (n outletID) command(c outbox.Command) shard.Command {
 	if n.sink == job.KafkaKind {
 		return c
 	}
@@ -62,18 +62,18 @@ func (r *runner) doneIn(now time.Time) time.Duration {
 	if r.cut || r.cursor.Bounded {
 		return 0
 	}
-	return r.closed.Add(gather * 3 / 4).Sub(now)
+	return r.closed.Add(linger * 3 / 4).Sub(now)
 }
 
-// gathering returns how long a plan is yet to wait for more. A window that closes does not wait because changes were just sent.
-func (r *runner) gathering(g *shard.Generation, plan *outbox.Plan, now time.Time) time.Duration {
+// lingerLeft returns how long a plan is yet to wait for more. A window that closes does not wait because changes were just sent.
+func (r *runner) lingerLeft(g *shard.Generation, plan *outbox.Plan, now time.Time) time.Duration {
 	switch p, paced := r.outlet.Sink().(emit.MinInterval); {
 	case r.cut || r.cursor.Bounded: // the last batch was full: the sink catches up
 		return 0
 	case paced:
 		return r.planned.Add(p.MinInterval()).Sub(now)
 	case closes(g, plan):
-		return r.closed.Add(gather).Sub(now)
+		return r.closed.Add(linger).Sub(now)
 	}
-	return r.planned.Add(gather).Sub(now)
+	return r.planned.Add(linger).Sub(now)
 }

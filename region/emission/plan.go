@@ -56,7 +56,7 @@ const (
 func (r *runner) pace(g *shard.Generation, plan *outbox.Plan) time.Duration {
 	j, from := g.Job, begin(g, plan.Partial)
 	switch {
-	case r.cursor.Bounded || g.Outbox.Pending >= outbox.MaxDirty/2 || r.wide(g): // dirty rows are left over, or run out of room
+	case r.cursor.Bounded || g.Outbox.Pending >= outbox.MaxDirty/2 || r.othersSentMore(g): // dirty rows are left over, or run out of room
 		return 0
 	case j.Trigger.Set() && from == outbox.GlobalEnd:
 		return time.Duration(j.Trigger.Every) * time.Millisecond

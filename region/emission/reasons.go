@@ -22,7 +22,7 @@ type reasons struct {
 }
 
 // set records why an outlet waits; nil means it does not.
-func (r *reasons) set(n name, err error) {
+func (r *reasons) set(n outletID, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.why == nil {
@@ -45,7 +45,7 @@ func (r *reasons) set(n name, err error) {
 }
 
 // of returns why an outlet waits, or "".
-func (r *reasons) of(n name) string {
+func (r *reasons) of(n outletID) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return strings.TrimPrefix(r.why[n.id][n.sink], "sink "+n.sink+": ")
@@ -70,22 +70,22 @@ func reasonOf(err error) string {
 	return "sink"
 }
 
-// hold notes, for the metrics and for `job show`, why the outlet's rows wait; nil: they don't.
-func (r *runner) hold(err error) {
-	if err == nil && r.held == "" {
+// setWaitReason notes, for the metrics and for `job show`, why the outlet's rows wait; nil: they don't.
+func (r *runner) setWaitReason(err error) {
+	if err == nil && r.waitReason == "" {
 		return
 	}
-	r.e.reasons.set(r.name, err)
+	r.e.reasons.set(r.outletID, err)
 	reason := reasonOf(err)
-	r.e.c.Metrics.hold(r.job, r.sink, r.held, reason)
-	r.held = reason
+	r.e.c.Metrics.setHeld(r.job, r.sink, r.waitReason, reason)
+	r.waitReason = reason
 }
 
-// complain logs a failure, once a minute; the metric counts them all.
-func (r *runner) complain(err error) {
+// warn logs a failure, once a minute; the metric counts them all.
+func (r *runner) warn(err error) {
 	r.e.c.Metrics.failed(r.job)
-	if now := time.Now(); now.Sub(r.complained) >= complainEvery {
-		r.complained = now
+	if now := time.Now(); now.Sub(r.warned) >= warnEvery {
+		r.warned = now
 		r.logger.Warn("rows cannot be sent; they are kept and tried again", "job", r.job, "error", err)
 	}
 }

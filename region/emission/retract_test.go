@@ -15,7 +15,7 @@ import (
 
 // shower is other regions that tell how far they may have sent rows.
 type shower struct {
-	nobody
+	noOthers
 	shown atomic.Int64
 }
 
@@ -43,7 +43,7 @@ func TestManyRowsAreTakenBack(t *testing.T) {
 	done := make(chan struct{})
 	const most = 20
 	e := New(Config{Replica: pieces{m, most}, Sinks: s, Others: others})
-	e.back = most
+	e.retractBatch = most
 	go func() {
 		defer close(done)
 		e.Run(ctx, nil)

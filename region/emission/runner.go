@@ -24,30 +24,30 @@ import (
 // runner sends the rows of a generation through one outlet.
 type runner struct {
 	e *Emission
-	name
-	job        string // the name of the job
-	logger     hclog.Logger
-	cancel     context.CancelFunc
-	done       chan struct{}
-	complained time.Time
-	steps      stall.Steps // within the open batch
+	outletID
+	job    string // the name of the job
+	logger hclog.Logger
+	cancel context.CancelFunc
+	done   chan struct{}
+	warned time.Time
+	steps  stall.Steps // within the open batch
 
 	outlet transaction.Writer[job.Row, string] // while it is closed, cursor says nothing
 
-	spec      emit.Spec     // that it was opened with
-	cursor    cursor        // the last batch that the sinks have
-	stored    cursor        // the last one that this runner has committed
-	there     *there        // what they have, where the state does not know it
-	retracted *there        // what was retracted under the cursor's epoch; nil where this runner does not know all of it
-	committed time.Time     // when the cursor was last written or read
-	planned   time.Time     // when the last plan was made
-	scanning  time.Duration // what the last search for sessions took
-	own       sent          // when that was most: a state join sends everything again, except what was settled
-	back      back          // the progress of retractHidden
-	ended     bool          // the region does not emit the job, and nothing of it is on its way
-	held      string        // the reason under which the metrics say that nothing can be sent
-	fenced    int           // how often the right to write was taken from a leader that led on
-	fencedAt  time.Time     // the last time
+	spec       emit.Spec       // that it was opened with
+	cursor     cursor          // the last batch that the sinks have
+	stored     cursor          // the last one that this runner has committed
+	contents   *sinkContents   // what they have, where the state does not know it
+	retracted  *sinkContents   // what was retracted under the cursor's epoch; nil where this runner does not know all of it
+	committed  time.Time       // when the cursor was last written or read
+	planned    time.Time       // when the last plan was made
+	scanning   time.Duration   // what the last search for sessions took
+	own        sent            // when that was most: a state join sends everything again, except what was settled
+	retracting retractProgress // the progress of retractHidden
+	ended      bool            // the region does not emit the job, and nothing of it is on its way
+	waitReason string          // the reason under which the metrics say that nothing can be sent
+	fenced     int             // how often the right to write was taken from a leader that led on
+	fencedAt   time.Time       // the last time
 
 	closed time.Time // when the last plan was made that closes windows
 	// exposed is the number of a batch that readers may have seen although it does not stand, since the sink keeps no cursor.
@@ -68,9 +68,9 @@ type sent struct {
 	at    crdt.Frontier
 }
 
-func (e *Emission) start(ctx context.Context, n name, job string) *runner {
+func (e *Emission) start(ctx context.Context, n outletID, job string) *runner {
 	ctx, cancel := context.WithCancel(ctx)
-	r := &runner{e: e, name: n, job: job, logger: e.c.Logger.With("sink", n.sink), cancel: cancel, done: make(chan struct{}), own: sent{end: crdt.MinTime}}
+	r := &runner{e: e, outletID: n, job: job, logger: e.c.Logger.With("sink", n.sink), cancel: cancel, done: make(chan struct{}), own: sent{end: crdt.MinTime}}
 	e.c.Metrics.begin(r.job, r.sink)
 	e.runners.Store(n, r)
 	go func() {
@@ -83,7 +83,7 @@ func (e *Emission) start(ctx context.Context, n name, job string) *runner {
 			st := e.c.Replica.State()
 			e.c.Metrics.end(r.job, r.sink, st.Generation(r.id) == nil, r.in(st) == nil)
 		}()
-		defer r.hold(nil)
+		defer r.setWaitReason(nil)
 		defer r.outlet.Close()
 		r.run(ctx)
 	}()
@@ -111,31 +111,31 @@ func (r *runner) run(ctx context.Context) {
 		st := r.e.c.Replica.State()
 		g := r.in(st)
 		if g == nil || !st.Emits(g) {
-			if !r.end(ctx, g) || !rest(ctx, changed) {
+			if !r.end(ctx, g) || !awaitChange(ctx, changed) {
 				return
 			}
 			continue
 		}
 		if r.fenced > 0 && time.Since(r.fencedAt) > strangerFor {
 			r.fenced = 0
-			r.hold(nil)
+			r.setWaitReason(nil)
 		}
 		r.ended = false
 		if g.Outbox.Sent() > r.own.end || r.own.epoch != st.Epoch() {
 			r.own = sent{st.Epoch(), g.Outbox.Sent(), g.Points()}
 		}
-		if r.there.over(g) {
-			r.there, r.cursor.Behind = nil, false
+		if r.contents.obsolete(g) {
+			r.contents, r.cursor.Behind = nil, false
 			r.committed = r.committed.Add(-r.e.renew) // so that the sink is told
 		}
 		plan, open := next(g)
-		look := min(lookEvery, r.e.renew)
+		look := min(checkEvery, r.e.renew)
 		if plan != nil {
 			if left := time.Until(r.planned.Add(r.pace(g, plan))); left > 0 {
 				plan, look = nil, min(look, left)
 			}
 		}
-		if plan == nil && !open && !r.old() && !r.wide(g) {
+		if plan == nil && !open && !r.cursorExpiring() && !r.othersSentMore(g) {
 			if !r.idle(ctx, changed, look) {
 				return
 			}
@@ -147,7 +147,7 @@ func (r *runner) run(ctx context.Context) {
 		}
 		if err == nil {
 			if g.Outbox.Open == nil || r.written(g) { // a sink that opens may still refuse the batch
-				r.hold(r.stranger(nil))
+				r.setWaitReason(r.stranger(nil))
 				backoff.Reset()
 			}
 			continue
@@ -157,8 +157,8 @@ func (r *runner) run(ctx context.Context) {
 				r.fenced, r.fencedAt = r.fenced+1, time.Now()
 			}
 			err = r.stranger(err)
-			r.hold(err)
-			r.complain(err)
+			r.setWaitReason(err)
+			r.warn(err)
 		}
 		if !backoff.Sleep(ctx) {
 			return
@@ -187,7 +187,7 @@ func (r *runner) end(ctx context.Context, g *shard.Generation) bool {
 		if err == nil {
 			break
 		}
-		r.complain(err)
+		r.warn(err)
 		if !backoff.Sleep(ctx) {
 			return false
 		}
@@ -219,7 +219,7 @@ func (r *runner) finish(ctx context.Context, g *shard.Generation) error {
 		if err != nil {
 			return err
 		}
-		r.cursor, _, err = stand(st, g, found)
+		r.cursor, _, err = resumePoint(st, g, found)
 		if err != nil {
 			return err
 		}
@@ -227,16 +227,18 @@ func (r *runner) finish(ctx context.Context, g *shard.Generation) error {
 	if r.cursor.N != g.Outbox.Last {
 		return r.propose(ctx, &outbox.Unsent{Generation: r.id, N: g.Outbox.Last})
 	}
-	return r.close(ctx)
+	return r.recordDone(ctx)
 }
 
-// wide reports whether another region may have sent more than this one knows.
-func (r *runner) wide(g *shard.Generation) bool {
+// othersSentMore reports whether another region may have sent more than this one knows.
+func (r *runner) othersSentMore(g *shard.Generation) bool {
 	return !g.Job.Emit.EveryRegion && r.e.c.Others.Shown(g) > g.Outbox.Theirs
 }
 
-// old says that the sink's cursor is to be written again.
-func (r *runner) old() bool { return !r.committed.IsZero() && time.Since(r.committed) >= r.e.renew }
+// cursorExpiring says that the sink's cursor is to be written again.
+func (r *runner) cursorExpiring() bool {
+	return !r.committed.IsZero() && time.Since(r.committed) >= r.e.renew
+}
 
 // idle waits for a change.
 func (r *runner) idle(ctx context.Context, changed <-chan struct{}, most time.Duration) bool {
@@ -252,7 +254,7 @@ func (r *runner) idle(ctx context.Context, changed <-chan struct{}, most time.Du
 			return true
 		}
 	}
-	return clock.Sleep(ctx, restEvery)
+	return clock.Sleep(ctx, minCheckInterval)
 }
 
 // step brings the generation one step further: it claims the outlet, closes a batch that the sinks have, or sends one.
@@ -267,19 +269,19 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.Generation,
 	case r.stale(st, g) && !r.written(g):
 		r.outlet.Close() // the next claim raises the epoch in the sink first
 		return nil
-	case r.wide(g) && !r.stale(st, g) && g.Outbox.Pending < r.e.back/2: // else those that wait go first
+	case r.othersSentMore(g) && !r.stale(st, g) && g.Outbox.Pending < r.e.retractBatch/2: // else those that wait go first
 		return r.retractHidden(ctx, st, r.e.c.Others.Shown(g))
-	case r.old():
+	case r.cursorExpiring():
 		return r.write(ctx, r.cursor)
 	case r.written(g):
 		clock.Sleep(ctx, r.doneIn(time.Now()))
-		return r.close(ctx)
+		return r.recordDone(ctx)
 	}
 	if plan == nil {
 		return r.batch(ctx)
 	}
 	changed := r.e.c.Replica.Changed()
-	if left := r.gathering(g, plan, time.Now()); left > 0 {
+	if left := r.lingerLeft(g, plan, time.Now()); left > 0 {
 		if r.e.c.Replica.State() == st {
 			r.idle(ctx, changed, left)
 		}
@@ -308,8 +310,8 @@ func (r *runner) awaitQuorum(ctx context.Context, g *shard.Generation) error {
 		if st := r.e.c.Replica.State(); st.Known() || !st.Owns() {
 			return nil
 		}
-		r.hold(errNoQuorum)
-		if !rest(ctx, changed) {
+		r.setWaitReason(errNoQuorum)
+		if !awaitChange(ctx, changed) {
 			return ctx.Err()
 		}
 	}
@@ -342,7 +344,7 @@ func (r *runner) resume(ctx context.Context, st *shard.State, g *shard.Generatio
 	if g.Outbox.Open != nil && slices.Contains(found, "") && !mutant.On("exposed-row-stays") {
 		r.exposed = g.Outbox.Last
 	}
-	c, begin, err := stand(st, g, found)
+	c, begin, err := resumePoint(st, g, found)
 	if errors.Is(err, ErrNewerEpoch) {
 		r.outlet.Close()
 		return r.raise(ctx, st, election.Epoch(c.Epoch), c.Member)
@@ -352,10 +354,10 @@ func (r *runner) resume(ctx context.Context, st *shard.State, g *shard.Generatio
 	}
 	last := lastEpoch(found)
 	if last < uint64(st.Epoch()) {
-		r.retracted = &there{rows: map[rowID]rank{}, most: maxRetracted, after: crdt.MinTime}
+		r.retracted = &sinkContents{rows: map[rowID]rank{}, most: maxRetracted, after: crdt.MinTime}
 	}
-	if c.Behind && r.there == nil {
-		c.Behind, err = r.recall(ctx, st, g, last)
+	if c.Behind && r.contents == nil {
+		c.Behind, err = r.readBack(ctx, st, g, last)
 		if err != nil {
 			return err
 		}

@@ -17,8 +17,8 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// reading calls do with a view of the shard and of the generation in it, unless the generation is gone.
-func (r *runner) reading(do func(snap *shard.Snapshot, g *shard.Generation) error) (err error) {
+// withSnapshot calls do with a view of the shard and of the generation in it, unless the generation is gone.
+func (r *runner) withSnapshot(do func(snap *shard.Snapshot, g *shard.Generation) error) (err error) {
 	snap, err := r.e.c.Replica.Snapshot()
 	if err != nil {
 		return fmt.Errorf("read the shard: %w", err)
@@ -33,10 +33,10 @@ func (r *runner) reading(do func(snap *shard.Snapshot, g *shard.Generation) erro
 // plan proposes a plan, cut to what fits into one transaction.
 func (r *runner) plan(ctx context.Context, g *shard.Generation, plan *outbox.Plan) (err error) {
 	if divisible(g, plan) {
-		err = r.reading(func(snap *shard.Snapshot, g *shard.Generation) error { return cut(snap, g, plan, r.slots(g)) })
+		err = r.withSnapshot(func(snap *shard.Snapshot, g *shard.Generation) error { return cut(snap, g, plan, r.slots(g)) })
 	}
 	if err == nil {
-		err = r.propose(together(ctx), plan)
+		err = r.propose(withBurst(ctx), plan)
 	}
 	if err != nil {
 		return fmt.Errorf("plan %d: %w", plan.N, err)
@@ -44,9 +44,9 @@ func (r *runner) plan(ctx context.Context, g *shard.Generation, plan *outbox.Pla
 	return nil
 }
 
-// together makes a command wait a millisecond for those of the node's other shards, which close the same window. They then share
+// withBurst makes a command wait a millisecond for those of the node's other shards, which close the same window. They then share
 // an fsync and their messages.
-func together(ctx context.Context) context.Context {
+func withBurst(ctx context.Context) context.Context {
 	burst := clock.NewBurst(2) // how many there are is not known, so it never completes
 	burst.Urgent = true
 	return clock.WithBurst(ctx, burst)
@@ -62,18 +62,18 @@ func begin(g *shard.Generation, partial bool) int64 {
 
 // batch writes the open plan to the sinks and commits it.
 func (r *runner) batch(ctx context.Context) error {
-	return r.reading(func(snap *shard.Snapshot, g *shard.Generation) error {
+	return r.withSnapshot(func(snap *shard.Snapshot, g *shard.Generation) error {
 		if g.Outbox.Open == nil || !snap.Emits(g) || r.stale(snap.State, g) {
 			return nil // the next step sees it
 		}
 		if !g.Reached(r.own.at) { // a log was sealed below: what it held beyond was sent, and counts no more
 			r.own.end, r.own.at = crdt.MinTime, nil
 		}
-		w := &writer{ctx: ctx, outlet: &r.outlet, g: g, cursor: r.cursor, there: r.there, retracted: r.retracted, settled: g.Settled(r.own.end, r.own.at)}
+		w := &writer{ctx: ctx, outlet: &r.outlet, g: g, cursor: r.cursor, contents: r.contents, retracted: r.retracted, settled: g.Settled(r.own.end, r.own.at)}
 		r.steps.Begin(g.Outbox.Last)
-		w.gathered, w.steps = spareRows.Get().(*gathered), &r.steps
-		defer w.gathered.free()
-		defer r.tell(w, snap.Index, time.Now())
+		w.rowBuffer, w.steps = spareRows.Get().(*rowBuffer), &r.steps
+		defer w.rowBuffer.free()
+		defer r.reportBatch(w, snap.Index, time.Now())
 		w.exposed = r.exposed == g.Outbox.Last
 		if err := w.send(snap); err != nil {
 			r.retracted = nil // it has those of this batch
@@ -91,7 +91,7 @@ func (r *runner) batch(ctx context.Context) error {
 		}
 		if mutant.On("outbox-ahead") {
 			r.cursor = w.cursor
-			if err := r.close(ctx); err != nil {
+			if err := r.recordDone(ctx); err != nil {
 				return err
 			}
 		}
@@ -107,15 +107,15 @@ func (r *runner) batch(ctx context.Context) error {
 	})
 }
 
-// close records that the sinks have the open batch, as the cursor says: whoever has sent it.
-func (r *runner) close(ctx context.Context) error {
+// recordDone records that the sinks have the open batch, as the cursor says: whoever has sent it.
+func (r *runner) recordDone(ctx context.Context) error {
 	var done *outbox.Done
-	err := r.reading(func(snap *shard.Snapshot, g *shard.Generation) (err error) {
-		done, err = closing(snap, g, r.cursor)
+	err := r.withSnapshot(func(snap *shard.Snapshot, g *shard.Generation) (err error) {
+		done, err = doneCommand(snap, g, r.cursor)
 		return err
 	})
 	if err == nil && done != nil {
-		err = r.propose(together(ctx), done)
+		err = r.propose(withBurst(ctx), done)
 	}
 	if err != nil {
 		return fmt.Errorf("close plan %d: %w", r.cursor.N, err)
@@ -123,9 +123,9 @@ func (r *runner) close(ctx context.Context) error {
 	return nil
 }
 
-// closing returns the command that clears the dirty rows that a batch covered: those no younger than its view that lie in its windows, or at
+// doneCommand returns the command that clears the dirty rows that a batch covered: those no younger than its view that lie in its windows, or at
 // or before the last dirty row that it took. If its windows have more dirty rows than one command clears, the rest is sent again.
-func closing(snap *shard.Snapshot, g *shard.Generation, c cursor) (*outbox.Done, error) {
+func doneCommand(snap *shard.Snapshot, g *shard.Generation, c cursor) (*outbox.Done, error) {
 	open := g.Outbox.Open
 	if open == nil || g.Outbox.Last != c.N {
 		return nil, nil
@@ -177,12 +177,12 @@ type writer struct {
 	g      *shard.Generation
 	cursor cursor // of the batch; before send, of the last one
 	// settled is the window end up to which everything was sent for good under the current epoch, as this leader knows.
-	settled          int64
-	there, retracted *there
+	settled             int64
+	contents, retracted *sinkContents
 	// exposed says that readers may have seen an earlier try of this batch, so that what has gone since must be retracted. Those
-	// rows are dirty. blind says that there are more dirty rows than the batch lists: then every hidden row is retracted.
-	exposed, blind bool
-	*gathered
+	// rows are dirty. retractAll says that there are more dirty rows than the batch lists: then every hidden row is retracted.
+	exposed, retractAll bool
+	*rowBuffer
 	sent       int
 	lastWindow int // rows of the last window of the plan that has any
 	lost       lost
@@ -210,7 +210,7 @@ func (w *writer) send(snap *shard.Snapshot) error {
 		last := dirty[len(dirty)-1]
 		w.cursor.End, w.cursor.Key = last.End, hashKey(last.Key)
 	}
-	w.blind = w.exposed && !all
+	w.retractAll = w.exposed && !all
 	if all { // else the batch covers dirty rows of these windows that are not listed here
 		from = max(from, w.settled)
 	}
@@ -235,14 +235,14 @@ func (w *writer) windows(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, fu
 	if o.Open.To > from {
 		marked := max(o.Full, o.Partial) // above it, rows that `having` no longer passes are not dirty
 		end := from
-		err := snap.Rows(w.g, job.Span{From: from, To: o.Open.To, Hidden: o.Shown > marked || w.there != nil || w.blind}, func(row *job.Row) error {
+		err := snap.Rows(w.g, job.Span{From: from, To: o.Open.To, Hidden: o.Shown > marked || w.contents != nil || w.retractAll}, func(row *job.Row) error {
 			w.lastWindow++
 			if row.End != end {
 				end, w.lastWindow = row.End, 1
 			}
 			switch {
 			case row.Hidden && (row.End <= marked || row.End > o.Shown):
-				return w.takeBack(row)
+				return w.retractIfSent(row)
 			case row.Hidden:
 				return w.retract(row)
 			case row.Complete && row.End > full:
@@ -291,9 +291,9 @@ func (w *writer) add(row *job.Row) error { return w.put(*row, false) }
 // retract sends the retraction of a row.
 func (w *writer) retract(row *job.Row) error { return w.put(*row, true) }
 
-// takeBack retracts a hidden row that the sink was found to hold, or may hold, though the state does not know that it was sent.
-func (w *writer) takeBack(row *job.Row) error {
-	if !w.blind && (w.there == nil || !w.there.knows(idOf(w.g.Job, row))) {
+// retractIfSent retracts a hidden row that the sink was found to hold, or may hold, though the state does not know that it was sent.
+func (w *writer) retractIfSent(row *job.Row) error {
+	if !w.retractAll && (w.contents == nil || !w.contents.knows(idOf(w.g.Job, row))) {
 		return nil
 	}
 	return w.retract(row)
@@ -307,9 +307,9 @@ func idOf(j *job.Job, row *job.Row) rowID {
 func (w *writer) put(row job.Row, retracted bool) error {
 	row.Hidden = retracted
 	if retracted && w.retracted != nil {
-		w.retracted.see(idOf(w.g.Job, &row), rank{revision: row.Revision})
+		w.retracted.add(idOf(w.g.Job, &row), rank{revision: row.Revision})
 	}
-	if w.there != nil && w.there.has(idOf(w.g.Job, &row), rankOf(w.cursor.Epoch, row.Revision, row.Complete || row.Hidden)) {
+	if w.contents != nil && w.contents.has(idOf(w.g.Job, &row), rankOf(w.cursor.Epoch, row.Revision, row.Complete || row.Hidden)) {
 		return nil
 	}
 	if w.sent == 0 && len(w.rows) == 0 { // from here on there will be a transaction

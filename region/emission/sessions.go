@@ -39,7 +39,7 @@ func (w *writer) sessions(snap *shard.Snapshot, dirty []outbox.DirtyRow, from, f
 		case row.Hidden && row.End > o.Partial && row.Start < o.Theirs && !mutant.On("session-hidden-part-stays"):
 			return w.retract(row) // a part of it may have been sent, with bounds that nobody knows any more
 		case row.Hidden:
-			return w.takeBack(row)
+			return w.retractIfSent(row)
 		case row.Complete && row.End > full:
 			return nil
 		}

@@ -23,8 +23,8 @@ func (f *Folding) Due() (list []stall.Sight) {
 			continue
 		}
 		var due []stall.Sight
-		err := f.reading(func(snap *shard.Snapshot) error {
-			v, err := snap.Fold(g.ID, held)
+		err := f.withSnapshot(func(snap *shard.Snapshot) error {
+			v, err := snap.Fold(g.ID, logEnd)
 			if err == nil {
 				due, err = dueOf(g, v)
 			}
@@ -82,14 +82,14 @@ func (r *runner) explain(due []stall.Sight) {
 	}
 }
 
-// counted are a fold's functions, whose answers count as steps.
-type counted struct {
+// countingFunctions are a fold's functions, whose answers count as steps.
+type countingFunctions struct {
 	fold.Functions
 	steps *stall.Steps
 }
 
 // Fold implements fold.Functions.
-func (c counted) Fold(ctx context.Context, j *job.Job, parts []fold.Part) ([]fold.Reply, error) {
+func (c countingFunctions) Fold(ctx context.Context, j *job.Job, parts []fold.Part) ([]fold.Reply, error) {
 	replies, err := c.Functions.Fold(ctx, j, parts)
 	if err == nil {
 		c.steps.Step()

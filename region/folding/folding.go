@@ -65,8 +65,8 @@ type Config struct {
 }
 
 const (
-	// lookEvery bounds how often the shard's state is checked for jobs and owners.
-	lookEvery = 50 * time.Millisecond
+	// checkEvery bounds how often the shard's state is checked for jobs and owners.
+	checkEvery = 50 * time.Millisecond
 	// sweepEvery is how often the owner looks for the tables of folds whose jobs are gone, among at most maxTables.
 	sweepEvery = 10 * time.Second
 	maxTables  = 1 << 13
@@ -82,7 +82,7 @@ type Folding struct {
 	c       Config
 	owner   Owner
 	running atomic.Bool
-	holds   chan *hold
+	pauses  chan *pauseRequest
 	runners sync.Map // by generation, for Due
 	maxRows int      // bytes that a batch of keys may give
 
@@ -92,7 +92,7 @@ type Folding struct {
 // New returns the folding of a shard.
 func New(c Config) *Folding {
 	c.Logger = c.Logger.Named("fold").With("shard", c.Replica.Config().Shard)
-	return &Folding{c: c, holds: make(chan *hold), maxRows: maxWaiting, commitBytes: commitBytes, orderedBytes: orderedBytes}
+	return &Folding{c: c, pauses: make(chan *pauseRequest), maxRows: maxWaiting, commitBytes: commitBytes, orderedBytes: orderedBytes}
 }
 
 // Run folds while this node leads the shard: until ctx ends. It may be called again when it has returned.
@@ -114,20 +114,20 @@ func (f *Folding) Run(ctx context.Context, owner Owner) {
 		f.follow(ctx, running)
 		if h := f.await(ctx, changed); h != nil {
 			f.follow(ctx, running)
-			h.keep(ctx, running)
+			h.serve(ctx, running)
 		}
 	}
 }
 
 // await waits for a hold, or until a little after a change.
-func (f *Folding) await(ctx context.Context, changed <-chan struct{}) *hold {
+func (f *Folding) await(ctx context.Context, changed <-chan struct{}) *pauseRequest {
 	var rested <-chan time.Time
 	for {
 		select {
-		case h := <-f.holds:
+		case h := <-f.pauses:
 			return h
 		case <-changed:
-			changed, rested = nil, time.After(lookEvery)
+			changed, rested = nil, time.After(checkEvery)
 		case <-rested:
 			return nil
 		case <-ctx.Done():
@@ -156,11 +156,11 @@ func (f *Folding) follow(ctx context.Context, running map[crdt.GenerationID]*run
 	}
 }
 
-// hold is a demand that nothing more is folded or sent under the current epoch.
-type hold struct {
-	ctx   context.Context
-	still chan error    // buffered: the answer
-	over  chan struct{} // closed when folding may continue
+// pauseRequest is a demand that nothing more is folded or sent under the current epoch.
+type pauseRequest struct {
+	ctx      context.Context
+	stopped  chan error    // buffered: the answer
+	released chan struct{} // closed when folding may continue
 }
 
 // Hold stops folding and sending until release is called; the region calls it before it hands the shard over. When it returns nil, the
@@ -169,28 +169,28 @@ func (f *Folding) Hold(ctx context.Context) (release func(), err error) {
 	if !f.running.Load() {
 		return func() {}, nil
 	}
-	h := &hold{ctx: ctx, still: make(chan error, 1), over: make(chan struct{})}
-	release = sync.OnceFunc(func() { close(h.over) })
+	h := &pauseRequest{ctx: ctx, stopped: make(chan error, 1), released: make(chan struct{})}
+	release = sync.OnceFunc(func() { close(h.released) })
 	select {
-	case f.holds <- h:
-		return release, <-h.still
+	case f.pauses <- h:
+		return release, <-h.stopped
 	case <-ctx.Done():
 		return release, fmt.Errorf("stop folding: %w", ctx.Err())
 	}
 }
 
-// keep carries out a hold until it is released.
-func (h *hold) keep(ctx context.Context, running map[crdt.GenerationID]*runner) {
-	h.still <- errors.Join(lists.Concurrently(slices.Collect(maps.Values(running)), func(r *runner) error { return r.finish(h.ctx) })...)
+// serve carries out a hold until it is released.
+func (h *pauseRequest) serve(ctx context.Context, running map[crdt.GenerationID]*runner) {
+	h.stopped <- errors.Join(lists.Concurrently(slices.Collect(maps.Values(running)), func(r *runner) error { return r.finish(h.ctx) })...)
 	for id, r := range running {
 		r.stop()
 		delete(running, id)
 	}
-	clock.Await(ctx, h.over)
+	clock.Await(ctx, h.released)
 }
 
-// reading calls do with a snapshot of the shard.
-func (f *Folding) reading(do func(*shard.Snapshot) error) (err error) {
+// withSnapshot calls do with a snapshot of the shard.
+func (f *Folding) withSnapshot(do func(*shard.Snapshot) error) (err error) {
 	snap, err := f.c.Replica.Snapshot()
 	if err != nil {
 		return fmt.Errorf("read the shard: %w", err)
@@ -199,9 +199,9 @@ func (f *Folding) reading(do func(*shard.Snapshot) error) (err error) {
 	return do(snap)
 }
 
-// errOvertaken says that an entry was made from a stale state: an earlier entry, whose outcome nobody saw, was applied in
+// errStale says that an entry was made from a stale state: an earlier entry, whose outcome nobody saw, was applied in
 // between.
-var errOvertaken = errors.New("the owned log has changed meanwhile")
+var errStale = errors.New("the owned log has changed meanwhile")
 
 // write appends an entry and returns its position.
 func (f *Folding) write(ctx context.Context, op *ownedtable.Op, quorum bool) (election.EntryID, error) {
@@ -215,7 +215,7 @@ func (f *Folding) write(ctx context.Context, op *ownedtable.Op, quorum bool) (el
 	switch {
 	case err != nil:
 	case res.Code == ownedtable.CompareFailed:
-		err = errOvertaken
+		err = errStale
 	case res.Code != ownedtable.Applied:
 		err = fmt.Errorf("the owned log rejected an entry: %v", res.Code)
 	}
@@ -237,7 +237,7 @@ func (f *Folding) sweeps(ctx context.Context) {
 // sweep removes as much as one entry may, and reports whether there was anything.
 func (f *Folding) sweep(ctx context.Context) (bool, error) {
 	var op *ownedtable.Op
-	err := f.reading(func(snap *shard.Snapshot) error {
+	err := f.withSnapshot(func(snap *shard.Snapshot) error {
 		r, err := snap.Owned()
 		if err != nil {
 			return err

@@ -304,7 +304,7 @@ func TestAStepWithTooManyRowsIsMadeShorter(t *testing.T) {
 	r.await("the fold to be through, or to give up", func() bool {
 		h, _ := r.head()
 		why := r.why.Load().(string)
-		return h.Done.End == end || strings.Contains(why, "too many rows") && !strings.Contains(why, errSoon.Error())
+		return h.Done.End == end || strings.Contains(why, "too many rows") && !strings.Contains(why, errTransient.Error())
 	})
 	if h, _ := r.head(); h.Written.Rows != (end-next)/1000 {
 		t.Errorf("%d rows: %s", h.Written.Rows, r.why.Load())

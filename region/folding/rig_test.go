@@ -254,7 +254,7 @@ func (r *rig) head() (h foldlog.Head, unsent uint64) {
 	snap, err := r.Snapshot()
 	r.check(err)
 	defer snap.Close()
-	v, err := snap.Fold(r.id, held)
+	v, err := snap.Fold(r.id, logEnd)
 	r.check(err)
 	sent, err := v.Sent()
 	r.check(err)

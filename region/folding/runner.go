@@ -25,12 +25,12 @@ import (
 )
 
 const (
-	// held is the position that stands for the end of the region's copy of the owned log.
-	held = election.Position(math.MaxInt64)
+	// logEnd is the position that stands for the end of the region's copy of the owned log.
+	logEnd = election.Position(math.MaxInt64)
 	// recordEvery is how often the outlets' progress is recorded in the owned log. After a takeover the rest is sent again.
 	recordEvery = 500 * time.Millisecond
-	// complainEvery bounds how often one task logs its failures.
-	complainEvery = time.Minute
+	// warnEvery bounds how often one task logs its failures.
+	warnEvery = time.Minute
 )
 
 // runner holds the tasks of one generation under one epoch. The epoch is 0 in a region that does not own the shard.
@@ -41,13 +41,13 @@ type runner struct {
 	epoch  election.Epoch
 	logger hclog.Logger
 
-	cancel     context.CancelFunc // ends all tasks
-	quiet      context.CancelFunc // ends all but the senders
-	tasks      sync.WaitGroup
-	senders    []*sender
-	complaints clock.Seldom
-	finishing  chan struct{}           // closed when senders must stop as soon as they know what their sinks have
-	steps      map[string]*stall.Steps // by task; only start changes the map
+	cancel       context.CancelFunc // ends all tasks
+	stopStepping context.CancelFunc // ends all but the senders
+	tasks        sync.WaitGroup
+	senders      []*sender
+	logLimit     clock.Seldom
+	finishing    chan struct{}           // closed when senders must stop as soon as they know what their sinks have
+	steps        map[string]*stall.Steps // by task; only start changes the map
 
 	mu struct {
 		sync.Mutex
@@ -58,7 +58,7 @@ type runner struct {
 
 func (f *Folding) start(ctx context.Context, g *shard.Generation, epoch election.Epoch) *runner {
 	r := &runner{Folding: f, id: g.ID, job: g.Job, epoch: epoch, logger: f.c.Logger.With("job", g.Name), finishing: make(chan struct{})}
-	r.mu.sent, r.mu.waits, r.complaints.Every = map[string]foldlog.Position{}, map[string]string{}, complainEvery
+	r.mu.sent, r.mu.waits, r.logLimit.Every = map[string]foldlog.Position{}, map[string]string{}, warnEvery
 	r.steps = map[string]*stall.Steps{stepping: {}}
 	for _, name := range g.Job.FoldOutlets() {
 		r.steps[name] = new(stall.Steps)
@@ -66,8 +66,8 @@ func (f *Folding) start(ctx context.Context, g *shard.Generation, epoch election
 	f.runners.Store(g.ID, r)
 	f.c.Metrics.begin(g.Job.Name)
 	ctx, r.cancel = context.WithCancel(ctx)
-	working, quiet := context.WithCancel(ctx)
-	r.quiet = quiet
+	working, stopStepping := context.WithCancel(ctx)
+	r.stopStepping = stopStepping
 	if epoch == 0 {
 		r.tasks.Go(func() { r.abort(working) })
 		return r
@@ -106,7 +106,7 @@ func (r *runner) stop() {
 	r.tasks.Wait()
 	r.runners.Delete(r.id)
 	for task := range r.mu.waits {
-		r.note(task, nil)
+		r.setWaitReason(task, nil)
 	}
 	r.c.Warn(r.id, "")
 	r.c.Metrics.end(r.job.Name, r.c.Replica.State().Generation(r.id) == nil)
@@ -114,27 +114,27 @@ func (r *runner) stop() {
 
 // finish lets the senders end, and records their progress. The caller stops the runner afterwards.
 func (r *runner) finish(ctx context.Context) error {
-	r.quiet()
+	r.stopStepping()
 	close(r.finishing)
 	var failed error
 	for _, s := range r.senders {
 		if err := clock.Await(ctx, s.ended); err != nil {
 			return fmt.Errorf("job %s: %s: %w", r.job.Name, s.name, err)
 		}
-		failed = errors.Join(failed, s.unsure)
+		failed = errors.Join(failed, s.uncertain)
 	}
 	if mutant.On("fold-flips-without-a-record") {
 		return nil
 	}
 	_, err := r.record(ctx)
-	if errors.Is(err, errOvertaken) { // by the entry that records was waiting for
+	if errors.Is(err, errStale) { // by the entry that records was waiting for
 		_, err = r.record(ctx)
 	}
 	return errors.Join(failed, err)
 }
 
-// note records why a task waits, for `job show` and the metric; nil means it does not.
-func (r *runner) note(task string, err error) {
+// setWaitReason records why a task waits, for `job show` and the metric; nil means it does not.
+func (r *runner) setWaitReason(task string, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	before := len(r.mu.waits)
@@ -153,7 +153,7 @@ func (r *runner) note(task string, err error) {
 func (r *runner) warn(what string) {
 	r.c.Warn(r.id, what)
 	r.c.Metrics.warnings.WithLabelValues(r.job.Name).Inc()
-	if r.complaints.Due("warnings") {
+	if r.logLimit.Due("warnings") {
 		r.logger.Warn("the fold may lose data; at most one warning is logged each minute", "what", what)
 	}
 }
@@ -161,33 +161,33 @@ func (r *runner) warn(what string) {
 // failed records why a task waits, and returns its next pause. It logs only failures that persist, since many are
 // transient.
 func (r *runner) failed(task string, err error, pause time.Duration) time.Duration {
-	r.note(task, err)
-	if pause == maxPause && r.complaints.Due(task) {
+	r.setWaitReason(task, err)
+	if pause == maxPause && r.logLimit.Due(task) {
 		r.logger.Warn("a fold waits, and tries again", "for", task, "error", err)
 	}
-	if errors.Is(err, errSoon) {
-		return min(max(2*pause, firstPause), soonPause)
+	if errors.Is(err, errTransient) {
+		return min(max(2*pause, firstPause), transientPause)
 	}
 	return min(max(2*pause, firstPause), maxPause)
 }
 
-// errSoon marks errors that are cheap to retry, for which soonPause is the longest pause.
-var errSoon = errors.New("for now")
+// errTransient marks errors that are cheap to retry, for which transientPause is the longest pause.
+var errTransient = errors.New("for now")
 
-const soonPause = 250 * time.Millisecond
+const transientPause = 250 * time.Millisecond
 
 // confirmed returns the position up to which the owned log is confirmed, if this region may act as the owner.
 func (r *runner) confirmed() (election.Position, error) {
 	at, err := r.owner.Confirmed()
 	if err != nil {
-		return 0, fmt.Errorf("%w, %w", errSoon, err)
+		return 0, fmt.Errorf("%w, %w", errTransient, err)
 	}
 	return at, nil
 }
 
-// viewing calls do with the fold as of a position of the owned log.
-func (r *runner) viewing(at election.Position, do func(*foldlog.View) error) error {
-	return r.reading(func(snap *shard.Snapshot) error {
+// withView calls do with the fold as of a position of the owned log.
+func (r *runner) withView(at election.Position, do func(*foldlog.View) error) error {
+	return r.withSnapshot(func(snap *shard.Snapshot) error {
 		v, err := snap.Fold(r.id, at)
 		if err != nil {
 			return err
@@ -222,7 +222,7 @@ func (r *runner) records(ctx context.Context) {
 func (r *runner) record(ctx context.Context) (more bool, err error) {
 	var op *ownedtable.Op
 	sent := r.sent()
-	err = r.viewing(held, func(v *foldlog.View) (err error) {
+	err = r.withView(logEnd, func(v *foldlog.View) (err error) {
 		op, more, err = v.Record(r.job.FoldOutlets(), sent)
 		return err
 	})

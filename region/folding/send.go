@@ -38,10 +38,10 @@ type sender struct {
 	wake  chan struct{} // holds one when a step is confirmed
 	ended chan struct{}
 
-	outlet transaction.Writer[job.Row, string]
-	at     foldlog.Position  // of the sink
-	unsure error             // why the sink may be ahead of at; nil if it is not
-	looked election.Position // the owned log has no unsent rows up to here
+	outlet    transaction.Writer[job.Row, string]
+	at        foldlog.Position  // of the sink
+	uncertain error             // why the sink may be ahead of at; nil if it is not
+	scannedTo election.Position // the owned log has no unsent rows up to here
 }
 
 func (r *runner) sender(name string) *sender {
@@ -55,17 +55,17 @@ func (r *runner) sender(name string) *sender {
 	return s
 }
 
-var errNotAsked = errors.New("the sink has not said yet which rows it has")
+var errCursorUnread = errors.New("the sink has not said yet which rows it has")
 
 // errForgotten ends a sender. The next epoch has another.
-var errForgotten = fmt.Errorf("%w, the sink has rows that the region has forgotten, so they are sent again under a higher epoch", errSoon)
+var errForgotten = fmt.Errorf("%w, the sink has rows that the region has forgotten, so they are sent again under a higher epoch", errTransient)
 
 func (s *sender) run(ctx context.Context) {
 	defer close(s.ended)
 	defer s.outlet.Close()
-	s.unsure = errNotAsked
+	s.uncertain = errCursorUnread
 	for failing := time.Duration(0); ; {
-		pause, err := s.turn(ctx)
+		pause, err := s.sendNext(ctx)
 		if ctx.Err() != nil {
 			return
 		}
@@ -75,19 +75,19 @@ func (s *sender) run(ctx context.Context) {
 			pause = failing
 		} else {
 			failing = 0
-			s.note(s.name, nil)
+			s.setWaitReason(s.name, nil)
 		}
 		if pause != pollEvery || err != nil {
 			wake = nil
 		}
-		if !s.rest(ctx, pause, wake) {
+		if !s.awaitNext(ctx, pause, wake) {
 			return
 		}
 	}
 }
 
-// rest waits for the next turn, and reports false if there is none.
-func (s *sender) rest(ctx context.Context, pause time.Duration, wake <-chan struct{}) bool {
+// awaitNext waits for the next turn, and reports false if there is none.
+func (s *sender) awaitNext(ctx context.Context, pause time.Duration, wake <-chan struct{}) bool {
 	if !clock.Closed(s.finishing) {
 		select {
 		case <-s.finishing:
@@ -99,28 +99,28 @@ func (s *sender) rest(ctx context.Context, pause time.Duration, wake <-chan stru
 			return true
 		}
 	}
-	if s.unsure != nil {
-		s.unsure = s.open(ctx)
+	if s.uncertain != nil {
+		s.uncertain = s.open(ctx)
 	}
 	return false
 }
 
-// turn sends one transaction, if there are rows, and returns how long to wait before the next turn.
-func (s *sender) turn(ctx context.Context) (pause time.Duration, err error) {
+// sendNext sends one transaction, if there are rows, and returns how long to wait before the next turn.
+func (s *sender) sendNext(ctx context.Context) (pause time.Duration, err error) {
 	confirmed, err := s.confirmed()
 	if err != nil {
 		return 0, err
 	}
-	if s.unsure != nil {
-		s.unsure = s.open(ctx)
-		if s.unsure != nil {
-			return 0, s.unsure
+	if s.uncertain != nil {
+		s.uncertain = s.open(ctx)
+		if s.uncertain != nil {
+			return 0, s.uncertain
 		}
 	}
 	if mutant.On("fold-sends-what-is-not-confirmed") {
-		confirmed, s.looked = held, 0
+		confirmed, s.scannedTo = logEnd, 0
 	}
-	if confirmed == s.looked {
+	if confirmed == s.scannedTo {
 		return pollEvery, nil
 	}
 	rows, end, cursor, err := s.next(confirmed)
@@ -131,12 +131,12 @@ func (s *sender) turn(ctx context.Context) (pause time.Duration, err error) {
 		s.reach(end)
 		return 0, nil
 	case len(rows) == 0:
-		s.looked = confirmed
+		s.scannedTo = confirmed
 		return pollEvery, nil
 	}
-	s.unsure = s.commit(ctx, rows, cursor)
-	if s.unsure != nil {
-		return 0, s.unsure
+	s.uncertain = s.commit(ctx, rows, cursor)
+	if s.uncertain != nil {
+		return 0, s.uncertain
 	}
 	full := end.Bytes-s.at.Bytes >= s.commitBytes
 	s.reach(end)
@@ -151,13 +151,13 @@ func (s *sender) turn(ctx context.Context) (pause time.Duration, err error) {
 
 // next returns the rows of the next transaction, with the position and the cursor after them.
 func (s *sender) next(confirmed election.Position) (rows []job.Row, end foldlog.Position, cursor string, err error) {
-	err = s.viewing(confirmed, func(v *foldlog.View) error {
+	err = s.withView(confirmed, func(v *foldlog.View) error {
 		cut := s.cutter(v)
 		for end = s.at; cut.more(); {
 			c, by, ok, err := v.Chunk(end.Chunks)
 			if !ok {
-				s.unsure = errors.Join(fmt.Errorf("chunk %d of the rows is gone", end.Chunks), err)
-				return s.unsure
+				s.uncertain = errors.Join(fmt.Errorf("chunk %d of the rows is gone", end.Chunks), err)
+				return s.uncertain
 			}
 			if !cut.take(&c) {
 				break
@@ -174,7 +174,7 @@ func (s *sender) next(confirmed election.Position) (rows []job.Row, end foldlog.
 			}
 			end, cursor = c.End, fmt.Sprintf(cursorForm+bytesForm, end.Chunks, uint64(by.Epoch), uint64(by.Position), c.End.Bytes)
 		}
-		if cut.sort(rows); cut.split && s.complaints.Due("order") {
+		if cut.sort(rows); cut.split && s.logLimit.Due("order") {
 			s.logger.Warn("a step of a fold has too many rows to sort, so they are in time order only in parts", "limit_bytes", s.orderedBytes)
 		}
 		return nil
@@ -204,7 +204,7 @@ func (s *sender) open(ctx context.Context) error {
 	}
 	return s.outlet.Resume(ctx, s.c.Replica.Linearizable, func(cursors []string) error {
 		var forgotten election.Epoch
-		err := s.viewing(held, func(v *foldlog.View) (err error) {
+		err := s.withView(logEnd, func(v *foldlog.View) (err error) {
 			forgotten, err = s.resume(v, cursors)
 			return err
 		})
@@ -222,7 +222,7 @@ func (s *sender) resume(v *foldlog.View, cursors []string) (forgotten election.E
 	if err != nil {
 		return 0, err
 	}
-	s.looked = 0
+	s.scannedTo = 0
 	s.reach(sent.Of(s.name))
 	for _, text := range cursors {
 		var number, bytes uint64

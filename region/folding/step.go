@@ -34,9 +34,9 @@ const (
 	othersWithin = 5 * time.Second
 	// sealedWithin is how long steps wait for the rest of a sealed log.
 	sealedWithin = time.Minute
-	// restShare sets the pause between steps that do not advance time, as a multiple of the time that the last such step
+	// pauseFactor sets the pause between steps that do not advance time, as a multiple of the time that the last such step
 	// took to gather.
-	restShare = 4
+	pauseFactor = 4
 
 	stepping = "the fold"
 )
@@ -44,14 +44,14 @@ const (
 // stepper folds one generation.
 type stepper struct {
 	*runner
-	span  int64
-	level bool          // the last step has reached the watermark,
-	end   int64         // which was this
-	done  fold.Progress // of the last step that it knows of
-	// rested is the earliest time for the next step that does not advance time. Such a step scans all slots since its
+	span     int64
+	caughtUp bool          // the last step has reached the watermark,
+	end      int64         // which was this
+	done     fold.Progress // of the last step that it knows of
+	// notBefore is the earliest time for the next step that does not advance time. Such a step scans all slots since its
 	// sources' last records.
-	rested time.Time
-	sealed time.Time // since when it waits for the rest of a sealed log
+	notBefore time.Time
+	sealed    time.Time // since when it waits for the rest of a sealed log
 }
 
 func (s *stepper) run(ctx context.Context) {
@@ -63,11 +63,11 @@ func (s *stepper) run(ctx context.Context) {
 				return
 			}
 			failing = s.failed(stepping, err, failing)
-			s.level, pause = false, failing
+			s.caughtUp, pause = false, failing
 			continue
 		}
-		s.note(stepping, nil)
-		if failing, pause = 0, 0; s.level {
+		s.setWaitReason(stepping, nil)
+		if failing, pause = 0, 0; s.caughtUp {
 			pause = every - time.Since(began)
 		}
 	}
@@ -75,8 +75,8 @@ func (s *stepper) run(ctx context.Context) {
 
 // step makes the next step, or the rest of a partly written one.
 func (s *stepper) step(ctx context.Context) error {
-	if g := s.c.Replica.State().Generation(s.id); g == nil || s.level && g.Partial <= s.end && !s.lags(g) {
-		s.level = true
+	if g := s.c.Replica.State().Generation(s.id); g == nil || s.caughtUp && g.Partial <= s.end && !s.lags(g) {
+		s.caughtUp = true
 		return nil
 	}
 	if _, err := s.confirmed(); err != nil { // a region that others may have left behind calls nothing
@@ -84,8 +84,8 @@ func (s *stepper) step(ctx context.Context) error {
 	}
 	var step *fold.Step
 	var expect ownedtable.Expect
-	err := s.reading(func(snap *shard.Snapshot) error {
-		v, err := snap.Fold(s.id, held)
+	err := s.withSnapshot(func(snap *shard.Snapshot) error {
+		v, err := snap.Fold(s.id, logEnd)
 		if err == nil {
 			expect = v.Expect
 			step, err = s.plan(snap, v)
@@ -102,7 +102,7 @@ func (s *stepper) step(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if expect, err = s.enter(ctx, batch, expect); err != nil {
+		if expect, err = s.logBatch(ctx, batch, expect); err != nil {
 			return err
 		}
 		rows += s.count(batch.Work)
@@ -113,8 +113,8 @@ func (s *stepper) step(ctx context.Context) error {
 		s.done = step.To
 	}
 	s.c.Metrics.events.WithLabelValues(s.job.Name).Add(float64(step.Events))
-	s.level = s.level && step.Limit == nil
-	if s.level || rows >= fewRows {
+	s.caughtUp = s.caughtUp && step.Limit == nil
+	if s.caughtUp || rows >= fewRows {
 		s.span = firstSpan
 	} else {
 		s.span = min(4*s.span, lastSpan)
@@ -125,7 +125,7 @@ func (s *stepper) step(ctx context.Context) error {
 // lags reports whether a step is due although time has not advanced: a source that time did not wait for has delivered
 // records.
 func (s *stepper) lags(g *shard.Generation) bool {
-	return time.Now().After(s.rested) && s.done.Lags(g.Points()) && !mutant.On("fold-waits-for-time")
+	return time.Now().After(s.notBefore) && s.done.Lags(g.Points()) && !mutant.On("fold-waits-for-time")
 }
 
 // plan gathers the next step; nil if there is nothing to do.
@@ -135,12 +135,12 @@ func (s *stepper) plan(snap *shard.Snapshot, v *foldlog.View) (*fold.Step, error
 		return nil, nil
 	}
 	s.end, s.span, s.done = min(g.Partial, fold.LastTime+1), max(s.span, firstSpan), v.Done
-	s.level = v.Open == nil && s.end <= v.Done.End
-	if s.level {
+	s.caughtUp = v.Open == nil && s.end <= v.Done.End
+	if s.caughtUp {
 		if !s.lags(g) {
 			return nil, nil
 		}
-		defer func(began time.Time) { s.rested = time.Now().Add(restShare * time.Since(began)) }(time.Now())
+		defer func(began time.Time) { s.notBefore = time.Now().Add(pauseFactor * time.Since(began)) }(time.Now())
 	}
 	if err := s.awaitSealed(snap.State, g); err != nil {
 		return nil, err
@@ -150,7 +150,7 @@ func (s *stepper) plan(snap *shard.Snapshot, v *foldlog.View) (*fold.Step, error
 		return nil, err
 	}
 	if waiting := v.Written.Bytes - sent.Least(s.job.FoldOutlets()).Bytes; waiting > maxWaiting {
-		return nil, fmt.Errorf("%w, %d MiB of its rows wait for the sinks", errSoon, waiting>>20)
+		return nil, fmt.Errorf("%w, %d MiB of its rows wait for the sinks", errTransient, waiting>>20)
 	}
 	step := &fold.Step{From: v.Done, First: v.Next, MaxBytes: 2 * stepBytes}
 	if v.Open != nil {
@@ -160,7 +160,7 @@ func (s *stepper) plan(snap *shard.Snapshot, v *foldlog.View) (*fold.Step, error
 	}
 	for _, source := range s.awaited(snap.State, g, step.To) {
 		if at, _ := g.Point(source); at.Offset < step.To.Sources[source].Offset && !mutant.On("fold-passes-what-it-lacks") {
-			return nil, fmt.Errorf("%w, this region has %s up to offset %d, and an earlier owner has folded it up to %d", errSoon, source, at.Offset,
+			return nil, fmt.Errorf("%w, this region has %s up to offset %d, and an earlier owner has folded it up to %d", errTransient, source, at.Offset,
 				step.To.Sources[source].Offset)
 		}
 	}
@@ -172,7 +172,7 @@ func (s *stepper) plan(snap *shard.Snapshot, v *foldlog.View) (*fold.Step, error
 	if err := gather(snap, g, v, step); err != nil {
 		return nil, err
 	}
-	s.level = step.To.End >= s.end
+	s.caughtUp = step.To.End >= s.end
 	return step, nil
 }
 
@@ -207,7 +207,7 @@ func (s *stepper) awaitSealed(st *shard.State, g *shard.Generation) error {
 		if time.Since(s.sealed) > sealedWithin {
 			return nil
 		}
-		return fmt.Errorf("%w, this region has the sealed log %s only up to offset %d", errSoon, source, at.Offset)
+		return fmt.Errorf("%w, this region has the sealed log %s only up to offset %d", errTransient, source, at.Offset)
 	}
 	s.sealed = time.Time{}
 	return nil
@@ -277,7 +277,7 @@ func (s *stepper) awaitOthers(ctx context.Context, to fold.Progress) {
 		}
 		return false
 	}
-	for lacking() && clock.Sleep(ctx, lookEvery) {
+	for lacking() && clock.Sleep(ctx, checkEvery) {
 	}
 }
 
@@ -285,9 +285,9 @@ func (s *stepper) awaitOthers(ctx context.Context, to fold.Progress) {
 // only a step of a different length can succeed.
 func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, expect ownedtable.Expect) (batch *foldlog.Batch, err error) {
 	begun := false // a part of the step is logged, so its end is fixed
-	err = s.viewing(held, func(v *foldlog.View) (err error) {
+	err = s.withView(logEnd, func(v *foldlog.View) (err error) {
 		if begun = v.Open != nil; v.Expect.Version != expect.Version {
-			return errOvertaken
+			return errStale
 		}
 		batch, err = v.Load(work, step.To, step.Limit)
 		return err
@@ -296,11 +296,11 @@ func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, 
 		return nil, err
 	}
 	s.steps[stepping].Begin(uint64(expect.Version.Position))
-	folder := &fold.Folder{Job: s.job, Functions: counted{s.c.Functions, s.steps[stepping]}, Court: s.c.Court, MaxBytes: s.maxRows, Warn: s.warn,
-		Unanswered: func(err error) { s.note(stepping, err) }}
+	folder := &fold.Folder{Job: s.job, Functions: countingFunctions{s.c.Functions, s.steps[stepping]}, Court: s.c.Court, MaxBytes: s.maxRows, Warn: s.warn,
+		Unanswered: func(err error) { s.setWaitReason(stepping, err) }}
 	for pause := time.Duration(0); ; {
 		if err = folder.Fold(ctx, batch.Work, step.To.End); err == nil {
-			s.note(stepping, nil)
+			s.setWaitReason(stepping, nil)
 			return batch, nil
 		}
 		switch {
@@ -309,7 +309,7 @@ func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, 
 		case begun:
 		case errors.Is(err, fold.ErrTooMany) && s.span > firstSpan && !mutant.On("fold-keeps-a-long-step"):
 			s.span = firstSpan
-			return nil, fmt.Errorf("%w, %w", errSoon, err)
+			return nil, fmt.Errorf("%w, %w", errTransient, err)
 		case errors.Is(err, fold.ErrNoWitness):
 			s.span = min(4*s.span, lastSpan)
 			return nil, err
@@ -321,8 +321,8 @@ func (s *stepper) fold(ctx context.Context, work []*fold.Work, step *fold.Step, 
 	}
 }
 
-// enter logs a batch, and returns what the next one must expect. It returns when all of it is confirmed.
-func (s *stepper) enter(ctx context.Context, batch *foldlog.Batch, expect ownedtable.Expect) (ownedtable.Expect, error) {
+// logBatch logs a batch, and returns what the next one must expect. It returns when all of it is confirmed.
+func (s *stepper) logBatch(ctx context.Context, batch *foldlog.Batch, expect ownedtable.Expect) (ownedtable.Expect, error) {
 	entries, err := batch.Entries(s.job, s.c.Replica.State().Format)
 	if err != nil {
 		return expect, err
@@ -348,7 +348,7 @@ func (s *stepper) count(work []*fold.Work) (rows int) {
 			continue
 		}
 		s.c.Metrics.refused.WithLabelValues(s.job.Name).Add(float64(len(w.Refusals)))
-		if s.complaints.Due("refusals") {
+		if s.logLimit.Due("refusals") {
 			s.logger.Warn("the fold raised an error and continues; at most one error is logged each minute", "for", w.Refusals[0].String())
 		}
 	}

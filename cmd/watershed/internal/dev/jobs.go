@@ -97,7 +97,7 @@ func (d *Deployment) makeTopics(ctx context.Context, r *regionLayout, jobs []job
 	}
 	for _, f := range jobs { // also a topic that an earlier job has brought
 		for _, name := range f.job.Emit.TopicsByShard() {
-			if err := client.Widen(ctx, name, int32(d.layout.Shards), 0); err != nil {
+			if err := client.GrowTopic(ctx, name, int32(d.layout.Shards), 0); err != nil {
 				return fmt.Errorf("region %s: %w", r.Name, err)
 			}
 		}

@@ -289,7 +289,7 @@ func decode(a *regionv1.Assignment) ([]worker.Assigned, error) {
 		for _, p := range j.GetPinned() {
 			w.Pinned = append(w.Pinned, job.Pinned{Name: p.GetName(), Version: uint16(p.GetVersion())})
 		}
-		groups, read := map[crdt.RegionID][]worker.Source{}, map[crdt.Source]worker.Reading{}
+		groups, read := map[crdt.RegionID][]worker.Source{}, map[crdt.Source]worker.EmptyRange{}
 		if copy(w.Generation[:], j.GetGeneration()) != len(w.Generation) {
 			return nil, errors.New("malformed generation")
 		}
@@ -315,7 +315,7 @@ func decode(a *regionv1.Assignment) ([]worker.Assigned, error) {
 					Partition: log.Partition{Topic: u.GetTopic(), Index: u.GetPartition()}})
 			}
 			if s.GetReadTo() > 0 {
-				read[id] = worker.Reading{From: s.GetReadFrom(), To: s.GetReadTo()}
+				read[id] = worker.EmptyRange{From: s.GetReadFrom(), To: s.GetReadTo()}
 			}
 		}
 		for _, region := range slices.Sorted(maps.Keys(groups)) {

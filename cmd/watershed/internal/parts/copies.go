@@ -25,13 +25,13 @@ func (n *Node) prove(ctx context.Context, id crdt.GenerationID, s crdt.Source, f
 		at = mirror.NewLog(client, s.Region)
 	}
 	if from.Answers == to.Answers { // nothing was asked between them
-		return worker.Leads(ctx, at, s, from, to, n.kafka.logger)
+		return worker.VerifyMark(ctx, at, s, from, to, n.kafka.logger)
 	}
 	j, err := n.job(id)
 	if err != nil {
 		return false, err
 	}
-	return worker.LeadsAsking(ctx, at, j, n.processors, n.catalogs.Of, s, n.router.Load().State(0).Registry().Passed(id, s), from, to, n.kafka.logger)
+	return worker.VerifyMarkAndAnswers(ctx, at, j, n.processors, n.catalogs.Of, s, n.router.Load().State(0).Registry().Passed(id, s), from, to, n.kafka.logger)
 }
 
 // CopyEnd implements coordinator.Logs. The number of topics in a copy is at most the number of the log's incarnations. It may
@@ -52,16 +52,16 @@ func (k *cluster) CopyEnd(ctx context.Context, of crdt.Source, topicID string) (
 	return reach.Offset, err == nil, err
 }
 
-// Maker implements coordinator.Logs.
-func (k *cluster) Maker(ctx context.Context, names []string) (coordinator.Maker, error) {
-	out := coordinator.Maker{From: kafka.MirrorMakerSources(names)}
+// MirrorMaker implements coordinator.Logs.
+func (k *cluster) MirrorMaker(ctx context.Context, names []string) (coordinator.MirrorMaker, error) {
+	out := coordinator.MirrorMaker{From: kafka.MirrorMakerSources(names)}
 	client, err := k.now()
 	if err != nil {
 		return out, err
 	}
 	copies, whole, err := client.MirrorMakerCopies(ctx, names)
 	for c := range copies {
-		out.Copies = append(out.Copies, coordinator.MadeCopy(c))
+		out.Copies = append(out.Copies, coordinator.MirrorMakerCopy(c))
 		if !slices.Contains(out.From, c.From) {
 			out.From = append(out.From, c.From) // Kafka Connect runs this MirrorMaker
 		}

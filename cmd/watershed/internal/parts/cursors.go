@@ -32,7 +32,7 @@ func (k *cluster) keepCursorsApart(ctx context.Context, format func() uint32, ev
 	for told := false; ok; {
 		pause := every
 		if format() >= cursorFormat || mutant.On("cursors-apart-too-early") {
-			if err := k.client.KeepCursorsApart(ctx); err != nil && ctx.Err() == nil {
+			if err := k.client.UseCursorTopic(ctx); err != nil && ctx.Err() == nil {
 				if !told {
 					k.logger.Warn("cursors stay beside the rows, so lag tools show sinks as lagging", "topic", kafka.CursorTopic, "error", err)
 				}

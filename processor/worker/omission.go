@@ -1,0 +1,85 @@
+package worker
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/processor"
+)
+
+// maxOmissionReason bounds the bytes of an Omission's reason.
+const maxOmissionReason = 400
+
+// Omission is a record that was left out as late, implausible or invalid. With the outcome Counted it is one that was taken with a doubt.
+type Omission struct {
+	Source  crdt.Source
+	Offset  int64
+	Outcome crdt.Outcome
+	Reason  string
+	Read    time.Time
+}
+
+// omissionKind is what a feeder keeps one Omission of.
+type omissionKind struct {
+	input   uint16
+	outcome crdt.Outcome
+}
+
+// lastOmitted holds the last record of each outcome among some records of a source. It keeps the feeder's lock off the path
+// of each record.
+type lastOmitted [crdt.Outcomes]struct {
+	offset int64
+	processor.Decision
+}
+
+// report passes the records that were left out to the feeder.
+func (l *lastOmitted) report(f *feeder, s crdt.Source) {
+	for _, last := range l {
+		switch {
+		case last.Reason == "":
+			continue
+		case last.Outcome == crdt.Counted || last.Outcome == crdt.Filtered:
+			last.Outcome = crdt.Counted
+		case last.Outcome != crdt.Invalid:
+			last.Reason += fmt.Sprintf(" (its time is %s)", time.UnixMilli(last.Time).UTC().Format(time.RFC3339Nano))
+		}
+		f.omit(s, last.offset, last.Outcome, last.Reason)
+	}
+}
+
+// omit keeps a record for the reports as the latest of its input and outcome, and logs one of each a minute.
+func (f *feeder) omit(s crdt.Source, offset int64, outcome crdt.Outcome, reason string) {
+	if mutant.On("left-out-unsaid") {
+		return
+	}
+	reason = strings.Clone(strings.ToValidUTF8(reason[:min(len(reason), maxOmissionReason)], "?"))
+	kind := omissionKind{s.Input, outcome}
+	f.mu.Lock()
+	was, known := f.mu.omitted[kind]
+	again := known && was.Source == s && was.Offset >= offset // a task that resumes reads records again
+	if !again {
+		f.mu.omitted[kind] = Omission{s, offset, outcome, reason, time.Now()}
+	}
+	f.mu.Unlock()
+	if !again && f.omissions.Due(fmt.Sprint(kind)) {
+		what := "a record is left out"
+		if outcome == crdt.Counted {
+			what = "a record may not count as the job means it to"
+		}
+		f.logger.Warn(what+"; at most one of each outcome is logged each minute", "outcome", outcome.String(),
+			"source", s.String(), "offset", offset, "reason", reason)
+	}
+}
+
+// omittedLocked returns those of the latest omissions that are of a source.
+func (f *feeder) omittedLocked(s crdt.Source) (list []Omission) {
+	for outcome := range crdt.Outcome(crdt.Outcomes) {
+		if o, ok := f.mu.omitted[omissionKind{s.Input, outcome}]; ok && o.Source == s {
+			list = append(list, o)
+		}
+	}
+	return list
+}

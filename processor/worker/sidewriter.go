@@ -1,0 +1,152 @@
+package worker
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/transaction"
+	"github.com/watershed-db/watershed/log"
+	"github.com/watershed-db/watershed/processor"
+)
+
+// sideRecord is a record for a side output.
+type sideRecord struct {
+	log.Message
+	stream  sideStream
+	offset  int64 // in the source
+	expired processor.Expired
+}
+
+// sideStream is the records that share a transactional id and a cursor.
+type sideStream struct {
+	source  crdt.Source
+	expired bool
+}
+
+// sideWriters write records to side outputs, each record once, however often its source is read again and by whichever worker of
+// the region. A stream's records go out in order, in transactions with a cursor.
+type sideWriters struct {
+	w  *Worker
+	mu sync.Mutex
+	of map[string]*sideWriter // by transactional id
+}
+
+// sideWriter writes one stream's records to their side outputs.
+type sideWriter struct {
+	work     work
+	mu       sync.Mutex
+	replaced bool // another writer has replaced this one
+	writer   transaction.Writer[log.Message, log.Cursor]
+	cursor   sideCursor // as writer has read or last committed it
+}
+
+func newSideWriters(w *Worker) *sideWriters {
+	return &sideWriters{w: w, of: make(map[string]*sideWriter)}
+}
+
+// write writes records of one stream, in order of their offsets, and skips those that are written already.
+func (a *sideWriters) write(ctx context.Context, generation crdt.GenerationID, suffix string, list []sideRecord) error {
+	source := list[0].stream.source
+	id := fmt.Sprintf("%s-%x%s-%d-%s", a.w.config.Group, generation[:], suffix, source.Input, source)
+	if list[0].stream.expired {
+		id += "-expired"
+	}
+	o := a.lock(id, work{generation, source.Region})
+	defer o.mu.Unlock()
+	if !o.writer.IsOpen() {
+		if err := a.open(ctx, o, id, list[0].stream); err != nil {
+			return err
+		}
+	}
+	return a.commit(ctx, o, list)
+}
+
+// lock returns the writer of an id, locked. The caller unlocks it.
+func (a *sideWriters) lock(id string, of work) *sideWriter {
+	for {
+		a.mu.Lock()
+		o := a.of[id]
+		if o == nil {
+			o = &sideWriter{work: of}
+			a.of[id] = o
+		}
+		a.mu.Unlock()
+		if o.mu.Lock(); !o.replaced {
+			return o
+		}
+		o.mu.Unlock()
+	}
+}
+
+// open fences the other writers of a stream, and reads which of its records are written. One cursor may lie beside each topic.
+func (a *sideWriters) open(ctx context.Context, o *sideWriter, id string, of sideStream) error {
+	err := o.writer.Fence(func() (transaction.Sink[log.Message, log.Cursor], error) {
+		return a.w.config.Cluster.Transact(ctx, id, a.w.logger)
+	})
+	if err != nil {
+		return err
+	}
+	o.cursor = new(offsetCursor)
+	if of.expired {
+		o.cursor = expiredCursor{}
+	}
+	return o.writer.Resume(ctx, nil, func(cursors []log.Cursor) error {
+		for _, c := range cursors {
+			if err := o.cursor.merge(c.Text); err != nil {
+				return fmt.Errorf("cursor beside topic %s: %w", c.Topic, err)
+			}
+		}
+		return nil
+	})
+}
+
+// commit writes the records that the cursor does not cover, in one transaction.
+func (a *sideWriters) commit(ctx context.Context, o *sideWriter, list []sideRecord) error {
+	var messages []log.Message
+	for i := range list {
+		if m := &list[i]; !o.cursor.has(m) || mutant.On("aside-twice") {
+			messages = append(messages, m.Message)
+			o.cursor.add(m) // after an error the cursor is read again
+		}
+	}
+	if len(messages) == 0 {
+		return nil
+	}
+	if err := o.writer.Write(ctx, messages); err != nil {
+		return err
+	}
+	if err := o.writer.Commit(ctx, log.Cursor{Topic: messages[0].Topic, Text: o.cursor.encode()}); err != nil {
+		return err
+	}
+	a.w.metrics.sideRecords.Add(float64(len(messages)))
+	return nil
+}
+
+// closeWork closes the writers of work that has ended.
+func (a *sideWriters) closeWork(ended work) {
+	a.mu.Lock()
+	var left []*sideWriter
+	for id, o := range a.of {
+		if o.work == ended {
+			left = append(left, o)
+			delete(a.of, id)
+		}
+	}
+	a.mu.Unlock()
+	for _, o := range left {
+		o.mu.Lock()
+		o.writer.Close()
+		o.replaced = true
+		o.mu.Unlock()
+	}
+}
+
+// close closes all writers. Nothing may write any more.
+func (a *sideWriters) close() {
+	for _, o := range a.of {
+		o.writer.Close()
+	}
+}

@@ -1,0 +1,76 @@
+package coordinator
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/clock"
+)
+
+// warningLog keeps warnings for operators. Each is logged at most once a minute, and shown by `job show`.
+type warningLog struct {
+	logger hclog.Logger
+
+	mu            sync.Mutex
+	of            map[crdt.GenerationID][]string
+	shared        []string // warnings for all jobs: see Coordinator.shared
+	describeError string   // why the log tells nothing about topics; "" if it does
+	logged        *clock.Seldom
+
+	undecided map[crdt.GenerationID][]string // about records that crash their processors
+}
+
+func (n *warningLog) clear() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.of, n.shared, n.describeError, n.logged = map[crdt.GenerationID][]string{}, nil, "", &clock.Seldom{Lines: math.MaxInt}
+	n.undecided = nil
+}
+
+// set replaces the warnings of a generation.
+func (n *warningLog) set(id crdt.GenerationID, problems []string) {
+	n.mu.Lock()
+	n.of[id] = problems
+	n.mu.Unlock()
+	for _, p := range problems {
+		n.warn(id, p)
+	}
+}
+
+// setDescribeError records why the log gives no answer about topics, or nil if it does.
+func (n *warningLog) setDescribeError(err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.describeError = ""
+	if err != nil {
+		n.describeError = fmt.Sprintf("Kafka did not describe the job's topics; retrying: %v", err)
+	}
+}
+
+// warn logs a warning, unless the same one was logged within the last minute.
+func (n *warningLog) warn(id crdt.GenerationID, what string, args ...any) {
+	key := fmt.Sprintf("%x %s %v", id, what, args)
+	n.mu.Lock()
+	due := n.logged.Due(key)
+	n.mu.Unlock()
+	if due {
+		n.logger.Warn(what, args...)
+	}
+}
+
+// Warnings lists the problems with a generation's topics and functions, as this node's coordinator last saw them.
+func (c *Coordinator) Warnings(id crdt.GenerationID) []string {
+	functions := append(c.functionWarnings(id), c.verdictWarnings(id)...)
+	c.warnings.mu.Lock()
+	defer c.warnings.mu.Unlock()
+	list := slices.Concat(c.warnings.of[id], c.warnings.shared, functions, c.warnings.undecided[id])
+	if c.warnings.describeError != "" {
+		list = append(list, c.warnings.describeError)
+	}
+	return list
+}
