@@ -26,7 +26,7 @@ func (c *cluster) comesBack(i int) {
 
 // Only n0 and n1 have the last command when n1 loses its disk. It is sent nothing while it counts as one of them: a part of the log
 // would let it elect n2, or be elected, without the rest.
-func TestAMemberThatForgotStaysApart(t *testing.T) {
+func TestAWipedMemberIsSentNothingUntilItIsAdmitted(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.propose("before")
 	c.leader()
@@ -56,7 +56,7 @@ func TestAMemberThatForgotStaysApart(t *testing.T) {
 }
 
 // Members that hold nothing found their group when they are told to, once.
-func TestMembersBeginTogether(t *testing.T) {
+func TestEmptyMembersFoundTheirGroupOnce(t *testing.T) {
 	configs, listeners := testConfigs(t, 3, nil)
 	c := &cluster{t: t, configs: configs, nodes: make([]*node, 3)}
 	t.Cleanup(c.close)

@@ -10,8 +10,8 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 )
 
-// TestAsManyAreWaitedForAsCameLast checks which sender ends the wait.
-func TestAsManyAreWaitedForAsCameLast(t *testing.T) {
+// TestABatchWaitsForAsManySendersAsCameLast checks which sender ends the wait.
+func TestABatchWaitsForAsManySendersAsCameLast(t *testing.T) {
 	const ms = time.Millisecond
 	var c batcher
 	start, burst := time.Unix(1000, 0), new(clock.Burst)

@@ -39,7 +39,7 @@ func TestALostElectionIsHeldAgain(t *testing.T) {
 }
 
 // Of three members one is gone, and another asks for votes whose log ends too early. The third one does not wait for that to end.
-func TestAnElectionThatCannotBeWon(t *testing.T) {
+func TestACandidateWithAShorterLogIsKnownToLose(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.propose("first")
 	g := c.nodes[(c.leader()+1)%3].group
@@ -58,7 +58,7 @@ func TestAnElectionThatCannotBeWon(t *testing.T) {
 }
 
 // The others learn whether a candidate may still be elected: it says so until too many have refused it.
-func TestACandidateSaysWhatItWaitsFor(t *testing.T) {
+func TestACandidateSaysWhetherItCanStillWin(t *testing.T) {
 	var b voteTally
 	step := func(what string, term uint64, open bool) {
 		t.Helper()
@@ -96,7 +96,7 @@ func TestACandidateSaysWhatItWaitsFor(t *testing.T) {
 	})
 }
 
-func TestStanding(t *testing.T) {
+func TestCandidacyReportsRoleVotersAndTheEndOfTheLog(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.propose("a")
 	leader := c.leader()

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-func TestConfigRules(t *testing.T) {
+func TestValidateNamesTheFieldThatBreaksARule(t *testing.T) {
 	members := []Member{{"n0", "localhost:1"}, {"n1", "localhost:2"}}
 	if err := testConfig("dir", "n0", members).Validate(); err != nil {
 		t.Fatal(err)
@@ -41,7 +41,7 @@ func TestConfigRules(t *testing.T) {
 	}
 }
 
-func TestQuietLogger(t *testing.T) {
+func TestRaftsLogIsReducedToOneLineForEachProblem(t *testing.T) {
 	var out bytes.Buffer
 	l := newQuietLogger(hclog.New(&hclog.LoggerOptions{Output: &out, Level: hclog.Info}))
 	named := l.Named("sub").With("k", "v")
@@ -57,7 +57,7 @@ func TestQuietLogger(t *testing.T) {
 	}
 }
 
-func TestPosition(t *testing.T) {
+func TestTheAppliedIndexOnlyRisesAndWakesItsWaiters(t *testing.T) {
 	var p appliedIndex
 	p.advance(3)
 	p.advance(2)

@@ -25,7 +25,7 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-var crashEvery = flag.Int("crash.every", 1, "TestCrashAnywhere crashes at every n-th operation of the file system")
+var crashEvery = flag.Int("crash.every", 1, "TestACrashAtAnyDiskOperationLosesNothingAcknowledged crashes at every n-th operation of the file system")
 
 // member is what one member of a group has on a disk, driven as Raft does, but by hand.
 type member struct {
@@ -227,9 +227,9 @@ type crash struct {
 	acknowledged uint64
 }
 
-// TestCrashAnywhere stops a member at the operations of its file systems, one after the other, with some of what was not synced
+// TestACrashAtAnyDiskOperationLosesNothingAcknowledged stops a member at the operations of its file systems, one after the other, with some of what was not synced
 // on the disk and some not: it opens, with all that was acknowledged, in a state that the commands make.
-func TestCrashAnywhere(t *testing.T) {
+func TestACrashAtAnyDiskOperationLosesNothingAcknowledged(t *testing.T) {
 	t.Parallel() // after those that look for goroutines that are left
 	chains, other := oracle(t)
 	mem := vfs.NewCrashableMem()

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestDamageIsMarked: a node that has found its log damaged does not open again, whatever it reads then.
-func TestDamageIsMarked(t *testing.T) {
+// TestAFolderFoundDamagedDoesNotOpenAgain: a node that has found its log damaged does not open again, whatever it reads then.
+func TestAFolderFoundDamagedDoesNotOpenAgain(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.leader()
 	c.kill(0)
@@ -38,8 +38,8 @@ func TestDamageIsMarked(t *testing.T) {
 	}
 }
 
-// TestALogOfALaterTermIsFound: the stable store is gone, and an empty one stands in its place.
-func TestALogOfALaterTermIsFound(t *testing.T) {
+// TestALogAheadOfTheStoredTermIsDamage: the stable store is gone, and an empty one stands in its place.
+func TestALogAheadOfTheStoredTermIsDamage(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.leader()
 	toy := c.nodes[0].toy

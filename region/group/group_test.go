@@ -13,7 +13,7 @@ import (
 	"github.com/watershed-db/watershed/region/limit"
 )
 
-func TestSingleNode(t *testing.T) {
+func TestASingleNodeCommitsAndReplaysEachCommandOnce(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	first := c.propose("a")
 	second := c.propose("b")
@@ -28,7 +28,7 @@ func TestSingleNode(t *testing.T) {
 	}
 }
 
-func TestLeaderKilled(t *testing.T) {
+func TestAKilledLeaderIsReplacedAndCatchesUp(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.propose("before")
 	killed := c.leader()
@@ -42,8 +42,8 @@ func TestLeaderKilled(t *testing.T) {
 	}
 }
 
-// TestFailoverBeforeHeartbeatTimeout kills the leader's process, so to say, where the timeout alone would take much longer.
-func TestFailoverBeforeHeartbeatTimeout(t *testing.T) {
+// TestFailoverDoesNotWaitForTheHeartbeatTimeout kills the leader's process, so to say, where the timeout alone would take much longer.
+func TestFailoverDoesNotWaitForTheHeartbeatTimeout(t *testing.T) {
 	const timeout = patience / 2
 	c := newCluster(t, 3, func(cfg *Config) { cfg.HeartbeatTimeout, cfg.LeaderLeaseTimeout = timeout, timeout })
 	c.nodes[0].group.Campaign()
@@ -102,7 +102,7 @@ func TestFollowerNamesTheLeader(t *testing.T) {
 	})
 }
 
-func TestNoMajority(t *testing.T) {
+func TestWithoutAMajorityWritesAndReadsFail(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	leader := c.leader()
 	group := c.nodes[leader].group
@@ -180,7 +180,7 @@ func TestStopAnswersWhatIsUnderWay(t *testing.T) {
 	}
 }
 
-func TestTooLarge(t *testing.T) {
+func TestACommandThatIsTooLargeIsRefused(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *Config) { cfg.MaxCommand = 10 })
 	_, _, err := c.nodes[c.leader()].group.Propose(context.Background(), make([]byte, 11))
 	if !errors.Is(err, ErrTooLarge) || errors.Is(err, ErrIndefinite) {
@@ -245,7 +245,7 @@ func TestReplayStartsAfterAppliedIndex(t *testing.T) {
 	}
 }
 
-func TestRestartFromSnapshot(t *testing.T) {
+func TestARestartReplaysOnlyWhatFollowsTheSnapshot(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *Config) { cfg.TrailingEntries = 1 })
 	for i := range 10 {
 		c.propose(fmt.Sprintf("c%d", i))
@@ -268,7 +268,7 @@ func TestRestartFromSnapshot(t *testing.T) {
 	}
 }
 
-func TestSnapshotInstalled(t *testing.T) {
+func TestALaggingFollowerCatchesUpFromASnapshot(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *Config) { cfg.TrailingEntries = 1 })
 	c.propose("first")
 	behind := (c.leader() + 1) % 3
@@ -303,7 +303,7 @@ func TestSnapshotInstalled(t *testing.T) {
 	}
 }
 
-func TestSnapshotTriggered(t *testing.T) {
+func TestEnoughEntriesTriggerASnapshotThatTruncatesTheLog(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *Config) { cfg.SnapshotEntries, cfg.TrailingEntries = 10, 2 })
 	for i := range 25 {
 		c.propose(fmt.Sprintf("c%d", i))
@@ -319,7 +319,7 @@ func TestSnapshotTriggered(t *testing.T) {
 	}
 }
 
-func TestGracefulStopHandsOnLeadership(t *testing.T) {
+func TestAGracefulStopTransfersLeadership(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.propose("x")
 	leader := c.leader()
@@ -348,7 +348,7 @@ func TestGracefulStopHandsOnLeadership(t *testing.T) {
 	}
 }
 
-func TestReadLog(t *testing.T) {
+func TestReadLogReturnsOnlyAppliedCommands(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	index := c.propose("x")
 	group := c.nodes[0].group
@@ -364,7 +364,7 @@ func TestReadLog(t *testing.T) {
 	}
 }
 
-func TestStatus(t *testing.T) {
+func TestStatusReportsRoleLeaderAndIndexes(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	index := c.propose("x")
 	c.await("statuses that tell", func() bool {
@@ -377,7 +377,7 @@ func TestStatus(t *testing.T) {
 	})
 }
 
-func TestStateAndLogMustFit(t *testing.T) {
+func TestAStateThatDoesNotFitTheLogIsRestoredOrRefused(t *testing.T) {
 	c := newCluster(t, 1, func(cfg *Config) { cfg.TrailingEntries = 1 })
 	for i := range 5 {
 		c.propose(fmt.Sprintf("c%d", i))
@@ -416,9 +416,9 @@ func TestStateAndLogMustFit(t *testing.T) {
 	}
 }
 
-// TestADeadHeirIsTriedLast: leadership is handed to those first that answer; a member that is down would hold them up for an
+// TestADeadTransfereeIsTriedLast: leadership is handed to those first that answer; a member that is down would hold them up for an
 // election timeout.
-func TestADeadHeirIsTriedLast(t *testing.T) {
+func TestADeadTransfereeIsTriedLast(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	leader := c.leader()
 	group := c.nodes[leader].group

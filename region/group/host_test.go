@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestOpenErrors(t *testing.T) {
+func TestOpenSaysWhyItCannotHaveTheFolderOrThePort(t *testing.T) {
 	members := func(address string) []Member { return []Member{{ID: "n0", Address: address}} }
 	free := func() string {
 		l, err := net.Listen("tcp", "127.0.0.1:0")

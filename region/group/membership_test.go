@@ -70,7 +70,7 @@ func (c *cluster) alter(what Alter, i int) {
 	})
 }
 
-func TestMembersComeAndGo(t *testing.T) {
+func TestMembersAreAddedPromotedDemotedAndRemoved(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	last := c.propose("a")
 	i := c.enter("n3")
@@ -104,9 +104,9 @@ func TestMembersComeAndGo(t *testing.T) {
 	}
 }
 
-// TestAloneAndNotAloneAnyMore: the only voter leads at once, whatever the timeout is, and again when it comes back; when
+// TestTheOnlyVoterLeadsAtOnceAndKeepsLeadingWhenAnotherJoins: the only voter leads at once, whatever the timeout is, and again when it comes back; when
 // others have come it leads by the timeouts that they go by.
-func TestAloneAndNotAloneAnyMore(t *testing.T) {
+func TestTheOnlyVoterLeadsAtOnceAndKeepsLeadingWhenAnotherJoins(t *testing.T) {
 	const timeout = patience / 2
 	start := time.Now()
 	c := newCluster(t, 1, func(cfg *Config) { cfg.HeartbeatTimeout, cfg.LeaderLeaseTimeout = timeout, timeout })
@@ -176,8 +176,8 @@ func TestChangesForAnotherConfigurationAreRefused(t *testing.T) {
 	}
 }
 
-// TestMembershipSurvives has members come with a snapshot and with the log, and be the same after a restart.
-func TestMembershipSurvives(t *testing.T) {
+// TestMembershipSurvivesSnapshotsAndRestarts has members come with a snapshot and with the log, and be the same after a restart.
+func TestMembershipSurvivesSnapshotsAndRestarts(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *Config) { cfg.TrailingEntries = 1 })
 	i := c.enter("n3")
 	c.alter(AddNonvoter, i)

@@ -46,8 +46,8 @@ func (c *crooked) serve(l net.Listener) {
 	}
 }
 
-// TestAFlippedByteBetweenNodes has a follower reached through a relay that flips bytes: each is counted and none applied.
-func TestAFlippedByteBetweenNodes(t *testing.T) {
+// TestAFlippedByteBetweenNodesIsCountedAndNotApplied has a follower reached through a relay that flips bytes: each is counted and none applied.
+func TestAFlippedByteBetweenNodesIsCountedAndNotApplied(t *testing.T) {
 	relay, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -86,7 +86,7 @@ func TestAFlippedByteBetweenNodes(t *testing.T) {
 }
 
 // Nodes of older builds refuse trunks.
-func TestAGroupWithoutTrunks(t *testing.T) {
+func TestAGroupReplicatesWithoutTrunks(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	for _, n := range c.nodes[1:] {
 		n.host.trunks.Close()

@@ -66,8 +66,8 @@ func TestDeposedLeaderDoesNotRead(t *testing.T) {
 	}
 }
 
-// TestFollowerReadWaits: a replica that is asked for a state at an index has it when it says so.
-func TestFollowerReadWaits(t *testing.T) {
+// TestAFollowerReadWaitsUntilItsIndexIsApplied: a replica that is asked for a state at an index has it when it says so.
+func TestAFollowerReadWaitsUntilItsIndexIsApplied(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.propose("first")
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
@@ -86,8 +86,8 @@ func TestFollowerReadWaits(t *testing.T) {
 	}
 }
 
-// TestTheLogIsReadOnce: who asks again for what a node has yet to apply is told what came since, and all of it where the log has changed.
-func TestTheLogIsReadOnce(t *testing.T) {
+// TestUnappliedReadsEachEntryOnceUnlessTheLogHasChanged: who asks again for what a node has yet to apply is told what came since, and all of it where the log has changed.
+func TestUnappliedReadsEachEntryOnceUnlessTheLogHasChanged(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	behind := (c.leader() + 1) % len(c.nodes)
 	held := c.restartSlow(behind)
@@ -121,7 +121,7 @@ func TestTheLogIsReadOnce(t *testing.T) {
 
 // One member after the other is killed and comes back, the leader among them. Whoever answers a read has every command that was acknowledged before
 // it: by asking the others, and by the word of a member that has just come back.
-func TestReadsAfterRestarts(t *testing.T) {
+func TestReadsSeeAllAcknowledgedCommandsAfterRestarts(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	for round := range 9 {
 		command := fmt.Sprintf("%d.", round)

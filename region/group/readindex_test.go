@@ -36,7 +36,7 @@ func TestReadsShareRoundsAndWriteNothing(t *testing.T) {
 }
 
 // A leader that was replaced finds no majority at its term, though the others answer it.
-func TestALaterTermDoesNotAgree(t *testing.T) {
+func TestADeposedLeaderFindsNoQuorumAtItsTerm(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -63,7 +63,7 @@ func TestALaterTermDoesNotAgree(t *testing.T) {
 }
 
 // A read that a follower sends on needs nobody else's word, as long as the follower knows of no later term.
-func TestAWitnessSparesAsking(t *testing.T) {
+func TestAForwardedReadNeedsOnlyTheTermOfItsWitness(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	leader := c.leader()
 	group := c.nodes[leader].group

@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// TestSeed: a group that was given a checkpoint to begin with continues from it, on every member, also after restarts; one
+// TestASeededGroupContinuesFromItsCheckpoint: a group that was given a checkpoint to begin with continues from it, on every member, also after restarts; one
 // that has run is left alone.
-func TestSeed(t *testing.T) {
+func TestASeededGroupContinuesFromItsCheckpoint(t *testing.T) {
 	old := newCluster(t, 1, nil)
 	for i := range 20 {
 		old.propose(fmt.Sprintf("old%d", i))

@@ -101,9 +101,9 @@ func TestAnOlderNodeGetsTheWholeSnapshot(t *testing.T) {
 	}
 }
 
-// TestASlowSnapshotIsNotOvertaken sends a snapshot so slowly that the log is cut far past it meanwhile, but for what is kept
+// TestTheLogIsRetainedWhileASlowSnapshotIsSent sends a snapshot so slowly that the log is cut far past it meanwhile, but for what is kept
 // for that member: it is sent one snapshot and no other.
-func TestASlowSnapshotIsNotOvertaken(t *testing.T) {
+func TestTheLogIsRetainedWhileASlowSnapshotIsSent(t *testing.T) {
 	c, behind := lag(t, func(cfg *Config) { cfg.SnapshotRate = 400 << 10 }, (*cluster).start)
 	leader := c.leader()
 	lead := c.nodes[leader]

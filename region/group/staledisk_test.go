@@ -16,7 +16,7 @@ func (s fixedStarts) IsStale(_ string, count uint64) bool               { return
 
 // An old copy is asked for its vote by a member that it doesn't know, since that was added after the copy was made. It asks that one about
 // itself first, as any other, and gives no vote.
-func TestAnOldCopyIsAskedByAStranger(t *testing.T) {
+func TestAStaleDiskGivesNoVoteToANodeThatItDoesNotKnow(t *testing.T) {
 	c := newCluster(t, 2, nil)
 	c.propose("a")
 	for i := range c.nodes {
@@ -38,7 +38,7 @@ func TestAnOldCopyIsAskedByAStranger(t *testing.T) {
 
 // All nodes of a group were replaced since their configurations were written, so that none names another one. After a power cut they find each
 // other by the addresses in the group's log, and exchange votes.
-func TestMembersThatNoConfigurationNames(t *testing.T) {
+func TestMembersFindEachOtherByTheAddressesInTheirLog(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *Config) { cfg.Starts = fixedStarts{own: 1, of: map[string]uint64{"n0": 1, "n1": 1, "n2": 1}} })
 	c.leader()
 	c.propose("a")
@@ -55,7 +55,7 @@ func TestMembersThatNoConfigurationNames(t *testing.T) {
 
 // A member on an old copy may have forgotten the term at which it elected the current leader. The one before, who is cut off from that leader,
 // would read old values by its word: it gives none.
-func TestAnOldCopyVouchesForNobody(t *testing.T) {
+func TestAStaleDiskReportsNoTermForReads(t *testing.T) {
 	counts := map[string]uint64{"n0": 2, "n1": 2, "n2": 2}
 	c := newCluster(t, 3, func(cfg *Config) { cfg.Starts = fixedStarts{own: 2, of: counts} })
 	c.propose("a")

@@ -103,8 +103,8 @@ func TestStalledLeaderIsReplaced(t *testing.T) {
 	}
 }
 
-// TestSlowDiskOfTheOnlyNode sees that a stall ends where nobody could take over.
-func TestSlowDiskOfTheOnlyNode(t *testing.T) {
+// TestTheOnlyNodeLeadsAgainWhenItsDiskAnswers sees that a stall ends where nobody could take over.
+func TestTheOnlyNodeLeadsAgainWhenItsDiskAnswers(t *testing.T) {
 	b := &brake{}
 	c := newCluster(t, 1, func(cfg *Config) {
 		cfg.logFS = b.fs(vfs.Default)

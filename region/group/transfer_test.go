@@ -15,7 +15,7 @@ import (
 
 // Commands that come while leadership is handed over are taken, or their proposers are told at once who leads: nobody has to ask
 // around.
-func TestCommandsWaitForTheHeir(t *testing.T) {
+func TestCommandsDuringATransferAreTakenOrToldTheNewLeader(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -56,7 +56,7 @@ type oneEntryAhead struct{ raftView }
 func (v oneEntryAhead) LastIndex() uint64 { return v.raftView.LastIndex() + 1 }
 
 // A follower that lacks the end of the log is not made to campaign: nobody would elect it, and nobody would lead meanwhile.
-func TestAnHeirHasTheWholeLog(t *testing.T) {
+func TestLeadershipGoesOnlyToAMemberWithTheWholeLog(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	leader := c.nodes[c.leader()].group
 	c.propose("x")
@@ -76,7 +76,7 @@ func TestAnHeirHasTheWholeLog(t *testing.T) {
 }
 
 // A candidate is no transferee: Raft would have it say yes and go on as it was, and the old leader would wait for it in vain.
-func TestACandidateIsNoHeir(t *testing.T) {
+func TestACandidateRefusesATransferOfLeadership(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	leader := c.leader()
 	last := c.nodes[(leader+1)%3].group
@@ -91,7 +91,7 @@ func TestACandidateIsNoHeir(t *testing.T) {
 }
 
 // Leadership goes to a member that has all of the log, where one does soon.
-func TestAnHeirInStepComesFirst(t *testing.T) {
+func TestATransfereeThatHasCaughtUpComesFirst(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	leader := c.nodes[c.leader()].group
 	c.propose("x")

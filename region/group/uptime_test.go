@@ -6,7 +6,7 @@ import (
 )
 
 // An election is no break, a region that was down is one, and a node that has just come back knows of nothing before.
-func TestAGroupIsSteadyWhileElectionsAreShort(t *testing.T) {
+func TestLeaderUptimeGoesOnThroughShortElections(t *testing.T) {
 	var s leaderUptime
 	now := time.Unix(1000, 0)
 	for _, step := range []struct {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestRounds(t *testing.T) {
+func TestEachFailedElectionDoublesTheWaitUpToABound(t *testing.T) {
 	var r Rounds
 	now := time.Unix(1_800_000_000, 0)
 	step := func(after time.Duration, term uint64, led bool, jitter float64, over bool) {
@@ -33,7 +33,7 @@ func TestRounds(t *testing.T) {
 }
 
 // A candidate that is known to wait for votes is left alone for longer, and no longer than it waits.
-func TestRoundsOfAKnownCandidate(t *testing.T) {
+func TestAKnownCandidateIsLeftAloneWhileItWaitsForVotes(t *testing.T) {
 	for _, x := range []struct {
 		name  string
 		at    time.Duration

@@ -89,7 +89,7 @@ func sameFiles(a, b map[string]string) bool {
 	return true
 }
 
-func TestArchiveRoundTrip(t *testing.T) {
+func TestAnArchiveUnpacksToTheSameFiles(t *testing.T) {
 	for _, files := range []map[string]string{nil, testFiles} {
 		archive := testArchive(t, files, 42)
 		dir := filepath.Join(t.TempDir(), "out")
@@ -103,8 +103,8 @@ func TestArchiveRoundTrip(t *testing.T) {
 	}
 }
 
-// TestArchiveDamage flips every byte and cuts at every byte of a small archive.
-func TestArchiveDamage(t *testing.T) {
+// TestAFlippedOrCutArchiveIsRefused flips every byte and cuts at every byte of a small archive.
+func TestAFlippedOrCutArchiveIsRefused(t *testing.T) {
 	archive := testArchive(t, map[string]string{"a": "aaa", "b/c": "c"}, 7)
 	dir := t.TempDir()
 	try := func(what string, at int, damaged []byte) {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestHolds(t *testing.T) {
+func TestTheLogIsRetainedUntilAFollowerHasCaughtUp(t *testing.T) {
 	var h retention
 	now := time.Now()
 	if _, ok := h.lowest(now); ok {

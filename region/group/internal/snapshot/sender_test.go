@@ -280,8 +280,8 @@ func flip(t *testing.T, path string, at int) {
 	}
 }
 
-// TestAPartThatIsNotWhatWasSent is found by its checksum, and taken again.
-func TestAPartThatIsNotWhatWasSent(t *testing.T) {
+// TestAWrongPartOfAFileIsRefusedAndSentAgain is found by its checksum, and taken again.
+func TestAWrongPartOfAFileIsRefusedAndSentAgain(t *testing.T) {
 	m := newMover(t)
 	files := map[string]string{"1.sst": noise(1, 3*chunkSize)}
 	id := keep(t, m.from, 20, files)

@@ -27,7 +27,7 @@ func testSink(t *testing.T, s *Store, index uint64) *snapshotSink {
 	return sink.(*snapshotSink)
 }
 
-func TestSnapshotStore(t *testing.T) {
+func TestTheStoreKeepsTheNewestSnapshotAndThoseBeingRead(t *testing.T) {
 	dir := t.TempDir()
 	s, err := Open(vfs.Default, dir)
 	if err != nil {

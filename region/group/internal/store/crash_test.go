@@ -13,9 +13,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestTornWriteAtCrash crashes a log while it is written to, with any part of what was not yet synced on the disk: the log
+// TestATornWriteLosesNothingAcknowledged crashes a log while it is written to, with any part of what was not yet synced on the disk: the log
 // opens, without a gap, and with all that was acknowledged.
-func TestTornWriteAtCrash(t *testing.T) {
+func TestATornWriteLosesNothingAcknowledged(t *testing.T) {
 	t.Parallel() // after those that look for goroutines that are left
 	for seed := range uint64(20) {
 		rng := rand.New(rand.NewPCG(seed, 1))
@@ -77,8 +77,8 @@ func checkAfterCrash(t *testing.T, seed uint64, fs vfs.FS, acknowledged uint64) 
 	}
 }
 
-// TestFullDisk: a log that can't be written to for lack of space is not written to again.
-func TestFullDisk(t *testing.T) {
+// TestAFullDiskIsFatalAndNothingIsWrittenAfterIt: a log that can't be written to for lack of space is not written to again.
+func TestAFullDiskIsFatalAndNothingIsWrittenAfterIt(t *testing.T) {
 	var full atomic.Bool
 	var told atomic.Pointer[error]
 	fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {

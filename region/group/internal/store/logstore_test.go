@@ -115,8 +115,8 @@ func compareLog(t *rapid.T, store raft.LogStore, model []*raft.Log) {
 	}
 }
 
-// TestLogStoreContract crashes the store so that exactly what was synced is left.
-func TestLogStoreContract(t *testing.T) {
+// TestTheLogStoreKeepsRaftsContractAcrossCrashes crashes the store so that exactly what was synced is left.
+func TestTheLogStoreKeepsRaftsContractAcrossCrashes(t *testing.T) {
 	t.Parallel() // after those that look for goroutines that are left
 	rapid.Check(t, func(t *rapid.T) {
 		fs := vfs.NewCrashableMem()
@@ -141,7 +141,7 @@ func TestLogStoreContract(t *testing.T) {
 }
 
 // The model of the contract is itself tried on the store that comes with the library.
-func TestInmemStoreContract(t *testing.T) {
+func TestRaftsOwnStoreKeepsTheSameContract(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) { logStoreContract(t, reopener{store: raft.NewInmemStore()}) })
 }
 
@@ -158,7 +158,7 @@ func openMemLog(t interface{ Fatal(...any) }, fs vfs.FS) *LogStore {
 	return store
 }
 
-func TestShardsAreApart(t *testing.T) {
+func TestTheLogsOfShardsDoNotAffectEachOther(t *testing.T) {
 	store := openMemLog(t, vfs.NewMem())
 	defer store.Close()
 	for _, shard := range []uint32{0, 1, 1<<32 - 1} {
@@ -217,8 +217,8 @@ func TestLogRefusesGaps(t *testing.T) {
 	}
 }
 
-// TestFailedSync ensures that a failed fsync is fatal once and that nothing is acknowledged afterwards.
-func TestFailedSync(t *testing.T) {
+// TestAFailedSyncIsFatalOnceAndNothingIsAcknowledgedAfterIt ensures that a failed fsync is fatal once and that nothing is acknowledged afterwards.
+func TestAFailedSyncIsFatalOnceAndNothingIsAcknowledgedAfterIt(t *testing.T) {
 	var broken atomic.Bool
 	var told atomic.Int32
 	fs := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
@@ -254,7 +254,7 @@ func TestFailedSync(t *testing.T) {
 	}
 }
 
-func TestStalledDisk(t *testing.T) {
+func TestAHungSyncIsFatalEvenIfItReturnsLater(t *testing.T) {
 	const deadline = 50 * time.Millisecond
 	var stalled atomic.Bool
 	release := make(chan struct{})

@@ -8,7 +8,7 @@ import (
 )
 
 // The tail has the newest entries of its size, and no older ones.
-func TestTail(t *testing.T) {
+func TestTheTailCacheKeepsTheNewestEntriesThatFit(t *testing.T) {
 	var recent tailCache
 	var all []*raft.Log
 	for i := uint64(10); i < 40; i++ {

@@ -6,7 +6,7 @@ import (
 )
 
 // The other nodes are those that are in the region now, not those that founded it.
-func TestWhetherThereIsAnotherNode(t *testing.T) {
+func TestOthersAreTheNodesThatAreInTheRegionNow(t *testing.T) {
 	b := NewAddressBook()
 	b.Learn(map[string]string{"a": "a:1"}, nil)
 	if others := b.Others("a"); len(others) != 0 {

@@ -26,7 +26,7 @@ func TestHeartbeatsGoOutTogether(t *testing.T) {
 	waiting.Wait()
 }
 
-func TestHeartbeatsThatAreWaitedFor(t *testing.T) {
+func TestHurriedHeartbeatsGoOutAtOnce(t *testing.T) {
 	b := newHeartbeat(100*patience, 50*patience)
 	gone := make(chan error)
 	go func() { gone <- b.await(nil, 1) }()
@@ -47,7 +47,7 @@ func TestHeartbeatsThatAreWaitedFor(t *testing.T) {
 }
 
 // A leader that is in touch with its followers goes on leading.
-func TestBeatKeepsTheLease(t *testing.T) {
+func TestHeartbeatsComeOftenEnoughForTheLease(t *testing.T) {
 	for _, lease := range []time.Duration{750 * time.Millisecond, 1500 * time.Millisecond, 3 * time.Second} {
 		const timeout = 3 * time.Second
 		if b := newHeartbeat(timeout, lease); max(timeout/5, b.every)+b.every >= lease {

@@ -16,8 +16,8 @@ func answered(t *Transport, answer func(*raft.AppendEntriesRequest) *raft.Append
 	}()
 }
 
-// TestAPipelineEndsWithTheAnswerThatEndsIt: a leader that goes on sending where nobody reads the answers any more is told.
-func TestAPipelineEndsWithTheAnswerThatEndsIt(t *testing.T) {
+// TestAPipelineClosesAtTheFirstAnswerThatIsNoSuccess: a leader that goes on sending where nobody reads the answers any more is told.
+func TestAPipelineClosesAtTheFirstAnswerThatIsNoSuccess(t *testing.T) {
 	a, b, address := testTransports(t)
 	answered(b, func(*raft.AppendEntriesRequest) *raft.AppendEntriesResponse {
 		return &raft.AppendEntriesResponse{Term: 2}
@@ -48,8 +48,8 @@ func TestAPipelineEndsWithTheAnswerThatEndsIt(t *testing.T) {
 	}
 }
 
-// TestRepeatsAreNews: an idle group sends nothing but heartbeats, until a follower may have missed something.
-func TestRepeatsAreNews(t *testing.T) {
+// TestARepeatIsSentOnlyAfterAConnectionHasEnded: an idle group sends nothing but heartbeats, until a follower may have missed something.
+func TestARepeatIsSentOnlyAfterAConnectionHasEnded(t *testing.T) {
 	a, b, address := testTransports(t)
 	calls := make(chan uint64, 100)
 	answered(b, func(args *raft.AppendEntriesRequest) *raft.AppendEntriesResponse {
