@@ -48,7 +48,7 @@ func TestANodeThatLostItsDisk(t *testing.T) {
 	c.start(1, Listeners{})
 	until(t, "be ready", func(context.Context) error { return c.ready(1) })
 	for id := range 4 {
-		if r := c.nodes[1].node.local.Get(keyspace.ShardID(id)); r == nil || !r.Votes("n1") || r.Apart() {
+		if r := c.nodes[1].node.local.Get(keyspace.ShardID(id)); r == nil || !r.Votes("n1") || r.AwaitsAdmission() {
 			t.Errorf("ready without a vote on shard %d", id)
 		}
 	}
@@ -83,7 +83,7 @@ func TestNobodyFoundsBesideALateNode(t *testing.T) {
 		return nil
 	})
 	for i := range 2 {
-		if r := c.nodes[i].node.local.Get(0); !r.Apart() || r.Leader().ID != "" {
+		if r := c.nodes[i].node.local.Get(0); !r.AwaitsAdmission() || r.Leader().ID != "" {
 			t.Errorf("n%d takes part in a region that was founded anew", i)
 		}
 	}
@@ -183,7 +183,7 @@ func TestAReplicaThatIsOpenedLater(t *testing.T) {
 		t.Fatal(err)
 	}
 	until(t, "have its vote again", func(context.Context) error {
-		if r := n.local.Get(1); r == nil || r.Apart() || !r.Votes("n1") {
+		if r := n.local.Get(1); r == nil || r.AwaitsAdmission() || !r.Votes("n1") {
 			return errors.New("not yet")
 		}
 		return nil

@@ -140,7 +140,7 @@ func testAnOldCopyElectsNobody(t *testing.T, powerCut bool) {
 				t.Fatalf("n%d leads without what was acknowledged", i)
 			}
 		}
-		if !old.node.host.Old() {
+		if !old.node.host.StaleDisk() {
 			return errors.New("n1 may vote")
 		}
 		return nil
@@ -180,7 +180,7 @@ func TestAnOldCopyIsTheBestThereIs(t *testing.T) {
 	putBack()
 	c.start(1, Listeners{})
 	until(t, "find the old copy", func(context.Context) error {
-		if !c.nodes[1].node.host.Old() {
+		if !c.nodes[1].node.host.StaleDisk() {
 			return errors.New("n1 may vote")
 		}
 		return nil

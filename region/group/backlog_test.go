@@ -161,7 +161,7 @@ func TestAFollowerBehindItsLogHoldsEntriesOff(t *testing.T) {
 	c.await("the follower to catch up", func() bool { return c.nodes[behind].toy.AppliedIndex() >= last })
 }
 
-// TestTheBacklogEndsWithTheLastCommand: an entry of Raft's own behind it is never applied, and keeps nothing back.
+// An entry of Raft's own behind it is never applied, and keeps nothing back.
 func TestTheBacklogEndsWithTheLastCommand(t *testing.T) {
 	b := &Backlog{most: 100}
 	command := func(index uint64) *raft.Log {

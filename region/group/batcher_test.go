@@ -10,7 +10,7 @@ import (
 	"github.com/watershed-db/watershed/internal/clock"
 )
 
-// TestABatchWaitsForAsManySendersAsCameLast checks which sender ends the wait.
+// It checks which sender ends the wait.
 func TestABatchWaitsForAsManySendersAsCameLast(t *testing.T) {
 	const ms = time.Millisecond
 	var c batcher

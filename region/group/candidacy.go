@@ -34,7 +34,7 @@ func (g *Group) Candidacy() Candidacy {
 		s.LastTerm, _ = strconv.ParseUint(g.raft.Stats()["last_snapshot_term"], 10, 64)
 	}
 	voters := g.Voters()
-	s.Voters, s.Votes = len(voters), slices.Contains(voters, g.host.cfg.NodeID) && !g.host.Old()
+	s.Voters, s.Votes = len(voters), slices.Contains(voters, g.host.cfg.NodeID) && !g.host.StaleDisk()
 	s.Asks = role == raft.Candidate && g.transport.tally.canWin(s.Term, s.Voters)
 	return s
 }

@@ -227,7 +227,7 @@ type crash struct {
 	acknowledged uint64
 }
 
-// TestACrashAtAnyDiskOperationLosesNothingAcknowledged stops a member at the operations of its file systems, one after the other, with some of what was not synced
+// It stops a member at the operations of its file systems, one after the other, with some of what was not synced
 // on the disk and some not: it opens, with all that was acknowledged, in a state that the commands make.
 func TestACrashAtAnyDiskOperationLosesNothingAcknowledged(t *testing.T) {
 	t.Parallel() // after those that look for goroutines that are left

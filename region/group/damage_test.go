@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestAFolderFoundDamagedDoesNotOpenAgain: a node that has found its log damaged does not open again, whatever it reads then.
+// A node that has found its log damaged does not open again, whatever it reads then.
 func TestAFolderFoundDamagedDoesNotOpenAgain(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.leader()
@@ -38,7 +38,7 @@ func TestAFolderFoundDamagedDoesNotOpenAgain(t *testing.T) {
 	}
 }
 
-// TestALogAheadOfTheStoredTermIsDamage: the stable store is gone, and an empty one stands in its place.
+// The stable store is gone, and an empty one stands in its place.
 func TestALogAheadOfTheStoredTermIsDamage(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.leader()

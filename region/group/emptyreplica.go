@@ -53,7 +53,7 @@ func (g *Group) refuses(rpc raft.RPC) bool {
 		rpc.Respond(nil, errEmptyReplica)
 		return true
 	}
-	if _, transfer := rpc.Command.(*raft.TimeoutNowRequest); transfer && g.host.Old() {
+	if _, transfer := rpc.Command.(*raft.TimeoutNowRequest); transfer && g.host.StaleDisk() {
 		rpc.Respond(nil, errStaleDisk)
 		return true
 	}

@@ -33,7 +33,7 @@ func (c *cluster) nobodyLeads(a, b int) {
 	}
 }
 
-// TestAWipedMemberElectsNobodyWhoLacksWhatItForgot: only n0 and n1 have the last command when n1 loses its disk and n0 is away. n1 and
+// Only n0 and n1 have the last command when n1 loses its disk and n0 is away. n1 and
 // n2 are a majority, but must not elect one of them.
 func TestAWipedMemberElectsNobodyWhoLacksWhatItForgot(t *testing.T) {
 	c := newCluster(t, 3, nil)

@@ -42,7 +42,7 @@ func TestAKilledLeaderIsReplacedAndCatchesUp(t *testing.T) {
 	}
 }
 
-// TestFailoverDoesNotWaitForTheHeartbeatTimeout kills the leader's process, so to say, where the timeout alone would take much longer.
+// It kills the leader's process, so to say, where the timeout alone would take much longer.
 func TestFailoverDoesNotWaitForTheHeartbeatTimeout(t *testing.T) {
 	const timeout = patience / 2
 	c := newCluster(t, 3, func(cfg *Config) { cfg.HeartbeatTimeout, cfg.LeaderLeaseTimeout = timeout, timeout })
@@ -416,7 +416,7 @@ func TestAStateThatDoesNotFitTheLogIsRestoredOrRefused(t *testing.T) {
 	}
 }
 
-// TestADeadTransfereeIsTriedLast: leadership is handed to those first that answer; a member that is down would hold them up for an
+// Leadership is handed to those first that answer; a member that is down would hold them up for an
 // election timeout.
 func TestADeadTransfereeIsTriedLast(t *testing.T) {
 	c := newCluster(t, 3, nil)

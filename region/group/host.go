@@ -164,7 +164,7 @@ func (h *Host) Group(shard uint32) *Group {
 	return nil
 }
 
-// termOf returns the term that a group is at here, 0 where it doesn't run. For nodeWide it is what was counted of the node that asks.
+// termOf returns the term that a group is at here, 0 where it doesn't run. For transport.NodeWide it is what was counted of the node that asks.
 func (h *Host) termOf(node string, shard uint32) uint64 {
 	if shard == transport.NodeWide {
 		return h.startCountOf(node)
@@ -186,9 +186,9 @@ func (h *Host) startCountOf(node string) uint64 {
 	return number
 }
 
-// Old reports whether another node has counted this one's folder further than the folder itself knows. Then this node has
-// no vote.
-func (h *Host) Old() bool { return h.diskCheck.stale.Load() }
+// StaleDisk reports whether another node has counted more starts of this one's folder than the folder itself knows of. Then it is an
+// old copy, and this node has no vote.
+func (h *Host) StaleDisk() bool { return h.diskCheck.stale.Load() }
 
 // Refused returns how many connections were refused so far, by reason.
 func (h *Host) Refused() map[string]uint64 { return h.listener.Refusals() }

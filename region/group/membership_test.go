@@ -104,7 +104,7 @@ func TestMembersAreAddedPromotedDemotedAndRemoved(t *testing.T) {
 	}
 }
 
-// TestTheOnlyVoterLeadsAtOnceAndKeepsLeadingWhenAnotherJoins: the only voter leads at once, whatever the timeout is, and again when it comes back; when
+// The only voter leads at once, whatever the timeout is, and again when it comes back; when
 // others have come it leads by the timeouts that they go by.
 func TestTheOnlyVoterLeadsAtOnceAndKeepsLeadingWhenAnotherJoins(t *testing.T) {
 	const timeout = patience / 2
@@ -176,7 +176,7 @@ func TestChangesForAnotherConfigurationAreRefused(t *testing.T) {
 	}
 }
 
-// TestMembershipSurvivesSnapshotsAndRestarts has members come with a snapshot and with the log, and be the same after a restart.
+// It has members come with a snapshot and with the log, and be the same after a restart.
 func TestMembershipSurvivesSnapshotsAndRestarts(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *Config) { cfg.TrailingEntries = 1 })
 	i := c.enter("n3")

@@ -46,7 +46,7 @@ func (c *crooked) serve(l net.Listener) {
 	}
 }
 
-// TestAFlippedByteBetweenNodesIsCountedAndNotApplied has a follower reached through a relay that flips bytes: each is counted and none applied.
+// It has a follower reached through a relay that flips bytes: each is counted and none applied.
 func TestAFlippedByteBetweenNodesIsCountedAndNotApplied(t *testing.T) {
 	relay, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -190,7 +190,7 @@ type Status struct {
 	// Staleness is how long ago this node heard from its leader, whose commit index it knows since: 0 on the leader
 	// itself, within its lease, and the greatest Duration when it never did.
 	Staleness time.Duration
-	Blank     bool // no leader has given this node anything yet
+	Empty     bool // no leader has given this node anything yet
 }
 
 // Leads reports whether the node believed itself to be the leader.
@@ -201,7 +201,7 @@ func (g *Group) Status() Status {
 	role := g.raft.State()
 	s := Status{
 		Shard: g.shard, Role: role.String(), Leader: g.Leader(), Term: g.raft.CurrentTerm(), Commit: g.raft.CommitIndex(),
-		LastLog: g.raft.LastIndex(), Staleness: math.MaxInt64, Blank: g.isEmpty(),
+		LastLog: g.raft.LastIndex(), Staleness: math.MaxInt64, Empty: g.isEmpty(),
 	}
 	s.FirstLog, s.Applied = g.LogBounds()
 	switch contact := g.raft.LastContact(); {

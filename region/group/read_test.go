@@ -66,7 +66,7 @@ func TestDeposedLeaderDoesNotRead(t *testing.T) {
 	}
 }
 
-// TestAFollowerReadWaitsUntilItsIndexIsApplied: a replica that is asked for a state at an index has it when it says so.
+// A replica that is asked for a state at an index has it when it says so.
 func TestAFollowerReadWaitsUntilItsIndexIsApplied(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	c.propose("first")
@@ -86,7 +86,7 @@ func TestAFollowerReadWaitsUntilItsIndexIsApplied(t *testing.T) {
 	}
 }
 
-// TestUnappliedReadsEachEntryOnceUnlessTheLogHasChanged: who asks again for what a node has yet to apply is told what came since, and all of it where the log has changed.
+// Who asks again for what a node has yet to apply is told what came since, and all of it where the log has changed.
 func TestUnappliedReadsEachEntryOnceUnlessTheLogHasChanged(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	behind := (c.leader() + 1) % len(c.nodes)

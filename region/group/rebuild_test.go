@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestRebuiltReplicaVotesForNobodyWhoLacksWhatItForgot: only n0 and n1 have the last command when n1 is rebuilt and n0
+// Only n0 and n1 have the last command when n1 is rebuilt and n0
 // is away. n1 and n2 are a majority, but must not elect one of them.
 func TestRebuiltReplicaVotesForNobodyWhoLacksWhatItForgot(t *testing.T) {
 	c := newCluster(t, 3, nil)

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestASeededGroupContinuesFromItsCheckpoint: a group that was given a checkpoint to begin with continues from it, on every member, also after restarts; one
+// A group that was given a checkpoint to begin with continues from it, on every member, also after restarts; one
 // that has run is left alone.
 func TestASeededGroupContinuesFromItsCheckpoint(t *testing.T) {
 	old := newCluster(t, 1, nil)

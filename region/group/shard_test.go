@@ -50,7 +50,7 @@ func startShard(t *testing.T, cfg Config) *shardNode {
 
 func (n *shardNode) stop() error { return errors.Join(n.host.close(false), n.machine.Close()) }
 
-// TestReplicasOfARealShardAgreeAfterASnapshot runs three replicas of a shard, with a snapshot that one of them lacks, and compares their chains.
+// It runs three replicas of a shard, with a snapshot that one of them lacks, and compares their chains.
 func TestReplicasOfARealShardAgreeAfterASnapshot(t *testing.T) {
 	defer goleak.VerifyNone(t, goleak.IgnoreCurrent())
 	configs, listeners := testConfigs(t, 3, func(cfg *Config) { cfg.TrailingEntries = 1 })

@@ -101,7 +101,7 @@ func TestAnOlderNodeGetsTheWholeSnapshot(t *testing.T) {
 	}
 }
 
-// TestTheLogIsRetainedWhileASlowSnapshotIsSent sends a snapshot so slowly that the log is cut far past it meanwhile, but for what is kept
+// It sends a snapshot so slowly that the log is cut far past it meanwhile, but for what is kept
 // for that member: it is sent one snapshot and no other.
 func TestTheLogIsRetainedWhileASlowSnapshotIsSent(t *testing.T) {
 	c, behind := lag(t, func(cfg *Config) { cfg.SnapshotRate = 400 << 10 }, (*cluster).start)

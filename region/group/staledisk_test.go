@@ -32,7 +32,7 @@ func TestAStaleDiskGivesNoVoteToANodeThatItDoesNotKnow(t *testing.T) {
 		if c.nodes[0].group.IsLeader() {
 			t.Fatal("a member leads by the vote of an old copy")
 		}
-		return c.nodes[1].host.Old()
+		return c.nodes[1].host.StaleDisk()
 	})
 }
 
@@ -76,6 +76,6 @@ func TestAStaleDiskReportsNoTermForReads(t *testing.T) {
 		if a, b := says(); a > 0 || b > 0 {
 			t.Fatalf("it says that it is at term %d, and %d with a read", a, b)
 		}
-		return c.nodes[w].host.Old() && c.nodes[w].group.Leader().ID != ""
+		return c.nodes[w].host.StaleDisk() && c.nodes[w].group.Leader().ID != ""
 	})
 }

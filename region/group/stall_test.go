@@ -103,7 +103,7 @@ func TestStalledLeaderIsReplaced(t *testing.T) {
 	}
 }
 
-// TestTheOnlyNodeLeadsAgainWhenItsDiskAnswers sees that a stall ends where nobody could take over.
+// It sees that a stall ends where nobody could take over.
 func TestTheOnlyNodeLeadsAgainWhenItsDiskAnswers(t *testing.T) {
 	b := &brake{}
 	c := newCluster(t, 1, func(cfg *Config) {

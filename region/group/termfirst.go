@@ -33,7 +33,7 @@ type termFirstSnapshots struct {
 	votes *store.Votes
 }
 
-// Create begins a snapshot, see snapshotStore.
+// Create begins a snapshot, see snapshot.Store.
 func (s termFirstSnapshots) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration,
 	configurationIndex uint64, t raft.Transport) (raft.SnapshotSink, error) {
 	if err := s.votes.FlushTerm(); err != nil {

@@ -34,7 +34,7 @@ type reign struct {
 }
 
 func (s *Shard) newReign(now time.Time) *reign {
-	return &reign{began: now, steady: s.o.Steady != nil && s.o.Steady() >= steadyFor}
+	return &reign{began: now, steady: s.o.LeaderUptime != nil && s.o.LeaderUptime() >= steadyFor}
 }
 
 // Actor returns the actor as which the region writes tables while this node leads the shard; it writes once the shard has begun as that

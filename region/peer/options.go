@@ -75,9 +75,9 @@ type Options struct {
 	// Vouched means that the shard reports to peers only while Vouch allows it, because its idle flags may date from before
 	// its region was away.
 	Vouched bool
-	// Steady returns for how long the shard has had leaders without a break. Default: it begins with this one.
-	Steady func() time.Duration
-	Logger hclog.Logger // default: none
+	// LeaderUptime returns for how long the shard has had leaders without a break. Default: it begins with this one.
+	LeaderUptime func() time.Duration
+	Logger       hclog.Logger // default: none
 }
 
 // Prover is explained at Options.Prove.

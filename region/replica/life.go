@@ -108,12 +108,12 @@ func (r *Replica) Rebuild() error {
 	return err
 }
 
-// BeginAs makes a replica that is apart, and so holds nothing, start with a different configuration from the one it was
+// BeginAs makes a replica that awaits admission, and so holds nothing, start with a different configuration from the one it was
 // opened with. If it fails, the replica is out.
 func (r *Replica) BeginAs(c shard.Config) error {
 	r.renewing.Lock()
 	defer r.renewing.Unlock()
-	if !r.Apart() {
+	if !r.AwaitsAdmission() {
 		return fmt.Errorf("shard %d: it holds something and keeps its configuration", r.id)
 	}
 	_, err := r.renewLocked("it begins anew", func() error {

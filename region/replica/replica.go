@@ -29,7 +29,7 @@ type Options struct {
 	// Found is the first configuration of a new group, the same on all nodes. Without it, other nodes founded the group,
 	// and its leader adds this node.
 	Found []group.Seat
-	// Await keeps an empty replica apart until it is admitted or its group is founded; see group.Host.Await.
+	// Await keeps an empty replica out of its group until it is admitted or its group is founded; see group.Host.Await.
 	Await bool
 	Cache *pebble.Cache // shared by the stores of the node; nil for one of its own
 	// TableBytes is the size of the store's in-memory table; 0 for the default.
@@ -163,13 +163,13 @@ func (r *Replica) Alter(ctx context.Context, what group.Alter, node, address str
 	return g.Alter(ctx, what, node, address, index)
 }
 
-// Apart reports whether the replica holds nothing and takes part in nothing yet; see group.Host.Await.
-func (r *Replica) Apart() bool {
+// AwaitsAdmission reports whether the replica holds nothing and takes part in nothing yet; see group.Host.Await.
+func (r *Replica) AwaitsAdmission() bool {
 	g := r.life.Load().group
 	return g != nil && g.AwaitsAdmission()
 }
 
-// Admit lets a replica that is apart join its group. The caller must know that this node has no vote in it.
+// Admit lets a replica that awaits admission join its group. The caller must know that this node has no vote in it.
 func (r *Replica) Admit() error {
 	if g := r.life.Load().group; g != nil {
 		return g.Admit()
@@ -177,7 +177,7 @@ func (r *Replica) Admit() error {
 	return group.ErrStopped
 }
 
-// Begin founds the group of a replica that is apart; see group.Group.
+// Begin founds the group of a replica that awaits admission; see group.Group.
 func (r *Replica) Begin(first []group.Seat) error {
 	if g := r.life.Load().group; g != nil {
 		return g.Begin(first)
@@ -351,8 +351,8 @@ func (r *Replica) IsLeader() bool {
 	return g != nil && r.damage.Load() == nil && g.IsLeader()
 }
 
-// Steady returns for how long the shard has had leaders without a break; see group.Group.
-func (r *Replica) Steady() time.Duration {
+// LeaderUptime returns for how long the shard has had leaders without a break; see group.Group.
+func (r *Replica) LeaderUptime() time.Duration {
 	if g := r.life.Load().group; g != nil {
 		return g.LeaderUptime()
 	}
@@ -373,7 +373,7 @@ func (r *Replica) Staleness() time.Duration { return r.Status().Staleness }
 // Ready reports whether the shard has a leader and this replica has applied what it knows to be committed.
 func (r *Replica) Ready() bool {
 	s := r.Status()
-	return s.Leader.ID != "" && !s.Blank && s.Staleness != math.MaxInt64 && s.Applied+readySlack >= s.Commit
+	return s.Leader.ID != "" && !s.Empty && s.Staleness != math.MaxInt64 && s.Applied+readySlack >= s.Commit
 }
 
 // readySlack is how far the applied index may lag the commit index of a replica that is up to date: Raft's own entries

@@ -34,8 +34,8 @@ type Options struct {
 	Peers   *peer.Shard // of the same shard
 	// Registry returns this node's copy of the registry; nil if generations are not dropped here.
 	Registry func() *registry.Registry
-	// Steady returns for how long the shard has had leaders without a break. Default: forever.
-	Steady func() time.Duration
+	// LeaderUptime returns for how long the shard has had leaders without a break. Default: forever.
+	LeaderUptime func() time.Duration
 	// UnreachableAfter is how long nothing is heard from a region before it counts as unreachable (default 3 s).
 	UnreachableAfter time.Duration
 	Every            time.Duration    // how often Run looks (default 200 ms)
@@ -65,7 +65,7 @@ func Run(ctx context.Context, o Options) {
 	logger := o.Logger.With("shard", o.Replica.Config().Shard)
 	d := &Decider{UnreachableAfter: o.UnreachableAfter, CheckEvery: o.CheckEvery}
 	pins, pinned := &pinner{replica: o.Replica}, time.Time{}
-	away := o.Steady != nil && o.Steady() < steadyFor
+	away := o.LeaderUptime != nil && o.LeaderUptime() < steadyFor
 	last := time.Now().Round(0) // by the wall clock: the runtime's own one stands still while the machine sleeps
 	for pause := time.Duration(0); clock.Sleep(ctx, pause); pause = clock.Next(o.Every) {
 		now := time.Now().Round(0)

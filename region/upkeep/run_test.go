@@ -71,13 +71,13 @@ func TestIdleFlagsOfARegionThatWasAway(t *testing.T) {
 	leave, back := make(chan struct{}), make(chan struct{})
 	w := peertest.New(t, peertest.Options{Vouched: true, Lead: func(ctx context.Context, r *peertest.Region) {
 		o := upkeep.Options{Replica: r.Replica, Peers: r.Shard, Every: 20 * time.Millisecond, UnreachableAfter: 500 * time.Millisecond,
-			Steady: func() time.Duration { return steady }}
+			LeaderUptime: func() time.Duration { return steady }}
 		if r.Name == "b" {
 			before, stop := context.WithCancel(ctx)
 			go func() { <-leave; stop() }()
 			upkeep.Run(before, o)
 			<-back
-			o.Steady = func() time.Duration { return 0 }
+			o.LeaderUptime = func() time.Duration { return 0 }
 		}
 		upkeep.Run(ctx, o)
 	}}, "a", "b")

@@ -102,7 +102,7 @@ func (e *arrival) end() {
 // shard.
 func (n *Node) Blank(other string) (holds bool) {
 	n.entry.note(other, placement.Heard{Blank: true})
-	return slices.ContainsFunc(n.o.Local.All(), func(r *replica.Replica) bool { return !r.Apart() && !r.Status().Blank })
+	return slices.ContainsFunc(n.o.Local.All(), func(r *replica.Replica) bool { return !r.AwaitsAdmission() && !r.Status().Empty })
 }
 
 // awaitsOperator is what an empty node with `join: auto` says until it has found its region.
@@ -140,13 +140,13 @@ func (n *Node) Enter(ctx context.Context) error {
 	known := false // what the region's shards began with
 	var warned clock.Seldom
 	for pause := enterEvery; ; {
-		apart := slices.DeleteFunc(n.o.Local.All(), func(r *replica.Replica) bool { return !r.Apart() })
+		waiting := slices.DeleteFunc(n.o.Local.All(), func(r *replica.Replica) bool { return !r.AwaitsAdmission() })
 		var err error
-		if len(apart) > 0 && !known {
+		if len(waiting) > 0 && !known {
 			known, err = n.learnFounded(ctx)
 		}
 		if err == nil {
-			err = n.admitAll(ctx, apart)
+			err = n.admitAll(ctx, waiting)
 		}
 		if errors.Is(err, ErrDoubled) && warned.Due("") {
 			n.o.Logger.Warn("the node stays out of its region", "error", err)
@@ -158,7 +158,7 @@ func (n *Node) Enter(ctx context.Context) error {
 			pause = enterEvery
 		}
 		again := time.After(pause)
-		if len(apart) == 0 {
+		if len(waiting) == 0 {
 			again = nil // there is nothing to do before one more replica is opened
 		}
 		select {
@@ -171,10 +171,10 @@ func (n *Node) Enter(ctx context.Context) error {
 }
 
 // admitAll admits every empty replica that may join its group.
-func (n *Node) admitAll(ctx context.Context, apart []*replica.Replica) error {
+func (n *Node) admitAll(ctx context.Context, waiting []*replica.Replica) error {
 	var asking errgroup.Group
 	asking.SetLimit(admitAtOnce)
-	for _, r := range apart {
+	for _, r := range waiting {
 		asking.Go(func() error { return n.Admit(ctx, r) })
 	}
 	return asking.Wait()

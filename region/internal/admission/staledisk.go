@@ -24,7 +24,7 @@ import (
 // A data folder restored from a copy has forgotten what the node acknowledged since, and nothing in it shows that. So each
 // node keeps a counter. It increments it at every start and once an hour, first in its folder and then in the region's
 // state. A folder whose number is below the one that any node has for it is an old copy, and the node doesn't vote with it;
-// see region/group/ages.go.
+// see region/group/staledisk.go.
 //
 // Once the others have a leader without this node, the folder is put aside, and the node returns like one that lost its
 // disk. While they have none, the folder stays as it is, because it may be needed. A new folder has the number 0 until the
@@ -168,7 +168,7 @@ func (n *Node) countStart(ctx context.Context) error {
 	}
 	name := carrier.StartsNote(c.Node)
 	kept := n.region.Router.State(0).Note(name)
-	if n.host.Old() || carrier.StartsOf(kept, n.restored) > n.number.Load() {
+	if n.host.StaleDisk() || carrier.StartsOf(kept, n.restored) > n.number.Load() {
 		if !slices.ContainsFunc(n.region.Router.Nodes(), func(x router.Node) bool { return n.region.Dead(x.ID) }) && isOld(ctx, c, n.o.Conns, n.number.Load()) {
 			return ErrOld
 		}

@@ -77,7 +77,7 @@ func New(o Options) *Peers {
 func (p *Peers) Attach(r *replica.Replica) *peer.Shard {
 	s := peer.New(peer.Options{
 		Identity: p.id, Replica: r, Links: p.links, Logger: p.logger, Addresses: p.Directory.Addresses, Prove: p.prove, Vouched: true,
-		Steady: r.Steady,
+		LeaderUptime: r.LeaderUptime,
 		Stopped: func(ctx context.Context, s *shard.SourceStopped) {
 			if _, err := p.o.Router.Propose(ctx, 0, s); err != nil && !errors.Is(err, context.Canceled) {
 				p.logger.Warn("could not record as stopped a source whose history differs between two regions",

@@ -28,7 +28,7 @@ func EntrySize(entry *raft.Log) int {
 	return entryHeaderSize + len(entry.Extensions) + len(entry.Data)
 }
 
-// PutEntry writes the value of entry into dst, which has logValueSize bytes.
+// PutEntry writes the value of entry into dst, which has EntrySize bytes.
 func PutEntry(dst []byte, entry *raft.Log) {
 	dst[0], dst[1] = EntryVersion, byte(entry.Type)
 	binary.BigEndian.PutUint64(dst[2:], entry.Term)

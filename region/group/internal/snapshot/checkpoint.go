@@ -19,7 +19,7 @@ type checkpoint struct {
 	index uint64
 }
 
-// NewCheckpoint returns the checkpoint in dir, whose last command is index, for Raft to persist in a snapshotStore.
+// NewCheckpoint returns the checkpoint in dir, whose last command is index, for Raft to persist in a Store.
 func NewCheckpoint(fsys vfs.FS, dir string, index uint64) raft.FSMSnapshot {
 	return &checkpoint{fs: fsys, dir: dir, index: index}
 }
@@ -36,7 +36,7 @@ func (c *checkpoint) Persist(sink raft.SnapshotSink) error {
 // Release removes what was not moved.
 func (c *checkpoint) Release() { _ = c.fs.RemoveAll(c.dir) } // or at the next start
 
-// StateOf returns the folder and the last command of the checkpoint in an archive that a snapshotStore has opened. The folder
+// StateOf returns the folder and the last command of the checkpoint in an archive that a Store has opened. The folder
 // stays until the archive is closed.
 func StateOf(archive io.ReadCloser) (dir string, index uint64, err error) {
 	if w, ok := archive.(raft.ReadCloserWrapper); ok { // Raft counts what is read

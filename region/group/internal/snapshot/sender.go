@@ -19,14 +19,14 @@ import (
 
 // The files of a snapshot travel beside Raft, on a connection of their own. Then Raft's own message installs the snapshot and names the
 // files only by their checksums: the follower handles that message on its main loop, which must not wait for gigabytes. After the first
-// frame (prefaceTables), numbers big-endian:
+// frame, numbers big-endian:
 //
 //	leader:    4 bytes of length, a manifest (archive.go)
 //	follower:  for each file of it a 0 and 8 bytes: from which byte on it is needed; its size where it is here already
 //	leader:    the bytes asked for, file after file
 //	follower:  1 byte, 0: all files are here, on disk, and have their checksums
 //
-// Instead of an answer, the follower may send refusedTables, 2 bytes of length, and the reason. After a broken connection
+// Instead of an answer, the follower may send replyRefused, 2 bytes of length, and the reason. After a broken connection
 // the leader connects again, and the transfer resumes where it stopped.
 const (
 	// maxManifest bounds a manifest in bytes.

@@ -280,7 +280,7 @@ func flip(t *testing.T, path string, at int) {
 	}
 }
 
-// TestAWrongPartOfAFileIsRefusedAndSentAgain is found by its checksum, and taken again.
+// The checksum of the whole file shows that the part is wrong.
 func TestAWrongPartOfAFileIsRefusedAndSentAgain(t *testing.T) {
 	m := newMover(t)
 	files := map[string]string{"1.sst": noise(1, 3*chunkSize)}
@@ -317,7 +317,7 @@ func (observedGroup) IsMember(raft.ServerID) bool   { return true }
 func (observedGroup) LastIndex() uint64             { return 0 }
 func (observedGroup) Matched(raft.ServerID, uint64) {}
 
-// TestAMemberThatIsDownHoldsUpNoOther: as many as may be sent a snapshot at once are down, and another one gets it.
+// As many as may be sent a snapshot at once are down, and another one gets it.
 func TestAMemberThatIsDownHoldsUpNoOther(t *testing.T) {
 	m := newMover(t)
 	files := map[string]string{"1.sst": "content"}

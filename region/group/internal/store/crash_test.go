@@ -13,10 +13,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// TestATornWriteLosesNothingAcknowledged crashes a log while it is written to, with any part of what was not yet synced on the disk: the log
+// It crashes a log while it is written to, with any part of what was not yet synced on the disk: the log
 // opens, without a gap, and with all that was acknowledged.
 func TestATornWriteLosesNothingAcknowledged(t *testing.T) {
-	t.Parallel() // after those that look for goroutines that are left
+	t.Parallel()
 	for seed := range uint64(20) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		fs := vfs.NewCrashableMem()
@@ -77,7 +77,6 @@ func checkAfterCrash(t *testing.T, seed uint64, fs vfs.FS, acknowledged uint64) 
 	}
 }
 
-// TestAFullDiskIsFatalAndNothingIsWrittenAfterIt: a log that can't be written to for lack of space is not written to again.
 func TestAFullDiskIsFatalAndNothingIsWrittenAfterIt(t *testing.T) {
 	var full atomic.Bool
 	var told atomic.Pointer[error]

@@ -13,7 +13,7 @@ import (
 // A byte that is flipped below what was acknowledged must not pass for a write that a crash has torn: the log would end
 // there, without a word. Only in the last block of 32 KiB the two look alike.
 func TestAFlippedByteInTheWALIsFound(t *testing.T) {
-	t.Parallel() // after those that look for goroutines that are left
+	t.Parallel()
 	for _, at := range []float64{0.1, 0.3, 0.6, 0.8} {
 		dir, crashed := filepath.Join(t.TempDir(), "log"), filepath.Join(t.TempDir(), "log")
 		open := func(dir string) (*LogStore, error) {

@@ -166,7 +166,7 @@ type ShardLog struct {
 
 	burst   atomic.Pointer[clock.Burst] // that its next write is expected in
 	inRound atomic.Bool
-	onRound atomic.Pointer[func(*clock.Burst)] // see afterRounds
+	onRound atomic.Pointer[func(*clock.Burst)] // see AfterRounds
 
 	mu struct {
 		sync.RWMutex

@@ -115,9 +115,9 @@ func compareLog(t *rapid.T, store raft.LogStore, model []*raft.Log) {
 	}
 }
 
-// TestTheLogStoreKeepsRaftsContractAcrossCrashes crashes the store so that exactly what was synced is left.
+// It crashes the store so that exactly what was synced is left.
 func TestTheLogStoreKeepsRaftsContractAcrossCrashes(t *testing.T) {
-	t.Parallel() // after those that look for goroutines that are left
+	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		fs := vfs.NewCrashableMem()
 		store := openMemLog(t, fs)
@@ -217,7 +217,6 @@ func TestLogRefusesGaps(t *testing.T) {
 	}
 }
 
-// TestAFailedSyncIsFatalOnceAndNothingIsAcknowledgedAfterIt ensures that a failed fsync is fatal once and that nothing is acknowledged afterwards.
 func TestAFailedSyncIsFatalOnceAndNothingIsAcknowledgedAfterIt(t *testing.T) {
 	var broken atomic.Bool
 	var told atomic.Int32

@@ -69,9 +69,9 @@ func sameRecords(a, b map[string][]byte) bool {
 	return true
 }
 
-// TestAFlippedByteInTheStableStoreIsFound: whichever byte is changed, the store says what was stored or refuses.
+// Whichever byte is changed, the store says what was stored or refuses.
 func TestAFlippedByteInTheStableStoreIsFound(t *testing.T) {
-	t.Parallel() // after those that look for goroutines that are left
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "stable.db")
 	want := fillStable(t, path)
 	if got := must(testStable(t, path)); !sameRecords(got.records, want) {
@@ -113,7 +113,7 @@ func TestAFlippedByteInTheStableStoreIsFound(t *testing.T) {
 	}
 }
 
-// TestAForgottenVoteIsFound: a record that is gone is damage.
+// A record that is gone is damage.
 func TestAForgottenVoteIsFound(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "stable.db")
 	fillStable(t, path)

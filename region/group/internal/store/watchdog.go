@@ -71,7 +71,7 @@ func (d *Watchdog) Stalled() bool { return d.late.Load() > 0 }
 // Stalls returns how many calls have passed the soft deadline so far.
 func (d *Watchdog) Stalls() uint64 { return d.stalls.Load() }
 
-// Stall returns the result of stalled, and a channel that is closed when it changes.
+// Stall returns the result of Stalled, and a channel that is closed when it changes.
 func (d *Watchdog) Stall() (stalled bool, changed <-chan struct{}) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

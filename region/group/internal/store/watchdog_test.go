@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
-// TestHungReadEndsTheProcess: reads stand under the deadlines too.
+// Reads stand under the deadlines too.
 func TestHungReadEndsTheProcess(t *testing.T) {
 	fatal := make(chan error, 1)
 	g := NewWatchdog(10*time.Millisecond, 30*time.Millisecond, func(err error) { fatal <- err })
@@ -36,7 +36,7 @@ func TestHungReadEndsTheProcess(t *testing.T) {
 	}
 }
 
-// TestHungStoreEndsTheProcess: what the machines' stores ask of the disk stands under the hard deadline alone.
+// What the machines' stores ask of the disk stands under the hard deadline alone.
 func TestHungStoreEndsTheProcess(t *testing.T) {
 	fatal := make(chan error, 1)
 	g := NewWatchdog(time.Millisecond, 50*time.Millisecond, func(err error) { fatal <- err })
@@ -67,7 +67,7 @@ func TestHungStoreEndsTheProcess(t *testing.T) {
 	}
 }
 
-// TestNobodyHearsOfAFailureBeforeFatalReturned: Raft panics over what it hears, which would end the process without a word.
+// Raft panics over what it hears, which would end the process without a word.
 func TestNobodyHearsOfAFailureBeforeFatalReturned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		failing, said := make(chan struct{}), false
@@ -93,7 +93,7 @@ func TestNobodyHearsOfAFailureBeforeFatalReturned(t *testing.T) {
 	})
 }
 
-// TestAPanicOverTheDiskIsAFailedWrite: two groups write to one log, and the second to hear of a full disk hears it by a panic.
+// Two groups write to one log, and the second to hear of a full disk hears it by a panic.
 func TestAPanicOverTheDiskIsAFailedWrite(t *testing.T) {
 	full := errors.New("no space left on device")
 	var said error

@@ -16,7 +16,7 @@ func answered(t *Transport, answer func(*raft.AppendEntriesRequest) *raft.Append
 	}()
 }
 
-// TestAPipelineClosesAtTheFirstAnswerThatIsNoSuccess: a leader that goes on sending where nobody reads the answers any more is told.
+// A leader that goes on sending where nobody reads the answers any more is told.
 func TestAPipelineClosesAtTheFirstAnswerThatIsNoSuccess(t *testing.T) {
 	a, b, address := testTransports(t)
 	answered(b, func(*raft.AppendEntriesRequest) *raft.AppendEntriesResponse {
@@ -48,7 +48,7 @@ func TestAPipelineClosesAtTheFirstAnswerThatIsNoSuccess(t *testing.T) {
 	}
 }
 
-// TestARepeatIsSentOnlyAfterAConnectionHasEnded: an idle group sends nothing but heartbeats, until a follower may have missed something.
+// An idle group sends nothing but heartbeats, until a follower may have missed something.
 func TestARepeatIsSentOnlyAfterAConnectionHasEnded(t *testing.T) {
 	a, b, address := testTransports(t)
 	calls := make(chan uint64, 100)

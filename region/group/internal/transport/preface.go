@@ -42,7 +42,7 @@ type prefaceKind byte
 
 const (
 	prefaceRaft     prefaceKind = iota // Raft's own messages
-	prefaceSnapshot                    // files of a snapshot; see sender.go
+	prefaceSnapshot                    // files of a snapshot
 )
 
 var prefaceMagics = [...]string{prefaceRaft: "WSRP", prefaceSnapshot: "WSTP"}

@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/region/group/internal/codec"
 )
 
-// A leader that answers a read asks the other members which term they are at (readindex.go). All groups of a node that ask another node
+// A leader that answers a read asks the other members which term they are at. All groups of a node that ask another node
 // at about the same time share one round trip. The answer comes beside Raft, whose main loops may be writing to the log. After the
 // first frame, numbers big-endian:
 //
@@ -23,7 +23,7 @@ import (
 //	answers:  for each, 8 bytes: the term; 0 where the group doesn't run there
 //
 // The first frame names a shard that does not exist. A node of an older build refuses that, and Raft's own check is used. To a question
-// about that shard a node answers what it has counted of the one that asks (staledisk.go).
+// about that shard a node answers what it has counted of the one that asks: how often it has started.
 const (
 	// NodeWide is that shard.
 	NodeWide = math.MaxUint32

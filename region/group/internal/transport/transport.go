@@ -26,7 +26,7 @@ const (
 // logs diverge (hashicorp/raft#695). A request for a vote is repeated if a pooled connection turns out to be dead: otherwise the first
 // election after a peer's restart would count a refusal. Replication to a peer that can't be reached waits for it here, because Raft's
 // own pauses grow to ten seconds. A leader whose disk stalls sends nothing; any other tells its followers soon what was committed last
-// (commitNotices). The files of snapshots travel on connections of their own (dialSnapshot).
+// (commitNotices). The files of snapshots travel on connections of their own (DialSnapshot).
 type Transport struct {
 	*raft.NetworkTransport
 	stream        *stream
@@ -56,7 +56,7 @@ type Config struct {
 	Log      *store.ShardLog // shares its fsyncs with the groups that a trunk brings entries for; nil to take no calls from trunks
 	Watchdog *store.Watchdog // of the node's stores: while they stall, a leader sends nothing
 	Logger   hclog.Logger
-	// Snapshots takes the connections that another node has opened with dialSnapshot. It must not block.
+	// Snapshots takes the connections that another node has opened with DialSnapshot. It must not block.
 	Snapshots func(net.Conn)
 
 	Timeout time.Duration // of one call

@@ -12,7 +12,7 @@ import (
 
 // After its first frame, a trunk carries batches of calls one way and answers the other way. Numbers are big-endian.
 //
-//	batch:  4 bytes: the length of the rest, 1 to maxParcel; then calls, each with 4 bytes of length before it
+//	batch:  4 bytes: the length of the rest, 1 to maxBatch; then calls, each with 4 bytes of length before it
 //	call:    4 id; 4 shard; 1 Raft's protocol version; 8 each: term, previous index, previous term, commit index;
 //	         the leader's id, and its address in Raft's two fields; then the entries, as the log store has them.
 //	         Each of these has 4 bytes of length before it.
