@@ -371,7 +371,7 @@ func (s *fakeSession) awaitSources(t *testing.T, want int) []string {
 			for _, j := range a.Jobs {
 				for _, x := range j.Sources {
 					source, _, err := crdt.CutSource(x.Source)
-					if err != nil || x.TopicId != "one" {
+					if err != nil || x.TopicId != (log.TopicID{1}).String() {
 						t.Fatal(err, x)
 					}
 					out = append(out, source.String())
