@@ -8,7 +8,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
-	"github.com/watershed-db/watershed/keyspace/table"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -135,21 +134,4 @@ func (r *Reader) Pins() []job.Pinned {
 	return wire.List(&r.Reader, MaxPins, func() job.Pinned {
 		return job.Pinned{Name: r.Text(MaxName), Version: uint16(r.UvarintTo(1<<16 - 1))}
 	}, func(a, b job.Pinned) int { return cmp.Compare(a.Name, b.Name) })
-}
-
-// AppendTable appends a table's definition.
-func AppendTable(b []byte, d table.Def) []byte {
-	b = append(wire.AppendBytes(b, d.Name), byte(d.Type), byte(d.Durability))
-	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(d.TTL)), uint64(d.MaxBytes))
-}
-
-// Table decodes what AppendTable wrote.
-func (r *Reader) Table() (d table.Def) {
-	d.Name, d.Type, d.Durability = r.Text(table.MaxName), table.Type(r.Byte()), table.Durability(r.Byte())
-	d.TTL, d.MaxBytes = int64(r.UvarintTo(1<<63-1)), int(r.UvarintTo(table.MaxValueBytes))
-	if r.Err != nil {
-		return table.Def{}
-	}
-	r.Check(d.Check())
-	return d
 }

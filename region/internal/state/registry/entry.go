@@ -1,0 +1,154 @@
+package registry
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/keyspace/table"
+	"github.com/watershed-db/watershed/processor/job"
+)
+
+// EntryOp says what a registry entry did.
+type EntryOp uint8
+
+// What registry entries do. The numbers are on disk.
+const (
+	JobAdded   EntryOp = iota + 1 // a new generation: its id is the entry's (Epoch, Position)
+	JobUpdated                    // a different file with the same meaning
+	JobDeleted
+	TableAdded // a new table: its id is the entry's (Epoch, Position)
+	TableDropped
+	RegionAdded // or it stays after all
+	RegionLeaves
+	RegionRemoved
+	LogSealed      // File is the encoded Seal
+	VerdictEntered // File is the encoded Verdict
+)
+
+// Entry is one entry of the registry, in the order of the owner region's shard 0. Entries are immutable.
+type Entry struct {
+	Epoch, Position uint64 // Position counts from 1 without gaps
+	Op              EntryOp
+	Generation      crdt.GenerationID // which one it is about, or which table by the bytes of its id
+	Name            string
+	File            []byte
+	Table           table.Def // of an entry about a table; what follows is of jobs alone
+	Meaning         [32]byte
+	Pinned          []job.Pinned
+	Tag             Tag
+}
+
+// GenerationOf returns the id of the generation that the entry at (epoch, position) began. A region's own counter could be
+// reused after a takeover; these can't.
+func GenerationOf(epoch, position uint64) (id crdt.GenerationID) {
+	binary.BigEndian.PutUint64(id[:8], epoch)
+	binary.BigEndian.PutUint64(id[8:], position)
+	return id
+}
+
+// Earlier reports whether the entry with the id a comes before that with the id b.
+func Earlier(a, b [16]byte) bool { return bytes.Compare(a[:], b[:]) < 0 }
+
+// An entry says which format its pins need, so that a build without these versions refuses it and does not run the job with another
+// meaning. Up to format 5 that is a mark in the byte of its op. Later entries have formatFollows there, which no older build takes for
+// an op, and then the format and the op in fields of their own.
+const (
+	pinsNewer, pinsThird, pinsFourth = 0x40, 0x20, 0x10
+	pinsFifth                        = pinsThird | pinsFourth
+	formatFollows                    = pinsNewer | pinsThird | pinsFourth
+)
+
+// formatMarks has the marks of the formats from 1.
+var formatMarks = []byte{0, pinsNewer, pinsThird, pinsFourth, pinsFifth}
+
+// appendKind appends the entry's op and format, and whether it has a tag.
+func (e Entry) appendKind(b []byte) []byte {
+	var tag byte
+	if e.Tag != (Tag{}) {
+		tag = tagged
+	}
+	format := FormatOf(e.Pinned)
+	if mutant.On("pins-of-the-second-format") {
+		format = min(format, 2)
+	}
+	if format > uint32(len(formatMarks)) {
+		return append(binary.AppendUvarint(append(b, formatFollows|tag), uint64(format)), byte(e.Op))
+	}
+	return append(b, byte(e.Op)|formatMarks[format-1]|tag)
+}
+
+// kind reads what appendKind wrote.
+func (r *Reader) kind() (op EntryOp, format uint32, hasTag bool) {
+	first := r.Byte()
+	op, hasTag = EntryOp(first&^(formatFollows|tagged)), first&tagged != 0
+	format = uint32(1 + slices.Index(formatMarks, first&formatFollows))
+	if first&^tagged == formatFollows {
+		format, op = r.Uint32(), EntryOp(r.Byte())
+		if format <= uint32(len(formatMarks)) {
+			format = 0 // it has one encoding only
+		}
+	}
+	if format == 0 || op < JobAdded || op > VerdictEntered || hasTag && op > JobDeleted {
+		r.Fail("registry entry of kind %d", first)
+	}
+	return op, format, hasTag
+}
+
+// AppendTo appends the entry's encoding.
+func (e Entry) AppendTo(b []byte) []byte {
+	b = e.appendKind(binary.AppendUvarint(binary.AppendUvarint(b, e.Epoch), e.Position))
+	b = wire.AppendBytes(append(b, e.Generation[:]...), e.Name)
+	b = wire.AppendBytes(b, e.File)
+	if e.Op == TableAdded || e.Op == TableDropped {
+		return AppendTable(b, e.Table)
+	}
+	b = AppendPins(append(b, e.Meaning[:]...), e.Pinned)
+	if e.Tag != (Tag{}) {
+		b = append(b, e.Tag[:]...)
+	}
+	return b
+}
+
+// DecodeEntry decodes one whole encoded entry. It shares no bytes with b.
+func DecodeEntry(b []byte) (Entry, error) {
+	r := Reader{wire.Reader{B: bytes.Clone(b)}}
+	e := r.Entry()
+	return e, r.Done()
+}
+
+// Entry reads an entry, which shares the buffer's bytes.
+func (r *Reader) Entry() (e Entry) {
+	e.Epoch, e.Position = r.Uvarint(), r.Uvarint()
+	op, format, hasTag := r.kind()
+	e.Op = op
+	e.Generation, e.Name, e.File = r.Take16(), r.Text(MaxName), r.Bytes(MaxFile)
+	if e.Op == TableAdded || e.Op == TableDropped {
+		e.Table = r.Table()
+		if e.Table.Name != e.Name {
+			r.Fail("an entry of table %q about %q", e.Table.Name, e.Name)
+		}
+		return e
+	}
+	e.Meaning, e.Pinned = r.Take32(), r.Pins()
+	if r.Err == nil && format != FormatOf(e.Pinned) {
+		r.Fail("registry entry of format %d with the pins of another format", format)
+	}
+	if hasTag {
+		e.Tag = r.Tag()
+	}
+	if e.Op == VerdictEntered && r.Err == nil {
+		_, err := e.verdict()
+		r.Check(err)
+	}
+	if e.Op == LogSealed {
+		value := Reader{wire.Reader{B: e.File}}
+		if value.Seal(); r.Err == nil && value.Done() != nil {
+			r.Fail("not a valid seal: %v", value.Err)
+		}
+	}
+	return e
+}
