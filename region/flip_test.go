@@ -16,7 +16,7 @@ import (
 	"github.com/watershed-db/watershed/proto/client"
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 	"github.com/watershed-db/watershed/region/group"
-	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // flip has a shard handed to a region, by way of this one.
@@ -107,7 +107,7 @@ func TestTheRegistryIsHandedOver(t *testing.T) {
 		t.Errorf("the next owner has %d of %d entries", got, at)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	_, err = here.Propose(ctx, &shard.JobDelete{Epoch: uint64(here.State().Epoch()), Name: "toy"})
+	_, err = here.Propose(ctx, &registry.JobDelete{Epoch: uint64(here.State().Epoch()), Name: "toy"})
 	cancel()
 	if got := here.State().Registry().Position(); !errors.Is(err, group.ErrUnavailable) || got != at {
 		t.Errorf("an entry while the registry is handed over: %v, %d entries", err, got)

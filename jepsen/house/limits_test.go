@@ -23,7 +23,7 @@ var limitConstants = [][2]string{
 	{"nodes that a file lists", "region/config/MaxNodes"},
 	{"nodes that a region ever had, with removed ones", "region/placement/MaxNodes"},
 	{"a node's weight", "region/config/MaxWeight"},
-	{"tables", "MaxLive"},
+	{"tables", "MaxTables"},
 	{"partitions that one job reads, in all regions", "region/peer/maxSources"},
 	{"all seals", "maxSealBytes"},
 	{"checkpoints that are kept", "region/config/maxKept"},
@@ -67,7 +67,7 @@ var limitConstants = [][2]string{
 
 	{"rows that a function gives for one record", "MaxRows MaxRowsBytes"},
 	{"processes of one processor", "maxProcesses"},
-	{"records that a job skips because they crash its function", "MaxPerHour MaxPerGeneration"},
+	{"records that a job skips because they crash its function", "MaxVerdictsPerHour MaxVerdictsPerJob"},
 	{"the same for a pipe or a fold", "maxPassed"},
 	{"a fold's state of one key", "MaxState"},
 	{"timers of one key", "MaxTimers processor/fold/MaxName"},

@@ -11,7 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // Two regions that read one Kafka count every record twice: that begins with no job, and one that runs is warned of it.
@@ -61,7 +61,7 @@ func TestAForbiddenTopicHoldsUpItsOwnJobAlone(t *testing.T) {
 	if warnings, err := f.c.Check(t.Context(), other); err != nil || !slices.ContainsFunc(warnings, named) {
 		t.Errorf("%q, %v", warnings, err)
 	}
-	forbidden := f.propose(&shard.JobApply{Epoch: 1<<16 | 1, Name: other.Name, File: other.File, Meaning: other.Meaning()}).Generation
+	forbidden := f.propose(&registry.JobApply{Epoch: 1<<16 | 1, Name: other.Name, File: other.File, Meaning: other.Meaning()}).Generation
 	id := f.apply("")
 	f.run()
 	f.await("the other job has its sources", func() bool { return f.sources(id) == 2 })

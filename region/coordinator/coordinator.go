@@ -14,7 +14,6 @@ import (
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/verdict"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -197,8 +196,10 @@ func (c *Coordinator) todo(id keyspace.ShardID, reg *registry.Registry) (list []
 		return nil, true
 	}
 	list = Everything(reg, c.o.Region)
-	if len(reg.Verdicts()) == 0 && reg.VerdictAt() != (crdt.GenerationID{}) && c.o.Shards.State(0).Format >= verdict.Format {
-		list = append(list, verdict.NewTell(reg)) // the shard may know of a case whose entry was taken back
+	for _, k := range registry.Tells {
+		if t := k.Of(reg); t.Empty() && t.AsOf() != (crdt.GenerationID{}) && c.o.Shards.State(0).Format >= uint32(k.Format) {
+			list = append(list, t) // the shard may know of an entry that was rolled back
+		}
 	}
 	return list, true
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/seals"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -180,7 +181,7 @@ func (f *fixture) apply(extra string) crdt.GenerationID {
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	res := f.propose(&shard.JobApply{Epoch: 1<<16 | 1, Name: j.Name, File: j.File, Meaning: j.Meaning()})
+	res := f.propose(&registry.JobApply{Epoch: 1<<16 | 1, Name: j.Name, File: j.File, Meaning: j.Meaning()})
 	if res.Code != shard.Applied {
 		f.t.Fatalf("%+v", res)
 	}
@@ -236,14 +237,14 @@ func TestShardsAreBroughtUpToTheRegistry(t *testing.T) {
 		t.Fatal("a change in place made a generation")
 	}
 	f.await("the new file everywhere", f.settled)
-	f.propose(&shard.RegisterTable{Epoch: 1<<16 | 1, Def: table.Def{Name: "t", Type: table.Set, MaxBytes: 1}})
+	f.propose(&registry.RegisterTable{Epoch: 1<<16 | 1, Def: table.Def{Name: "t", Type: table.Set, MaxBytes: 1}})
 	if f.settled() {
 		t.Fatal("settled before any shard was told of the table")
 	}
 	f.await("the table everywhere", func() bool { return f.settled() && len(f.shards.State(2).Told().Live()) == 1 })
-	f.propose(&shard.UnregisterTable{Epoch: 1<<16 | 1, Name: "t"})
+	f.propose(&registry.UnregisterTable{Epoch: 1<<16 | 1, Name: "t"})
 	f.await("no table anywhere", func() bool { return f.settled() && len(f.shards.State(2).Told().Live()) == 0 })
-	f.propose(&shard.JobDelete{Epoch: 1<<16 | 1, Name: "toy"})
+	f.propose(&registry.JobDelete{Epoch: 1<<16 | 1, Name: "toy"})
 	f.await("nothing anywhere", func() bool { return f.settled() && f.shards.State(2).Generation(id) == nil })
 	if f.apply("") == id {
 		t.Fatal("a generation was used twice")
@@ -256,7 +257,7 @@ func TestLackingDropsOnlyWhatIsDeleted(t *testing.T) {
 	f := newFixture(t)
 	old := f.shards.State(0).Registry()
 	id := f.apply("")
-	f.propose(&shard.RegisterTable{Epoch: 1<<16 | 1, Def: table.Def{Name: "t", Type: table.Set, MaxBytes: 1}})
+	f.propose(&registry.RegisterTable{Epoch: 1<<16 | 1, Def: table.Def{Name: "t", Type: table.Set, MaxBytes: 1}})
 	now := f.shards.State(0).Registry()
 	for _, c := range Lacking(now, f.shards.State(1), "a") {
 		if _, err := f.shards.Propose(t.Context(), 1, c); err != nil {
@@ -306,7 +307,7 @@ func TestTopicsThatCannotBeRead(t *testing.T) {
 	if j, err = job.Parse("job.yaml", file); err != nil || j.Name != "later" {
 		t.Fatal(j, err)
 	}
-	later := f.propose(&shard.JobApply{Epoch: 1<<16 | 1, Name: j.Name, File: j.File, Meaning: j.Meaning()}).Generation
+	later := f.propose(&registry.JobApply{Epoch: 1<<16 | 1, Name: j.Name, File: j.File, Meaning: j.Meaning()}).Generation
 	f.await("a warning of the later job", func() bool { return strings.Contains(strings.Join(f.c.Warnings(later), "\n"), "another cluster") })
 	if f.sources(later) != -1 {
 		t.Fatal("a job has begun with a topic that is not the one that others read")

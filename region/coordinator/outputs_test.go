@@ -7,7 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
-	"github.com/watershed-db/watershed/region/shard"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
 // What a job writes to is looked at like what it reads.
@@ -55,7 +55,7 @@ func TestAJobThatReadsItsOwnRows(t *testing.T) {
 	if _, err := f.c.Check(t.Context(), j); err == nil || !strings.Contains(err.Error(), "name another topic") {
 		t.Errorf("it is taken: %v", err)
 	}
-	f.propose(&shard.JobApply{Epoch: 1<<16 | 1, Name: j.Name, File: j.File, Meaning: j.Meaning()})
+	f.propose(&registry.JobApply{Epoch: 1<<16 | 1, Name: j.Name, File: j.File, Meaning: j.Meaning()})
 	if _, err := f.c.Check(t.Context(), j); err != nil {
 		t.Errorf("applied before: %v", err)
 	}

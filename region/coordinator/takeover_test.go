@@ -85,7 +85,7 @@ func TestUnfinishedLogs(t *testing.T) {
 	if got := h.tasks(time.Unix(1001, 0), []crdt.RegionID{"a", "b"}, nil, nil); len(got) > 0 {
 		t.Fatalf("works %v when it is finished", got)
 	}
-	f.propose(&shard.SealLog{Epoch: 1, Seal: registry.Seal{Log: log}})
+	f.propose(&registry.SealLog{Epoch: 1, Seal: registry.Seal{Log: log}})
 	if unfinished = Unfinished(f.shards.State(0)); len(unfinished) > 0 {
 		t.Errorf("unfinished though sealed: %v", unfinished)
 	}
@@ -152,7 +152,7 @@ func TestAReasonGoesWhenItsRegionIsBack(t *testing.T) {
 // What a copy holds of a log that was sealed before is told by the topic in which that went on.
 func TestACopyIsOfTheTopicBehindASeal(t *testing.T) {
 	f, log := newFixture(t, "b"), crdt.Source{Region: "b", Topic: "events"}
-	f.propose(&shard.SealLog{Epoch: 1, Seal: registry.Seal{Log: log, TopicID: "again"}})
+	f.propose(&registry.SealLog{Epoch: 1, Seal: registry.Seal{Log: log, TopicID: "again"}})
 	for log.Incarnation = range uint32(2) {
 		if _, ok, err := f.c.CopyEnd(t.Context(), log); ok != (log.Incarnation == 1) || err != nil {
 			t.Errorf("%v: %t, %v", log, ok, err)

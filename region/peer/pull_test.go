@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/peer/peertest"
 	"github.com/watershed-db/watershed/region/router"
@@ -208,13 +209,13 @@ func TestRegistryThroughAThirdRegion(t *testing.T) {
 	w.Between("a", "c", (*peertest.Proxy).Cut)
 	j := peertest.NewJob(t, 1, peertest.File())
 	apply := func(name string) {
-		w.Region("a").Must(&shard.JobApply{Epoch: 1<<16 | 1, Name: name, File: j.Add.File, Meaning: j.Add.Meaning})
+		w.Region("a").Must(&registry.JobApply{Epoch: 1<<16 | 1, Name: name, File: j.Add.File, Meaning: j.Add.Meaning})
 	}
 	apply("one")
 	position := func(r *peertest.Region) uint64 { return r.Replica.State().Registry().Position() }
 	w.Await("the registry in c", func() bool { return position(w.Region("c")) == 1 })
 	apply("two")
-	w.Region("a").Must(&shard.JobDelete{Epoch: 1<<16 | 1, Name: "one"})
+	w.Region("a").Must(&registry.JobDelete{Epoch: 1<<16 | 1, Name: "one"})
 	for _, name := range []string{"b", "c"} {
 		r := w.Region(name)
 		w.Await("the registry in "+name, func() bool { return position(r) == 3 })
@@ -229,7 +230,7 @@ func TestARegistryThatNeedsALaterFormat(t *testing.T) {
 	w := peertest.New(t, peertest.Options{}, "a", "b")
 	ra, rb := w.Region("a"), w.Region("b")
 	j := begin(t, w)
-	ra.Must(&shard.Raise{Format: shard.Format}, &shard.JobApply{Epoch: 1<<16 | 1, Name: "newer", File: j.Add.File, Meaning: j.Add.Meaning, Pinned: job.Announced()})
+	ra.Must(&shard.Raise{Format: shard.Format}, &registry.JobApply{Epoch: 1<<16 | 1, Name: "newer", File: j.Add.File, Meaning: j.Add.Meaning, Pinned: job.Announced()})
 	source := peertest.Source("a", 0)
 	for i := range int64(20) {
 		ra.Must(j.Step(source, "x", i, i+1, "k"))

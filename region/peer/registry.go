@@ -25,7 +25,7 @@ func (s *session) takeRegistry(ctx context.Context, list [][]byte) error {
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrProtocol, err)
 		}
-		if format < 2 { // the job is called as it was before, in this region's Kafka
+		if format < registry.TagFormat { // the job is called as it was before, in this region's Kafka
 			e.Tag = registry.Tag{}
 		}
 		if n := len(s.registry); n > 0 && e.Position != s.registry[n-1].Position+1 { // the peer begins afresh

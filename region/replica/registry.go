@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -28,7 +29,7 @@ func (r *Replica) GuardRegistry(may func(context.Context) error) { r.mayEnter.St
 // enters makes a command that adds a registry entry wait while the registry is held, and counts it as in flight until done
 // is called.
 func (r *Replica) enters(ctx context.Context, c shard.Command) (done func(), err error) {
-	if _, ok := c.(shard.Entering); !ok || mutant.On("entries-pass-a-hold") {
+	if _, ok := c.(registry.Command); !ok || mutant.On("entries-pass-a-hold") {
 		return func() {}, nil
 	}
 	if may := r.mayEnter.Load(); may != nil {

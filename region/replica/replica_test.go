@@ -15,8 +15,6 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
-	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/verdict"
 	"github.com/watershed-db/watershed/region/shard"
 )
 
@@ -142,31 +140,6 @@ func TestProposeRefusesWhatIsMalformed(t *testing.T) {
 	}
 	if res := propose(t, r, add(t)); res.Code != shard.Duplicate {
 		t.Fatalf("%+v", res)
-	}
-}
-
-// What a client enters into the registry waits while that is held, in whatever command it comes.
-func TestNothingEntersARegistryThatIsHeld(t *testing.T) {
-	r := alone(t, t.TempDir())
-	for format := uint32(2); format <= verdict.Format; format++ {
-		propose(t, r, &shard.Raise{Format: format})
-	}
-	release, err := r.HoldRegistry(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer release()
-	j, epoch := add(t), uint64(r.State().Epoch())
-	apply := shard.JobApply{Epoch: epoch, Name: j.Name, File: j.File, Meaning: j.Meaning}
-	opened := registry.Verdict{Generation: j.ID, Source: crdt.Source{Region: "a", Topic: "events"}, Finding: registry.Open}
-	for _, c := range []shard.Command{&apply, &shard.JobApplyTagged{JobApply: apply, Tag: registry.Tag{1}}, &shard.JobDelete{Epoch: epoch, Name: j.Name},
-		&verdict.Enter{Epoch: epoch, Verdict: opened}} {
-		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		_, err := r.Propose(ctx, c)
-		cancel()
-		if n := r.State().Registry().Position(); !errors.Is(err, group.ErrUnavailable) || n > 0 {
-			t.Errorf("%T while the registry is held: %v, %d entries", c, err, n)
-		}
 	}
 }
 

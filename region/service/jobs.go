@@ -110,7 +110,7 @@ func (s jobService) Apply(ctx context.Context, in *watershedv1.ApplyJobRequest) 
 	if err := s.roomForJob(j.Name); err != nil {
 		return nil, err
 	}
-	result, err := s.Workflows.Submit(ctx, &shard.JobApply{
+	result, err := s.Workflows.Submit(ctx, &registry.JobApply{
 		Name: j.Name, File: j.File, Meaning: j.Meaning(), Pinned: j.Builtins(),
 	})
 	if err != nil {
@@ -158,7 +158,7 @@ func (s jobService) Delete(ctx context.Context, in *watershedv1.DeleteJobRequest
 	if err := s.mayDelete(ctx, in.GetName()); err != nil {
 		return nil, err
 	}
-	existed, missing, err := s.Workflows.Delete(ctx, &shard.JobDelete{Name: in.GetName()}, registry.JobDeleted)
+	existed, missing, err := s.Workflows.Delete(ctx, &registry.JobDelete{Name: in.GetName()}, registry.JobDeleted)
 	return &watershedv1.DeleteJobResponse{Existed: existed, Missing: missing}, err
 }
 

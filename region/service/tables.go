@@ -41,7 +41,7 @@ func (s tableService) Apply(ctx context.Context, in *watershedv1.ApplyTableReque
 	if problems != nil {
 		return nil, status.Error(codes.InvalidArgument, strings.Join(problems, "\n"))
 	}
-	result, err := s.Workflows.Submit(ctx, &shard.RegisterTable{File: in.GetFile(), Def: d})
+	result, err := s.Workflows.Submit(ctx, &registry.RegisterTable{File: in.GetFile(), Def: d})
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +82,7 @@ func (s *Server) refusedTable(d table.Def, result shard.Result) error {
 
 // Drop implements the service.
 func (s tableService) Drop(ctx context.Context, in *watershedv1.DropTableRequest) (*watershedv1.DropTableResponse, error) {
-	existed, missing, err := s.Workflows.Delete(ctx, &shard.UnregisterTable{Name: in.GetName()}, registry.TableDropped)
+	existed, missing, err := s.Workflows.Delete(ctx, &registry.UnregisterTable{Name: in.GetName()}, registry.TableDropped)
 	return &watershedv1.DropTableResponse{Existed: existed, Missing: missing}, err
 }
 

@@ -158,25 +158,6 @@ func (c *Install) ReadBody(r *registry.Reader) {
 	}
 }
 
-func (c *JobApply) AppendBody(b []byte) []byte {
-	b = wire.AppendBytes(appendUvarint(b, c.Epoch), c.Name)
-	b = append(wire.AppendBytes(b, c.File), c.Meaning[:]...)
-	return registry.AppendPins(b, c.Pinned)
-}
-
-func (c *JobApply) ReadBody(r *registry.Reader) {
-	c.Epoch, c.Name, c.File = r.Uvarint(), r.Text(registry.MaxName), r.Bytes(registry.MaxFile)
-	c.Meaning, c.Pinned = r.Take32(), r.Pins()
-}
-
-func (c *JobDelete) AppendBody(b []byte) []byte {
-	return wire.AppendBytes(appendUvarint(b, c.Epoch), c.Name)
-}
-
-func (c *JobDelete) ReadBody(r *registry.Reader) {
-	c.Epoch, c.Name = r.Uvarint(), r.Text(registry.MaxName)
-}
-
 func (c *RegistryCopy) AppendBody(b []byte) []byte {
 	return wire.AppendList(b, c.Entries, registry.Entry.AppendTo)
 }

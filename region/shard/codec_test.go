@@ -55,21 +55,21 @@ func examples(tb testing.TB) []Command {
 		&Install{install, 2, marks},
 		&outbox.Plan{Generation: id, N: 4, Partial: true, To: 70},
 		&outbox.Done{Generation: id, N: 4, Index: 1234, Dirty: []outbox.DirtyRow{{End: 20, Key: keyOf("k")}, {End: crdt.MaxTime, Key: keyOf("l")}}},
-		&JobApply{1 << 16, "count", []byte("file"), [32]byte{4}, j.Builtins()},
-		&JobDelete{1 << 16, "count"},
+		&registry.JobApply{Epoch: 1 << 16, Name: "count", File: []byte("file"), Meaning: [32]byte{4}, Pinned: j.Builtins()},
+		&registry.JobDelete{Epoch: 1 << 16, Name: "count"},
 		&RegistryCopy{[]registry.Entry{entry, taggedEntry, tableEntry}},
 		&SourcesDecided{id, []registry.Decided{{SourcePoint: points[0], TopicID: "topic"}, {SourcePoint: points[1], TopicID: ""}}},
 		&SourceStopped{id, s, "gone"},
 		&Check{77, crdt.Hash{9}},
 		&Raise{1},
 		&Note{"placement", 3, []byte("value")},
-		&RegisterTable{1 << 16, []byte("file"), drivers.Def},
-		&UnregisterTable{1 << 16, "drivers"},
+		&registry.RegisterTable{Epoch: 1 << 16, File: []byte("file"), Def: drivers.Def},
+		&registry.UnregisterTable{Epoch: 1 << 16, Name: "drivers"},
 		&tables.Tell{At: table.IDOf(1<<16, 9), Live: []tables.Live{drivers, {ID: table.IDOf(1<<16, 9), Def: table.Def{Name: "set", Type: table.Set, MaxBytes: 1}}}},
-	}, append(append(append(exampleOwn(), tableExamples()...), &ChangeRegion{1 << 16, "c", registry.Leaving},
+	}, append(append(append(exampleOwn(), tableExamples()...), &registry.ChangeRegion{Epoch: 1 << 16, Region: "c", Stage: registry.Leaving},
 		&members.Tell{At: id, Regions: []registry.RegionStage{{Region: "b", Stage: registry.Removed}, {Region: "c", Stage: registry.Member}}}), append(sealExamples(),
 		&outbox.Inherit{Generation: id, Epoch: 2<<16 | 1, Step: outbox.InheritDirty, Since: 9, Full: 20, Partial: 30, Shown: 40, At: points, Dirty: []outbox.DirtyRow{{End: 20, Key: keyOf("k")}}}, &outbox.Unsent{Generation: id, N: 4}, &SourceResumed{id, s}, &tables.Sweep{Floor: 1300},
-		&JobApplyTagged{JobApply{1 << 16, "count", []byte("file"), [32]byte{4}, j.Builtins()}, registry.Tag{7}},
+		&registry.JobApplyTagged{JobApply: registry.JobApply{Epoch: 1 << 16, Name: "count", File: []byte("file"), Meaning: [32]byte{4}, Pinned: j.Builtins()}, Tag: registry.Tag{7}},
 		&outbox.For{Outlet: "postgres db/t", Command: &outbox.Plan{Generation: id, N: 4, To: 70}},
 		verdictExamples()[0], verdictExamples()[1], &PinMarks{id, "b", []MarkNumber{{s, 0}, {t, 70_000}}})...)...)
 }
@@ -99,7 +99,7 @@ func TestEveryCommandComesBack(t *testing.T) {
 			t.Errorf("%T with a byte behind it: %v", c, err)
 		}
 	}
-	if blank(Kinds) != nil {
+	if blank(kindEnd+1) != nil {
 		t.Error("a kind of command without an example")
 	}
 }
@@ -143,11 +143,11 @@ func TestDecodeRefuses(t *testing.T) {
 		"no format":           {byte(KindHorizon), 0},
 		"a source twice":      Encode(&AddSources{id, "a", []crdt.SourcePoint{p, p}}),
 		"regions in disorder": Encode(&Reach{Unreachable: []crdt.RegionID{"b", "a"}}),
-		"pins in disorder":    Encode(&JobApply{Pinned: []job.Pinned{{Name: "b"}, {Name: "a"}}}),
-		"a file too long":     Encode(&JobApply{File: make([]byte, registry.MaxFile+1)}),
-		"a name too long":     Encode(&JobDelete{Name: strings.Repeat("x", registry.MaxName+1)}),
+		"pins in disorder":    Encode(&registry.JobApply{Pinned: []job.Pinned{{Name: "b"}, {Name: "a"}}}),
+		"a file too long":     Encode(&registry.JobApply{File: make([]byte, registry.MaxFile+1)}),
+		"a name too long":     Encode(&registry.JobDelete{Name: strings.Repeat("x", registry.MaxName+1)}),
 		"an entry of no kind": Encode(&RegistryCopy{[]registry.Entry{{Position: 1}}}),
-		"a table of no type":  Encode(&RegisterTable{Def: table.Def{Name: "a", MaxBytes: 1}}),
+		"a table of no type":  Encode(&registry.RegisterTable{Def: table.Def{Name: "a", MaxBytes: 1}}),
 		"a table twice": Encode(&tables.Tell{At: table.IDOf(1, 9), Live: []tables.Live{{ID: table.IDOf(1, 3), Def: table.Def{Name: "a", Type: table.Set, MaxBytes: 1}},
 			{ID: table.IDOf(1, 3), Def: table.Def{Name: "b", Type: table.Set, MaxBytes: 1}}}}),
 		"a table of later":   Encode(&tables.Tell{At: table.IDOf(1, 2), Live: []tables.Live{{ID: table.IDOf(1, 3), Def: table.Def{Name: "a", Type: table.Set, MaxBytes: 1}}}}),

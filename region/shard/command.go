@@ -13,15 +13,15 @@ const (
 )
 
 // Command is one entry of a shard's replicated log. rules lists its possible types.
-type Command interface {
-	AppendBody(b []byte) []byte
-	ReadBody(r *registry.Reader)
-}
+type Command = registry.Body
 
 // Kind says which command an encoding holds. The numbers are on disk.
 type Kind uint8
 
-// The kinds of commands.
+// Kinds is one above the greatest possible kind.
+const Kinds = 1 << 8
+
+// The kinds of commands. The gaps, and the numbers from 128 up, are those of registry.Commands and registry.Tells.
 const (
 	KindAddGeneration Kind = iota + 1
 	KindUpdateGeneration
@@ -37,16 +37,16 @@ const (
 	KindInstall
 	KindPlan
 	KindDone
-	KindJobApply
-	KindJobDelete
+	_
+	_
 	KindRegistryCopy
 	KindSourcesDecided
 	KindSourceStopped
 	KindCheck
 	KindRaise
 	KindNote
-	KindRegisterTable
-	KindUnregisterTable
+	_
+	_
 	KindTellTables
 	KindOwn
 	KindRejoin
@@ -64,21 +64,21 @@ const (
 	KindTableAdopt
 	KindTableMerge
 	KindTableAbandon
-	KindChangeRegion
+	_
 	KindTellRegions
-	KindSealLog
+	_
 	KindHoldLog
 	KindTellSeals
 	KindInherit
 	KindUnsent
 	KindSourceResumed
 	KindTableSweep
-	KindJobApplyTagged
+	_
 	KindOutlet
-	KindEnterVerdict
-	KindTellVerdicts
+	_
+	_
 	KindPinMarks
-	kindEnd // one above the greatest
+	kindEnd // the next free number
 )
 
 // SourceMark is a source and a mark of it.
@@ -175,21 +175,6 @@ type Install struct {
 	// Confirmed are this shard's marks that the sender, or this region's copy of the log, has found on the way to
 	// Install.To.
 	Confirmed []SourceMark
-}
-
-// JobApply adds a job to the registry. It is accepted only in the region that owns shard 0.
-type JobApply struct {
-	Epoch   uint64 // of the owner: counter x 2^16 + member number, so that no two regions can own one epoch
-	Name    string
-	File    []byte
-	Meaning [32]byte
-	Pinned  []job.Pinned
-}
-
-// JobDelete removes a job from the registry.
-type JobDelete struct {
-	Epoch uint64
-	Name  string
 }
 
 // RegistryCopy copies the owner's registry entries, in order of position.

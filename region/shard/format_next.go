@@ -13,9 +13,6 @@ const Format = newest + 1
 // KindNext is a command of the format that only this build knows.
 const KindNext = kindEnd
 
-// Kinds is one above the greatest kind of command.
-const Kinds = KindNext + 1
-
 // Next is a command that builds of earlier formats do not know. It changes nothing.
 type Next struct{}
 

@@ -131,7 +131,7 @@ func TestPinsOfAFormat(t *testing.T) {
 	entry := registry.Entry{Epoch: 1 << 17, Position: 1, Op: registry.JobAdded, Name: "count", File: j.File, Meaning: j.Meaning(), Pinned: j.Builtins()}
 	old := entry
 	old.Pinned = job.Released()
-	commands := []Command{&JobApply{Name: "count", Pinned: entry.Pinned}, &AddGeneration{Name: "count", Pinned: entry.Pinned},
+	commands := []Command{&registry.JobApply{Name: "count", Pinned: entry.Pinned}, &AddGeneration{Name: "count", Pinned: entry.Pinned},
 		&RegistryCopy{Entries: []registry.Entry{old, entry}}}
 	for format, refused := range map[uint32]bool{1: true, 2: false} {
 		st.Format = format
@@ -153,7 +153,7 @@ func TestPinsOfAFormat(t *testing.T) {
 		}
 	}
 	st.Format = 2
-	if err := cfg.Validate(st, &JobApply{Name: "count", Pinned: job.BuiltinsAt(3)}); !errors.Is(err, ErrInvalid) {
+	if err := cfg.Validate(st, &registry.JobApply{Name: "count", Pinned: job.BuiltinsAt(3)}); !errors.Is(err, ErrInvalid) {
 		t.Errorf("pins of format 3 while format 2 is in force: %v", err)
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
-	"github.com/watershed-db/watershed/region/internal/state/verdict"
 )
 
 // ErrInvalid marks a command from outside whose content the shard can't hold.
@@ -116,10 +115,8 @@ func (c *Config) Validate(s *State, cmd Command) error {
 		if err := cmd.check(); err != nil {
 			return fmt.Errorf("%w: %w", ErrInvalid, err)
 		}
-	case *JobApply:
-		return s.checkPins(cmd.Name, cmd.Pinned)
-	case *JobApplyTagged:
-		return s.checkPins(cmd.Name, cmd.Pinned)
+	case registry.Pinning:
+		return s.checkPins(cmd.Pins())
 	case *AddGeneration:
 		return s.checkPins(cmd.Name, cmd.Pinned)
 	case *RegistryCopy:
@@ -127,10 +124,10 @@ func (c *Config) Validate(s *State, cmd Command) error {
 			if err := s.checkPins(e.Name, e.Pinned); err != nil {
 				return err
 			}
-			if s.Format < verdict.Format && e.Op == registry.VerdictEntered {
-				return fmt.Errorf("%w: a verdict, which format %d brings, in force is %d", ErrInvalid, verdict.Format, s.Format)
+			if err := e.Op.CheckFormat(s.Format); err != nil {
+				return fmt.Errorf("%w: %w", ErrInvalid, err)
 			}
-			if s.Format < 2 && e.Tag != (registry.Tag{}) {
+			if s.Format < registry.TagFormat && e.Tag != (registry.Tag{}) {
 				return fmt.Errorf("%w: job %s has a tag, which format 2 brings, in force is %d", ErrInvalid, e.Name, s.Format)
 			}
 		}

@@ -10,14 +10,14 @@ import (
 // room.
 func Grows(c Command) bool {
 	switch c := c.(type) {
-	case *Advance, *StageBegin, *StageChunk, *JobApply, *JobApplyTagged, *RegisterTable, *tables.Stage, *tables.Chunk:
+	case *Advance, *StageBegin, *StageChunk, *tables.Stage, *tables.Chunk:
 		return true
 	case *tables.Write:
 		return adds(c.Op.Kind)
 	case *tables.Forward:
 		return c.Op != nil && adds(c.Op.Op.Kind)
 	}
-	return false
+	return rules[kind(c)].grows
 }
 
 func adds(k table.Kind) bool { return k != table.Clear && k != table.Remove }

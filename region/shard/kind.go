@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"fmt"
 	"reflect"
 	"strconv"
 
@@ -8,7 +9,6 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
-	"github.com/watershed-db/watershed/region/internal/state/verdict"
 )
 
 // rule describes a kind of command.
@@ -17,6 +17,7 @@ type rule struct {
 	name   string // a metric label, so it must not change; "" means the kind's number
 	blank  func() Command
 	apply  func(a *applier, c Command)
+	grows  bool // of a registry command; see Grows
 }
 
 // command is a pointer to a type of command.
@@ -26,7 +27,7 @@ type command[C any] interface {
 }
 
 func ruleFor[C any, P command[C]](format byte, name string, apply func(a *applier, c P)) rule {
-	return rule{format, name, func() Command { return P(new(C)) }, func(a *applier, c Command) { apply(a, c.(P)) }}
+	return rule{format: format, name: name, blank: func() Command { return P(new(C)) }, apply: func(a *applier, c Command) { apply(a, c.(P)) }}
 }
 
 // onTables is ruleFor of a command that region/internal/state/tables applies.
@@ -55,8 +56,8 @@ func onOutbox[C any, P interface {
 	return ruleFor(1, name, func(a *applier, c P) { a.onOutlet("", c) })
 }
 
-// rules has a line for each kind of command. A command of an earlier format keeps its body and what it does to the state
-// while that format is in force: a change needs a new kind, or must check State.Format.
+// rules has a line for each kind of command; init adds those of the registry. A command of an earlier format keeps its body and
+// what it does to the state while that format is in force: a change needs a new kind, or must check State.Format.
 var rules = [Kinds]rule{
 	KindAddGeneration:    ruleFor(1, "add_generation", (*applier).addGeneration),
 	KindUpdateGeneration: ruleFor(1, "update_generation", (*applier).updateGeneration),
@@ -72,16 +73,12 @@ var rules = [Kinds]rule{
 	KindInstall:          ruleFor(1, "install", (*applier).install),
 	KindPlan:             onOutbox[outbox.Plan]("plan"),
 	KindDone:             onOutbox[outbox.Done]("done"),
-	KindJobApply:         ruleFor(1, "job_apply", func(a *applier, c *JobApply) { a.jobApply(c, registry.Tag{}) }),
-	KindJobDelete:        ruleFor(1, "job_delete", (*applier).jobDelete),
 	KindRegistryCopy:     ruleFor(1, "registry_copy", (*applier).registryCopy),
 	KindSourcesDecided:   ruleFor(1, "sources_decided", (*applier).sourcesDecided),
 	KindSourceStopped:    ruleFor(1, "source_stopped", (*applier).sourceStopped),
 	KindCheck:            ruleFor(1, "check", func(a *applier, _ *Check) { a.end(Applied, "") }),
 	KindRaise:            ruleFor(1, "raise", (*applier).raiseFormat),
 	KindNote:             ruleFor(1, "note", (*applier).note),
-	KindRegisterTable:    ruleFor(1, "register_table", (*applier).tableApply),
-	KindUnregisterTable:  ruleFor(1, "unregister_table", (*applier).tableDrop),
 	KindTellTables:       onTables(1, "tell_tables", (*tables.Step).Tell),
 	KindOwn:              onOwnedLog((*ownedlog.Step).Change),
 	KindRejoin:           onOwnedLog((*ownedlog.Step).Rejoin),
@@ -99,19 +96,14 @@ var rules = [Kinds]rule{
 	KindTableAdopt:       onTables(1, "table_adopt", (*tables.Step).Adopt),
 	KindTableMerge:       onTables(1, "table_merge", (*tables.Step).Merge),
 	KindTableAbandon:     onTables(1, "table_abandon", (*tables.Step).Abandon),
-	KindChangeRegion:     ruleFor(1, "", (*applier).changeRegion),
 	KindTellRegions:      ruleFor(1, "", (*applier).tellRegions),
-	KindSealLog:          ruleFor(1, "", (*applier).sealLog),
 	KindHoldLog:          ruleFor(1, "", (*applier).holdLog),
 	KindTellSeals:        ruleFor(1, "", (*applier).tellSeals),
 	KindInherit:          onOutbox[outbox.Inherit]("inherit"),
 	KindUnsent:           onOutbox[outbox.Unsent]("unsent"),
 	KindSourceResumed:    ruleFor(2, "source_resumed", (*applier).sourceResumed),
 	KindTableSweep:       onTables(2, "table_sweep", (*tables.Step).Sweep),
-	KindJobApplyTagged:   ruleFor(2, "job_apply_tagged", func(a *applier, c *JobApplyTagged) { a.jobApply(&c.JobApply, c.Tag) }),
 	KindOutlet:           ruleFor(5, "outlet", func(a *applier, c *outbox.For) { a.onOutlet(c.Outlet, c.Command) }),
-	KindEnterVerdict:     ruleFor(verdict.Format, "enter_verdict", (*applier).enterVerdict),
-	KindTellVerdicts:     ruleFor(verdict.Format, "tell_verdicts", (*applier).tellVerdicts),
 	KindPinMarks:         ruleFor(PinFormat, "pin_marks", (*applier).pinMarks),
 }
 
@@ -119,6 +111,19 @@ var rules = [Kinds]rule{
 var kinds = map[reflect.Type]Kind{}
 
 func init() {
+	add := func(k registry.Kind, r rule) {
+		if rules[k.Number].blank != nil {
+			panic(fmt.Sprintf("two commands have the kind %d", k.Number))
+		}
+		r.format, r.name = k.Format, k.Name
+		rules[k.Number] = r
+	}
+	for _, k := range registry.Commands {
+		add(k.Kind, rule{grows: k.Grows, blank: func() Command { return k.New() }, apply: func(a *applier, c Command) { a.addEntry(c.(registry.Command)) }})
+	}
+	for i, k := range registry.Tells {
+		add(k.Kind, rule{blank: func() Command { return k.New() }, apply: func(a *applier, c Command) { a.tell(i, c.(registry.Tell)) }})
+	}
 	for k, r := range rules {
 		if r.blank != nil {
 			kinds[reflect.TypeOf(r.blank())] = Kind(k)
@@ -130,7 +135,7 @@ func kind(c Command) Kind { return kinds[reflect.TypeOf(c)] }
 
 // blank returns an empty command of a kind, nil for an unknown one.
 func blank(k Kind) Command {
-	if k >= Kinds || rules[k].blank == nil {
+	if rules[k].blank == nil {
 		return nil
 	}
 	return rules[k].blank()
@@ -138,7 +143,7 @@ func blank(k Kind) Command {
 
 // String returns the kind's name, its number where it has none.
 func (k Kind) String() string {
-	if k < Kinds && rules[k].name != "" {
+	if rules[k].name != "" {
 		return rules[k].name
 	}
 	return strconv.Itoa(int(k))

@@ -70,7 +70,7 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	l.scan(nameDecided, l.decided)
 	l.scan(nameStopped, l.stopped)
 	l.scan(nameNote, l.note)
-	l.scan(nameVerdicts, l.verdicts)
+	l.tells()
 	st.regions, st.seals = members.Load(l.scanName), seals.Load(l.scanName)
 	st.removed = st.regions.Removed(cfg.Self)
 	st.tables = tables.Load(l.scanName)

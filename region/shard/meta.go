@@ -28,7 +28,7 @@ import (
 //	'b' ..., 'w' ...                          of region/internal/state/tables
 //	'o' ...                                   of region/internal/state/ownedlog
 //	'e'                                       of region/internal/state/members
-//	'V'                                       the verdicts that the shard was told of
+//	'V', 'R' ...                              the latest command of each kind in registry.Tells
 //	's', 'x' ...                              of region/internal/state/seals
 //
 // Integers in names are big-endian; window ends have their sign bit inverted.
@@ -44,7 +44,6 @@ const (
 	nameMark       = 'h'
 	nameEntry      = 'r'
 	nameDecided    = 'c'
-	nameVerdicts   = 'V'
 	nameStopped    = 't'
 )
 
@@ -57,6 +56,8 @@ func identityKey() []byte { return name(nameIdentity) }
 func formatKey() []byte { return name(nameFormat) }
 
 func reachKey() []byte { return name(nameReach) }
+
+func tellKey(k registry.TellKind) []byte { return keyspace.MetaKey([]byte(k.Record)) }
 
 func headKey(id crdt.GenerationID) []byte { return name(nameGeneration, id[:]) }
 

@@ -11,47 +11,6 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// ChangeRegion records a region's new stage in the registry. It is accepted only in the region that owns shard 0.
-type ChangeRegion struct {
-	Epoch  uint64 // of the owner
-	Region crdt.RegionID
-	Stage  registry.Stage
-}
-
-func (c *ChangeRegion) AppendBody(b []byte) []byte {
-	return registry.RegionStage{Region: c.Region, Stage: c.Stage}.AppendTo(appendUvarint(b, c.Epoch))
-}
-
-func (c *ChangeRegion) ReadBody(r *registry.Reader) {
-	c.Epoch = r.Uvarint()
-	x := r.RegionStage()
-	c.Region, c.Stage = x.Region, x.Stage
-}
-
-func (a *applier) changeRegion(c *ChangeRegion) {
-	if !a.ownsRegistry(c) {
-		return
-	}
-	now, known := a.st.registry.Region(c.Region)
-	if !known && slices.Contains(a.cfg.Regions, c.Region) {
-		now = registry.Member
-	}
-	switch {
-	case now == c.Stage:
-		a.end(Duplicate, "")
-	case now == registry.Removed:
-		a.end(Refused, "region %s was removed; a region that is added needs a name that none ever had", c.Region)
-	case c.Region == a.cfg.Self && c.Stage != registry.Member:
-		a.end(Refused, "region %s owns the registry", c.Region)
-	default:
-		r := a.editRegistry()
-		e := r.Next(c.Epoch, c.Stage.Op())
-		e.Name = string(c.Region)
-		a.enter(r, e)
-		a.end(Applied, "")
-	}
-}
-
 // Removed reports whether the shard was told that its own region was removed from the deployment: then it owns nothing, takes nothing
 // and emits nothing, whatever its record of the owned log says.
 func (s *State) Removed() bool { return s.removed }

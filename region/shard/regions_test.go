@@ -86,13 +86,13 @@ func TestARemovedRegionHoldsNothing(t *testing.T) {
 		t.Errorf("watermark %d, floor %d: b holds neither", g.Watermark, w.floor())
 	}
 	for _, stage := range []registry.Stage{registry.Leaving, registry.Removed} {
-		w.do(Applied, &ChangeRegion{1 << 16, "b", stage})
-		w.do(Duplicate, &ChangeRegion{1 << 16, "b", stage})
+		w.do(Applied, &registry.ChangeRegion{Epoch: 1 << 16, Region: "b", Stage: stage})
+		w.do(Duplicate, &registry.ChangeRegion{Epoch: 1 << 16, Region: "b", Stage: stage})
 		w.do(Applied, members.NewTell(w.m.State().Registry()))
 	}
 	w.do(Duplicate, members.NewTell(w.m.State().Registry()))
-	w.do(Refused, &ChangeRegion{1 << 16, "b", registry.Member})
-	w.do(Refused, &ChangeRegion{1 << 16, "a", registry.Leaving}) // it owns the registry
+	w.do(Refused, &registry.ChangeRegion{Epoch: 1 << 16, Region: "b", Stage: registry.Member})
+	w.do(Refused, &registry.ChangeRegion{Epoch: 1 << 16, Region: "a", Stage: registry.Leaving}) // it owns the registry
 	closeMachine(t, w.m)
 	cfg := twoRegions()
 	w.m = openMachine(t, cfg, fs)
@@ -143,8 +143,8 @@ func TestARemovedRegionOwnsNothing(t *testing.T) {
 		if st := w.m.State(); st.Owns() || emits() || !st.Removed() {
 			t.Errorf("owns %t, emits %t, removed %t", st.Owns(), emits(), st.Removed())
 		}
-		w.do(Elsewhere, &JobApply{Epoch: uint64(e), Name: "more"})
-		w.do(Elsewhere, &ChangeRegion{uint64(e), "b", registry.Removed})
+		w.do(Elsewhere, &registry.JobApply{Epoch: uint64(e), Name: "more"})
+		w.do(Elsewhere, &registry.ChangeRegion{Epoch: uint64(e), Region: "b", Stage: registry.Removed})
 		w.do(Malformed, &ownedlog.Rejoin{Revision: w.m.State().Ownership().Revision, As: 5, Incarnation: 1, Alone: true})
 		w.move(Refused, "a", 0, 5, 100)
 		snap, err := w.m.Snapshot()
@@ -201,7 +201,7 @@ func TestAnAddedRegionCounts(t *testing.T) {
 	s := sourceOf("c", 0)
 	add := &AddSources{w.id, "c", []crdt.SourcePoint{{Source: s, Point: crdt.FirstPoint(s, 0)}}}
 	w.do(Malformed, add)
-	w.do(Applied, &ChangeRegion{1 << 16, "c", registry.Member})
+	w.do(Applied, &registry.ChangeRegion{Epoch: 1 << 16, Region: "c", Stage: registry.Member})
 	w.do(Applied, members.NewTell(w.m.State().Registry()))
 	w.move(Applied, "a", 0, 5, 1000)
 	w.move(Applied, "b", 0, 5, 1000)
@@ -222,7 +222,7 @@ func TestALeavingWitnessHoldsNothing(t *testing.T) {
 	w := newRegionWorld(t, cfg, vfs.NewMem())
 	defer func() { closeMachine(t, w.m) }()
 	for _, stage := range []registry.Stage{registry.Leaving, registry.Member} {
-		w.do(Applied, &ChangeRegion{1 << 16, "tie", stage})
+		w.do(Applied, &registry.ChangeRegion{Epoch: 1 << 16, Region: "tie", Stage: stage})
 		w.do(Applied, members.NewTell(w.m.State().Registry()))
 	}
 	w.move(Applied, "a", 0, 5, 1000)

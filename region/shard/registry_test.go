@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/keyspace/table"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
 )
 
@@ -20,25 +21,25 @@ func TestTablesHaveABound(t *testing.T) {
 		return res
 	}
 	add := func(i int) Result {
-		return do(&RegisterTable{Epoch: 1, Def: table.Def{Name: fmt.Sprint("t", i), Type: table.Set, MaxBytes: 1}})
+		return do(&registry.RegisterTable{Epoch: 1, Def: table.Def{Name: fmt.Sprint("t", i), Type: table.Set, MaxBytes: 1}})
 	}
-	for i := range tables.MaxLive {
+	for i := range registry.MaxTables {
 		if res := add(i); res.Code != Applied {
 			t.Fatalf("table %d: %+v", i, res)
 		}
 	}
-	if res := add(tables.MaxLive); res.Code != Refused || !strings.Contains(res.Reason, "1024") {
+	if res := add(registry.MaxTables); res.Code != Refused || !strings.Contains(res.Reason, "1024") {
 		t.Errorf("one more: %+v", res)
 	}
 	if res := add(0); res.Code != Duplicate {
 		t.Errorf("the same again: %+v", res)
 	}
 	tell := tables.NewTell(st.Registry())
-	if c, err := Decode(Encode(tell)); err != nil || len(c.(*tables.Tell).Live) != tables.MaxLive {
+	if c, err := Decode(Encode(tell)); err != nil || len(c.(*tables.Tell).Live) != registry.MaxTables {
 		t.Fatal(err)
 	}
-	do(&UnregisterTable{Epoch: 1, Name: "t0"})
-	if res := add(tables.MaxLive); res.Code != Applied {
+	do(&registry.UnregisterTable{Epoch: 1, Name: "t0"})
+	if res := add(registry.MaxTables); res.Code != Applied {
 		t.Errorf("where one went: %+v", res)
 	}
 }

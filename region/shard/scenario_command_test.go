@@ -167,9 +167,9 @@ func (sc *scenario) registry(verb string, a *args) Command {
 		if err != nil {
 			a.t.Fatalf("job: %v", err)
 		}
-		return &JobApply{Epoch: 1, Name: name, File: file, Meaning: j.Meaning(), Pinned: j.Builtins()}
+		return &registry.JobApply{Epoch: 1, Name: name, File: file, Meaning: j.Meaning(), Pinned: j.Builtins()}
 	case "delete":
-		return &JobDelete{Epoch: 1, Name: a.next()}
+		return &registry.JobDelete{Epoch: 1, Name: a.next()}
 	case "copy": // copy position[@epoch]:op:name...
 		c := &RegistryCopy{}
 		for _, w := range a.words {
@@ -191,9 +191,9 @@ func (sc *scenario) registry(verb string, a *args) Command {
 		return c
 	case "table": // table name type
 		d := tableOf(a.next(), a.next())
-		return &RegisterTable{Epoch: 1, File: []byte(d.Name), Def: d}
+		return &registry.RegisterTable{Epoch: 1, File: []byte(d.Name), Def: d}
 	case "untable":
-		return &UnregisterTable{Epoch: 1, Name: a.next()}
+		return &registry.UnregisterTable{Epoch: 1, Name: a.next()}
 	case "tell": // tell at id:name:type...
 		c := &tables.Tell{At: table.IDOf(1, uint64(a.int(a.next())))}
 		for _, w := range a.words {

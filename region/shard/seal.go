@@ -9,39 +9,6 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/seals"
 )
 
-// SealLog adds a seal to the registry. It is accepted only in the region that owns shard 0.
-type SealLog struct {
-	Epoch uint64 // of the owner
-	Seal  registry.Seal
-}
-
-func (c *SealLog) AppendBody(b []byte) []byte { return c.Seal.AppendTo(appendUvarint(b, c.Epoch)) }
-
-func (c *SealLog) ReadBody(r *registry.Reader) { c.Epoch, c.Seal = r.Uvarint(), r.Seal() }
-
-func (a *applier) sealLog(c *SealLog) {
-	if !a.ownsRegistry(c) {
-		return
-	}
-	r, seal := a.st.registry, c.Seal
-	switch now := r.Seal(seal.Log); {
-	case now != nil && (now.First != registry.Undecided || seal.First == registry.Undecided):
-		a.end(Refused, "%v is sealed already", seal.Log)
-		return
-	case now != nil: // everything else stays as agreed
-		first, topic := seal.First, seal.TopicID
-		seal = *now
-		seal.First, seal.TopicID = first, topic
-	case r.Current(seal.Log) != seal.Log.Incarnation:
-		a.end(Refused, "incarnation %d of the log stands", r.Current(seal.Log))
-		return
-	}
-	r = a.editRegistry()
-	e := r.Next(c.Epoch, registry.LogSealed)
-	e.File = seal.AppendTo(nil)
-	a.entered(r, e)
-}
-
 // Seals returns what the shard was told of seals.
 func (s *State) Seals() *seals.State { return s.seals }
 

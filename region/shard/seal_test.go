@@ -17,7 +17,7 @@ func sealExamples() []Command {
 	seal := registry.Seal{Log: s, First: 7, TopicID: "topic", Whole: 2, Silent: []crdt.RegionID{"b", "c"}, Ends: []registry.SealedAt{{Generation: registry.GenerationOf(1, 1), SourcePoint: crdt.SourcePoint{Source: s, Point: pointOf(s, "", 3, 99)}}}}
 	other := seal
 	other.Log.Partition, other.Ends, other.Silent, other.First = 1, nil, nil, registry.Undecided
-	return []Command{&SealLog{1 << 16, seal}, &seals.Hold{Log: s}, &seals.Tell{At: registry.GenerationOf(1, 9), Seals: []registry.Seal{seal, other}}}
+	return []Command{&registry.SealLog{Epoch: 1 << 16, Seal: seal}, &seals.Hold{Log: s}, &seals.Tell{At: registry.GenerationOf(1, 9), Seals: []registry.Seal{seal, other}}}
 }
 
 // sealCommand reads the line of a command on seals; nil for another one:
@@ -30,7 +30,7 @@ func sealCommand(verb string, a *args) Command {
 	case "hold":
 		return &seals.Hold{Log: a.source(a.next(), a.next())}
 	case "seal":
-		return &SealLog{Epoch: 1, Seal: a.seal()}
+		return &registry.SealLog{Epoch: 1, Seal: a.seal()}
 	case "tell-seals":
 		return &seals.Tell{At: registry.GenerationOf(1, uint64(a.int(a.next()))), Seals: []registry.Seal{a.seal()}}
 	}

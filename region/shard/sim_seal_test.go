@@ -302,7 +302,7 @@ func (s *simSeals) enter(b *simBallot) bool {
 		w.stats["sealed unheard of"]++
 	}
 	owner := w.shards[0][0]
-	if res := owner.submit(&SealLog{Epoch: uint64(owner.m.State().Epoch()), Seal: seal}); res.Code == Applied {
+	if res := owner.submit(&registry.SealLog{Epoch: uint64(owner.m.State().Epoch()), Seal: seal}); res.Code == Applied {
 		s.least[b.log] = b.least
 	}
 	return true
@@ -318,7 +318,7 @@ func (s *simSeals) begin(src crdt.Source) {
 	if !ok { // an operator says it
 		next := *seal
 		next.First = b.from
-		w.shards[0][0].submit(&SealLog{Epoch: uint64(w.shards[0][0].m.State().Epoch()), Seal: next})
+		w.shards[0][0].submit(&registry.SealLog{Epoch: uint64(w.shards[0][0].m.State().Epoch()), Seal: next})
 		return
 	}
 	begins := seal.Begin(w.gen, src, first)

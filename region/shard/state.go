@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/members"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -13,7 +14,6 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/internal/state/seals"
 	"github.com/watershed-db/watershed/region/internal/state/tables"
-	"github.com/watershed-db/watershed/region/internal/state/verdict"
 )
 
 // State is what a shard holds beside its slots. A published State never changes: applying a command makes the next one,
@@ -31,7 +31,7 @@ type State struct {
 	registry    *registry.Registry
 	regions     *members.State
 	seals       *seals.State
-	verdicts    verdict.Tell
+	tells       []registry.Tell     // the latest of each kind in registry.Tells; replaced, never changed
 	notes       map[string]KeptNote // replaced, never changed
 	tables      *tables.State       // never nil
 }
@@ -89,8 +89,7 @@ func (s *SourceState) Unread() bool { return s.First != nil && s.Point == *s.Fir
 
 func newState() *State {
 	return &State{Format: 1, generations: map[crdt.GenerationID]*Generation{}, registry: registry.New(), regions: &members.State{},
-		seals:  &seals.State{},
-		tables: tables.New()}
+		seals: &seals.State{}, tables: tables.New(), tells: lists.Map(registry.Tells, func(k registry.TellKind) registry.Tell { return k.New() })}
 }
 
 // Generations lists the live generations in order of their ids.

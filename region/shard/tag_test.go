@@ -24,9 +24,9 @@ func TestTags(t *testing.T) {
 		}
 		return res
 	}
-	apply := func(name, more string) JobApply {
+	apply := func(name, more string) registry.JobApply {
 		file := jobFile("{tumbling: 10ms}", withSink, more)
-		return JobApply{Epoch: epoch, Name: name, File: file, Meaning: mustJob(t, file).Meaning()}
+		return registry.JobApply{Epoch: epoch, Name: name, File: file, Meaning: mustJob(t, file).Meaning()}
 	}
 	old := apply("old", "")
 	untagged := do(&old).Generation
@@ -34,14 +34,14 @@ func TestTags(t *testing.T) {
 	if err := cfg.Validate(m.State(), &RegistryCopy{list}); !errors.Is(err, ErrInvalid) {
 		t.Errorf("with format 1 in force a tag is taken: %v", err)
 	}
-	if err := cfg.Validate(m.State(), &JobApplyTagged{apply("new", ""), registry.Tag{1}}); !errors.Is(err, ErrInvalid) {
+	if err := cfg.Validate(m.State(), &registry.JobApplyTagged{JobApply: apply("new", ""), Tag: registry.Tag{1}}); !errors.Is(err, ErrInvalid) {
 		t.Errorf("with format 1 in force a job gets a tag: %v", err)
 	}
 	do(&Raise{2})
-	tagged := do(&JobApplyTagged{apply("new", ""), registry.Tag{1}}).Generation
-	do(&JobApplyTagged{apply("new", "retention: 1h"), registry.Tag{2}})
-	do(&JobApplyTagged{apply("old", "retention: 1h"), registry.Tag{3}})
-	do(&JobDelete{epoch, "new"})
+	tagged := do(&registry.JobApplyTagged{JobApply: apply("new", ""), Tag: registry.Tag{1}}).Generation
+	do(&registry.JobApplyTagged{JobApply: apply("new", "retention: 1h"), Tag: registry.Tag{2}})
+	do(&registry.JobApplyTagged{JobApply: apply("old", "retention: 1h"), Tag: registry.Tag{3}})
+	do(&registry.JobDelete{Epoch: epoch, Name: "new"})
 	closeMachine(t, m)
 	m = openMachine(t, cfg, fs)
 	defer closeMachine(t, m)

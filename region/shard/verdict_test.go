@@ -5,19 +5,18 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/region/internal/state/registry"
-	"github.com/watershed-db/watershed/region/internal/state/verdict"
 )
 
 func verdictExamples() []Command {
 	v := registry.Verdict{Generation: registry.GenerationOf(1, 1), Source: sourceOf("a", 0), Offset: 5, Finding: registry.Open,
 		Case: registry.GenerationOf(1, 2), Time: 99, Reason: "it dies"}
-	return []Command{&verdict.Enter{Epoch: 1 << 16, Verdict: v}, &verdict.Tell{At: v.Case, Verdicts: []registry.Verdict{v}}}
+	return []Command{&registry.EnterVerdict{Epoch: 1 << 16, Verdict: v}, &registry.TellVerdicts{At: v.Case, Verdicts: []registry.Verdict{v}}}
 }
 
 // TestAShardKeepsToVerdicts: it goes up to an open case and no further, and over a passed record only with a worker that knows of it.
 func TestAShardKeepsToVerdicts(t *testing.T) {
 	cfg, st := &Config{Self: "a", Regions: []crdt.RegionID{"a"}, Shards: 1}, newState()
-	v := verdictExamples()[0].(*verdict.Enter).Verdict
+	v := verdictExamples()[0].(*registry.EnterVerdict).Verdict
 	at, index := crdt.FirstPoint(v.Source, 0), uint64(0)
 	step := func(c Command, want Code) {
 		t.Helper()
@@ -36,16 +35,16 @@ func TestAShardKeepsToVerdicts(t *testing.T) {
 			at = to
 		}
 	}
-	step(&Raise{verdict.Format}, Applied)
+	step(&Raise{registry.VerdictFormat}, Applied)
 	step(&AddGeneration{ID: v.Generation, Name: "count", File: jobFile("{tumbling: 10ms}")}, Applied)
 	step(&AddSources{v.Generation, "a", []crdt.SourcePoint{{Source: v.Source, Point: at}}}, Applied)
-	open := &verdict.Tell{At: v.Case, Verdicts: []registry.Verdict{v}}
+	open := &registry.TellVerdicts{At: v.Case, Verdicts: []registry.Verdict{v}}
 	step(open, Applied)
 	advance(6, 0, Refused)
 	advance(6, 1, Refused)
 	advance(5, 0, Applied)
 	v.Finding = registry.Passed
-	step(&verdict.Tell{At: registry.GenerationOf(1, 3), Verdicts: []registry.Verdict{v}}, Applied)
+	step(&registry.TellVerdicts{At: registry.GenerationOf(1, 3), Verdicts: []registry.Verdict{v}}, Applied)
 	step(open, Duplicate)
 	advance(9, 0, Refused)
 	advance(9, 1, Applied)

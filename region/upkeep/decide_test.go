@@ -12,6 +12,7 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/region/internal/state/ownedlog"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
 	"github.com/watershed-db/watershed/region/peer"
 	"github.com/watershed-db/watershed/region/peer/peertest"
 	"github.com/watershed-db/watershed/region/shard"
@@ -125,7 +126,7 @@ func TestTakenBack(t *testing.T) {
 	if list := look(); len(list) > 0 {
 		t.Fatalf("an older copy of the registry: %v", list)
 	}
-	b.apply(&shard.JobApply{Epoch: 2<<16 | 1, Name: "other", File: b.job.Add.File, Meaning: b.job.Add.Meaning})
+	b.apply(&registry.JobApply{Epoch: 2<<16 | 1, Name: "other", File: b.job.Add.File, Meaning: b.job.Add.Meaning})
 	if list := look(); len(list) != 1 || *list[0].(*shard.DropGeneration) != (shard.DropGeneration{ID: b.job.ID}) {
 		t.Errorf("%v", list)
 	}

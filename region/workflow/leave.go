@@ -168,7 +168,7 @@ func (w *Runner) empty(ctx context.Context, r config.Region, resigned bool) (lef
 
 // stage enters a region's new stage into the registry, and names the regions that have yet to hear of it.
 func (w *Runner) stage(ctx context.Context, region string, to registry.Stage) (missing []string, err error) {
-	res, err := w.Submit(ctx, &shard.ChangeRegion{Region: crdt.RegionID(region), Stage: to})
+	res, err := w.Submit(ctx, &registry.ChangeRegion{Region: crdt.RegionID(region), Stage: to})
 	if err == nil && !res.Code.Accepted() {
 		err = status.Error(codes.FailedPrecondition, res.Reason)
 	}
@@ -180,7 +180,7 @@ func (w *Runner) stage(ctx context.Context, region string, to registry.Stage) (m
 	}
 	_, missing = w.Spread(ctx, func(r *registry.Registry) uint64 {
 		for _, e := range slices.Backward(r.After(0)) {
-			if now, known := r.Region(crdt.RegionID(region)); known && now == to && e.Name == region && e.Op >= registry.RegionAdded {
+			if now, known := r.Region(crdt.RegionID(region)); known && now == to && e.Name == region && e.Op == to.Op() {
 				return e.Position
 			}
 		}

@@ -13,8 +13,6 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/lists"
-	"github.com/watershed-db/watershed/keyspace/table"
-	"github.com/watershed-db/watershed/processor/job"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	regionv1 "github.com/watershed-db/watershed/proto/watershed/region/v1"
 	"github.com/watershed-db/watershed/region/config"
@@ -39,7 +37,7 @@ const (
 
 // Submit sends a command to the region that owns the registry. While the registry is handed over nobody owns it for a moment, and the
 // last owner still names itself: then it is asked again.
-func (w *Runner) Submit(ctx context.Context, command shard.Command) (shard.Result, error) {
+func (w *Runner) Submit(ctx context.Context, command registry.Command) (shard.Result, error) {
 	if w.Router.State(0).Removed() {
 		return shard.Result{}, OwnerStatus(owner.ErrRemoved)
 	}
@@ -64,7 +62,7 @@ func (w *Runner) Submit(ctx context.Context, command shard.Command) (shard.Resul
 }
 
 // submitAt sends a command to a region, which takes it if it owns the registry.
-func (w *Runner) submitAt(ctx context.Context, owner string, command shard.Command) (result shard.Result, err error) {
+func (w *Runner) submitAt(ctx context.Context, owner string, command registry.Command) (result shard.Result, err error) {
 	if owner == w.Region {
 		return w.Enter(ctx, command)
 	}
@@ -96,29 +94,14 @@ func (w *Runner) Enter(ctx context.Context, command shard.Command) (shard.Result
 	if err := w.Calls.CatchUp(ctx); err != nil {
 		return shard.Result{}, err
 	}
-	entering, ok := command.(shard.Entering)
+	sent, ok := command.(registry.Command)
 	if !ok {
 		return shard.Result{}, status.Errorf(codes.InvalidArgument, "a %T is not a registry command", command)
 	}
-	entering.SetEpoch(uint64(w.Router.State(0).Epoch()))
-	switch c := command.(type) {
-	case *shard.JobApply:
-		j, err := job.ParsePinned(c.Name, c.File, c.Pinned)
-		if err != nil || j.Name != c.Name || j.Meaning() != c.Meaning {
-			return shard.Result{}, status.Error(codes.InvalidArgument, "the job file does not mean what the command says")
-		}
-		if w.Router.State(0).Format >= 2 {
-			named := &shard.JobApplyTagged{JobApply: *c}
-			_, _ = rand.Read(named.Tag[:]) // never fails
-			command = named
-		}
-	case *shard.RegisterTable:
-		d, err := table.Parse(c.Def.Name, c.File)
-		if err != nil || d != c.Def {
-			return shard.Result{}, status.Error(codes.InvalidArgument, "the table's file does not mean what the command says")
-		}
-	case *shard.JobApplyTagged: // its file would go unchecked
-		return shard.Result{}, status.Error(codes.InvalidArgument, "only the owner of the registry gives a job its tag")
+	state := w.Router.State(0)
+	command, err := sent.Prepare(registry.Owner{Epoch: uint64(state.Epoch()), Format: state.Format, Random: rand.Reader})
+	if err != nil {
+		return shard.Result{}, status.Error(codes.InvalidArgument, err.Error())
 	}
 	result, err := w.Router.Propose(ctx, 0, command)
 	if err == nil && result.Code == shard.Elsewhere {
@@ -158,7 +141,7 @@ func (w *Runner) Spread(ctx context.Context, position func(*registry.Registry) u
 }
 
 // Delete removes a job or a table from the registry, by a command that makes an entry op. It names the regions that have yet to hear of it.
-func (w *Runner) Delete(ctx context.Context, command shard.Command, op registry.EntryOp) (existed bool, missing []string, err error) {
+func (w *Runner) Delete(ctx context.Context, command registry.Command, op registry.EntryOp) (existed bool, missing []string, err error) {
 	result, err := w.Submit(ctx, command)
 	if err != nil || result.Code == shard.Duplicate {
 		return false, nil, err

@@ -326,7 +326,7 @@ func (w *Runner) answering(ctx context.Context, regions []config.Region) []confi
 
 // enterSeal enters a seal into the registry, and returns the one that the registry has: another call may have been faster.
 func (w *Runner) enterSeal(ctx context.Context, seal *registry.Seal) (*registry.Seal, error) {
-	result, err := w.Submit(ctx, &shard.SealLog{Seal: *seal})
+	result, err := w.Submit(ctx, &registry.SealLog{Seal: *seal})
 	if err != nil || result.Code == shard.Applied {
 		return seal, err
 	}

@@ -69,7 +69,7 @@ func (w *Runner) KeepVerdicts(ctx context.Context, workers Suspects) {
 // openCase enters a case, but only if it can be decided at once: while it is open, shards refuse the record even if the function answers it.
 func (w *Runner) openCase(ctx context.Context, v registry.Verdict) error {
 	v.Time = time.Now().UnixMilli()
-	if err := verdict.Admit(w.registry(), v); errors.Is(err, verdict.ErrEntered) {
+	if err := w.registry().AdmitVerdict(v); errors.Is(err, registry.NoChange{}) {
 		return nil
 	} else if err != nil {
 		return err
@@ -81,8 +81,8 @@ func (w *Runner) openCase(ctx context.Context, v registry.Verdict) error {
 			return fmt.Errorf("every region has to agree, and %s does not answer", r.Name)
 		}
 	}
-	if w.CommonFormat(ctx) < verdict.Format {
-		return fmt.Errorf("that needs format %d in every region (watershed upgrade)", verdict.Format)
+	if w.CommonFormat(ctx) < registry.VerdictFormat {
+		return fmt.Errorf("that needs format %d in every region (watershed upgrade)", registry.VerdictFormat)
 	}
 	_, err := w.enterVerdict(ctx, v)
 	return err
@@ -90,7 +90,7 @@ func (w *Runner) openCase(ctx context.Context, v registry.Verdict) error {
 
 // enterVerdict reports whether it was this call that entered the verdict.
 func (w *Runner) enterVerdict(ctx context.Context, v registry.Verdict) (entered bool, err error) {
-	result, err := w.Submit(ctx, &verdict.Enter{Verdict: v})
+	result, err := w.Submit(ctx, &registry.EnterVerdict{Verdict: v})
 	if err == nil && !result.Code.Accepted() {
 		err = errors.New(result.Reason)
 	}
@@ -130,9 +130,10 @@ func (w *Runner) hear(ctx context.Context, id []byte, from *uint32) (*peerv1.Hol
 	if len(id) != len(crdt.GenerationID{}) {
 		return nil, status.Error(codes.InvalidArgument, "the id of no entry")
 	}
-	var tell *verdict.Tell
+	var tell *registry.TellVerdicts
 	if !w.awaitRegistry(ctx, func(r *registry.Registry) bool {
-		tell = verdict.NewTell(r)
+		tell = new(registry.TellVerdicts)
+		tell.Fill(r, r.ChangedAt(registry.VerdictEntered))
 		return r.Holds(binary.BigEndian.Uint64(id), binary.BigEndian.Uint64(id[8:]))
 	}) {
 		return nil, status.Error(codes.Unavailable, "the case has not arrived")

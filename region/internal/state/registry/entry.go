@@ -3,6 +3,7 @@ package registry
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -15,19 +16,21 @@ import (
 // EntryOp says what a registry entry did.
 type EntryOp uint8
 
-// What registry entries do. The numbers are on disk.
-const (
-	JobAdded   EntryOp = iota + 1 // a new generation: its id is the entry's (Epoch, Position)
-	JobUpdated                    // a different file with the same meaning
-	JobDeleted
-	TableAdded // a new table: its id is the entry's (Epoch, Position)
-	TableDropped
-	RegionAdded // or it stays after all
-	RegionLeaves
-	RegionRemoved
-	LogSealed      // File is the encoded Seal
-	VerdictEntered // File is the encoded Verdict
-)
+// opRule is a row of ops.
+type opRule struct {
+	format uint32                 // the first one that has the op
+	noun   string                 // names such an entry where its format is refused
+	enter  func(*Registry, Entry) // applies an entry to a clone of the registry
+	value  func(*Reader)          // if set, reads the value that an entry's File encodes, to check it
+}
+
+// CheckFormat fails if a shard may not store entries with this op while a format is in force.
+func (op EntryOp) CheckFormat(inForce uint32) error {
+	if rule := ops[op]; inForce < rule.format {
+		return fmt.Errorf("%s, which format %d brings, in force is %d", rule.noun, rule.format, inForce)
+	}
+	return nil
+}
 
 // Entry is one entry of the registry, in the order of the owner region's shard 0. Entries are immutable.
 type Entry struct {
@@ -54,8 +57,8 @@ func GenerationOf(epoch, position uint64) (id crdt.GenerationID) {
 func Earlier(a, b [16]byte) bool { return bytes.Compare(a[:], b[:]) < 0 }
 
 // An entry says which format its pins need, so that a build without these versions refuses it and does not run the job with another
-// meaning. Up to format 5 that is a mark in the byte of its op. Later entries have formatFollows there, which no older build takes for
-// an op, and then the format and the op in fields of their own.
+// meaning. Up to format 5 that is a mark in the byte of its op. Entries with later pins or a later op have formatFollows there, which
+// no older build takes for an op, and then the format and the op in fields of their own. So there is room for 255 ops.
 const (
 	pinsNewer, pinsThird, pinsFourth = 0x40, 0x20, 0x10
 	pinsFifth                        = pinsThird | pinsFourth
@@ -65,13 +68,21 @@ const (
 // formatMarks has the marks of the formats from 1.
 var formatMarks = []byte{0, pinsNewer, pinsThird, pinsFourth, pinsFifth}
 
+// format returns the format that the entry's encoding names. Up to format 5 it says nothing of the op.
+func (e Entry) format() uint32 {
+	if f := ops[e.Op].format; f > uint32(len(formatMarks)) {
+		return max(f, FormatOf(e.Pinned))
+	}
+	return FormatOf(e.Pinned)
+}
+
 // appendKind appends the entry's op and format, and whether it has a tag.
 func (e Entry) appendKind(b []byte) []byte {
 	var tag byte
 	if e.Tag != (Tag{}) {
 		tag = tagged
 	}
-	format := FormatOf(e.Pinned)
+	format := e.format()
 	if mutant.On("pins-of-the-second-format") {
 		format = min(format, 2)
 	}
@@ -92,7 +103,7 @@ func (r *Reader) kind() (op EntryOp, format uint32, hasTag bool) {
 			format = 0 // it has one encoding only
 		}
 	}
-	if format == 0 || op < JobAdded || op > VerdictEntered || hasTag && op > JobDeleted {
+	if _, known := ops[op]; !known || format == 0 || hasTag && op > JobDeleted {
 		r.Fail("registry entry of kind %d", first)
 	}
 	return op, format, hasTag
@@ -134,21 +145,16 @@ func (r *Reader) Entry() (e Entry) {
 		return e
 	}
 	e.Meaning, e.Pinned = r.Take32(), r.Pins()
-	if r.Err == nil && format != FormatOf(e.Pinned) {
+	if r.Err == nil && format != e.format() {
 		r.Fail("registry entry of format %d with the pins of another format", format)
 	}
 	if hasTag {
 		e.Tag = r.Tag()
 	}
-	if e.Op == VerdictEntered && r.Err == nil {
-		_, err := e.verdict()
-		r.Check(err)
-	}
-	if e.Op == LogSealed {
+	if read := ops[e.Op].value; read != nil && r.Err == nil {
 		value := Reader{wire.Reader{B: e.File}}
-		if value.Seal(); r.Err == nil && value.Done() != nil {
-			r.Fail("not a valid seal: %v", value.Err)
-		}
+		read(&value)
+		r.Check(value.Done())
 	}
 	return e
 }

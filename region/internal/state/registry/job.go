@@ -1,12 +1,17 @@
 package registry
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/hex"
+	"errors"
+	"io"
 	"slices"
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -14,6 +19,9 @@ import (
 // deployments of one name would use the same names and fence each other. It is drawn when a job is applied and is stored in
 // the job's registry entries, so that all regions have it. Jobs that were applied under format 1 have none, the zero Tag.
 type Tag [8]byte
+
+// TagFormat is the first format of shards that has tags.
+const TagFormat = 2
 
 // Suffix returns the end of such a name, after the generation or the job.
 func (t Tag) Suffix() string {
@@ -62,4 +70,127 @@ func FormatOf(pins []job.Pinned) uint32 {
 		format = max(format, p.Format())
 	}
 	return format
+}
+
+// JobApply adds a job to the registry.
+type JobApply struct {
+	Epoch   uint64 // of the owner
+	Name    string
+	File    []byte
+	Meaning [32]byte
+	Pinned  []job.Pinned
+}
+
+func (c *JobApply) AppendBody(b []byte) []byte {
+	b = wire.AppendBytes(binary.AppendUvarint(b, c.Epoch), c.Name)
+	b = append(wire.AppendBytes(b, c.File), c.Meaning[:]...)
+	return AppendPins(b, c.Pinned)
+}
+
+func (c *JobApply) ReadBody(r *Reader) {
+	c.Epoch, c.Name, c.File = r.Uvarint(), r.Text(MaxName), r.Bytes(MaxFile)
+	c.Meaning, c.Pinned = r.Take32(), r.Pins()
+}
+
+// Pins implements Pinning.
+func (c *JobApply) Pins() (string, []job.Pinned) { return c.Name, c.Pinned }
+
+// Prepare checks the job's file, and draws its tag if the format in force has tags.
+func (c *JobApply) Prepare(o Owner) (Command, error) {
+	j, err := job.ParsePinned(c.Name, c.File, c.Pinned)
+	if err != nil || j.Name != c.Name || j.Meaning() != c.Meaning {
+		return nil, errors.New("the job file does not mean what the command says")
+	}
+	c.Epoch = o.Epoch
+	if o.Format < TagFormat {
+		return c, nil
+	}
+	withTag := &JobApplyTagged{JobApply: *c}
+	_, err = io.ReadFull(o.Random, withTag.Tag[:])
+	return withTag, err
+}
+
+// Entry adds the job, or gives it another file of the same meaning.
+func (c *JobApply) Entry(r *Registry, _ Deployment) (Entry, error) { return c.entry(r, Tag{}) }
+
+func (c *JobApply) entry(r *Registry, tag Tag) (Entry, error) {
+	e := r.Next(c.Epoch, JobAdded)
+	e.Name, e.File, e.Meaning, e.Pinned, e.Tag = c.Name, bytes.Clone(c.File), c.Meaning, c.Pinned, tag
+	live, ok := r.Job(c.Name)
+	switch {
+	case !ok:
+		return e, nil
+	case live.Meaning != c.Meaning:
+		return live, errors.New("the job's meaning has changed")
+	case bytes.Equal(live.File, c.File):
+		return live, NoChange{}
+	}
+	e.Op, e.Generation, e.Pinned = JobUpdated, live.Generation, Updated(live.Pinned, c.Pinned)
+	if !mutant.On("tag-changes-with-the-file") {
+		e.Tag = live.Tag
+	}
+	return e, nil
+}
+
+// JobApplyTagged is a JobApply whose job gets a tag, if it is a new one.
+type JobApplyTagged struct {
+	JobApply
+	Tag Tag
+}
+
+func (c *JobApplyTagged) AppendBody(b []byte) []byte {
+	return append(c.JobApply.AppendBody(b), c.Tag[:]...)
+}
+
+func (c *JobApplyTagged) ReadBody(r *Reader) {
+	c.JobApply.ReadBody(r)
+	c.Tag = r.Tag()
+}
+
+// Prepare fails: only JobApply.Prepare makes this command, after it has checked the file.
+func (c *JobApplyTagged) Prepare(Owner) (Command, error) {
+	return nil, errors.New("only the owner of the registry gives a job its tag")
+}
+
+// Entry is that of JobApply, with the tag.
+func (c *JobApplyTagged) Entry(r *Registry, _ Deployment) (Entry, error) { return c.entry(r, c.Tag) }
+
+// JobDelete removes a job from the registry.
+type JobDelete struct {
+	Epoch uint64
+	Name  string
+}
+
+func (c *JobDelete) AppendBody(b []byte) []byte {
+	return wire.AppendBytes(binary.AppendUvarint(b, c.Epoch), c.Name)
+}
+
+func (c *JobDelete) ReadBody(r *Reader) {
+	c.Epoch, c.Name = r.Uvarint(), r.Text(MaxName)
+}
+
+// Prepare implements Command.
+func (c *JobDelete) Prepare(o Owner) (Command, error) {
+	c.Epoch = o.Epoch
+	return c, nil
+}
+
+// Entry deletes the job if it is live.
+func (c *JobDelete) Entry(r *Registry, _ Deployment) (Entry, error) {
+	live, ok := r.Job(c.Name)
+	if !ok {
+		return Entry{}, NoChange{"there is no such job"}
+	}
+	live.Epoch, live.Position, live.Op, live.File = c.Epoch, r.Position()+1, JobDeleted, nil
+	return live, nil
+}
+
+// enterJob applies an entry about a job. What the region has recorded of a deleted job stays: where the deletion is rolled back,
+// first points stand.
+func (r *Registry) enterJob(e Entry) {
+	if e.Op == JobDeleted {
+		delete(r.live, e.Name)
+	} else {
+		r.live[e.Name] = e
+	}
 }

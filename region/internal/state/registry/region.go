@@ -1,6 +1,8 @@
 package registry
 
 import (
+	"encoding/binary"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -64,3 +66,50 @@ func (r *Registry) Regions() (list []RegionStage) {
 
 // RegionAt returns the id of the last entry about a region.
 func (r *Registry) RegionAt() crdt.GenerationID { return r.regionAt }
+
+// enterRegion applies an entry about a region.
+func (r *Registry) enterRegion(e Entry) {
+	r.regions[crdt.RegionID(e.Name)], r.regionAt = Stage(slices.Index(stageOps[:], e.Op)), e.Generation
+}
+
+// ChangeRegion records a region's new stage in the registry.
+type ChangeRegion struct {
+	Epoch  uint64 // of the owner
+	Region crdt.RegionID
+	Stage  Stage
+}
+
+func (c *ChangeRegion) AppendBody(b []byte) []byte {
+	return RegionStage{Region: c.Region, Stage: c.Stage}.AppendTo(binary.AppendUvarint(b, c.Epoch))
+}
+
+func (c *ChangeRegion) ReadBody(r *Reader) {
+	c.Epoch = r.Uvarint()
+	x := r.RegionStage()
+	c.Region, c.Stage = x.Region, x.Stage
+}
+
+// Prepare implements Command.
+func (c *ChangeRegion) Prepare(o Owner) (Command, error) {
+	c.Epoch = o.Epoch
+	return c, nil
+}
+
+// Entry moves the region to the stage. A removed region never returns, and the owner does not leave.
+func (c *ChangeRegion) Entry(r *Registry, d Deployment) (Entry, error) {
+	now, known := r.Region(c.Region)
+	if !known && slices.Contains(d.Founders, c.Region) {
+		now = Member
+	}
+	switch {
+	case now == c.Stage:
+		return Entry{}, NoChange{}
+	case now == Removed:
+		return Entry{}, fmt.Errorf("region %s was removed; a region that is added needs a name that none ever had", c.Region)
+	case c.Region == d.Self && c.Stage != Member:
+		return Entry{}, fmt.Errorf("region %s owns the registry", c.Region)
+	}
+	e := r.Next(c.Epoch, c.Stage.Op())
+	e.Name = string(c.Region)
+	return e, nil
+}

@@ -1,5 +1,5 @@
 // Package registry is the log from which a region's shards learn of jobs, tables, regions and seals. The region that owns
-// shard 0 writes it, and the others copy it. It is pure: region/shard decides what is added, and stores it.
+// shard 0 writes it, and the others copy it. It is pure: its commands decide what is added, and region/shard stores it.
 package registry
 
 import (
@@ -54,13 +54,16 @@ type Registry struct {
 	// The ids of the last entries about a table, a region and a seal, or that of the first entry of the last epoch where that one is later.
 	tableAt          table.ID
 	regionAt, sealAt crdt.GenerationID
-	verdicts         verdicts
+	epochAt          crdt.GenerationID             // the id of the first entry of the last epoch; zero in the first one
+	changed          map[EntryOp]crdt.GenerationID // the id of the last entry of that epoch with each op
+	parts
 }
 
 // New returns a registry without entries.
 func New() *Registry {
 	return &Registry{live: map[string]Entry{}, decided: map[crdt.GenerationID][]Decided{}, stopped: map[crdt.GenerationID][]Stopped{},
-		tables: map[string]Entry{}, regions: map[crdt.RegionID]Stage{}, seals: map[crdt.Source]*Seal{}}
+		tables: map[string]Entry{}, regions: map[crdt.RegionID]Stage{}, seals: map[crdt.Source]*Seal{},
+		changed: map[EntryOp]crdt.GenerationID{}}
 }
 
 // Position returns the position of the last entry, 0 before the first.
@@ -116,7 +119,7 @@ func (r *Registry) Stopped(id crdt.GenerationID) []Stopped { return r.stopped[id
 // Clone returns a registry that may be changed.
 func (r *Registry) Clone() *Registry {
 	return &Registry{slices.Clip(r.entries), maps.Clone(r.live), maps.Clone(r.decided), maps.Clone(r.stopped),
-		maps.Clone(r.tables), maps.Clone(r.regions), maps.Clone(r.seals), r.tableAt, r.regionAt, r.sealAt, r.verdicts}
+		maps.Clone(r.tables), maps.Clone(r.regions), maps.Clone(r.seals), r.tableAt, r.regionAt, r.sealAt, r.epochAt, maps.Clone(r.changed), r.parts}
 }
 
 // Next returns the entry that follows the last one, with a new id.
@@ -133,23 +136,12 @@ func (r *Registry) Enter(e Entry) {
 	}
 	if last < e.Epoch { // its owner may have lacked entries that shards here were told of: they are told all again
 		at := GenerationOf(e.Epoch, e.Position)
-		r.tableAt, r.regionAt, r.sealAt, r.verdicts.at = table.ID(at), at, at, at
+		r.tableAt, r.regionAt, r.sealAt, r.epochAt = table.ID(at), at, at, at
+		clear(r.changed)
 	}
 	r.entries = append(r.entries, e)
-	switch e.Op {
-	case JobAdded, JobUpdated:
-		r.live[e.Name] = e
-	case JobDeleted: // what the region has recorded of it stays: where the deletion is taken back, first points stand
-		delete(r.live, e.Name)
-	case TableAdded, TableDropped:
-		r.enterTable(e)
-	case RegionAdded, RegionLeaves, RegionRemoved:
-		r.regions[crdt.RegionID(e.Name)], r.regionAt = Stage(slices.Index(stageOps[:], e.Op)), e.Generation
-	case LogSealed:
-		r.enterSeal(e)
-	case VerdictEntered:
-		r.enterVerdict(e)
-	}
+	r.changed[e.Op] = GenerationOf(e.Epoch, e.Position)
+	ops[e.Op].enter(r, e)
 }
 
 // Cut returns the registry without the entries from a position on, and without what was recorded of the jobs that they began.

@@ -3,6 +3,7 @@ package registry
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -140,4 +141,39 @@ func (r *Registry) enterSeal(e Entry) {
 	if s := value.Seal(); value.Done() == nil { // an entry is only made of a seal, and checked when it is decoded
 		r.seals[s.Log], r.sealAt = &s, e.Generation
 	}
+}
+
+// SealLog adds a seal to the registry.
+type SealLog struct {
+	Epoch uint64 // of the owner
+	Seal  Seal
+}
+
+func (c *SealLog) AppendBody(b []byte) []byte {
+	return c.Seal.AppendTo(binary.AppendUvarint(b, c.Epoch))
+}
+
+func (c *SealLog) ReadBody(r *Reader) { c.Epoch, c.Seal = r.Uvarint(), r.Seal() }
+
+// Prepare implements Command.
+func (c *SealLog) Prepare(o Owner) (Command, error) {
+	c.Epoch = o.Epoch
+	return c, nil
+}
+
+// Entry seals the log's current incarnation, or says where the next one begins if its seal has left that undecided.
+func (c *SealLog) Entry(r *Registry, _ Deployment) (Entry, error) {
+	seal := c.Seal
+	switch now := r.Seal(seal.Log); {
+	case now != nil && (now.First != Undecided || seal.First == Undecided):
+		return Entry{}, fmt.Errorf("%v is sealed already", seal.Log)
+	case now != nil: // everything else stays as agreed
+		seal = *now
+		seal.First, seal.TopicID = c.Seal.First, c.Seal.TopicID
+	case r.Current(seal.Log) != seal.Log.Incarnation:
+		return Entry{}, fmt.Errorf("incarnation %d of the log stands", r.Current(seal.Log))
+	}
+	e := r.Next(c.Epoch, LogSealed)
+	e.File = seal.AppendTo(nil)
+	return e, nil
 }

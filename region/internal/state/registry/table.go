@@ -1,7 +1,10 @@
 package registry
 
 import (
+	"bytes"
 	"encoding/binary"
+	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -52,4 +55,76 @@ func (r *Reader) Table() (d table.Def) {
 	}
 	r.Check(d.Check())
 	return d
+}
+
+// MaxTables bounds the tables that are live at a time.
+const MaxTables = 1024
+
+// RegisterTable adds a table to the registry.
+type RegisterTable struct {
+	Epoch uint64 // of the owner
+	File  []byte
+	Def   table.Def // what the file says
+}
+
+func (c *RegisterTable) AppendBody(b []byte) []byte {
+	return AppendTable(wire.AppendBytes(binary.AppendUvarint(b, c.Epoch), c.File), c.Def)
+}
+
+func (c *RegisterTable) ReadBody(r *Reader) {
+	c.Epoch, c.File, c.Def = r.Uvarint(), r.Bytes(table.MaxFileBytes), r.Table()
+}
+
+// Prepare checks the table's file.
+func (c *RegisterTable) Prepare(o Owner) (Command, error) {
+	if d, err := table.Parse(c.Def.Name, c.File); err != nil || d != c.Def {
+		return nil, errors.New("the table's file does not mean what the command says")
+	}
+	c.Epoch = o.Epoch
+	return c, nil
+}
+
+// Entry adds the table. A table's meaning never changes.
+func (c *RegisterTable) Entry(r *Registry, _ Deployment) (Entry, error) {
+	switch live, there := r.Table(c.Def.Name); {
+	case there && live.Table != c.Def:
+		return live, errors.New("the table's meaning has changed")
+	case there:
+		return live, NoChange{}
+	case len(r.tables) >= MaxTables:
+		return Entry{}, fmt.Errorf("there are %d tables, and no more may be", MaxTables)
+	}
+	e := r.Next(c.Epoch, TableAdded)
+	e.Name, e.File, e.Table = c.Def.Name, bytes.Clone(c.File), c.Def
+	return e, nil
+}
+
+// UnregisterTable removes a table from the registry, with all its values.
+type UnregisterTable struct {
+	Epoch uint64
+	Name  string
+}
+
+func (c *UnregisterTable) AppendBody(b []byte) []byte {
+	return wire.AppendBytes(binary.AppendUvarint(b, c.Epoch), c.Name)
+}
+
+func (c *UnregisterTable) ReadBody(r *Reader) {
+	c.Epoch, c.Name = r.Uvarint(), r.Text(MaxName)
+}
+
+// Prepare implements Command.
+func (c *UnregisterTable) Prepare(o Owner) (Command, error) {
+	c.Epoch = o.Epoch
+	return c, nil
+}
+
+// Entry drops the table if it is live.
+func (c *UnregisterTable) Entry(r *Registry, _ Deployment) (Entry, error) {
+	live, ok := r.Table(c.Name)
+	if !ok {
+		return Entry{}, NoChange{"there is no such table"}
+	}
+	live.Epoch, live.Position, live.Op, live.File = c.Epoch, r.Position()+1, TableDropped, nil
+	return live, nil
 }

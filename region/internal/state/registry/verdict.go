@@ -4,12 +4,19 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"errors"
+	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/internal/mutant"
 )
+
+// VerdictFormat is the first format of shards that has verdicts.
+const VerdictFormat = 5
 
 // MaxVerdictReason bounds the bytes of a Verdict's Reason.
 const MaxVerdictReason = 400
@@ -62,18 +69,12 @@ func (r *Reader) Verdict() (v Verdict) {
 	return v
 }
 
-// verdicts are those of a registry. They are immutable.
-type verdicts struct {
-	at crdt.GenerationID // see VerdictAt
-	of map[crdt.GenerationID][]Verdict
-}
-
 // VerdictsOf lists the verdicts of a generation, in order.
-func (r *Registry) VerdictsOf(id crdt.GenerationID) []Verdict { return r.verdicts.of[id] }
+func (r *Registry) VerdictsOf(id crdt.GenerationID) []Verdict { return r.verdicts[id] }
 
 // Passed lists the ascending offsets of a source's records that are skipped.
 func (r *Registry) Passed(id crdt.GenerationID, s crdt.Source) (offsets []int64) {
-	for _, v := range r.verdicts.of[id] {
+	for _, v := range r.verdicts[id] {
 		if v.Source == s && v.Finding == Passed {
 			offsets = append(offsets, v.Offset)
 		}
@@ -84,36 +85,142 @@ func (r *Registry) Passed(id crdt.GenerationID, s crdt.Source) (offsets []int64)
 // Verdicts lists the verdicts of all live jobs, in order.
 func (r *Registry) Verdicts() (list []Verdict) {
 	for _, e := range r.live {
-		list = append(list, r.verdicts.of[e.Generation]...)
+		list = append(list, r.verdicts[e.Generation]...)
 	}
 	slices.SortFunc(list, CompareVerdicts)
 	return list
 }
 
-// VerdictAt returns the id of the last entry about a verdict, or that of the first entry of the last epoch if that is later.
-func (r *Registry) VerdictAt() crdt.GenerationID { return r.verdicts.at }
-
-// verdict returns the verdict that an entry's File holds.
-func (e *Entry) verdict() (Verdict, error) {
-	value := Reader{wire.Reader{B: e.File}}
-	v := value.Verdict()
-	return v, value.Done()
-}
-
 // enterVerdict applies an entry about a verdict; the registry must be a clone.
 func (r *Registry) enterVerdict(e Entry) {
-	v, err := e.verdict()
-	if err != nil {
+	value := Reader{wire.Reader{B: e.File}}
+	v := value.Verdict()
+	if value.Done() != nil {
 		return // an entry is only made of a verdict, and checked when it is decoded
 	}
-	list := slices.Clone(r.verdicts.of[v.Generation])
+	list := slices.Clone(r.verdicts[v.Generation])
 	if i, known := slices.BinarySearchFunc(list, v, CompareVerdicts); known {
 		list[i] = v
 	} else {
 		list = slices.Insert(list, i, v)
 	}
 	of := map[crdt.GenerationID][]Verdict{}
-	maps.Copy(of, r.verdicts.of)
+	maps.Copy(of, r.verdicts)
 	of[v.Generation] = list
-	r.verdicts = verdicts{e.Generation, of}
+	r.verdicts = of
 }
+
+// Bounds of verdicts. Beyond the first two, the processor counts as broken, not the records.
+const (
+	MaxVerdictsPerHour = 10 // of one source
+	MaxVerdictsPerJob  = 1000
+	maxVerdicts        = 20_000 // of all jobs: shards are told of them in one command
+)
+
+// EnterVerdict is the command that opens a case, or decides one.
+type EnterVerdict struct {
+	Epoch   uint64 // of the owner
+	Verdict Verdict
+}
+
+// AppendBody appends the command's encoding.
+func (c *EnterVerdict) AppendBody(b []byte) []byte {
+	return c.Verdict.AppendTo(binary.AppendUvarint(b, c.Epoch))
+}
+
+// ReadBody decodes what AppendBody wrote.
+func (c *EnterVerdict) ReadBody(r *Reader) { c.Epoch, c.Verdict = r.Uvarint(), r.Verdict() }
+
+// Prepare implements Command.
+func (c *EnterVerdict) Prepare(o Owner) (Command, error) {
+	c.Epoch = o.Epoch
+	return c, nil
+}
+
+// Entry opens or decides the case, if AdmitVerdict allows it.
+func (c *EnterVerdict) Entry(r *Registry, _ Deployment) (Entry, error) {
+	v, e := c.Verdict, r.Next(c.Epoch, VerdictEntered)
+	if err := r.AdmitVerdict(v); err != nil {
+		return Entry{}, err
+	}
+	if v.Finding == Open {
+		v.Case = e.Generation
+	}
+	e.File = v.AppendTo(nil)
+	return e, nil
+}
+
+// AdmitVerdict returns why the registry does not accept a verdict, or nil. That is NoChange if it has the verdict already, or a
+// later decision on its record.
+func (r *Registry) AdmitVerdict(v Verdict) error {
+	if !slices.ContainsFunc(r.Jobs(), func(e Entry) bool { return e.Generation == v.Generation }) {
+		return errors.New("its job is gone")
+	}
+	list := r.VerdictsOf(v.Generation)
+	i, known := slices.BinarySearchFunc(list, v, CompareVerdicts)
+	switch {
+	case known && (v.Finding == Open || list[i].Finding != Open):
+		return NoChange{}
+	case v.Finding == Open:
+		return r.roomForCase(v)
+	case !known || list[i].Case != v.Case: // the entry that the shards were told of was rolled back, so they may have continued
+		return errors.New("its case is not open")
+	}
+	return nil
+}
+
+// roomForCase returns why another case may not be opened, or nil.
+func (r *Registry) roomForCase(v Verdict) error {
+	list, lately := r.VerdictsOf(v.Generation), 0
+	for _, x := range list {
+		if x.Source != v.Source {
+			continue
+		}
+		if x.Finding == Open {
+			return fmt.Errorf("the regions have yet to agree on offset %d", x.Offset)
+		}
+		if age := v.Time - x.Time; max(age, -age) < time.Hour.Milliseconds() {
+			lately++
+		}
+	}
+	switch {
+	case lately >= MaxVerdictsPerHour && !mutant.On("verdict-for-every-record"):
+		return fmt.Errorf("%d records of the source have ended the processor within an hour, so it is taken for broken", lately)
+	case len(list) >= MaxVerdictsPerJob:
+		return fmt.Errorf("%d records of the job have ended the processor, and no more are passed over", len(list))
+	case len(r.Verdicts()) >= maxVerdicts:
+		return fmt.Errorf("%d records of all jobs have ended their processors, and no more are passed over", maxVerdicts)
+	}
+	return nil
+}
+
+// TellVerdicts tells a shard of the verdicts of all live jobs.
+type TellVerdicts struct {
+	At       crdt.GenerationID // see AsOf
+	Verdicts []Verdict         // in order, without their reasons
+}
+
+// AppendBody appends the command's encoding.
+func (t *TellVerdicts) AppendBody(b []byte) []byte {
+	return wire.AppendList(append(b, t.At[:]...), t.Verdicts, Verdict.AppendTo)
+}
+
+// ReadBody decodes what AppendBody wrote.
+func (t *TellVerdicts) ReadBody(r *Reader) {
+	t.At = r.Take16()
+	t.Verdicts = wire.List(&r.Reader, MaxSources, r.Verdict, CompareVerdicts)
+}
+
+// Fill implements Tell.
+func (t *TellVerdicts) Fill(r *Registry, at crdt.GenerationID) {
+	t.At, t.Verdicts = at, r.Verdicts()
+	for i := range t.Verdicts {
+		t.Verdicts[i].Reason = ""
+	}
+}
+
+// AsOf implements Tell.
+func (t *TellVerdicts) AsOf() crdt.GenerationID { return t.At }
+
+// Empty implements Tell.
+func (t *TellVerdicts) Empty() bool { return len(t.Verdicts) == 0 }

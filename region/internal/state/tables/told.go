@@ -13,9 +13,6 @@ import (
 	"github.com/watershed-db/watershed/region/internal/state/registry"
 )
 
-// MaxLive bounds the tables that are live at a time.
-const MaxLive = 1024
-
 // Live is a live table.
 type Live struct {
 	ID  tabledef.ID
@@ -49,7 +46,7 @@ func (c *Tell) AppendBody(b []byte) []byte {
 // ReadBody implements shard.Command.
 func (c *Tell) ReadBody(r *registry.Reader) {
 	c.At = r.Take16()
-	c.Live = wire.List(&r.Reader, MaxLive, func() Live { return Live{r.Take16(), r.Table()} }, compareLive)
+	c.Live = wire.List(&r.Reader, registry.MaxTables, func() Live { return Live{r.Take16(), r.Table()} }, compareLive)
 	if n := len(c.Live); n > 0 && bytes.Compare(c.At[:], c.Live[n-1].ID[:]) < 0 {
 		r.Fail("a table that was added after entry %x, where the list ends", c.At)
 	}

@@ -27,7 +27,7 @@ func withAJob() (*registry.Registry, crdt.GenerationID) {
 
 // enter returns the registry after a verdict, whose entry goes through its encoding.
 func enter(t testing.TB, r *registry.Registry, epoch uint64, v registry.Verdict) (*registry.Registry, error) {
-	e, err := (&Enter{epoch, v}).Entry(r)
+	e, err := (&registry.EnterVerdict{Epoch: epoch, Verdict: v}).Entry(r, registry.Deployment{})
 	if err != nil {
 		return r, err
 	}
@@ -52,7 +52,7 @@ type model struct {
 }
 
 type modelShard struct {
-	told  *Tell
+	told  *registry.TellVerdicts
 	fates string // by offset: 'a' for an answer, 'p' for passed over
 }
 
@@ -61,8 +61,8 @@ func (s *modelShard) point() crdt.Point {
 }
 
 func (s *modelShard) tell(r *registry.Registry) {
-	if s.told.Lacks(r) {
-		s.told = NewTell(r)
+	if next, ok := registry.Tells[0].After(s.told, r).(*registry.TellVerdicts); ok {
+		s.told = next
 	}
 }
 
@@ -141,7 +141,7 @@ func (m *model) advance(s *modelShard) {
 		}
 		next.fates += fate
 	}
-	if s.told.Bars(m.id, &crdt.Range{Source: source, From: s.point().Mark(), To: next.point()}) == "" {
+	if Bars(s.told, m.id, &crdt.Range{Source: source, From: s.point().Mark(), To: next.point()}) == "" {
 		s.fates = next.fates
 	}
 }
@@ -150,7 +150,7 @@ func (m *model) advance(s *modelShard) {
 func (m *model) takeOver() {
 	r := m.now()
 	last := r.After(r.Position() - 1)[0]
-	if last.Op != registry.VerdictEntered || !slices.ContainsFunc(m.shards, func(s *modelShard) bool { return s.told.Before(last.Generation) }) {
+	if last.Op != registry.VerdictEntered || !slices.ContainsFunc(m.shards, func(s *modelShard) bool { return registry.Earlier(s.told.At, last.Generation) }) {
 		return
 	}
 	m.epoch += 1 << 16
@@ -166,7 +166,7 @@ func TestARecordHasOneFateEverywhere(t *testing.T) {
 		r, id := withAJob()
 		m := &model{t: t, rand: rand.New(rand.NewPCG(seed, 0)), id: id, epoch: 1 << 17, history: []*registry.Registry{r}}
 		for range 3 {
-			m.shards = append(m.shards, &modelShard{told: &Tell{}})
+			m.shards = append(m.shards, &modelShard{told: &registry.TellVerdicts{}})
 		}
 		for range 200 {
 			m.step()
@@ -196,11 +196,11 @@ func TestABrokenProcessorGetsNoMoreVerdicts(t *testing.T) {
 		r, err = enter(t, r, 1<<17, registry.Verdict{Generation: id, Source: s, Offset: offset, Finding: registry.Open, Time: at.Milliseconds()})
 		return err
 	}
-	for i := range int64(MaxPerHour) {
+	for i := range int64(registry.MaxVerdictsPerHour) {
 		if err := open(source, i, time.Duration(i)*time.Minute); err != nil {
 			t.Fatal(err)
 		}
-		if again, other := open(source, i, 0), open(source, i+1, 0); !errors.Is(again, ErrEntered) || !strings.Contains(fmt.Sprint(other), "yet to agree") {
+		if again, other := open(source, i, 0), open(source, i+1, 0); !errors.Is(again, registry.NoChange{}) || !strings.Contains(fmt.Sprint(other), "yet to agree") {
 			t.Fatalf("the same again: %v; another one: %v", again, other)
 		}
 		v := r.VerdictsOf(id)[i]
@@ -216,9 +216,9 @@ func TestABrokenProcessorGetsNoMoreVerdicts(t *testing.T) {
 }
 
 func FuzzTell(f *testing.F) {
-	f.Add((&Tell{Verdicts: []registry.Verdict{{Source: source, Offset: 3, Finding: registry.Open, Reason: "x"}}}).AppendBody(nil))
+	f.Add((&registry.TellVerdicts{Verdicts: []registry.Verdict{{Source: source, Offset: 3, Finding: registry.Open, Reason: "x"}}}).AppendBody(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		var c Tell
+		var c registry.TellVerdicts
 		r := registry.Reader{Reader: wire.Reader{B: b}}
 		if c.ReadBody(&r); r.Done() == nil && !slices.Equal(c.AppendBody(nil), b) {
 			t.Errorf("%x is written as %x", b, c.AppendBody(nil))

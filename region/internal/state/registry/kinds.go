@@ -1,0 +1,56 @@
+package registry
+
+import "github.com/watershed-db/watershed/crdt"
+
+// This file lists all that the registry knows. Numbers, names and formats are stored or exported, and never change.
+// Registry commands share their numbers with a shard's other commands: new ones take numbers from 128 up.
+
+// Commands has a row for each command that adds an entry.
+var Commands = []CommandKind{
+	{Kind: Kind{15, 1, "job_apply"}, New: newCommand[JobApply], Grows: true},
+	{Kind: Kind{16, 1, "job_delete"}, New: newCommand[JobDelete]},
+	{Kind: Kind{23, 1, "register_table"}, New: newCommand[RegisterTable], Grows: true},
+	{Kind: Kind{24, 1, "unregister_table"}, New: newCommand[UnregisterTable]},
+	{Kind: Kind{42, 1, ""}, New: newCommand[ChangeRegion]},
+	{Kind: Kind{44, 1, ""}, New: newCommand[SealLog]},
+	{Kind: Kind{51, TagFormat, "job_apply_tagged"}, New: newCommand[JobApplyTagged], Grows: true},
+	{Kind: Kind{53, VerdictFormat, "enter_verdict"}, New: newCommand[EnterVerdict]},
+}
+
+// Tells has a row for each part of the registry that every shard keeps as it was told.
+var Tells = []TellKind{
+	{Kind: Kind{54, VerdictFormat, "tell_verdicts"}, New: newTell[TellVerdicts], Op: VerdictEntered, Record: "V"},
+}
+
+// What registry entries do. The numbers are on disk.
+const (
+	JobAdded   EntryOp = iota + 1 // a new generation: its id is the entry's (Epoch, Position)
+	JobUpdated                    // a different file with the same meaning
+	JobDeleted
+	TableAdded // a new table: its id is the entry's (Epoch, Position)
+	TableDropped
+	RegionAdded // or it stays after all
+	RegionLeaves
+	RegionRemoved
+	LogSealed      // File is the encoded Seal
+	VerdictEntered // File is the encoded Verdict
+)
+
+// ops has a row for each EntryOp.
+var ops = map[EntryOp]opRule{
+	JobAdded:       {format: 1, enter: (*Registry).enterJob},
+	JobUpdated:     {format: 1, enter: (*Registry).enterJob},
+	JobDeleted:     {format: 1, enter: (*Registry).enterJob},
+	TableAdded:     {format: 1, enter: (*Registry).enterTable},
+	TableDropped:   {format: 1, enter: (*Registry).enterTable},
+	RegionAdded:    {format: 1, enter: (*Registry).enterRegion},
+	RegionLeaves:   {format: 1, enter: (*Registry).enterRegion},
+	RegionRemoved:  {format: 1, enter: (*Registry).enterRegion},
+	LogSealed:      {format: 1, enter: (*Registry).enterSeal, value: func(r *Reader) { r.Seal() }},
+	VerdictEntered: {format: VerdictFormat, enter: (*Registry).enterVerdict, value: func(r *Reader) { r.Verdict() }, noun: "a verdict"},
+}
+
+// parts holds what ops keep in a Registry. Its clones share the values, so an op replaces a value and never changes it.
+type parts struct {
+	verdicts map[crdt.GenerationID][]Verdict
+}

@@ -1,0 +1,299 @@
+package replica
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"reflect"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/keyspace/table"
+	"github.com/watershed-db/watershed/processor/job"
+	"github.com/watershed-db/watershed/region/group"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+	"github.com/watershed-db/watershed/region/shard"
+)
+
+// This is the contract of registry.Command. It runs over every row of registry.Commands, and fills each command's fields by their
+// types, so a new command needs no line here unless it has a field of a new type.
+
+const ownerEpoch = 1<<16 | 1
+
+// samples returns two sets of a value for each type of field: one about a job, and one about a table. Both are named count.
+func samples(t *testing.T) [2][]any {
+	t.Helper()
+	j, err := job.Parse("job.yaml", []byte(jobFile))
+	if err != nil {
+		t.Fatal(err)
+	}
+	tableFile := []byte("{name: count, type: counter}")
+	def, err := table.Parse("table.yaml", tableFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	id, source := registry.GenerationOf(ownerEpoch, 1), crdt.Source{Region: "a", Topic: "events"}
+	both := []any{"count", true, uint32(7), int64(7), uint64(ownerEpoch), id, source, j.Meaning(), j.Builtins(), def, crdt.RegionID("c"),
+		registry.Leaving, registry.Tag{1}, registry.Seal{Log: source}, registry.Verdict{Generation: id, Source: source, Finding: registry.Open}}
+	return [2][]any{slices.Concat(both, []any{j.File}), slices.Concat(both, []any{tableFile})}
+}
+
+// filled returns a command of a kind whose fields have the values of their types.
+func filled(t *testing.T, k registry.CommandKind, values []any) registry.Command {
+	t.Helper()
+	var fill func(v reflect.Value)
+	fill = func(v reflect.Value) {
+		if x, ok := lists.Find(values, func(x any) bool { return reflect.TypeOf(x) == v.Type() }); ok {
+			v.Set(reflect.ValueOf(x))
+			return
+		}
+		if v.Kind() != reflect.Struct {
+			t.Fatalf("%T: samples needs a value of type %s", k.New(), v.Type())
+		}
+		for i := range v.NumField() {
+			fill(v.Field(i))
+		}
+	}
+	c := k.New()
+	fill(reflect.ValueOf(c).Elem())
+	return c
+}
+
+// testShard is a shard's machine without Raft, in a deployment of regions a and b that a owns.
+type testShard struct {
+	*shard.Machine
+	t      *testing.T
+	config shard.Config
+	fs     vfs.FS
+}
+
+func newTestShard(t *testing.T, region crdt.RegionID, id keyspace.ShardID, format uint32, history ...shard.Command) *testShard {
+	t.Helper()
+	s := &testShard{t: t, fs: vfs.NewMem(),
+		config: shard.Config{Self: region, Regions: []crdt.RegionID{"a", "b"}, Shard: id, Shards: 2, Owner: region == "a"}}
+	s.reopen()
+	t.Cleanup(func() { s.Close() })
+	s.apply(&shard.Raise{Format: format})
+	for _, c := range history {
+		s.expect(c, shard.Applied)
+	}
+	return s
+}
+
+// reopen loads the state from the store.
+func (s *testShard) reopen() {
+	s.t.Helper()
+	fatal := func(err error) { s.t.Errorf("fatal: %v", err) }
+	if s.Machine != nil {
+		if err := s.Close(); err != nil {
+			s.t.Fatal(err)
+		}
+	}
+	store, err := keyspace.Open(keyspace.Options{Dir: "store", FS: s.fs, Fatal: fatal})
+	if err == nil {
+		s.Machine, err = shard.Open(shard.Options{Config: s.config, Store: store, Fatal: fatal})
+	}
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *testShard) apply(c shard.Command) shard.Code {
+	result, _ := s.Apply(s.AppliedIndex()+1, shard.Encode(c)).(shard.Result) // a failure went to Fatal
+	return result.Code
+}
+
+func (s *testShard) expect(c shard.Command, want shard.Code) {
+	s.t.Helper()
+	if got := s.apply(c); got != want {
+		s.t.Fatalf("%T in shard %d of %s: %v, want %v", c, s.config.Shard, s.config.Self, got, want)
+	}
+}
+
+func (s *testShard) entries() []registry.Entry { return s.State().Registry().After(0) }
+
+// example is a command that adds an entry after a history.
+type example struct {
+	kind    registry.CommandKind
+	command registry.Command
+	history []shard.Command
+}
+
+func (x example) owner(t *testing.T) *testShard {
+	return newTestShard(t, "a", 0, shard.Format, x.history...)
+}
+
+// prepared returns what the owner proposes for the samples of every kind, where it accepts them.
+func prepared(t *testing.T, epoch uint64) (list []registry.Command) {
+	for _, k := range registry.Commands {
+		for _, values := range samples(t) {
+			for _, format := range []uint32{uint32(k.Format), shard.Format} {
+				if c, err := filled(t, k, values).Prepare(registry.Owner{Epoch: epoch, Format: format, Random: rand.Reader}); err == nil {
+					list = append(list, c)
+				}
+			}
+		}
+	}
+	return list
+}
+
+// exampleOf finds a command of a kind that the owner proposes, and that adds an entry to an empty registry or to one with a job and
+// a table.
+func exampleOf(t *testing.T, k registry.CommandKind, epoch uint64) example {
+	t.Helper()
+	values := samples(t)
+	populated := []shard.Command{
+		filled(t, registry.CommandKind{New: func() registry.Command { return new(registry.JobApply) }}, values[0]),
+		filled(t, registry.CommandKind{New: func() registry.Command { return new(registry.RegisterTable) }}, values[1]),
+	}
+	for _, c := range prepared(t, epoch) {
+		for _, history := range [][]shard.Command{nil, populated} {
+			if x := (example{k, c, history}); shard.Encode(c)[0] == k.Number && x.owner(t).apply(c) == shard.Applied {
+				return x
+			}
+		}
+	}
+	t.Fatalf("no %T that is made of the samples adds an entry", k.New())
+	return example{}
+}
+
+func TestEveryRegistryCommandKeepsTheContract(t *testing.T) {
+	for _, k := range registry.Commands {
+		t.Run(reflect.TypeOf(k.New()).Elem().Name(), func(t *testing.T) {
+			x := exampleOf(t, k, ownerEpoch)
+			t.Run("it and its entry come back from their bytes", x.roundTrip)
+			t.Run("hostile bytes are refused or make an entry that can be read", x.hostileBytes)
+			t.Run("only the owner enters it, under its own epoch", x.fenced)
+			t.Run("it and its entry are refused below their format", x.belowItsFormat)
+			t.Run("applied twice it adds one entry", x.twice)
+			t.Run("every shard learns of it once and for good", x.told)
+		})
+	}
+}
+
+func (x example) roundTrip(t *testing.T) {
+	raw := shard.Encode(x.command)
+	if got, err := shard.Decode(raw); err != nil || !reflect.DeepEqual(got, x.command) || raw[1] != x.kind.Format {
+		t.Errorf("%+v came back as %+v in format %d, %v", x.command, got, raw[1], err)
+	}
+	a, b := x.owner(t), newTestShard(t, "b", 0, shard.Format)
+	a.expect(x.command, shard.Applied)
+	want := shard.Encode(&shard.RegistryCopy{Entries: a.entries()})
+	b.expect(&shard.RegistryCopy{Entries: a.entries()}, shard.Applied)
+	for _, s := range []*testShard{a, b} {
+		if s.reopen(); !bytes.Equal(shard.Encode(&shard.RegistryCopy{Entries: s.entries()}), want) {
+			t.Errorf("region %s has stored %+v", s.config.Self, s.entries())
+		}
+	}
+}
+
+func (x example) hostileBytes(t *testing.T) {
+	raw, r := shard.Encode(x.command), x.owner(t).State().Registry()
+	if _, err := shard.Decode(append(bytes.Clone(raw), 0)); !errors.Is(err, shard.ErrCommand) {
+		t.Errorf("with a byte behind it: %v", err)
+	}
+	for i := range raw {
+		if _, err := shard.Decode(raw[:i]); !errors.Is(err, shard.ErrCommand) {
+			t.Errorf("%d of its %d bytes: %v", i, len(raw), err)
+		}
+		for _, bits := range []byte{0x01, 0x80, 0xff} {
+			changed := bytes.Clone(raw)
+			changed[i] ^= bits
+			decoded, _ := shard.Decode(changed)
+			c, ok := decoded.(registry.Command)
+			if !ok {
+				continue
+			}
+			e, err := c.Entry(r, registry.Deployment{Self: "a"})
+			if err != nil {
+				continue
+			}
+			stored := e.AppendTo(nil)
+			if clear(changed); !bytes.Equal(e.AppendTo(nil), stored) {
+				t.Fatal("its entry shares bytes with the command")
+			}
+			if _, err := registry.DecodeEntry(stored); err != nil {
+				t.Errorf("%+v makes an entry that no replica could load: %v", c, err)
+			}
+		}
+	}
+}
+
+func (x example) fenced(t *testing.T) {
+	newTestShard(t, "b", 0, shard.Format).expect(x.command, shard.Elsewhere)
+	newTestShard(t, "a", 1, shard.Format).expect(x.command, shard.Malformed)
+	const later = 2<<16 | 1 // the caller has sent ownerEpoch
+	y := exampleOf(t, x.kind, later)
+	a := y.owner(t)
+	a.expect(y.command, shard.Applied)
+	if epoch, position := a.State().Registry().Last(); epoch != later || position != uint64(len(y.history))+1 {
+		t.Errorf("its entry is number %d, of epoch %#x", position, epoch)
+	}
+}
+
+func (x example) belowItsFormat(t *testing.T) {
+	a := x.owner(t)
+	a.expect(x.command, shard.Applied)
+	entry := &shard.RegistryCopy{Entries: a.entries()[len(x.history):]}
+	if err := errors.Join(a.Validate(x.command), a.Validate(entry)); err != nil {
+		t.Errorf("in the newest format: %v", err)
+	}
+	if x.kind.Format == 1 {
+		return
+	}
+	old := newTestShard(t, "a", 0, uint32(x.kind.Format)-1)
+	for _, c := range []shard.Command{x.command, entry} {
+		if err := old.Validate(c); !errors.Is(err, shard.ErrInvalid) {
+			t.Errorf("%T in format %d: %v", c, old.State().Format, err)
+		}
+	}
+	old.expect(x.command, shard.Malformed)
+}
+
+func (x example) twice(t *testing.T) {
+	a := x.owner(t)
+	a.expect(x.command, shard.Applied)
+	if code := a.apply(x.command); code != shard.Duplicate && code != shard.Refused || len(a.entries()) != len(x.history)+1 {
+		t.Errorf("the second time: %v, with %d entries", code, len(a.entries()))
+	}
+}
+
+func (x example) told(t *testing.T) {
+	a, s := x.owner(t), newTestShard(t, "a", 1, shard.Format)
+	a.expect(x.command, shard.Applied)
+	r := a.State().Registry()
+	for _, c := range s.State().Untold(r) {
+		s.expect(c, shard.Applied)
+		s.expect(c, shard.Duplicate)
+	}
+	if s.reopen(); len(s.State().Untold(r)) > 0 {
+		t.Errorf("it still lacks %+v", s.State().Untold(r))
+	}
+}
+
+// A flip holds the registry. It is the last clause of the contract, and needs Raft.
+func TestNothingEntersARegistryThatIsHeld(t *testing.T) {
+	r := alone(t, t.TempDir())
+	propose(t, r, &shard.Raise{Format: shard.Format})
+	release, err := r.HoldRegistry(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer release()
+	for _, k := range registry.Commands {
+		c := exampleOf(t, k, ownerEpoch).command
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		_, err := r.Propose(ctx, c)
+		cancel()
+		if n := r.State().Registry().Position(); !errors.Is(err, group.ErrUnavailable) || n > 0 {
+			t.Errorf("%T while the registry is held: %v, %d entries", c, err, n)
+		}
+	}
+}
