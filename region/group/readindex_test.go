@@ -68,7 +68,7 @@ func TestAForwardedReadNeedsOnlyTheTermOfItsWitness(t *testing.T) {
 	leader := c.leader()
 	group := c.nodes[leader].group
 	follower := c.nodes[(leader+1)%3].group
-	c.await("the follower to know the term", func() bool { return follower.raft.CurrentTerm() == group.raft.CurrentTerm() })
+	c.await("the follower to report the term", func() bool { return follower.Witness().Term == group.raft.CurrentTerm() })
 	index := c.propose("x")
 	if commit, ok := group.witnessed(follower.Witness()); !ok || commit < index {
 		t.Errorf("commit index %d, %v, behind a command at %d", commit, ok, index)
