@@ -1,3 +1,3 @@
-// Package house checks the tree itself: which room may import which, what no room may import, and how long a file and a
-// function may be. It holds only tests.
+// Package house checks the tree itself: which package may import which, how long a file and a function may be, that each
+// package has a doc comment, and that the manual's links resolve. It holds only tests.
 package house

@@ -1,5 +1,6 @@
-// Package decode turns the bytes of records into values. Decoders are strict: what one of them accepts has one meaning.
-// They keep scratch space between records, so each goroutine needs its own. The package is pure.
+// Package decode turns JSON, CSV, Avro and Protobuf records into values, and detects the dialect of a CSV file. Decoders are
+// strict: what one of them accepts has one meaning. They keep scratch space between records, so each goroutine needs its own.
+// The package is pure.
 package decode
 
 import (

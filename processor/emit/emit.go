@@ -1,5 +1,5 @@
-// Package emit defines outlets, which write one shard's rows to a sink. Each kind of sink has a subpackage, and emittest
-// checks the contract that they all keep.
+// Package emit defines outlets, which write one shard's typed rows to a sink, in transactions with a cursor. Each kind of
+// sink has a subpackage, and emittest checks the contract that they all keep.
 package emit
 
 import (

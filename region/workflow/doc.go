@@ -1,6 +1,6 @@
 // Package workflow runs the operations that involve several regions, or several nodes of one: registry commands that every
-// region must hear of, sealing a log, removing a region, changing a shard's owner, settling a conflict, raising a format
-// and rebuilding a replica.
+// region must hear of, sealing a log, adding or removing a region, changing a shard's owner, settling a conflict, raising a
+// format and rebuilding a replica.
 //
 // A workflow keeps no state. Each step is a command to the registry or to shards, so a call that failed half way can be made again.
 //
