@@ -23,7 +23,8 @@ const devHelp = "Run every region on this machine. Each node is a process of its
 	"unless --kafka names real brokers. The command prints all addresses, and writes them to DIR/endpoints.json. The\n" +
 	"first region owns all shards. Ctrl-C stops the deployment; started again with the same folder, it has the same\n" +
 	"ports and all its state. A node process that dies stays dead until `watershed dev restart NODE`. Missing topics of\n" +
-	"jobs are created, also of those that are applied later."
+	"jobs are created, also of those that are applied later. They keep their records for good, also on your own\n" +
+			"brokers: a usual retention would drop the records of old files within minutes."
 
 var devOrders = []devOrder{
 	{"restart", "Restart a node of a running deployment, or start it again if it has died", "%s runs again"},
