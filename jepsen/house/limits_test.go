@@ -129,7 +129,7 @@ func TestTheLimitsPageHasTheValuesOfTheConstants(t *testing.T) {
 				}
 			}
 			if !found {
-				t.Errorf("%s: there is no constant %s%s", what, folder, name)
+				t.Errorf("%s: there is no constant %s%s; if it was renamed or moved, correct its row in limitConstants", what, folder, name)
 			}
 		}
 	}
