@@ -6,6 +6,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
@@ -32,7 +33,7 @@ type looker struct {
 	ops      []crdt.Op            // of the input's aggregates
 	takes    []aggregate.Argument // what each of them takes
 	programs []*job.Program       // of their arguments, nil for count()
-	event    *job.Event           // what a fold keeps of a record, in place of aggregates; else nil
+	event    *plan.Event          // what a fold keeps of a record, in place of aggregates; else nil
 	decoder  decode.Decoder       // nil if there is a view
 	view     *view
 	time     clock

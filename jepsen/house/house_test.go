@@ -39,10 +39,10 @@ var may = map[string][]string{
 	"internal/logtest":     {"crdt", "log"},
 	"internal/transaction": {},
 
-	"processor":         {"processor/schema", "crdt", "keyspace", "log", "processor/job", "processor/decode", "processor/sheet", "processor/zone"},
+	"processor":         {"internal/plan", "processor/schema", "crdt", "keyspace", "log", "processor/job", "processor/decode", "processor/sheet", "processor/zone"},
 	"processor/fold":    {"crdt", "crdt/wire", "keyspace", "processor/job"},
 	"processor/sheet":   {"crdt"},
-	"processor/job":     {"internal/expr", "internal/recordformat", "internal/sinks", "processor/schema", "crdt", "keyspace", "processor/zone", "internal/strict"},
+	"processor/job":     {"internal/plan", "internal/expr", "internal/recordformat", "internal/sinks", "processor/schema", "crdt", "keyspace", "processor/zone", "internal/strict"},
 	"processor/decode":  {"processor/schema", "crdt", "processor/zone"},
 	"processor/zone":    {},
 	"processor/pipe":    {"crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet"},
@@ -142,6 +142,7 @@ var may = map[string][]string{
 	"internal/sinks":        {"internal/recordformat"},
 
 	"internal/expr": {"crdt", "internal/strict"},
+	"internal/plan": {"crdt", "keyspace", "internal/expr", "internal/recordformat", "internal/sinks", "processor/schema"},
 
 	"deploy": {},
 

@@ -2,9 +2,6 @@ package job
 
 import (
 	"cmp"
-	"fmt"
-	"reflect"
-	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -13,27 +10,6 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/strict"
 )
-
-// CSVOptions say how a CSV source writes its records. Options that are not given are detected in a file, and follow RFC
-// 4180 in a topic.
-type CSVOptions struct {
-	Separator byte // 0 where it is not given
-	Decimal   byte // 0 where it is not given
-	Thousands rune // 0 for none
-	Nulls     []string
-	Encoding  string // "" where it is not given
-	Skip      int    // lines before a file's header; -1 where it is not given
-	Escape    byte   // 0 for none
-	Loose     bool   // quotes: loose
-}
-
-// Equal reports whether two sources write their records alike.
-func (o *CSVOptions) Equal(other *CSVOptions) bool { return reflect.DeepEqual(o, other) }
-
-// Notation returns how the source writes numbers.
-func (o *CSVOptions) Notation() crdt.Notation { return crdt.NewNotation(o.decimal(), o.Thousands) }
-
-func (o *CSVOptions) decimal() byte { return cmp.Or(o.Decimal, '.') }
 
 const (
 	maxNulls = 100
@@ -66,7 +42,7 @@ func (p *parser) csv(m map[string]strict.Pair, what string, in *Input) {
 	if t := cm["thousands"]; t.Given() {
 		const expected = `what separates thousands: ",", ".", "'", "_" or " "`
 		if s, ok := p.Text(t.Value, what+".thousands", expected); ok {
-			if _, err := crdt.ParseNotation(string(rune(o.decimal())), s); err != nil || s == "" {
+			if _, err := crdt.ParseNotation(string(rune(cmp.Or(o.Decimal, '.'))), s); err != nil || s == "" {
 				p.Fail(t.Value, expected+", other than the decimal character", "%s.thousands is %q", what, strict.Shorten(s))
 			} else {
 				o.Thousands = []rune(s)[0]
@@ -123,22 +99,5 @@ func (p *parser) nulls(m strict.Pair, what string, o *CSVOptions) {
 			continue
 		}
 		o.Nulls = append(o.Nulls, item.Value)
-	}
-}
-
-// items tells what is declared, in a form that does not depend on how it is written; nothing where nothing is.
-func (o *CSVOptions) items(prefix string, meaning func(name, format string, args ...any)) {
-	for _, it := range []struct {
-		name  string
-		given bool
-		value any
-	}{
-		{"separator", o.Separator != 0, o.Separator}, {"decimal", o.Decimal != 0, o.Decimal}, {"thousands", o.Thousands != 0, o.Thousands},
-		{"nulls", o.Nulls != nil, fmt.Sprintf("%q", slices.Compact(slices.Sorted(slices.Values(o.Nulls))))},
-		{"encoding", o.Encoding != "", o.Encoding}, {"escape", o.Escape != 0, o.Escape}, {"quotes", o.Loose, "loose"},
-	} {
-		if it.given {
-			meaning(prefix+"csv."+it.name, "%v", it.value)
-		}
 	}
 }

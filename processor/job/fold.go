@@ -1,55 +1,19 @@
 package job
 
 import (
-	"fmt"
 	"slices"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/expr"
+	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
-	"github.com/watershed-db/watershed/keyspace"
 )
-
-// Fold is a user's function that gets each key's events in the order of their times, with a state and timers. A job with one has no
-// windows or aggregates: its events wait in tumbling slots, in one set for each input (crdt.Event).
-type Fold struct {
-	Processor string
-	Function  string
-	Version   uint16
-	Takes     []Column // of all inputs, each name once
-	Gives     []Column
-	// Every is the least time between two steps, by the clock. The rows don't depend on it.
-	Every int64
-	// ForgetAfter is the event time after a key's last event at which its state and timers are dropped.
-	ForgetAfter int64
-	// Past is how far before its own time an event may set a timer. It is 0 in the first version, which also moves a timer that is
-	// overdue to the time at which it fires.
-	Past int64
-
-	// Events says what is kept of each input's records, by input.
-	Events []Event
-
-	at position
-}
-
-// Event says what a fold keeps of a record of one input.
-type Event struct {
-	Input   int
-	Takes   []Taken
-	Columns []int // the index in Fold.Takes of each of Takes
-}
-
-// Call returns processor.function.
-func (f *Fold) Call() string { return f.Processor + "." + f.Function }
 
 const (
 	// FoldSlot is the length in ms of the slots in which events wait.
-	FoldSlot = 1000
-	// maxEvent bounds the bytes that a fold takes of one record.
-	maxEvent = 256 << 10
+	FoldSlot = plan.FoldSlot
 
 	defaultFoldEvery     = 1000
 	defaultForgetAfter   = 30 * 24 * 3600 * 1000
@@ -63,9 +27,10 @@ var foldRowMembers = []string{"time", "key", "number", "epoch", "generation"}
 
 // fold reads the fold of a job, instead of its window.
 func (p *parser) fold(m map[string]strict.Pair) {
-	f := &Fold{Every: defaultFoldEvery, ForgetAfter: defaultForgetAfter, at: position{m["fold"].Key.Line, m["fold"].Key.Column}}
+	f := &Fold{Every: defaultFoldEvery, ForgetAfter: defaultForgetAfter}
 	j := p.job
-	j.Fold, j.Window, j.Retention = f, keyspace.Window{Kind: keyspace.Tumbling, Size: FoldSlot}, defaultFoldRetention
+	j.foldAt = position{m["fold"].Key.Line, m["fold"].Key.Column}
+	j.Fold, j.Window, j.Retention = f, plan.FoldWindow(), defaultFoldRetention
 	for _, name := range []string{"window", "allowed_lateness", "max_session", "derive", "having"} {
 		if m[name].Given() {
 			p.Fail(m[name].Key, "either a fold, or a window with aggregates", "a job with a fold has no %q", name)
@@ -123,18 +88,9 @@ func (j *Job) FoldOutlets() []string {
 // Refusals returns a job whose rows say what this one's fold has refused, and whose sink is side_outputs.invalid.
 func (j *Job) Refusals() *Job {
 	other, f := *j, *j.Fold
-	f.Gives = []Column{{"source", Text}, {"offset", Integer}, {"timer", Text}, {"reason", Text}}
+	f.Gives = []Column{{Name: "source", Type: Text}, {Name: "offset", Type: Integer}, {Name: "timer", Type: Text}, {Name: "reason", Type: Text}}
 	other.Fold, other.Emit = &f, Emit{Sinks: []Sink{KafkaSink{Topic: j.SideOutputs.Invalid}}}
 	return &other
-}
-
-// columnsOfRows describes the Values of a fold's rows.
-func (f *Fold) columnsOfRows() []RowColumn {
-	columns := []RowColumn{{"number", RowInt}}
-	for _, g := range f.Gives {
-		columns = append(columns, RowColumn{g.Name, [...]RowType{Text: RowText, Integer: RowInt, Float: RowFloat, Boolean: RowBool}[g.Type]})
-	}
-	return columns
 }
 
 // foldMembers returns the members that a source may have, given those that it has without a fold.
@@ -152,7 +108,7 @@ func (p *parser) events(n *yaml.Node, m map[string]strict.Pair, what string, s *
 	if !ok {
 		return
 	}
-	e := Event{Input: input, Takes: p.takes(t, m["with"], what, s)}
+	e := plan.Event{Input: input, Takes: p.takes(t, m["with"], what, s)}
 	for _, c := range e.Takes {
 		i := slices.IndexFunc(f.Takes, func(x Column) bool { return x.Name == c.Name })
 		if i < 0 {
@@ -164,46 +120,6 @@ func (p *parser) events(n *yaml.Node, m map[string]strict.Pair, what string, s *
 		e.Columns = append(e.Columns, i)
 	}
 	f.Events = append(f.Events, e)
-}
-
-// Pack evaluates what the fold takes of a record, and gives it as one text: the Values of a crdt.Event.
-func (e *Event) Pack(record []crdt.Value) (crdt.Value, error) {
-	b := make([]byte, 0, 64)
-	for _, t := range e.Takes {
-		v, err := t.Program.Eval(record)
-		if err != nil {
-			return v, err
-		}
-		if b = crdt.AppendValues(b, v); len(b) > maxEvent {
-			return crdt.Null(), &expr.EvalError{Where: fmt.Sprintf("sources[%d].takes", e.Input), At: 1, Reason: fmt.Sprintf("more than %d bytes", maxEvent)}
-		}
-	}
-	return crdt.Text(string(b)), nil
-}
-
-// Values fills row with an event's values, in the order of Takes. What its input does not take is null.
-func (f *Fold) Values(e *crdt.Event, row []crdt.Value) error {
-	var few [8]crdt.Value
-	values, err := crdt.DecodeValues(few[:0], []byte(e.Values))
-	if err != nil {
-		return err
-	}
-	if input := int(e.Source.Input); input >= len(f.Events) || len(values) != len(f.Events[input].Columns) {
-		return fmt.Errorf("%w: an event of input %d with %d values", crdt.ErrEncoding, input, len(values))
-	}
-	clear(row)
-	for i, column := range f.Events[e.Source.Input].Columns {
-		row[column] = values[i]
-	}
-	return nil
-}
-
-func (f *Fold) items(meaning, inPlace func(name, format string, args ...any)) {
-	meaning("fold.call", "%s", f.Call())
-	meaning("fold.version", "%d", f.Version)
-	meaning("fold.gives", "%s", describeColumns(f.Gives))
-	meaning("fold.forget_after", "%d", f.ForgetAfter)
-	inPlace("fold.every", "%d", f.Every)
 }
 
 // appendFolded appends a row of a fold as one JSON object. Start and End of such a row are both its time, and its Values are its number

@@ -1,5 +1,5 @@
-// Package job defines what a job file means. It validates the file, compiles its expressions, and turns merged cells into
-// rows. It is pure: no I/O, no clock, no environment.
+// Package job reads the files of jobs and pipes. It checks a file, and reports each mistake with its place. A Job holds what the
+// file says, and tells its meaning, its pins and the rows of its cells. The package is pure: no I/O, no clock, no environment.
 package job
 
 import (
@@ -7,7 +7,6 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/expr"
-	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
@@ -25,9 +24,6 @@ const (
 	MaxColumns         = 4096 // of one source
 	MaxSinks           = 16
 )
-
-// NoMaxFuture is the MaxFuture or MaxPast of an Input without that limit.
-const NoMaxFuture int64 = -1
 
 // Job is a checked job file. It is immutable and safe for concurrent use. Durations are milliseconds.
 type Job struct {
@@ -53,56 +49,13 @@ type Job struct {
 
 	Pipe *Pipe // nil, unless the file is that of a pipe
 
-	unfit    strict.ErrorList // for RequireNames
-	labels   labels
-	versions versions
+	sourcesAt map[int]position // in the file, by input
+	foldAt    position
+	unfit     strict.ErrorList // for RequireNames
+	labels    labels
+	versions  versions
 	// The file has YAML aliases, or lists beyond the limits of an expression. Older builds read neither.
 	aliases, longLists bool
-}
-
-// Input is one of a job's sources.
-type Input struct {
-	Index   int
-	Topic   string
-	Format  Format
-	Columns []Column // CSV: declared columns, nil if the file's header names them
-	CSV     CSVOptions
-	Decoder uint16 // the pinned version of the format
-
-	Encoding *Encoding // of Avro and Protobuf; else nil
-	Envelope Envelope
-	// SpelledTombstones says that `null` and {"schema":null,"payload":null} are tombstones: in JSON, from version 2 of envelopes on.
-	SpelledTombstones bool
-	Explode           string // the array, Fields[0], whose elements count one by one; "" without
-
-	// What the job's pinned versions bring, where the input has a use for it.
-	Connect     bool // JSON with the schema of Kafka Connect is read by that schema
-	CountsItems bool // the array's elements count although no expression reads them
-	OrdersRows  bool // first and last go by the order of a record's elements, or of its function's rows
-
-	// Undoes says that an aggregate reads the row before a change or the kind of change, as one does that is meant to follow a table.
-	Undoes bool
-
-	// Fields are the members that anything below uses, each once. A decoded record is a []crdt.Value with a value for each
-	// of them; an absent one is null, and is distinguished from null where KeyFields and Time need it.
-	Fields    []Field
-	Time      Time
-	Bound     int64 // out_of_orderness
-	MaxFuture int64 // NoMaxFuture where nothing is implausible
-	MaxPast   int64 // the same
-	IdleAfter int64
-
-	Where     *Program   // nil without
-	Process   *Process   // nil without; Key, KeyFields and the aggregates' arguments are then over its Fields
-	Key       []*Program // in the order of Job.KeyNames
-	KeyFields []int      // Fields that the key reads: a record that lacks one of them is invalid
-
-	// FirstAggregate and Aggregates say which of the job's aggregates this input feeds: Job.Aggregates[FirstAggregate :
-	// FirstAggregate+Aggregates]. In its cells all others stay empty.
-	FirstAggregate int
-	Aggregates     int
-
-	at position // of the source in the file
 }
 
 // Format is how records are encoded.
@@ -118,54 +71,6 @@ const (
 
 var formatNames = recordformat.Names
 
-// Column is a declared column of a CSV source.
-type Column struct {
-	Name string
-	Type Type
-}
-
-// Type is the declared type of a column.
-type Type uint8
-
-// The types of columns. A field without a declared type is Untyped.
-const (
-	Untyped Type = iota
-	Text
-	Integer
-	Float
-	Boolean
-)
-
-var typeNames = []string{"", "text", "int", "float", "bool"}
-
-// String returns the type's name in a job file.
-func (t Type) String() string { return typeNames[t] }
-
-// Field is a member of a record that a job reads.
-type Field struct {
-	Name string // of a CSV column, or a path of names into nested JSON objects, joined by dots
-	Type Type   // the declared type of its CSV column
-	// Number says that the job computes with the field or compares it.
-	Number bool
-	Own    Own  // what it is of the record, if not a field of its value
-	Array  bool // it is the array that is exploded
-	Item   bool // it is an element of that array, or a field of one
-}
-
-// Aggregate is one aggregate of a job: what a column of its cells holds.
-type Aggregate struct {
-	Name  string
-	Input int // whose records it folds
-	Op    crdt.Op
-	Arg   *Program // over the Input's Fields; nil for count()
-}
-
-// Derived is one derived value of a row.
-type Derived struct {
-	Name    string
-	Program *Program
-}
-
 // Emit says how rows leave a job.
 type Emit struct {
 	EveryRegion bool // else the owner alone
@@ -174,16 +79,6 @@ type Emit struct {
 	Partial      bool
 	PartialAfter int64
 	Sinks        []Sink
-}
-
-// Schema returns what the job's cells hold.
-func (j *Job) Schema() *crdt.Schema {
-	if j.Fold != nil {
-		return &crdt.Schema{Ops: slices.Repeat([]crdt.Op{crdt.OpDistinct}, len(j.Fold.Events))}
-	}
-	s := &crdt.Schema{Spans: j.Window.Kind == keyspace.Session}
-	s.Ops = lists.Map(j.Aggregates, func(a Aggregate) crdt.Op { return a.Op })
-	return s
 }
 
 // InAnyOrder returns the job with sources whose watermark does not move until they end.
@@ -205,13 +100,13 @@ func (j *Job) Warnings() []string {
 // topic has no header line. filename is for the messages. The error is a strict.ErrorList.
 func (j *Job) RequireTopics(filename string) error {
 	var errs strict.ErrorList
-	if f := j.Fold; f != nil && len(j.Emit.Sinks) == 0 {
-		errs = append(errs, strict.Error{File: filename, Line: f.at.line, Column: f.at.column, What: "the fold's rows go nowhere: regions don't keep them for queries",
+	if j.Fold != nil && len(j.Emit.Sinks) == 0 {
+		errs = append(errs, strict.Error{File: filename, Line: j.foldAt.line, Column: j.foldAt.column, What: "the fold's rows go nowhere: regions don't keep them for queries",
 			Expected: "emit: {sinks: [{kafka: {topic: out}}]}"})
 	}
-	for _, in := range j.Inputs {
-		if in.Format == CSV && in.Columns == nil {
-			errs = append(errs, strict.Error{File: filename, Line: in.at.line, Column: in.at.column,
+	for i, in := range j.Inputs {
+		if at := j.sourcesAt[i]; in.Format == CSV && in.Columns == nil {
+			errs = append(errs, strict.Error{File: filename, Line: at.line, Column: at.column,
 				What:     "the source " + in.Topic + " is csv from a topic, which has no header line",
 				Expected: `columns, such as columns: {"Date/Time": text, Lat: float}`})
 		}

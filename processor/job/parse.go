@@ -73,7 +73,7 @@ type parser struct {
 }
 
 func newParser(filename string, src []byte, v versions) *parser {
-	return &parser{Reader: strict.Reader{File: filename}, job: &Job{File: src, versions: v}, expressions: v.checker()}
+	return &parser{Reader: strict.Reader{File: filename}, job: &Job{File: src, versions: v, sourcesAt: make(map[int]position)}, expressions: v.checker()}
 }
 
 // taken says what already has a name.
@@ -222,7 +222,7 @@ func (p *parser) derive(m map[string]strict.Pair) {
 			claimed := p.claim(member.Key, "derived value", name, memberName)
 			prog := p.expression(member.Value, "derive."+name, s, expr.Any)
 			if claimed {
-				p.job.Derived = append(p.job.Derived, Derived{name, prog})
+				p.job.Derived = append(p.job.Derived, Derived{Name: name, Program: prog})
 				if prog == nil {
 					s.add(name, expr.Any, nil)
 				} else {

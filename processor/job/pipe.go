@@ -1,7 +1,6 @@
 package job
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -12,29 +11,8 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 )
 
-// Pipe is what the file of a pipe says beside its one input. A pipe writes a function's answers to a topic. The registry and the shards keep it
-// as a Job without time, key and aggregates.
-type Pipe struct {
-	To   string // a topic
-	Keep []Kept // in the order of the file
-	// Resume says that a source whose cursor Kafka has lost continues from the region's point, and does not wait.
-	Resume bool
-}
-
-// Kept is a field of the record that a pipe writes beside what the function gives.
-type Kept struct {
-	Name    string
-	Members []Kept // of a JSON object of which only some members are kept
-	Field   int    // index into Input.Fields; not set for JSON, which is copied as it is written
-}
-
-// recordID is the name under which a pipe's function takes the record's id, and idProgram stands for it.
+// recordID is the name under which a pipe's function takes the record's id.
 const recordID = "$id"
-
-var idProgram = expr.Placeholder(recordID)
-
-// IsID reports whether the argument is the record's id. Its Program must not be evaluated then.
-func (t Taken) IsID() bool { return t.Program == idProgram }
 
 // ParsePipe is Parse for the file of a pipe.
 func ParsePipe(filename string, src []byte) (*Job, error) {
@@ -123,7 +101,7 @@ func (p *parser) from(n *yaml.Node, in *Input, unknown *scope) *scope {
 	if n.Kind != yaml.MappingNode {
 		return unknown
 	}
-	in.at = position{n.Line, n.Column}
+	p.job.sourcesAt[0] = position{n.Line, n.Column}
 	in.Topic = p.topic(n, m, "from")
 	if f := m["format"]; f.Given() {
 		if _, ok := p.Choice(f.Value, "from.format", "json", "csv"); !ok {
@@ -209,13 +187,6 @@ func addKept(list *[]Kept, path []string, field int) bool {
 		return false
 	}
 	return len(path) == 1 || addKept(&(*list)[i].Members, path[1:], field)
-}
-
-// pipeItems is items for a pipe. Written rows never change, so everything can change in place except what it reads and
-// where it writes.
-func (j *Job) pipeItems() []item {
-	in := &j.Inputs[0]
-	return []item{{name: "from.topic", value: in.Topic}, {name: "from.format", value: fmt.Sprint(in.Format)}, {name: "to.topic", value: j.Pipe.To}}
 }
 
 // Kind returns "job" or "pipe".

@@ -1,7 +1,6 @@
 package job
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -9,43 +8,12 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/internal/expr"
-	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/strict"
 )
 
 // MaxProcessFields bounds the arguments of a user's function, and the fields that it gives.
 const MaxProcessFields = 256
-
-// Process is a user's function between where and key: one record in, any number of rows out.
-type Process struct {
-	Processor string // the program that has the function
-	Function  string
-	Version   uint16 // of the function's meaning, from 1
-	Takes     []Taken
-	Gives     []Column
-	// Recorded says that its answers are logged, as a pipe's are, so they may depend on more than the record.
-	Recorded bool
-
-	// Fields are what key and aggregates are evaluated over, instead of Input.Fields: first all of Gives, then the fields
-	// of the record that they also read. Record has the index in Input.Fields of each of the latter.
-	Fields []Field
-	Record []int
-}
-
-// Taken is an argument of a function.
-type Taken struct {
-	Column
-	Program *Program // over Input.Fields; gives null or a value of the column's type
-}
-
-// Call returns processor.function.
-func (p *Process) Call() string { return p.Processor + "." + p.Function }
-
-// Signature returns all that a processor must agree with to have the function: names, version, and the fields with their types.
-func (p *Process) Signature() string {
-	takes := lists.Map(p.Takes, func(t Taken) Column { return t.Column })
-	return fmt.Sprint(p.Call(), " ", p.Version, " ", takes, " ", p.Gives)
-}
 
 var (
 	processorName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_-]{0,62}$`)
@@ -94,7 +62,7 @@ func (p *parser) takes(n *yaml.Node, with strict.Pair, what string, s *scope) (o
 		given[member.Key.Value] = member
 	}
 	for _, c := range p.typed(n, what+".takes", takesExpected) {
-		out = append(out, Taken{c.Column, p.argument(c, given[c.Name], what, s)})
+		out = append(out, Taken{Column: c.Column, Program: p.argument(c, given[c.Name], what, s)})
 		delete(given, c.Name)
 	}
 	for _, member := range expressions {
@@ -124,8 +92,8 @@ func (p *parser) typed(n *yaml.Node, what, expected string) []declared {
 			p.Fail(member.Key, "a name of letters, digits and _", "%s has the name %q", what, strict.Shorten(name))
 			continue
 		}
-		if t, ok := p.Choice(member.Value, "the type of "+strict.Shorten(name), typeNames[1:]...); ok {
-			out = append(out, declared{Column{name, typeNamed(t)}, member})
+		if t, ok := p.Choice(member.Value, "the type of "+strict.Shorten(name), plan.TypeNames[1:]...); ok {
+			out = append(out, declared{Column{Name: name, Type: typeNamed(t)}, member})
 		}
 	}
 	if n.Kind == yaml.MappingNode && len(n.Content) == 0 {
@@ -137,7 +105,7 @@ func (p *parser) typed(n *yaml.Node, what, expected string) []declared {
 // argument compiles what a function's parameter gets: an expression, or the field of its name, as the declared type.
 func (p *parser) argument(c declared, expression strict.Pair, what string, s *scope) *Program {
 	if slices.Contains(p.ids, c.at.Key) {
-		return idProgram
+		return plan.RecordID
 	}
 	var prog *Program
 	if expression.Given() {
@@ -196,16 +164,4 @@ func (s *scope) close(f *Process) {
 			s.before.compute(s.kept[slot-s.given])
 		}
 	}
-}
-
-func (f *Process) items(prefix string, meaning func(name, format string, args ...any)) {
-	meaning(prefix+"process.call", "%s", f.Call())
-	meaning(prefix+"process.version", "%d", f.Version)
-	meaning(prefix+"process.takes", "%s", describeTakes(f.Takes))
-	meaning(prefix+"process.gives", "%s", describeColumns(f.Gives))
-}
-
-// describeTakes returns the canonical form of a function's arguments.
-func describeTakes(takes []Taken) string {
-	return strings.Join(lists.Map(takes, func(t Taken) string { return fmt.Sprintf("%q %s %s", t.Name, t.Type, expr.Tree(t.Program).Canon()) }), ", ")
 }

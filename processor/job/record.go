@@ -8,77 +8,9 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/expr"
+	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/strict"
-	"github.com/watershed-db/watershed/processor/schema"
 )
-
-// Own names what a record has besides its value.
-type Own uint8
-
-// What a Field can be of a record. The zero Own is a field of its value.
-const (
-	OwnTimestamp Own = iota + 1
-	OwnKey
-	OwnPartition
-	OwnOffset
-	OwnHeader // the name follows HeaderPrefix
-)
-
-// HeaderPrefix begins the name of a field that is a header.
-const HeaderPrefix = "$headers."
-
-const envelopePrefix = "$envelope."
-
-var ownNames = map[string]Own{"$timestamp": OwnTimestamp, "$key": OwnKey, "$partition": OwnPartition, "$offset": OwnOffset}
-
-func ownOf(name string) Own {
-	if strings.HasPrefix(name, HeaderPrefix) {
-		return OwnHeader
-	}
-	return ownNames[name]
-}
-
-// Envelope says what is wrapped around the fields of a record.
-type Envelope uint8
-
-// The envelopes.
-const (
-	NoEnvelope          Envelope = iota
-	Debezium                     // fields are those of the row after a change; deletes are filtered
-	DebeziumWithDeletes          // a delete has the fields of the row before it
-)
-
-var envelopeNames = []string{"", "debezium", "debezium-with-deletes"}
-
-// Image names one of the two rows in Debezium's envelope.
-type Image string
-
-// The images.
-const (
-	After  Image = "after"
-	Before Image = "before"
-)
-
-// OpPath is where Debezium's envelope says what has happened.
-var OpPath = []string{"op"}
-
-// Path returns where a field lies in a record's value, nil if it is none of the value's. The image counts only in an envelope.
-func (in *Input) Path(f Field, image Image) []string {
-	path := strings.Split(f.Name, ".")
-	switch {
-	case f.Own != 0 && (in.Encoding != nil || in.Envelope != NoEnvelope || slices.Contains(path, schema.Each)):
-		return nil // in plain JSON a member of that name comes first, as it did before records had such fields
-	case f.Item:
-		path = slices.Insert(path, strings.Count(in.Explode, ".")+1, schema.Each)
-	}
-	switch {
-	case in.Envelope == NoEnvelope:
-		return path
-	case f.OfEnvelope():
-		return path[1:]
-	}
-	return slices.Insert(path, 0, string(image))
-}
 
 // IsRecordPin reports whether a pin is one of how records are read, beside JSON and CSV.
 //
@@ -105,30 +37,11 @@ func (v versions) members() (names []string) {
 	return names
 }
 
-// usesOfRecord names what the input pins of how records are read, beside its format.
-func (in *Input) usesOfRecord(use func(pin string)) {
-	if len(in.ownFields()) > 0 {
-		use("record")
-	}
-	if in.Explode != "" {
-		use("explode")
-	}
-	if in.Envelope != NoEnvelope {
-		use("envelope")
-	}
-	if in.Connect {
-		use("connect")
-	}
-	if in.OrdersRows {
-		use("row_order")
-	}
-}
-
 // pinRecord turns on what the job's versions have for an input whose aggregates are read.
 func (p *parser) pinRecord(in *Input) {
 	v, aggregates := p.job.versions, p.job.Aggregates[in.FirstAggregate:]
-	in.CountsItems = v.of("explode") > 1 && in.countsOnly()
-	in.OrdersRows = v.has("row_order") && in.needsRowOrder(aggregates)
+	in.CountsItems = v.of("explode") > 1 && countsOnly(in)
+	in.OrdersRows = v.has("row_order") && needsRowOrder(in, aggregates)
 	in.Connect = v.has("connect") && (in.Format == JSON || in.Encoding != nil && in.Encoding.JSON) &&
 		(in.Envelope != NoEnvelope || slices.ContainsFunc(in.Fields, func(f Field) bool { return strings.HasPrefix(f.Name, "payload.") }))
 	in.Undoes = in.Envelope != NoEnvelope && in.Process == nil && slices.ContainsFunc(aggregates, func(a Aggregate) bool {
@@ -136,70 +49,40 @@ func (p *parser) pinRecord(in *Input) {
 			return false
 		}
 		return slices.ContainsFunc(expr.Tree(a.Arg).Fields(), func(f *expr.Node) bool {
-			return len(f.Path) > 1 && f.Path[0]+"." == envelopePrefix && (f.Path[1] == string(Before) || f.Path[1] == OpPath[0])
+			return len(f.Path) > 1 && f.Path[0]+"." == plan.EnvelopePrefix && (f.Path[1] == string(Before) || f.Path[1] == OpPath[0])
 		})
 	})
 }
 
 // countsOnly reports whether the input has an array of whose elements nothing is read.
-func (in *Input) countsOnly() bool {
+func countsOnly(in *Input) bool {
 	return in.Explode != "" && !slices.ContainsFunc(in.Fields, func(f Field) bool { return f.Item })
 }
 
 // needsRowOrder reports whether a first or last of the input may get several rows of one record.
-func (in *Input) needsRowOrder(aggregates []Aggregate) bool {
+func needsRowOrder(in *Input, aggregates []Aggregate) bool {
 	return (in.Explode != "" || in.Process != nil) && slices.ContainsFunc(aggregates, func(a Aggregate) bool { return a.Op.Spec().Picks != aggregate.NoRecord })
 }
-
-// OfEnvelope reports whether the field is named as a part of the envelope, and not of the row.
-func (f Field) OfEnvelope() bool { return strings.HasPrefix(f.Name, envelopePrefix) }
-
-// OfBefore reports whether the field is named as one of the row before a change.
-func (f Field) OfBefore() bool { return strings.HasPrefix(f.Name, envelopePrefix+string(Before)+".") }
 
 // readsDigits reports whether the job has a source whose texts may be Debezium's decimals.
 func (j *Job) readsDigits() bool {
 	return j.versions.of("envelope") > 1 && slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.Envelope != NoEnvelope })
 }
 
-func (in *Input) ownFields() (names []string) {
-	for _, f := range in.Fields {
-		if f.Own != 0 {
-			names = append(names, f.Name)
-		}
-	}
-	slices.Sort(names)
-	return names
-}
-
-func (in *Input) recordItems(prefix string, meaning func(name, format string, args ...any)) {
-	if in.Encoding != nil {
-		in.Encoding.items(prefix, in, meaning)
-	}
-	if in.Envelope != NoEnvelope {
-		meaning(prefix+"envelope", "%s", envelopeNames[in.Envelope])
-	}
-	if in.Explode != "" {
-		meaning(prefix+"explode", "%s", in.Explode)
-	}
-	if own := in.ownFields(); own != nil {
-		meaning(prefix+"$fields", "%q", own)
-	}
-}
-
 // recordWarnings lists what may surprise about how the job reads its records.
 func (j *Job) recordWarnings() (list []string) {
-	for _, in := range j.Inputs {
+	for i := range j.Inputs {
+		in := &j.Inputs[i]
 		if in.Encoding != nil && in.Encoding.Type == nil {
 			list = append(list, fmt.Sprintf("sources[%d] has no schema of its own, so a field that producers rename or remove becomes null, as in JSON: "+
 				"with schema: FILE and framing: confluent such records are invalid, and the job's fields are checked", in.Index))
 		}
 		const newJob = "that needs a new job, and format 7 in every region (watershed upgrade)"
-		if in.countsOnly() && !in.CountsItems {
+		if countsOnly(in) && !in.CountsItems {
 			list = append(list, fmt.Sprintf("sources[%d]: every record is invalid, since no expression reads the elements of %s: to count them, %s",
 				in.Index, in.Explode, newJob))
 		}
-		if in.Explode != "" && !in.OrdersRows && in.needsRowOrder(j.Aggregates[in.FirstAggregate:][:in.Aggregates]) {
+		if in.Explode != "" && !in.OrdersRows && needsRowOrder(in, j.Aggregates[in.FirstAggregate:][:in.Aggregates]) {
 			list = append(list, fmt.Sprintf("sources[%d]: first and last take the least and the greatest value among a record's elements: to go by their order, %s",
 				in.Index, newJob))
 		}
@@ -223,12 +106,12 @@ func (p *parser) unwrap(m map[string]strict.Pair, what string, in *Input, s *sco
 		}
 	}
 	if e := m["envelope"]; e.Given() {
-		name, _ := p.Choice(e.Value, what+".envelope", envelopeNames[1:]...)
-		in.Envelope = Envelope(max(0, slices.Index(envelopeNames, name)))
+		name, _ := p.Choice(e.Value, what+".envelope", plan.EnvelopeNames[1:]...)
+		in.Envelope = Envelope(max(0, slices.Index(plan.EnvelopeNames, name)))
 		in.SpelledTombstones = in.Format == JSON && p.job.versions.of("envelope") > 1
 
 		s.digits = p.job.versions.of("envelope") > 1
-		if _, problem := in.typeOf(Field{Name: envelopePrefix + OpPath[0]}); problem != "" && in.Envelope != NoEnvelope {
+		if _, problem := typeOf(in, Field{Name: plan.EnvelopePrefix + OpPath[0]}); problem != "" && in.Envelope != NoEnvelope {
 			p.Fail(e.Value, "the schema of the whole envelope", "%s.envelope: %s", what, problem)
 		}
 	}
@@ -246,7 +129,7 @@ func (p *parser) unwrap(m map[string]strict.Pair, what string, in *Input, s *sco
 		p.Fail(e.Value, expected, "%s.explode is %q", what, strict.Shorten(name))
 		return
 	}
-	if _, problem := in.typeOf(array); problem != "" {
+	if _, problem := typeOf(in, array); problem != "" {
 		p.Fail(e.Value, expected, "%s.explode: %s", what, problem)
 	}
 	if m["process"].Given() {
@@ -277,4 +160,13 @@ func (s *scope) describe(name string, own bool) Field {
 		f.Item = strings.HasPrefix(name+".", s.input.Explode+".")
 	}
 	return f
+}
+
+var ownNames = map[string]Own{"$timestamp": OwnTimestamp, "$key": OwnKey, "$partition": OwnPartition, "$offset": OwnOffset}
+
+func ownOf(name string) Own {
+	if strings.HasPrefix(name, HeaderPrefix) {
+		return OwnHeader
+	}
+	return ownNames[name]
 }

@@ -17,21 +17,6 @@ import (
 	"github.com/watershed-db/watershed/processor/schema"
 )
 
-// Encoding says how the records of an Avro or Protobuf source are written.
-type Encoding struct {
-	Format schema.Format
-	// Schema is the job's own, and Type that of its records. Both are nil if the job has none.
-	Schema *schema.Schema
-	Type   *schema.Type
-	// Confluent says that each record names its writer's schema, which a schema registry has. Otherwise all are written with Type.
-	Confluent bool
-	JSON      bool // records that name no schema are JSON
-	First     bool // the job has pinned version 1 of the format
-}
-
-// NeedsRegistry reports whether the input's records name their schemas.
-func (in *Input) NeedsRegistry() bool { return in.Encoding != nil && in.Encoding.Confluent }
-
 // NeedsRegistry reports whether the job reads or writes records that name their schemas.
 func (j *Job) NeedsRegistry() bool {
 	return slices.ContainsFunc(j.Inputs, func(in Input) bool { return in.NeedsRegistry() }) ||
@@ -219,7 +204,7 @@ func (p *parser) schema(n *yaml.Node, what string, e *Encoding) *schema.Schema {
 }
 
 // typeOf returns what the job's schema says of a field's values, or what is wrong with the field.
-func (in *Input) typeOf(f Field) (t expr.Type, problem string) {
+func typeOf(in *Input, f Field) (t expr.Type, problem string) {
 	if in == nil || in.Encoding == nil || in.Encoding.Type == nil || f.Own != 0 {
 		return expr.Any, ""
 	}
@@ -300,40 +285,13 @@ func (p *parser) checkUnit(n *yaml.Node, what string, in *Input, s *scope) {
 		return
 	}
 	f := s.fields[in.Time.Field]
-	if t, _ := in.typeOf(f); t&expr.Text != 0 {
+	if t, _ := typeOf(in, f); t&expr.Text != 0 {
 		return
 	}
 	hasUnit := func(t *schema.Type) bool { return t.Logical.Instant() || t.Logical.Unit().From == schema.Epoch }
 	if types, _, _ := in.Encoding.Type.Find(in.Path(f, After)); !slices.ContainsFunc(types, hasUnit) {
 		p.Fail(n, fmt.Sprintf("{field: %s, unit: ms}, or s, us, ns", f.Name), "%s: in the schema %s is %s, which has no unit", what, f.Name, types[len(types)-1])
 	}
-}
-
-// items adds what an Avro or Protobuf source means. That includes what its schema says about the fields that the job reads,
-// or the whole schema if nothing else says how Avro records are laid out.
-func (e *Encoding) items(prefix string, in *Input, meaning func(name, format string, args ...any)) {
-	meaning(prefix+"framing", "%t", e.Confluent)
-	meaning(prefix+"unframed", "%t", e.JSON)
-	if e.Type == nil {
-		return
-	}
-	var paths [][]string
-	for _, f := range in.Fields {
-		paths = append(paths, in.Path(f, After), in.Path(f, Before))
-	}
-	if in.Envelope != NoEnvelope {
-		paths = append(paths, OpPath)
-	}
-	if in.CountsItems && !e.Confluent { // only the type of packed elements says how many there are
-		for _, image := range []Image{After, Before} {
-			paths = append(paths, append(in.Path(in.Fields[0], image), schema.Count))
-		}
-	}
-	var layout schema.Hash
-	if e.Format == schema.Avro && !e.Confluent {
-		layout = e.Type.Written()
-	}
-	meaning(prefix+"schema", "%x %x", e.Type.Pinned(schema.NewWant(paths)), layout)
 }
 
 // ReadSchema reads a schema file as a job that names it would. read is as for Bundle.

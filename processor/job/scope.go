@@ -155,7 +155,7 @@ func (s *scope) field(path []string) (slot int, t expr.Type, problem string) {
 				return 0, t, fmt.Sprintf("%q: a json name with a dot in it is not supported (nested names are written a.b)", part)
 			}
 		}
-		if t, problem = s.input.typeOf(s.describe(name, false)); problem != "" {
+		if t, problem = typeOf(s.input, s.describe(name, false)); problem != "" {
 			return 0, expr.Any, problem
 		}
 	} else {

@@ -13,9 +13,6 @@ type SideOutputs struct {
 	Filtered, Late, Implausible, Invalid string
 }
 
-// filteredPin is pinned by jobs with a side output for filtered records, which builds before format 5 don't have.
-const filteredPin = SinkPin + "filtered"
-
 // asides are the outcomes that can have a side output. Their names are its field in the job file.
 var asides = []crdt.Outcome{crdt.Filtered, crdt.Late, crdt.Implausible, crdt.Invalid}
 

@@ -1,8 +1,6 @@
 package job
 
 import (
-	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -49,14 +47,7 @@ func Exposes(outlet string) bool { return sinks.Exposes(outlet) }
 
 // SinkPins returns those of the job's Builtins that its sinks need.
 func (j *Job) SinkPins() []Pinned {
-	used := map[string]uint16{}
-	for _, s := range j.Emit.Sinks {
-		for _, p := range sinks.PinsOf(s) {
-			used[p.Name] = p.Version
-		}
-	}
-	j.emissionPins(used)
-	return sortedPins(used)
+	return slices.DeleteFunc(j.Builtins(), func(p Pinned) bool { return !strings.HasPrefix(p.Name, SinkPin) })
 }
 
 // Outlets returns the names of the job's outlets, sorted.
@@ -109,17 +100,4 @@ func (e Emit) DeadLetters() (topics []string) {
 		}
 	}
 	return topics
-}
-
-// describeSinks returns a text that is equal for two lists exactly if they say the same.
-func describeSinks(list []Sink) string {
-	var b strings.Builder
-	for _, s := range list {
-		fields, err := json.Marshal(s)
-		if err != nil {
-			panic(fmt.Sprintf("job: the fields of a %s sink are not plain values: %v", s.Kind(), err))
-		}
-		fmt.Fprintf(&b, "%s %s\n", s.Kind(), fields)
-	}
-	return b.String()
 }

@@ -8,6 +8,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/watershed-db/watershed/internal/expr"
+	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/strict"
 )
 
@@ -43,7 +44,7 @@ func (p *parser) source(n *yaml.Node, index int) {
 	if n.Kind != yaml.MappingNode {
 		return
 	}
-	in := Input{Index: index, MaxFuture: defaultMaxFuture, MaxPast: NoMaxFuture, IdleAfter: defaultIdleAfter, at: position{n.Line, n.Column}}
+	in := Input{Index: index, MaxFuture: defaultMaxFuture, MaxPast: NoMaxFuture, IdleAfter: defaultIdleAfter}
 	in.Topic = p.topic(n, m, what)
 	s := p.recordScope(n, m, what, &in)
 	p.unwrap(m, what, &in, s)
@@ -85,7 +86,7 @@ func (p *parser) source(n *yaml.Node, index int) {
 	}
 	in.Time.Shared = s.again[in.Time.Field]
 	p.pinRecord(&in)
-	p.job.Inputs = append(p.job.Inputs, in)
+	p.job.Inputs, p.job.sourcesAt[index] = append(p.job.Inputs, in), position{n.Line, n.Column}
 }
 
 // recordScope reads format and columns: what the source's expressions can name.
@@ -119,8 +120,8 @@ func (p *parser) recordScope(n *yaml.Node, m map[string]strict.Pair, what string
 			break
 		}
 		name := member.Key.Value
-		if t, ok := p.Choice(member.Value, "the type of column "+strict.Shorten(name), typeNames[1:]...); ok {
-			in.Columns = append(in.Columns, Column{name, typeNamed(t)})
+		if t, ok := p.Choice(member.Value, "the type of column "+strict.Shorten(name), plan.TypeNames[1:]...); ok {
+			in.Columns = append(in.Columns, Column{Name: name, Type: typeNamed(t)})
 		}
 		s.declare(name, typeNamed(member.Value.Value))
 	}
@@ -133,7 +134,7 @@ func (p *parser) recordScope(n *yaml.Node, m map[string]strict.Pair, what string
 	return s
 }
 
-func typeNamed(name string) Type { return Type(max(0, slices.Index(typeNames, name))) }
+func typeNamed(name string) Type { return Type(max(0, slices.Index(plan.TypeNames, name))) }
 
 const keyExpected = `a list of fields such as [channel], or names and expressions such as {cell: "geohash(lat, lon, 6)"}`
 

@@ -12,30 +12,6 @@ import (
 	"github.com/watershed-db/watershed/processor/zone"
 )
 
-// Time says where a record's event time is and how it is written: a number of a unit since 1970-01-01 UTC, or a text in a
-// layout, or RFC 3339 if neither is given.
-type Time struct {
-	Field  int    // in Input.Fields
-	Unit   string // ms, s, us or ns
-	Layout string // of Go's package time, read in Zone unless the text names its own offset
-	Zone   string // of the time zone database; "" is UTC
-	Reader uint16 // the pinned version of how times are read
-	Shared bool   // something else reads the field too
-}
-
-// Form says in what form event times are expected.
-func (t *Time) Form() string {
-	switch {
-	case t.Unit != "":
-		return "a number of " + t.Unit + " since 1970"
-	case t.Layout != "":
-		return fmt.Sprintf("the layout %q", t.Layout)
-	case t.Reader > 1:
-		return "one such as 2024-03-05T09:00:00Z"
-	}
-	return "RFC 3339"
-}
-
 const timeExpected = "the name of a field (RFC 3339), {field: ts, unit: ms} or " +
 	`{field: ts, layout: "2006-01-02 15:04:05", zone: UTC}`
 

@@ -9,35 +9,6 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 )
 
-// Trigger says when rows of a global window are sent. At most one of its fields is set; with none they are never sent. It changes no
-// result, so it can change while a job runs.
-type Trigger struct {
-	Every int64  // ms of the sender's clock between two batches of the rows that have changed
-	Count uint64 // a key's row is sent when its records pass a multiple of this
-}
-
-// Set reports whether the job has a trigger.
-func (t Trigger) Set() bool { return t != Trigger{} }
-
-// Pins of jobs that send what builds before format 5 don't.
-const (
-	sessionPin = SinkPin + "session"
-	triggerPin = SinkPin + "global"
-)
-
-// emissionPins adds the pins that the job needs to send the rows of its window, and filtered records.
-func (j *Job) emissionPins(used map[string]uint16) {
-	if j.Window.Kind == keyspace.Session && len(j.Emit.Sinks) > 0 {
-		used[sessionPin] = 1
-	}
-	if j.Trigger.Set() {
-		used[triggerPin] = 1
-	}
-	if j.SideOutputs.Filtered != "" {
-		used[filteredPin] = 1
-	}
-}
-
 // trigger reads every and count of a global window.
 func (p *parser) trigger(every, count strict.Pair) {
 	p.duration(&p.job.Trigger.Every, every, "window.every", 1)

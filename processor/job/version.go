@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/lists"
 	"github.com/watershed-db/watershed/internal/mutant"
 )
@@ -55,61 +53,8 @@ func BuiltinsAt(format uint32) []Pinned { return sortedPins(versionsAt(max(forma
 
 // Builtins returns a version of each built-in and decoder that the job uses, sorted by name.
 func (j *Job) Builtins() []Pinned {
-	used := make(map[string]uint16)
-	use := func(name string) { used[name] = j.versions.of(name) }
-	program := func(p *Program) {
-		if p == nil {
-			return
-		}
-		for _, name := range expr.Tree(p).Functions() {
-			use("function." + name)
-		}
-	}
-	use("expression")
-	if j.Fold != nil {
-		use("fold")
-		use(crdt.OpDistinct.Spec().Pin())
-		for _, e := range j.Fold.Events {
-			for _, t := range e.Takes {
-				program(t.Program)
-			}
-		}
-	}
-	j.windowPins(use)
-	if j.Pipe != nil {
-		use("pipe")
-		use("record") // a later file of the pipe may name $key and the like
-	}
-	for _, in := range j.Inputs {
-		use("format." + in.Format.String())
-		in.usesOfRecord(use)
-		use("time")
-		if in.Time.Zone != "" {
-			use("zones")
-		}
-		if in.MaxPast != NoMaxFuture {
-			use("max_past")
-		}
-		program(in.Where)
-		if in.Process != nil {
-			use("process")
-			for _, t := range in.Process.Takes {
-				program(t.Program)
-			}
-		}
-		for _, k := range in.Key {
-			program(k)
-		}
-	}
-	for _, a := range j.Aggregates {
-		use(a.Op.Spec().Pin())
-		program(a.Arg)
-	}
-	for _, d := range j.Derived {
-		program(d.Program)
-	}
-	program(j.Having)
-	for _, p := range slices.Concat(j.SinkPins(), j.SyntaxPins()) {
+	used := j.Plan().Pins()
+	for _, p := range j.SyntaxPins() {
 		used[p.Name] = p.Version
 	}
 	return sortedPins(used)

@@ -6,15 +6,13 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/zone"
 )
 
 const windowExpected = "one of {tumbling: 30s}, {hopping: 1m, every: 10s}, {cumulative: 1d, every: 1h}, {session: 5m}, {global: true}"
-
-// firstMaxSlices bounds the slices of a hopping window for jobs that don't pin a version of windows.
-const firstMaxSlices = 1000
 
 var windowKinds = []keyspace.WindowKind{keyspace.Tumbling, keyspace.Hopping, keyspace.Cumulative, keyspace.Session, keyspace.Global}
 
@@ -42,7 +40,7 @@ func (p *parser) window(n *yaml.Node) bool {
 	if len(p.Errs) == before {
 		p.alignment(m)
 	}
-	if len(p.Errs) == before && !p.job.versions.has("window") && p.job.pinsWindow() {
+	if len(p.Errs) == before && !p.job.versions.has("window") && plan.PinsWindow(*w) {
 		p.Fail(n, "no cumulative, offset or zone, and an every that divides the length into at most 1000 slices", "this window needs format 5")
 	}
 	return len(p.Errs) == before
@@ -140,31 +138,5 @@ func (p *parser) windowZone(m strict.Pair) {
 			"a window with a zone is %s long and begins every %s", strict.FormatDuration(w.Size), strict.FormatDuration(w.Period()))
 	default:
 		w.Zone = place
-	}
-}
-
-// pinsWindow reports whether the job's window is one that builds before format 5 don't know.
-func (j *Job) pinsWindow() bool {
-	w := j.Window
-	return !w.Plain() || w.Sliced() && w.Size/w.Every > firstMaxSlices
-}
-
-// windowPins names the versions that the job's window depends on.
-func (j *Job) windowPins(use func(name string)) {
-	if j.pinsWindow() {
-		use("window")
-	}
-	if j.Window.Zone != nil {
-		use("zones")
-	}
-}
-
-// windowItems adds the offset and the zone to a job's meaning, where it has them.
-func (j *Job) windowItems(meaning func(name, format string, args ...any)) {
-	if j.Window.Offset != 0 {
-		meaning("window.offset", "%d", j.Window.Offset)
-	}
-	if j.Window.Zone != nil {
-		meaning("window.zone", "%s", j.Window.Zone)
 	}
 }

@@ -1,12 +1,11 @@
-package job
+package plan
 
 import (
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/expr"
-	"github.com/watershed-db/watershed/internal/lists"
 )
 
-// RowType is what the job file determines about the values in a column of rows. Every column may also hold null.
+// RowType is what a plan determines about the values in a column of rows. Every column may also hold null.
 type RowType uint8
 
 // The types of the columns of rows.
@@ -30,26 +29,14 @@ type RowColumn struct {
 	Type RowType
 }
 
-// KeyColumns describes Row.KeyValues.
-func (j *Job) KeyColumns() []RowColumn {
-	columns := make([]RowColumn, len(j.KeyNames))
-	for i, name := range j.KeyNames {
-		columns[i] = RowColumn{name, rowTypeOf(j.Inputs[0].Key[i])}
-		for _, in := range j.Inputs[1:] {
+// KeyColumns describes the members of the key.
+func (s *Stage) KeyColumns() []RowColumn {
+	columns := make([]RowColumn, len(s.Key))
+	for i, name := range s.Key {
+		columns[i] = RowColumn{name, rowTypeOf(s.Inputs[0].Key[i])}
+		for _, in := range s.Inputs[1:] {
 			columns[i].Type = columns[i].Type.or(rowTypeOf(in.Key[i]))
 		}
-	}
-	return columns
-}
-
-// ValueColumns describes Row.Values.
-func (j *Job) ValueColumns() []RowColumn {
-	if j.Fold != nil {
-		return j.Fold.columnsOfRows()
-	}
-	columns := lists.Map(j.Aggregates, func(a Aggregate) RowColumn { return RowColumn{a.Name, a.rowType()} })
-	for _, d := range j.Derived {
-		columns = append(columns, RowColumn{d.Name, rowTypeOf(d.Program)})
 	}
 	return columns
 }

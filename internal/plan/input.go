@@ -1,0 +1,170 @@
+package plan
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/watershed-db/watershed/internal/expr"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/recordformat"
+)
+
+// NoMaxFuture is the MaxFuture or MaxPast of an Input without that limit.
+const NoMaxFuture int64 = -1
+
+// Input is one of a job's sources, with the steps of its records in the order of the fields: decode, time, where, process, key.
+type Input struct {
+	Index   int
+	Topic   string
+	Format  recordformat.Format
+	Columns []Column // CSV: declared columns, nil if the file's header names them
+	CSV     CSVOptions
+	Decoder uint16 // the pinned version of the format
+
+	Encoding *Encoding // of Avro and Protobuf; else nil
+	Envelope Envelope
+	// SpelledTombstones says that `null` and {"schema":null,"payload":null} are tombstones: in JSON, from version 2 of envelopes on.
+	SpelledTombstones bool
+	Explode           string // the array, Fields[0], whose elements count one by one; "" without
+
+	// What the job's pinned versions bring, where the input has a use for it.
+	Connect     bool // JSON with the schema of Kafka Connect is read by that schema
+	CountsItems bool // the array's elements count although no expression reads them
+	OrdersRows  bool // first and last go by the order of a record's elements, or of its function's rows
+
+	// Undoes says that an aggregate reads the row before a change or the kind of change, as one does that is meant to follow a table.
+	Undoes bool
+
+	// Fields are the members that anything below uses, each once. A decoded record is a []crdt.Value with a value for each
+	// of them; an absent one is null, and is distinguished from null where KeyFields and Time need it.
+	Fields    []Field
+	Time      Time
+	Bound     int64 // out_of_orderness
+	MaxFuture int64 // NoMaxFuture where nothing is implausible
+	MaxPast   int64 // the same
+	IdleAfter int64
+
+	Where     *expr.Program   // nil without
+	Process   *Process        // nil without; Key, KeyFields and the aggregates' arguments are then over its Fields
+	Key       []*expr.Program // in the order of Stage.Key
+	KeyFields []int           // Fields that the key reads: a record that lacks one of them is invalid
+
+	// FirstAggregate and Aggregates say which of the aggregates of Windows this input feeds: [FirstAggregate :
+	// FirstAggregate+Aggregates]. In its cells all others stay empty.
+	FirstAggregate int
+	Aggregates     int
+}
+
+// Column is a declared column of a CSV source.
+type Column struct {
+	Name string
+	Type Type
+}
+
+// Type is the declared type of a column.
+type Type uint8
+
+// The types of columns. A field without a declared type is Untyped.
+const (
+	Untyped Type = iota
+	Text
+	Integer
+	Float
+	Boolean
+)
+
+// TypeNames has the name of each Type in a job file.
+var TypeNames = []string{"", "text", "int", "float", "bool"}
+
+// String returns the type's name in a job file.
+func (t Type) String() string { return TypeNames[t] }
+
+// Field is a member of a record that a job reads.
+type Field struct {
+	Name string // of a CSV column, or a path of names into nested JSON objects, joined by dots
+	Type Type   // the declared type of its CSV column
+	// Number says that the job computes with the field or compares it.
+	Number bool
+	Own    Own  // what it is of the record, if not a field of its value
+	Array  bool // it is the array that is exploded
+	Item   bool // it is an element of that array, or a field of one
+}
+
+// Time says where a record's event time is and how it is written: a number of a unit since 1970-01-01 UTC, or a text in a
+// layout, or RFC 3339 if neither is given.
+type Time struct {
+	Field  int    // in Input.Fields
+	Unit   string // ms, s, us or ns
+	Layout string // of Go's package time, read in Zone unless the text names its own offset
+	Zone   string // of the time zone database; "" is UTC
+	Reader uint16 // the pinned version of how times are read
+	Shared bool   // something else reads the field too
+}
+
+// Form says in what form event times are expected.
+func (t *Time) Form() string {
+	switch {
+	case t.Unit != "":
+		return "a number of " + t.Unit + " since 1970"
+	case t.Layout != "":
+		return fmt.Sprintf("the layout %q", t.Layout)
+	case t.Reader > 1:
+		return "one such as 2024-03-05T09:00:00Z"
+	}
+	return "RFC 3339"
+}
+
+// describe adds what the input means. keys are the names of the key's members.
+func (in *Input) describe(d *description, prefix string, keys []string) {
+	d.meaning(prefix+"topic", "%s", in.Topic)
+	d.meaning(prefix+"format", "%s", in.Format)
+	d.meaning(prefix+"columns", "%s", describeColumns(in.Columns))
+	in.CSV.describe(d, prefix)
+	in.describeRecord(d, prefix)
+	time := ""
+	if in.Time.Field < len(in.Fields) {
+		time = in.Fields[in.Time.Field].Name
+	}
+	d.meaning(prefix+"time", "%q %q %q", time, in.Time.Unit, in.Time.Layout)
+	if in.Time.Zone != "" {
+		d.meaning(prefix+"time.zone", "%s", in.Time.Zone)
+	}
+	d.meaning(prefix+"out_of_orderness", "%d", in.Bound)
+	d.meaning(prefix+"max_future", "%d", in.MaxFuture)
+	if in.MaxPast != NoMaxFuture {
+		d.meaning(prefix+"max_past", "%d", in.MaxPast)
+	}
+	d.inPlace(prefix+"idle_after", "%d", in.IdleAfter)
+	if in.Where != nil {
+		d.meaning(prefix+"where", "%s", canon(in.Where))
+	}
+	if in.Process != nil {
+		in.Process.describe(d, prefix)
+	}
+	for i, k := range in.Key {
+		d.meaning(prefix+"key."+keys[i], "%s", canon(k))
+	}
+}
+
+func (in *Input) pin(p *pins) {
+	p.use("format." + in.Format.String())
+	p.use("time")
+	p.useIf(len(in.ownFields()) > 0, "record")
+	p.useIf(in.Explode != "", "explode")
+	p.useIf(in.Envelope != NoEnvelope, "envelope")
+	p.useIf(in.Connect, "connect")
+	p.useIf(in.OrdersRows, "row_order")
+	p.useIf(in.Time.Zone != "", "zones")
+	p.useIf(in.MaxPast != NoMaxFuture, "max_past")
+	p.functions(in.Where)
+	p.functions(in.Key...)
+	if in.Process != nil {
+		p.use("process")
+		p.takes(in.Process.Takes)
+	}
+}
+
+// describeColumns returns the canonical form of a list of columns.
+func describeColumns(columns []Column) string {
+	return strings.Join(lists.Map(columns, func(c Column) string { return fmt.Sprintf("%q %s", c.Name, c.Type) }), ", ")
+}

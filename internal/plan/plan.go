@@ -1,0 +1,77 @@
+// Package plan says what a job means, as typed data that knows no file format. Only processor/job makes plans. This package gives
+// their meaning and their pins, processor compiles them, and rows makes their results. Other code asks what a body Needs, and never
+// which kind it is.
+//
+// Several of its types are public through aliases in processor/job, with all their exported fields and methods.
+package plan
+
+import (
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/keyspace"
+)
+
+// Plan is a job between its file and the machine. It is immutable and safe for concurrent use. Durations are milliseconds.
+type Plan struct {
+	Stages  []Stage  // in order; a job file has one
+	Outputs []Output // of the last stage
+
+	// How long shards keep cells, and how rows are sent. None of these changes a result.
+	Retention, MaxSession int64
+	EveryRegion           bool // else the owner alone sends
+	Partial               bool // windows fire without unreachable regions, PartialAfter after they could have with them
+	PartialAfter          int64
+
+	// Versions has the version of everything that the job may use, by name.
+	Versions map[string]uint16
+}
+
+// Last returns the stage whose results are the job's.
+func (p *Plan) Last() *Stage { return &p.Stages[len(p.Stages)-1] }
+
+// Stage takes the records of its inputs through their steps, and hands them to one body.
+type Stage struct {
+	Inputs []Input  // a crdt.Source's Input is an index into it
+	Key    []string // the names of the key's members, in declared order
+	Body   Body
+}
+
+// Body is what a stage does with its records: *Windows, *Fold or *Pipe.
+type Body interface {
+	// Columns describes the values of the body's rows.
+	Columns() []RowColumn
+	// Needs says what the body asks of a deployment.
+	Needs() Needs
+
+	cells() Cells
+	describe(d *description, s *Stage)
+	pin(p *pins, sends bool) // sends says that the job has sinks
+}
+
+// Needs is what a body asks of a deployment.
+type Needs struct {
+	// Shards merge its records into cells, by key, and keep the points of its sources. Without them a record stays in its
+	// partition and its order, and a source's position is a cursor in the log of the source's own region.
+	Shards bool
+	// Time says that records have event times, and so the job has a watermark and a horizon.
+	Time bool
+	// Order says that a record which is far behind the others of its log loses its place in event time.
+	Order bool
+	// Prompt says that any record may make a row due, and not only the end of a window.
+	Prompt bool
+	// Queries says that any replica makes the rows from its cells, whenever a query or a sink asks for them.
+	Queries bool
+	// Owner says that the owner region makes each row once, and keeps it in its owned log until the sinks have it.
+	Owner bool
+	// Processor says that the leaders of shards call a user's function, so every node must have it.
+	Processor bool
+}
+
+// Cells says how shards keep the records of a stage.
+type Cells struct {
+	Window   keyspace.Window // cuts time into slots
+	Lateness int64           // how long a window takes records after its end
+	Schema   *crdt.Schema
+}
+
+// Cells returns how shards keep the stage's records.
+func (s *Stage) Cells() Cells { return s.Body.cells() }

@@ -1,0 +1,100 @@
+package plan
+
+import (
+	"fmt"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/expr"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/keyspace"
+)
+
+// Windows is the body that aggregates the records of each key and window.
+type Windows struct {
+	Window     keyspace.Window
+	Trigger    Trigger       // of a global window
+	Lateness   int64         // allowed_lateness
+	Aggregates []Aggregate   // of all inputs, in the order of the file; the columns of a cell
+	Derived    []Derived     // in order; each may use the key's members, the aggregates, and those before it
+	Having     *expr.Program // nil without; over the key's members, the aggregates and the derived values
+}
+
+// Aggregate is one aggregate of a job: what a column of its cells holds.
+type Aggregate struct {
+	Name  string
+	Input int // whose records it folds
+	Op    crdt.Op
+	Arg   *expr.Program // over the Input's Fields; nil for count()
+}
+
+// Derived is one derived value of a row.
+type Derived struct {
+	Name    string
+	Program *expr.Program
+}
+
+// Trigger says when rows of a global window are sent. At most one of its fields is set; with none they are never sent. It changes no
+// result, so it can change while a job runs.
+type Trigger struct {
+	Every int64  // ms of the sender's clock between two batches of the rows that have changed
+	Count uint64 // a key's row is sent when its records pass a multiple of this
+}
+
+// Set reports whether the job has a trigger.
+func (t Trigger) Set() bool { return t != Trigger{} }
+
+// Columns implements Body: the aggregates, then the derived values.
+func (w *Windows) Columns() []RowColumn {
+	columns := lists.Map(w.Aggregates, func(a Aggregate) RowColumn { return RowColumn{a.Name, a.rowType()} })
+	for _, d := range w.Derived {
+		columns = append(columns, RowColumn{d.Name, rowTypeOf(d.Program)})
+	}
+	return columns
+}
+
+// Needs implements Body.
+func (w *Windows) Needs() Needs {
+	return Needs{Shards: true, Time: true, Order: w.Window.Kind != keyspace.Global, Prompt: w.Trigger.Set(), Queries: true}
+}
+
+// Schema returns what the cells hold.
+func (w *Windows) Schema() *crdt.Schema {
+	return &crdt.Schema{Spans: w.Window.Kind == keyspace.Session, Ops: lists.Map(w.Aggregates, func(a Aggregate) crdt.Op { return a.Op })}
+}
+
+func (w *Windows) cells() Cells { return Cells{w.Window, w.Lateness, w.Schema()} }
+
+func (w *Windows) describe(d *description, s *Stage) {
+	d.keyedInputs(s)
+	for _, a := range w.Aggregates {
+		d.meaning(fmt.Sprintf("sources[%d].aggregates.%s", a.Input, a.Name), "%d %s(%s)", a.Op, a.Op, canon(a.Arg))
+	}
+	d.slots(lists.Map(w.Aggregates, func(a Aggregate) string { return a.Name }), w)
+}
+
+func (w *Windows) pin(p *pins, sends bool) {
+	p.useIf(PinsWindow(w.Window), "window")
+	p.useIf(w.Window.Zone != nil, "zones")
+	for _, a := range w.Aggregates {
+		p.use(a.Op.Spec().Pin())
+		p.functions(a.Arg)
+	}
+	for _, d := range w.Derived {
+		p.functions(d.Program)
+	}
+	p.functions(w.Having)
+	if w.Window.Kind == keyspace.Session && sends {
+		p.used[sessionPin] = 1
+	}
+	if w.Trigger.Set() {
+		p.used[triggerPin] = 1
+	}
+}
+
+// firstMaxSlices bounds the slices of a hopping window for jobs that don't pin a version of windows.
+const firstMaxSlices = 1000
+
+// PinsWindow reports whether a window is one that builds before format 5 don't know.
+func PinsWindow(w keyspace.Window) bool {
+	return !w.Plain() || w.Sliced() && w.Size/w.Every > firstMaxSlices
+}

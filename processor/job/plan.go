@@ -1,0 +1,78 @@
+package job
+
+import (
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/plan"
+	"github.com/watershed-db/watershed/internal/sinks"
+)
+
+// Plan returns what the job means, for Watershed's own packages: its type may change with any release. The plan is put together
+// from the job's fields on each call, and shares their memory.
+func (j *Job) Plan() *plan.Plan {
+	return &plan.Plan{Stages: []plan.Stage{*j.stage()}, Outputs: j.outputs(), Retention: j.Retention, MaxSession: j.MaxSession,
+		EveryRegion: j.Emit.EveryRegion, Partial: j.Emit.Partial, PartialAfter: j.Emit.PartialAfter, Versions: j.versions}
+}
+
+// Needs returns what the body of the job's Plan needs, for Watershed's own packages. It allocates nothing.
+func (j *Job) Needs() plan.Needs {
+	if b := j.foldOrPipe(); b != nil {
+		return b.Needs()
+	}
+	return j.windows().Needs()
+}
+
+func (j *Job) stage() *plan.Stage {
+	body := j.foldOrPipe()
+	if body == nil {
+		body = j.windows()
+	}
+	return &plan.Stage{Inputs: j.Inputs, Key: j.KeyNames, Body: body}
+}
+
+// foldOrPipe returns the job's body if it is a field of the job, and nil if the job has windows.
+func (j *Job) foldOrPipe() plan.Body {
+	switch {
+	case j.Fold != nil:
+		return j.Fold
+	case j.Pipe != nil:
+		return j.Pipe
+	}
+	return nil
+}
+
+func (j *Job) windows() *plan.Windows {
+	return &plan.Windows{Window: j.Window, Trigger: j.Trigger, Lateness: j.Lateness, Aggregates: j.Aggregates, Derived: j.Derived, Having: j.Having}
+}
+
+func (j *Job) outputs() (list []plan.Output) {
+	for _, s := range j.Emit.Sinks {
+		list = append(list, plan.Output{Content: plan.Rows, Topic: sinks.TraitsOf(s).Topic, Sink: s})
+	}
+	for _, topic := range j.Emit.DeadLetters() {
+		list = append(list, plan.Output{Content: plan.DeadLetters, Topic: topic})
+	}
+	if j.Pipe != nil {
+		list = append(list, plan.Output{Content: plan.Records, Topic: j.Pipe.To})
+	}
+	for outcome, topic := range j.SideOutputs.All() {
+		list = append(list, plan.Output{Content: plan.SetAside, Topic: topic, Outcome: outcome})
+	}
+	return list
+}
+
+// Meaning returns the hash of what the file means: equal for two files exactly if no log gives them different results.
+// Comments, spelling, the job's name, sinks, side outputs, emission and retention are not part of it.
+func (j *Job) Meaning() [32]byte { return j.Plan().Meaning() }
+
+// Diff names what differs between two jobs, in the order of the file: what changes the meaning and needs a new
+// generation, and what can change in place.
+func (j *Job) Diff(other *Job) (meaning, emission []string) { return j.Plan().Diff(other.Plan()) }
+
+// Schema returns what the job's cells hold.
+func (j *Job) Schema() *crdt.Schema { return j.stage().Cells().Schema }
+
+// KeyColumns describes Row.KeyValues.
+func (j *Job) KeyColumns() []RowColumn { return j.stage().KeyColumns() }
+
+// ValueColumns describes Row.Values.
+func (j *Job) ValueColumns() []RowColumn { return j.stage().Body.Columns() }
