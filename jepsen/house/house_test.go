@@ -42,7 +42,7 @@ var may = map[string][]string{
 	"processor":         {"internal/plan", "processor/schema", "crdt", "keyspace", "log", "processor/job", "processor/decode", "processor/sheet", "processor/zone"},
 	"processor/fold":    {"crdt", "crdt/wire", "keyspace", "processor/job"},
 	"processor/sheet":   {"crdt"},
-	"processor/job":     {"internal/plan", "internal/expr", "internal/recordformat", "internal/sinks", "processor/schema", "crdt", "keyspace", "processor/zone", "internal/strict"},
+	"processor/job":     {"internal/rows", "internal/plan", "internal/expr", "internal/recordformat", "internal/sinks", "processor/schema", "crdt", "keyspace", "processor/zone", "internal/strict"},
 	"processor/decode":  {"processor/schema", "crdt", "processor/zone"},
 	"processor/zone":    {},
 	"processor/pipe":    {"crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet"},
@@ -141,6 +141,7 @@ var may = map[string][]string{
 	"internal/recordformat": {},
 	"internal/sinks":        {"internal/recordformat"},
 
+	"internal/rows": {"crdt", "keyspace", "internal/plan"},
 	"internal/expr": {"crdt", "internal/strict"},
 	"internal/plan": {"crdt", "keyspace", "internal/expr", "internal/recordformat", "internal/sinks", "processor/schema"},
 

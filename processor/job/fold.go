@@ -5,8 +5,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/plan"
+	"github.com/watershed-db/watershed/internal/rows"
 	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/internal/strict"
 )
@@ -90,6 +90,7 @@ func (j *Job) Refusals() *Job {
 	other, f := *j, *j.Fold
 	f.Gives = []Column{{Name: "source", Type: Text}, {Name: "offset", Type: Integer}, {Name: "timer", Type: Text}, {Name: "reason", Type: Text}}
 	other.Fold, other.Emit = &f, Emit{Sinks: []Sink{KafkaSink{Topic: j.SideOutputs.Invalid}}}
+	other.json = rows.NewJSON(other.stage())
 	return &other
 }
 
@@ -120,17 +121,4 @@ func (p *parser) events(n *yaml.Node, m map[string]strict.Pair, what string, s *
 		e.Columns = append(e.Columns, i)
 	}
 	f.Events = append(f.Events, e)
-}
-
-// appendFolded appends a row of a fold as one JSON object. Start and End of such a row are both its time, and its Values are its number
-// among the key's rows of that time, then those of Gives.
-func (j *Job) appendFolded(b []byte, r *Row) []byte {
-	b = appendTime(append(b, `{"time":"`...), r.End)
-	b = j.AppendKey(append(b, `","key":`...), r.KeyValues)
-	b = r.Values[0].AppendJSON(append(b, `,"number":`...))
-	for i, g := range j.Fold.Gives {
-		b = append(crdt.AppendQuoted(append(b, ','), g.Name), ':')
-		b = r.Values[1+i].AppendJSON(b)
-	}
-	return append(b, '}')
 }

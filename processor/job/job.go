@@ -8,6 +8,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/recordformat"
+	"github.com/watershed-db/watershed/internal/rows"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
 )
@@ -52,7 +53,7 @@ type Job struct {
 	sourcesAt map[int]position // in the file, by input
 	foldAt    position
 	unfit     strict.ErrorList // for RequireNames
-	labels    labels
+	json      rows.JSON
 	versions  versions
 	// The file has YAML aliases, or lists beyond the limits of an expression. Older builds read neither.
 	aliases, longLists bool

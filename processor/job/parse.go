@@ -11,6 +11,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
 	"github.com/watershed-db/watershed/internal/expr"
+	"github.com/watershed-db/watershed/internal/rows"
 	"github.com/watershed-db/watershed/internal/strict"
 	"github.com/watershed-db/watershed/keyspace"
 )
@@ -52,7 +53,7 @@ func parseAs(filename string, src []byte, v versions, what, members string, read
 		return nil, p.Errs.Sorted()
 	}
 	p.job.aliases, p.job.longLists = p.Aliased, p.expressions.LongLists
-	p.job.makeLabels()
+	p.job.json = rows.NewJSON(p.job.stage())
 	return p.job, nil
 }
 

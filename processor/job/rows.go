@@ -1,235 +1,105 @@
 package job
 
 import (
-	"bytes"
-	"cmp"
-	"errors"
-	"fmt"
-
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/rows"
 	"github.com/watershed-db/watershed/keyspace"
 )
 
-// Stream is an ordered walk over slots: by time, key, class. A slot may come more than once, from several origins. What
-// Slot and Cell return is valid until Next. keyspace.Iter is one.
-type Stream interface {
-	Next() bool
-	Slot() crdt.Slot
-	Cell() []byte
-	Err() error
-}
+type (
+	// Row is one result of a job. It belongs to its producer and is valid until the next one: Clone it to keep it.
+	Row = rows.Row
+	// Span says which rows are wanted.
+	Span = rows.Span
+	// Stream is an ordered walk over slots: by time, key, class. keyspace.Iter is one.
+	Stream = rows.Stream
+)
 
 // ErrOrder reports a stream that is not in slot order.
-var ErrOrder = errors.New("slots out of order")
-
-// Span says which rows are wanted.
-type Span struct {
-	// From and To bound the rows' window ends: (From, To]. The global window ends at crdt.MaxTime.
-	From, To int64
-	// Horizon hides rows that end at or below it, and sessions that may have lost their first cells to it. It is the
-	// shard's; crdt.MinTime where nothing has expired.
-	Horizon int64
-	// Hidden asks for the rows that having hides too, with Row.Hidden set.
-	Hidden bool
-	// Lost, if set, is told of each session that is left out because it may have lost its first cells. It may keep the key.
-	Lost func(key []byte, end int64)
-}
+var ErrOrder = rows.ErrOrder
 
 // Everything is the Span of all rows that having lets through, with nothing expired.
-func Everything() Span { return Span{From: crdt.MinTime, To: crdt.MaxTime, Horizon: crdt.MinTime} }
+func Everything() Span { return rows.Everything() }
 
-// Row is one result of a job. It belongs to its producer and is valid until the next one: Clone it to keep it.
-type Row struct {
-	// Start and End bound the window in ms: [Start, End). For the global window they are crdt.MinTime and MaxTime.
-	Start, End int64
-	Key        []byte       // encoded, as in crdt.Slot
-	KeyValues  []crdt.Value // in the order of Job.KeyNames
-	Values     []crdt.Value // aggregates, then derived values
-	Revision   uint64       // number of records merged into the row
-	// Complete says that the window has closed with no region left out. This package leaves it false.
-	Complete bool
-	Hidden   bool // having is not true of it
-}
+// MergeStreams returns one stream in slot order over several. It keeps the streams and closes none of them.
+func MergeStreams(streams ...Stream) Stream { return rows.MergeStreams(streams...) }
 
-// Global reports whether r is a row of the global window.
-func (r *Row) Global() bool { return r.End == crdt.MaxTime }
-
-// Clone returns a deep copy of the row.
-func (r *Row) Clone() *Row {
-	c := *r
-	c.Key = bytes.Clone(r.Key)
-	c.KeyValues = append([]crdt.Value(nil), r.KeyValues...)
-	c.Values = append([]crdt.Value(nil), r.Values...)
-	return &c
-}
+func (j *Job) maker() *rows.Maker { return &rows.Maker{Windows: *j.windows(), Keys: len(j.KeyNames)} }
 
 // SlotTimes returns the least and greatest slot time that a walk for s must cover; from > to if there is nothing to see.
-func (j *Job) SlotTimes(s Span) (from, to int64) {
-	low := max(s.From, s.Horizon)
-	switch w := j.Window; w.Kind {
-	case keyspace.Session:
-		// A session may begin any number of cells before its end, and is known to have ended from the cell after it.
-		_, to = w.SlotRange(s.To)
-		if s.To < crdt.MaxTime-2*w.Size {
-			to = max(to, to+w.Size)
-		}
-		if s.Horizon == crdt.MaxTime {
-			return crdt.MaxTime, crdt.MinTime
-		}
-		return s.Horizon + 1, to
-	default:
-		if low == crdt.MaxTime {
-			return crdt.MaxTime, crdt.MinTime
-		}
-		_, to = w.SlotRange(s.To)
-		return low + 1, to
-	}
-}
+func (j *Job) SlotTimes(s Span) (from, to int64) { return rows.SlotTimes(j.Window, s) }
 
-// Rows walks s and calls emit for every row of span, by window end, window start, key. The walk must cover SlotTimes;
-// what lies outside is skipped. It keeps no more than the windows that are open at one slot: for tumbling and global
-// windows a single row, for hopping and cumulative ones the keys of a window's length, for sessions those of two cells. emit must not
-// keep the row. An error of emit ends the walk and is returned as it is.
-//
-// The walk may cover only some keys: the rows of other keys are not needed.
+// EndTimes returns the least and greatest slot time of the last cells of the sessions in s; from > to if there are none.
+func (j *Job) EndTimes(s Span) (from, to int64) { return rows.EndTimes(j.Window, s) }
+
+// Rows walks s, which must cover SlotTimes, and calls emit for every row of span, by window end, window start, key. emit must not
+// keep the row. An error of emit ends the walk and is returned as it is. The rows of a fold are not made from cells.
 func (j *Job) Rows(span Span, s Stream, emit func(*Row) error) error {
-	m := j.newMaker(span, emit)
-	var b builder
-	switch j.Window.Kind {
-	case keyspace.Hopping:
-		b = &hops{maker: m, byKey: map[string]*hopKey{}}
-	case keyspace.Cumulative:
-		b = &growing{maker: m}
-	case keyspace.Session:
-		b = &sessions{maker: m, older: map[string]*run{}, newer: map[string]*run{}}
-	default:
-		b = &single{maker: m, cell: crdt.NewCell(m.schema)}
-	}
-	last := crdt.Slot{Time: crdt.MinTime}
-	var key []byte
-	for s.Next() {
-		slot := s.Slot()
-		if c := compareSlots(slot, last); c < 0 {
-			return fmt.Errorf("make rows: %w", ErrOrder)
-		}
-		if err := b.add(slot, s.Cell()); err != nil {
-			return err
-		}
-		key = append(key[:0], slot.Key...)
-		last = crdt.Slot{Time: slot.Time, Key: key, Class: slot.Class}
-	}
-	if err := s.Err(); err != nil {
-		return fmt.Errorf("make rows: %w", err)
-	}
-	return b.close()
+	return j.maker().Rows(span, s, emit)
 }
 
-func compareSlots(a, b crdt.Slot) int {
-	if a.Time != b.Time {
-		return cmp.Compare(a.Time, b.Time)
-	}
-	return cmp.Or(bytes.Compare(a.Key, b.Key), int(a.Class)-int(b.Class))
+// Sessions is Rows for a session window, where the walk covers only EndTimes. It looks up the other cells.
+func (j *Job) Sessions(span Span, s Stream, lookup keyspace.Lookup, emit func(*Row) error) error {
+	return j.maker().Sessions(span, s, lookup, emit)
 }
 
-// builder assembles the slots of one kind of window.
-type builder interface {
-	add(slot crdt.Slot, cell []byte) error
-	close() error
+// SessionOver calls emit with the row that now contains the key's session that once ended at end, wherever it ends now. The
+// bounds of span are ignored.
+func (j *Job) SessionOver(key []byte, end int64, span Span, lookup keyspace.Lookup, emit func(*Row) error) error {
+	return j.maker().SessionOver(key, end, span, lookup, emit)
 }
 
-// maker turns merged cells into rows.
-type maker struct {
-	job    *Job
-	span   Span // From is not below the horizon
-	schema *crdt.Schema
-	emit   func(*Row) error
-	row    Row
-	record []crdt.Value // of the row: key members, aggregates, derived values
+// Fires reports whether a key's row of a global window is to be sent, or retracted, because a cell is added to its stored ones.
+func (j *Job) Fires(slot crdt.Slot, added []byte, lookup keyspace.Lookup) (bool, error) {
+	return j.maker().Fires(slot, added, lookup)
 }
 
-func (j *Job) newMaker(span Span, emit func(*Row) error) *maker {
-	m := &maker{job: j, span: span, emit: emit, schema: j.Schema()}
-	m.span.From = max(span.From, span.Horizon)
-	m.record = make([]crdt.Value, len(j.KeyNames)+len(j.Aggregates)+len(j.Derived))
-	return m
+// AppendRow appends r as one JSON object: its window, key, aggregates and derived values, and where asked for, its
+// revision and whether it is complete.
+func (j *Job) AppendRow(b []byte, r *Row, revision bool) []byte {
+	return j.json.AppendRow(b, r, revision)
 }
 
-// wanted reports whether a window that ends at end is in the span.
-func (m *maker) wanted(end int64) bool { return end > m.span.From && end <= m.span.To }
+// AppendRetraction appends the JSON object that takes back a row: its window, key, and the revision that caused it.
+func (j *Job) AppendRetraction(b []byte, r *Row) []byte { return j.json.AppendRetraction(b, r) }
 
-func (m *maker) fold(into *crdt.Cell, cell []byte) error {
-	if err := into.MergeEncoded(cell); err != nil {
-		return fmt.Errorf("make rows: read cell: %w", err)
-	}
-	return nil
+// AppendSent appends r as sinks get it: with its revision, and as a retraction if it is Hidden.
+func (j *Job) AppendSent(b []byte, r *Row) []byte { return j.json.AppendSent(b, r) }
+
+// AppendKey appends a row's key as a JSON object: its members in declared order.
+func (j *Job) AppendKey(b []byte, key []crdt.Value) []byte { return j.json.AppendKey(b, key) }
+
+// Printer is AppendSent for many rows in turn: it formats the bounds once for the rows of a window.
+type Printer struct {
+	Job     *Job
+	printer rows.Printer
 }
 
-// make computes derive and having over a merged cell and hands the row on.
-func (m *maker) make(start, end int64, key []byte, cell *crdt.Cell) error {
-	j, r := m.job, &m.row
-	keys, rest := len(j.KeyNames), key
+// Append appends the JSON of r and of its key to b, and returns the new b and those two parts of it. They may overlap.
+func (p *Printer) Append(b []byte, r *Row) (_, row, key []byte) {
+	return p.printer.Append(&p.Job.json, b, r)
+}
+
+// DecodeKey returns the values of an encoded key, in the order of KeyNames. It fails with crdt.ErrKey.
+func (j *Job) DecodeKey(key []byte) ([]crdt.Value, error) {
+	values := make([]crdt.Value, len(j.KeyNames))
 	var err error
-	for i := range keys {
-		m.record[i], rest, err = crdt.CutKey(rest)
-		if err != nil {
-			return fmt.Errorf("make rows: read key: %w", err)
+	for i := range values {
+		if values[i], key, err = crdt.CutKey(key); err != nil {
+			return nil, err
 		}
 	}
-	if len(rest) > 0 {
-		return fmt.Errorf("make rows: read key: %w: more than %d values", crdt.ErrKey, keys)
+	if len(key) > 0 {
+		return nil, crdt.ErrKey
 	}
-	for i := range j.Aggregates {
-		m.record[keys+i] = cell.Result(i)
-	}
-	for i, d := range j.Derived {
-		v, err := d.Program.Eval(m.record)
-		if err != nil {
-			v = crdt.Null()
-		}
-		m.record[keys+len(j.Aggregates)+i] = v
-	}
-	hidden := false
-	if j.Having != nil {
-		v, err := j.Having.Eval(m.record)
-		hidden = err != nil || v.Kind() != crdt.KindBool || !v.Bool()
-		if hidden && !m.span.Hidden {
-			return nil
-		}
-	}
-	*r = Row{Start: start, End: end, Key: key, KeyValues: m.record[:keys:keys], Values: m.record[keys:],
-		Revision: cell.Records, Hidden: hidden}
-	return m.emit(r)
+	return values, nil
 }
 
-// single makes rows of windows that are one slot each: tumbling and global ones.
-type single struct {
-	*maker
-	open bool
-	end  int64
-	key  []byte
-	cell *crdt.Cell
-}
+// rowMembers are the members that a row has besides its values.
+var rowMembers = []string{"window_start", "window_end", "key", "revision", "complete", "retracted"}
 
-func (b *single) add(slot crdt.Slot, cell []byte) error {
-	if b.open && (slot.Time != b.end || !bytes.Equal(slot.Key, b.key)) {
-		if err := b.close(); err != nil {
-			return err
-		}
-	}
-	if !b.wanted(slot.Time) {
-		return nil
-	}
-	if !b.open {
-		b.open, b.end, b.key = true, slot.Time, append(b.key[:0], slot.Key...)
-		b.cell.Reset()
-	}
-	return b.fold(b.cell, cell)
-}
-
-func (b *single) close() error {
-	if !b.open {
-		return nil
-	}
-	b.open = false
-	return b.make(b.job.Window.Start(b.end), b.end, b.key, b.cell)
+// valueNames returns the names of a row's values: the aggregates, then the derived values.
+func (j *Job) valueNames() []string {
+	return append(lists.Map(j.Aggregates, func(a Aggregate) string { return a.Name }), lists.Map(j.Derived, func(d Derived) string { return d.Name })...)
 }

@@ -69,3 +69,14 @@ func TestWhatAWindowNeedsToBeSent(t *testing.T) {
 		t.Errorf("a trigger changes %q, and in place %q", meaning, inPlace)
 	}
 }
+
+func rowsJob(t testing.TB, window, rest string) *Job {
+	return mustParse(t, `name: rows
+sources:
+  - topic: t
+    format: json
+    time: {field: ts, unit: ms}
+    key: [who]
+    aggregates: {n: count(), total: sum(v)}
+window: `+window+"\n"+rest)
+}

@@ -1,4 +1,4 @@
-package job
+package rows
 
 import (
 	"bytes"
@@ -11,7 +11,7 @@ import (
 // are those that end no more than a window's length before it. A slot is looked up and decoded once, however many windows
 // it feeds.
 type hops struct {
-	*maker
+	*walk
 	open   []int64 // ends of the windows that may get more slices, ascending
 	byKey  map[string]*hopKey
 	sorted []*hopKey // those of byKey, but for
@@ -74,7 +74,7 @@ func (b *hops) add(slot crdt.Slot, cell []byte) error {
 
 // enter shuts the windows that slots of a time no longer feed, and opens those that they feed in a class.
 func (b *hops) enter(time int64, class uint16) error {
-	w := b.job.Window
+	w := b.Window
 	for least, _ := w.Windows(time, 0); len(b.open) > 0 && b.open[0] < least; {
 		if err := b.shut(); err != nil {
 			return err
@@ -131,7 +131,7 @@ func (b *hops) shut() error {
 	end := b.open[0]
 	b.open = b.open[1:]
 	b.sort()
-	start, left := b.job.Window.Start(end), b.sorted[:0]
+	start, left := b.Window.Start(end), b.sorted[:0]
 	for _, k := range b.sorted {
 		if first := k.cells[0]; first.end == end {
 			if err := b.make(start, end, k.key, first.cell); err != nil {

@@ -1,4 +1,4 @@
-package job
+package rows
 
 import "github.com/watershed-db/watershed/crdt"
 

@@ -1,4 +1,4 @@
-package job
+package rows
 
 import (
 	"bytes"
@@ -9,7 +9,7 @@ import (
 
 // growing puts cumulative windows together from slices. All slices of windows with one start have one time, and come by key and class.
 type growing struct {
-	*maker
+	*walk
 	time int64
 	keys []*grown // in order
 }
@@ -34,7 +34,7 @@ func (b *growing) add(slot crdt.Slot, cell []byte) error {
 		}
 		b.time = slot.Time
 	}
-	first, last := b.job.Window.Windows(slot.Time, slot.Class)
+	first, last := b.Window.Windows(slot.Time, slot.Class)
 	if first > b.span.To || last <= b.span.From {
 		return nil
 	}
@@ -56,7 +56,7 @@ func (b *growing) close() error {
 	if keys == nil {
 		return nil
 	}
-	w := b.job.Window
+	w := b.Window
 	start := w.Start(b.time)
 	for end := w.NextEnd(max(start, b.span.From)); end <= min(b.time, b.span.To); end = w.NextEnd(end) {
 		for _, k := range keys {
@@ -79,7 +79,7 @@ func (b *growing) close() error {
 // sessions puts sessions together from cells: runs of neighbouring cells whose events are closer than the gap. The slots
 // come by time, so a run can be continued only from the cell before the current one.
 type sessions struct {
-	*maker
+	*walk
 	time   int64           // of the present cell's slot
 	key    []byte          // of the present cell
 	cell   *crdt.Cell      // merged over origins; nil before the first
@@ -119,7 +119,7 @@ func (b *sessions) join() {
 	if c.Records == 0 {
 		return
 	}
-	gap := b.job.Window.Size
+	gap := b.Window.Size
 	if r, ok := b.older[string(b.key)]; ok && c.First-r.last < gap {
 		delete(b.older, r.key)
 		r.last = c.Last
@@ -128,7 +128,7 @@ func (b *sessions) join() {
 		return
 	}
 	key := string(b.key)
-	b.newer[key] = &run{key, b.job.Window.SlotStart(b.time), c.First, c.Last, c}
+	b.newer[key] = &run{key, b.Window.SlotStart(b.time), c.First, c.Last, c}
 }
 
 // step advances to the cells at time. Runs that they can't continue are closed; those that end before these cells begin
@@ -140,7 +140,7 @@ func (b *sessions) step(time int64) error {
 	b.retire(b.older)
 	b.older, b.newer = b.newer, b.older
 	b.time = time
-	return b.flush(b.job.Window.SlotStart(time))
+	return b.flush(b.Window.SlotStart(time))
 }
 
 func (b *sessions) retire(runs map[string]*run) {
@@ -152,7 +152,7 @@ func (b *sessions) retire(runs map[string]*run) {
 
 // flush makes rows of the closed runs that end before a time.
 func (b *sessions) flush(before int64) error {
-	gap := b.job.Window.Size
+	gap := b.Window.Size
 	slices.SortFunc(b.closed, compareRuns)
 	n := 0
 	for ; n < len(b.closed) && b.closed[n].last+gap < before; n++ {

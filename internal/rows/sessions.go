@@ -1,4 +1,4 @@
-package job
+package rows
 
 import (
 	"bytes"
@@ -11,18 +11,18 @@ import (
 )
 
 // EndTimes returns the least and greatest slot time of the last cells of the sessions in s; from > to if there are none.
-func (j *Job) EndTimes(s Span) (from, to int64) {
+func EndTimes(w keyspace.Window, s Span) (from, to int64) {
 	low := max(s.From, s.Horizon)
 	if low >= s.To {
 		return crdt.MaxTime, crdt.MinTime
 	}
-	return j.Window.LastCell(low + 1), j.Window.LastCell(s.To)
+	return w.LastCell(low + 1), w.LastCell(s.To)
 }
 
 // Sessions is Rows for a session window, where the walk covers only EndTimes. It looks up the other cells of the sessions
 // that end there, so its cost does not grow with what lies before the span.
-func (j *Job) Sessions(span Span, s Stream, lookup keyspace.Lookup, emit func(*Row) error) error {
-	b := &ending{maker: j.newMaker(span, emit), lookup: lookup}
+func (m *Maker) Sessions(span Span, s Stream, lookup keyspace.Lookup, emit func(*Row) error) error {
+	b := &ending{walk: m.newWalk(span, emit), lookup: lookup}
 	last := crdt.Slot{Time: crdt.MinTime} // the last slot that was followed
 	for s.Next() {
 		slot := s.Slot()
@@ -35,7 +35,7 @@ func (j *Job) Sessions(span Span, s Stream, lookup keyspace.Lookup, emit func(*R
 		if err != nil {
 			return fmt.Errorf("make rows: %w", err)
 		}
-		if !b.wanted(at+j.Window.Size) || compareSlots(slot, last) == 0 {
+		if !b.wanted(at+m.Window.Size) || compareSlots(slot, last) == 0 {
 			continue
 		}
 		last = crdt.Slot{Time: slot.Time, Key: bytes.Clone(slot.Key)}
@@ -51,14 +51,14 @@ func (j *Job) Sessions(span Span, s Stream, lookup keyspace.Lookup, emit func(*R
 
 // ending gathers the sessions whose last cells have one time.
 type ending struct {
-	*maker
+	*walk
 	lookup keyspace.Lookup
 	runs   []*run
 }
 
 // follow adds the session whose last cell is in a slot, if there is one.
 func (b *ending) follow(slot crdt.Slot) error {
-	trail := b.job.Window.Trail(slot.Key, b.lookup)
+	trail := b.Window.Trail(slot.Key, b.lookup)
 	r, ok := trail.Run(slot.Time, min(b.span.To, slot.Time-1))
 	if trail.Err != nil {
 		return fmt.Errorf("make rows: %w", trail.Err)
@@ -88,12 +88,12 @@ func compareRuns(x, y *run) int {
 }
 
 // sum merges the cells of a session.
-func (m *maker) sum(key []byte, trail *keyspace.Trail, r keyspace.Run) (*run, error) {
-	w := m.job.Window
-	whole := &run{string(key), w.SlotStart(r.Head), r.Start, r.End - w.Size, crdt.NewCell(m.schema)}
+func (k *walk) sum(key []byte, trail *keyspace.Trail, r keyspace.Run) (*run, error) {
+	w := k.Window
+	whole := &run{string(key), w.SlotStart(r.Head), r.Start, r.End - w.Size, crdt.NewCell(k.schema)}
 	for time := r.Head; time <= r.Tail; time += w.Size {
 		for _, cell := range trail.Cells(time) {
-			if err := m.fold(whole.cell, cell); err != nil {
+			if err := k.fold(whole.cell, cell); err != nil {
 				return whole, err
 			}
 		}
@@ -102,32 +102,32 @@ func (m *maker) sum(key []byte, trail *keyspace.Trail, r keyspace.Run) (*run, er
 }
 
 // session makes the row of a session, unless it may have lost its first cells to the horizon.
-func (m *maker) session(r *run) error {
-	w := m.job.Window
-	if !w.HeadLost(r.head, m.span.Horizon) {
-		return m.make(r.start, r.last+w.Size, []byte(r.key), r.cell)
+func (k *walk) session(r *run) error {
+	w := k.Window
+	if !w.HeadLost(r.head, k.span.Horizon) {
+		return k.make(r.start, r.last+w.Size, []byte(r.key), r.cell)
 	}
-	if m.span.Lost != nil {
-		m.span.Lost([]byte(r.key), r.last+w.Size)
+	if k.span.Lost != nil {
+		k.span.Lost([]byte(r.key), r.last+w.Size)
 	}
 	return nil
 }
 
 // SessionOver calls emit with the row that now contains the key's session that once ended at end, wherever it ends now. The
 // bounds of span are ignored.
-func (j *Job) SessionOver(key []byte, end int64, span Span, lookup keyspace.Lookup, emit func(*Row) error) error {
-	m := j.newMaker(span, emit)
-	trail := j.Window.Trail(key, lookup)
-	r, ok := trail.Run(j.Window.LastCell(end), crdt.MaxTime)
+func (m *Maker) SessionOver(key []byte, end int64, span Span, lookup keyspace.Lookup, emit func(*Row) error) error {
+	k := m.newWalk(span, emit)
+	trail := m.Window.Trail(key, lookup)
+	r, ok := trail.Run(m.Window.LastCell(end), crdt.MaxTime)
 	if trail.Err != nil {
 		return fmt.Errorf("make rows: %w", trail.Err)
 	}
 	if !ok {
 		return nil
 	}
-	whole, err := m.sum(key, trail, r)
+	whole, err := k.sum(key, trail, r)
 	if err != nil {
 		return err
 	}
-	return m.session(whole)
+	return k.session(whole)
 }

@@ -1,4 +1,4 @@
-package job
+package rows
 
 import (
 	"strconv"
@@ -6,31 +6,43 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/plan"
 )
 
-// labels are the names of a row's members as JSON, each with its colon.
-type labels struct{ keys, values [][]byte }
+// JSON writes the rows of a stage.
+type JSON struct {
+	keys, values [][]byte // the names of a row's members, each with its colon
+	instant      bool     // a row has a time, and no window or revision
+}
 
-func (j *Job) makeLabels() {
+// NewJSON returns what writes the rows of a stage.
+func NewJSON(s *plan.Stage) JSON {
 	label := func(name string) []byte { return append(crdt.AppendQuoted(nil, name), ':') }
-	j.labels = labels{lists.Map(j.KeyNames, label), lists.Map(j.valueNames(), label)}
+	_, instant := s.Body.(*plan.Fold)
+	return JSON{lists.Map(s.Key, label), lists.Map(s.Body.Columns(), func(c plan.RowColumn) []byte { return label(c.Name) }), instant}
 }
 
 // AppendRow appends r as one JSON object: its window, key, aggregates and derived values, and where asked for, its
 // revision and whether it is complete.
-func (j *Job) AppendRow(b []byte, r *Row, revision bool) []byte {
-	if j.Fold != nil {
-		return j.appendFolded(b, r)
+func (j *JSON) AppendRow(b []byte, r *Row, revision bool) []byte {
+	if j.instant {
+		return j.appendInstant(b, r)
 	}
 	b = append(appendBounds(b, r), `,"key":`...)
 	return j.appendValues(j.AppendKey(b, r.KeyValues), r, revision)
 }
 
+// appendInstant appends a row whose Start and End are both its time.
+func (j *JSON) appendInstant(b []byte, r *Row) []byte {
+	b = appendTime(append(b, `{"time":"`...), r.End)
+	return j.appendValues(j.AppendKey(append(b, `","key":`...), r.KeyValues), r, false)
+}
+
 // appendValues appends what follows the key in a row.
-func (j *Job) appendValues(b []byte, r *Row, revision bool) []byte {
+func (j *JSON) appendValues(b []byte, r *Row, revision bool) []byte {
 	for i, v := range r.Values {
 		b = append(b, ',')
-		b = append(b, j.labels.values[i]...)
+		b = append(b, j.values[i]...)
 		b = v.AppendJSON(b)
 	}
 	if revision {
@@ -43,7 +55,7 @@ func (j *Job) appendValues(b []byte, r *Row, revision bool) []byte {
 }
 
 // AppendRetraction appends the JSON object that takes back a row: its window, key, and the revision that caused it.
-func (j *Job) AppendRetraction(b []byte, r *Row) []byte {
+func (j *JSON) AppendRetraction(b []byte, r *Row) []byte {
 	b = append(appendBounds(b, r), `,"key":`...)
 	return appendRetracted(j.AppendKey(b, r.KeyValues), r)
 }
@@ -56,24 +68,23 @@ func appendRetracted(b []byte, r *Row) []byte {
 }
 
 // AppendSent appends r as sinks get it: with its revision, and as a retraction if it is Hidden.
-func (j *Job) AppendSent(b []byte, r *Row) []byte {
+func (j *JSON) AppendSent(b []byte, r *Row) []byte {
 	if r.Hidden {
 		return j.AppendRetraction(b, r)
 	}
 	return j.AppendRow(b, r, true)
 }
 
-// Printer is AppendSent for many rows in turn: it formats the bounds once for the rows of a window.
+// Printer is AppendSent for many rows of one stage in turn: it formats the bounds once for the rows of a window.
 type Printer struct {
-	Job        *Job
 	start, end int64
 	head       []byte // of a row of that window, up to its key
 }
 
 // Append appends the JSON of r and of its key to b, and returns the new b and those two parts of it. They may overlap.
-func (p *Printer) Append(b []byte, r *Row) (_, row, key []byte) {
-	j, from := p.Job, len(b)
-	if j.Fold != nil {
+func (p *Printer) Append(j *JSON, b []byte, r *Row) (_, row, key []byte) {
+	from := len(b)
+	if j.instant {
 		b = j.AppendSent(b, r)
 		to := len(b)
 		b = j.AppendKey(b, r.KeyValues)
@@ -93,31 +104,16 @@ func (p *Printer) Append(b []byte, r *Row) (_, row, key []byte) {
 }
 
 // AppendKey appends a row's key as a JSON object: its members in declared order.
-func (j *Job) AppendKey(b []byte, key []crdt.Value) []byte {
+func (j *JSON) AppendKey(b []byte, key []crdt.Value) []byte {
 	b = append(b, '{')
 	for i, v := range key {
 		if i > 0 {
 			b = append(b, ',')
 		}
-		b = append(b, j.labels.keys[i]...)
+		b = append(b, j.keys[i]...)
 		b = v.AppendJSON(b)
 	}
 	return append(b, '}')
-}
-
-// DecodeKey returns the values of an encoded key, in the order of KeyNames. It fails with crdt.ErrKey.
-func (j *Job) DecodeKey(key []byte) ([]crdt.Value, error) {
-	values := make([]crdt.Value, len(j.KeyNames))
-	var err error
-	for i := range values {
-		if values[i], key, err = crdt.CutKey(key); err != nil {
-			return nil, err
-		}
-	}
-	if len(key) > 0 {
-		return nil, crdt.ErrKey
-	}
-	return values, nil
 }
 
 func appendBounds(b []byte, r *Row) []byte {
@@ -145,14 +141,6 @@ func appendTime(b []byte, ms int64) []byte {
 		layout = "2006-01-02T15:04:05.000Z"
 	}
 	return time.UnixMilli(ms).UTC().AppendFormat(b, layout)
-}
-
-// rowMembers are the members that a row has besides its values.
-var rowMembers = []string{"window_start", "window_end", "key", "revision", "complete", "retracted"}
-
-// valueNames returns the names of a row's values: the aggregates, then the derived values.
-func (j *Job) valueNames() []string {
-	return append(lists.Map(j.Aggregates, func(a Aggregate) string { return a.Name }), lists.Map(j.Derived, func(d Derived) string { return d.Name })...)
 }
 
 // Bounds returns the start and end of the row's window as its JSON has them: within the years 1 to 9999.

@@ -1,4 +1,4 @@
-package job
+package rows_test
 
 import (
 	"bytes"
@@ -9,9 +9,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/keyspace"
 	"pgregory.net/rapid"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/rows"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/processor/job"
 )
 
 // event is a record that was decoded: its time, key, value and origin.
@@ -41,9 +44,9 @@ func (s *slots) Err() error      { return nil }
 var testSource = crdt.Source{Region: "r", Topic: "t"}
 
 // store folds events into slots, a stream for each origin. classes says for how many of its windows an event is late.
-func store(t testing.TB, j *Job, events []event, origins int, classes func(i int) uint16) []Stream {
+func store(t testing.TB, j *job.Job, events []event, origins int, classes func(i int) uint16) []rows.Stream {
 	t.Helper()
-	out := make([]Stream, origins)
+	out := make([]rows.Stream, origins)
 	for g := range origins {
 		cells := make(map[string]*crdt.Cell)
 		var list []entry
@@ -78,9 +81,9 @@ func store(t testing.TB, j *Job, events []event, origins int, classes func(i int
 }
 
 // within cuts a store down to the slot times of a span, as a reader does.
-func within(j *Job, span Span, streams []Stream) Stream {
+func within(j *job.Job, span rows.Span, streams []rows.Stream) rows.Stream {
 	from, to := j.SlotTimes(span)
-	var out []Stream
+	var out []rows.Stream
 	for _, s := range streams {
 		var list []entry
 		for _, e := range s.(*slots).of {
@@ -90,13 +93,13 @@ func within(j *Job, span Span, streams []Stream) Stream {
 		}
 		out = append(out, &slots{of: list})
 	}
-	return MergeStreams(out...)
+	return rows.MergeStreams(out...)
 }
 
-func print(t testing.TB, j *Job, span Span, s Stream) string {
+func print(t testing.TB, j *job.Job, span rows.Span, s rows.Stream) string {
 	t.Helper()
 	var b []byte
-	err := j.Rows(span, s, func(r *Row) error {
+	err := j.Rows(span, s, func(r *rows.Row) error {
 		b = append(j.AppendRow(b, r, false), '\n')
 		return nil
 	})
@@ -106,7 +109,7 @@ func print(t testing.TB, j *Job, span Span, s Stream) string {
 	return string(b)
 }
 
-func rowsJob(t testing.TB, window, rest string) *Job {
+func rowsJob(t testing.TB, window, rest string) *job.Job {
 	return mustParse(t, `name: rows
 sources:
   - topic: t
@@ -146,7 +149,7 @@ func TestGoldenRows(t *testing.T) {
 		j := rowsJob(t, c.window, c.rest)
 		want := strings.ReplaceAll(strings.TrimPrefix(c.want, "\n"), "\n{", "\x00{")
 		want = strings.ReplaceAll(strings.ReplaceAll(want, "\n", `\n`), "\x00", "\n") + "\n"
-		if got := print(t, j, Everything(), MergeStreams(store(t, j, golden, 2, nil)...)); got != want {
+		if got := print(t, j, rows.Everything(), rows.MergeStreams(store(t, j, golden, 2, nil)...)); got != want {
 			t.Errorf("%s\n%s\nwant\n%s", c.window, got, want)
 		}
 	}
@@ -155,8 +158,8 @@ func TestGoldenRows(t *testing.T) {
 func TestOtherForms(t *testing.T) {
 	j := rowsJob(t, "{tumbling: 1m}", "having: n > 1")
 	var out []string
-	err := j.Rows(Span{From: 0, To: 60_000, Horizon: crdt.MinTime, Hidden: true}, MergeStreams(store(t, j, golden, 2, nil)...),
-		func(r *Row) error {
+	err := j.Rows(rows.Span{From: 0, To: 60_000, Horizon: crdt.MinTime, Hidden: true}, rows.MergeStreams(store(t, j, golden, 2, nil)...),
+		func(r *rows.Row) error {
 			c := r.Clone()
 			c.Complete = !c.Hidden
 			out = append(out, string(j.AppendRow(nil, c, true)), string(j.AppendRetraction(nil, c)), fmt.Sprint(c.Hidden))
@@ -186,27 +189,27 @@ func TestRowsFail(t *testing.T) {
 	j := rowsJob(t, "{tumbling: 1m}", "")
 	cell := crdt.NewCell(j.Schema()).AppendTo(nil)
 	null := crdt.Null().AppendKey(nil)
-	none := func(*Row) error { return nil }
+	none := func(*rows.Row) error { return nil }
 	for name, c := range map[string]struct {
 		of   []entry
 		want error
 	}{
-		"order of times":   {[]entry{{crdt.Slot{Time: 120_000, Key: null}, cell}, {crdt.Slot{Time: 60_000, Key: null}, cell}}, ErrOrder},
-		"order of classes": {[]entry{{crdt.Slot{Time: 60_000, Key: null, Class: 1}, cell}, {crdt.Slot{Time: 60_000, Key: null}, cell}}, ErrOrder},
+		"order of times":   {[]entry{{crdt.Slot{Time: 120_000, Key: null}, cell}, {crdt.Slot{Time: 60_000, Key: null}, cell}}, rows.ErrOrder},
+		"order of classes": {[]entry{{crdt.Slot{Time: 60_000, Key: null, Class: 1}, cell}, {crdt.Slot{Time: 60_000, Key: null}, cell}}, rows.ErrOrder},
 		"a key":            {[]entry{{crdt.Slot{Time: 60_000, Key: []byte{0x44}}, cell}}, crdt.ErrKey},
 		"a longer key":     {[]entry{{crdt.Slot{Time: 60_000, Key: append(null, null...)}, cell}}, crdt.ErrKey},
 		"a cell":           {[]entry{{crdt.Slot{Time: 60_000, Key: null}, []byte{1, 2, 3}}}, crdt.ErrEncoding},
 	} {
-		if err := j.Rows(Everything(), &slots{of: c.of}, none); !errors.Is(err, c.want) {
+		if err := j.Rows(rows.Everything(), &slots{of: c.of}, none); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 	stop := errors.New("stop")
 	one := &slots{of: []entry{{crdt.Slot{Time: 60_000, Key: null}, cell}}}
-	if err := j.Rows(Everything(), one, func(*Row) error { return stop }); err != stop {
+	if err := j.Rows(rows.Everything(), one, func(*rows.Row) error { return stop }); err != stop {
 		t.Error(err)
 	}
-	if err := j.Rows(Everything(), MergeStreams(&slots{}, broken{}), none); !errors.Is(err, errBroken) {
+	if err := j.Rows(rows.Everything(), rows.MergeStreams(&slots{}, broken{}), none); !errors.Is(err, errBroken) {
 		t.Error(err)
 	}
 }
@@ -288,10 +291,10 @@ func naive(w keyspace.Window, events []event, late func(i int) uint16) []oneRow 
 	return rows
 }
 
-func collect(t testing.TB, j *Job, span Span, s Stream) []oneRow {
+func collect(t testing.TB, j *job.Job, span rows.Span, s rows.Stream) []oneRow {
 	t.Helper()
 	var out []oneRow
-	err := j.Rows(span, s, func(r *Row) error {
+	err := j.Rows(span, s, func(r *rows.Row) error {
 		out = append(out, oneRow{r.Start, r.End, string(r.Key), r.Values[0].Int(), r.Values[1].Int()})
 		if r.Revision != uint64(r.Values[0].Int()) {
 			t.Errorf("revision %d of %d records", r.Revision, r.Values[0].Int())
@@ -307,7 +310,7 @@ func collect(t testing.TB, j *Job, span Span, s Stream) []oneRow {
 // TestRowsAsDefined compares rows with the windows' definition: all of them, by spans of window ends, by single keys,
 // and above a horizon.
 func TestRowsAsDefined(t *testing.T) {
-	jobs := []*Job{rowsJob(t, "{tumbling: 10ms}", ""), rowsJob(t, "{hopping: 50ms, every: 10ms}", ""),
+	jobs := []*job.Job{rowsJob(t, "{tumbling: 10ms}", ""), rowsJob(t, "{hopping: 50ms, every: 10ms}", ""),
 		rowsJob(t, "{hopping: 10ms, every: 10ms}", ""), rowsJob(t, "{session: 10ms}", ""), rowsJob(t, "{tumbling: 10ms, offset: 3ms}", ""),
 		rowsJob(t, "{hopping: 25ms, every: 10ms, offset: 1ms}", ""), rowsJob(t, "{cumulative: 40ms, every: 10ms, offset: 15ms}", "")}
 	rapid.Check(t, func(rt *rapid.T) {
@@ -322,20 +325,20 @@ func TestRowsAsDefined(t *testing.T) {
 		}
 		lateOf := func(i int) uint16 { return late[i] }
 		all := naive(j.Window, events, lateOf)
-		streams := func() []Stream { return store(t, j, events, 3, lateOf) }
-		if got := collect(t, j, Everything(), MergeStreams(streams()...)); !slices.Equal(got, all) {
+		streams := func() []rows.Stream { return store(t, j, events, 3, lateOf) }
+		if got := collect(t, j, rows.Everything(), rows.MergeStreams(streams()...)); !slices.Equal(got, all) {
 			rt.Fatalf("%v\nwant %v", got, all)
 		}
 		cut := rapid.Int64Range(-70, 260).Draw(rt, "cut")
 		if n := len(events); n > 0 && rapid.Bool().Draw(rt, "at an end") {
 			cut = events[rapid.IntRange(0, n-1).Draw(rt, "whose")].at + 10
 		}
-		low := Span{From: crdt.MinTime, To: cut, Horizon: crdt.MinTime}
-		high := Span{From: cut, To: crdt.MaxTime, Horizon: crdt.MinTime}
+		low := rows.Span{From: crdt.MinTime, To: cut, Horizon: crdt.MinTime}
+		high := rows.Span{From: cut, To: crdt.MaxTime, Horizon: crdt.MinTime}
 		if got := append(collect(t, j, low, within(j, low, streams())), collect(t, j, high, within(j, high, streams()))...); !slices.Equal(got, all) {
 			rt.Fatalf("cut at %d: %v\nwant %v", cut, got, all)
 		}
-		above := Span{From: crdt.MinTime, To: crdt.MaxTime, Horizon: cut}
+		above := rows.Span{From: crdt.MinTime, To: crdt.MaxTime, Horizon: cut}
 		var want []oneRow
 		for _, r := range all {
 			cell := r.start - ((r.start%j.Window.Size)+j.Window.Size)%j.Window.Size
@@ -354,8 +357,8 @@ func TestRowsAsDefined(t *testing.T) {
 }
 
 // byEnds checks that the sessions which end in a span are found from their last cells, and each one from its end.
-func byEnds(rt *rapid.T, j *Job, all []oneRow, from int64, streams []Stream) {
-	span := Span{From: from, To: from + rapid.Int64Range(0, 100).Draw(rt, "width"), Horizon: crdt.MinTime}
+func byEnds(rt *rapid.T, j *job.Job, all []oneRow, from int64, streams []rows.Stream) {
+	span := rows.Span{From: from, To: from + rapid.Int64Range(0, 100).Draw(rt, "width"), Horizon: crdt.MinTime}
 	least, greatest := j.EndTimes(span)
 	var stored []entry
 	for _, s := range streams {
@@ -372,30 +375,30 @@ func byEnds(rt *rapid.T, j *Job, all []oneRow, from int64, streams []Stream) {
 		return cells, nil
 	}
 	var got []oneRow
-	take := func(r *Row) error {
+	take := func(r *rows.Row) error {
 		got = append(got, oneRow{r.Start, r.End, string(r.Key), r.Values[0].Int(), r.Values[1].Int()})
 		return nil
 	}
 	want := slices.DeleteFunc(slices.Clone(all), func(r oneRow) bool { return r.end <= span.From || r.end > span.To })
-	if err := j.Sessions(span, MergeStreams(streams...), lookup, take); err != nil || !slices.Equal(got, want) {
+	if err := j.Sessions(span, rows.MergeStreams(streams...), lookup, take); err != nil || !slices.Equal(got, want) {
 		rt.Fatalf("ending in %+v: %v, %v\nwant %v", span, got, err, want)
 	}
 	for _, r := range all {
 		got = nil
-		if err := j.SessionOver([]byte(r.key), r.start+j.Window.Size, Everything(), lookup, take); err != nil || !slices.Equal(got, []oneRow{r}) {
+		if err := j.SessionOver([]byte(r.key), r.start+j.Window.Size, rows.Everything(), lookup, take); err != nil || !slices.Equal(got, []oneRow{r}) {
 			rt.Fatalf("over the first event of %v: %v, %v", r, got, err)
 		}
 	}
 }
 
 // byKey checks that the slots of one key alone give the rows of that key.
-func byKey(t *testing.T, rt *rapid.T, j *Job, all []oneRow, streams []Stream) {
+func byKey(t *testing.T, rt *rapid.T, j *job.Job, all []oneRow, streams []rows.Stream) {
 	key := crdt.Int(rapid.Int64Range(0, 3).Draw(rt, "one")).AppendKey(nil)
 	for _, s := range streams {
 		s.(*slots).of = slices.DeleteFunc(s.(*slots).of, func(e entry) bool { return !bytes.Equal(e.slot.Key, key) })
 	}
 	want := slices.DeleteFunc(slices.Clone(all), func(r oneRow) bool { return r.key != string(key) })
-	if got := collect(t, j, Everything(), MergeStreams(streams...)); !slices.Equal(got, want) {
+	if got := collect(t, j, rows.Everything(), rows.MergeStreams(streams...)); !slices.Equal(got, want) {
 		rt.Fatalf("of one key: %v\nwant %v", got, want)
 	}
 }
@@ -409,7 +412,7 @@ func BenchmarkRows(b *testing.B) {
 	list := store(b, j, events, 1, nil)[0].(*slots).of
 	var buf []byte
 	for b.Loop() {
-		err := j.Rows(Everything(), &slots{of: list}, func(r *Row) error {
+		err := j.Rows(rows.Everything(), &slots{of: list}, func(r *rows.Row) error {
 			buf = j.AppendRow(buf[:0], r, true)
 			return nil
 		})
@@ -418,4 +421,17 @@ func BenchmarkRows(b *testing.B) {
 		}
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*len(list)), "ns/row")
+}
+
+func mustParse(t testing.TB, file string) *job.Job {
+	t.Helper()
+	j, err := job.Parse("job.yaml", []byte(file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return j
+}
+
+func compareSlots(a, b crdt.Slot) int {
+	return cmp.Or(cmp.Compare(a.Time, b.Time), bytes.Compare(a.Key, b.Key), cmp.Compare(a.Class, b.Class))
 }
