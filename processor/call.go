@@ -7,8 +7,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/processor/decode"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/sheet"
 )
 
@@ -16,7 +16,7 @@ import (
 type Functions interface {
 	// Call returns a function's results for records. It is safe for concurrent use. An error about one particular record is
 	// a sheet.Fault.
-	Call(ctx context.Context, p *job.Process, records *sheet.Sheet) (*sheet.Answer, error)
+	Call(ctx context.Context, p *plan.Process, records *sheet.Sheet) (*sheet.Answer, error)
 }
 
 // made is a user function's result for a record.
@@ -78,7 +78,7 @@ func (a *asked) reset(takes []sheet.Field, records int) {
 }
 
 // SheetFields returns the fields of a function's arguments, and of its output.
-func SheetFields(p *job.Process) (takes, gives []sheet.Field) {
+func SheetFields(p *plan.Process) (takes, gives []sheet.Field) {
 	for _, t := range p.Takes {
 		takes = append(takes, sheet.Field{Name: t.Name, Type: sheetTypes[t.Type]})
 	}
@@ -88,7 +88,7 @@ func SheetFields(p *job.Process) (takes, gives []sheet.Field) {
 	return takes, gives
 }
 
-var sheetTypes = [...]sheet.Type{job.Text: sheet.Text, job.Integer: sheet.Int, job.Float: sheet.Float, job.Boolean: sheet.Bool}
+var sheetTypes = [...]sheet.Type{plan.Text: sheet.Text, plan.Integer: sheet.Int, plan.Float: sheet.Float, plan.Boolean: sheet.Bool}
 
 // Passed is the reason given for a record that a verdict has made invalid.
 const Passed = "it ends its processor, so the regions have agreed to pass it over"

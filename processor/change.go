@@ -6,8 +6,10 @@ import (
 	"strings"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/expr"
+	"github.com/watershed-db/watershed/internal/plan"
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/processor/decode"
-	"github.com/watershed-db/watershed/processor/job"
 )
 
 // Why a job that takes back old values does not follow its table.
@@ -33,17 +35,17 @@ type oldRow struct {
 type oldField struct{ field, slot int }
 
 // oldPath returns where a field of the row lies before an update, or nil.
-func oldPath(in *job.Input, f job.Field) []string {
-	path := in.Path(f, job.After)
-	if len(path) < 2 || path[0] != string(job.After) || f.Item || f.Array {
+func oldPath(in *plan.Input, f plan.Field) []string {
+	path := in.Path(f, plan.After)
+	if len(path) < 2 || path[0] != string(plan.After) || f.Item || f.Array {
 		return nil
 	}
-	return append([]string{string(job.Before)}, path[1:]...)
+	return append([]string{string(plan.Before)}, path[1:]...)
 }
 
 // newOldRow adds the old fields to those of a JSON decoder, where that can't make a record invalid. With a schema it could, so these get a decoder of
 // their own.
-func newOldRow(in *job.Input, layout decode.Layout, prefix []string, paths *wanted) (old *oldRow, err error) {
+func newOldRow(in *plan.Input, layout decode.Layout, prefix []string, paths *wanted) (old *oldRow, err error) {
 	old = new(oldRow)
 	if in.Encoding != nil {
 		paths = new(wanted)
@@ -64,8 +66,8 @@ func newOldRow(in *job.Input, layout decode.Layout, prefix []string, paths *want
 }
 
 // allBare reports whether each expression is a field alone.
-func allBare(programs []*job.Program) bool {
-	return !slices.ContainsFunc(programs, func(p *job.Program) bool { _, bare := p.Bare(); return !bare })
+func allBare(programs []*expr.Program) bool {
+	return !slices.ContainsFunc(programs, func(p *expr.Program) bool { _, bare := p.Bare(); return !bare })
 }
 
 // doubtChange says in the looker's row what the job may get wrong about the change that it has just read.
@@ -90,7 +92,7 @@ func (k *looker) doubtTexts() string {
 		case s == "":
 		case s == unavailable:
 			return f.Name + " is Debezium's placeholder for a large value that has not changed: the table needs REPLICA IDENTITY FULL"
-		case f.Number && k.input.Format == job.JSON && likeDecimalBytes(s):
+		case f.Number && k.input.Format == recordformat.JSON && likeDecimalBytes(s):
 			return f.Name + " is compared as a text, and looks like a decimal in base64: set decimal.handling.mode=string, or schemas.enable=true"
 		}
 	}
@@ -151,7 +153,7 @@ func (k *looker) doubtUpdate(old *oldRow, value []byte) string {
 			was[f.field] = old.row.Values[f.slot]
 		}
 	}
-	differs := func(p *job.Program) bool {
+	differs := func(p *expr.Program) bool {
 		now, _ := p.Eval(k.row.Values) // an error is null here, and the record's outcome tells of it
 		then, _ := p.Eval(was)
 		return now != then && (p != k.input.Where || now.Bool() != then.Bool()) && crdt.Compare(now, then) != 0

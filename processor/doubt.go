@@ -5,17 +5,19 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/expr"
+	"github.com/watershed-db/watershed/internal/plan"
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/processor/decode"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/schema"
 )
 
 // textExtremes returns, by aggregate, what to say if a min or max of a field takes a text that spells a number. A CSV file's columns
 // have a declared type or none, so nothing is said of them.
-func textExtremes(in *job.Input, ops []crdt.Op, programs []*job.Program) []*decode.Remark {
+func textExtremes(in *plan.Input, ops []crdt.Op, programs []*expr.Program) []*decode.Remark {
 	remarks := make([]*decode.Remark, len(ops))
 	for i, op := range ops {
-		if op.Spec().Takes != aggregate.Ordered || in.Format == job.CSV || in.Process != nil {
+		if op.Spec().Takes != aggregate.Ordered || in.Format == recordformat.CSV || in.Process != nil {
 			continue
 		}
 		if f, ok := programs[i].Bare(); ok {
@@ -33,7 +35,7 @@ type unitWatch struct {
 }
 
 // doubt returns why the record of a remark may not count as the job means it to, or "".
-func (w *unitWatch) doubt(in *job.Input, r *decode.Remark) string {
+func (w *unitWatch) doubt(in *plan.Input, r *decode.Remark) string {
 	if r == w.last {
 		return ""
 	}

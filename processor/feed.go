@@ -9,10 +9,10 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
-	"github.com/watershed-db/watershed/processor/job"
 )
 
 var (
@@ -31,7 +31,7 @@ var (
 // For each source and shard it keeps two points. Everything below `from` was sent, and the next Advance begins there.
 // Everything below `taken`, or below the source's own point if that is higher, was sent or is in the shard's batch.
 type Feed struct {
-	job        *job.Job
+	stage      *plan.Stage
 	schema     *crdt.Schema
 	generation crdt.GenerationID
 	origin     crdt.RegionID
@@ -73,9 +73,9 @@ type Rewind struct {
 	To     crdt.Point
 }
 
-// NewFeed returns a feed without sources for a job's generation and origin. shards is the number of shards.
-func NewFeed(j *job.Job, generation crdt.GenerationID, origin crdt.RegionID, shards int) *Feed {
-	f := &Feed{job: j, schema: j.Schema(), generation: generation, origin: origin}
+// NewFeed returns a feed without sources for a stage of a job's generation and origin. shards is the number of shards.
+func NewFeed(stage *plan.Stage, generation crdt.GenerationID, origin crdt.RegionID, shards int) *Feed {
+	f := &Feed{stage: stage, schema: stage.Cells().Schema, generation: generation, origin: origin}
 	cells := new(spare)
 	for range shards {
 		b := NewBatch(f.schema)
@@ -108,7 +108,7 @@ func (f *Feed) Add(source crdt.Source, layout decode.Layout, points []crdt.Point
 		return crdt.Point{}, err
 	}
 	s.lookUpTo(f.parked)
-	s.op, err = NewOperator(f.job, source, layout, least)
+	s.op, err = NewOperator(f.stage, source, layout, least)
 	if err != nil {
 		return crdt.Point{}, err
 	}

@@ -6,8 +6,9 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/lists"
+	"github.com/watershed-db/watershed/internal/plan"
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/processor/decode"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/zone"
 )
 
@@ -16,7 +17,7 @@ type clock interface {
 	Parse(v crdt.Value) (int64, error)
 }
 
-func newClock(t job.Time) (clock, error) {
+func newClock(t plan.Time) (clock, error) {
 	if t.Reader > 1 {
 		z, err := zone.Load(t.Zone)
 		if err != nil {
@@ -35,8 +36,8 @@ func newClock(t job.Time) (clock, error) {
 }
 
 // newDecoder returns the decoder of an input's records, in the version that the job has pinned.
-func newDecoder(in *job.Input, layout decode.Layout) (decode.Decoder, error) {
-	if in.Format == job.CSV {
+func newDecoder(in *plan.Input, layout decode.Layout) (decode.Decoder, error) {
+	if in.Format == recordformat.CSV {
 		names, numbers := make([]string, len(in.Fields)), make([]bool, len(in.Fields))
 		for i, f := range in.Fields {
 			names[i], numbers[i] = f.Name, f.Number
@@ -46,31 +47,31 @@ func newDecoder(in *job.Input, layout decode.Layout) (decode.Decoder, error) {
 		}
 		return decode.NewCSV(layout.Columns, names)
 	}
-	paths := lists.Map(in.Fields, func(f job.Field) []string { return strings.Split(f.Name, ".") })
+	paths := lists.Map(in.Fields, func(f plan.Field) []string { return strings.Split(f.Name, ".") })
 	return newJSON(in, paths)
 }
 
-func newJSON(in *job.Input, paths [][]string) (decode.Decoder, error) {
-	if in.Connect && slices.ContainsFunc(paths, func(p []string) bool { return len(p) > 1 && p[0] == payload && p[1] != job.OpPath[0] }) {
+func newJSON(in *plan.Input, paths [][]string) (decode.Decoder, error) {
+	if in.Connect && slices.ContainsFunc(paths, func(p []string) bool { return len(p) > 1 && p[0] == payload && p[1] != plan.OpPath[0] }) {
 		return decode.NewConnect(paths)
 	}
 	return decode.NewJSON(paths)
 }
 
-var columnTypes = [...]decode.ColumnType{job.Untyped: decode.Untyped, job.Text: decode.TextColumn,
-	job.Integer: decode.IntColumn, job.Float: decode.FloatColumn, job.Boolean: decode.BoolColumn}
+var columnTypes = [...]decode.ColumnType{plan.Untyped: decode.Untyped, plan.Text: decode.TextColumn,
+	plan.Integer: decode.IntColumn, plan.Float: decode.FloatColumn, plan.Boolean: decode.BoolColumn}
 
 // DeclaredLayout returns what the job file declares of a CSV input; its columns are nil if it declares none.
-func DeclaredLayout(in *job.Input) decode.Layout {
+func DeclaredLayout(in *plan.Input) decode.Layout {
 	o := &in.CSV
 	l := decode.Layout{Dialect: decode.Dialect{Separator: o.Separator, Notation: o.Notation(), Nulls: o.Nulls, Escape: o.Escape,
 		Loose: o.Loose, Encoding: o.Encoding}}
-	l.Columns = lists.Map(in.Columns, func(c job.Column) decode.Column { return decode.Column{Name: c.Name, Type: columnTypes[c.Type]} })
+	l.Columns = lists.Map(in.Columns, func(c plan.Column) decode.Column { return decode.Column{Name: c.Name, Type: columnTypes[c.Type]} })
 	return l
 }
 
 // KnownOfFile returns what a file of inputs of one topic is recognized by.
-func KnownOfFile(inputs []*job.Input) decode.Known {
+func KnownOfFile(inputs []*plan.Input) decode.Known {
 	o := &inputs[0].CSV
 	l := DeclaredLayout(inputs[0])
 	k := decode.Known{Columns: l.Columns, Dialect: l.Dialect, Separator: o.Separator != 0, Decimal: o.Decimal != 0, Skip: o.Skip}

@@ -5,12 +5,12 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/aggregate"
+	"github.com/watershed-db/watershed/internal/expr"
 	"github.com/watershed-db/watershed/internal/mutant"
 	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
-	"github.com/watershed-db/watershed/processor/job"
 )
 
 // look is what a record yields by itself, regardless of what precedes it in its log.
@@ -29,10 +29,10 @@ type look struct {
 
 // looker looks at records of one source, in any order. It keeps scratch space between them: each goroutine needs its own.
 type looker struct {
-	input    *job.Input
+	input    *plan.Input
 	ops      []crdt.Op            // of the input's aggregates
 	takes    []aggregate.Argument // what each of them takes
-	programs []*job.Program       // of their arguments, nil for count()
+	programs []*expr.Program      // of their arguments, nil for count()
 	event    *plan.Event          // what a fold keeps of a record, in place of aggregates; else nil
 	decoder  decode.Decoder       // nil if there is a view
 	view     *view
@@ -46,17 +46,19 @@ type looker struct {
 	textExtremes []*decode.Remark // by aggregate; nil behind a function
 }
 
-func newLooker(j *job.Job, source crdt.Source, layout decode.Layout) (k looker, err error) {
-	if int(source.Input) >= len(j.Inputs) {
-		return k, fmt.Errorf("source %s of input %d: the job has %d", source, source.Input, len(j.Inputs))
+func newLooker(stage *plan.Stage, source crdt.Source, layout decode.Layout) (k looker, err error) {
+	if int(source.Input) >= len(stage.Inputs) {
+		return k, fmt.Errorf("source %s of input %d: the job has %d", source, source.Input, len(stage.Inputs))
 	}
-	in := &j.Inputs[source.Input]
+	in := &stage.Inputs[source.Input]
 	k = looker{input: in, millis: in.Time.Unit == "ms", row: decode.NewRow(len(in.Fields))}
-	for _, a := range j.Aggregates[in.FirstAggregate : in.FirstAggregate+in.Aggregates] {
-		k.ops, k.takes, k.programs = append(k.ops, a.Op), append(k.takes, a.Op.Spec().Takes), append(k.programs, a.Arg)
-	}
-	if j.Fold != nil {
-		k.event = &j.Fold.Events[source.Input]
+	switch body := stage.Body.(type) {
+	case *plan.Windows:
+		for _, a := range body.Aggregates[in.FirstAggregate : in.FirstAggregate+in.Aggregates] {
+			k.ops, k.takes, k.programs = append(k.ops, a.Op), append(k.takes, a.Op.Spec().Takes), append(k.programs, a.Arg)
+		}
+	case *plan.Fold:
+		k.event = &body.Events[source.Input]
 	}
 	k.textExtremes = textExtremes(in, k.ops, k.programs)
 	k.time, err = newClock(in.Time)
@@ -218,9 +220,9 @@ func (k *looker) implausible(et, timestamp int64) (reason string) {
 	after, before := k.input.MaxFuture, k.input.MaxPast
 	switch {
 	case timestamp == log.NoTimestamp:
-	case et > timestamp && after != job.NoMaxFuture && uint64(et-timestamp) > uint64(after):
+	case et > timestamp && after != plan.NoMaxFuture && uint64(et-timestamp) > uint64(after):
 		return TooLate
-	case et < timestamp && before != job.NoMaxFuture && uint64(timestamp-et) > uint64(before):
+	case et < timestamp && before != plan.NoMaxFuture && uint64(timestamp-et) > uint64(before):
 		return TooEarly
 	}
 	return ""
@@ -280,13 +282,13 @@ func (k *looker) arguments(l *look) (reason string) {
 		v, err := p.Eval(k.row.Values)
 		if err == nil {
 			if v, err = crdt.Check(k.ops[i], v); err != nil {
-				err = fmt.Errorf("%.*s: %w", job.MaxExpressionBytes, p, err)
+				err = fmt.Errorf("%.*s: %w", expr.MaxBytes, p, err)
 			}
 		}
 		if err != nil {
 			return err.Error()
 		}
-		if v.Kind() == crdt.KindText && k.textExtremes != nil && k.textExtremes[i] != nil && job.SpellsDecimal(v.Text()) {
+		if v.Kind() == crdt.KindText && k.textExtremes != nil && k.textExtremes[i] != nil && expr.SpellsDecimal(v.Text()) {
 			k.row.Remark = k.textExtremes[i]
 		}
 		l.args[i], l.taken = v, i+1

@@ -9,10 +9,10 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
-	"github.com/watershed-db/watershed/processor/job"
 )
 
 // ErrOrder is returned for a record that is not after the operator's point, which is a bug in the log's reader.
@@ -61,15 +61,16 @@ type Operator struct {
 	own    look // of a record that nobody has looked at before
 }
 
-// NewOperator returns the operator of a source of j, starting at a point. layout describes a CSV source (detected in a
+// NewOperator returns the operator of a source of a stage, starting at a point. layout describes a CSV source (detected in a
 // file, or declared); other formats ignore it. It fails with decode.ErrColumns if the job reads a column that the layout
 // lacks.
-func NewOperator(j *job.Job, source crdt.Source, layout decode.Layout, at crdt.Point) (*Operator, error) {
-	k, err := newLooker(j, source, layout)
+func NewOperator(stage *plan.Stage, source crdt.Source, layout decode.Layout, at crdt.Point) (*Operator, error) {
+	k, err := newLooker(stage, source, layout)
 	if err != nil {
 		return nil, err
 	}
-	o := &Operator{looker: k, window: j.Window.Placer(j.Lateness), source: &source, point: at}
+	cells := stage.Cells()
+	o := &Operator{looker: k, window: cells.Window.Placer(cells.Lateness), source: &source, point: at}
 	o.own.args = make([]crdt.Value, k.width())
 	return o, nil
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
@@ -46,7 +47,7 @@ var rides = crdt.Source{Region: "us", Topic: "rides"}
 
 func newOperator(t testing.TB, file string, columns ...decode.Column) *Operator {
 	t.Helper()
-	o, err := NewOperator(parseJob(t, file), rides, decode.Layout{Columns: columns}, crdt.FirstPoint(rides, 0))
+	o, err := NewOperator(parseJob(t, file).Plan().Last(), rides, decode.Layout{Columns: columns}, crdt.FirstPoint(rides, 0))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -197,11 +198,11 @@ func TestNewOperatorRefuses(t *testing.T) {
 	j := parseJob(t, tumblingJob)
 	other := rides
 	other.Input = 1
-	if _, err := NewOperator(j, other, decode.Layout{}, crdt.FirstPoint(other, 0)); err == nil {
+	if _, err := NewOperator(j.Plan().Last(), other, decode.Layout{}, crdt.FirstPoint(other, 0)); err == nil {
 		t.Error("an input that the job has not")
 	}
 	csv := parseJob(t, strings.Replace(tumblingJob, "format: json", "format: csv", 1))
-	_, err := NewOperator(csv, rides, decode.Layout{Columns: []decode.Column{{Name: "ts"}}}, crdt.FirstPoint(rides, 0))
+	_, err := NewOperator(csv.Plan().Last(), rides, decode.Layout{Columns: []decode.Column{{Name: "ts"}}}, crdt.FirstPoint(rides, 0))
 	if !errors.Is(err, decode.ErrColumns) {
 		t.Errorf("a column that the file has not: %v", err)
 	}
@@ -241,7 +242,7 @@ func BenchmarkJudge(b *testing.B) {
 
 // TestWhatAFeedKeeps: what was sent is not counted any more, so a feed keeps few cells, however many shards it has, and nothing that they held.
 func TestWhatAFeedKeeps(t *testing.T) {
-	f := NewFeed(&job.Job{Aggregates: []job.Aggregate{{Op: crdt.OpDistinct}}}, crdt.GenerationID{}, "a", 4)
+	f := NewFeed(&plan.Stage{Body: &plan.Windows{Aggregates: []plan.Aggregate{{Op: crdt.OpDistinct}}}}, crdt.GenerationID{}, "a", 4)
 	for _, b := range f.batches {
 		for i := range keepCells {
 			b.put(crdt.Slot{Key: fmt.Appendf(nil, "k%05d", i)}, crdt.Order{}, 0, []crdt.Value{crdt.Text("a user")})

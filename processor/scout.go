@@ -43,7 +43,7 @@ func (r Reader) Scout() (*Scout, error) {
 		layout.Dialect.Decimals = s.decimals
 	}
 	var err error
-	s.looker, err = newLooker(r.feed.job, r.fed.source, layout)
+	s.looker, err = newLooker(r.feed.stage, r.fed.source, layout)
 	if err != nil {
 		return nil, err
 	}

@@ -11,16 +11,17 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/plan"
+	"github.com/watershed-db/watershed/internal/recordformat"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/decode"
-	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/processor/schema"
 )
 
 // view fills a row where one decoder is not enough: from a record with a schema, from an envelope, from the elements of an array, or from what
 // a record has besides its value. Other inputs have none, and pay nothing for it.
 type view struct {
-	input *job.Input
+	input *plan.Input
 	// sides are by whether the envelope lies in Kafka Connect's "payload", and by whether the row before a change is read. The first one always
 	// reads a record first, so that no outcome depends on the record before.
 	sides     [2][2]*side
@@ -82,15 +83,15 @@ func (o *Operator) settleSchema(offset int64, l *look) error {
 	return nil
 }
 
-func needsView(in *job.Input) bool {
-	return in.Encoding != nil || in.Envelope != job.NoEnvelope || in.Explode != "" || slices.ContainsFunc(in.Fields, func(f job.Field) bool { return f.Own != 0 })
+func needsView(in *plan.Input) bool {
+	return in.Encoding != nil || in.Envelope != plan.NoEnvelope || in.Explode != "" || slices.ContainsFunc(in.Fields, func(f plan.Field) bool { return f.Own != 0 })
 }
 
-func newView(in *job.Input, source crdt.Source, layout decode.Layout) (v *view, err error) {
+func newView(in *plan.Input, source crdt.Source, layout decode.Layout) (v *view, err error) {
 	v = &view{input: in, partition: source.Partition}
 	for wrapped, prefix := range [][]string{nil, {payload}} {
-		for before, image := range []job.Image{job.After, job.Before} {
-			if in.Envelope == job.NoEnvelope && wrapped+before > 0 {
+		for before, image := range []plan.Image{plan.After, plan.Before} {
+			if in.Envelope == plan.NoEnvelope && wrapped+before > 0 {
 				continue
 			}
 			v.sides[wrapped][before], err = newSide(in, layout, prefix, image)
@@ -102,7 +103,7 @@ func newView(in *job.Input, source crdt.Source, layout decode.Layout) (v *view, 
 	return v, nil
 }
 
-func newSide(in *job.Input, layout decode.Layout, prefix []string, image job.Image) (s *side, err error) {
+func newSide(in *plan.Input, layout decode.Layout, prefix []string, image plan.Image) (s *side, err error) {
 	s = new(side)
 	var paths wanted
 	slot := paths.slot
@@ -111,7 +112,7 @@ func newSide(in *job.Input, layout decode.Layout, prefix []string, image job.Ima
 	var items []int
 	for _, f := range in.Fields {
 		path := in.Path(f, image)
-		if in.Format == job.CSV {
+		if in.Format == recordformat.CSV {
 			if path = []string{f.Name}; f.Own != 0 && !slices.ContainsFunc(layout.Columns, func(c decode.Column) bool { return c.Name == f.Name }) {
 				path = nil
 			}
@@ -125,13 +126,13 @@ func newSide(in *job.Input, layout decode.Layout, prefix []string, image job.Ima
 			items = append(items, s.slots[len(s.slots)-1])
 		}
 	}
-	if in.Envelope != job.NoEnvelope {
-		s.ops = [2]int{slot(job.OpPath), slot(append([]string{payload}, job.OpPath...))}
+	if in.Envelope != plan.NoEnvelope {
+		s.ops = [2]int{slot(plan.OpPath), slot(append([]string{payload}, plan.OpPath...))}
 	}
 	if in.CountsItems && !mutant.On("elements-not-counted") {
 		slot(slices.Concat(prefix, in.Path(in.Fields[0], image), []string{schema.Count}))
 	}
-	if image == job.After && in.Envelope != job.NoEnvelope && (in.Undoes || slices.ContainsFunc(in.Fields, job.Field.OfBefore)) {
+	if image == plan.After && in.Envelope != plan.NoEnvelope && (in.Undoes || slices.ContainsFunc(in.Fields, plan.Field.OfBefore)) {
 		s.old, err = newOldRow(in, layout, prefix, &paths)
 		if err != nil {
 			return nil, err
@@ -145,7 +146,7 @@ func newSide(in *job.Input, layout decode.Layout, prefix []string, image job.Ima
 	switch {
 	case in.Encoding != nil:
 		s.decoder, err = newBinary(in, layout, paths)
-	case in.Format == job.CSV:
+	case in.Format == recordformat.CSV:
 		s.decoder, err = newDecoder(&columns, layout)
 	default:
 		s.decoder, err = newJSON(in, paths)
@@ -153,7 +154,7 @@ func newSide(in *job.Input, layout decode.Layout, prefix []string, image job.Ima
 	return s, err
 }
 
-func newBinary(in *job.Input, layout decode.Layout, paths [][]string) (*decode.Binary, error) {
+func newBinary(in *plan.Input, layout decode.Layout, paths [][]string) (*decode.Binary, error) {
 	e := in.Encoding
 	schemas := decode.Schemas{Format: e.Format, Reader: e.Type, Writer: layout.Writer, Writers: layout.Writers, JSON: e.JSON, Connect: in.Connect, First: e.First}
 	if schemas.Writer == nil && !e.Confluent {
@@ -186,7 +187,7 @@ func (k *looker) see(r *log.Record, l *look) error {
 	if r.Oversized {
 		return errOversized
 	}
-	if v.input.Envelope != job.NoEnvelope && (r.Value == nil || v.input.SpelledTombstones && isTombstone(r.Value)) {
+	if v.input.Envelope != plan.NoEnvelope && (r.Value == nil || v.input.SpelledTombstones && isTombstone(r.Value)) {
 		return errNoRow // the tombstone that follows a delete
 	}
 	first := v.sides[0][0]
@@ -194,7 +195,7 @@ func (k *looker) see(r *log.Record, l *look) error {
 	if b, ok := first.decoder.(*decode.Binary); ok {
 		l.written = crdt.Hash(b.Written())
 	}
-	if err == nil && v.input.Envelope != job.NoEnvelope {
+	if err == nil && v.input.Envelope != plan.NoEnvelope {
 		if err = v.unwrap(r.Value); v.op == "t" && v.input.Undoes {
 			k.row.Doubt(truncated)
 		}
@@ -212,7 +213,7 @@ func (k *looker) see(r *log.Record, l *look) error {
 		}
 	}
 	k.row.Remark = v.last.remarked()
-	if v.input.Envelope != job.NoEnvelope {
+	if v.input.Envelope != plan.NoEnvelope {
 		k.doubtChange(r.Value)
 	}
 	return nil
@@ -246,7 +247,7 @@ func (v *view) unwrap(value []byte) error {
 	switch v.op {
 	case "c", "r", "u":
 	case "d":
-		if before = 1; v.input.Envelope != job.DebeziumWithDeletes {
+		if before = 1; v.input.Envelope != plan.DebeziumWithDeletes {
 			return errNoRow
 		}
 	case "t", "m": // a truncate, a message
@@ -261,21 +262,21 @@ func (v *view) unwrap(value []byte) error {
 }
 
 // own returns what a record has besides its value.
-func (v *view) own(f *job.Field, r *log.Record) (crdt.Value, decode.State) {
+func (v *view) own(f *plan.Field, r *log.Record) (crdt.Value, decode.State) {
 	switch f.Own {
-	case job.OwnTimestamp:
+	case plan.OwnTimestamp:
 		if r.Timestamp == log.NoTimestamp {
 			return crdt.Null(), decode.Present
 		}
 		return crdt.Int(r.Timestamp), decode.Instant
-	case job.OwnPartition:
+	case plan.OwnPartition:
 		return crdt.Int(int64(v.partition)), decode.Present
-	case job.OwnOffset:
+	case plan.OwnOffset:
 		return crdt.Int(r.Offset), decode.Present
-	case job.OwnKey:
+	case plan.OwnKey:
 		return textOf(r.Key)
 	}
-	name := strings.TrimPrefix(f.Name, job.HeaderPrefix)
+	name := strings.TrimPrefix(f.Name, plan.HeaderPrefix)
 	for _, h := range slices.Backward(r.Headers) {
 		if h.Key == name {
 			return textOf(h.Value)

@@ -39,7 +39,7 @@ var may = map[string][]string{
 	"internal/logtest":     {"crdt", "log"},
 	"internal/transaction": {},
 
-	"processor":         {"internal/plan", "processor/schema", "crdt", "keyspace", "log", "processor/job", "processor/decode", "processor/sheet", "processor/zone"},
+	"processor":         {"internal/expr", "internal/recordformat", "internal/plan", "processor/schema", "crdt", "keyspace", "log", "processor/decode", "processor/sheet", "processor/zone"},
 	"processor/fold":    {"crdt", "crdt/wire", "keyspace", "processor/job"},
 	"processor/sheet":   {"crdt"},
 	"processor/job":     {"internal/rows", "internal/plan", "internal/expr", "internal/recordformat", "internal/sinks", "processor/schema", "crdt", "keyspace", "processor/zone", "internal/strict"},

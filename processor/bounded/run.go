@@ -248,7 +248,7 @@ func (r *Run) readPart(ctx context.Context, p *part) (err error) {
 			err = e
 		}
 	}()
-	t := &taker{run: r, part: p, writer: writerOf(f), feed: processor.NewFeed(r.cfg.Job, crdt.GenerationID{}, p.Region, 1)}
+	t := &taker{run: r, part: p, writer: writerOf(f), feed: processor.NewFeed(r.cfg.Job.Plan().Last(), crdt.GenerationID{}, p.Region, 1)}
 	shape := f.Shape()
 	for _, source := range p.sources {
 		if err := t.add(source, shape); err != nil {
