@@ -63,17 +63,11 @@ func (k *looker) explode(l *look) (crdt.Outcome, string) {
 
 // element evaluates where, key and arguments of the element in the looker's row.
 func (k *looker) element(l *look) (passes bool, reason string) {
-	if w := k.input.Where; w != nil {
-		pass, err := w.Eval(k.row.Values)
-		if err != nil {
-			return false, err.Error()
-		}
-		if pass.Kind() != crdt.KindBool && !pass.IsNull() {
-			return false, notACondition
-		}
-		if !pass.Bool() {
-			return false, ""
-		}
+	switch passes, err := k.where(); {
+	case err != nil:
+		return false, err.Error()
+	case !passes:
+		return false, ""
 	}
 	if reason = k.key(l); reason == "" {
 		reason = k.arguments(l)

@@ -1,6 +1,7 @@
 package processor
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
@@ -134,16 +135,12 @@ func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 		v.Outcome, v.Reason = k.explode(l)
 		return v
 	}
-	if w := k.input.Where; w != nil {
-		pass, err := w.Eval(k.row.Values)
-		switch {
+	if k.input.Where != nil {
+		switch passes, err := k.where(); {
 		case err != nil:
 			v.Reason = err.Error()
 			return v
-		case pass.Kind() != crdt.KindBool && !pass.IsNull():
-			v.Reason = notACondition
-			return v
-		case !pass.Bool():
+		case !passes:
 			v.Outcome = crdt.Filtered
 			l.moves = !mutant.On("filtered-first")
 			return v
@@ -168,7 +165,19 @@ func (k *looker) judge(r *log.Record, l *look) (v Decision) {
 	return v
 }
 
-const notACondition = "where is neither true nor false"
+var errNoCondition = errors.New("where is neither true nor false")
+
+// where reports whether the looker's row passes the input's where. Null does not pass. An error makes the record invalid.
+func (k *looker) where() (passes bool, err error) {
+	if k.input.Where == nil {
+		return true, nil
+	}
+	v, err := k.input.Where.Eval(k.row.Values)
+	if err == nil && v.Kind() != crdt.KindBool && !v.IsNull() {
+		err = errNoCondition
+	}
+	return err == nil && v.Bool(), err
+}
 
 func (k *looker) eventTime() (int64, error) {
 	f := k.input.Time.Field

@@ -3,15 +3,12 @@ package pipe
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/processor/decode"
 	"github.com/watershed-db/watershed/processor/job"
 )
-
-var errWhere = errors.New("where is neither true nor false")
 
 func appendName(b []byte, name string) []byte { return append(crdt.Text(name).AppendJSON(b), ':') }
 

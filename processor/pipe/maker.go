@@ -32,13 +32,13 @@ type Maker struct {
 	// Invalid, if set, is called with the last invalid record of each poll that has one.
 	Invalid func(offset int64, reason string)
 
-	job     *job.Job
-	input   *job.Input
-	source  crdt.Source
-	decoder *processor.Decoder
-	hasher  crdt.Hasher
-	takes   []sheet.Field
-	gives   [][]byte // the name of each field that the function gives, as JSON and with its colon
+	job    *job.Job
+	input  *job.Input
+	source crdt.Source
+	filter *processor.Filter
+	hasher crdt.Hasher
+	takes  []sheet.Field
+	gives  [][]byte // the name of each field that the function gives, as JSON and with its colon
 }
 
 // Poll is a Maker's view of some decoded records. It shares their bytes.
@@ -59,11 +59,11 @@ type decision struct {
 // NewMaker returns the Maker of a source.
 func NewMaker(j *job.Job, source crdt.Source) (*Maker, error) {
 	in := &j.Inputs[0]
-	decoder, err := processor.NewDecoder(in, source)
+	filter, err := processor.NewFilter(in, source)
 	if err != nil {
 		return nil, fmt.Errorf("topic %s: %w", in.Topic, err)
 	}
-	m := &Maker{job: j, input: in, source: source, decoder: decoder}
+	m := &Maker{job: j, input: in, source: source, filter: filter}
 	m.takes, _ = processor.SheetFields(in.Process)
 	m.gives = lists.Map(in.Process.Gives, func(g job.Column) []byte { return appendName(nil, g.Name) })
 	return m, nil
@@ -99,20 +99,12 @@ func (m *Maker) Look(records []log.Record) *Poll {
 // look fills takes with the arguments of a record that will be sent to the function. An error says why the record is
 // invalid.
 func (m *Maker) look(r *log.Record, takes []crdt.Value) (_ crdt.Outcome, kept []byte, err error) {
-	row, err := m.decoder.Decode(r)
+	row, err := m.filter.Pass(r)
 	if err != nil {
 		return 0, nil, err
 	}
-	if w := m.input.Where; w != nil {
-		pass, err := w.Eval(row.Values)
-		switch {
-		case err != nil:
-			return 0, nil, err
-		case pass.Kind() != crdt.KindBool && !pass.IsNull():
-			return 0, nil, errWhere
-		case !pass.Bool():
-			return crdt.Filtered, nil, nil
-		}
+	if row == nil {
+		return crdt.Filtered, nil, nil
 	}
 	for i, t := range m.input.Process.Takes {
 		if t.IsID() {
