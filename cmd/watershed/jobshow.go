@@ -35,7 +35,7 @@ type shownJSON struct {
 	Expired uint64 `json:"expired"` // records that were counted when the answering region had removed their windows
 	File    string `json:"file"`
 	output.Reflects
-	Fold *foldJSON `json:"fold,omitempty"`
+	FoldState *foldJSON `json:"fold,omitempty"`
 }
 
 // sourceJSON is how far the answering region has come in a source: the lowest point over its shards.
@@ -228,7 +228,7 @@ func newJobShow() *cobra.Command {
 		if f != output.Table {
 			return output.Object(cmd.OutOrStdout(), f, j)
 		}
-		warn(cmd, j.Job, slices.Concat(j.Warnings, j.invalid(), j.in1970(), j.expired(), j.Fold.warnings()))
+		warn(cmd, j.Job, slices.Concat(j.Warnings, j.invalid(), j.in1970(), j.expired(), j.FoldState.warnings()))
 		return shownTables(cmd, j, newOpen(answer.GetJob(), j.Reflects), answer.GetShards())
 	})
 }
@@ -257,12 +257,12 @@ func shownTables(cmd *cobra.Command, j shownJSON, open openJSON, states []*water
 		return err
 	}
 	fmt.Fprintln(w)
-	open.folds = j.Fold != nil
+	open.folds = j.FoldState != nil
 	if err := output.Text(cmd.OutOrStdout(), open.lines()...); err != nil {
 		return err
 	}
 	fmt.Fprintln(w)
-	if j.Fold != nil {
+	if j.FoldState != nil {
 		return foldTable(w, states)
 	}
 	shards := output.NewTable(w, "SHARD", "APPLIED", "WATERMARK", "HORIZON", "CUT OFF FROM")

@@ -79,7 +79,7 @@ func newPipeJSON(j *watershedv1.Job) pipeJSON {
 	out := pipeJSON{Pipe: as.Job, Generation: as.Generation, Sources: []pipeSourceJSON{}, Warnings: as.Warnings, LeftOut: as.LeftOut, Stalls: as.Stalls}
 	if p, err := job.ParsePipe(as.Job, j.GetFile()); err == nil { // a newer build may have applied it
 		in := p.Inputs[0]
-		out.From, out.To, out.Function, out.Version = in.Topic, p.Pipe.To, in.Process.Call(), in.Process.Version
+		out.From, out.To, out.Function, out.Version = in.Topic, p.Plan().Forwards(), in.Process.Call(), in.Process.Version
 	}
 	var all, invalid uint64
 	for i, s := range as.Sources {

@@ -20,7 +20,7 @@ type runResult struct {
 // checkFold fails, before anything is read, if a job's fold is missing.
 func checkFold(ctx context.Context, j *job.Job, started remote.Set) error {
 	switch {
-	case j.Fold == nil:
+	case !j.Needs().Processor:
 		return nil
 	case len(started) == 0:
 		return fmt.Errorf("the job folds with %s, and no processor is given; start it with --processor FILE.py", j.Fold.Call())
@@ -31,7 +31,7 @@ func checkFold(ctx context.Context, j *job.Job, started remote.Set) error {
 // resultOf returns the result of a run that has read its inputs. If the job has a fold, it folds the events first, and
 // counts those that are refused. A fold is called once: it may answer differently the second time.
 func resultOf(ctx context.Context, r *bounded.Run, j *job.Job, started remote.Set, stats *bounded.Stats) (runResult, error) {
-	if j.Fold == nil {
+	if j.Needs().Queries {
 		return runResult{r.Rows, r.LeftOut(), r.Warnings()}, nil
 	}
 	folded, err := r.Fold(ctx, started)

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -46,6 +47,9 @@ func (p *Plan) Topics(contents ...Content) (topics []string) {
 	}
 	return topics
 }
+
+// Forwards returns the topic that gets the job's Records, "" if there is none.
+func (p *Plan) Forwards() string { return cmp.Or(p.Topics(Records)...) }
 
 // describeOutputs returns a text that is equal for two plans exactly if their outputs of a content say the same.
 func (p *Plan) describeOutputs(content Content) string {

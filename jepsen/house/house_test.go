@@ -47,7 +47,7 @@ var may = map[string][]string{
 	"processor/zone":    {},
 	"processor/pipe":    {"crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet"},
 	"processor/bounded": {"processor/fold", "processor/dump", "processor/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict"},
-	"processor/worker":  {"processor/decode", "crdt", "keyspace", "crdt/wire", "log", "processor", "processor/job", "processor/pipe", "processor/sheet"},
+	"processor/worker":  {"internal/plan", "processor/decode", "crdt", "keyspace", "crdt/wire", "log", "processor", "processor/job", "processor/pipe", "processor/sheet"},
 	"processor/emit":    {"internal/redial", "processor/catalog", "processor/decode", "processor/encode", "processor/schema", "crdt", "keyspace", "log", "processor/job"},
 
 	"processor/schema":  {},
@@ -97,12 +97,12 @@ var may = map[string][]string{
 	"region/trace":    {"crdt", "internal/redial", "log", "processor"},
 	"region/upkeep":   {"crdt", "crdt/table", "region/peer", "region/internal/state/registry", "region/shard", "region/internal/state/tables"},
 	"region/emission": {"region/internal/stall", "crdt", "failover/election", "keyspace", "processor/emit", "processor/job", "region/internal/state/outbox", "region/shard"},
-	"region/coordinator": {"region/internal/stall", "crdt", "keyspace", "log", "processor/job", "proto", "region/internal/state/registry",
+	"region/coordinator": {"internal/plan", "region/internal/stall", "crdt", "keyspace", "log", "processor/job", "proto", "region/internal/state/registry",
 		"region/shard"},
 	"region/workflow": {"crdt", "failover/ownedtable", "failover/election", "keyspace", "keyspace/table", "proto", "region/config", "region/carrier",
 		"region/coordinator", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/ownedlog",
 		"region/internal/state/registry", "region/internal/state/seals", "region/shard", "region/internal/state/verdict"},
-	"region/service": {"region/internal/stall", "region/carrier", "region/placement", "crdt", "crdt/table", "keyspace", "keyspace/table", "processor/job", "proto", "region/config", "region/coordinator", "region/group",
+	"region/service": {"internal/plan", "region/internal/stall", "region/carrier", "region/placement", "crdt", "crdt/table", "keyspace", "keyspace/table", "processor/job", "proto", "region/config", "region/coordinator", "region/group",
 		"failover/ownedtable", "failover/election", "region/limit", "region/metrics", "region/owner", "region/peer", "region/replica", "region/router", "region/internal/state/registry", "region/shard", "region/internal/state/tables", "region/checkpoint",
 		"internal/objects", "region/workflow", "region/access", "internal/secure"},
 
@@ -288,7 +288,7 @@ func allows(entry, room string) bool {
 }
 
 func TestBannedImports(t *testing.T) {
-	pure := []string{"internal/sinks", "crdt", "crdt/table", "internal/mutant", "processor/job", "processor/decode", "region/placement", "region/shard", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog",
+	pure := []string{"internal/sinks", "crdt", "crdt/table", "internal/mutant", "processor/job", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/placement", "region/shard", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog",
 		"failover/election", "failover/ownedtable"}
 	for _, s := range sources(t) {
 		for _, path := range s.imports() {
@@ -320,7 +320,7 @@ func TestOnlyWiringAndToolsImportKafka(t *testing.T) {
 }
 
 func TestThePureRoomsReadNoClock(t *testing.T) {
-	pure := []string{"internal/sinks", "crdt", "crdt/table", "processor", "processor/job", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable"}
+	pure := []string{"internal/sinks", "crdt", "crdt/table", "processor", "processor/job", "internal/expr", "internal/plan", "internal/rows", "processor/decode", "region/internal/state/tables", "region/internal/state/outbox", "region/internal/state/ownedlog", "failover/election", "failover/ownedtable"}
 	for _, s := range sources(t) {
 		if s.test() || !slices.Contains(pure, s.room()) {
 			continue

@@ -14,6 +14,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -195,7 +196,7 @@ func (f *feeder) run(ctx context.Context) {
 	if c, ok := f.log.(log.Cluster); ok && !f.copied() {
 		f.tasks.Go(func() { f.recheckStopped(ctx, c) })
 	}
-	if f.job.Pipe != nil {
+	if _, pipes := f.job.Plan().Last().Body.(*plan.Pipe); pipes {
 		f.runPipe(ctx)
 		return
 	}

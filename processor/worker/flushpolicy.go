@@ -72,7 +72,7 @@ func (t *task) flushPolicyOf(to *target) flushPolicy {
 // triggers act on each record, and any record may end a session whose row is to be sent.
 func (t *task) isUnseen(now time.Time) bool {
 	j := t.f.job
-	acts := j.Fold != nil || j.Trigger.Set() || j.Window.Kind == keyspace.Session && len(j.Emit.Sinks) > 0
+	acts := j.Needs().Prompt || j.Window.Kind == keyspace.Session && len(j.Emit.Sinks) > 0
 	return !acts && now.Sub(t.unserved) > unservedFor && !t.f.w.config.Followed()
 }
 

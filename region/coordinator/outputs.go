@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -13,19 +14,19 @@ import (
 type output struct{ topic, what, waits string }
 
 func outputsOf(j *job.Job) (list []output) {
-	for _, topic := range j.Emit.Topics() {
-		list = append(list, output{topic, "emit.sinks", "rows that are to be sent from here wait"})
+	waits := [...]string{
+		plan.Rows:        "rows that are to be sent from here wait",
+		plan.DeadLetters: "rows that the webhook does not take wait",
+		plan.Records:     "the pipe waits",
+		plan.SetAside:    "the job stops at the first record for it",
 	}
-	for _, topic := range j.Emit.DeadLetters() {
-		list = append(list, output{topic, "dead_letters", "rows that the webhook does not take wait"})
+	if !j.Needs().Shards {
+		waits[plan.SetAside] = waits[plan.Records] // one transaction writes both
 	}
-	waits := "the job stops at the first record for it"
-	if j.Pipe != nil {
-		waits = "the pipe waits"
-		list = append(list, output{j.Pipe.To, "to", waits})
-	}
-	for outcome, topic := range j.SideOutputs.All() {
-		list = append(list, output{topic, "side_outputs." + outcome.String(), waits})
+	for _, o := range j.Plan().Outputs {
+		if o.Topic != "" {
+			list = append(list, output{o.Topic, o.Name(), waits[o.Content]})
+		}
 	}
 	return list
 }

@@ -28,14 +28,15 @@ func (u upstream) proto() *regionv1.Upstream {
 type livePipe struct {
 	id      crdt.GenerationID
 	job     *job.Job
+	to      string // the topic that it writes
 	sources []registry.Decided
 }
 
 // pipesOf lists the live pipes by name.
 func pipesOf(state *shard.State) (list []livePipe) {
 	for _, e := range state.Registry().Jobs() {
-		if g := state.Generation(e.Generation); g != nil && g.Job.Pipe != nil {
-			list = append(list, livePipe{g.ID, g.Job, liveSources(state.Registry(), g.ID)})
+		if g := state.Generation(e.Generation); g != nil && !g.Job.Needs().Shards {
+			list = append(list, livePipe{g.ID, g.Job, g.Job.Plan().Forwards(), liveSources(state.Registry(), g.ID)})
 		}
 	}
 	return list
@@ -53,7 +54,7 @@ func upstreams(pipes []livePipe, tasks []Task, reported map[Task]SourceStatus) m
 		}
 		for topics := []string{t.Source.Topic}; len(topics) > 0; topics = topics[1:] {
 			for _, p := range pipes {
-				if p.job.Pipe.To != topics[0] || slices.ContainsFunc(out[t], func(u upstream) bool { return u.pipe == p.job.Name }) {
+				if p.to != topics[0] || slices.ContainsFunc(out[t], func(u upstream) bool { return u.pipe == p.job.Name }) {
 					continue
 				}
 				if u, ok := p.feeds(t.Source.Partition, reported); ok {
@@ -81,8 +82,8 @@ func (p livePipe) feeds(partition int32, reported map[Task]SourceStatus) (u upst
 
 // pipeProblems returns warnings about what keeps a pipe from running in a region.
 func pipeProblems(j *job.Job, known map[string]log.Topic, decided []registry.Decided, region crdt.RegionID) (out []string) {
-	name := j.Inputs[0].Topic
-	from, to := known[name], known[j.Pipe.To]
+	name, output := j.Inputs[0].Topic, j.Plan().Forwards()
+	from, to := known[name], known[output]
 	const waits = "the pipe waits, and so do the windows of jobs that read what it writes"
 	switch {
 	case from.Refused != nil && from.Partitions == 0:
@@ -96,17 +97,18 @@ func pipeProblems(j *job.Job, known map[string]log.Topic, decided []registry.Dec
 			name, region))
 	case to.Partitions > 0 && to.Partitions < from.Partitions:
 		out = append(out, fmt.Sprintf("topic %s has %d partitions in %s, and %s only %d: the others wait until it has as many", name, from.Partitions,
-			region, j.Pipe.To, to.Partitions))
+			region, output, to.Partitions))
 	}
 	return append(out, unwritable(j, known, region)...)
 }
 
 // cycle returns the pipes through which the rows of a pipe would come back to it, or nil.
 func cycle(j *job.Job, others []livePipe) []string {
-	ways := map[string][]string{j.Pipe.To: {j.Name}} // by topic: the pipes that lead there
-	for topics := []string{j.Pipe.To}; len(topics) > 0; topics = topics[1:] {
+	output := j.Plan().Forwards()
+	ways := map[string][]string{output: {j.Name}} // by topic: the pipes that lead there
+	for topics := []string{output}; len(topics) > 0; topics = topics[1:] {
 		for _, p := range others {
-			if to := p.job.Pipe.To; p.job.Name != j.Name && p.job.Inputs[0].Topic == topics[0] && ways[to] == nil {
+			if to := p.to; p.job.Name != j.Name && p.job.Inputs[0].Topic == topics[0] && ways[to] == nil {
 				ways[to], topics = append(slices.Clone(ways[topics[0]]), p.job.Name), append(topics, to)
 			}
 		}

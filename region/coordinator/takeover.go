@@ -105,7 +105,7 @@ func takeoverCandidates(state *shard.State, unfinished []crdt.Source) map[Task]i
 		return at
 	}
 	for _, g := range state.Generations() {
-		if g.Job.Pipe != nil && !mutant.On("pipe-has-an-heir") {
+		if !g.Job.Needs().Shards && !mutant.On("pipe-has-an-heir") {
 			continue // its cursor is in its own region: two regions would write two answers for one record
 		}
 		for _, region := range g.Origins() {

@@ -19,7 +19,7 @@ import (
 func (f *Folding) Due() (list []stall.Sight) {
 	st := f.c.Replica.State()
 	for _, g := range st.Generations() {
-		if g.Job.Fold == nil || !st.Owns() {
+		if !g.Job.Needs().Owner || !st.Owns() {
 			continue
 		}
 		var due []stall.Sight

@@ -150,7 +150,7 @@ func (f *Folding) follow(ctx context.Context, running map[crdt.GenerationID]*run
 		}
 	}
 	for _, g := range st.Generations() {
-		if g.Job.Fold != nil && running[g.ID] == nil {
+		if g.Job.Needs().Owner && running[g.ID] == nil {
 			running[g.ID] = f.start(ctx, g, epoch)
 		}
 	}

@@ -41,8 +41,8 @@ type timesByJob map[string]jobTimes
 // add takes up another shard.
 func (all timesByJob) add(st *shard.State) {
 	for _, g := range st.Generations() {
-		if g.Job.Pipe != nil {
-			continue // it has no windows
+		if !g.Job.Needs().Time {
+			continue
 		}
 		s, known := all[g.Name]
 		if !known {
@@ -105,7 +105,7 @@ func slowest(out chan<- prometheus.Metric, c *shard.Config, st *shard.State) {
 	told := map[string]bool{}
 	for _, g := range st.Generations() {
 		source, at, ok := st.Slowest(c, g)
-		if !ok || g.Job.Pipe != nil || at == crdt.MaxTime || told[g.Name] { // one of a name is on its way out
+		if !ok || !g.Job.Needs().Time || at == crdt.MaxTime || told[g.Name] { // one of a name is on its way out
 			continue
 		}
 		told[g.Name] = true

@@ -21,7 +21,7 @@ type Folds interface {
 
 // lackingFold returns why this node can't call a job's fold. Any node may come to lead a shard, and any region to own it.
 func (s *Server) lackingFold(ctx context.Context, j *job.Job) (problems []string) {
-	if j.Fold == nil {
+	if !j.Needs().Processor {
 		return nil
 	}
 	err := errors.New("it has no processors")
@@ -36,7 +36,7 @@ func (s *Server) lackingFold(ctx context.Context, j *job.Job) (problems []string
 
 // readable fails for a job whose rows no shard keeps.
 func readable(g *shard.Generation) error {
-	if g.Job.Fold == nil {
+	if g.Job.Needs().Queries {
 		return nil
 	}
 	return status.Errorf(codes.FailedPrecondition, "job %s has a fold, whose rows go to its sinks alone; watershed job show says how far it has come", g.Name)
@@ -44,7 +44,7 @@ func readable(g *shard.Generation) error {
 
 // toFoldState returns what is confirmed of a generation's fold on a replica; nil if it has none, or that can't be read.
 func toFoldState(r *replica.Replica, g *shard.Generation) *watershedv1.FoldState {
-	if g.Job.Fold == nil {
+	if !g.Job.Needs().Owner {
 		return nil
 	}
 	snap, err := r.Snapshot()

@@ -23,7 +23,7 @@ const cantCall = " can't call "
 // coordinator, which knows what the others have.
 func (s jobService) lacking(ctx context.Context, name string, j *job.Job) (problems []string) {
 	problems = s.lackingHere(ctx, j)
-	if j.Fold != nil || !slices.ContainsFunc(problems, saysCantCall) {
+	if j.Needs().Processor || !slices.ContainsFunc(problems, saysCantCall) {
 		return problems // a fold runs wherever a shard is led
 	}
 	_ = s.atCoordinator(ctx, func(ctx context.Context, there watershedv1.JobServiceClient) error { // without its answer, this node's is used
@@ -64,20 +64,25 @@ func (s *Server) lackingHere(ctx context.Context, j *job.Job) (problems []string
 	return append(problems, s.lackingFold(ctx, j)...)
 }
 
-// callsAlready reports whether a job already runs with a file's functions. Only a pipe can change its functions.
+// callsAlready reports whether a job already runs with a file's functions. Only a function whose answers are recorded can change.
 func (s *Server) callsAlready(j *job.Job) bool {
 	state := s.o.Router.State(0)
 	live, runs := state.Registry().Job(j.Name)
-	if !runs || j.Pipe == nil {
+	f := j.Inputs[0].Process
+	if !runs || f == nil || !f.Recorded {
 		return runs
 	}
 	g := state.Generation(live.Generation)
-	return g != nil && g.Job.Pipe != nil && g.Job.Inputs[0].Process.Signature() == j.Inputs[0].Process.Signature()
+	if g == nil {
+		return false
+	}
+	running := g.Job.Inputs[0].Process
+	return running != nil && running.Recorded && running.Signature() == f.Signature()
 }
 
 // lackingElsewhere asks a node of each other region whether it can call a job's functions: a region that can't would hold the windows of all.
 func (s jobService) lackingElsewhere(ctx context.Context, name string, j *job.Job) (problems []string) {
-	if s.callsAlready(j) || j.Fold == nil && !slices.ContainsFunc(j.Inputs, func(in job.Input) bool { return in.Process != nil }) {
+	if s.callsAlready(j) || !j.Needs().Processor && !slices.ContainsFunc(j.Inputs, func(in job.Input) bool { return in.Process != nil }) {
 		return nil
 	}
 	others := lists.Filter(s.o.Others(), func(r config.Region) bool { return !r.Witness })

@@ -66,7 +66,7 @@ func (s jobService) check(ctx context.Context, name string, file []byte) (j *job
 
 // pin parses a checked job file again with the versions of built-ins that the job will run with. A running job keeps the
 // versions that it has pinned; a new one gets the newest that every node of every region has.
-func (s *Server) pin(ctx context.Context, name string, j *job.Job) (*job.Job, error) {
+func (s jobService) pin(ctx context.Context, name string, j *job.Job) (*job.Job, error) {
 	format := s.Workflows.CommonFormat(ctx)
 	if needs := registry.FormatOf(j.SinkPins()); needs > max(format, 1) {
 		return nil, fmt.Errorf("%s: what the job sends (emit.sinks, side_outputs, or the window's every or count) needs format %d, which is not in force in every region: run watershed upgrade", name, needs)
@@ -78,7 +78,7 @@ func (s *Server) pin(ctx context.Context, name string, j *job.Job) (*job.Job, er
 	if live, ok := s.o.Router.State(0).Registry().Job(j.Name); ok {
 		pins, why = live.Pinned, "the job runs with older versions of what it uses (another name begins with the newest), and"
 	}
-	if j.Pipe != nil && !job.PinsAPipe(pins) {
+	if s.pipes && !job.PinsAPipe(pins) {
 		return nil, fmt.Errorf("%s: pipes need the newest format in force in every region (watershed upgrade)", name)
 	}
 	pinned, err := job.ParsePinned(name, j.File, pins)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/internal/plan"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
@@ -34,11 +34,7 @@ func disorders(j *job.Job, others []*job.Job) (warnings []string) {
 func writersOf(all []*job.Job) map[string][]*job.Job {
 	writers := make(map[string][]*job.Job)
 	for _, j := range all {
-		topics := j.Emit.Topics()
-		if j.Pipe != nil {
-			topics = []string{j.Pipe.To}
-		}
-		for _, topic := range topics {
+		for _, topic := range j.Plan().Topics(plan.Rows, plan.Records) {
 			writers[topic] = append(writers[topic], j)
 		}
 	}
@@ -47,7 +43,7 @@ func writersOf(all []*job.Job) map[string][]*job.Job {
 
 // mindsOrder reports whether the rows of another job can be late for an input. A record's timestamp is when its row was sent.
 func mindsOrder(j *job.Job, in *job.Input) bool {
-	return j.Pipe == nil && (j.Fold != nil || j.Window.Kind != keyspace.Global) && in.Fields[in.Time.Field].Own != job.OwnTimestamp
+	return j.Needs().Order && in.Fields[in.Time.Field].Own != job.OwnTimestamp
 }
 
 // feeding returns the jobs and pipes whose rows reach a topic. A pipe keeps partitions and their order, so it counts with what it reads.
@@ -57,7 +53,7 @@ func feeding(topic string, writers map[string][]*job.Job) (way []*job.Job) {
 			if slices.Contains(way, w) {
 				continue
 			}
-			if way = append(way, w); w.Pipe != nil {
+			if way = append(way, w); !w.Needs().Shards {
 				topics = append(topics, w.Inputs[0].Topic)
 			}
 		}
@@ -70,7 +66,7 @@ func disorder(topic string, way []*job.Job) string {
 	topics := []string{topic}
 	var first *job.Job
 	for _, w := range way {
-		if w.Pipe != nil {
+		if !w.Needs().Shards {
 			topics = append(topics, w.Inputs[0].Topic)
 			continue
 		}

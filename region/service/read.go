@@ -80,8 +80,8 @@ func (s *Server) generation(ctx context.Context, name string) (*shard.Generation
 	if _, there := s.o.Router.State(0).Registry().Job(name); there && status.Code(err) == codes.NotFound {
 		return nil, status.Errorf(codes.Unavailable, "shard 0 has not been told of job %q yet", name)
 	}
-	if err == nil && found.Job.Pipe != nil {
-		return nil, status.Errorf(codes.NotFound, "%s is a pipe: its rows are in topic %s", name, found.Job.Pipe.To)
+	if err == nil && !found.Job.Needs().Shards {
+		return nil, status.Errorf(codes.NotFound, "%s is a pipe: its rows are in topic %s", name, found.Job.Plan().Forwards())
 	}
 	return found, err
 }

@@ -12,7 +12,7 @@ func (s *State) Emits(g *Generation) bool {
 }
 
 // Sends reports whether any region sends the rows of a generation to sinks.
-func (g *Generation) Sends() bool { return g.Job.Fold == nil && len(g.Job.Emit.Sinks) > 0 }
+func (g *Generation) Sends() bool { return len(g.Job.Emit.Sinks) > 0 && g.Job.Needs().Queries }
 
 // outbox returns this command's Step on an outbox of a generation.
 func (a *applier) outbox(g *Generation, box *outbox.State) *outbox.Step {

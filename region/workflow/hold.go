@@ -219,7 +219,7 @@ func (w *Runner) leastIn(ctx context.Context, log crdt.Source) (least int64, err
 			return 0, err
 		}
 		for _, s := range stands {
-			if g := w.Router.State(0).Generation(s.Generation); g == nil || g.Job.Pipe == nil {
+			if g := w.Router.State(0).Generation(s.Generation); g == nil || g.Job.Needs().Shards {
 				least = min(least, s.Point.Offset)
 			}
 		}

@@ -25,6 +25,7 @@ type jobFile struct {
 	name string // of the file
 	text []byte
 	job  *job.Job
+	pipe bool // it was given as a pipe, and goes to that service
 }
 
 // readJobs reads and checks the files of pipes and jobs, so that nothing starts if one is wrong. Pipes come first: a job that does not
@@ -48,7 +49,7 @@ func readJobs(pipes, jobs []string) ([]jobFile, error) {
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, jobFile{name, text, j})
+		out = append(out, jobFile{name, text, j, i < len(pipes)})
 	}
 	return out, nil
 }
@@ -60,14 +61,7 @@ func topics(jobs []jobFile) []string {
 		for _, in := range f.job.Inputs {
 			out = append(out, in.Topic)
 		}
-		out = append(out, f.job.Emit.Topics()...)
-		out = append(out, f.job.Emit.DeadLetters()...)
-		if f.job.Pipe != nil {
-			out = append(out, f.job.Pipe.To)
-		}
-		for _, topic := range f.job.SideOutputs.All() {
-			out = append(out, topic)
-		}
+		out = append(out, f.job.Plan().Topics()...)
 	}
 	slices.Sort(out)
 	return slices.Compact(out)
@@ -159,7 +153,7 @@ func (d *Deployment) applyAt(ctx context.Context, address string, f jobFile) (*w
 	}
 	defer conn.Close()
 	in := &watershedv1.ApplyJobRequest{FileName: f.name, File: f.text}
-	if f.job.Pipe != nil {
+	if f.pipe {
 		return watershedv1.NewPipeServiceClient(conn).Apply(ctx, in)
 	}
 	return watershedv1.NewJobServiceClient(conn).Apply(ctx, in)
@@ -172,7 +166,7 @@ func (d *Deployment) deleteAt(ctx context.Context, address string, f jobFile) er
 	}
 	defer conn.Close()
 	in := &watershedv1.DeleteJobRequest{Name: f.job.Name}
-	if f.job.Pipe != nil {
+	if f.pipe {
 		_, err = watershedv1.NewPipeServiceClient(conn).Delete(ctx, in)
 	} else {
 		_, err = watershedv1.NewJobServiceClient(conn).Delete(ctx, in)
