@@ -39,12 +39,12 @@ func (n *Node) openBounds() (err error) {
 	return nil
 }
 
-// room refuses to grow a shard's state if this node, its leader, lacks disk space, or if no majority of its voters has any.
-func (n *Node) room(shard uint32) error {
+// checkDiskSpace refuses to grow a shard's state if this node, its leader, lacks disk space, or if no majority of its voters has any.
+func (n *Node) checkDiskSpace(shard uint32) error {
 	if err := n.disk.Room(); err != nil || n.prober == nil {
 		return err
 	}
-	g, short := n.host.Group(shard), n.prober.Short()
+	g, short := n.host.Group(shard), n.prober.LowOnDisk()
 	if g == nil || len(short) == 0 {
 		return nil
 	}
@@ -55,13 +55,13 @@ func (n *Node) room(shard uint32) error {
 	return n.disk.Majority(g.Voters(), list)
 }
 
-// short reports whether a node of the region, which may be this one, lacks room on its disk as far as this node knows.
-func (n *Node) short(node string) bool {
+// lacksDiskSpace reports whether a node of the region, which may be this one, lacks room on its disk as far as this node knows.
+func (n *Node) lacksDiskSpace(node string) bool {
 	if node == n.o.Config.Node {
 		_, _, short := n.disk.State()
 		return short
 	}
-	_, short := n.prober.Short()[node]
+	_, short := n.prober.LowOnDisk()[node]
 	return short
 }
 
@@ -81,38 +81,44 @@ func (n *Node) peerQueue() *limit.Limit {
 	return n.bounds.Add(limit.New("peer_queue_bytes", "bytes", int64(n.o.Config.Limits.PeerQueue), queueWait))
 }
 
-// showBounds shows the bounds that the node's parts keep.
-func (n *Node) showBounds() {
+// exportBounds shows the bounds that the node's parts keep.
+func (n *Node) exportBounds() {
 	c := n.o.Config
 	n.bounds.Show("shard_proposal_bytes", func() int64 { return int64(c.Limits.UnderWay) },
-		func() int64 { return n.fullest(func(x *replica.Replica) int64 { return x.UnderWay().Used() }) },
-		func() uint64 { return n.total(func(x *replica.Replica) uint64 { return x.UnderWay().Refused() }) })
-	n.bounds.Show("shard_backlog_bytes", func() int64 { return int64(c.Limits.Backlog) },
-		func() int64 { return n.fullest(func(x *replica.Replica) int64 { return x.Backlog().Used() }) },
-		func() uint64 { return n.total(func(x *replica.Replica) uint64 { return x.Backlog().Refused() }) })
-	n.bounds.Show("shard_table_bytes", func() int64 { return keyspace.Tables * int64(c.Store.Table) },
-		func() int64 { return n.fullest(func(x *replica.Replica) int64 { held, _ := x.Held(); return held }) },
+		func() int64 { return n.maxOverShards(func(x *replica.Replica) int64 { return x.UnderWay().Used() }) },
 		func() uint64 {
-			return n.total(func(x *replica.Replica) uint64 { _, stalls := x.Held(); return stalls })
+			return n.sumOverShards(func(x *replica.Replica) uint64 { return x.UnderWay().Refused() })
+		})
+	n.bounds.Show("shard_backlog_bytes", func() int64 { return int64(c.Limits.Backlog) },
+		func() int64 { return n.maxOverShards(func(x *replica.Replica) int64 { return x.Backlog().Used() }) },
+		func() uint64 {
+			return n.sumOverShards(func(x *replica.Replica) uint64 { return x.Backlog().Refused() })
+		})
+	n.bounds.Show("shard_table_bytes", func() int64 { return keyspace.Tables * int64(c.Store.Table) },
+		func() int64 {
+			return n.maxOverShards(func(x *replica.Replica) int64 { held, _ := x.MemtableUse(); return held })
+		},
+		func() uint64 {
+			return n.sumOverShards(func(x *replica.Replica) uint64 { _, stalls := x.MemtableUse(); return stalls })
 		})
 	n.bounds.Show("raft_connections", n.host.MaxConnections, n.host.Connections, nil)
 	n.bounds.Show("snapshot_transfers", func() int64 { return group.SendsAtOnce }, func() int64 { return n.host.Snapshots().Sending }, nil)
-	n.bounds.Show("peer_window_bytes", func() int64 { return peer.Window }, n.peers.Waiting, nil)
+	n.bounds.Show("peer_window_bytes", func() int64 { return peer.Window }, n.peers.QueuedBytes, nil)
 	n.bounds.Mention("message_bytes", func() int64 { return router.MaxMessage }, func() int64 { return 0 }, nil)
 	n.bounds.Mention("block_cache_bytes", func() int64 { return int64(c.Store.Cache) },
 		func() int64 { return n.cache.Metrics().Size }, nil)
 }
 
-// fullest returns the highest value among the shards.
-func (n *Node) fullest(of func(*replica.Replica) int64) (most int64) {
+// maxOverShards returns the highest value among the shards.
+func (n *Node) maxOverShards(of func(*replica.Replica) int64) (most int64) {
 	for _, r := range n.local.All() {
 		most = max(most, of(r))
 	}
 	return most
 }
 
-// total returns what the shards that are here have together.
-func (n *Node) total(of func(*replica.Replica) uint64) (sum uint64) {
+// sumOverShards returns what the shards that are here have together.
+func (n *Node) sumOverShards(of func(*replica.Replica) uint64) (sum uint64) {
 	for _, r := range n.local.All() {
 		sum += of(r)
 	}

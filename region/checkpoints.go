@@ -14,9 +14,9 @@ import (
 // uploadFolder holds checkpoints on their way to the object store. It is in the data folder.
 const uploadFolder = "upload"
 
-// keepCheckpoints makes the node upload checkpoints on request, and manage the region's checkpoints while it leads shard 0.
+// openCheckpoints makes the node upload checkpoints on request, and manage the region's checkpoints while it leads shard 0.
 // It returns nil if no store is configured. An unreachable object store is not an error.
-func (n *Node) keepCheckpoints() (*service.Checkpoints, error) {
+func (n *Node) openCheckpoints() (*service.Checkpoints, error) {
 	c := n.o.Config
 	if c.Checkpoints.URL == "" {
 		return nil, nil
@@ -51,7 +51,7 @@ func (n *Node) keepCheckpoints() (*service.Checkpoints, error) {
 	logger.Info("the region's state is kept", "in", location.String(), "every", c.Checkpoints.Interval)
 	return &service.Checkpoints{
 		Uploader: uploader, Keeper: keeper, Lineage: lineage, Store: store, Place: location.String(),
-		Leading: func() error { return leading(first) },
+		Leading: func() error { return checkLeader(first) },
 	}, nil
 }
 
@@ -63,8 +63,8 @@ func (n *Node) holders(shard int) []string {
 	return n.admission.FirstTable().Shards[shard]
 }
 
-// leading says where a shard is led if not here.
-func leading(r *replica.Replica) error {
+// checkLeader says where a shard is led if not here.
+func checkLeader(r *replica.Replica) error {
 	if r.IsLeader() {
 		return nil
 	}

@@ -125,7 +125,7 @@ func TestAFolderThatIsNotCountedYet(t *testing.T) {
 	}
 	until(t, "hear the region's number", func(ctx context.Context) error {
 		for _, x := range c.config.Nodes {
-			if said, _ := carrier.Starts(ctx, c.conns, o.Deployment, "n1", x.GRPC); said > 0 {
+			if said, _ := carrier.AskStartCount(ctx, c.conns, o.Deployment, "n1", x.GRPC); said > 0 {
 				return nil
 			}
 		}
@@ -150,11 +150,11 @@ func TestANodeKilledWhileItFounds(t *testing.T) {
 	}
 	c.start(0, Listeners{})
 	until(t, "hear that n1 holds nothing", func(ctx context.Context) error {
-		_, err := carrier.Enters(ctx, c.conns, c.config.Deployment, "n1", c.config.Nodes[0].GRPC)
+		_, err := carrier.ReportEmpty(ctx, c.conns, c.config.Deployment, "n1", c.config.Nodes[0].GRPC)
 		return err
 	})
 	until(t, "found its shards", func(context.Context) error {
-		if !c.nodes[0].node.admission.Blank("") {
+		if !c.nodes[0].node.admission.HasData("") {
 			return errors.New("n0 holds nothing")
 		}
 		return nil

@@ -28,7 +28,7 @@ func Formats() map[string]int {
 	all := map[string]int{
 		"data folder": FolderVersion, "checkpoint": checkpoint.FormatVersion, "placement": placement.Version, "probe": probe.Version,
 		"probe envelope": probe.EnvelopeVersion,
-		"room":           probe.RoomVersion, "addresses": peering.AddressesVersion, "sink cursor": emission.CursorVersion,
+		"room":           probe.DiskReportVersion, "addresses": peering.AddressesVersion, "sink cursor": emission.CursorVersion,
 		"beginning": workflow.BeginningVersion, "messages between nodes": router.Version, "messages between regions": peer.Version,
 		"readings": coordinator.EmptyRangesVersion,
 	}

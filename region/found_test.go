@@ -19,7 +19,7 @@ func TestNobodyFoundsUnasked(t *testing.T) {
 	t.Parallel()
 	c := newClustersWith(t, 3, 1, joinAuto, "a")[0]
 	for i := range 2 {
-		c.nodes[i].node.admission.Awaits(true)
+		c.nodes[i].node.admission.AwaitsOperator(true)
 	}
 	until(t, "the two to hear each other", func(context.Context) error {
 		for i := range 2 {
@@ -89,7 +89,7 @@ func TestACopyTakesNoVote(t *testing.T) {
 	defer other.stop(1)
 	double := other.nodes[1].node
 	until(t, "the copy to see the node", func(ctx context.Context) error {
-		if err := double.admission.Admit(ctx, double.local.Get(0)); !errors.Is(err, admission.ErrDoubled) {
+		if err := double.admission.Admit(ctx, double.local.Get(0)); !errors.Is(err, admission.ErrDuplicate) {
 			return fmt.Errorf("it says %v", err)
 		}
 		return nil

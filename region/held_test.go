@@ -30,7 +30,7 @@ func TestRowsThatWaitAreTold(t *testing.T) {
 		if leader < 0 {
 			return errors.New("nobody leads who knows the job")
 		}
-		c.nodes[leader].node.env.Router.Replica(0).Wait(id, "the broker is on fire")
+		c.nodes[leader].node.env.Router.Replica(0).SetBlocked(id, "the broker is on fire")
 		for i := range c.nodes {
 			out, err := watershedv1.NewJobServiceClient(c.conn(i)).Show(ctx, &watershedv1.ShowJobRequest{Name: "toy"})
 			if err != nil || !slices.Contains(out.GetJob().GetWarnings(), want) {

@@ -6,8 +6,8 @@ import (
 	"github.com/watershed-db/watershed/region/metrics"
 )
 
-// register registers the node's metrics that its parts don't register themselves.
-func (n *Node) register() {
+// registerMetrics registers the node's metrics that its parts don't register themselves.
+func (n *Node) registerMetrics() {
 	r, router := n.metrics, n.env.Router
 	r.Now.MustRegister(metrics.Jobs(router, n.commands), metrics.Shards(router), n.commands, n.peers.Metrics,
 		metrics.Owners(n.o.Config.Shards, n.owners.Shard, n.owners.exchange), n.host.Log().Syncs(),

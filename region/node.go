@@ -51,7 +51,7 @@ var (
 	// ErrTooOld says that a live job uses a built-in in a version that this build does not have.
 	ErrTooOld = errors.New("this version of watershed is too old for a job that runs")
 	// ErrOld says that Run ended because the data folder is an old copy. The next Open puts it aside.
-	ErrOld = admission.ErrOld
+	ErrOld = admission.ErrStale
 	// ErrRemoved says that Run ended because the node was removed from its region. The error is a *RemovedError.
 	ErrRemoved = admission.ErrRemoved
 )
@@ -114,36 +114,36 @@ type Options struct {
 
 // Node is one node of a region.
 type Node struct {
-	o         Options
-	env       *Env
-	metrics   *metrics.Registries
-	commands  *metrics.Commands
-	scrubber  *integrity.Scrubber
-	lock      *os.File
-	cache     *pebble.Cache
-	bounds    *limit.Set
-	disk      *limit.Disk
-	host      *group.Host
-	admission *admission.Node
-	replicas  *replicaset.Set
-	local     *router.Local
-	carrier   *carrier.Carrier
-	keeping   sync.WaitGroup // tasks that open replicas, or admit them
-	expelled  chan struct{}  // closed when another node says that this one was removed
-	grpc      net.Listener
-	http      net.Listener
-	peers     *peering.Peers
-	owners    *owners
-	emitted   *emission.Metrics
-	folded    *folding.Metrics
-	stalls    *stall.Board
-	objects   objects.Store // of checkpoints; nil without
-	prober    *probe.Prober
-	probing   func() // ends the prober
-	server    *service.Server
-	pages     *service.Pages
-	closing   sync.Once
-	closed    error
+	o               Options
+	env             *Env
+	metrics         *metrics.Registries
+	commands        *metrics.Commands
+	scrubber        *integrity.Scrubber
+	lock            *os.File
+	cache           *pebble.Cache
+	bounds          *limit.Set
+	disk            *limit.Disk
+	host            *group.Host
+	admission       *admission.Node
+	replicas        *replicaset.Set
+	local           *router.Local
+	carrier         *carrier.Carrier
+	replicaTasks    sync.WaitGroup // tasks that open replicas, or admit them
+	expelled        chan struct{}  // closed when another node says that this one was removed
+	grpc            net.Listener
+	http            net.Listener
+	peers           *peering.Peers
+	owners          *owners
+	emissionMetrics *emission.Metrics
+	foldMetrics     *folding.Metrics
+	stalls          *stall.Board
+	objects         objects.Store // of checkpoints; nil without
+	prober          *probe.Prober
+	stopProbing     func() // ends the prober
+	server          *service.Server
+	pages           *service.Pages
+	closing         sync.Once
+	closed          error
 }
 
 // Open acquires the node's folder and ports and starts its replicas. Nothing is served yet. Every error is one line, and
@@ -261,7 +261,7 @@ func (n *Node) wire() (err error) {
 	n.carrier = carrier.New(carrier.Options{
 		Deployment: c.Deployment, Self: c.Node, Router: n.env.Router, Conns: n.env.Conns, Founding: founded, Restored: n.admission.Restored(),
 		Found:  func(ctx context.Context) error { return workflow.FoundFormat(ctx, n.env.Router) },
-		Short:  n.short,
+		Short:  n.lacksDiskSpace,
 		Logger: n.o.Logger.Named("carrier"),
 	})
 	leads := coordinator.New(coordinator.Options{
@@ -269,7 +269,7 @@ func (n *Node) wire() (err error) {
 		TakeoverAfter: c.Peers.TakeoverAfter.D(),
 		Logger:        n.o.Logger.Named("coordinator"), Changed: first.Changed, Dead: n.dead,
 		Nodes:     n.nodeIDs,
-		Clusters:  n.peers.Clusters,
+		Clusters:  n.peers.KafkaClusters,
 		NotLeader: func() error { return n.env.Router.Status(&group.NotLeaderError{Leader: first.Leader()}) },
 	})
 	if !c.Witness() {
@@ -282,29 +282,29 @@ func (n *Node) wire() (err error) {
 		Functions: n.o.Parts.Functions, Folds: n.o.Parts.Folds, Targets: n.o.Parts.checkSink,
 		Places: n.o.Parts.placeOf, Guard: n.env.Guard, ProbeKey: n.prober.Key(), Stalls: n.openStalls(first, leads),
 	}
-	o.Checkpoints, err = n.keepCheckpoints()
+	o.Checkpoints, err = n.openCheckpoints()
 	if err != nil {
 		return err
 	}
 	n.admission.Connect(admission.Region{Router: n.env.Router, Carrier: n.carrier, Peers: n.peers, Store: n.objects, Dead: n.dead})
-	first.Lead(n.admission.NoteMet)
+	first.Lead(n.admission.RecordFoundedRegions)
 	n.owners = newOwners(n.env, n.peers, n.o.Clock)
 	o.Owners = n.owners
 	o.NotReady = n.notReady
 	o.Peers, o.Lag, o.Exchange = n.peers.Server, n.peers.Lag, n.owners.exchange
 	o.Addresses = func(region string) []string { return n.peers.Directory.Addresses(crdt.RegionID(region)) }
-	n.folded = folding.NewMetrics(n.metrics.Now)
-	n.emitted = emission.NewMetrics(n.metrics.Now, n.metrics.Old)
+	n.foldMetrics = folding.NewMetrics(n.metrics.Now)
+	n.emissionMetrics = emission.NewMetrics(n.metrics.Now, n.metrics.Old)
 	for _, r := range n.local.All() {
 		n.attach(r)
 	}
-	n.register()
+	n.registerMetrics()
 	n.scrubber = integrity.NewScrubber(n.metrics.Now, n.host, n.o.ScrubEvery)
-	n.showBounds()
+	n.exportBounds()
 	n.server = service.New(o)
 	first.Lead(n.server.Workflows.KeepFormat)
 	first.Lead(func(ctx context.Context) { n.server.Workflows.KeepVerdicts(ctx, leads) })
-	n.pages = service.NewPages(n.metrics, n.server.NotReady, n.held, n.env.Guard, n.o.Logger)
+	n.pages = service.NewPages(n.metrics, n.server.NotReady, n.blocked, n.env.Guard, n.o.Logger)
 	return nil
 }
 
@@ -323,7 +323,7 @@ func (n *Node) Run(ctx context.Context) error {
 	running, ctx := errgroup.WithContext(ctx)
 	running.Go(func() error { return n.server.Serve(n.grpc) })
 	running.Go(func() error {
-		n.peers.Learn(ctx, n.o.LearnEvery)
+		n.peers.Discover(ctx, n.o.LearnEvery)
 		return nil
 	})
 	stopScrubbing := clock.Beside(ctx, func(ctx context.Context) { n.scrubber.Run(ctx, n.local, n.o.Logger) })
@@ -335,13 +335,13 @@ func (n *Node) Run(ctx context.Context) error {
 		n.admission.Announce(ctx)
 		return nil
 	})
-	n.keeping.Add(2)
+	n.replicaTasks.Add(2)
 	running.Go(func() error {
-		defer n.keeping.Done()
+		defer n.replicaTasks.Done()
 		return n.replicas.Reconcile(ctx, n.env.Router, n.carrier, n.expelled)
 	})
 	running.Go(func() error {
-		defer n.keeping.Done()
+		defer n.replicaTasks.Done()
 		return n.admission.Enter(ctx)
 	})
 	var parts sync.WaitGroup
@@ -402,10 +402,10 @@ func (n *Node) close() error {
 			l.Close() // already closed if it was served
 		}
 	}
-	if n.probing != nil {
-		n.probing()
+	if n.stopProbing != nil {
+		n.stopProbing()
 	}
-	n.keeping.Wait()
+	n.replicaTasks.Wait()
 	if n.replicas != nil {
 		errs = append(errs, n.replicas.Close())
 	}

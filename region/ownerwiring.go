@@ -23,8 +23,8 @@ import (
 	"github.com/watershed-db/watershed/region/workflow"
 )
 
-// settings returns what a configuration says of leases and claims.
-func settings(c config.Ownership) election.Settings {
+// leaseSettings returns what a configuration says of leases and claims.
+func leaseSettings(c config.Ownership) election.Settings {
 	s := election.Default()
 	lease := c.Lease.D()
 	s.Lease, s.Margin, s.ClaimAfter = lease, c.Margin.D(), c.ClaimAfter.D()
@@ -41,7 +41,7 @@ type owners struct {
 	logger   hclog.Logger
 	set      election.Settings
 	clock    owner.Clock
-	wall     *owner.Wall
+	wall     *owner.WallClock
 	conns    *router.Conns // to nodes of other regions
 	shards   []atomic.Pointer[owner.Shard]
 	exchange *owner.Exchange
@@ -49,12 +49,12 @@ type owners struct {
 
 func newOwners(env *Env, p *peering.Peers, clock owner.Clock) *owners {
 	c := env.Config
-	o := &owners{config: c, guard: env.Guard, logger: env.Logger.Named("owner"), set: settings(c.Ownership), clock: clock,
+	o := &owners{config: c, guard: env.Guard, logger: env.Logger.Named("owner"), set: leaseSettings(c.Ownership), clock: clock,
 		shards: make([]atomic.Pointer[owner.Shard], c.Shards)}
 	if o.clock == nil {
 		o.clock = owner.NewClock(o.set.Margin / 2)
 	}
-	o.wall = owner.NewWall(time.Now, o.clock)
+	o.wall = owner.NewWallClock(time.Now, o.clock)
 	// Notice the end of a partition within about a lease.
 	o.conns = router.NewConns(append(router.DialOptions(), grpc.WithConnectParams(grpc.ConnectParams{
 		Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 300 * time.Millisecond},

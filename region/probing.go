@@ -13,8 +13,8 @@ func (n *Node) openProbe() (err error) {
 	c := n.o.Config
 	o := probe.Options{
 		Deployment: c.Deployment, Region: c.Region, Node: c.Node, Listen: n.host.Addr().String(),
-		Peers: n.probed, Groups: n.candidacies, Room: n.disk.State, Stalled: n.host.Stalled, Campaign: n.campaign,
-		Lost:   n.lost,
+		Peers: n.probeTargets, Groups: n.candidacies, DiskState: n.disk.State, Stalled: n.host.Stalled, Campaign: n.campaign,
+		Lost:   n.breakConnections,
 		Logger: n.o.Logger.Named("probe"), Sign: n.env.Guard.Mode().DialsTLS(),
 	}
 	if !n.env.Guard.Mode().TakesPlain() {
@@ -26,12 +26,12 @@ func (n *Node) openProbe() (err error) {
 	}
 	n.metrics.Now.MustRegister(n.prober)
 	n.metrics.Old.MustRegister(n.prober.Old())
-	n.probing = clock.Beside(context.Background(), n.prober.Run)
+	n.stopProbing = clock.Beside(context.Background(), n.prober.Run)
 	return nil
 }
 
-// probed lists the addresses of the region's other nodes.
-func (n *Node) probed() map[string]string {
+// probeTargets lists the addresses of the region's other nodes.
+func (n *Node) probeTargets() map[string]string {
 	peers := map[string]string{}
 	for _, m := range n.env.Router.Nodes() {
 		if m.ID != n.o.Config.Node {
@@ -66,8 +66,8 @@ func (n *Node) campaign(shard uint32) {
 	}
 }
 
-// lost fails the calls to a node that has gone silent, so that they don't wait for an answer.
-func (n *Node) lost(node string) {
+// breakConnections fails the calls to a node that has gone silent, so that they don't wait for an answer.
+func (n *Node) breakConnections(node string) {
 	if address := n.env.Router.Address(node); address != "" {
 		n.env.Conns.Break(address)
 	}

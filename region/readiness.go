@@ -14,8 +14,8 @@ func (n *Node) notReady() string {
 	return service.NotReady(n.env.Router, table, n.o.Config.Node)
 }
 
-// held lists what is blocked although the node is ready.
-func (n *Node) held() []string {
+// blocked lists what is blocked although the node is ready.
+func (n *Node) blocked() []string {
 	list := service.Held(n.env.Router)
 	if n.o.Parts.Held != nil {
 		list = append(list, n.o.Parts.Held()...)

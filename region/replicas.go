@@ -39,9 +39,9 @@ func (n *Node) openReplica(id int, first []group.Seat) error {
 		},
 		Dir: datadir.Shard(n.o.Config.Data, id), Found: first, Await: true,
 		Host: n.host, Cache: n.cache, TableBytes: int64(c.Store.Table), Fatal: n.o.Fatal, Logger: n.o.Logger,
-		Room:    func() error { return n.room(uint32(id)) },
-		Numbers: func() (table.Actor, error) { return n.peers.Numbers(keyspace.ShardID(id)) },
-		Timely:  func(c shard.Command) error { return n.peers.Timely(keyspace.ShardID(id), c) },
+		Room:    func() error { return n.checkDiskSpace(uint32(id)) },
+		Numbers: func() (table.Actor, error) { return n.peers.Actor(keyspace.ShardID(id)) },
+		Timely:  func(c shard.Command) error { return n.peers.CheckTimely(keyspace.ShardID(id), c) },
 		Observe: func(c shard.Command, r shard.Result, took time.Duration) {
 			n.commands.Observe(keyspace.ShardID(id), c, r, took)
 			n.traceCommand(keyspace.ShardID(id), c, r, took)
@@ -59,7 +59,7 @@ func (n *Node) openReplica(id int, first []group.Seat) error {
 func (n *Node) attach(r *replica.Replica) {
 	peers := n.peers.Attach(r)
 	r.Lead(func(ctx context.Context) { upkeep.Run(ctx, n.upkeep(r, peers)) })
-	rows, folds := n.rows(r, peers), n.folds(r, peers)
+	rows, folds := n.newEmission(r, peers), n.newFolding(r, peers)
 	owned := n.owners.attach(r, owner.Senders{Windows: rows, Folds: folds})
 	n.watchStalls(r, rows, folds, peers)
 	if n.o.Parts.Sinks != nil && n.o.Parts.Folds != nil {

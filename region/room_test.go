@@ -69,7 +69,7 @@ func TestDisksOfFollowersCount(t *testing.T) {
 
 	free[one].Store(11111)
 	until(t, "the leader knows", func(context.Context) error {
-		if c.nodes[lead].node.short(name(one)) {
+		if c.nodes[lead].node.lacksDiskSpace(name(one)) {
 			return nil
 		}
 		return errors.New("it does not")

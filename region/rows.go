@@ -10,20 +10,20 @@ import (
 	"github.com/watershed-db/watershed/region/replica"
 )
 
-// rows returns the sender of a shard's rows, which works while this node leads the shard.
-func (n *Node) rows(r *replica.Replica, p *peer.Shard) *emission.Emission {
-	return emission.New(emission.Config{Replica: r, Sinks: named{n}, Others: p, Tell: r.Wait, Sent: n.traceBatch(r.Shard()),
-		Logger: n.o.Logger, Metrics: n.emitted})
+// newEmission returns the sender of a shard's rows, which works while this node leads the shard.
+func (n *Node) newEmission(r *replica.Replica, p *peer.Shard) *emission.Emission {
+	return emission.New(emission.Config{Replica: r, Sinks: taggingOpener{n}, Others: p, Tell: r.SetBlocked, Sent: n.traceBatch(r.Shard()),
+		Logger: n.o.Logger, Metrics: n.emissionMetrics})
 }
 
-// named completes the specs of outlets with what the node knows: the deployment's name and the job's tag, before any that the spec has.
-type named struct{ n *Node }
+// taggingOpener completes the specs of outlets with what the node knows: the deployment's name and the job's tag, before any that the spec has.
+type taggingOpener struct{ n *Node }
 
 // errNoEntry says that this node has not received the job's registry entry yet, which has the name for the job's transactions.
 var errNoEntry = errors.New("this node's copy of the registry lacks the job")
 
 // Open implements emit.Opener.
-func (s named) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
+func (s taggingOpener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
 	tag, known := s.n.env.Router.State(0).Registry().Tag(spec.Generation)
 	if !known {
 		return nil, errNoEntry

@@ -177,7 +177,7 @@ func TestASealThatWasLeftOffIsFinished(t *testing.T) {
 	cs[0].expect(0, toyScan(0), []string{"1000 x n=1 s=2 r=1 false"})
 	for i := range cs[0].config.Shards {
 		until(t, "hold the log", func(ctx context.Context) error {
-			_, err := cs[0].nodes[0].node.local.Get(keyspace.ShardID(i)).Propose(ctx, &seals.Hold{Log: registry.LogOf(f.source)})
+			_, err := cs[0].nodes[0].node.local.Get(keyspace.ShardID(i)).Propose(ctx, &seals.Freeze{Log: registry.LogOf(f.source)})
 			return err
 		})
 	}

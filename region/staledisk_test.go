@@ -76,7 +76,7 @@ func TestAnOldCopyOfAFolder(t *testing.T) {
 	putBack()
 	until(t, "hear the region's number", func(ctx context.Context) error {
 		for _, x := range c.config.Nodes {
-			if said, _ := carrier.Starts(ctx, c.conns, c.config.Deployment, "n1", x.GRPC); said > 0 {
+			if said, _ := carrier.AskStartCount(ctx, c.conns, c.config.Deployment, "n1", x.GRPC); said > 0 {
 				return nil
 			}
 		}

@@ -138,7 +138,7 @@ func TestWatchersHearOfDamage(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := c.nodes[node].node.local.Get(0)
-	r.Out(fmt.Errorf("%w: for a test", keyspace.ErrCorrupt))
+	r.Quarantine(fmt.Errorf("%w: for a test", keyspace.ErrCorrupt))
 	for err == nil {
 		_, err = stream.Recv()
 	}

@@ -113,7 +113,7 @@ func (o *drillRun) run(ctx context.Context, file string, d *drill.Drill, f outpu
 		return err
 	}
 	if !r.OK {
-		return fmt.Errorf("%w: %s", errDrill, r.Why())
+		return fmt.Errorf("%w: %s", errDrill, r.FirstFailure())
 	}
 	return nil
 }

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-func place(hands bool) Place {
-	return Place{Regions: []Region{{"us-east", []string{"us-east-1", "us-east-2"}}, {"eu-west", []string{"eu-west-1"}}, {"arbiter", []string{"arbiter-1"}}},
+func place(hands bool) Topology {
+	return Topology{Regions: []Region{{"us-east", []string{"us-east-1", "us-east-2"}}, {"eu-west", []string{"eu-west-1"}}, {"arbiter", []string{"arbiter-1"}}},
 		Witness: "arbiter", Shards: 4, Hands: hands}
 }
 
@@ -54,11 +54,11 @@ func TestCheck(t *testing.T) {
 }
 
 func TestBroken(t *testing.T) {
-	var b Broken
+	var b Faults
 	says := func(want string) {
 		t.Helper()
 		var got []string
-		for _, o := range b.Mend() {
+		for _, o := range b.Repairs() {
 			got = append(got, o.String())
 		}
 		if strings.Join(got, "; ") != want {

@@ -147,6 +147,6 @@ func FuzzParse(f *testing.F) {
 		if len(d.Steps) == 0 || len(d.Steps) > MaxSteps {
 			t.Errorf("%d steps", len(d.Steps))
 		}
-		_ = d.Check("d.yaml", Place{}) // whatever it says
+		_ = d.Check("d.yaml", Topology{}) // whatever it says
 	})
 }

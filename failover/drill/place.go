@@ -10,8 +10,8 @@ import (
 	"github.com/watershed-db/watershed/internal/strict"
 )
 
-// Place is the deployment that a drill is to play in.
-type Place struct {
+// Topology is the deployment that a drill is to play in.
+type Topology struct {
 	Regions []Region
 	// Witness is the region that holds no data, "" for none.
 	Witness string
@@ -27,12 +27,12 @@ type Region struct {
 }
 
 // Region returns a region by name.
-func (p Place) Region(name string) (Region, bool) {
+func (p Topology) Region(name string) (Region, bool) {
 	return lists.Find(p.Regions, func(r Region) bool { return r.Name == name })
 }
 
 // Nodes returns the nodes that a name stands for: those of a region, or itself; none where nothing is called so.
-func (p Place) Nodes(name string) []string {
+func (p Topology) Nodes(name string) []string {
 	if r, ok := p.Region(name); ok {
 		return r.Nodes
 	}
@@ -43,12 +43,12 @@ func (p Place) Nodes(name string) []string {
 }
 
 // Data lists the regions that hold data.
-func (p Place) Data() (names []string) {
+func (p Topology) Data() (names []string) {
 	names, _ = p.names()
 	return lists.Filter(names, func(name string) bool { return name != p.Witness })
 }
 
-func (p Place) names() (regions, nodes []string) {
+func (p Topology) names() (regions, nodes []string) {
 	for _, r := range p.Regions {
 		regions, nodes = append(regions, r.Name), append(nodes, r.Nodes...)
 	}
@@ -56,7 +56,7 @@ func (p Place) names() (regions, nodes []string) {
 }
 
 // Check says which steps can't be played in a place: a strict.ErrorList, or nil.
-func (d *Drill) Check(filename string, p Place) error {
+func (d *Drill) Check(filename string, p Topology) error {
 	r := strict.Reader{File: filename}
 	regions, nodes := p.names()
 	data := p.Data()
@@ -68,8 +68,8 @@ func (d *Drill) Check(filename string, p Place) error {
 			}
 		}
 		switch {
-		case !p.Hands && d.lacks(s.Verb) != "":
-			r.FailAt(s.Line, s.Column, fmt.Sprintf("a command under commands.%s, or a deployment of watershed dev", d.lacks(s.Verb)),
+		case !p.Hands && d.missingCommand(s.Verb) != "":
+			r.FailAt(s.Line, s.Column, fmt.Sprintf("a command under commands.%s, or a deployment of watershed dev", d.missingCommand(s.Verb)),
 				"%s: this takes a hand on the deployment, and an API has none", s)
 		case s.Verb == Flip, s.Verb == Force:
 			region(s.Target, data)
@@ -97,8 +97,8 @@ func (d *Drill) Check(filename string, p Place) error {
 	return nil
 }
 
-// lacks returns the first verb that a step or its repair needs and that has no operator's command, or "".
-func (d *Drill) lacks(v Verb) Verb {
+// missingCommand returns the first verb that a step or its repair needs and that has no operator's command, or "".
+func (d *Drill) missingCommand(v Verb) Verb {
 	mends := map[Verb]Verb{Kill: Restart, Pause: Resume, Cut: Heal}[v]
 	switch {
 	case v.Manual() && d.Commands[v] == "":
@@ -109,15 +109,15 @@ func (d *Drill) lacks(v Verb) Verb {
 	return ""
 }
 
-// Broken is what a drill has broken and not repaired. The zero value is ready.
-type Broken struct {
+// Faults is what a drill has broken and not repaired. The zero value is ready.
+type Faults struct {
 	links map[[2]string]bool
 	nodes map[string]Verb // Kill or Pause
 }
 
 // Note records that a verb was carried out on a link's ends or on a node. It ignores verbs that don't act on processes or
 // links.
-func (b *Broken) Note(v Verb, ends ...string) {
+func (b *Faults) Note(v Verb, ends ...string) {
 	if b.links == nil {
 		b.links, b.nodes = map[[2]string]bool{}, map[string]Verb{}
 	}
@@ -149,8 +149,8 @@ type Order struct {
 // String says the order in words.
 func (o Order) String() string { return string(o.Verb) + " " + strings.Join(o.Ends, " and ") }
 
-// Mend returns the orders that repair everything, links first: nodes may wait for other regions when they start.
-func (b *Broken) Mend() (out []Order) {
+// Repairs returns the orders that repair everything, links first: nodes may wait for other regions when they start.
+func (b *Faults) Repairs() (out []Order) {
 	for _, link := range slices.SortedFunc(maps.Keys(b.links), func(x, y [2]string) int { return slices.Compare(x[:], y[:]) }) {
 		out = append(out, Order{Heal, []string{link[0], link[1]}})
 	}

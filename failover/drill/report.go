@@ -135,8 +135,8 @@ func round(d time.Duration) string {
 	return d.Round(100 * time.Millisecond).String()
 }
 
-// Why says the first thing that is wrong, "" where nothing is.
-func (r *Report) Why() string {
+// FirstFailure says the first thing that is wrong, "" where nothing is.
+func (r *Report) FirstFailure() string {
 	for _, c := range r.Checks {
 		if !c.OK {
 			return fmt.Sprintf("%s: %s, wanted %s", c.What, c.Got, c.Want)

@@ -16,20 +16,20 @@ func (x *step) mayClaim() bool {
 	if !ok || self.Role != Data || self.Joining || len(x.Record.Control) >= MaxControl {
 		return false
 	}
-	return !self.Behind && !x.Record.forgetful() || x.allData(func(p peer) bool { return p.would == willing })
+	return !self.Behind && !x.Record.lostOwnWrites() || x.allDataVoters(func(p peer) bool { return p.would == willing })
 }
 
-// allData reports whether something holds for all other voters with data.
-func (x *step) allData(holds func(peer) bool) bool {
+// allDataVoters reports whether something holds for all other voters with data.
+func (x *step) allDataVoters(holds func(peer) bool) bool {
 	return !slices.ContainsFunc(x.peers, func(p peer) bool {
 		m := x.member(p.id)
 		return m.Role == Data && m.votes() && !holds(p)
 	})
 }
 
-// free reports whether a promise to a candidate would break no lease: neither one that this member granted, nor its own if it is the
+// breaksNoLease reports whether a promise to a candidate would break no lease: neither one that this member granted, nor its own if it is the
 // owner. Leases of an epoch that its owner has given up bind nobody.
-func (x *step) free(candidate MemberID, released Epoch) bool {
+func (x *step) breaksNoLease(candidate MemberID, released Epoch) bool {
 	if x.phase == Owning && candidate != x.Record.Self {
 		if till, ok := x.Leased(); ok && x.now < till {
 			return false
@@ -43,7 +43,7 @@ func (x *step) free(candidate MemberID, released Epoch) bool {
 func (x *step) ask() {
 	x.waitForOwner()
 	x.released = 0
-	x.canvass(Asking, x.next(), 0)
+	x.requestVotes(Asking, x.next(), 0)
 }
 
 // inquire makes a member that may not claim, such as a witness, still ask the others when it hears of no owner. It has no
@@ -55,8 +55,8 @@ func (x *step) inquire() {
 	}
 }
 
-// canvass asks all voters for their votes, or whether they would give them.
-func (x *step) canvass(as Phase, e Epoch, voted MemberID) {
+// requestVotes asks all voters for their votes, or whether they would give them.
+func (x *step) requestVotes(as Phase, e Epoch, voted MemberID) {
 	x.phase, x.epoch = as, e
 	kind := PreClaim
 	if as == Claiming {
@@ -82,9 +82,9 @@ func (x *step) count() {
 	votes := 1 + lists.Count(x.peers, func(p peer) bool { return p.voted && c.votes(p.id) })
 	switch {
 	case votes < c.Majority():
-	case !c.copies(x.Record.Self) && !x.allData(func(p peer) bool { return p.voted }) && !mutant.On("behind-wins-by-a-majority"):
+	case !c.copies(x.Record.Self) && !x.allDataVoters(func(p peer) bool { return p.voted }) && !mutant.On("behind-wins-by-a-majority"):
 	case x.phase == Asking:
-		x.canvass(Claiming, x.epoch, 0)
+		x.requestVotes(Claiming, x.epoch, 0)
 	default:
 		x.begin()
 	}
@@ -94,7 +94,7 @@ func (x *step) count() {
 func (x *step) claimed(m Message) {
 	r := &x.Record
 	last := !m.EntryID.Less(r.LastID()) || mutant.On("votes-for-a-shorter-log")
-	may := r.Last > 0 && m.Epoch > r.Promised && m.Epoch.Owner() == m.From && x.free(m.From, m.Released)
+	may := r.Last > 0 && m.Epoch > r.Promised && m.Epoch.Owner() == m.From && x.breaksNoLease(m.From, m.Released)
 	ok := may && last && m.Number >= x.confirmedConfig().Number
 	reply := Message{Kind: PreVote, To: m.From, OK: ok, Epoch: m.Epoch}
 	if may && !ok {
@@ -140,7 +140,7 @@ func (x *step) begin() {
 	}
 	x.write(Write{Prev: last, Control: []Control{{first, c}}, Last: first.Position})
 	x.forced, x.leap = nil, 0
-	x.listen(x.now)
+	x.updatePeers(x.now)
 	x.restart(first.Position)
 	x.note(Note{Kind: NoteBegan, Epoch: x.epoch, Released: x.released, EntryID: first})
 	if x.released > 0 {
@@ -166,7 +166,7 @@ func (x *step) raise(above Epoch) error {
 	x.follow()
 	x.waitForOwner()
 	x.seen = max(x.seen, above)
-	x.canvass(Claiming, max(x.Record.Promised, x.seen).Next(x.Record.Self), 0)
+	x.requestVotes(Claiming, max(x.Record.Promised, x.seen).Next(x.Record.Self), 0)
 	return nil
 }
 

@@ -97,8 +97,8 @@ func (c Config) Majority() int {
 	return voters/2 + 1
 }
 
-// most reports whether something holds for a majority of the voters.
-func (c Config) most(holds func(MemberID) bool) bool {
+// majority reports whether something holds for a majority of the voters.
+func (c Config) majority(holds func(MemberID) bool) bool {
 	return lists.Count(c.Members, func(m Member) bool { return m.votes() && holds(m.ID) }) >= c.Majority()
 }
 

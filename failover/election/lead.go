@@ -19,7 +19,7 @@ func (x *step) lead() {
 	if x.confirmed > r.Confirmed || x.floor() > r.Base {
 		x.write(Write{Prev: r.LastID(), Last: r.Last})
 	}
-	x.again()
+	x.resend()
 	x.reconfigure()
 	for _, id := range x.config().Gone {
 		x.send(Message{Kind: Removed, To: id})
@@ -87,7 +87,7 @@ func (x *step) flipTo(to MemberID) error {
 		return ErrNoMember
 	case !x.begun() || !x.settled():
 		return ErrBusy
-	case !x.lives(to) || p.match == 0: // nor by this very leader
+	case !x.isAlive(to) || p.match == 0: // nor by this very leader
 		return ErrUnreachable
 	case !member.copies() || p.match+x.set.Lag < x.Record.Last:
 		return ErrBehind
@@ -126,11 +126,11 @@ func (x *step) handOver() {
 func (x *step) takeOver(m Message) {
 	r := &x.Record
 	if m.Epoch.Owner() != r.Self || m.Epoch <= r.Promised || m.Released.Owner() != m.From || m.EntryID != r.LastID() ||
-		!x.mayClaim() || !x.free(r.Self, m.Released) {
+		!x.mayClaim() || !x.breaksNoLease(r.Self, m.Released) {
 		return
 	}
 	x.follow()
 	x.released = m.Released
 	x.waitForOwner()
-	x.canvass(Claiming, m.Epoch, m.From)
+	x.requestVotes(Claiming, m.Epoch, m.From)
 }

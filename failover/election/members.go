@@ -14,8 +14,8 @@ func (x *step) settled() bool {
 	return x.phase == Owning && !x.Checking() && x.Record.Control[last].EntryID.Epoch == x.epoch && x.agreed(last)
 }
 
-// lives reports whether a member was heard from lately.
-func (x *step) lives(id MemberID) bool {
+// isAlive reports whether a member was heard from lately.
+func (x *step) isAlive(id MemberID) bool {
 	p := x.peer(id)
 	return id == x.Record.Self || p != nil && !p.lost && x.now-p.heard <= x.set.Alone
 }
@@ -32,7 +32,7 @@ func (x *step) reconfigure() {
 	var voters, copies int
 	var silent *Member
 	for i, m := range c.Members {
-		lives := x.lives(m.ID)
+		lives := x.isAlive(m.ID)
 		if (m.Joining || m.Behind) && lives && x.begun() && x.caughtUp(m.ID) {
 			m.Joining, m.Behind = false, false
 			x.change(c.with(m))
@@ -77,7 +77,7 @@ func (x *step) readmit() bool {
 			return true
 		default:
 			m.Joining, m.Behind = true, false
-			if next := c.with(m); x.agrees(c) && x.carries(next) {
+			if next := c.with(m); x.majorityAcked(c) && x.majorityAlive(next) {
 				x.change(next)
 				return true
 			}
@@ -107,7 +107,7 @@ func (x *step) change(c Config) {
 	r := &x.Record
 	at := EntryID{x.epoch, r.Last + 1}
 	x.write(Write{Prev: r.LastID(), Control: []Control{{at, c}}, Last: at.Position})
-	x.listen(x.now)
+	x.updatePeers(x.now)
 	x.note(Note{Kind: NoteConfig})
 	x.advance()
 	x.broadcast()
@@ -153,23 +153,23 @@ func (x *step) remove(id MemberID) error {
 		return ErrNoMember
 	}
 	next := x.config().without(id)
-	if !x.carries(next) || !x.agrees(x.config()) {
+	if !x.majorityAlive(next) || !x.majorityAcked(x.config()) {
 		return errFew
 	}
 	x.change(next)
 	return nil
 }
 
-// carries reports whether a majority of a configuration's voters was heard from lately.
-func (x *step) carries(c Config) bool {
-	return c.most(x.lives)
+// majorityAlive reports whether a majority of a configuration's voters was heard from lately.
+func (x *step) majorityAlive(c Config) bool {
+	return c.majority(x.isAlive)
 }
 
-// agrees reports whether a majority of a configuration's voters has lately acknowledged something to this leader, and so
+// majorityAcked reports whether a majority of a configuration's voters has lately acknowledged something to this leader, and so
 // would agree to a new configuration. Having been a member when the leader began is not enough: a lost member would block
 // the change forever.
-func (x *step) agrees(c Config) bool {
-	return c.most(func(id MemberID) bool { return x.lives(id) && x.match(id) > 0 })
+func (x *step) majorityAcked(c Config) bool {
+	return c.majority(func(id MemberID) bool { return x.isAlive(id) && x.match(id) > 0 })
 }
 
 // forceLeap is how many epochs a force skips. When two sides have diverged the higher epoch wins, and that must not be the
@@ -179,19 +179,19 @@ const forceLeap = 1 << 16
 // force leaves members out at an operator's request, and claims among the rest. It waits out any lease that may be in
 // force: nobody needs to force while the owner lives.
 func (x *step) force(e Force) error {
-	c, err := x.left(e.Remove)
+	c, err := x.configWithout(e.Remove)
 	if err != nil {
 		return err
 	}
-	if till, ok := x.Leased(); ok && x.now < till || !x.free(x.Record.Self, 0) || x.hindered(c) {
+	if till, ok := x.Leased(); ok && x.now < till || !x.breaksNoLease(x.Record.Self, 0) || x.electionBlocked(c) {
 		return ErrOwnerLives
 	}
 	x.follow()
 	x.forced = &c
-	x.listen(x.now)
+	x.updatePeers(x.now)
 	x.waitForOwner()
 	x.released = 0
-	x.canvass(Claiming, EpochOf(max(x.Record.Promised, x.seen).Counter()+forceLeap+e.Leap, x.Record.Self), 0)
+	x.requestVotes(Claiming, EpochOf(max(x.Record.Promised, x.seen).Counter()+forceLeap+e.Leap, x.Record.Self), 0)
 	return nil
 }
 
@@ -204,8 +204,8 @@ func (s *State) Conceded() bool {
 	return owner != 0 && !known && c.copies(s.Record.Self) && (c.Majority() == 1 || slices.Contains(c.Gone, owner))
 }
 
-// left returns the configuration without some members, in which this one counts.
-func (s *State) left(ids []MemberID) (Config, error) {
+// configWithout returns the configuration without some members, in which this one counts.
+func (s *State) configWithout(ids []MemberID) (Config, error) {
 	c := s.Record.Config()
 	for _, id := range ids {
 		if _, ok := c.Find(id); !ok || id == s.Record.Self {
@@ -227,9 +227,9 @@ func (s *State) left(ids []MemberID) (Config, error) {
 	return next, nil
 }
 
-// hindered reports whether so many of a configuration's voters follow an owner that this member can't be elected. It may hear of that
+// electionBlocked reports whether so many of a configuration's voters follow an owner that this member can't be elected. It may hear of that
 // owner only through them.
-func (s *State) hindered(c Config) bool {
+func (s *State) electionBlocked(c Config) bool {
 	free, _ := c.count()
 	for _, p := range s.peers {
 		if p.would == bound && c.votes(p.id) {
@@ -248,11 +248,11 @@ func (s *State) Outrun(id MemberID) bool {
 
 // Cost returns what a force would cost that leaves the given members out.
 func (s *State) Cost(ids []MemberID, now time.Duration) (Cost, error) {
-	next, err := s.left(ids)
+	next, err := s.configWithout(ids)
 	if err != nil {
 		return Cost{}, err
 	}
-	if s.hindered(next) {
+	if s.electionBlocked(next) {
 		return Cost{}, ErrOwnerLives
 	}
 	c := s.Record.Config()

@@ -198,7 +198,7 @@ func (r *Record) append(w Write) Result {
 		return Result{Code: Refused}
 	}
 	if w.Prev.Position < r.Confirmed {
-		if !r.shares(w) {
+		if !r.sameConfirmed(w) {
 			return Result{Code: Broken}
 		}
 		w = w.behind(r.entryIDAt(r.Confirmed))
@@ -240,8 +240,8 @@ func (r *Record) append(w Write) Result {
 	return out
 }
 
-// shares reports whether the entries that are confirmed here are the same as an owner's, as every owner's are.
-func (r *Record) shares(w Write) bool {
+// sameConfirmed reports whether the entries that are confirmed here are the same as an owner's, as every owner's are.
+func (r *Record) sameConfirmed(w Write) bool {
 	if w.Prev.Position >= r.Base && !r.Holds(w.Prev) {
 		return false
 	}
@@ -253,10 +253,10 @@ func (r *Record) shares(w Write) bool {
 	return true
 }
 
-// parted reports whether an owner's entries differ from confirmed entries that were since dropped here; their epochs can't
+// diverged reports whether an owner's entries differ from confirmed entries that were since dropped here; their epochs can't
 // be above those of later entries. That happens only after a member has forgotten entries. No command
 // depends on it, so older builds reach the same state.
-func (r *Record) parted(w Write) bool {
+func (r *Record) diverged(w Write) bool {
 	last := r.entryIDAt(r.Confirmed)
 	other := func(m EntryID) bool { return m.Position <= last.Position && m.Epoch > last.Epoch }
 	return other(w.Prev) || slices.ContainsFunc(w.Control, func(c Control) bool { return other(c.EntryID) })

@@ -44,8 +44,8 @@ func (x *step) broadcast() {
 	}
 }
 
-// again resends lost entries to every peer, and tells it the confirmed position.
-func (x *step) again() {
+// resend resends lost entries to every peer, and tells it the confirmed position.
+func (x *step) resend() {
 	for i := range x.peers {
 		p := &x.peers[i]
 		end := x.end(p.id)
@@ -140,9 +140,9 @@ func (x *step) entries(m Message) {
 	r := &x.Record
 	number := r.Config().Number
 	ack := Message{Kind: Ack, To: m.From, Epoch: m.Epoch, Stamp: m.Stamp, Led: m.Led}
-	if r.parted(m.Write) {
+	if r.diverged(m.Write) {
 		x.note(Note{Kind: NoteBroken, Epoch: m.Epoch, EntryID: r.LastID()})
-		x.parted(ack)
+		x.handleDivergence(ack)
 		return
 	}
 	switch x.command(Command{Kind: Append, Write: m.Write}).Code {
@@ -150,7 +150,7 @@ func (x *step) entries(m Message) {
 		x.send(ack)
 		return
 	case Broken:
-		x.parted(ack)
+		x.handleDivergence(ack)
 		return
 	case Gap:
 		if m.Epoch < r.Promised {
@@ -169,10 +169,10 @@ func (x *step) entries(m Message) {
 	x.send(ack)
 }
 
-// parted handles a member whose confirmed entries differ from the owner's: the owner, or one who elected it, was started
+// handleDivergence handles a member whose confirmed entries differ from the owner's: the owner, or one who elected it, was started
 // from an old image of its disks. The member rejoins as a new one, which puts those entries into its ledger. An owner of
 // an epoch that is over is only refused.
-func (x *step) parted(refusal Message) {
+func (x *step) handleDivergence(refusal Message) {
 	switch {
 	case x.phase == Out:
 	case refusal.Epoch < x.Record.Promised || mutant.On("parted-and-stays"):
@@ -188,7 +188,7 @@ func (x *step) follows(number uint64) {
 		x.hear()
 	}
 	if c := x.Record.Config(); c.Number != number {
-		x.listen(x.now)
+		x.updatePeers(x.now)
 		x.note(Note{Kind: NoteConfig})
 	}
 }
@@ -204,8 +204,8 @@ func (x *step) installed(m Message) {
 	if r.Base == founded && r.Confirmed == 0 && m.Epoch >= r.entryIDAt(founded).Epoch {
 		x.command(r.Affirm(founded, m.Epoch)) // a region that was added holds nothing that could be lost
 	}
-	if r.parted(Write{Prev: m.EntryID, Control: m.Write.Control}) {
-		x.parted(ack)
+	if r.diverged(Write{Prev: m.EntryID, Control: m.Write.Control}) {
+		x.handleDivergence(ack)
 		return
 	}
 	c := Command{Kind: Install, Epoch: m.Epoch, Control: m.Write.Control[0], EntryID: m.EntryID}
@@ -248,7 +248,7 @@ func (x *step) acked(m Message) {
 	}
 	switch {
 	case m.OK && m.EntryID.Epoch == x.epoch && m.EntryID.Position > x.Record.Last:
-		x.surpassed()
+		x.resignAsStale()
 	case m.OK:
 		if m.EntryID.Position > p.match {
 			p.match, p.moved, p.known = m.EntryID.Position, x.now, x.now
@@ -257,7 +257,7 @@ func (x *step) acked(m Message) {
 		p.next = max(p.next, p.match+1)
 		begun := x.begun()
 		if x.advance(); x.released > 0 && x.begun() && !begun {
-			x.again() // the previous owner has writes that wait for this
+			x.resend() // the previous owner has writes that wait for this
 		}
 		x.broadcast()
 		x.handOver()
@@ -293,8 +293,8 @@ func (x *step) advance() {
 		}
 		if p := min(end, x.copied(c.Config)); p >= c.EntryID.Position && x.agreed(i) {
 			x.confirmed = max(x.confirmed, p)
-			if _, leaves := x.leaver(); !leaves && len(x.peers) >= len(x.config().Members) {
-				x.listen(x.now) // a member that was left out is no longer a peer
+			if _, leaves := x.leavingMember(); !leaves && len(x.peers) >= len(x.config().Members) {
+				x.updatePeers(x.now) // a member that was left out is no longer a peer
 			}
 			return
 		}
@@ -319,7 +319,7 @@ func (x *step) agreed(i int) bool {
 
 // heldBy reports whether a majority of a configuration's voters hold the log up to a control entry.
 func (x *step) heldBy(c Config, p Position) bool {
-	return c.most(func(id MemberID) bool { return x.match(id) >= p })
+	return c.majority(func(id MemberID) bool { return x.match(id) >= p })
 }
 
 // copied returns the position up to which enough copies of a configuration hold the log.

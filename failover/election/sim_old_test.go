@@ -104,7 +104,7 @@ func (w *world) oldOwner() {
 
 // outvoted reports whether so many members have promised a later epoch than a record's that it has no majority without one.
 func (w *world) outvoted(old Record) bool {
-	return !old.Config().most(func(id MemberID) bool {
+	return !old.Config().majority(func(id MemberID) bool {
 		return id == old.Self || slices.ContainsFunc(w.regions, func(o *simRegion) bool {
 			return o.record.Self == id && o.record.Promised <= old.Promised
 		})
@@ -134,7 +134,7 @@ func (w *world) needsOperator() bool {
 			return slices.ContainsFunc(w.regions, func(o *simRegion) bool { return o.record.Self == id && !o.homeless })
 		}
 		removes := slices.ContainsFunc(w.regions, func(o *simRegion) bool { return len(o.record.Config().Members) < len(c.Members) })
-		return !r.homeless && (removes || !c.most(stays))
+		return !r.homeless && (removes || !c.majority(stays))
 	})
 }
 

@@ -34,9 +34,9 @@ func (x *step) next() Epoch {
 	return EpochOf(max(x.Record.Promised, x.seen).Counter()+leap, x.Record.Self)
 }
 
-// anew makes a member distrust its record. An owner checks it with the voters. Any other member skips epochs when it claims,
+// distrustRecord makes a member distrust its record. An owner checks it with the voters. Any other member skips epochs when it claims,
 // until all voters have said what they have promised.
-func (x *step) anew(leap uint64) {
+func (x *step) distrustRecord(leap uint64) {
 	switch {
 	case x.ownsAlone():
 		x.skip(leap)
@@ -89,15 +89,15 @@ func (x *step) skip(leap uint64) {
 func (x *step) moveTo(e Epoch) {
 	x.follow()
 	if mutant.On("anew-by-a-promise") {
-		x.canvass(Claiming, e, 0)
+		x.requestVotes(Claiming, e, 0)
 		return
 	}
 	x.epoch = e
 	x.begin()
 }
 
-// greet asks the voters that have said nothing since the start. Their answers tell which epochs were promised.
-func (x *step) greet() {
+// askSilentVoters asks the voters that have said nothing since the start. Their answers tell which epochs were promised.
+func (x *step) askSilentVoters() {
 	silent := false
 	for i := range x.peers {
 		p := &x.peers[i]
@@ -147,7 +147,7 @@ func (x *step) checked(p *peer, m Message) {
 		x.overtaken()
 		return
 	case ahead && (c.copies(p.id) || m.Number > c.Number):
-		x.surpassed()
+		x.resignAsStale()
 		return
 	case m.OK:
 		p.answered, p.voted = true, p.voted || !x.check.claims
@@ -161,7 +161,7 @@ func (x *step) checked(p *peer, m Message) {
 // be the only one, so it is given the length of a lease to say so.
 func (x *step) decide() {
 	c := &x.check
-	if !x.config().most(func(id MemberID) bool { return id == x.Record.Self || x.peer(id).voted }) {
+	if !x.config().majority(func(id MemberID) bool { return id == x.Record.Self || x.peer(id).voted }) {
 		return
 	}
 	all := !slices.ContainsFunc(x.peers, func(p peer) bool { return !p.answered })
@@ -182,14 +182,14 @@ func (x *step) decide() {
 	}
 }
 
-// forgetful reports whether the member has found that its log lacks what it had written as the owner, and follows nobody
+// lostOwnWrites reports whether the member has found that its log lacks what it had written as the owner, and follows nobody
 // yet who has it.
-func (r Record) forgetful() bool { return r.Promised > 0 && r.Promised.Owner() == 0 }
+func (r Record) lostOwnWrites() bool { return r.Promised > 0 && r.Promised.Owner() == 0 }
 
-// surpassed gives the epoch up because another member holds more of it than this one, its owner. So this region runs on an
+// resignAsStale gives the epoch up because another member holds more of it than this one, its owner. So this region runs on an
 // old image of its disks, and would write other entries at positions it has already used. It promises an epoch that belongs
 // to nobody; see mayClaim.
-func (x *step) surpassed() {
+func (x *step) resignAsStale() {
 	x.note(Note{Kind: NoteLost, Epoch: x.epoch, EntryID: x.Record.LastID(), Member: x.Record.Self})
 	x.follow()
 	x.command(Command{Kind: Promise, Epoch: max(x.Record.Promised, x.seen).Next(0)})

@@ -116,7 +116,7 @@ func Lead(r Record, set Settings, led uint64, now time.Duration) State {
 			s.heldTill = now
 		}
 	}
-	s.listen(now)
+	s.updatePeers(now)
 	if last := r.LastID(); r.Promised.Owner() == r.Self && last.Epoch == r.Promised && r.Config().copies(r.Self) {
 		s.phase, s.epoch, s.first = Owning, r.Promised, r.Last // its predecessor may have confirmed all of it
 		s.restart(r.Last + 1)
@@ -124,11 +124,11 @@ func Lead(r Record, set Settings, led uint64, now time.Duration) State {
 	return s
 }
 
-// listen updates the list of peers from the configuration, keeping what is known of those that stay.
-func (s *State) listen(now time.Duration) {
+// updatePeers updates the list of peers from the configuration, keeping what is known of those that stay.
+func (s *State) updatePeers(now time.Duration) {
 	var peers []peer
 	members := s.config().Members
-	if m, ok := s.leaver(); ok {
+	if m, ok := s.leavingMember(); ok {
 		members = append(slices.Clone(members), m)
 	}
 	for _, m := range members {
@@ -144,9 +144,9 @@ func (s *State) listen(now time.Duration) {
 	s.peers = peers
 }
 
-// leaver returns the member that the last change leaves out, until that is confirmed: of two members the one that goes must hold
+// leavingMember returns the member that the last change leaves out, until that is confirmed: of two members the one that goes must hold
 // the change as well.
-func (s *State) leaver() (Member, bool) {
+func (s *State) leavingMember() (Member, bool) {
 	n := len(s.Record.Control)
 	if s.forced != nil || n < 2 || s.Record.Control[n-1].Config.Forced || s.Record.Control[n-1].EntryID.Position <= s.Confirmed() {
 		return Member{}, false
@@ -161,7 +161,7 @@ func (s *State) leaver() (Member, bool) {
 func (s *State) member(id MemberID) Member {
 	m, ok := s.config().Find(id)
 	if !ok {
-		m, _ = s.leaver()
+		m, _ = s.leavingMember()
 	}
 	return m
 }

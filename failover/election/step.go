@@ -20,7 +20,7 @@ func (s State) Step(e Event, now time.Duration) (State, Effects) {
 	s.peers = slices.Clone(s.peers)
 	x := &step{State: s, now: now}
 	if x.phase == Out {
-		x.outside(e)
+		x.stepNonMember(e)
 		return x.State, x.out
 	}
 	switch e := e.(type) {
@@ -43,7 +43,7 @@ func (s State) Step(e Event, now time.Duration) (State, Effects) {
 	case Raise:
 		x.out.Refused = x.raise(e.Above)
 	case Anew:
-		x.anew(e.Leap)
+		x.distrustRecord(e.Leap)
 	case Renew:
 		x.out.Refused = x.renew(e)
 	case Distrust:
@@ -54,9 +54,9 @@ func (s State) Step(e Event, now time.Duration) (State, Effects) {
 	return x.State, x.out
 }
 
-// outside handles events of a member that takes no part. It keeps what it holds and accepts further entries, since none of that depends
+// stepNonMember handles events of a member that takes no part. It keeps what it holds and accepts further entries, since none of that depends
 // on a clock.
-func (x *step) outside(e Event) {
+func (x *step) stepNonMember(e Event) {
 	r, ok := e.(Receive)
 	switch {
 	case ok && r.Message.To == x.Record.Self && r.Message.Kind == Entries:
@@ -103,7 +103,7 @@ func (r Record) changed(to *Record) bool {
 
 func (x *step) tick() {
 	if x.leap > 0 && x.phase != Owning {
-		x.greet()
+		x.askSilentVoters()
 	}
 	switch {
 	case x.phase == Owning:
@@ -114,7 +114,7 @@ func (x *step) tick() {
 		x.note(Note{Kind: NoteRemoved}) // whoever leads the region now was not told
 	case !x.mayClaim():
 		x.inquire()
-	case x.free(x.Record.Self, 0):
+	case x.breaksNoLease(x.Record.Self, 0):
 		x.ask()
 	}
 }
@@ -127,10 +127,10 @@ func (x *step) receive(m Message) {
 	owns := m.Kind == Entries || m.Kind == StateAt
 	switch {
 	case m.Kind == Removed:
-	case owns && m.Number > x.config().Number && (x.forgot(m.From) || x.ownsAlone() && m.Epoch > x.epoch):
+	case owns && m.Number > x.config().Number && (x.forgotMember(m.From) || x.ownsAlone() && m.Epoch > x.epoch):
 		x.leave() // that member was made the owner, so what was done here since is void
 		return
-	case x.forgot(m.From) && !owns && m.Promised > 0 && m.Promised < x.epoch, x.confirmedConfig().removed(m.From):
+	case x.forgotMember(m.From) && !owns && m.Promised > 0 && m.Promised < x.epoch, x.confirmedConfig().removed(m.From):
 		x.send(Message{Kind: Removed, To: m.From})
 		return
 	}
@@ -156,9 +156,9 @@ func (x *step) receive(m Message) {
 	}
 }
 
-// forgot reports whether this owner, the only voter, admitted a member and has forgotten it, because its disks are an old
+// forgotMember reports whether this owner, the only voter, admitted a member and has forgotten it, because its disks are an old
 // image.
-func (x *step) forgot(id MemberID) bool { return x.ownsAlone() && id > x.config().Highest }
+func (x *step) forgotMember(id MemberID) bool { return x.ownsAlone() && id > x.config().Highest }
 
 // leave takes the member out until it rejoins as a new one.
 func (x *step) leave() {
@@ -193,7 +193,7 @@ func (x *step) follow() {
 	x.phase, x.epoch, x.released, x.flip, x.check = Following, 0, 0, flip{}, check{}
 	if x.forced != nil {
 		x.forced = nil
-		x.listen(x.now)
+		x.updatePeers(x.now)
 	}
 }
 

@@ -26,7 +26,7 @@ var (
 	}
 	someRows  = []Row{{Version: entryID(1, 2), Value: []byte{}}, {Version: entryID(1, 2), Expires: 8, Value: []byte("v")}}
 	someHead  = Head{Time: 1, Closed: 2, Rows: 3, Bytes: 4, Sessions: 5, sum: [2]uint64{6, 7}}
-	someImage = image{applied: true, changes: []change{{"hx", nil}, {"t1", []byte("v")}}}
+	someImage = undoRecord{applied: true, changes: []change{{"hx", nil}, {"t1", []byte("v")}}}
 	someLocal = local{copy: 2, next: 3, last: 9, dropped: 4, bytes: 90, gone: 9, turns: 2, ids: 3, kept: 2, unsettled: 1,
 		staged: staged{copy: 3, entryID: entryID(1, 2), digest: Digest{1}, chunks: 4, head: someHead, whole: true}}
 	someConflict = conflict{entryID: entryID(1, 2), by: 9, flags: flagBefore | flagSettled, reason: "r", payload: []byte("p"), before: []byte("b")}
@@ -52,7 +52,7 @@ func TestEncodings(t *testing.T) {
 	if got, err := decodeHead(someHead.encode()); err != nil || got != someHead {
 		t.Errorf("head comes back as %+v, %v", got, err)
 	}
-	if got, err := decodeImage(someImage.encode()); err != nil || !reflect.DeepEqual(got, someImage) {
+	if got, err := decodeUndoRecord(someImage.encode()); err != nil || !reflect.DeepEqual(got, someImage) {
 		t.Errorf("image comes back as %+v, %v", got, err)
 	}
 	if got, err := decodeLocal(someLocal.encode()); err != nil || got != someLocal {
@@ -78,7 +78,7 @@ func everyDecoder(b []byte) [][]byte {
 	if x, err := decodeHead(b); err == nil && len(b) > 0 {
 		out = append(out, x.encode())
 	}
-	if x, err := decodeImage(b); err == nil && b != nil {
+	if x, err := decodeUndoRecord(b); err == nil && b != nil {
 		out = append(out, x.encode())
 	}
 	if x, err := decodeLocal(b); err == nil && len(b) > 0 {

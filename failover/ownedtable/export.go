@@ -30,7 +30,7 @@ func (r *Reader) Export(at election.Position) (*Export, error) {
 	}
 	x := &Export{r: r, head: h, was: map[string][]byte{}, from: string(keySession)}
 	for p := r.local.last; p > at; p-- {
-		i, err := r.image(p)
+		i, err := r.undoRecord(p)
 		if err != nil {
 			return nil, err
 		}

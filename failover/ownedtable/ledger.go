@@ -85,7 +85,7 @@ func (c conflict) open() (Conflict, error) {
 }
 
 // enter moves an entry that is cut off to the ledger.
-func (l *Log) enter(p election.Position, e logged, i image, by election.Epoch) {
+func (l *Log) enter(p election.Position, e logged, i undoRecord, by election.Epoch) {
 	op, err := DecodeOp(e.payload)
 	if err != nil {
 		l.fail(err)
@@ -104,7 +104,7 @@ func (l *Log) enter(p election.Position, e logged, i image, by election.Epoch) {
 // ledger adds an entry, under the id of its operation if it has one. It replaces an entry of the same id, which did the same.
 func (l *Log) ledger(c conflict, id ID) {
 	if c.aside == 0 {
-		l.strikeNamed(id)
+		l.removeConflictByID(id)
 	}
 	l.local.ids++
 	l.local.kept++
@@ -129,21 +129,21 @@ func (l *Log) find(index string) (n uint64, c conflict, ok bool) {
 	return n, c, l.err == nil
 }
 
-// stands removes an operation from the ledger because it was applied. An operation whose comparison failed stays in the
+// resolveApplied removes an operation from the ledger because it was applied. An operation whose comparison failed stays in the
 // ledger: its client may have been told earlier that it had been applied.
-func (l *Log) stands(id ID) {
+func (l *Log) resolveApplied(id ID) {
 	if l.local.kept > 0 && !mutant.On("ledger-keeps-what-stands") {
-		l.strikeNamed(id)
+		l.removeConflictByID(id)
 	}
 }
 
-func (l *Log) strikeNamed(id ID) {
+func (l *Log) removeConflictByID(id ID) {
 	if n, c, ok := l.find(indexKey(id)); ok {
-		l.strike(n, c, id)
+		l.removeConflict(n, c, id)
 	}
 }
 
-func (l *Log) strike(n uint64, c conflict, id ID) {
+func (l *Log) removeConflict(n uint64, c conflict, id ID) {
 	l.local.kept--
 	if c.flags&flagSettled == 0 {
 		l.local.unsettled--
@@ -170,9 +170,9 @@ func (l *Log) Discard(entryID election.EntryID, reason string) bool {
 	return true
 }
 
-// review goes through the ledger after a state was installed, and removes the operations that the state is known to hold.
+// reconcileLedger goes through the ledger after a state was installed, and removes the operations that the state is known to hold.
 // It walks back from the last entry to the first one still kept.
-func (l *Log) review() {
+func (l *Log) reconcileLedger() {
 	left := l.local.kept
 	for n := l.local.ids; n > 0 && left > 0; n-- {
 		b := l.get(ledgerKey(n))
@@ -195,7 +195,7 @@ func (l *Log) review() {
 		}
 		switch v, first := l.admit(op.Names()); {
 		case first != nil && first.Code == Applied:
-			l.strike(n, c, op.Names())
+			l.removeConflict(n, c, op.Names())
 		case first == nil && v != Applied && c.flags&flagDoubt == 0:
 			c.flags |= flagDoubt
 			l.set(ledgerKey(n), c.encode())

@@ -30,13 +30,13 @@ func TestAnInstallReviewsWhatTheLedgerKeeps(t *testing.T) {
 			l.ledger(conflict{entryID: election.EntryID{Epoch: 1, Position: election.Position(n)}, payload: op.Append(nil)}, op.ID)
 		}
 		for n := uint64(1); n <= ever-kept; n++ {
-			l.stands(id(n))
+			l.resolveApplied(id(n))
 		}
 	})
 	s.command(t, func(l *Log) { l.record(id(ever), Result{Code: Applied}) })
 	rows := &counted{store: s}
 	l := Open(rows)
-	l.review()
+	l.reconcileLedger()
 	if l.err != nil || l.local.kept != kept-1 || rows.n != kept {
 		t.Errorf("%d entries are left, %d were looked for: %v", l.local.kept, rows.n, l.err)
 	}

@@ -70,7 +70,7 @@ func (l *Log) reload() {
 // fail keeps the first error, which Close returns. It ignores nil.
 func (l *Log) fail(err error) { l.err = cmp.Or(l.err, err) }
 
-func (l *Log) broken(format string, args ...any) {
+func (l *Log) failCorrupt(format string, args ...any) {
 	l.fail(fmt.Errorf("%w: %s", ErrState, fmt.Sprintf(format, args...)))
 }
 
@@ -200,7 +200,7 @@ func decodeLogged(b []byte) (logged, error) {
 func (l *Log) entry(p election.Position) logged {
 	b := l.get(logKey(p))
 	if b == nil {
-		l.broken("entry %d is missing", p)
+		l.failCorrupt("entry %d is missing", p)
 		return logged{}
 	}
 	e, err := decodeLogged(b)
@@ -208,13 +208,13 @@ func (l *Log) entry(p election.Position) logged {
 	return e
 }
 
-// image is what an entry changed.
-type image struct {
+// undoRecord is what an entry changed.
+type undoRecord struct {
 	applied bool // a client's operation that was applied
 	changes []change
 }
 
-func (i image) encode() []byte {
+func (i undoRecord) encode() []byte {
 	b := wire.AppendNumbers([]byte{Version, wire.Flag(i.applied, flagApplied)}, uint64(len(i.changes)))
 	for _, c := range i.changes {
 		if b = wire.AppendBool(wire.AppendBytes(b, c.key), c.value != nil); c.value != nil {
@@ -229,12 +229,12 @@ const flagApplied = 1
 // maxImage bounds the values that one entry changes: of a sweep, those that it names, and results.
 const maxImage = 1 << 20
 
-func decodeImage(b []byte) (image, error) {
+func decodeUndoRecord(b []byte) (undoRecord, error) {
 	if b == nil {
-		return image{}, nil
+		return undoRecord{}, nil
 	}
 	d := open(b)
-	i := image{applied: d.flags(flagApplied) != 0}
+	i := undoRecord{applied: d.flags(flagApplied) != 0}
 	for n := d.Count(maxImage); n > 0 && d.Err == nil; n-- {
 		c := change{key: d.Text(maxState)}
 		if d.flags(1) != 0 {
@@ -246,13 +246,13 @@ func decodeImage(b []byte) (image, error) {
 		i.changes = append(i.changes, c)
 	}
 	if err := d.Done(); err != nil {
-		return image{}, fmt.Errorf("before-images: %w", err)
+		return undoRecord{}, fmt.Errorf("before-images: %w", err)
 	}
 	return i, nil
 }
 
-func (l *Log) image(p election.Position) image {
-	i, err := decodeImage(l.get(beforeKey(p)))
+func (l *Log) undoRecord(p election.Position) undoRecord {
+	i, err := decodeUndoRecord(l.get(beforeKey(p)))
 	l.fail(err)
 	return i
 }

@@ -99,12 +99,12 @@ func (r *Reader) entry(p election.Position) (logged, error) {
 	return decodeLogged(b)
 }
 
-func (r *Reader) image(p election.Position) (image, error) {
+func (r *Reader) undoRecord(p election.Position) (undoRecord, error) {
 	b, err := r.rows.Get([]byte(beforeKey(p)))
 	if err != nil {
-		return image{}, fmt.Errorf("read before-images of entry %d: %w", p, err)
+		return undoRecord{}, fmt.Errorf("read before-images of entry %d: %w", p, err)
 	}
-	return decodeImage(b)
+	return decodeUndoRecord(b)
 }
 
 // Payloads returns the payload of the entries from one position on, up to another or until they have so many bytes, but at
@@ -136,7 +136,7 @@ func (r *Reader) HeadAt(at election.Position) (Head, error) {
 		return Head{}, fmt.Errorf("%w: no state at %d is known, from %d to %d", ErrState, at, r.local.dropped, r.local.last)
 	}
 	for p := at + 1; p <= r.local.last; p++ {
-		i, err := r.image(p)
+		i, err := r.undoRecord(p)
 		if err != nil {
 			return Head{}, err
 		}
@@ -190,7 +190,7 @@ func (v *View) resolve(key string, b []byte) (Row, bool, error) {
 			row.Value = bytes.Clone(row.Value)
 			return row, row.live(v.head.Time), nil
 		}
-		i, err := v.r.image(p)
+		i, err := v.r.undoRecord(p)
 		if err != nil {
 			return Row{}, false, err
 		}

@@ -108,7 +108,7 @@ func (s staged) ready(entryID election.EntryID) bool {
 // keeps the state that is replaced, for the ledger; by is the epoch whose owner has sent the new one.
 func (l *Log) Install(entryID election.EntryID, aside bool, by election.Epoch) {
 	if !l.Staged(entryID) {
-		l.broken("no state at %v is staged", entryID)
+		l.failCorrupt("no state at %v is staged", entryID)
 		return
 	}
 	if aside {
@@ -119,7 +119,7 @@ func (l *Log) Install(entryID election.EntryID, aside bool, by election.Epoch) {
 	l.local.copy, l.local.staged = l.local.staged.copy, staged{}
 	l.Rebase(entryID.Position)
 	l.reload()
-	l.review()
+	l.reconcileLedger()
 }
 
 // Rebase restarts the log at a position and keeps the held state. Earlier entries can no longer be rolled back or sent.

@@ -18,7 +18,7 @@ type LogEntry struct {
 // Take appends and applies the next entry.
 func (l *Log) Take(e LogEntry) Result {
 	if e.EntryID.Position != l.local.last+1 {
-		l.broken("entry %v does not follow %d", e.EntryID, l.local.last)
+		l.failCorrupt("entry %v does not follow %d", e.EntryID, l.local.last)
 		return Result{}
 	}
 	l.local.last++
@@ -45,7 +45,7 @@ func (l *Log) Take(e LogEntry) Result {
 		l.set(l.state(string(keyHead)), l.head.encode())
 	}
 	if len(l.before) > 0 {
-		i := image{res.Code == Applied && !res.Again && op.Kind != Sweep && op.Kind != Step, l.before}
+		i := undoRecord{res.Code == Applied && !res.Again && op.Kind != Sweep && op.Kind != Step, l.before}
 		l.set(beforeKey(e.EntryID.Position), i.encode())
 	}
 	return res
@@ -76,7 +76,7 @@ func (l *Log) do(op Op, at election.EntryID) Result {
 	r := l.write(op, at)
 	l.record(id, r)
 	if r.Code == Applied {
-		l.stands(op.Names())
+		l.resolveApplied(op.Names())
 	}
 	return r
 }
@@ -245,7 +245,7 @@ const dropStep = 4096
 func (l *Log) Drop(base election.Position) {
 	end := min(base, l.local.last, l.local.dropped+dropStep)
 	for p := l.local.dropped + 1; p <= end && l.err == nil; p++ {
-		for _, c := range l.image(p).changes {
+		for _, c := range l.undoRecord(p).changes {
 			if c.key[0] != keyRow {
 				continue
 			}
@@ -264,10 +264,10 @@ func (l *Log) Drop(base election.Position) {
 // epoch whose owner has other entries in their place.
 func (l *Log) Cut(from election.Position, by election.Epoch) {
 	if from <= l.local.dropped {
-		l.broken("entries from %d on are to be taken back, but nothing is kept up to %d", from, l.local.dropped)
+		l.failCorrupt("entries from %d on are to be taken back, but nothing is kept up to %d", from, l.local.dropped)
 	}
 	for p := l.local.last; p >= from && l.err == nil; p-- {
-		e, i := l.entry(p), l.image(p)
+		e, i := l.entry(p), l.undoRecord(p)
 		for n := len(i.changes) - 1; n >= 0; n-- {
 			l.restore(i.changes[n])
 		}

@@ -31,8 +31,8 @@ type View struct {
 	Shards    int
 }
 
-// Look returns a region's state.
-func Look(ctx context.Context, c *client.Client, job string) (View, error) {
+// ReadView returns a region's state.
+func ReadView(ctx context.Context, c *client.Client, job string) (View, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookWithin)
 	defer cancel()
 	never := int64(math.MaxInt32) * 1000 * 60 // after all events: the scan returns no rows

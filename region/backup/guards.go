@@ -22,16 +22,16 @@ import (
 // ErrNotLost says that a region may not continue alone, because another one answers.
 var ErrNotLost = errors.New("checkpoints.alone is for when no other region is left")
 
-// serving returns a node of the region that has a placement table, or "". Restoring a node beside it would found the region
+// servingNode returns a node of the region that has a placement table, or "". Restoring a node beside it would found the region
 // a second time.
-func serving(ctx context.Context, c config.Config, guard *access.Guard) string {
+func servingNode(ctx context.Context, c config.Config, guard *access.Guard) string {
 	conns := router.NewConns().Secure(c.Region, guard.DialOptions)
 	defer conns.Close()
 	for _, n := range c.Nodes {
 		if n.ID == c.Node {
 			continue
 		}
-		if h, err := carrier.Enters(ctx, conns, c.Deployment, "", n.GRPC); err == nil && h.Table {
+		if h, err := carrier.ReportEmpty(ctx, conns, c.Deployment, "", n.GRPC); err == nil && h.Table {
 			return n.ID
 		}
 	}
@@ -76,7 +76,7 @@ func checkRestore(ctx context.Context, c config.Config) error {
 		return err
 	}
 	defer store.Close()
-	member, err := checkpoint.Writer(ctx, store, c.Region)
+	member, err := checkpoint.LastWriter(ctx, store, c.Region)
 	if err != nil {
 		return fmt.Errorf("restore from %s: %w", location, err)
 	}

@@ -50,14 +50,14 @@ func Restore(ctx context.Context, c config.Config, logger hclog.Logger) error {
 		if found != nil {
 			return fmt.Errorf("data folder %s %w: nothing was restored into it", c.Data, ErrNotEmpty)
 		}
-		return begin(ctx, c, which, logger)
+		return startRestore(ctx, c, which, logger)
 	}
 	if mutant.On("restores-what-was-begun") {
 		which = marked.Which
 	}
 	anew := found == nil
 	if found != nil {
-		if anew, err = begunAs(found, c, marked); err != nil {
+		if anew, err = renumbered(found, c, marked); err != nil {
 			return datadir.Wrap(c.Data, err)
 		}
 	}
@@ -67,7 +67,7 @@ func Restore(ctx context.Context, c config.Config, logger hclog.Logger) error {
 	case c.Checkpoints.URL == "":
 		return errors.New("the restore of this node has not ended, and the configuration lacks checkpoints.url")
 	case anew:
-		return begin(ctx, c, cmp.Or(which, marked.Which), logger)
+		return startRestore(ctx, c, cmp.Or(which, marked.Which), logger)
 	}
 	return fetch(ctx, c, cmp.Or(which, marked.Which), logger)
 }
@@ -77,9 +77,9 @@ func isFetched(r *datadir.Restore, which string) bool {
 	return which == "" || which == checkpoint.Latest || which == r.Which || which == strconv.FormatUint(r.Cut, 10)
 }
 
-// begunAs reports whether the region has been given a new member number since a restore into this folder began, so that the
+// renumbered reports whether the region has been given a new member number since a restore into this folder began, so that the
 // restore starts over. Nothing that only this folder has is lost by that.
-func begunAs(id *datadir.Identity, c config.Config, marked *datadir.Restore) (anew bool, err error) {
+func renumbered(id *datadir.Identity, c config.Config, marked *datadir.Restore) (anew bool, err error) {
 	was := *id
 	was.Regions = slices.Clone(id.Regions)
 	self, _ := c.Member(c.Region)
@@ -108,15 +108,15 @@ func begunAs(id *datadir.Identity, c config.Config, marked *datadir.Restore) (an
 	return true, nil
 }
 
-// begin is fetch for a node that holds nothing of the region as it is numbered. Where the region's other nodes serve, it does nothing but
+// startRestore is fetch for a node that holds nothing of the region as it is numbered. Where the region's other nodes serve, it does nothing but
 // clear the folder of an earlier restore.
-func begin(ctx context.Context, c config.Config, which string, logger hclog.Logger) error {
+func startRestore(ctx context.Context, c config.Config, which string, logger hclog.Logger) error {
 	guard, err := access.OfNode(c, logger.Named("access"))
 	if err != nil {
 		return err
 	}
 	defer guard.Close()
-	if node := serving(ctx, c, guard); node != "" {
+	if node := servingNode(ctx, c, guard); node != "" {
 		logger.Warn("the region serves: this node gets what it holds, and not a checkpoint", "answered", node)
 		return datadir.Wrap(c.Data, datadir.AbandonRestore(c.Data))
 	}

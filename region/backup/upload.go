@@ -31,14 +31,14 @@ type source struct {
 	id    keyspace.ShardID
 }
 
-var errElsewhere = errors.New("this node has no replica of the shard")
+var errNoReplica = errors.New("this node has no replica of the shard")
 
 // Checkpoint implements checkpoint.Source.
 func (s source) Checkpoint(dir string) (index uint64, chain []byte, err error) {
 	if r := s.local.Get(s.id); r != nil {
 		return r.Checkpoint(dir)
 	}
-	return 0, nil, errElsewhere
+	return 0, nil, errNoReplica
 }
 
 // WaitApplied implements checkpoint.Source.
@@ -46,7 +46,7 @@ func (s source) WaitApplied(ctx context.Context, index uint64) error {
 	if r := s.local.Get(s.id); r != nil {
 		return r.WaitApplied(ctx, index)
 	}
-	return errElsewhere
+	return errNoReplica
 }
 
 // Uploaders reaches the uploaders of the region's nodes.

@@ -146,7 +146,7 @@ func (c *Carrier) Change(ctx context.Context, change func(*placement.Table, plac
 // groups.
 func (c *Carrier) Run(ctx context.Context) {
 	for ctx.Err() == nil {
-		pause, err := c.look(ctx)
+		pause, err := c.reconcile(ctx)
 		if err != nil && ctx.Err() == nil {
 			c.o.Logger.Warn("a placement plan is held up; trying again", "error", err)
 			pause = calm
@@ -154,15 +154,15 @@ func (c *Carrier) Run(ctx context.Context) {
 		changed := c.o.Router.Replica(0).Changed()
 		if pause == calm { // a table that was just written wakes it
 			_, revision, _ := c.Table()
-			c.idle(ctx, changed, revision)
+			c.awaitTable(ctx, changed, revision)
 			continue
 		}
 		clock.Sleep(ctx, pause)
 	}
 }
 
-// idle waits for a new table, but no longer than calm.
-func (c *Carrier) idle(ctx context.Context, changed <-chan struct{}, revision uint64) {
+// awaitTable waits for a new table, but no longer than calm.
+func (c *Carrier) awaitTable(ctx context.Context, changed <-chan struct{}, revision uint64) {
 	enough := time.NewTimer(calm)
 	defer enough.Stop()
 	for {
@@ -180,8 +180,8 @@ func (c *Carrier) idle(ctx context.Context, changed <-chan struct{}, revision ui
 	}
 }
 
-// look takes the steps that are due. It returns how long to wait before the next check.
-func (c *Carrier) look(ctx context.Context) (time.Duration, error) {
+// reconcile takes the steps that are due. It returns how long to wait before the next check.
+func (c *Carrier) reconcile(ctx context.Context) (time.Duration, error) {
 	table, revision, err := c.Table()
 	if err != nil {
 		return calm, err

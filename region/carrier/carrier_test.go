@@ -41,7 +41,7 @@ func TestAPlanChangesHands(t *testing.T) {
 	}
 	f.add()
 	for range 4 {
-		if _, err := f.leader(0).carrier.look(t.Context()); err != nil {
+		if _, err := f.leader(0).carrier.reconcile(t.Context()); err != nil {
 			t.Log(err) // a step that waits for its group
 		}
 		f.depose(f.leader(0))
@@ -68,7 +68,7 @@ func TestAPlanChangesHands(t *testing.T) {
 		}
 	}
 	f.await("the newcomer to say the same", func() bool {
-		known, err := Ask(t.Context(), f.nodes[3].conns, "test", f.newcomer().GRPC)
+		known, err := AskTable(t.Context(), f.nodes[3].conns, "test", f.newcomer().GRPC)
 		return err == nil && reflect.DeepEqual(known, table)
 	})
 }
@@ -148,7 +148,7 @@ func TestAShortNodeLeadsNothing(t *testing.T) {
 		n.short = func(node string) bool { return node == short }
 	}
 	f.await("others to lead", func() bool {
-		_, _ = f.leader(0).carrier.look(t.Context())
+		_, _ = f.leader(0).carrier.reconcile(t.Context())
 		return f.leader(0).id != short && f.leader(1).id != short
 	})
 	f.settle()
@@ -181,7 +181,7 @@ func TestWithoutATable(t *testing.T) {
 	f := newFleet(t, 3)
 	lead := f.leader(0)
 	lead.carrier.o.Founding = nil
-	if _, err := lead.carrier.look(t.Context()); err != nil {
+	if _, err := lead.carrier.reconcile(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	_, err := lead.carrier.Change(t.Context(), func(x *placement.Table, _ placement.Observed) (*placement.Table, error) { return x, nil })

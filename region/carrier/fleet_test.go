@@ -218,7 +218,7 @@ func (f *fleet) depose(old *fleetNode) {
 		for _, s := range f.membership(0).Seats {
 			if s.Voter && s.ID != old.id {
 				ctx, cancel := context.WithTimeout(f.t.Context(), patience)
-				_ = old.local.Get(0).HandTo(ctx, s.ID) // or the next one, or once more
+				_ = old.local.Get(0).TransferLeadership(ctx, s.ID) // or the next one, or once more
 				cancel()
 			}
 		}
@@ -232,7 +232,7 @@ func (f *fleet) settle() *placement.Table {
 	var table *placement.Table
 	f.await("the plan to be done", func() bool {
 		c := f.leader(0).carrier
-		_, err := c.look(f.t.Context())
+		_, err := c.reconcile(f.t.Context())
 		if table, _, _ = c.Table(); err != nil || table == nil || table.Done < table.Plan {
 			return false
 		}

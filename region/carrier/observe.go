@@ -127,15 +127,15 @@ func Alter(ctx context.Context, local *router.Local, s placement.Step, address s
 	case placement.Remove:
 		return r.Alter(ctx, group.Remove, s.Node, "", s.Index)
 	case placement.Transfer:
-		return r.HandTo(ctx, s.Node)
+		return r.TransferLeadership(ctx, s.Node)
 	}
 	return fmt.Errorf("%w: step %d", errStep, s.Op)
 }
 
 var errStep = errors.New("unknown placement step")
 
-// Enters tells the node at an address that self holds no data of the region, and asks about that node's state.
-func Enters(ctx context.Context, conns *router.Conns, deployment, self, address string) (placement.Heard, error) {
+// ReportEmpty tells the node at an address that self holds no data of the region, and asks about that node's state.
+func ReportEmpty(ctx context.Context, conns *router.Conns, deployment, self, address string) (placement.Heard, error) {
 	answer, err := askPlacement(ctx, conns, address, &regionv1.PlacementRequest{Deployment: deployment, Blank: self})
 	if err != nil {
 		return placement.Heard{}, err
@@ -144,8 +144,8 @@ func Enters(ctx context.Context, conns *router.Conns, deployment, self, address 
 	return placement.Heard{Table: table, Blank: !table && !answer.GetHolds()}, nil
 }
 
-// Ask returns the table of the node at an address, or nil if it has none.
-func Ask(ctx context.Context, conns *router.Conns, deployment, address string) (*placement.Table, error) {
+// AskTable returns the table of the node at an address, or nil if it has none.
+func AskTable(ctx context.Context, conns *router.Conns, deployment, address string) (*placement.Table, error) {
 	answer, err := askPlacement(ctx, conns, address, &regionv1.PlacementRequest{Deployment: deployment})
 	if err != nil || len(answer.GetTable()) == 0 {
 		return nil, err
@@ -153,8 +153,8 @@ func Ask(ctx context.Context, conns *router.Conns, deployment, address string) (
 	return placement.Decode(answer.GetTable())
 }
 
-// Founded asks the node at an address what the region's shards began with; nil if it holds nothing, or runs an older build.
-func Founded(ctx context.Context, conns *router.Conns, deployment, address string) ([]byte, error) {
+// AskGenesis asks the node at an address what the region's shards began with; nil if it holds nothing, or runs an older build.
+func AskGenesis(ctx context.Context, conns *router.Conns, deployment, address string) ([]byte, error) {
 	answer, err := askPlacement(ctx, conns, address, &regionv1.PlacementRequest{Deployment: deployment})
 	return answer.GetFounded(), err
 }

@@ -12,9 +12,9 @@ import (
 // StartsNote is the name of shard 0's note that holds the number of a node's data folder.
 func StartsNote(node string) string { return "starts/" + node }
 
-// StartsOf returns the number in a note. It returns 0 for a note written at or before the index that the region was
+// StartCountOf returns the number in a note. It returns 0 for a note written at or before the index that the region was
 // restored at: that number belongs to the region's former folders.
-func StartsOf(kept shard.KeptNote, restored uint64) uint64 {
+func StartCountOf(kept shard.KeptNote, restored uint64) uint64 {
 	if kept.Index <= restored {
 		return 0
 	}
@@ -22,18 +22,18 @@ func StartsOf(kept shard.KeptNote, restored uint64) uint64 {
 	return number
 }
 
-// Starts asks the node at an address for the region's number for self's data folder. It returns 0 if that node doesn't lead
+// AskStartCount asks the node at an address for the region's number for self's data folder. It returns 0 if that node doesn't lead
 // shard 0.
-func Starts(ctx context.Context, conns *router.Conns, deployment, self, address string) (uint64, error) {
+func AskStartCount(ctx context.Context, conns *router.Conns, deployment, self, address string) (uint64, error) {
 	answer, err := askPlacement(ctx, conns, address, &regionv1.PlacementRequest{Deployment: deployment, Starts: self})
 	return answer.GetStarts(), err
 }
 
-// StartsHere is this node's answer to Starts: it returns a number only while its leadership is confirmed.
-func (c *Carrier) StartsHere(ctx context.Context, node string) uint64 {
+// LeaderStartCount is this node's answer to Starts: it returns a number only while its leadership is confirmed.
+func (c *Carrier) LeaderStartCount(ctx context.Context, node string) uint64 {
 	here := c.o.Router.Replica(0)
 	if node == "" || !here.IsLeader() || here.Linearizable(ctx) != nil {
 		return 0
 	}
-	return StartsOf(c.o.Router.State(0).Note(StartsNote(node)), c.o.Restored)
+	return StartCountOf(c.o.Router.State(0).Note(StartsNote(node)), c.o.Restored)
 }

@@ -128,7 +128,7 @@ func TestADeposedUploaderReplacesNothing(t *testing.T) {
 	if _, err := w.uploads["n1"].Upload(ctx, Order{Term: 1, Lineage: "x"}); !errors.Is(err, ErrDeposed) {
 		t.Fatal(err)
 	}
-	m, _, err := readManifest(ctx, w.store, place("east").manifest(0, 2))
+	m, _, err := readManifest(ctx, w.store, keyLayout("east").manifest(0, 2))
 	if err != nil || m.Node != "n2" {
 		t.Fatalf("%+v, %v", m, err)
 	}
@@ -313,7 +313,7 @@ func TestADamagedCheckpointExpires(t *testing.T) {
 			t.Errorf("%d manifests after checkpoint %d, want %d", n, i+1, want)
 		}
 		if i == 1 {
-			w.overwrite(place("east").checkpoint(2), "{")
+			w.overwrite(keyLayout("east").checkpoint(2), "{")
 		}
 	}
 }
@@ -342,9 +342,9 @@ func TestABucketThatIsEmptied(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, _, err := readCut(ctx, w.store, place("east").checkpoint(id))
+	c, _, err := readCut(ctx, w.store, keyLayout("east").checkpoint(id))
 	if err == nil {
-		err = whole(ctx, w.store, c, "")
+		err = checkComplete(ctx, w.store, c, "")
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -517,7 +517,7 @@ func TestATornCheckpoint(t *testing.T) {
 			w.writeAll(1)
 			must(t, 0, onlyErr(w.keeper("n1", Policy{Keep: 9}).Checkpoint(ctx)))
 		}
-		w.overwrite(place("east").checkpoint(2), "{")
+		w.overwrite(keyLayout("east").checkpoint(2), "{")
 		if _, err := w.fetch(restored(w.scope, 2), Latest); !errors.Is(err, ErrDamaged) || !strings.Contains(oneLineOf(err), "before it that looks whole is 1") {
 			t.Error(err)
 		}

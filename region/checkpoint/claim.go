@@ -68,7 +68,7 @@ func checkPrefix(body []byte, s *Scope) error {
 
 // readRegion returns which incarnation of the region writes, or nil if none has written yet.
 func readRegion(ctx context.Context, store objects.Store, region string) (*regionIdentity, objects.Tag, error) {
-	key := place(region).identity()
+	key := keyLayout(region).identity()
 	body, tag, err := store.Get(ctx, key, maxSmall)
 	if errors.Is(err, objects.ErrNotFound) {
 		return nil, "", nil
@@ -83,8 +83,8 @@ func readRegion(ctx context.Context, store objects.Store, region string) (*regio
 	return have, tag, nil
 }
 
-// Writer returns the member number under which a region last wrote checkpoints, 0 if it has written none.
-func Writer(ctx context.Context, store objects.Store, region string) (member uint16, err error) {
+// LastWriter returns the member number under which a region last wrote checkpoints, 0 if it has written none.
+func LastWriter(ctx context.Context, store objects.Store, region string) (member uint16, err error) {
 	have, _, err := readRegion(ctx, store, region)
 	if have == nil {
 		return 0, err
@@ -104,7 +104,7 @@ func claim(ctx context.Context, store objects.Store, s *Scope, own *Lineage, vou
 		return "", err
 	}
 	want := regionIdentity{Version: FormatVersion, Region: s.Region, Member: s.Member}
-	key := place(s.Region).identity()
+	key := keyLayout(s.Region).identity()
 	if have == nil {
 		want.Lineage, err = own.begin()
 		if err != nil {

@@ -62,22 +62,22 @@ func Choose(ctx context.Context, store objects.Store, s *Scope, which string) (*
 	}
 	if errors.Is(err, ErrDamaged) {
 		torn := &Cut{ID: math.MaxUint64, Region: s.Region, Parts: make([]Part, s.Shards)}
-		if id, ok := numberOf(key, place(s.Region).checkpoints()); ok {
+		if id, ok := numberOf(key, keyLayout(s.Region).checkpoints()); ok {
 			torn.ID = id
 		}
-		return nil, errors.Join(fmt.Errorf("checkpoint %s: %w", which, err), offer(ctx, store, torn, ""))
+		return nil, errors.Join(fmt.Errorf("checkpoint %s: %w", which, err), suggestEarlier(ctx, store, torn, ""))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("checkpoint %s: %w", which, err)
 	}
-	if err := fits(cut, s); err != nil {
+	if err := checkFits(cut, s); err != nil {
 		return nil, err
 	}
-	if err := whole(ctx, store, cut, ""); err != nil {
-		return nil, errors.Join(err, offer(ctx, store, cut, ""))
+	if err := checkComplete(ctx, store, cut, ""); err != nil {
+		return nil, errors.Join(err, suggestEarlier(ctx, store, cut, ""))
 	}
 	p := pin{FormatVersion, s.Member, key, sum}
-	_, err = store.Create(ctx, place(s.Region).restore(s.Member), encode(p))
+	_, err = store.Create(ctx, keyLayout(s.Region).restore(s.Member), encode(p))
 	if errors.Is(err, objects.ErrExists) && which == Latest {
 		return Choose(ctx, store, s, Latest) // another node decided first, when another cut was the latest
 	}
@@ -93,7 +93,7 @@ func Choose(ctx context.Context, store objects.Store, s *Scope, which string) (*
 
 // pinned returns the name of the checkpoint that a member begins with.
 func pinned(ctx context.Context, store objects.Store, s *Scope) string {
-	at := place(s.Region)
+	at := keyLayout(s.Region)
 	body, _, err := store.Get(ctx, at.restore(s.Member), maxSmall)
 	var p pin
 	if err != nil || decode(body, &p) != nil {
@@ -126,7 +126,7 @@ func open(ctx context.Context, store objects.Store, s *Scope) (*regionIdentity, 
 
 // pinnedCut returns the key of the cut that was asked for, or of the one that another node has decided on.
 func pinnedCut(ctx context.Context, store objects.Store, s *Scope, region *regionIdentity, which string) (string, error) {
-	at := place(s.Region)
+	at := keyLayout(s.Region)
 	body, _, err := store.Get(ctx, at.restore(s.Member), maxSmall)
 	if err == nil && which == Latest {
 		var p pin
@@ -156,8 +156,8 @@ func pinnedCut(ctx context.Context, store objects.Store, s *Scope, region *regio
 	return at.checkpoint(id), err
 }
 
-// fits returns an error that says why a cut is not for this region.
-func fits(c *Cut, s *Scope) error {
+// checkFits returns an error that says why a cut is not for this region.
+func checkFits(c *Cut, s *Scope) error {
 	switch {
 	case c.Deployment != s.Deployment:
 		return fmt.Errorf("%w: it is of deployment %.64s, this is %s", ErrNotFit, c.Deployment, s.Deployment)
@@ -174,15 +174,15 @@ func fits(c *Cut, s *Scope) error {
 	return nil
 }
 
-// whole checks that all objects of a cut exist and have the right sizes. It reads the manifests, but not the tables. damaged
+// checkComplete checks that all objects of a cut exist and have the right sizes. It reads the manifests, but not the tables. damaged
 // is the checksum of a table that is known to be damaged, or "".
-func whole(ctx context.Context, store objects.Store, c *Cut, damaged string) error {
+func checkComplete(ctx context.Context, store objects.Store, c *Cut, damaged string) error {
 	for i := range c.Parts {
 		m, err := manifestOf(ctx, store, c, i)
 		if err != nil {
 			return err
 		}
-		prefix := place(c.Region).tables(i)
+		prefix := keyLayout(c.Region).tables(i)
 		sizes := map[string]int64{}
 		err = store.List(ctx, prefix, func(o objects.Info) bool { sizes[o.Key[len(prefix):]] = o.Size; return true })
 		if err != nil {
@@ -206,7 +206,7 @@ func whole(ctx context.Context, store objects.Store, c *Cut, damaged string) err
 // manifestOf returns the manifest that a cut names for a shard.
 func manifestOf(ctx context.Context, store objects.Store, c *Cut, shard int) (*Manifest, error) {
 	part := c.Parts[shard]
-	m, sum, err := readManifest(ctx, store, place(c.Region).manifest(shard, part.Number))
+	m, sum, err := readManifest(ctx, store, keyLayout(c.Region).manifest(shard, part.Number))
 	switch {
 	case errors.Is(err, objects.ErrNotFound):
 		return nil, fmt.Errorf("%w: manifest %d of shard %d of checkpoint %d is missing", ErrTorn, part.Number, shard, c.ID)
@@ -220,16 +220,16 @@ func manifestOf(ctx context.Context, store objects.Store, c *Cut, shard int) (*M
 	return m, nil
 }
 
-// offer returns an error that names the newest checkpoint before a torn one that looks whole. damaged has the same meaning as
+// suggestEarlier returns an error that names the newest checkpoint before a torn one that looks whole. damaged has the same meaning as
 // for whole.
-func offer(ctx context.Context, store objects.Store, torn *Cut, damaged string) error {
+func suggestEarlier(ctx context.Context, store objects.Store, torn *Cut, damaged string) error {
 	cuts, _, err := List(ctx, store, torn.Region)
 	if err != nil {
 		return err
 	}
 	slices.SortFunc(cuts, func(a, b *Cut) int { return b.At.Compare(a.At) })
 	for _, c := range cuts {
-		if (c.ID < torn.ID || c.ID == torn.ID && c.Name != torn.Name) && len(c.Parts) == len(torn.Parts) && whole(ctx, store, c, damaged) == nil {
+		if (c.ID < torn.ID || c.ID == torn.ID && c.Name != torn.Name) && len(c.Parts) == len(torn.Parts) && checkComplete(ctx, store, c, damaged) == nil {
 			name := cmp.Or(c.Name, strconv.FormatUint(c.ID, 10))
 			return fmt.Errorf("the one before it that looks whole is %s, of %s", name, c.At.Format("2006-01-02 15:04:05"))
 		}
@@ -244,9 +244,9 @@ const filesAtOnce = 8
 // and syncs everything. Files left there by an interrupted Fetch or by a Follower are used if they are correct, and removed if
 // not. It fails with ErrTorn.
 func Fetch(ctx context.Context, store objects.Store, p *Plan, dir string, logger hclog.Logger) error {
-	err := fetchCut(ctx, store, p.Cut, dir, logger, isThere)
-	if torn, ok := errors.AsType[*tornFile](err); ok {
-		return errors.Join(err, offer(ctx, store, p.Cut, torn.SHA256),
+	err := fetchCut(ctx, store, p.Cut, dir, logger, hasFile)
+	if torn, ok := errors.AsType[*damagedFile](err); ok {
+		return errors.Join(err, suggestEarlier(ctx, store, p.Cut, torn.SHA256),
 			errors.New("to begin with another one, give the region its next member number and name that one"))
 	}
 	return err
@@ -272,7 +272,7 @@ func fetchCut(ctx context.Context, store objects.Store, c *Cut, dir string, logg
 				if there(path, f) {
 					return nil
 				}
-				return fetchFile(ctx, store, place(c.Region).tables(i)+f.SHA256, path, f)
+				return fetchFile(ctx, store, keyLayout(c.Region).tables(i)+f.SHA256, path, f)
 			})
 		}
 		if err := files.Wait(); err != nil {
@@ -311,8 +311,8 @@ func prepareDir(dir string, m *Manifest) error {
 	return os.MkdirAll(dir, 0o755)
 }
 
-// isThere reads a file to check that it has the right content.
-func isThere(path string, f File) bool {
+// hasFile reads a file to check that it has the right content.
+func hasFile(path string, f File) bool {
 	info, err := os.Stat(path)
 	if err != nil || info.Size() != f.Size {
 		return false
@@ -343,15 +343,15 @@ func fetchFile(ctx context.Context, store objects.Store, key, path string, f Fil
 // ShardDir returns the name of a shard's folder below the one given to Fetch.
 func ShardDir(shard int) string { return fmt.Sprintf("%04d", shard) }
 
-// tornFile says that a file of a checkpoint is missing from the store, or damaged there.
-type tornFile struct {
+// damagedFile says that a file of a checkpoint is missing from the store, or damaged there.
+type damagedFile struct {
 	File
 	what string
 }
 
-func (e *tornFile) Error() string { return fmt.Sprintf("%v: %s %s", ErrTorn, e.Name, e.what) }
+func (e *damagedFile) Error() string { return fmt.Sprintf("%v: %s %s", ErrTorn, e.Name, e.what) }
 
-func (e *tornFile) Unwrap() error { return ErrTorn }
+func (e *damagedFile) Unwrap() error { return ErrTorn }
 
 func download(ctx context.Context, store objects.Store, key, path string, f File) (err error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
@@ -366,15 +366,15 @@ func download(ctx context.Context, store objects.Store, key, path string, f File
 	n, err := store.Download(ctx, key, io.MultiWriter(out, h))
 	switch {
 	case errors.Is(err, objects.ErrNotFound):
-		return &tornFile{f, "is not there"}
+		return &damagedFile{f, "is not there"}
 	case errors.Is(err, ErrDamaged):
-		return &tornFile{f, "is damaged: " + key}
+		return &damagedFile{f, "is damaged: " + key}
 	case err != nil:
 		return err
 	}
 	want, err := hex.DecodeString(f.SHA256)
 	if err != nil || n != f.Size || !bytes.Equal(h.Sum(nil), want) {
-		return &tornFile{f, fmt.Sprintf("has %d of %d bytes, or another checksum: %s", n, f.Size, key)}
+		return &damagedFile{f, fmt.Sprintf("has %d of %d bytes, or another checksum: %s", n, f.Size, key)}
 	}
 	return out.Sync()
 }

@@ -32,7 +32,7 @@ func (f *Follower) Step(ctx context.Context) (*Cut, error) {
 	if _, err := open(ctx, f.store, &f.scope); err != nil {
 		return nil, err
 	}
-	at := place(f.scope.Region)
+	at := keyLayout(f.scope.Region)
 	id, err := newest(ctx, f.store, at.checkpoints())
 	if err != nil {
 		return nil, err
@@ -44,7 +44,7 @@ func (f *Follower) Step(ctx context.Context) (*Cut, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := fits(cut, &f.scope); err != nil {
+	if err := checkFits(cut, &f.scope); err != nil {
 		return nil, err
 	}
 	if id == f.last {
@@ -56,7 +56,7 @@ func (f *Follower) Step(ctx context.Context) (*Cut, error) {
 		mu.Lock()
 		found[path] = file // or will be there when the step succeeds
 		mu.Unlock()
-		return f.have[path] == file || isThere(path, file)
+		return f.have[path] == file || hasFile(path, file)
 	}
 	if err := fetchCut(ctx, f.store, cut, f.dir, f.logger, there); err != nil {
 		f.have = map[string]File{} // some of the files may be overwritten

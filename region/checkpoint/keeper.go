@@ -64,7 +64,7 @@ type Policy struct {
 // use.
 type Keeper struct {
 	o     KeeperOptions
-	place place
+	place keyLayout
 
 	mu      sync.Mutex // held during a round
 	note    *uploaders // nil if it has to be read
@@ -102,18 +102,18 @@ func NewKeeper(o KeeperOptions) *Keeper {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	o.Metrics = cmp.Or(o.Metrics, NewMetrics())
 	o.Metrics.interval.Set(o.Interval.Seconds())
-	return &Keeper{o: o, place: place(o.Region)}
+	return &Keeper{o: o, place: keyLayout(o.Region)}
 }
 
 // Run makes a checkpoint every interval until ctx ends. Failures are counted, and logged at most once a minute.
 func (k *Keeper) Run(ctx context.Context) {
 	k.forget()
-	defer k.o.Metrics.ends()
-	k.look(ctx)
+	defer k.o.Metrics.stopped()
+	k.observeNewest(ctx)
 	for range clock.Ticks(ctx, k.o.Interval) {
 		_, err := k.round(ctx, false)
 		if ctx.Err() == nil {
-			k.tell(err)
+			k.logFailure(err)
 		}
 	}
 }
@@ -121,8 +121,8 @@ func (k *Keeper) Run(ctx context.Context) {
 // lookWithin bounds a read of the newest cut that only serves the metrics.
 const lookWithin = 30 * time.Second
 
-// look updates the metrics with the newest cut, which another keeper may have made. If it fails, the next round reports why.
-func (k *Keeper) look(ctx context.Context) {
+// observeNewest updates the metrics with the newest cut, which another keeper may have made. If it fails, the next round reports why.
+func (k *Keeper) observeNewest(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, lookWithin)
 	defer cancel()
 	id, err := newest(ctx, k.o.Store, k.place.checkpoints())
@@ -146,8 +146,8 @@ func (k *Keeper) forgetLocked() {
 	k.away, k.deposed, k.tables = map[int]time.Time{}, map[int]bool{}, map[string][]string{}
 }
 
-// tell logs a failure, unless one was logged within the last minute.
-func (k *Keeper) tell(err error) {
+// logFailure logs a failure, unless one was logged within the last minute.
+func (k *Keeper) logFailure(err error) {
 	if err == nil {
 		return
 	}

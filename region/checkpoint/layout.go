@@ -35,36 +35,36 @@ const conditionsPrefix = "conditions/"
 
 const suffix = ".json"
 
-// place builds the keys of a region.
-type place string
+// keyLayout builds the keys of a region.
+type keyLayout string
 
-func (p place) identity() string { return string(p) + "/identity.json" }
+func (p keyLayout) identity() string { return string(p) + "/identity.json" }
 
-func (p place) uploaders() string { return string(p) + "/uploaders.json" }
+func (p keyLayout) uploaders() string { return string(p) + "/uploaders.json" }
 
-func (p place) shard(n int) string { return fmt.Sprintf("%s/shards/%04d/", p, n) }
+func (p keyLayout) shard(n int) string { return fmt.Sprintf("%s/shards/%04d/", p, n) }
 
-func (p place) tables(n int) string { return p.shard(n) + "tables/" }
+func (p keyLayout) tables(n int) string { return p.shard(n) + "tables/" }
 
-func (p place) manifests(n int) string { return p.shard(n) + "manifests/" }
+func (p keyLayout) manifests(n int) string { return p.shard(n) + "manifests/" }
 
-func (p place) manifest(n int, number uint64) string {
+func (p keyLayout) manifest(n int, number uint64) string {
 	return fmt.Sprintf("%s%020d%s", p.manifests(n), number, suffix)
 }
 
-func (p place) checkpoints() string { return string(p) + "/checkpoints/" }
+func (p keyLayout) checkpoints() string { return string(p) + "/checkpoints/" }
 
-func (p place) checkpoint(id uint64) string {
+func (p keyLayout) checkpoint(id uint64) string {
 	return fmt.Sprintf("%s%020d%s", p.checkpoints(), id, suffix)
 }
 
-func (p place) savepoints() string { return string(p) + "/savepoints/" }
+func (p keyLayout) savepoints() string { return string(p) + "/savepoints/" }
 
-func (p place) savepoint(name string) string { return p.savepoints() + name + suffix }
+func (p keyLayout) savepoint(name string) string { return p.savepoints() + name + suffix }
 
-func (p place) restores() string { return string(p) + "/restores/" }
+func (p keyLayout) restores() string { return string(p) + "/restores/" }
 
-func (p place) restore(member uint16) string {
+func (p keyLayout) restore(member uint16) string {
 	return fmt.Sprintf("%s%05d%s", p.restores(), member, suffix)
 }
 

@@ -130,8 +130,8 @@ func (m *Metrics) found(at time.Time) {
 	m.last = at
 }
 
-// ends records that this node has stopped making cuts.
-func (m *Metrics) ends() {
+// stopped records that this node has stopped making cuts.
+func (m *Metrics) stopped() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.keeps = false

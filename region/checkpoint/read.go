@@ -45,7 +45,7 @@ func read[T any](ctx context.Context, store objects.Store, key string, most int,
 // List returns a region's checkpoints, oldest first, and then its savepoints by name. Objects that can't be read are left out
 // and reported in problems.
 func List(ctx context.Context, store objects.Store, region string) (cuts []*Cut, problems []error, err error) {
-	p := place(region)
+	p := keyLayout(region)
 	for _, prefix := range [...]string{p.checkpoints(), p.savepoints()} {
 		var keys []string
 		if err := store.List(ctx, prefix, func(i objects.Info) bool { keys = append(keys, i.Key); return true }); err != nil {

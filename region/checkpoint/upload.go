@@ -75,12 +75,12 @@ const defaultLook = 10 * time.Minute
 // Uploader sends checkpoints of this node's replicas. It is safe for concurrent use, and uploads each shard once at a time.
 type Uploader struct {
 	o      UploaderOptions
-	place  place
-	shards []uploading
+	place  keyLayout
+	shards []shardUploads
 }
 
-// uploading is an Uploader's memory of a shard.
-type uploading struct {
+// shardUploads is an Uploader's memory of a shard.
+type shardUploads struct {
 	mu     sync.Mutex // held during an upload
 	base   *Manifest  // the newest manifest; nil if it has to be read
 	sum    string     // checksum of base
@@ -110,7 +110,7 @@ func NewUploader(o UploaderOptions) (*Uploader, error) {
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 		return nil, fmt.Errorf("make folder for checkpoints: %w", err)
 	}
-	return &Uploader{o: o, place: place(o.Region), shards: make([]uploading, len(o.Sources))}, nil
+	return &Uploader{o: o, place: keyLayout(o.Region), shards: make([]shardUploads, len(o.Sources))}, nil
 }
 
 // Order asks for an upload of a shard.
@@ -145,8 +145,8 @@ func (u *Uploader) Upload(ctx context.Context, o Order) (Part, error) {
 	return part, nil
 }
 
-func (u *Uploader) upload(ctx context.Context, s *uploading, o Order) (Part, error) {
-	if err := u.learn(ctx, s, o); err != nil {
+func (u *Uploader) upload(ctx context.Context, s *shardUploads, o Order) (Part, error) {
+	if err := u.refresh(ctx, s, o); err != nil {
 		return Part{}, err
 	}
 	if err := u.o.Sources[o.Shard].WaitApplied(ctx, o.Least); err != nil {
@@ -207,8 +207,8 @@ func partOf(m *Manifest, sum string) Part {
 	return Part{Shard: m.Shard, Number: m.Number, SHA256: sum, Index: m.Index, Bytes: m.Bytes()}
 }
 
-// learn updates the memory of the bucket: the newest manifest, and which tables are there.
-func (u *Uploader) learn(ctx context.Context, s *uploading, o Order) error {
+// refresh updates the memory of the bucket: the newest manifest, and which tables are there.
+func (u *Uploader) refresh(ctx context.Context, s *shardUploads, o Order) error {
 	if s.base != nil && !o.Look {
 		// The bucket may have been emptied.
 		_, err := u.o.Store.Stat(ctx, u.place.manifest(o.Shard, s.base.Number))
@@ -236,14 +236,14 @@ func (u *Uploader) learn(ctx context.Context, s *uploading, o Order) error {
 			b.Member, b.Term, u.o.Member, o.Term)
 	}
 	if s.there == nil || u.o.Now().Sub(s.looked) > u.o.Look {
-		return u.look(ctx, s, o.Shard)
+		return u.listReusable(ctx, s, o.Shard)
 	}
 	return nil
 }
 
-// look lists the tables that need not be sent: those that the newest manifest names, which nobody removes, and those too young
+// listReusable lists the tables that need not be sent: those that the newest manifest names, which nobody removes, and those too young
 // to be removed.
-func (u *Uploader) look(ctx context.Context, s *uploading, shard int) error {
+func (u *Uploader) listReusable(ctx context.Context, s *shardUploads, shard int) error {
 	sizes := map[string]int64{}
 	if s.base != nil {
 		for _, f := range s.base.Files {
@@ -267,12 +267,12 @@ func (u *Uploader) look(ctx context.Context, s *uploading, shard int) error {
 }
 
 // whole reports whether all tables of a manifest are there, as far as is known.
-func (s *uploading) whole(m *Manifest) bool {
+func (s *shardUploads) whole(m *Manifest) bool {
 	return lists.All(m.Files, func(f File) bool { return s.there[f.SHA256] })
 }
 
 // keep forgets all tables except those of a manifest: any other may be removed.
-func (s *uploading) keep(m *Manifest) {
+func (s *shardUploads) keep(m *Manifest) {
 	there := make(map[string]bool, len(m.Files))
 	for _, f := range m.Files {
 		there[f.SHA256] = true
@@ -281,7 +281,7 @@ func (s *uploading) keep(m *Manifest) {
 }
 
 // files lists the files below dir with their checksums. A table with a known checksum is not read again.
-func (s *uploading) files(dir string) (list []File, err error) {
+func (s *shardUploads) files(dir string) (list []File, err error) {
 	known := map[fileID]string{}
 	err = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
@@ -338,7 +338,7 @@ func sumFile(path string) (string, error) {
 }
 
 // send uploads the files of a manifest that are not in the store.
-func (u *Uploader) send(ctx context.Context, s *uploading, dir string, m *Manifest) error {
+func (u *Uploader) send(ctx context.Context, s *shardUploads, dir string, m *Manifest) error {
 	for _, f := range m.Files {
 		if s.there[f.SHA256] {
 			u.o.Metrics.reused(m.Shard, f.Size)

@@ -238,7 +238,7 @@ func (w *world) checkFor(t checker) []*Cut {
 		t.Fatal(err, problems)
 	}
 	for _, c := range cuts {
-		if err := whole(context.Background(), w.store, c, ""); err != nil {
+		if err := checkComplete(context.Background(), w.store, c, ""); err != nil {
 			t.Fatalf("cut %d %s: %v", c.ID, c.Name, err)
 		}
 	}

@@ -568,7 +568,7 @@ func TestAStoppedSourceGoesOn(t *testing.T) {
 	w.awaitSources(t, 0)
 	f.propose(&shard.Raise{Format: resumeFormat})
 	w.awaitSources(t, 2)
-	f.propose(&seals.Hold{Log: source(2)})
+	f.propose(&seals.Freeze{Log: source(2)})
 	w.awaitSources(t, 1)
 	reads := func(p int32) *regionv1.SourceReport {
 		return &regionv1.SourceReport{Generation: id[:], Source: crdt.AppendSource(nil, source(p)), LogEnd: 500, Reads: true}

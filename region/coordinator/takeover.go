@@ -113,7 +113,7 @@ func takeoverCandidates(state *shard.State, unfinished []crdt.Source) map[Task]i
 			for _, st := range g.SourceStates(region) {
 				log := registry.LogOf(st.Source)
 				unread := st.Source.Incarnation > 0 && st.Point.Last == crdt.Hash{}
-				if !g.Over(st.Source) && !state.Seals().Held(log) && !unread && (away || slices.Contains(unfinished, log)) {
+				if !g.Superseded(st.Source) && !state.Seals().Frozen(log) && !unread && (away || slices.Contains(unfinished, log)) {
 					at[Task{g.ID, st.Source}] = st.Point.Offset
 				}
 			}

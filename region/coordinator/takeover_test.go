@@ -104,7 +104,7 @@ func TestAHeldLogHasNoHeir(t *testing.T) {
 	if at := takeoverCandidates(f.shards.State(0), nil); len(at) != 2 {
 		t.Fatalf("orphans: %v", at)
 	}
-	f.propose(&seals.Hold{Log: held})
+	f.propose(&seals.Freeze{Log: held})
 	if at := takeoverCandidates(f.shards.State(0), nil); len(at) != 1 || at[Task{id, other}] != 0 {
 		t.Errorf("orphans when one log is held: %v", at)
 	}

@@ -343,7 +343,7 @@ func tasksOf(state *shard.State) []Task {
 		for _, sp := range liveSources(reg, e.Generation) {
 			t := Task{e.Generation, sp.Source}
 			if why := stopped(reg, t); why == "" ||
-				state.Format >= resumeFormat && log.Mends(why) && !state.Seals().Held(registry.LogOf(t.Source)) {
+				state.Format >= resumeFormat && log.Mends(why) && !state.Seals().Frozen(registry.LogOf(t.Source)) {
 				out = append(out, t)
 			}
 		}

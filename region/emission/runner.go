@@ -262,7 +262,7 @@ func (r *runner) step(ctx context.Context, st *shard.State, g *shard.Generation,
 	switch {
 	case g.Outbox.From != "":
 		return r.inherit(ctx, st, g)
-	case !g.Job.Emit.EveryRegion && !st.Known():
+	case !g.Job.Emit.EveryRegion && !st.EpochConfirmed():
 		return r.awaitQuorum(ctx, g)
 	case !r.outlet.IsOpen():
 		return r.claim(ctx, st, g)
@@ -307,7 +307,7 @@ func (r *runner) written(g *shard.Generation) bool {
 func (r *runner) awaitQuorum(ctx context.Context, g *shard.Generation) error {
 	for {
 		changed := r.e.c.Replica.Changed()
-		if st := r.e.c.Replica.State(); st.Known() || !st.Owns() {
+		if st := r.e.c.Replica.State(); st.EpochConfirmed() || !st.Owns() {
 			return nil
 		}
 		r.setWaitReason(errNoQuorum)

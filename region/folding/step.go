@@ -182,8 +182,8 @@ func (s *stepper) awaited(st *shard.State, g *shard.Generation, p fold.Progress)
 	members := st.Members(s.c.Replica.Config())
 	for source := range p.Sources {
 		at, _ := g.Point(source)
-		ended := st.Seals().Sealed(registry.LogOf(source)) && !st.Seals().Owes(s.id, source, at.Offset) && !mutant.On("fold-waits-beyond-a-seal")
-		if !ended && !g.Over(source) && slices.Contains(members, source.Region) {
+		ended := st.Seals().Sealed(registry.LogOf(source)) && !st.Seals().HasRecordsLeft(s.id, source, at.Offset) && !mutant.On("fold-waits-beyond-a-seal")
+		if !ended && !g.Superseded(source) && slices.Contains(members, source.Region) {
 			list = append(list, source)
 		}
 	}
@@ -198,7 +198,7 @@ func (s *stepper) awaitSealed(st *shard.State, g *shard.Generation) error {
 		return nil
 	}
 	for source, at := range g.Points() {
-		if at.Watermark < s.done.End || at.Watermark >= s.end || !g.Over(source) || !st.Seals().Owes(s.id, source, at.Offset) {
+		if at.Watermark < s.done.End || at.Watermark >= s.end || !g.Superseded(source) || !st.Seals().HasRecordsLeft(s.id, source, at.Offset) {
 			continue
 		}
 		if s.sealed.IsZero() {

@@ -24,7 +24,7 @@ const (
 // than bound within a second or so: after a machine was stopped and moved, or when someone sets the time.
 func NewClock(bound time.Duration) Clock {
 	now, wall, _ := readBoth()
-	return &systemClock{judge: judge{bound: bound}, shift: (time.Duration(wall) - now) % time.Second}
+	return &systemClock{judge: driftCheck{bound: bound}, shift: (time.Duration(wall) - now) % time.Second}
 }
 
 type systemClock struct {
@@ -32,7 +32,7 @@ type systemClock struct {
 	shift time.Duration
 
 	mu    sync.Mutex
-	judge judge
+	judge driftCheck
 }
 
 // Now implements Clock.
@@ -40,7 +40,7 @@ func (c *systemClock) Now() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now, wall, spread := readBoth()
-	c.judge.look(now, wall, spread)
+	c.judge.trusted(now, wall, spread)
 	return now + c.shift
 }
 
@@ -56,11 +56,11 @@ func readBoth() (now time.Duration, wall int64, spread time.Duration) {
 func (c *systemClock) Trusted() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.judge.look(readBoth())
+	return c.judge.trusted(readBoth())
 }
 
-// judge compares a clock with the wall's.
-type judge struct {
+// driftCheck compares a clock with the wall's.
+type driftCheck struct {
 	bound time.Duration
 
 	begun    bool
@@ -70,8 +70,8 @@ type judge struct {
 	distrust time.Duration // until when; 0 for none
 }
 
-// look reports whether the clock is to be trusted at an instant, whose two readings lie no further apart than spread.
-func (j *judge) look(now time.Duration, wall int64, spread time.Duration) bool {
+// trusted reports whether the clock is to be trusted at an instant, whose two readings lie no further apart than spread.
+func (j *driftCheck) trusted(now time.Duration, wall int64, spread time.Duration) bool {
 	if !j.begun {
 		j.begun, j.at, j.wall, j.spread = true, now, wall, spread
 	}

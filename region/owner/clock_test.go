@@ -23,9 +23,9 @@ func TestJudge(t *testing.T) {
 		"held up between two readings":   {{0, 0, 0, true}, {time.Second, 970 * time.Millisecond, 40 * time.Millisecond, true}, {2 * time.Second, 2 * time.Second, 0, true}},
 		"held up between the first ones": {{0, -40 * time.Millisecond, 40 * time.Millisecond, true}, {time.Second, time.Second, 0, true}},
 	} {
-		j := judge{bound: bound}
+		j := driftCheck{bound: bound}
 		for i, r := range list {
-			if got := j.look(r.now, int64(r.wall), r.spread); got != r.trusted {
+			if got := j.trusted(r.now, int64(r.wall), r.spread); got != r.trusted {
 				t.Errorf("%s: reading %d: trusted %v", name, i, got)
 			}
 		}

@@ -33,8 +33,8 @@ const (
 	courierPause = 50 * time.Millisecond
 )
 
-// courier carries messages to one region, by whichever of its nodes answers, or to one node of this region.
-type courier struct {
+// sender carries messages to one region, by whichever of its nodes answers, or to one node of this region.
+type sender struct {
 	addresses func() []string
 	conn      func(address string) (*grpc.ClientConn, error)
 	forget    func(address string)
@@ -52,12 +52,12 @@ type courier struct {
 	wake chan struct{}
 }
 
-func newCourier(first *peerv1.OwnRequest, dropped *atomic.Uint64) *courier {
-	return &courier{first: first, dropped: dropped, wake: make(chan struct{}, 1)}
+func newSender(first *peerv1.OwnRequest, dropped *atomic.Uint64) *sender {
+	return &sender{first: first, dropped: dropped, wake: make(chan struct{}, 1)}
 }
 
 // put queues a message.
-func (l *courier) put(shard uint32, m election.Message, entries [][]byte) {
+func (l *sender) put(shard uint32, m election.Message, entries [][]byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if m.Kind == election.Ask || m.Kind == election.Grant {
@@ -75,7 +75,7 @@ func (l *courier) put(shard uint32, m election.Message, entries [][]byte) {
 	clock.Wake(l.wake)
 }
 
-func (l *courier) putLease(shard election.ShardID, m election.Message) {
+func (l *sender) putLease(shard election.ShardID, m election.Message) {
 	for i := range l.mu.leases {
 		if l.mu.leases[i].Put(shard, m) {
 			return
@@ -91,7 +91,7 @@ func (l *courier) putLease(shard election.ShardID, m election.Message) {
 }
 
 // take dequeues as much as one stream message carries, or returns nil if the queue is empty.
-func (l *courier) take() *peerv1.OwnRequest {
+func (l *sender) take() *peerv1.OwnRequest {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.mu.leases) == 0 && len(l.mu.messages) == 0 {
@@ -117,14 +117,14 @@ func (l *courier) take() *peerv1.OwnRequest {
 }
 
 // urgent reports whether anything is queued that should not wait for more leases.
-func (l *courier) urgent() bool {
+func (l *sender) urgent() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.mu.messages) > 0
 }
 
 // run keeps a stream open until ctx ends.
-func (l *courier) run(ctx context.Context) {
+func (l *sender) run(ctx context.Context) {
 	for next := 0; ctx.Err() == nil; next++ {
 		addresses := l.addresses()
 		if len(addresses) == 0 {
@@ -150,7 +150,7 @@ func (l *courier) run(ctx context.Context) {
 var errUnheard = errors.New("the node does not answer")
 
 // stream sends to one node until it fails.
-func (l *courier) stream(ctx context.Context, address string) error {
+func (l *sender) stream(ctx context.Context, address string) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	conn, err := l.conn(address)

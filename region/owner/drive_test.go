@@ -124,7 +124,7 @@ func TestAFlipUnderWrites(t *testing.T) {
 	w.hold("b")
 	first := w.write1("a", putOf("k", 1), true)
 	awaitThat(t, "the write", func() bool { return w.replica["b"].State().Ownership().Record.Last == 3 })
-	o, l := &order{to: "b", done: make(chan struct{})}, w.shards["a"].current()
+	o, l := &adminRequest{to: "b", done: make(chan struct{})}, w.shards["a"].current()
 	l.order(o)
 	awaitThat(t, "the order's turn", func() bool {
 		l.in.Lock()
@@ -363,7 +363,7 @@ func TestWhatWaitsIsBounded(t *testing.T) {
 	if n := len(l.in.inbox); n != maxInbox {
 		t.Errorf("%d messages wait", n)
 	}
-	courier := newCourier(nil, &l.stats.dropped)
+	courier := newSender(nil, &l.stats.dropped)
 	l.stats.dropped.Store(0)
 	for range 100 {
 		courier.put(0, election.Message{Kind: election.Entries}, big)

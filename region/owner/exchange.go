@@ -40,7 +40,7 @@ type ExchangeOptions struct {
 	// itself and where none is known.
 	Leader func(keyspace.ShardID) string
 	Shards int
-	Wall   *Wall        // is told of the clocks of nodes that answer
+	Wall   *WallClock   // is told of the clocks of nodes that answer
 	Logger hclog.Logger // default: none
 }
 
@@ -64,8 +64,8 @@ type Exchange struct {
 
 	mu struct {
 		sync.Mutex
-		ended    bool
-		couriers map[route]*courier
+		ended   bool
+		senders map[route]*sender
 	}
 }
 
@@ -81,7 +81,7 @@ func NewExchange(o ExchangeOptions) *Exchange {
 	o.Logger = cmp.Or(o.Logger, hclog.NewNullLogger())
 	x := &Exchange{o: o}
 	x.ctx, x.end = context.WithCancel(context.Background())
-	x.mu.couriers = map[route]*courier{}
+	x.mu.senders = map[route]*sender{}
 	return x
 }
 
@@ -105,7 +105,7 @@ func (x *Exchange) Taken() uint64 { return x.taken.Load() }
 
 // Send queues a message for another region's leader of a shard.
 func (x *Exchange) Send(to crdt.RegionID, id keyspace.ShardID, m election.Message, entries [][]byte) {
-	if l := x.courier(route{to: string(to), from: x.o.Self}); l != nil {
+	if l := x.senderTo(route{to: string(to), from: x.o.Self}); l != nil {
 		x.sent.Add(1)
 		l.put(uint32(id), m, entries)
 	}
@@ -114,25 +114,25 @@ func (x *Exchange) Send(to crdt.RegionID, id keyspace.ShardID, m election.Messag
 // maxCouriers bounds the couriers of a node: to each region, and from each region to each node of the local one.
 const maxCouriers = 1 << 12
 
-func (x *Exchange) courier(r route) *courier {
+func (x *Exchange) senderTo(r route) *sender {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	l := x.mu.couriers[r]
+	l := x.mu.senders[r]
 	if l != nil || x.mu.ended {
 		return l
 	}
-	if len(x.mu.couriers) >= maxCouriers {
+	if len(x.mu.senders) >= maxCouriers {
 		x.dropped.Add(1)
 		return nil
 	}
-	l = newCourier(&peerv1.OwnRequest{Hello: x.o.Hello(r.from), Forwarded: r.near}, &x.dropped)
-	l.heard = x.o.Wall.Hear
+	l = newSender(&peerv1.OwnRequest{Hello: x.o.Hello(r.from), Forwarded: r.near}, &x.dropped)
+	l.heard = x.o.Wall.Observe
 	l.conn = func(address string) (*grpc.ClientConn, error) { return x.o.Conn(r.to, address) }
 	l.forget, l.addresses = x.o.Forget, func() []string { return x.o.Directory.Addresses(crdt.RegionID(r.to)) }
 	if r.near {
 		l.conn, l.forget, l.addresses = x.o.Near, func(string) {}, func() []string { return []string{r.to} }
 	}
-	x.mu.couriers[r] = l
+	x.mu.senders[r] = l
 	x.running.Go(func() { l.run(x.ctx) })
 	return l
 }
@@ -178,7 +178,7 @@ func (x *Exchange) take(from crdt.RegionID, in *peerv1.OwnRequest, forwarded boo
 	for _, raw := range in.GetLeases() {
 		list, err := election.DecodeLeases(raw)
 		if err != nil {
-			x.senseless(from, err)
+			x.dropInvalid(from, err)
 			continue
 		}
 		for i := range list.Shards {
@@ -192,14 +192,14 @@ func (x *Exchange) take(from crdt.RegionID, in *peerv1.OwnRequest, forwarded boo
 			err = checkEntries(m, raw.GetEntries())
 		}
 		if err != nil {
-			x.senseless(from, err)
+			x.dropInvalid(from, err)
 			continue
 		}
 		x.deliver(from, raw.GetShard(), m, raw.GetEntries(), forwarded)
 	}
 }
 
-func (x *Exchange) senseless(from crdt.RegionID, err error) {
+func (x *Exchange) dropInvalid(from crdt.RegionID, err error) {
 	x.dropped.Add(1)
 	x.o.Logger.Warn("a message about who owns a shard makes no sense", "from", from, "error", err)
 }
@@ -232,7 +232,7 @@ func (x *Exchange) deliver(from crdt.RegionID, id uint32, m election.Message, en
 		x.dropped.Add(1)
 		return
 	}
-	if l := x.courier(route{to: leader, near: true, from: from}); l != nil {
+	if l := x.senderTo(route{to: leader, near: true, from: from}); l != nil {
 		l.put(id, m, entries)
 	}
 }

@@ -23,8 +23,8 @@ const (
 	registryPause = 10 * time.Millisecond
 )
 
-// Given describes a completed handover. EntryID is this region's last entry; the new owner begins after it.
-type Given struct {
+// Handover describes a completed handover. EntryID is this region's last entry; the new owner begins after it.
+type Handover struct {
 	election.Note
 	Since time.Time // when the region began to take no writes any more
 }
@@ -32,7 +32,7 @@ type Given struct {
 // Flip hands the shard to another region. No write is lost, and writes that arrive meanwhile wait. A flip that can't finish
 // reverts by itself and returns ErrFlipBack. Flip waits if the owner has just begun, is changing members, or has not yet
 // heard from the other region.
-func (s *Shard) Flip(ctx context.Context, to crdt.RegionID) (given Given, err error) {
+func (s *Shard) Flip(ctx context.Context, to crdt.RegionID) (given Handover, err error) {
 	within, cancel := context.WithTimeout(ctx, s.o.Settings.Flip)
 	defer cancel()
 	for {
@@ -44,26 +44,26 @@ func (s *Shard) Flip(ctx context.Context, to crdt.RegionID) (given Given, err er
 	}
 }
 
-func (s *Shard) flip(ctx context.Context, to crdt.RegionID) (Given, error) {
+func (s *Shard) flip(ctx context.Context, to crdt.RegionID) (Handover, error) {
 	if err := s.mayFlip(to); err != nil {
-		return Given{}, err
+		return Handover{}, err
 	}
 	by := s.current()
 	within, cancel := context.WithTimeout(ctx, s.o.Settings.Flip)
 	release, err := s.Hold(within, to)
 	cancel()
 	if err != nil {
-		return Given{}, fmt.Errorf("shard %d: %w: %w", s.id, ErrFlipBack, err)
+		return Handover{}, fmt.Errorf("shard %d: %w: %w", s.id, ErrFlipBack, err)
 	}
 	if s.current() != by { // another node may have led in between, where nothing was held
 		release()
-		return Given{}, s.notLeader()
+		return Handover{}, s.notLeader()
 	}
-	o := &order{to: to, release: release}
-	if err := s.give(ctx, o); err != nil {
-		return Given{}, err
+	o := &adminRequest{to: to, release: release}
+	if err := s.submit(ctx, o); err != nil {
+		return Handover{}, err
 	}
-	return Given{o.note, o.since}, nil
+	return Handover{o.note, o.since}, nil
 }
 
 // mayFlip refuses at once what can't be done.

@@ -8,19 +8,19 @@ import (
 	"github.com/watershed-db/watershed/failover/election"
 )
 
-// patience returns how long a member may be silent before it counts as lost.
-func (l *leading) patience() time.Duration {
+// silenceLimit returns how long a member may be silent before it counts as lost.
+func (l *leading) silenceLimit() time.Duration {
 	set := l.o.Settings
 	return set.ClaimAfter + 2*set.Stagger + set.Alone
 }
 
-// watch checks whether another region could take over by itself if this owner were lost now, and logs when that changes.
-func (l *leading) watch(now time.Duration) {
+// checkTakeover checks whether another region could take over by itself if this owner were lost now, and logs when that changes.
+func (l *leading) checkTakeover(now time.Duration) {
 	var lacking []crdt.RegionID
 	if l.state.Phase() == election.Owning {
-		lacking = l.missed(now)
+		lacking = l.laggingRegions(now)
 	}
-	if slices.Equal(lacking, l.absent()) {
+	if slices.Equal(lacking, l.lastLagging()) {
 		return
 	}
 	l.lacking.Store(&lacking)
@@ -32,9 +32,9 @@ func (l *leading) watch(now time.Duration) {
 	}
 }
 
-// missed returns the regions that are silent or lack entries, so that no region could take over. It returns none if a takeover is never
+// laggingRegions returns the regions that are silent or lack entries, so that no region could take over. It returns none if a takeover is never
 // possible, as with two regions.
-func (l *leading) missed(now time.Duration) (lacking []crdt.RegionID) {
+func (l *leading) laggingRegions(now time.Duration) (lacking []crdt.RegionID) {
 	conf := l.state.Record.Config()
 	if others := len(conf.Members) - 1; others < conf.Majority() {
 		return nil
@@ -44,7 +44,7 @@ func (l *leading) missed(now time.Duration) (lacking []crdt.RegionID) {
 		if m.ID == l.state.Record.Self {
 			continue
 		}
-		there := !m.Joining && now-max(l.heard[m.ID], l.began) <= l.patience()
+		there := !m.Joining && now-max(l.heard[m.ID], l.began) <= l.silenceLimit()
 		if there {
 			votes++
 		}
@@ -61,8 +61,8 @@ func (l *leading) missed(now time.Duration) (lacking []crdt.RegionID) {
 	return lacking
 }
 
-// absent returns what watch found last.
-func (l *leading) absent() []crdt.RegionID {
+// lastLagging returns what watch found last.
+func (l *leading) lastLagging() []crdt.RegionID {
 	if list := l.lacking.Load(); list != nil {
 		return *list
 	}

@@ -58,7 +58,7 @@ type leading struct {
 	revision uint64
 	origins  map[election.MemberID]crdt.RegionID // of members that are in no configuration
 	heard    map[election.MemberID]time.Duration
-	stood    map[crdt.RegionID]stood
+	stood    map[crdt.RegionID]joinRecord
 	aheadAt  time.Time   // when it was said last that the wall clock is ahead; of sweeps
 	fetching atomic.Bool // a state is being brought
 	removed  bool        // told that it is no member any more
@@ -66,7 +66,7 @@ type leading struct {
 	waiting  []*write
 	tail     tail
 	weighed  time.Duration // when the log is weighed next
-	flipping *order
+	flipping *adminRequest
 	given    handover
 
 	shown   atomic.Pointer[election.State] // the state whose commands are all applied
@@ -78,7 +78,7 @@ type leading struct {
 		ended  bool
 		inbox  []incoming
 		size   int // of the payload in inbox
-		orders []*order
+		orders []*adminRequest
 		writes []*write
 		bytes  int
 		proofs []outgoing
@@ -91,14 +91,14 @@ func (s *Shard) lead(ctx context.Context, own ownedlog.State, led uint64) *leadi
 	l := &leading{
 		Shard: s, ctx: ctx, term: led >> 16, last: s.o.Clock.Now(), revision: own.Revision,
 		origins: map[election.MemberID]crdt.RegionID{}, heard: map[election.MemberID]time.Duration{},
-		stood: map[crdt.RegionID]stood{}, proofs: make(chan struct{}, 1),
+		stood: map[crdt.RegionID]joinRecord{}, proofs: make(chan struct{}, 1),
 	}
 	l.began = l.last
 	l.state = election.Lead(own.Record, s.o.Settings, led, l.last)
 	if sizes, err := s.Sizes(); err == nil { // else it counts from here
 		l.tail.add(own.Record.Last, sizes.Waiting)
 	}
-	l.show()
+	l.publish()
 	l.prover.Go(l.prove)
 	if s.o.Wall != nil {
 		l.prover.Go(l.sweeps)
@@ -106,7 +106,7 @@ func (s *Shard) lead(ctx context.Context, own ownedlog.State, led uint64) *leadi
 	return l
 }
 
-func (l *leading) show() {
+func (l *leading) publish() {
 	state := l.state
 	l.shown.Store(&state)
 }
@@ -167,8 +167,8 @@ func (l *leading) run(ctx context.Context) error {
 			}
 			// All shards tick at the same instants, so that their lease requests share a stamp and travel in one message.
 			now := l.o.Clock.Now()
-			l.weigh(now)
-			l.watch(now)
+			l.boundLog(now)
+			l.checkTakeover(now)
 			if err := l.step(ctx, election.Tick{}, now-now%l.o.Tick, nil); err != nil {
 				return err
 			}
@@ -203,15 +203,15 @@ func (l *leading) work(ctx context.Context) error {
 			return err
 		}
 	}
-	if l.flipping != nil || l.between() || l.state.Checking() {
+	if l.flipping != nil || l.inHandover() || l.state.Checking() {
 		return nil
 	}
 	return l.propose(ctx)
 }
 
-// between reports whether the shard was just handed over and its new owner was not heard of yet. Writes wait until they can be told
+// inHandover reports whether the shard was just handed over and its new owner was not heard of yet. Writes wait until they can be told
 // where to go.
-func (l *leading) between() bool {
+func (l *leading) inHandover() bool {
 	r := &l.state.Record
 	return l.state.Phase() != election.Owning && r.LastID().Epoch < r.Promised && l.o.Clock.Now() < l.given.till
 }
@@ -263,11 +263,11 @@ func (l *leading) stepFor(ctx context.Context, e election.Event, now time.Durati
 		l.sure.Store(true)
 	}
 	l.state = next
-	l.show()
+	l.publish()
 	for _, m := range out.Messages {
 		l.send(m)
 	}
-	l.toProve(out.Proved)
+	l.deferUntilConfirmed(out.Proved)
 	for _, n := range out.Notes {
 		l.note(n)
 	}
@@ -335,8 +335,8 @@ func (l *leading) regionOf(id election.MemberID) crdt.RegionID {
 	return l.origins[id]
 }
 
-// toProve keeps messages until this node has proved that it still leads.
-func (l *leading) toProve(list []election.Message) {
+// deferUntilConfirmed keeps messages until this node has proved that it still leads.
+func (l *leading) deferUntilConfirmed(list []election.Message) {
 	if len(list) == 0 {
 		return
 	}

@@ -13,10 +13,10 @@ import (
 // Leave removes a region from the owned log's members, as planned. It fails with election.ErrBusy until that is confirmed;
 // call it again then. It succeeds if the region is not a member.
 func (s *Shard) Leave(ctx context.Context, region crdt.RegionID) error {
-	return s.give(ctx, &order{leave: region})
+	return s.submit(ctx, &adminRequest{leave: region})
 }
 
-func (l *leading) leaveOut(ctx context.Context, o *order) error {
+func (l *leading) removeMember(ctx context.Context, o *adminRequest) error {
 	rec := l.state.Record
 	m, there := rec.Config().Member(string(o.leave))
 	_, epoch := l.state.Owner()

@@ -13,8 +13,8 @@ import (
 	"github.com/watershed-db/watershed/internal/mutant"
 )
 
-// order is an operator's request.
-type order struct {
+// adminRequest is an operator's request.
+type adminRequest struct {
 	to    crdt.RegionID
 	cost  bool // tell what a force would cost, and do nothing
 	force bool
@@ -22,7 +22,7 @@ type order struct {
 	leave crdt.RegionID  // is to be no member any more
 	above election.Epoch // own with one above it
 
-	out     Forced
+	out     ForceCost
 	note    election.Note
 	since   time.Time
 	release func()
@@ -41,7 +41,7 @@ type addition struct {
 }
 
 // finish may be called only by the driving goroutine.
-func (o *order) finish(n election.Note, err error) {
+func (o *adminRequest) finish(n election.Note, err error) {
 	if o.over {
 		return
 	}
@@ -53,14 +53,14 @@ func (o *order) finish(n election.Note, err error) {
 	close(o.done)
 }
 
-// Forced is what a force costs, or did: as far as this region can tell.
-type Forced struct {
+// ForceCost is what a force costs, or did: as far as this region can tell.
+type ForceCost struct {
 	Remove []crdt.RegionID // that are left out
 	election.Cost
 }
 
-// give passes an order to the driving goroutine, and waits until it is finished.
-func (s *Shard) give(ctx context.Context, o *order) error {
+// submit passes an order to the driving goroutine, and waits until it is finished.
+func (s *Shard) submit(ctx context.Context, o *adminRequest) error {
 	o.done = make(chan struct{})
 	l := s.current()
 	if l == nil || !l.order(o) {
@@ -74,7 +74,7 @@ func (s *Shard) give(ctx context.Context, o *order) error {
 }
 
 // order queues an order. It returns false if the order would never run.
-func (l *leading) order(o *order) bool {
+func (l *leading) order(o *adminRequest) bool {
 	l.in.Lock()
 	defer l.in.Unlock()
 	if l.in.ended || len(l.in.orders) >= maxOrders {
@@ -89,21 +89,21 @@ func (l *leading) order(o *order) bool {
 const maxOrders = 64
 
 // Cost returns what it would cost now to force out the silent regions.
-func (s *Shard) Cost(ctx context.Context) (Forced, error) {
-	o := &order{cost: true}
-	err := s.give(ctx, o)
+func (s *Shard) Cost(ctx context.Context) (ForceCost, error) {
+	o := &adminRequest{cost: true}
+	err := s.submit(ctx, o)
 	return o.out, err
 }
 
 // Force makes this region the owner without the silent regions. They are left out, and come back as new members.
-func (s *Shard) Force(ctx context.Context) (Forced, error) {
-	o := &order{force: true}
-	err := s.give(ctx, o)
+func (s *Shard) Force(ctx context.Context) (ForceCost, error) {
+	o := &adminRequest{force: true}
+	err := s.submit(ctx, o)
 	return o.out, err
 }
 
-// Newcomer is a region that is to be taken in, again or for the first time.
-type Newcomer struct {
+// Joiner is a region that is to be taken in, again or for the first time.
+type Joiner struct {
 	Region  crdt.RegionID
 	Role    election.Role
 	Instead election.MemberID  // its old number, if it has one
@@ -112,19 +112,19 @@ type Newcomer struct {
 
 // Add admits a region as a new member. It returns the member's number, and the first of its listed entries that this log is
 // known to hold for good, or 0.
-func (s *Shard) Add(ctx context.Context, n Newcomer) (election.MemberID, election.Position, error) {
+func (s *Shard) Add(ctx context.Context, n Joiner) (election.MemberID, election.Position, error) {
 	a := &addition{region: n.Region, role: n.Role, instead: n.Instead, held: n.Held}
-	err := s.give(ctx, &order{add: a})
+	err := s.submit(ctx, &adminRequest{add: a})
 	return a.number, a.stands, err
 }
 
 // obey carries out an operator's order.
-func (l *leading) obey(ctx context.Context, o *order) error {
+func (l *leading) obey(ctx context.Context, o *adminRequest) error {
 	switch {
 	case o.add != nil:
-		return l.takeIn(ctx, o)
+		return l.addMember(ctx, o)
 	case o.leave != "":
-		return l.leaveOut(ctx, o)
+		return l.removeMember(ctx, o)
 	case o.above > 0 && o.above.Owner() == l.state.Record.Self:
 		return l.renew(ctx, o)
 	case o.above > 0:
@@ -144,7 +144,7 @@ func (l *leading) obey(ctx context.Context, o *order) error {
 	}
 	if out.Refused != nil {
 		l.flipping = nil
-		o.finish(election.Note{}, l.orderRefused(out.Refused))
+		o.finish(election.Note{}, l.requestRefused(out.Refused))
 	}
 	return nil
 }
@@ -157,14 +157,14 @@ func (l *leading) silent() (ids []election.MemberID, regions []crdt.RegionID) {
 		if m.ID == l.state.Record.Self {
 			continue
 		}
-		if at, ok := l.heard[m.ID]; !ok || now-at > l.patience() || l.state.Outrun(m.ID) {
+		if at, ok := l.heard[m.ID]; !ok || now-at > l.silenceLimit() || l.state.Outrun(m.ID) {
 			ids, regions = append(ids, m.ID), append(regions, crdt.RegionID(m.Region))
 		}
 	}
 	return ids, regions
 }
 
-func (l *leading) forced(ctx context.Context, o *order) error {
+func (l *leading) forced(ctx context.Context, o *adminRequest) error {
 	ids, regions := l.silent()
 	if l.state.Conceded() { // to a region that it left out itself before, and that was lost since
 		regions = append(regions, l.regionOf(l.state.Record.Promised.Owner()))
@@ -180,12 +180,12 @@ func (l *leading) forced(ctx context.Context, o *order) error {
 		o.finish(election.Note{}, fmt.Errorf("shard %d: %w", l.id, err))
 		return nil
 	}
-	o.out = Forced{regions, cost}
+	o.out = ForceCost{regions, cost}
 	if o.cost {
 		o.finish(election.Note{}, nil)
 		return nil
 	}
-	out, _, err := l.stepFor(ctx, election.Force{Remove: ids, Leap: leap()}, l.o.Clock.Now(), nil)
+	out, _, err := l.stepFor(ctx, election.Force{Remove: ids, Leap: epochsToSkip()}, l.o.Clock.Now(), nil)
 	if err != nil {
 		o.finish(election.Note{}, err)
 		return err
@@ -199,10 +199,10 @@ func (l *leading) forced(ctx context.Context, o *order) error {
 	return nil
 }
 
-// takeIn adds a member. One that was added and has not come yet is the same.
-func (l *leading) takeIn(ctx context.Context, o *order) error {
+// addMember adds a member. One that was added and has not come yet is the same.
+func (l *leading) addMember(ctx context.Context, o *adminRequest) error {
 	a, conf := o.add, l.state.Record.Config()
-	a.stands = l.recall(a)
+	a.stands = l.survivingEntries(a)
 	if m, ok := conf.Member(string(a.region)); ok && m.Joining && m.ID != a.instead && l.state.Phase() == election.Owning {
 		a.number = m.ID
 		var err error
@@ -231,36 +231,36 @@ func (l *leading) takeIn(ctx context.Context, o *order) error {
 	case err != nil:
 		o.finish(election.Note{}, err)
 	case out.Refused != nil:
-		o.finish(election.Note{}, l.orderRefused(out.Refused))
+		o.finish(election.Note{}, l.requestRefused(out.Refused))
 	default: // it asks again, until what was written is confirmed
 		o.finish(election.Note{}, fmt.Errorf("shard %d: %w", l.id, election.ErrBusy))
 	}
 	return err
 }
 
-// orderRefused returns the error for an order that the election has refused.
-func (l *leading) orderRefused(why error) error {
+// requestRefused returns the error for an order that the election has refused.
+func (l *leading) requestRefused(why error) error {
 	if _, ok := errors.AsType[*election.NotOwnerError](why); ok {
 		return l.notOwner()
 	}
 	return fmt.Errorf("shard %d: %w", l.id, why)
 }
 
-// stood records which of a newcomer's entries were in the log when it first asked to join.
-type stood struct {
+// joinRecord records which of a newcomer's entries were in the log when it first asked to join.
+type joinRecord struct {
 	held   election.EntryID
 	stands election.Position
 }
 
-// recall returns which of a newcomer's entries survive. It decides at the first request, because the log may be truncated
+// survivingEntries returns which of a newcomer's entries survive. It decides at the first request, because the log may be truncated
 // once the region's old member is left out.
-func (l *leading) recall(a *addition) election.Position {
+func (l *leading) survivingEntries(a *addition) election.Position {
 	if len(a.held) == 0 || mutant.On("coming-back-is-a-loss") {
 		return 0
 	}
 	was := l.stood[a.region]
 	if was.held != a.held[0] {
-		was = stood{a.held[0], l.state.Record.Stands(a.held)}
+		was = joinRecord{a.held[0], l.state.Record.Stands(a.held)}
 		l.stood[a.region] = was
 	}
 	return was.stands
@@ -304,7 +304,7 @@ func (s *Shard) View() View {
 		return v
 	}
 	state := l.shown.Load()
-	v.Lacking = l.absent()
+	v.Lacking = l.lastLagging()
 	v.Leads, v.Phase, v.Confirmed, v.Serves = true, state.Phase(), state.Confirmed(), s.serves(state)
 	if till, ok := state.Leased(); ok {
 		v.Lease = max(0, till-s.o.Clock.Now())

@@ -18,26 +18,26 @@ func (s *Shard) Raise(ctx context.Context, above election.Epoch) error {
 	if above.Owner() != st.Ownership().Record.Self && len(st.Members(s.o.Replica.Config())) > 1 {
 		return fmt.Errorf("shard %d: %w", s.id, election.ErrNotAlone)
 	}
-	return s.give(ctx, &order{above: above})
+	return s.submit(ctx, &adminRequest{above: above})
 }
 
 // renew moves the owner above an epoch of its own.
-func (l *leading) renew(ctx context.Context, o *order) error {
-	out, _, err := l.stepFor(ctx, election.Renew{Above: o.above, Leap: leap()}, l.o.Clock.Now(), nil)
+func (l *leading) renew(ctx context.Context, o *adminRequest) error {
+	out, _, err := l.stepFor(ctx, election.Renew{Above: o.above, Leap: epochsToSkip()}, l.o.Clock.Now(), nil)
 	switch {
 	case err != nil:
 		o.finish(election.Note{}, err)
 	case out.Refused != nil:
-		o.finish(election.Note{}, l.orderRefused(out.Refused))
+		o.finish(election.Note{}, l.requestRefused(out.Refused))
 	case l.state.Record.Promised <= o.above:
-		o.finish(election.Note{}, l.checking())
+		o.finish(election.Note{}, l.errUnconfirmed())
 	default:
 		o.finish(election.Note{}, nil)
 	}
 	return err
 }
 
-func (l *leading) raise(ctx context.Context, o *order) error {
+func (l *leading) raise(ctx context.Context, o *adminRequest) error {
 	out, _, err := l.stepFor(ctx, election.Raise{Above: o.above}, l.o.Clock.Now(), nil)
 	switch {
 	case err == nil && out.Refused != nil:

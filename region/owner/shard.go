@@ -72,7 +72,7 @@ type Options struct {
 	Rows    Rows // nil: the region sends none
 	// Wall is the time by which rows expire and sessions end; SessionLife is how long these live. Without Wall nothing is ever
 	// removed.
-	Wall        *Wall
+	Wall        *WallClock
 	SessionLife time.Duration
 	// Alone is set when the operator says that no other region is left. It fails if one answers anyway; otherwise a region
 	// that was restored owns the shard at once.
@@ -151,7 +151,7 @@ const (
 func (s *Shard) Run(ctx context.Context) {
 	defer s.begin(nil)
 	for attempt := uint64(0); ctx.Err() == nil; attempt++ {
-		err := s.reign(ctx, attempt)
+		err := s.leadOnce(ctx, attempt)
 		if ctx.Err() != nil {
 			return
 		}
@@ -160,8 +160,8 @@ func (s *Shard) Run(ctx context.Context) {
 	}
 }
 
-// reign leads, starting from the current record, until a step can't be logged.
-func (s *Shard) reign(ctx context.Context, attempt uint64) error {
+// leadOnce leads, starting from the current record, until a step can't be logged.
+func (s *Shard) leadOnce(ctx context.Context, attempt uint64) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if !s.o.Clock.Trusted() {
@@ -195,7 +195,7 @@ func (s *Shard) reign(ctx context.Context, attempt uint64) error {
 		l.end()
 	}()
 	if !s.sure.Load() && len(s.o.Replica.State().Members(s.o.Replica.Config())) > 1 { // else no other region can hold what was forgotten
-		if err := l.step(ctx, election.Anew{Leap: leap()}, l.last, nil); err != nil {
+		if err := l.step(ctx, election.Anew{Leap: epochsToSkip()}, l.last, nil); err != nil {
 			return err
 		}
 	}
@@ -204,8 +204,8 @@ func (s *Shard) reign(ctx context.Context, attempt uint64) error {
 	return l.run(ctx)
 }
 
-// leap draws how many epochs to skip.
-func leap() uint64 { return 1 + rand.Uint64N(election.MaxLeap) }
+// epochsToSkip draws how many epochs to skip.
+func epochsToSkip() uint64 { return 1 + rand.Uint64N(election.MaxLeap) }
 
 // begin wakes the writes that wait for a leading to begin. They continue with l, or go elsewhere if l is nil.
 func (s *Shard) begin(l *leading) {

@@ -32,7 +32,7 @@ func (s *Shard) MayEnter(ctx context.Context) error {
 			continue
 		}
 		if c := st.Ownership().Record.Config(); ctx.Err() != nil || len(c.Members) > c.Majority() {
-			return s.checking()
+			return s.errUnconfirmed()
 		}
 		break
 	}
@@ -65,7 +65,7 @@ func (s *Shard) recoverRegistry(ctx context.Context, region crdt.RegionID) error
 	return ctx.Err()
 }
 
-// checking is the error of a call that has to wait until the voters have confirmed the owner.
-func (s *Shard) checking() error {
+// errUnconfirmed is the error of a call that has to wait until the voters have confirmed the owner.
+func (s *Shard) errUnconfirmed() error {
 	return fmt.Errorf("shard %d: %w: %w", s.id, group.ErrUnavailable, election.ErrChecking)
 }

@@ -36,12 +36,12 @@ func (l *leading) sweep() (more bool, err error) {
 	if l.shown.Load().Phase() != election.Owning {
 		return false, nil
 	}
-	now, ahead := l.o.Wall.Look()
+	now, ahead := l.o.Wall.NowAndSkew()
 	if ahead > 0 && l.aheadAt.Add(time.Minute).Before(time.Now()) {
 		l.aheadAt = time.Now()
 		l.logger.Warn("this node's wall clock is far ahead of those of all other regions: owned tables don't follow it", "by", ahead+maxApart)
 	}
-	op, more, err := l.over(now)
+	op, more, err := l.expired(now)
 	if err != nil || len(op.Expired)+len(op.Sessions)+len(op.Dropped) == 0 {
 		return false, err
 	}
@@ -51,8 +51,8 @@ func (l *leading) sweep() (more bool, err error) {
 	return more && err == nil, err
 }
 
-// over returns the rows and sessions that should be removed.
-func (l *leading) over(now time.Time) (op ownedtable.Op, more bool, err error) {
+// expired returns the rows and sessions that should be removed.
+func (l *leading) expired(now time.Time) (op ownedtable.Op, more bool, err error) {
 	snap, err := l.o.Replica.Snapshot()
 	if err != nil {
 		return op, false, err

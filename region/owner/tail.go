@@ -53,8 +53,8 @@ func span(s ownedtable.Sizes, most election.Position) election.Position {
 	return min(most, election.Position(s.Entries/(s.Kept/maxLog+1)))
 }
 
-// weigh bounds the log's size in bytes by adjusting how many entries it keeps.
-func (l *leading) weigh(now time.Duration) {
+// boundLog bounds the log's size in bytes by adjusting how many entries it keeps.
+func (l *leading) boundLog(now time.Duration) {
 	if now < l.weighed {
 		return
 	}

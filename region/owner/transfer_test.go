@@ -96,7 +96,7 @@ func startThree(t *testing.T, set election.Settings, life time.Duration) *threeR
 	var running sync.WaitGroup
 	for i, name := range w.names {
 		w.shards[name] = New(Options{Replica: w.replica[name], Incarnation: election.MemberID(i + 1), Settings: set, Tick: 5 * time.Millisecond,
-			Clock: w.clocks[name], Wall: NewWall(time.Now, w.clocks[name]), SessionLife: life,
+			Clock: w.clocks[name], Wall: NewWallClock(time.Now, w.clocks[name]), SessionLife: life,
 			Regions: others{w, name}, Rows: w.rows[name], Tail: 1 << 20,
 		})
 	}

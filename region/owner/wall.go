@@ -15,47 +15,47 @@ const (
 	maxHeard = 256
 )
 
-// Wall is the time that an owner writes into its log, by which rows expire and sessions end. A time that the log holds stays there: one
+// WallClock is the time that an owner writes into its log, by which rows expire and sessions end. A time that the log holds stays there: one
 // node whose clock is a year ahead would end all sessions for a year. So Wall goes no further than a minute past the latest clock of the
 // other regions' nodes. If those are behind and this node's clock is right, things only expire later. It is safe for concurrent use.
-type Wall struct {
+type WallClock struct {
 	own   func() time.Time
 	clock Clock
 	mu    sync.Mutex
-	heard map[string]told
+	heard map[string]remoteTime
 }
 
-// told is another node's wall clock time, and when it was received.
-type told struct {
+// remoteTime is another node's wall clock time, and when it was received.
+type remoteTime struct {
 	wall time.Time
 	at   time.Duration
 }
 
-// NewWall returns a Wall that follows the node's own wall clock, bounded by the times passed to Hear. clock extrapolates
+// NewWallClock returns a Wall that follows the node's own wall clock, bounded by the times passed to Hear. clock extrapolates
 // those times.
-func NewWall(own func() time.Time, clock Clock) *Wall {
-	return &Wall{own: own, clock: clock, heard: map[string]told{}}
+func NewWallClock(own func() time.Time, clock Clock) *WallClock {
+	return &WallClock{own: own, clock: clock, heard: map[string]remoteTime{}}
 }
 
-// Hear records another node's wall clock time.
-func (w *Wall) Hear(node string, wall time.Time) {
+// Observe records another node's wall clock time.
+func (w *WallClock) Observe(node string, wall time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := w.clock.Now()
-	maps.DeleteFunc(w.heard, func(_ string, t told) bool { return now-t.at > heardFor })
+	maps.DeleteFunc(w.heard, func(_ string, t remoteTime) bool { return now-t.at > heardFor })
 	if _, known := w.heard[node]; known || len(w.heard) < maxHeard {
-		w.heard[node] = told{wall, now}
+		w.heard[node] = remoteTime{wall, now}
 	}
 }
 
 // Now returns the time.
-func (w *Wall) Now() time.Time {
-	now, _ := w.Look()
+func (w *WallClock) Now() time.Time {
+	now, _ := w.NowAndSkew()
 	return now
 }
 
-// Look returns the time, and how far this node's own clock is ahead of it: 0 unless that clock is being ignored.
-func (w *Wall) Look() (now time.Time, ahead time.Duration) {
+// NowAndSkew returns the time, and how far this node's own clock is ahead of it: 0 unless that clock is being ignored.
+func (w *WallClock) NowAndSkew() (now time.Time, ahead time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now = w.own()

@@ -22,13 +22,13 @@ func TestWall(t *testing.T) {
 		"one of the others is a year ahead": {0, map[string]time.Duration{"b": year, "c": 0}, 0},
 	} {
 		clock, own := newHandClock(), truth
-		w := NewWall(func() time.Time { return own }, clock)
+		w := NewWallClock(func() time.Time { return own }, clock)
 		for node, off := range x.others {
-			w.Hear(node, truth.Add(off))
+			w.Observe(node, truth.Add(off))
 		}
 		clock.leap(time.Minute)
 		own = truth.Add(time.Minute + x.own) // the clock is set after the others were heard
-		now, ahead := w.Look()
+		now, ahead := w.NowAndSkew()
 		if off := now.Sub(truth.Add(time.Minute + x.want)); off.Abs() > 30*time.Second || (ahead > 0) != (x.want != x.own) {
 			t.Errorf("%s: off by %v, ahead by %v", name, off, ahead)
 		}

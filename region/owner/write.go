@@ -70,7 +70,7 @@ func (s *Shard) Write(ctx context.Context, entry []byte, quorum bool) ([]byte, e
 		case !l.withdraw(w):
 			return nil, fmt.Errorf("%w: %w", group.ErrIndefinite, context.Cause(ctx))
 		case l.shown.Load().Checking():
-			return nil, fmt.Errorf("%w: %w", s.checking(), context.Cause(ctx))
+			return nil, fmt.Errorf("%w: %w", s.errUnconfirmed(), context.Cause(ctx))
 		}
 		return nil, fmt.Errorf("%w: %w", group.ErrUnavailable, context.Cause(ctx))
 	}
@@ -193,7 +193,7 @@ func (l *leading) acknowledge() {
 	for _, w := range l.waiting {
 		mine := owning && w.epoch == epoch
 		switch {
-		case w.at <= l.state.Confirmed() && (mine || l.stands(w)), mine && !w.quorum && serves:
+		case w.at <= l.state.Confirmed() && (mine || l.holdsWrite(w)), mine && !w.quorum && serves:
 			w.finish(w.result, nil)
 		case !mine && (w.epoch != l.given.epoch || l.last >= l.given.till):
 			w.finish(nil, errInDoubt)
@@ -205,9 +205,9 @@ func (l *leading) acknowledge() {
 	l.waiting = kept
 }
 
-// stands reports whether the log holds a write from a past epoch. A write also counts as held if it precedes the first
+// holdsWrite reports whether the log holds a write from a past epoch. A write also counts as held if it precedes the first
 // entry of the owner that this region flipped the shard to.
-func (l *leading) stands(w *write) bool {
+func (l *leading) holdsWrite(w *write) bool {
 	r := &l.state.Record
 	return r.Holds(election.EntryID{Epoch: w.epoch, Position: w.at}) || w.epoch == l.given.epoch && w.at < l.given.first.Position &&
 		slices.ContainsFunc(r.Control, func(c election.Control) bool { return c.EntryID == l.given.first })

@@ -41,7 +41,7 @@ func (p *puller) due(list []stall.Sight, st *shard.State, now time.Time) []stall
 		}
 		for src, there := range told[g.ID].Frontier {
 			here, _ := g.Point(src)
-			if here.Offset >= there.Offset || st.Seals().Sealed(registry.LogOf(src)) && !st.Seals().Owes(g.ID, src, here.Offset) {
+			if here.Offset >= there.Offset || st.Seals().Sealed(registry.LogOf(src)) && !st.Seals().HasRecordsLeft(g.ID, src, here.Offset) {
 				continue
 			}
 			_, chunks, _ := g.Staged(src.Region)

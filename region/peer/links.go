@@ -19,7 +19,7 @@ import (
 // It is safe for concurrent use.
 type Links struct {
 	options  []grpc.DialOption
-	securing router.Securing // nil for plain text
+	securing router.SecurityOptions // nil for plain text
 
 	mu     sync.Mutex
 	open   map[router.Target]*link
@@ -47,7 +47,7 @@ func NewLinks(options ...grpc.DialOption) *Links {
 }
 
 // Secure says how connections are secured. It is called before the first use, and returns l.
-func (l *Links) Secure(securing router.Securing) *Links {
+func (l *Links) Secure(securing router.SecurityOptions) *Links {
 	l.securing = securing
 	return l
 }

@@ -55,7 +55,7 @@ func (s *session) takeRegistry(ctx context.Context, list [][]byte) error {
 	default: // diverged; the entry that shows that the peer's registry wins is still to come
 		return nil
 	}
-	for _, e := range r.Parted(s.registry) {
+	for _, e := range r.Diverging(s.registry) {
 		s.logger.Warn("an entry of the registry is taken back: another region has owned it meanwhile, and lacked it; apply it again",
 			"name", e.Name, "what", e.Op, "epoch", e.Epoch, "position", e.Position)
 	}

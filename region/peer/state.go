@@ -89,7 +89,7 @@ func stateHead(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID, 
 		if err != nil {
 			return nil, nil, err
 		}
-		if near.Before != nil && *near.Before == p.Mark() || snap.Seals().Stands(src) || mutant.On("join-unconfirmed") {
+		if near.Before != nil && *near.Before == p.Mark() || snap.Seals().EndKnown(src) || mutant.On("join-unconfirmed") {
 			continue
 		}
 		w := way{claim{source: src, mark: p.Mark()}, near}

@@ -106,7 +106,7 @@ func (s *session) wanted(ctx context.Context, a *ahead, c shard.Command, index u
 		}
 		// What is worth proposing. The machine decides.
 		point := func(src crdt.Source) (crdt.Point, bool) { return a.point(c.Generation, src) }
-		meets, others := shard.Meets(point, c.Ranges)
+		meets, others := shard.CheckFit(point, c.Ranges)
 		switch meets {
 		case shard.Mismatch:
 			s.stop(ctx, c.Generation, others)
@@ -175,7 +175,7 @@ func (s *session) settle(ctx context.Context, p pending, res shard.Result) error
 // the seal.
 func (s *session) gap(index uint64) {
 	s.gaps.Add(1)
-	if s.awaited == 0 && s.replica.State().Seals().Promises() {
+	if s.awaited == 0 && s.replica.State().Seals().AwaitsSeal() {
 		s.awaited = index
 	}
 }
@@ -255,7 +255,7 @@ func (s *session) overdue(g *shard.Generation, told *Summary, key originKey, cha
 // those refused for a pending seal, and those that needed a later format.
 func (s *session) rewind(st *shard.State) (rewound bool) {
 	rewound = s.low > 0 && st.Format > s.low
-	if s.awaited > 0 && !st.Seals().Promises() {
+	if s.awaited > 0 && !st.Seals().AwaitsSeal() {
 		s.cursor, s.awaited, rewound = min(s.cursor, s.awaited-1), 0, true
 	}
 	if s.higher > 0 && st.Format >= drawnFormat {

@@ -38,7 +38,7 @@ type Detector struct {
 	self   string
 	timing Timing
 	peers  map[string]*peer
-	groups map[uint32]*watch
+	groups map[uint32]*leaderless
 	ticked time.Time   // the last Tick; zero before the first
 	own    []Candidacy // as of the last Tick
 	pause  time.Duration
@@ -54,8 +54,8 @@ type peer struct {
 	candidacyOf map[uint32]Candidacy // last.Groups by shard
 }
 
-// watch is what a Detector remembers of a group without a leader.
-type watch struct {
+// leaderless is what a Detector remembers of a group without a leader.
+type leaderless struct {
 	lostSince time.Time // zero while there is a leader
 	elections campaign.Rounds
 }
@@ -65,7 +65,7 @@ const askedFor = time.Second
 
 // NewDetector returns a Detector of the named node that has heard of nobody.
 func NewDetector(self string, timing Timing) *Detector {
-	return &Detector{self: self, timing: timing, pause: timing.Interval, peers: map[string]*peer{}, groups: map[uint32]*watch{}}
+	return &Detector{self: self, timing: timing, pause: timing.Interval, peers: map[string]*peer{}, groups: map[uint32]*leaderless{}}
 }
 
 // Heard takes a packet of another node. One that was overtaken by a later one of the same start is dropped.
@@ -155,14 +155,14 @@ func (d *Detector) Tick(now time.Time, own []Candidacy, stalled bool, jitter flo
 	d.ticked = now
 	for i := range own {
 		g := &own[i]
-		g.Lost = d.lost(now, g)
+		g.Lost = d.leaderLost(now, g)
 		w := d.groups[g.Shard]
 		if w == nil {
-			w = new(watch)
+			w = new(leaderless)
 			d.groups[g.Shard] = w
 		}
 		term := d.term(now, g)
-		w.elections.See(now, term, !g.Lost, g.Lost && d.asked(now, g, term), jitter)
+		w.elections.See(now, term, !g.Lost, g.Lost && d.hasCandidate(now, g, term), jitter)
 		if !g.Lost {
 			w.lostSince = time.Time{}
 			continue
@@ -170,7 +170,7 @@ func (d *Detector) Tick(now time.Time, own []Candidacy, stalled bool, jitter flo
 		if w.lostSince.IsZero() {
 			w.lostSince = now
 		}
-		if !stalled && g.Votes && g.Follows && d.turn(now, g, w) {
+		if !stalled && g.Votes && g.Follows && d.shouldCampaign(now, g, w) {
 			g.Term, g.Asks = g.Term+1, true // Raft may take a while to get there, and the others are told at once
 			w.elections.Begin(now, g.Term, jitter)
 			campaign = append(campaign, g.Shard)
@@ -192,9 +192,9 @@ func (d *Detector) term(now time.Time, g *Candidacy) uint64 {
 	return term
 }
 
-// asked reports whether a member is known to wait for votes at a term and can be elected: too many whose logs go further,
+// hasCandidate reports whether a member is known to wait for votes at a term and can be elected: too many whose logs go further,
 // or who are gone, would leave it without a majority. A member that is briefly silent may be busy with the election.
-func (d *Detector) asked(now time.Time, g *Candidacy, term uint64) bool {
+func (d *Detector) hasCandidate(now time.Time, g *Candidacy, term uint64) bool {
 	members, gone := []*Candidacy{g}, 0
 	for node, p := range d.peers {
 		switch s, ok := p.candidacyOf[g.Shard]; {
@@ -209,7 +209,7 @@ func (d *Detector) asked(now time.Time, g *Candidacy, term uint64) bool {
 	return slices.ContainsFunc(members, func(candidate *Candidacy) bool {
 		refuse := gone
 		for _, m := range members {
-			if ahead(m, candidate) > 0 {
+			if compareLogs(m, candidate) > 0 {
 				refuse++
 			}
 		}
@@ -217,8 +217,8 @@ func (d *Detector) asked(now time.Time, g *Candidacy, term uint64) bool {
 	})
 }
 
-// lost reports whether the leader that a group has, as this node knows it, does not serve.
-func (d *Detector) lost(now time.Time, g *Candidacy) bool {
+// leaderLost reports whether the leader that a group has, as this node knows it, does not serve.
+func (d *Detector) leaderLost(now time.Time, g *Candidacy) bool {
 	if g.Leads {
 		return false
 	}
@@ -244,9 +244,9 @@ func (d *Detector) silent(now time.Time, node string) bool {
 	return p != nil && (d.Dead(now, node) || p.last.Stalled)
 }
 
-// turn reports whether this node is to campaign for a group now: the survivors agree that its leader is lost and can elect
+// shouldCampaign reports whether this node is to campaign for a group now: the survivors agree that its leader is lost and can elect
 // one, and it is this node's turn among them.
-func (d *Detector) turn(now time.Time, g *Candidacy, w *watch) bool {
+func (d *Detector) shouldCampaign(now time.Time, g *Candidacy, w *leaderless) bool {
 	if !w.elections.Over(now) || g.Term < d.term(now, g) { // at its own next term it would split the vote
 		return false
 	}
@@ -263,7 +263,7 @@ func (d *Detector) turn(now time.Time, g *Candidacy, w *watch) bool {
 		if !s.Lost {
 			return false // it has a leader: maybe one that this node has not heard of
 		}
-		if ahead(&s, g) <= 0 {
+		if compareLogs(&s, g) <= 0 {
 			willing++
 		}
 		if d.precedes(node, s, g) {
@@ -279,7 +279,7 @@ func (d *Detector) turn(now time.Time, g *Candidacy, w *watch) bool {
 // precedes reports whether another survivor campaigns before this one: the one whose log is ahead, which is the one that
 // can win, and else by name, in an order that differs from shard to shard so that leaderships spread.
 func (d *Detector) precedes(node string, s Candidacy, g *Candidacy) bool {
-	if c := ahead(&s, g); c != 0 {
+	if c := compareLogs(&s, g); c != 0 {
 		return c > 0
 	}
 	if odd := g.Shard%2 == 1; odd {
@@ -288,8 +288,8 @@ func (d *Detector) precedes(node string, s Candidacy, g *Candidacy) bool {
 	return node < d.self
 }
 
-// ahead compares two logs as Raft's voters do: above 0 says that a's goes further, and its node doesn't vote for b's.
-func ahead(a, b *Candidacy) int {
+// compareLogs compares two logs as Raft's voters do: above 0 says that a's goes further, and its node doesn't vote for b's.
+func compareLogs(a, b *Candidacy) int {
 	return cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex))
 }
 

@@ -93,7 +93,7 @@ func (v *voting) timeout(m *voter) {
 	s.Leader, m.asks = "", true
 	term, would := s.Term, 1
 	for _, o := range v.members {
-		if o != m && !o.down && o.candidacy.Leader == "" && o.candidacy.Term <= term+1 && ahead(&o.candidacy, s) <= 0 {
+		if o != m && !o.down && o.candidacy.Leader == "" && o.candidacy.Term <= term+1 && compareLogs(&o.candidacy, s) <= 0 {
 			would++
 		}
 	}
@@ -174,7 +174,7 @@ func (v *voting) vote(m *voter, candidate *Candidacy, term uint64) bool {
 	if term > s.Term {
 		s.Term, s.Follows, s.Leads, s.Asks, s.Leader, m.asks = term, true, false, false, "", false
 	}
-	if ahead(s, candidate) > 0 {
+	if compareLogs(s, candidate) > 0 {
 		m.outdone = term
 	}
 	if term < s.Term || m.votedIn == term || m.outdone == term {

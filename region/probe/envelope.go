@@ -53,8 +53,8 @@ func macOf(key, datagram []byte) []byte {
 	return h.Sum(nil)[:macSize]
 }
 
-// seal returns a datagram in its envelope, or unchanged if there is no key.
-func seal(key, datagram []byte) []byte {
+// sign returns a datagram in its envelope, or unchanged if there is no key.
+func sign(key, datagram []byte) []byte {
 	if key == nil {
 		return datagram
 	}
@@ -62,8 +62,8 @@ func seal(key, datagram []byte) []byte {
 	return append(append(append(out, EnvelopeVersion), macOf(key, datagram)...), datagram...)
 }
 
-// unseal returns the datagram in an envelope and its MAC. It returns anything else unchanged, without a MAC.
-func unseal(raw []byte) (datagram, mac []byte, err error) {
+// parseSigned returns the datagram in an envelope and its MAC. It returns anything else unchanged, without a MAC.
+func parseSigned(raw []byte) (datagram, mac []byte, err error) {
 	switch {
 	case !bytes.HasPrefix(raw, []byte(envelopeMagic)):
 		return raw, nil, nil

@@ -28,31 +28,31 @@ func TestOnlySignedDatagramsCount(t *testing.T) {
 		return p.take(t.Context(), raw)
 	}
 	packet := (&Packet{Identity: p.identity, Node: "b", Sequence: 1}).Append(nil)
-	room := (&Room{Identity: p.identity, Node: "b", Short: true}).Append(nil)
+	room := (&DiskReport{Identity: p.identity, Node: "b", Short: true}).Append(nil)
 	first, second := newKey(), newKey()
 	key.Store(&first)
 	began := time.Now()
 	for range 50 {
-		for _, raw := range [][]byte{packet, room, seal(second, packet), seal(second, room), append(seal(first, packet)[:envelopeHeader], room...)} {
+		for _, raw := range [][]byte{packet, room, sign(second, packet), sign(second, room), append(sign(first, packet)[:envelopeHeader], room...)} {
 			if err := take(raw); !errors.Is(err, errUnsigned) {
 				t.Fatalf("%q: %v", raw, err)
 			}
 		}
 	}
-	if most := 1 + int64(time.Since(began)/askEach); asked.Load() > most || p.mu.detector.Known("b") || p.Short() != nil {
-		t.Fatalf("asked %d times; short: %v", asked.Load(), p.Short())
+	if most := 1 + int64(time.Since(began)/askEach); asked.Load() > most || p.mu.detector.Known("b") || p.LowOnDisk() != nil {
+		t.Fatalf("asked %d times; short: %v", asked.Load(), p.LowOnDisk())
 	}
-	if err := errors.Join(take(seal(first, packet)), take(seal(first, room))); err != nil || !p.mu.detector.Known("b") || len(p.Short()) != 1 {
+	if err := errors.Join(take(sign(first, packet)), take(sign(first, room))); err != nil || !p.mu.detector.Known("b") || len(p.LowOnDisk()) != 1 {
 		t.Fatalf("signed ones: %v", err)
 	}
 
 	key.Store(&second) // b has started again
 	p.keys.of["b"].asked = time.Time{}
-	_ = take(seal(second, packet)) // has b asked
-	if now, old := take(seal(second, packet)), take(seal(first, packet)); now != nil || !errors.Is(old, errUnsigned) {
+	_ = take(sign(second, packet)) // has b asked
+	if now, old := take(sign(second, packet)), take(sign(first, packet)); now != nil || !errors.Is(old, errUnsigned) {
 		t.Errorf("with the new key: %v; with the old one: %v", now, old)
 	}
-	newer := seal(second, packet)
+	newer := sign(second, packet)
 	newer[len(envelopeMagic)]++
 	if err := take(newer); !errors.Is(err, ErrVersion) {
 		t.Errorf("a newer envelope: %v", err)
@@ -67,9 +67,9 @@ func TestSignedAndUnsignedSideBySide(t *testing.T) {
 }
 
 func FuzzUnseal(f *testing.F) {
-	f.Add(seal(newKey(), []byte(magic)))
+	f.Add(sign(newKey(), []byte(magic)))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		if datagram, mac, err := unseal(raw); err == nil && (!bytes.HasSuffix(raw, datagram) || mac != nil && len(mac) != macSize) {
+		if datagram, mac, err := parseSigned(raw); err == nil && (!bytes.HasSuffix(raw, datagram) || mac != nil && len(mac) != macSize) {
 			t.Errorf("%q holds %q with %q", raw, datagram, mac)
 		}
 	})

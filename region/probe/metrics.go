@@ -60,7 +60,7 @@ func (p *Prober) Collect(ch chan<- prometheus.Metric) {
 	count(refusedDesc, &p.counts.unsigned, "unsigned")
 	count(campaignsDesc, &p.counts.campaigns)
 	count(lateDesc, &p.counts.late)
-	for node, r := range p.rooms.list() {
+	for node, r := range p.disks.list() {
 		ch <- prometheus.MustNewConstMetric(freeDesc, prometheus.GaugeValue, float64(r.Free), node)
 		ch <- prometheus.MustNewConstMetric(fullDesc, prometheus.GaugeValue, float64(asByte(r.Short)), node)
 	}
@@ -81,20 +81,20 @@ func (p *Prober) eachState(tell func(node string, known, dead bool)) {
 }
 
 // Old returns a collector of the first release's metrics about other nodes.
-func (p *Prober) Old() prometheus.Collector { return old{p} }
+func (p *Prober) Old() prometheus.Collector { return deprecatedMetrics{p} }
 
-type old struct{ *Prober }
+type deprecatedMetrics struct{ *Prober }
 
 // Describe lists the metrics.
-func (old) Describe(ch chan<- *prometheus.Desc) {
+func (deprecatedMetrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{oldDeadDesc, oldFreeDesc, oldShortDesc} {
 		ch <- d
 	}
 }
 
 // Collect reads them.
-func (p old) Collect(ch chan<- prometheus.Metric) {
-	for node, r := range p.rooms.list() {
+func (p deprecatedMetrics) Collect(ch chan<- prometheus.Metric) {
+	for node, r := range p.disks.list() {
 		ch <- prometheus.MustNewConstMetric(oldFreeDesc, prometheus.GaugeValue, float64(r.Free), node)
 		ch <- prometheus.MustNewConstMetric(oldShortDesc, prometheus.GaugeValue, float64(asByte(r.Short)), node)
 	}

@@ -14,9 +14,9 @@ const (
 	resolveWithin = 5 * time.Second
 )
 
-// names keeps the addresses of peers. A name server may be slow or silent, and a probe that waits for it comes too late: names are
+// resolver keeps the addresses of peers. A name server may be slow or silent, and a probe that waits for it comes too late: names are
 // resolved beside the probes, which go to the last known address until another one is known.
-type names struct {
+type resolver struct {
 	resolve func(ctx context.Context, name string) (netip.AddrPort, error)
 	running sync.WaitGroup
 
@@ -34,7 +34,7 @@ type address struct {
 
 // of returns the address of a node whose name is given, and has the name resolved if that is due. It does not wait, and the lookup
 // ends with ctx.
-func (n *names) of(ctx context.Context, now time.Time, node, name string) netip.AddrPort {
+func (n *resolver) of(ctx context.Context, now time.Time, node, name string) netip.AddrPort {
 	if at, err := netip.ParseAddrPort(name); err == nil {
 		return at
 	}
@@ -47,13 +47,13 @@ func (n *names) of(ctx context.Context, now time.Time, node, name string) netip.
 	}
 	if !a.asked && (a.name != name || now.After(a.until)) {
 		a.asked = true
-		n.running.Go(func() { n.look(ctx, a, name) })
+		n.running.Go(func() { n.lookup(ctx, a, name) })
 	}
 	return a.at
 }
 
-// look resolves a name for a peer.
-func (n *names) look(ctx context.Context, a *address, name string) {
+// lookup resolves a name for a peer.
+func (n *resolver) lookup(ctx context.Context, a *address, name string) {
 	ctx, cancel := context.WithTimeout(ctx, resolveWithin)
 	defer cancel()
 	at, err := n.resolve(ctx, name)
@@ -66,7 +66,7 @@ func (n *names) look(ctx context.Context, a *address, name string) {
 }
 
 // forget drops the nodes that keep does not name.
-func (n *names) forget(keep func(node string) bool) {
+func (n *resolver) forget(keep func(node string) bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for node := range n.peers {

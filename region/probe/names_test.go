@@ -13,7 +13,7 @@ import (
 func TestASilentNameServer(t *testing.T) {
 	var asked atomic.Int32
 	first := netip.MustParseAddrPort("192.0.2.1:7000")
-	n := names{peers: map[string]*address{}, resolve: func(ctx context.Context, name string) (netip.AddrPort, error) {
+	n := resolver{peers: map[string]*address{}, resolve: func(ctx context.Context, name string) (netip.AddrPort, error) {
 		if asked.Add(1) == 1 && name == "one:7000" {
 			return first, nil
 		}

@@ -28,8 +28,8 @@ type Options struct {
 	Peers func() map[string]string
 	// Groups returns the state of this node's groups, at most MaxGroups.
 	Groups func() []Candidacy
-	// Room, where set, tells what is free and what is kept free of this node's disk, in bytes, and whether it lacks room.
-	Room func() (free, floor uint64, short bool)
+	// DiskState, where set, tells what is free and what is kept free of this node's disk, in bytes, and whether it lacks room.
+	DiskState func() (free, floor uint64, short bool)
 	// Stalled reports whether this node's disk hangs.
 	Stalled func() bool
 	// Campaign has this node's group of a shard ask for votes. It is called by a goroutine of its own.
@@ -53,8 +53,8 @@ type Prober struct {
 	identity uint64
 	boot     uint64
 	counts   counts
-	rooms    rooms
-	names    names
+	disks    diskReports
+	names    resolver
 	key      []byte // the local one; nil if it does not sign
 	keys     keys
 
@@ -155,15 +155,15 @@ func (p *Prober) tick(ctx context.Context, sequence uint64, began time.Time) []u
 		Identity: p.identity, Boot: p.boot, Sequence: sequence, Stalled: stalled, Node: p.o.Node,
 		Views: d.Views(now, names), Groups: own,
 	}
-	raw := seal(p.key, packet.Append(nil))
+	raw := sign(p.key, packet.Append(nil))
 	for _, name := range names {
 		at[name] = p.names.of(ctx, now, name, peers[name])
 		p.send(raw, at[name])
 		p.report(now, name, now.Sub(began))
 	}
 	p.counts.late.Store(d.Late())
-	p.tellRoom(sequence, at)
-	p.rooms.forget(now, there)
+	p.sendDiskReport(sequence, at)
+	p.disks.forget(now, there)
 	return campaign
 }
 
@@ -228,18 +228,18 @@ var errStranger = errors.New("not of this region")
 
 // take handles a datagram of any kind.
 func (p *Prober) take(ctx context.Context, raw []byte) error {
-	raw, mac, err := unseal(raw)
+	raw, mac, err := parseSigned(raw)
 	switch {
 	case err != nil:
 		return err
-	case isRoom(raw):
-		return p.hearRoom(ctx, raw, mac)
+	case isDiskReport(raw):
+		return p.receiveDiskReport(ctx, raw, mac)
 	}
-	return p.hear(ctx, raw, mac)
+	return p.receive(ctx, raw, mac)
 }
 
-// hear handles a datagram that is a Packet.
-func (p *Prober) hear(ctx context.Context, raw, mac []byte) error {
+// receive handles a datagram that is a Packet.
+func (p *Prober) receive(ctx context.Context, raw, mac []byte) error {
 	packet, err := Decode(raw)
 	if err != nil {
 		return err

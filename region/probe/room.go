@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/mutant"
 )
 
-// Room is what a node tells the others of its disk, in a datagram of its own beside the probes. Its wire format, version 1:
+// DiskReport is what a node tells the others of its disk, in a datagram of its own beside the probes. Its wire format, version 1:
 // numbers are varints but for the fixed ones, which are big-endian; a name is one byte of length and as many bytes.
 //
 //	4 bytes   "WSPR"
@@ -28,7 +28,7 @@ import (
 //	varint    bytes that are kept free
 //	1         1 where the node takes no new writes for want of room, else 0
 //	4         CRC-32C of the above
-type Room struct {
+type DiskReport struct {
 	Identity    uint64
 	Boot        uint64
 	Sequence    uint64
@@ -39,8 +39,8 @@ type Room struct {
 
 const (
 	roomMagic = "WSPR"
-	// RoomVersion is the format version of Rooms.
-	RoomVersion = 1
+	// DiskReportVersion is the format version of Rooms.
+	DiskReportVersion = 1
 	// roomEach is how many probes apart a Room is sent, where nothing has changed.
 	roomEach = 10
 	// roomFor is how long a Room stays valid. A silent node's disk no longer matters.
@@ -48,9 +48,9 @@ const (
 )
 
 // Append appends the Room's bytes.
-func (r *Room) Append(dst []byte) []byte {
+func (r *DiskReport) Append(dst []byte) []byte {
 	start := len(dst)
-	dst = append(append(dst, roomMagic...), RoomVersion)
+	dst = append(append(dst, roomMagic...), DiskReportVersion)
 	dst = binary.BigEndian.AppendUint64(dst, r.Identity)
 	dst = binary.BigEndian.AppendUint64(dst, r.Boot)
 	dst = binary.AppendUvarint(dst, r.Sequence)
@@ -61,72 +61,72 @@ func (r *Room) Append(dst []byte) []byte {
 	return binary.BigEndian.AppendUint32(dst, crc32.Checksum(dst[start:], castagnoli))
 }
 
-// isRoom reports whether a datagram is a Room rather than a Packet.
-func isRoom(raw []byte) bool {
+// isDiskReport reports whether a datagram is a Room rather than a Packet.
+func isDiskReport(raw []byte) bool {
 	return len(raw) >= len(roomMagic) && string(raw[:len(roomMagic)]) == roomMagic
 }
 
-// DecodeRoom reads a whole datagram. Its errors are ErrPacket and ErrVersion, which says both versions.
-func DecodeRoom(raw []byte) (Room, error) {
+// DecodeDiskReport reads a whole datagram. Its errors are ErrPacket and ErrVersion, which says both versions.
+func DecodeDiskReport(raw []byte) (DiskReport, error) {
 	const fixed = len(roomMagic) + 1
-	if len(raw) < fixed+4 || !isRoom(raw) {
-		return Room{}, ErrPacket
+	if len(raw) < fixed+4 || !isDiskReport(raw) {
+		return DiskReport{}, ErrPacket
 	}
-	if v := raw[len(roomMagic)]; v != RoomVersion {
-		return Room{}, fmt.Errorf("%w: %d, this build reads %d", ErrVersion, v, RoomVersion)
+	if v := raw[len(roomMagic)]; v != DiskReportVersion {
+		return DiskReport{}, fmt.Errorf("%w: %d, this build reads %d", ErrVersion, v, DiskReportVersion)
 	}
 	body, sum := raw[:len(raw)-4], binary.BigEndian.Uint32(raw[len(raw)-4:])
 	if crc32.Checksum(body, castagnoli) != sum {
-		return Room{}, fmt.Errorf("%w: checksum", ErrPacket)
+		return DiskReport{}, fmt.Errorf("%w: checksum", ErrPacket)
 	}
 	const all = 1<<64 - 1
 	d := decoder{rest: body[fixed:]}
-	r := Room{
+	r := DiskReport{
 		Identity: d.fixed(), Boot: d.fixed(), Sequence: d.number(all), Node: d.name(), Free: d.number(all), Floor: d.number(all),
 		Short: d.byte(1) == 1,
 	}
 	if d.bad || len(d.rest) != 0 || r.Node == "" {
-		return Room{}, ErrPacket
+		return DiskReport{}, ErrPacket
 	}
 	return r, nil
 }
 
-// rooms is what was heard of the disks of other nodes. It is safe for concurrent use.
-type rooms struct {
+// diskReports is what was heard of the disks of other nodes. It is safe for concurrent use.
+type diskReports struct {
 	shorts atomic.Int64 // entries of heard that are short
 
 	mu    sync.Mutex
-	heard map[string]heardRoom
+	heard map[string]receivedReport
 }
 
-type heardRoom struct {
-	Room
+type receivedReport struct {
+	DiskReport
 	at time.Time
 }
 
 // note takes a Room of another node. One that was overtaken by a later one of the same start is dropped.
-func (r *rooms) note(now time.Time, x Room) {
+func (r *diskReports) note(now time.Time, x DiskReport) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if was, ok := r.heard[x.Node]; ok && was.Boot == x.Boot && x.Sequence <= was.Sequence || !ok && len(r.heard) >= MaxNodes {
 		return
 	}
 	if r.heard == nil {
-		r.heard = map[string]heardRoom{}
+		r.heard = map[string]receivedReport{}
 	}
-	r.heard[x.Node] = heardRoom{x, now}
+	r.heard[x.Node] = receivedReport{x, now}
 	r.countLocked()
 }
 
 // forget drops what keep does not name, and what is too old.
-func (r *rooms) forget(now time.Time, keep func(node string) bool) {
+func (r *diskReports) forget(now time.Time, keep func(node string) bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	maps.DeleteFunc(r.heard, func(node string, x heardRoom) bool { return !keep(node) || now.Sub(x.at) > roomFor })
+	maps.DeleteFunc(r.heard, func(node string, x receivedReport) bool { return !keep(node) || now.Sub(x.at) > roomFor })
 	r.countLocked()
 }
 
-func (r *rooms) countLocked() {
+func (r *diskReports) countLocked() {
 	n := int64(0)
 	for _, x := range r.heard {
 		if x.Short && !mutant.On("followers-disks-ignored") {
@@ -137,39 +137,39 @@ func (r *rooms) countLocked() {
 }
 
 // list returns what is known of every other node.
-func (r *rooms) list() map[string]Room {
+func (r *diskReports) list() map[string]DiskReport {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	out := make(map[string]Room, len(r.heard))
+	out := make(map[string]DiskReport, len(r.heard))
 	for node, x := range r.heard {
-		out[node] = x.Room
+		out[node] = x.DiskReport
 	}
 	return out
 }
 
-// Short returns the nodes that have told lately that they lack room on their disks; nil if none has. It costs nothing
+// LowOnDisk returns the nodes that have told lately that they lack room on their disks; nil if none has. It costs nothing
 // then.
-func (p *Prober) Short() map[string]Room {
-	if p.rooms.shorts.Load() == 0 {
+func (p *Prober) LowOnDisk() map[string]DiskReport {
+	if p.disks.shorts.Load() == 0 {
 		return nil
 	}
-	out := p.rooms.list()
-	maps.DeleteFunc(out, func(_ string, r Room) bool { return !r.Short })
+	out := p.disks.list()
+	maps.DeleteFunc(out, func(_ string, r DiskReport) bool { return !r.Short })
 	return out
 }
 
-// tellRoom tells the others of this node's disk, now and then and whenever it falls short or no longer does.
-func (p *Prober) tellRoom(sequence uint64, peers map[string]netip.AddrPort) {
-	if p.o.Room == nil {
+// sendDiskReport tells the others of this node's disk, now and then and whenever it falls short or no longer does.
+func (p *Prober) sendDiskReport(sequence uint64, peers map[string]netip.AddrPort) {
+	if p.o.DiskState == nil {
 		return
 	}
-	r := Room{Identity: p.identity, Boot: p.boot, Sequence: sequence, Node: p.o.Node}
-	r.Free, r.Floor, r.Short = p.o.Room()
+	r := DiskReport{Identity: p.identity, Boot: p.boot, Sequence: sequence, Node: p.o.Node}
+	r.Free, r.Floor, r.Short = p.o.DiskState()
 	if r.Short == p.toldShort && sequence%roomEach != 1 {
 		return
 	}
 	p.toldShort = r.Short
-	raw := seal(p.key, r.Append(nil))
+	raw := sign(p.key, r.Append(nil))
 	for _, at := range peers {
 		if at.IsValid() {
 			_, _ = p.conn.WriteTo(raw, net.UDPAddrFromAddrPort(at)) // or the next one
@@ -177,9 +177,9 @@ func (p *Prober) tellRoom(sequence uint64, peers map[string]netip.AddrPort) {
 	}
 }
 
-// hearRoom handles a datagram that is a Room.
-func (p *Prober) hearRoom(ctx context.Context, raw, mac []byte) error {
-	r, err := DecodeRoom(raw)
+// receiveDiskReport handles a datagram that is a Room.
+func (p *Prober) receiveDiskReport(ctx context.Context, raw, mac []byte) error {
+	r, err := DecodeDiskReport(raw)
 	if err == nil && (r.Identity != p.identity || p.o.Peers()[r.Node] == "") {
 		err = errStranger
 	}
@@ -187,7 +187,7 @@ func (p *Prober) hearRoom(ctx context.Context, raw, mac []byte) error {
 		err = p.verify(ctx, r.Node, raw, mac)
 	}
 	if err == nil {
-		p.rooms.note(time.Now(), r)
+		p.disks.note(time.Now(), r)
 	}
 	return err
 }

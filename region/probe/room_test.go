@@ -9,29 +9,29 @@ import (
 	"time"
 )
 
-func sampleRoom() Room {
-	return Room{Identity: Identity("rides", "us-east"), Boot: 1 << 60, Sequence: 300, Node: "us-east-1", Free: 1 << 40, Floor: 1 << 30, Short: true}
+func sampleRoom() DiskReport {
+	return DiskReport{Identity: Identity("rides", "us-east"), Boot: 1 << 60, Sequence: 300, Node: "us-east-1", Free: 1 << 40, Floor: 1 << 30, Short: true}
 }
 
 func TestRoomRoundTrip(t *testing.T) {
 	want := sampleRoom()
 	raw := want.Append(nil)
-	if got, err := DecodeRoom(raw); err != nil || got != want {
+	if got, err := DecodeDiskReport(raw); err != nil || got != want {
 		t.Errorf("got %+v, %v", got, err)
 	}
 	for i := range raw {
 		broken := append([]byte(nil), raw...)
 		broken[i] ^= 0x10
-		if _, err := DecodeRoom(broken); err == nil {
+		if _, err := DecodeDiskReport(broken); err == nil {
 			t.Errorf("byte %d flipped is not seen", i)
 		}
-		if _, err := DecodeRoom(raw[:i]); err == nil {
+		if _, err := DecodeDiskReport(raw[:i]); err == nil {
 			t.Errorf("%d bytes of %d pass", i, len(raw))
 		}
 	}
-	raw[len(roomMagic)] = RoomVersion + 1
-	text := fmt.Sprintf("%d, this build reads %d", RoomVersion+1, RoomVersion)
-	if _, err := DecodeRoom(raw); !errors.Is(err, ErrVersion) || !strings.Contains(err.Error(), text) {
+	raw[len(roomMagic)] = DiskReportVersion + 1
+	text := fmt.Sprintf("%d, this build reads %d", DiskReportVersion+1, DiskReportVersion)
+	if _, err := DecodeDiskReport(raw); !errors.Is(err, ErrVersion) || !strings.Contains(err.Error(), text) {
 		t.Errorf("a newer version gives %v", err)
 	}
 }
@@ -42,16 +42,16 @@ func TestRoomsAreNoPackets(t *testing.T) {
 	if _, err := Decode(r.Append(nil)); !errors.Is(err, ErrPacket) {
 		t.Errorf("a Room as a Packet: %v", err)
 	}
-	if _, err := DecodeRoom(p.Append(nil)); !errors.Is(err, ErrPacket) {
+	if _, err := DecodeDiskReport(p.Append(nil)); !errors.Is(err, ErrPacket) {
 		t.Errorf("a Packet as a Room: %v", err)
 	}
 }
 
 func TestRoomsAreWhatWasToldLast(t *testing.T) {
-	var r rooms
+	var r diskReports
 	now := time.Now()
 	tell := func(boot, sequence uint64, short bool) int64 {
-		r.note(now, Room{Node: "a", Boot: boot, Sequence: sequence, Short: short})
+		r.note(now, DiskReport{Node: "a", Boot: boot, Sequence: sequence, Short: short})
 		return r.shorts.Load()
 	}
 	for i, x := range []struct {
@@ -75,7 +75,7 @@ func TestRoomsAreWhatWasToldLast(t *testing.T) {
 		t.Error("a node that left the region counts")
 	}
 	for i := range MaxNodes + 10 {
-		r.note(now, Room{Node: fmt.Sprint(i)})
+		r.note(now, DiskReport{Node: fmt.Sprint(i)})
 	}
 	if n := len(r.list()); n != MaxNodes {
 		t.Errorf("%d nodes are kept", n)
@@ -86,12 +86,12 @@ func TestProbersTellOfTheirDisks(t *testing.T) {
 	var short atomic.Bool
 	f := newFleetWith(t, func(o *Options) {
 		if o.Node == "a" {
-			o.Room = func() (free, floor uint64, lacks bool) { return 7, 9, short.Load() }
+			o.DiskState = func() (free, floor uint64, lacks bool) { return 7, 9, short.Load() }
 		}
 	}, "a", "b")
-	await := func(what string, holds func(map[string]Room) bool) {
+	await := func(what string, holds func(map[string]DiskReport) bool) {
 		deadline := time.After(30 * time.Second)
-		for !holds(f.probers["b"].Short()) {
+		for !holds(f.probers["b"].LowOnDisk()) {
 			select {
 			case <-deadline:
 				t.Fatalf("waited in vain for %s", what)
@@ -100,22 +100,22 @@ func TestProbersTellOfTheirDisks(t *testing.T) {
 		}
 	}
 	short.Store(true)
-	await("the news", func(m map[string]Room) bool { return m["a"].Free == 7 && m["a"].Floor == 9 })
+	await("the news", func(m map[string]DiskReport) bool { return m["a"].Free == 7 && m["a"].Floor == 9 })
 	short.Store(false)
-	await("the good news", func(m map[string]Room) bool { return len(m) == 0 })
+	await("the good news", func(m map[string]DiskReport) bool { return len(m) == 0 })
 }
 
 func FuzzDecodeRoom(f *testing.F) {
 	r := sampleRoom()
 	f.Add(r.Append(nil))
-	f.Add((&Room{Node: "a"}).Append(nil))
+	f.Add((&DiskReport{Node: "a"}).Append(nil))
 	f.Add([]byte("WSPR\x01"))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		r, err := DecodeRoom(raw)
+		r, err := DecodeDiskReport(raw)
 		if err != nil {
 			return
 		}
-		if again, err := DecodeRoom(r.Append(nil)); err != nil || again != r {
+		if again, err := DecodeDiskReport(r.Append(nil)); err != nil || again != r {
 			t.Errorf("%+v reads back as %+v, %v", r, again, err)
 		}
 	})

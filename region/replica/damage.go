@@ -102,8 +102,8 @@ func (r *Replica) Damage() *Damage { return r.damage.Load() }
 // Damages returns how often this replica was found damaged since it was opened.
 func (r *Replica) Damages() uint64 { return r.damages.Load() }
 
-// whole fails if the replica is out.
-func (r *Replica) whole() error {
+// checkHealthy fails if the replica is out.
+func (r *Replica) checkHealthy() error {
 	if d := r.damage.Load(); d != nil {
 		return fmt.Errorf("shard %d: %w: %s", r.id, ErrDamaged, d.What)
 	}
@@ -113,10 +113,10 @@ func (r *Replica) whole() error {
 // Verify checks the replica's files against their checksums at the rate that pace allows; see keyspace.Store.Verify. Damage
 // takes the replica out, and is returned.
 func (r *Replica) Verify(ctx context.Context, pace func(ctx context.Context, bytes int) error) error {
-	if err := r.whole(); err != nil {
+	if err := r.checkHealthy(); err != nil {
 		return err
 	}
-	l := r.life.Load()
+	l := r.instance.Load()
 	if err := l.machine.Verify(ctx, pace); err != nil || l.group == nil {
 		return err
 	}
@@ -155,16 +155,16 @@ func (r *Replica) ChainAt(ctx context.Context, index uint64) (chain crdt.Hash, o
 	if err := r.WaitApplied(ctx, index); err != nil {
 		return chain, false, err
 	}
-	chain, ok = r.life.Load().machine.ChainAt(index)
+	chain, ok = r.instance.Load().machine.ChainAt(index)
 	return chain, ok, nil
 }
 
-// Out takes the replica out for damage that the caller has found.
-func (r *Replica) Out(reason error) { r.fail(r.life.Load(), reason) }
+// Quarantine takes the replica out for damage that the caller has found.
+func (r *Replica) Quarantine(reason error) { r.fail(r.instance.Load(), reason) }
 
 // fail handles an error that ends the replica's current life: damage takes the replica out, anything else ends the process.
 // Any goroutine may call it, with locks held.
-func (r *Replica) fail(l *life, err error) {
+func (r *Replica) fail(l *instance, err error) {
 	if !isDamage(err) {
 		r.o.Fatal(err)
 		return
@@ -177,11 +177,11 @@ func (r *Replica) fail(l *life, err error) {
 		return
 	}
 	r.damages.Add(1)
-	go r.out(l, d)
+	go r.quarantine(l, d)
 }
 
-// tellDamage logs one line saying that the replica is out.
-func (r *Replica) tellDamage(d *Damage) {
+// logDamage logs one line saying that the replica is out.
+func (r *Replica) logDamage(d *Damage) {
 	if r.damage.CompareAndSwap(nil, d) {
 		r.damages.Add(1)
 	}
@@ -189,12 +189,12 @@ func (r *Replica) tellDamage(d *Damage) {
 		"found", d.Time.Format(time.RFC3339))
 }
 
-// out ends a life: the group continues without this replica.
-func (r *Replica) out(l *life, d *Damage) {
+// quarantine ends a life: the group continues without this replica.
+func (r *Replica) quarantine(l *instance, d *Damage) {
 	if err := writeDamage(r.o.Dir, d); err != nil {
 		r.logger.Warn("could not record that the replica is damaged", "error", err)
 	}
-	r.tellDamage(d)
+	r.logDamage(d)
 	select {
 	case <-l.begun:
 	case <-r.quit:
@@ -209,6 +209,6 @@ func (r *Replica) out(l *life, d *Damage) {
 		r.logger.Warn("the damaged replica's group did not stop cleanly", "error", err)
 	}
 	r.lead(group.Leadership{})
-	r.watchers.tell(shard.Change{Restored: true}) // so that they notice
+	r.watchers.notify(shard.Change{Restored: true}) // so that they notice
 	l.machine.Wake()
 }

@@ -17,9 +17,9 @@ const confirmEvery = 20 * time.Millisecond
 // for the task. A task that returns early is not restarted in the same reign, and it never runs twice at once.
 func (r *Replica) Lead(task func(ctx context.Context)) {
 	r.tasks.Go(func() {
-		var last *reign
+		var last *leadership
 		for {
-			now, ok := r.nextReign(last)
+			now, ok := r.nextLeadership(last)
 			if !ok {
 				return
 			}
@@ -32,11 +32,11 @@ func (r *Replica) Lead(task func(ctx context.Context)) {
 	})
 }
 
-// nextReign waits for a reign other than last. ok is false if the replica is closing.
-func (r *Replica) nextReign(last *reign) (*reign, bool) {
+// nextLeadership waits for a reign other than last. ok is false if the replica is closing.
+func (r *Replica) nextLeadership(last *leadership) (*leadership, bool) {
 	for {
 		r.mu.Lock()
-		now, changed := r.mu.reign, r.mu.changed.Next()
+		now, changed := r.mu.leadership, r.mu.changed.Next()
 		r.mu.Unlock()
 		if now != nil && now != last {
 			return now, true
@@ -69,13 +69,13 @@ func (r *Replica) confirm(ctx context.Context) bool {
 func (r *Replica) lead(l group.Leadership) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.mu.reign != nil {
-		r.mu.reign.cancel()
-		r.mu.reign = nil
+	if r.mu.leadership != nil {
+		r.mu.leadership.cancel()
+		r.mu.leadership = nil
 	}
 	if l.Leader {
 		ctx, cancel := context.WithCancel(context.Background())
-		r.mu.reign = &reign{ctx, cancel}
+		r.mu.leadership = &leadership{ctx, cancel}
 	}
 	r.mu.changed.Send()
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// life is a machine and its group, from one rebuild of the replica to the next. It does not change once begun.
-type life struct {
+// instance is a machine and its group, from one rebuild of the replica to the next. It does not change once begun.
+type instance struct {
 	machine *shard.Machine
 	group   *group.Group  // nil if the store could not be opened: the machine is an empty one in memory then
 	begun   chan struct{} // closed when both are there, or never will be
@@ -25,7 +25,7 @@ type life struct {
 }
 
 // stop leaves the group.
-func (l *life) stop() error {
+func (l *instance) stop() error {
 	l.ended.Store(true)
 	if l.group == nil {
 		return nil
@@ -42,9 +42,9 @@ type machine struct {
 // Damaged implements group.Damageable.
 func (m machine) Damaged(err error) { m.damaged(err) }
 
-// begin opens the store and joins the group.
-func (r *Replica) begin() error {
-	l := &life{begun: make(chan struct{})}
+// start opens the store and joins the group.
+func (r *Replica) start() error {
+	l := &instance{begun: make(chan struct{})}
 	defer close(l.begun)
 	fail := func(err error) { r.fail(l, err) }
 	store, err := keyspace.Open(keyspace.Options{
@@ -55,7 +55,7 @@ func (r *Replica) begin() error {
 		l.ended.Store(true)
 		return fmt.Errorf("open shard %d: %w", r.id, err)
 	}
-	l.machine, err = shard.Open(shard.Options{Config: r.o.Shard, Store: store, Fatal: fail, Observe: r.watchers.tell})
+	l.machine, err = shard.Open(shard.Options{Config: r.o.Shard, Store: store, Fatal: fail, Observe: r.watchers.notify})
 	if err != nil {
 		l.ended.Store(true)
 		return errors.Join(err, store.Close())
@@ -72,13 +72,13 @@ func (r *Replica) begin() error {
 		l.ended.Store(true)
 		return errors.Join(err, l.machine.Close())
 	}
-	r.life.Store(l)
+	r.instance.Store(l)
 	l.group.OnLeader(r.lead)
 	return nil
 }
 
-// beginOut gives a replica that is out an empty in-memory state, so that other code need not check for nil.
-func (r *Replica) beginOut() error {
+// startQuarantined gives a replica that is out an empty in-memory state, so that other code need not check for nil.
+func (r *Replica) startQuarantined() error {
 	store, err := keyspace.Open(keyspace.Options{Dir: "out", FS: vfs.NewMem(), Fatal: r.o.Fatal})
 	if err != nil {
 		return fmt.Errorf("open shard %d: %w", r.id, err)
@@ -87,9 +87,9 @@ func (r *Replica) beginOut() error {
 	if err != nil {
 		return errors.Join(err, store.Close())
 	}
-	l := &life{machine: m, begun: make(chan struct{})}
+	l := &instance{machine: m, begun: make(chan struct{})}
 	close(l.begun)
-	r.life.Store(l)
+	r.instance.Store(l)
 	return nil
 }
 
@@ -129,7 +129,7 @@ func (r *Replica) renewLocked(why string, drop func() error) (was *Damage, err e
 	if clock.Closed(r.quit) {
 		return nil, group.ErrStopped
 	}
-	old := r.life.Load()
+	old := r.instance.Load()
 	by := &Damage{Version: damageVersion, Time: time.Now().UTC(), File: r.o.Dir, What: why}
 	r.damage.CompareAndSwap(nil, by) // so that reads stop
 	err = old.stop()
@@ -144,11 +144,11 @@ func (r *Replica) renewLocked(why string, drop func() error) (was *Damage, err e
 		return nil, err
 	}
 	was = r.damage.Swap(nil)
-	if err := r.begin(); err != nil {
+	if err := r.start(); err != nil {
 		r.damage.Store(newDamage(r.o.Dir, err))
 		return nil, err
 	}
-	r.watchers.tell(shard.Change{Restored: true})
+	r.watchers.notify(shard.Change{Restored: true})
 	old.machine.Wake() // those that wait look at the new one
 	return was, nil
 }

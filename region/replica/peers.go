@@ -15,14 +15,14 @@ func (r *Replica) Submit(ctx context.Context, c shard.Command, raw []byte) (wait
 	refuse := func(err error) func(context.Context) (shard.Result, error) {
 		return func(context.Context) (shard.Result, error) { return shard.Result{}, err }
 	}
-	if err := r.whole(); err != nil {
+	if err := r.checkHealthy(); err != nil {
 		return refuse(err)
 	}
-	l := r.life.Load()
+	l := r.instance.Load()
 	if err := l.machine.Validate(c); err != nil {
 		return refuse(err)
 	}
-	raw, err := r.admits(c, raw)
+	raw, err := r.admit(c, raw)
 	if err != nil {
 		return refuse(fmt.Errorf("shard %d: %w", r.id, err))
 	}
@@ -54,7 +54,7 @@ func (r *Replica) result(c shard.Command, k shard.Kind, took time.Duration, appl
 
 // LatestPeerEntries lists commands of the log that other regions want; see shard.Machine.LatestPeerEntries.
 func (r *Replica) LatestPeerEntries(index uint64, limit int) (list []shard.PeerEntry, to uint64, ok bool) {
-	return r.life.Load().machine.LatestPeerEntries(index, limit)
+	return r.instance.Load().machine.LatestPeerEntries(index, limit)
 }
 
 // ReadOut returns the encoded command at an index that LatestPeerEntries or a Snapshot's PeerEntriesAfter named, if the log still holds

@@ -26,9 +26,9 @@ func (r *Replica) HoldRegistry(ctx context.Context) (release func(), err error) 
 // GuardRegistry makes each command that adds a registry entry wait for may, and fail with it.
 func (r *Replica) GuardRegistry(may func(context.Context) error) { r.mayEnter.Store(&may) }
 
-// enters makes a command that adds a registry entry wait while the registry is held, and counts it as in flight until done
+// guardEntry makes a command that adds a registry entry wait while the registry is held, and counts it as in flight until done
 // is called.
-func (r *Replica) enters(ctx context.Context, c shard.Command) (done func(), err error) {
+func (r *Replica) guardEntry(ctx context.Context, c shard.Command) (done func(), err error) {
 	if _, ok := c.(registry.Command); !ok || mutant.On("entries-pass-a-hold") {
 		return func() {}, nil
 	}

@@ -56,14 +56,14 @@ type Replica struct {
 	o        Options
 	id       keyspace.ShardID
 	logger   hclog.Logger
-	life     atomic.Pointer[life]
+	instance atomic.Pointer[instance]
 	damage   atomic.Pointer[Damage] // nil while the replica is whole
 	damages  atomic.Uint64          // ever found
 	renewing sync.Mutex             // held while one life ends or the next begins
 	log      *group.LogStore        // the node's
 	watchers watchers
 	outcomes codeCounts
-	waits    waits
+	waits    blockReasons
 	hasRoom  func() error                                // nil: always
 	entries  *semaphore.Weighted                         // see HoldRegistry
 	mayEnter atomic.Pointer[func(context.Context) error] // see GuardRegistry
@@ -75,13 +75,13 @@ type Replica struct {
 
 	mu struct {
 		sync.Mutex
-		reign   *reign       // of this node, nil while another one leads
-		changed clock.Signal // when reign changes
+		leadership *leadership  // of this node, nil while another one leads
+		changed    clock.Signal // when reign changes
 	}
 }
 
-// reign is one uninterrupted period of leadership.
-type reign struct {
+// leadership is one uninterrupted period of leadership.
+type leadership struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 }
@@ -101,7 +101,7 @@ func Open(o Options) (*Replica, error) {
 		return nil, fmt.Errorf("open shard %d: %w", r.id, err)
 	}
 	if found == nil {
-		err := r.begin()
+		err := r.start()
 		if err == nil {
 			return r, nil
 		}
@@ -113,8 +113,8 @@ func Open(o Options) (*Replica, error) {
 			r.logger.Warn("could not record that the replica is damaged", "error", err)
 		}
 	}
-	r.tellDamage(found)
-	return r, r.beginOut()
+	r.logDamage(found)
+	return r, r.startQuarantined()
 }
 
 // Close stops the tasks, transfers leadership, leaves the group and closes the store. Close all snapshots first. It may be
@@ -124,7 +124,7 @@ func (r *Replica) Close() error {
 		close(r.quit)
 		r.renewing.Lock()
 		defer r.renewing.Unlock()
-		l := r.life.Load()
+		l := r.instance.Load()
 		err := l.stop()
 		r.lead(group.Leadership{})
 		r.tasks.Wait()
@@ -140,7 +140,7 @@ func (r *Replica) Closed() <-chan struct{} { return r.quit }
 
 // Membership returns the last configuration of the group that this node knows to be committed; see group.Group.
 func (r *Replica) Membership() (group.Membership, error) {
-	g := r.life.Load().group
+	g := r.instance.Load().group
 	if g == nil {
 		return group.Membership{}, group.ErrStopped
 	}
@@ -156,7 +156,7 @@ func (r *Replica) Votes(node string) bool {
 
 // Alter makes one change to the members of the group that this node leads; see group.Group.
 func (r *Replica) Alter(ctx context.Context, what group.Alter, node, address string, index uint64) error {
-	g := r.life.Load().group
+	g := r.instance.Load().group
 	if g == nil {
 		return group.ErrStopped
 	}
@@ -165,13 +165,13 @@ func (r *Replica) Alter(ctx context.Context, what group.Alter, node, address str
 
 // AwaitsAdmission reports whether the replica holds nothing and takes part in nothing yet; see group.Host.Await.
 func (r *Replica) AwaitsAdmission() bool {
-	g := r.life.Load().group
+	g := r.instance.Load().group
 	return g != nil && g.AwaitsAdmission()
 }
 
 // Admit lets a replica that awaits admission join its group. The caller must know that this node has no vote in it.
 func (r *Replica) Admit() error {
-	if g := r.life.Load().group; g != nil {
+	if g := r.instance.Load().group; g != nil {
 		return g.Admit()
 	}
 	return group.ErrStopped
@@ -179,15 +179,15 @@ func (r *Replica) Admit() error {
 
 // Begin founds the group of a replica that awaits admission; see group.Group.
 func (r *Replica) Begin(first []group.Seat) error {
-	if g := r.life.Load().group; g != nil {
+	if g := r.instance.Load().group; g != nil {
 		return g.Begin(first)
 	}
 	return group.ErrStopped
 }
 
-// HandTo hands leadership to another voter; see group.Group.
-func (r *Replica) HandTo(ctx context.Context, node string) error {
-	g := r.life.Load().group
+// TransferLeadership hands leadership to another voter; see group.Group.
+func (r *Replica) TransferLeadership(ctx context.Context, node string) error {
+	g := r.instance.Load().group
 	if g == nil {
 		return group.ErrStopped
 	}
@@ -198,7 +198,7 @@ func (r *Replica) HandTo(ctx context.Context, node string) error {
 func (r *Replica) Shard() keyspace.ShardID { return r.id }
 
 // Config returns the shard's configuration, which must not be changed.
-func (r *Replica) Config() *shard.Config { return r.life.Load().machine.Config() }
+func (r *Replica) Config() *shard.Config { return r.instance.Load().machine.Config() }
 
 // Propose replicates and applies a command, and returns its result. It fails with *group.NotLeaderError if this node does
 // not lead, with shard.ErrInvalid if the command's content doesn't fit the shard, and as group.Propose describes. Any
@@ -224,18 +224,18 @@ func (r *Replica) ProposeEncoded(ctx context.Context, raw []byte) (shard.Result,
 }
 
 func (r *Replica) propose(ctx context.Context, c shard.Command, raw []byte) (shard.Result, error) {
-	if err := r.whole(); err != nil {
+	if err := r.checkHealthy(); err != nil {
 		return shard.Result{}, err
 	}
-	l := r.life.Load()
+	l := r.instance.Load()
 	if err := l.machine.Validate(c); err != nil {
 		return shard.Result{}, err
 	}
-	raw, err := r.admits(c, raw)
+	raw, err := r.admit(c, raw)
 	if err != nil {
 		return shard.Result{}, fmt.Errorf("shard %d: %w", r.id, err)
 	}
-	done, err := r.enters(ctx, c)
+	done, err := r.guardEntry(ctx, c)
 	if err != nil {
 		return shard.Result{}, err
 	}
@@ -250,23 +250,23 @@ func (r *Replica) propose(ctx context.Context, c shard.Command, raw []byte) (sha
 }
 
 // State returns the replica's current state. A damaged replica returns its last state, which may be empty.
-func (r *Replica) State() *shard.State { return r.life.Load().machine.State() }
+func (r *Replica) State() *shard.State { return r.instance.Load().machine.State() }
 
 // Snapshot returns state and slots as this replica has them now. It must be closed. A damaged replica fails with ErrDamaged.
 func (r *Replica) Snapshot() (*shard.Snapshot, error) {
-	if err := r.whole(); err != nil {
+	if err := r.checkHealthy(); err != nil {
 		return nil, err
 	}
-	return r.life.Load().machine.Snapshot()
+	return r.instance.Load().machine.Snapshot()
 }
 
 // Checkpoint creates dir, on the file system of the shard's store, and writes the replica's state into it. It returns the
 // checkpoint's index and hash chain. Raft's log and snapshots are not touched, and commands continue to be applied.
 func (r *Replica) Checkpoint(dir string) (index uint64, chain []byte, err error) {
-	if err := r.whole(); err != nil {
+	if err := r.checkHealthy(); err != nil {
 		return 0, nil, err
 	}
-	index, hash, err := r.life.Load().machine.Copy(dir)
+	index, hash, err := r.instance.Load().machine.Copy(dir)
 	if err != nil {
 		return 0, nil, fmt.Errorf("checkpoint of shard %d: %w", r.id, err)
 	}
@@ -275,7 +275,7 @@ func (r *Replica) Checkpoint(dir string) (index uint64, chain []byte, err error)
 
 // Changed returns a channel that is closed when the next command has been applied. To miss none: take the channel, look
 // at the state, then wait.
-func (r *Replica) Changed() <-chan struct{} { return r.life.Load().machine.Changed() }
+func (r *Replica) Changed() <-chan struct{} { return r.instance.Load().machine.Changed() }
 
 // Linearizable returns when State and Snapshot reflect every command that was acknowledged before the call, by any
 // leader. It fails if this node does not lead; see group.Linearizable.
@@ -285,18 +285,18 @@ func (r *Replica) Linearizable(ctx context.Context) error {
 
 // LinearizableFor is Linearizable for a read that another replica's node has sent on; see group.LinearizableFor.
 func (r *Replica) LinearizableFor(ctx context.Context, w group.Witness) error {
-	if err := r.whole(); err != nil {
+	if err := r.checkHealthy(); err != nil {
 		return err
 	}
-	if _, err := r.life.Load().group.LinearizableFor(ctx, w); err != nil {
+	if _, err := r.instance.Load().group.LinearizableFor(ctx, w); err != nil {
 		return fmt.Errorf("shard %d: %w", r.id, err)
 	}
-	return r.whole() // a damaged replica has not really applied them
+	return r.checkHealthy() // a damaged replica has not really applied them
 }
 
 // Witness returns the term information that this replica attaches to a read that its node forwards.
 func (r *Replica) Witness() group.Witness {
-	if g := r.life.Load().group; g != nil && r.damage.Load() == nil {
+	if g := r.instance.Load().group; g != nil && r.damage.Load() == nil {
 		return g.Witness()
 	}
 	return group.Witness{}
@@ -304,18 +304,18 @@ func (r *Replica) Witness() group.Witness {
 
 // WaitApplied returns when this replica has applied the command at index or one above it.
 func (r *Replica) WaitApplied(ctx context.Context, index uint64) error {
-	if err := r.whole(); err != nil {
+	if err := r.checkHealthy(); err != nil {
 		return err
 	}
-	if err := r.life.Load().group.WaitApplied(ctx, index); err != nil {
+	if err := r.instance.Load().group.WaitApplied(ctx, index); err != nil {
 		return err
 	}
-	return r.whole()
+	return r.checkHealthy()
 }
 
 // Unapplied calls each with the encoded commands in this node's log that it has not applied; see group.Group.
 func (r *Replica) Unapplied(seen group.Seen, each func(index uint64, command []byte)) group.Seen {
-	if g := r.life.Load().group; g != nil {
+	if g := r.instance.Load().group; g != nil {
 		return g.Unapplied(seen, each)
 	}
 	return group.Seen{}
@@ -323,7 +323,7 @@ func (r *Replica) Unapplied(seen group.Seen, each func(index uint64, command []b
 
 // LogBounds returns the first index that the log still holds and the last one that was applied here.
 func (r *Replica) LogBounds() (first, applied uint64) {
-	if g := r.life.Load().group; g != nil {
+	if g := r.instance.Load().group; g != nil {
 		return g.LogBounds()
 	}
 	return 0, 0
@@ -331,7 +331,7 @@ func (r *Replica) LogBounds() (first, applied uint64) {
 
 // Status describes the replica's place in its group at this moment.
 func (r *Replica) Status() group.Status {
-	if g := r.life.Load().group; g != nil && r.damage.Load() == nil {
+	if g := r.instance.Load().group; g != nil && r.damage.Load() == nil {
 		return g.Status()
 	}
 	return group.Status{Shard: uint32(r.id), Role: "Damaged", Applied: r.State().Index, Staleness: math.MaxInt64}
@@ -339,7 +339,7 @@ func (r *Replica) Status() group.Status {
 
 // Leader returns the member that leads the shard as far as this node knows, or the zero Member.
 func (r *Replica) Leader() group.Member {
-	if g := r.life.Load().group; g != nil && r.damage.Load() == nil {
+	if g := r.instance.Load().group; g != nil && r.damage.Load() == nil {
 		return g.Leader()
 	}
 	return group.Member{}
@@ -347,13 +347,13 @@ func (r *Replica) Leader() group.Member {
 
 // IsLeader reports whether this node believes that it leads the shard. Only Propose and Linearizable verify it.
 func (r *Replica) IsLeader() bool {
-	g := r.life.Load().group
+	g := r.instance.Load().group
 	return g != nil && r.damage.Load() == nil && g.IsLeader()
 }
 
 // LeaderUptime returns for how long the shard has had leaders without a break; see group.Group.
 func (r *Replica) LeaderUptime() time.Duration {
-	if g := r.life.Load().group; g != nil {
+	if g := r.instance.Load().group; g != nil {
 		return g.LeaderUptime()
 	}
 	return 0
@@ -361,7 +361,7 @@ func (r *Replica) LeaderUptime() time.Duration {
 
 // StepDown hands leadership to another node that is up, where this one leads.
 func (r *Replica) StepDown() {
-	if g := r.life.Load().group; g != nil {
+	if g := r.instance.Load().group; g != nil {
 		g.StepDown()
 	}
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/watershed-db/watershed/region/shard"
 )
 
-// admits returns a command's encoding for the log, with the region's actor added to a table write. It fails if the region
+// admit returns a command's encoding for the log, with the region's actor added to a table write. It fails if the region
 // has no actor yet, if the command would advance time too early, or if it would grow the state while there is no room.
-func (r *Replica) admits(c shard.Command, raw []byte) ([]byte, error) {
+func (r *Replica) admit(c shard.Command, raw []byte) ([]byte, error) {
 	write, isWrite := c.(*tables.Write)
 	if _, closes := c.(*tables.Close); (isWrite || closes) && r.o.Numbers != nil && r.IsLeader() {
 		actor, err := r.o.Numbers()
@@ -44,7 +44,7 @@ func (r *Replica) Room() error {
 // UnderWay returns the bound on the bytes of commands that were proposed here and have no result yet: none where the
 // replica is out.
 func (r *Replica) UnderWay() *limit.Limit {
-	if g := r.life.Load().group; g != nil {
+	if g := r.instance.Load().group; g != nil {
 		return g.UnderWay()
 	}
 	return new(limit.Limit)
@@ -52,20 +52,22 @@ func (r *Replica) UnderWay() *limit.Limit {
 
 // Backlog returns the bound on what is committed here and not yet applied: none where the replica is out.
 func (r *Replica) Backlog() *group.Backlog {
-	if g := r.life.Load().group; g != nil {
+	if g := r.instance.Load().group; g != nil {
 		return g.Backlog()
 	}
 	return new(group.Backlog)
 }
 
-// Held returns the bytes of the tables that wait in memory to be written, and how often a command had to wait for them.
-func (r *Replica) Held() (bytes int64, stalls uint64) { return r.life.Load().machine.Held() }
+// MemtableUse returns the bytes of the tables that wait in memory to be written, and how often a command had to wait for them.
+func (r *Replica) MemtableUse() (bytes int64, stalls uint64) {
+	return r.instance.Load().machine.MemtableUse()
+}
 
 // DiskBytes returns the disk usage of the shard's store; not ok if the replica is out or closed.
 func (r *Replica) DiskBytes() (bytes uint64, ok bool) {
 	if r.damage.Load() != nil {
 		return 0, false
 	}
-	bytes, err := r.life.Load().machine.DiskBytes()
+	bytes, err := r.instance.Load().machine.DiskBytes()
 	return bytes, err == nil
 }

@@ -7,16 +7,16 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 )
 
-// waits holds readable reasons why the leader's tasks are blocked.
-type waits struct {
+// blockReasons holds readable reasons why the leader's tasks are blocked.
+type blockReasons struct {
 	sync.Mutex
 	why map[crdt.GenerationID]string
 	// warnings holds the latest warning about each fold that this node runs.
 	warnings map[crdt.GenerationID]string
 }
 
-// Wait records why this node is not sending a generation's rows; "" clears it.
-func (r *Replica) Wait(id crdt.GenerationID, why string) {
+// SetBlocked records why this node is not sending a generation's rows; "" clears it.
+func (r *Replica) SetBlocked(id crdt.GenerationID, why string) {
 	r.waits.Lock()
 	defer r.waits.Unlock()
 	if why == "" {
@@ -29,8 +29,8 @@ func (r *Replica) Wait(id crdt.GenerationID, why string) {
 	r.waits.why[id] = why
 }
 
-// Waits returns what Wait has noted.
-func (r *Replica) Waits() map[crdt.GenerationID]string {
+// Blocked returns what Wait has noted.
+func (r *Replica) Blocked() map[crdt.GenerationID]string {
 	r.waits.Lock()
 	defer r.waits.Unlock()
 	return maps.Clone(r.waits.why)

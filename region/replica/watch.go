@@ -30,7 +30,7 @@ func (r *Replica) Observe(call func(shard.Change)) (stop func()) {
 	}
 }
 
-func (ws *watchers) tell(c shard.Change) {
+func (ws *watchers) notify(c shard.Change) {
 	ws.mu.Lock()
 	list := ws.list
 	ws.mu.Unlock()

@@ -36,39 +36,39 @@ func (q *request) await(ctx context.Context) *regionv1.UnflushedResponse {
 }
 
 // others yields the askers of the region's other nodes.
-func (r *Router) others() iter.Seq[*asker] {
-	return func(yield func(*asker) bool) {
+func (r *Router) others() iter.Seq[*batcher] {
+	return func(yield func(*batcher) bool) {
 		for _, n := range r.Nodes() {
 			if n.ID == r.o.Self {
 				continue
 			}
-			if conn, err := r.o.Conns.To(n.GRPC); err == nil && !yield(r.askers.of(n.ID, conn, r.o.Deployment)) {
+			if conn, err := r.o.Conns.To(n.GRPC); err == nil && !yield(r.batchers.of(n.ID, conn, r.o.Deployment)) {
 				return
 			}
 		}
 	}
 }
 
-// askers holds an asker for each other node.
-type askers struct {
+// batchers holds an asker for each other node.
+type batchers struct {
 	mu sync.Mutex
-	to map[string]*asker
+	to map[string]*batcher
 }
 
-func (as *askers) of(node string, conn *grpc.ClientConn, deployment string) *asker {
+func (as *batchers) of(node string, conn *grpc.ClientConn, deployment string) *batcher {
 	as.mu.Lock()
 	defer as.mu.Unlock()
 	if as.to == nil {
-		as.to = map[string]*asker{}
+		as.to = map[string]*batcher{}
 	}
 	if a := as.to[node]; a == nil || a.conn != conn {
-		as.to[node] = &asker{conn: conn, deployment: deployment}
+		as.to[node] = &batcher{conn: conn, deployment: deployment}
 	}
 	return as.to[node]
 }
 
-// asker sends requests to one node, one at a time, on a stream that ends with its connection at the latest.
-type asker struct {
+// batcher sends requests to one node, one at a time, on a stream that ends with its connection at the latest.
+type batcher struct {
 	conn       *grpc.ClientConn
 	deployment string
 	stream     regionv1.ShardService_UnflushedClient // nil: none is open. It belongs to run.
@@ -83,7 +83,7 @@ type asker struct {
 }
 
 // add has fill add to the next request, unless the node is not to be asked now.
-func (a *asker) add(now time.Time, fill func(*request)) {
+func (a *batcher) add(now time.Time, fill func(*request)) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	idle := a.mu.sent.IsZero()
@@ -101,7 +101,7 @@ func (a *asker) add(now time.Time, fill func(*request)) {
 }
 
 // run sends requests until none is left.
-func (a *asker) run() {
+func (a *batcher) run() {
 	for q := a.take(); q != nil; q = a.take() {
 		var err error
 		old := a.stream != nil // its failure may only mean that the node has restarted since
@@ -120,7 +120,7 @@ func (a *asker) run() {
 }
 
 // take returns the next request, or nil if run is to end.
-func (a *asker) take() *request {
+func (a *batcher) take() *request {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	q := a.mu.next
@@ -131,7 +131,7 @@ func (a *asker) take() *request {
 	return q
 }
 
-func (a *asker) send(q *request) (_ *regionv1.UnflushedResponse, err error) {
+func (a *batcher) send(q *request) (_ *regionv1.UnflushedResponse, err error) {
 	if a.stream == nil {
 		var ctx context.Context
 		ctx, a.end = context.WithCancel(context.Background())

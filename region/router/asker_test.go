@@ -25,7 +25,7 @@ func TestAnOlderBuildIsSeldomAsked(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a, began := &asker{conn: conn}, time.Now()
+	a, began := &batcher{conn: conn}, time.Now()
 	var first *request
 	a.add(began, func(q *request) { first = q })
 	if answer := first.await(t.Context()); answer != nil {

@@ -42,8 +42,8 @@ func DialOptions() []grpc.DialOption {
 	}
 }
 
-// Securing returns the options by which a connection makes sure that a node of a region is at its other end.
-type Securing func(region string) []grpc.DialOption
+// SecurityOptions returns the options by which a connection makes sure that a node of a region is at its other end.
+type SecurityOptions func(region string) []grpc.DialOption
 
 // Target is an address, and the region whose node is expected there.
 type Target struct{ Region, Address string }
@@ -51,8 +51,8 @@ type Target struct{ Region, Address string }
 // Conns keeps one connection to each address, made at first use. It is safe for concurrent use.
 type Conns struct {
 	options  []grpc.DialOption
-	region   string   // the local one
-	securing Securing // nil for plain text
+	region   string          // the local one
+	securing SecurityOptions // nil for plain text
 
 	mu struct {
 		sync.Mutex
@@ -75,7 +75,7 @@ func NewConns(options ...grpc.DialOption) *Conns {
 }
 
 // Secure names this region, and how connections are secured. It is called before the first use, and returns c.
-func (c *Conns) Secure(region string, securing Securing) *Conns {
+func (c *Conns) Secure(region string, securing SecurityOptions) *Conns {
 	c.region, c.securing = region, securing
 	return c
 }
@@ -112,19 +112,19 @@ func (c *Conns) Break(address string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for w := range c.mu.wires[address] {
-		w.(*wire).Conn.Close()
+		w.(*trackedConn).Conn.Close()
 	}
 	delete(c.mu.wires, address)
 }
 
-// wire is a TCP connection that Conns knows of.
-type wire struct {
+// trackedConn is a TCP connection that Conns knows of.
+type trackedConn struct {
 	net.Conn
 	conns   *Conns
 	address string
 }
 
-func (w *wire) Close() error {
+func (w *trackedConn) Close() error {
 	w.conns.mu.Lock()
 	delete(w.conns.mu.wires[w.address], w)
 	w.conns.mu.Unlock()
@@ -136,7 +136,7 @@ func (c *Conns) dial(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &wire{conn, c, address}
+	w := &trackedConn{conn, c, address}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.mu.wires[address] == nil {

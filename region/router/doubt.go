@@ -11,20 +11,20 @@ import (
 	"github.com/watershed-db/watershed/region/group"
 )
 
-// Doubt tracks, over the tries of one command, whether any of them may still be applied. A later refusal, by a busy node or
+// Ambiguity tracks, over the tries of one command, whether any of them may still be applied. A later refusal, by a busy node or
 // by a region that no longer owns the shard, says nothing about earlier tries. The zero Doubt is ready. It is not safe for
 // concurrent use.
-type Doubt struct{ may bool }
+type Ambiguity struct{ may bool }
 
-// Note records the result of a try, and returns it.
-func (d *Doubt) Note(err error) error {
+// Record records the result of a try, and returns it.
+func (d *Ambiguity) Record(err error) error {
 	d.may = d.may && !mutant.On("refused-after-an-unknown-try") || mayApply(err)
 	return err
 }
 
-// Settle returns the outcome of all tries, given the last one's error. If that is not nil and any try may have applied, the result is also
+// Outcome returns the outcome of all tries, given the last one's error. If that is not nil and any try may have applied, the result is also
 // group.ErrIndefinite.
-func (d *Doubt) Settle(err error) error {
+func (d *Ambiguity) Outcome(err error) error {
 	if err == nil || !d.may || errors.Is(err, group.ErrIndefinite) {
 		return err
 	}

@@ -30,14 +30,14 @@ func TestDoubt(t *testing.T) {
 		"the node has a bug":         {[]error{status.Error(codes.Internal, "a panic"), busy}, true},
 		"taken in the end":           {[]error{group.ErrIndefinite, nil}, false},
 	} {
-		var d Doubt
+		var d Ambiguity
 		var last error
 		for _, err := range x.tries {
-			if last = d.Note(err); !errors.Is(last, err) {
+			if last = d.Record(err); !errors.Is(last, err) {
 				t.Errorf("%s: %v became %v", name, err, last)
 			}
 		}
-		err := d.Settle(last)
+		err := d.Outcome(last)
 		if errors.Is(err, group.ErrIndefinite) != x.maybe || (err == nil) != (last == nil) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -28,15 +28,15 @@ const (
 // errLaneEnded says that a lane has ended without an answer. The command may have arrived.
 var errLaneEnded = errors.New("the stream of proposals has ended")
 
-// lanes are a router's streams of proposals, one to each node. The commands of a clock.Burst travel in one message, which costs
+// proposalStreams are a router's streams of proposals, one to each node. The commands of a clock.Burst travel in one message, which costs
 // far less than a call for each.
-type lanes struct {
+type proposalStreams struct {
 	mu sync.Mutex
-	to map[*grpc.ClientConn]*lane // nil for a node of an older build
+	to map[*grpc.ClientConn]*proposalStream // nil for a node of an older build
 }
 
-// lane is one stream. It ends with its connection at the latest.
-type lane struct {
+// proposalStream is one stream. It ends with its connection at the latest.
+type proposalStream struct {
 	due   chan struct{} // signalled when what is queued is to be sent
 	ended chan struct{}
 
@@ -50,16 +50,16 @@ type lane struct {
 }
 
 // of returns the lane on a connection, or nil if the node has none.
-func (ls *lanes) of(conn *grpc.ClientConn, deployment string) *lane {
+func (ls *proposalStreams) of(conn *grpc.ClientConn, deployment string) *proposalStream {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	if l, ok := ls.to[conn]; ok {
 		return l
 	}
-	l := &lane{due: make(chan struct{}, 1), ended: make(chan struct{})}
+	l := &proposalStream{due: make(chan struct{}, 1), ended: make(chan struct{})}
 	l.mu.waiting = map[uint64]chan *regionv1.ProposalAnswer{}
 	if ls.to == nil {
-		ls.to = map[*grpc.ClientConn]*lane{}
+		ls.to = map[*grpc.ClientConn]*proposalStream{}
 	}
 	ls.to[conn] = l
 	forget := func() {
@@ -82,7 +82,7 @@ func (ls *lanes) of(conn *grpc.ClientConn, deployment string) *lane {
 }
 
 // run opens the stream, and hands over answers until it ends.
-func (l *lane) run(conn *grpc.ClientConn, deployment string) error {
+func (l *proposalStream) run(conn *grpc.ClientConn, deployment string) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	stream, err := regionv1.NewShardServiceClient(conn).ProposeMany(ctx)
@@ -107,7 +107,7 @@ func (l *lane) run(conn *grpc.ClientConn, deployment string) error {
 }
 
 // write sends what is queued until the stream ends. Recv reports why it has.
-func (l *lane) write(ctx context.Context, stream regionv1.ShardService_ProposeManyClient, deployment string) {
+func (l *proposalStream) write(ctx context.Context, stream regionv1.ShardService_ProposeManyClient, deployment string) {
 	for {
 		select {
 		case <-l.due:
@@ -127,7 +127,7 @@ func (l *lane) write(ctx context.Context, stream regionv1.ShardService_ProposeMa
 }
 
 // propose sends a command with the others of its burst. Its errors are those of a call of Propose, and errLaneEnded.
-func (l *lane) propose(ctx context.Context, burst *clock.Burst, shard uint32, command []byte) (*regionv1.Result, error) {
+func (l *proposalStream) propose(ctx context.Context, burst *clock.Burst, shard uint32, command []byte) (*regionv1.Result, error) {
 	answer := make(chan *regionv1.ProposalAnswer, 1)
 	l.mu.Lock()
 	l.mu.last++
@@ -158,21 +158,21 @@ func (l *lane) propose(ctx context.Context, burst *clock.Burst, shard uint32, co
 }
 
 // proposeAt proposes a command at another node: in its lane if the command is small and part of a burst, else in a call of its own.
-func (r *Router) proposeAt(ctx context.Context, there *grpc.ClientConn, shard uint32, command []byte, doubt *Doubt) (*regionv1.Result, error) {
-	var l *lane
+func (r *Router) proposeAt(ctx context.Context, there *grpc.ClientConn, shard uint32, command []byte, doubt *Ambiguity) (*regionv1.Result, error) {
+	var l *proposalStream
 	burst := clock.BurstOf(ctx)
 	if burst != nil && len(command) <= maxLaneCommand {
-		l = r.lanes.of(there, r.o.Deployment)
+		l = r.streams.of(there, r.o.Deployment)
 	}
 	if l == nil {
 		burst.Arrive(nil)
 	} else if result, err := l.propose(ctx, burst, shard, command); !errors.Is(err, errLaneEnded) {
-		return result, doubt.Note(err)
+		return result, doubt.Record(err)
 	} else {
 		doubt.may = true // a call says best what is wrong with the node
 	}
 	answer, err := regionv1.NewShardServiceClient(there).Propose(ctx, &regionv1.ProposeRequest{
 		Deployment: r.o.Deployment, Shard: shard, Command: command,
 	})
-	return answer.GetResult(), doubt.Note(err)
+	return answer.GetResult(), doubt.Record(err)
 }

@@ -46,7 +46,7 @@ func TestACallStandsInForALane(t *testing.T) {
 		}
 		r := new(Router)
 		for shard := range uint32(3) {
-			result, err := r.proposeAt(clock.WithBurst(t.Context(), clock.NewBurst(1)), conn, shard, nil, new(Doubt))
+			result, err := r.proposeAt(clock.WithBurst(t.Context(), clock.NewBurst(1)), conn, shard, nil, new(Ambiguity))
 			if err != nil || result.GetIndex() != uint64(shard) {
 				t.Errorf("%v: shard %d answers %v, %v", code, shard, result, err)
 			}

@@ -69,9 +69,9 @@ func (r *Router) Holders(id keyspace.ShardID) []Node {
 	return out
 }
 
-// guess returns the likely leader of a shard that this node has no replica of: the last known one, or the turn-th of its
+// guessLeader returns the likely leader of a shard that this node has no replica of: the last known one, or the turn-th of its
 // holders.
-func (r *Router) guess(id keyspace.ShardID, turn int) group.Member {
+func (r *Router) guessLeader(id keyspace.ShardID, turn int) group.Member {
 	holders := r.Holders(id)
 	last := r.leaders[id].Load()
 	if last != nil && turn == 0 && slices.ContainsFunc(holders, func(n Node) bool { return n.ID == last.ID }) {

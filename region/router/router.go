@@ -52,11 +52,11 @@ type Options struct {
 // Router reaches the leaders of this region's shards. It is safe for concurrent use.
 type Router struct {
 	o         Options
-	lanes     lanes
+	streams   proposalStreams
 	layout    atomic.Pointer[Layout]
 	worker    atomic.Pointer[Worker]
 	followers followers
-	askers    askers
+	batchers  batchers
 	leaders   []atomic.Pointer[group.Member] // who led a shard that is not here, when it was last called
 }
 
@@ -101,7 +101,7 @@ func (r *Router) Leader(id keyspace.ShardID) (Node, bool) {
 	if here := r.Replica(id); here != nil {
 		m = here.Leader()
 	} else {
-		m = r.guess(id, 0)
+		m = r.guessLeader(id, 0)
 	}
 	return Node{ID: m.ID, GRPC: r.Address(m.ID)}, m.ID != ""
 }
@@ -113,7 +113,7 @@ func (r *Router) leader(id keyspace.ShardID, turn int) group.Member {
 			return m
 		}
 	}
-	return r.guess(id, turn)
+	return r.guessLeader(id, turn)
 }
 
 // Elsewhere is the error of a call for a shard that this node has no replica of.
@@ -133,11 +133,11 @@ func (r *Router) Propose(ctx context.Context, id keyspace.ShardID, c shard.Comma
 
 // ProposeEncoded is Propose for a command as shard.Encode made it, which must not be changed any more.
 func (r *Router) ProposeEncoded(ctx context.Context, id keyspace.ShardID, raw []byte) (res shard.Result, err error) {
-	var doubt Doubt
+	var doubt Ambiguity
 	err = r.AtLeader(ctx, id, func(ctx context.Context, here *replica.Replica, there *grpc.ClientConn) error {
 		if here != nil {
 			res, err = here.ProposeEncoded(ctx, raw)
-			return doubt.Note(err)
+			return doubt.Record(err)
 		}
 		result, err := r.proposeAt(ctx, there, uint32(id), raw, &doubt)
 		if err == nil {
@@ -145,7 +145,7 @@ func (r *Router) ProposeEncoded(ctx context.Context, id keyspace.ShardID, raw []
 		}
 		return err
 	})
-	return res, doubt.Settle(err)
+	return res, doubt.Outcome(err)
 }
 
 // Progress is how far a shard has come in a generation, according to its leader.
@@ -168,7 +168,7 @@ type Progress struct {
 func (r *Router) Points(ctx context.Context, id keyspace.ShardID, generation crdt.GenerationID) (at Progress, err error) {
 	err = r.AtLeader(ctx, id, func(ctx context.Context, here *replica.Replica, there *grpc.ClientConn) error {
 		if here != nil {
-			at, err = r.Stand(ctx, here, generation, group.Witness{}) // what ctx may bring along was said before this call
+			at, err = r.LeaderProgress(ctx, here, generation, group.Witness{}) // what ctx may bring along was said before this call
 			return err
 		}
 		answer, err := regionv1.NewShardServiceClient(there).Points(ctx, &regionv1.PointsRequest{
@@ -213,8 +213,8 @@ func toSources(list [][]byte) (out []crdt.Source, err error) {
 	return out, nil
 }
 
-// Stand is Points of a replica that this node leads, for a call that came with w.
-func (r *Router) Stand(ctx context.Context, here *replica.Replica, generation crdt.GenerationID, w group.Witness) (at Progress, err error) {
+// LeaderProgress is Points of a replica that this node leads, for a call that came with w.
+func (r *Router) LeaderProgress(ctx context.Context, here *replica.Replica, generation crdt.GenerationID, w group.Witness) (at Progress, err error) {
 	if err := here.LinearizableFor(ctx, w); err != nil {
 		return at, err
 	}
@@ -290,7 +290,7 @@ func (r *Router) try(ctx context.Context, local *replica.Replica, leader group.M
 	}
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	return fromStatus(call(Testify(ctx, local), nil, conn), r.member)
+	return fromStatus(call(AttachWitness(ctx, local), nil, conn), r.member)
 }
 
 // retriable reports whether another try, here or elsewhere, can help.

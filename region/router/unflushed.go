@@ -20,8 +20,8 @@ const (
 	maxAskedKeys = 4 << 10
 )
 
-// Asked is a question to all workers of the region: which records of some keys have they not flushed yet?
-type Asked struct {
+// UnflushedRequest is a question to all workers of the region: which records of some keys have they not flushed yet?
+type UnflushedRequest struct {
 	router *Router
 	read   *regionv1.UnflushedRequest_Read
 	since  time.Time
@@ -35,7 +35,7 @@ type place struct {
 }
 
 // Ask asks the region's workers to flush their records of the keys, which are sorted; none stands for all. It does not wait.
-func (r *Router) Ask(id keyspace.ShardID, generation crdt.GenerationID, keys [][]byte) *Asked {
+func (r *Router) Ask(id keyspace.ShardID, generation crdt.GenerationID, keys [][]byte) *UnflushedRequest {
 	size := 0
 	for _, k := range keys {
 		size += len(k)
@@ -43,7 +43,7 @@ func (r *Router) Ask(id keyspace.ShardID, generation crdt.GenerationID, keys [][
 	if size > maxAskedKeys {
 		keys = nil
 	}
-	a := &Asked{router: r, since: time.Now(), read: &regionv1.UnflushedRequest_Read{Shard: uint32(id), Generation: generation[:], Keys: keys}}
+	a := &UnflushedRequest{router: r, since: time.Now(), read: &regionv1.UnflushedRequest_Read{Shard: uint32(id), Generation: generation[:], Keys: keys}}
 	for other := range r.others() {
 		other.add(a.since, func(q *request) {
 			if n := len(q.GetReads()); n < MaxAsked {
@@ -55,7 +55,7 @@ func (r *Router) Ask(id keyspace.ShardID, generation crdt.GenerationID, keys [][
 }
 
 // Wait returns the offsets at which the shard has the records that workers hold. It leaves out workers that have not answered in time.
-func (a *Asked) Wait(ctx context.Context) Wanted {
+func (a *UnflushedRequest) Wait(ctx context.Context) Wanted {
 	ctx, cancel := context.WithDeadline(ctx, a.since.Add(AskWithin))
 	defer cancel()
 	all := Wanted{}

@@ -41,7 +41,7 @@ func CheckVersion(ctx context.Context, method string) error {
 	return nil
 }
 
-func sayVersion(ctx context.Context, method string) context.Context {
+func attachVersion(ctx context.Context, method string) context.Context {
 	if !strings.HasPrefix(method, regionMethods) {
 		return ctx
 	}
@@ -51,11 +51,11 @@ func sayVersion(ctx context.Context, method string) context.Context {
 func versionOfCall(ctx context.Context, method string, in, out any, cc *grpc.ClientConn, next grpc.UnaryInvoker,
 	o ...grpc.CallOption,
 ) error {
-	return next(sayVersion(ctx, method), method, in, out, cc, o...)
+	return next(attachVersion(ctx, method), method, in, out, cc, o...)
 }
 
 func versionOfStream(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string, next grpc.Streamer,
 	o ...grpc.CallOption,
 ) (grpc.ClientStream, error) {
-	return next(sayVersion(ctx, method), desc, cc, method, o...)
+	return next(attachVersion(ctx, method), desc, cc, method, o...)
 }

@@ -36,7 +36,7 @@ func TestNewerIsRefused(t *testing.T) {
 	if err := CheckVersion(said("9"), "/watershed.v1.ClusterService/Topology"); err != nil {
 		t.Errorf("a call of a client: %v", err)
 	}
-	out, _ := metadata.FromOutgoingContext(sayVersion(context.Background(), method))
+	out, _ := metadata.FromOutgoingContext(attachVersion(context.Background(), method))
 	if got := out.Get(versionKey); len(got) != 1 || got[0] != strconv.Itoa(Version) {
 		t.Errorf("a call says %v", got)
 	}

@@ -13,8 +13,8 @@ import (
 // witnessKey carries a group.Witness with a call that is forwarded to a shard's leader: the node, and the term.
 const witnessKey = "watershed-witness"
 
-// Testify adds the witness of the replica here, which may be nil, to a call for a shard that goes to another node of this region.
-func Testify(ctx context.Context, here *replica.Replica) context.Context {
+// AttachWitness adds the witness of the replica here, which may be nil, to a call for a shard that goes to another node of this region.
+func AttachWitness(ctx context.Context, here *replica.Replica) context.Context {
 	if here == nil {
 		return ctx
 	}

@@ -65,7 +65,7 @@ func (s *Server) finish(method string, began time.Time, err *error) {
 }
 
 func (s *Server) unary(ctx context.Context, in any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (out any, err error) {
-	defer leave(ctx)
+	defer releaseSlot(ctx)
 	ctx, audit := s.o.Guard.Audit(ctx, info.FullMethod, in)
 	if audit != nil {
 		defer func() { audit(out, err) }()
@@ -74,7 +74,7 @@ func (s *Server) unary(ctx context.Context, in any, info *grpc.UnaryServerInfo, 
 	if err := router.CheckVersion(ctx, info.FullMethod); err != nil {
 		return nil, err
 	}
-	if err := s.checkHolds(info.FullMethod); err != nil {
+	if err := s.checkHoldsData(info.FullMethod); err != nil {
 		return nil, err
 	}
 	if err := s.checkSender(ctx, in); err != nil {
@@ -88,7 +88,7 @@ func (s *Server) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServ
 	if err := router.CheckVersion(stream.Context(), info.FullMethod); err != nil {
 		return err
 	}
-	if err := s.checkHolds(info.FullMethod); err != nil {
+	if err := s.checkHoldsData(info.FullMethod); err != nil {
 		return err
 	}
 	bound := s.bounds.stream(info.FullMethod)
@@ -98,7 +98,7 @@ func (s *Server) stream(srv any, stream grpc.ServerStream, info *grpc.StreamServ
 	defer bound.Give(1)
 	stream = s.checked(stream, info.FullMethod)
 	if there := s.leaderOf(stream.Context(), info.FullMethod); there != nil {
-		return sendOn(stream, there, info.FullMethod)
+		return forwardStream(stream, there, info.FullMethod)
 	}
 	return next(srv, stream)
 }
@@ -119,8 +119,8 @@ func (r *refusals) note(from, reason string) {
 	}
 }
 
-// checkHolds refuses calls for data in a witness region.
-func (s *Server) checkHolds(method string) error {
+// checkHoldsData refuses calls for data in a witness region.
+func (s *Server) checkHoldsData(method string) error {
 	if !s.o.Witness() {
 		return nil
 	}

@@ -31,8 +31,8 @@ type Checkpoints struct {
 var errNoCheckpoints = status.Error(codes.FailedPrecondition,
 	"this region keeps no checkpoints: its nodes' configuration lacks checkpoints.url")
 
-// kept returns the node's Checkpoints.
-func (s *Server) kept() (*Checkpoints, error) {
+// checkpoints returns the node's Checkpoints.
+func (s *Server) checkpoints() (*Checkpoints, error) {
 	if s.o.Checkpoints == nil {
 		return nil, errNoCheckpoints
 	}
@@ -41,7 +41,7 @@ func (s *Server) kept() (*Checkpoints, error) {
 
 // Checkpoint implements the service. The leader of shard 0 answers.
 func (s clusterService) Checkpoint(ctx context.Context, in *watershedv1.CheckpointRequest) (*watershedv1.CheckpointResponse, error) {
-	c, err := s.kept()
+	c, err := s.checkpoints()
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func (s clusterService) Checkpoint(ctx context.Context, in *watershedv1.Checkpoi
 
 // Checkpoints implements the service.
 func (s clusterService) Checkpoints(ctx context.Context, _ *watershedv1.CheckpointsRequest) (*watershedv1.CheckpointsResponse, error) {
-	c, err := s.kept()
+	c, err := s.checkpoints()
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func (s clusterService) Checkpoints(ctx context.Context, _ *watershedv1.Checkpoi
 // DeleteSavepoint implements the service.
 func (s clusterService) DeleteSavepoint(ctx context.Context, in *watershedv1.DeleteSavepointRequest) (
 	*watershedv1.DeleteSavepointResponse, error) {
-	c, err := s.kept()
+	c, err := s.checkpoints()
 	if err != nil {
 		return nil, err
 	}
@@ -130,10 +130,10 @@ type checkpointService struct {
 
 // Upload implements the service.
 func (s checkpointService) Upload(ctx context.Context, in *regionv1.UploadRequest) (*regionv1.UploadResponse, error) {
-	if err := s.ours(in.GetDeployment()); err != nil {
+	if err := s.checkDeployment(in.GetDeployment()); err != nil {
 		return nil, err
 	}
-	c, err := s.kept()
+	c, err := s.checkpoints()
 	if err != nil {
 		return &regionv1.UploadResponse{Outcome: regionv1.UploadOutcome_UPLOAD_OUTCOME_FAILED, Reason: status.Convert(err).Message()}, nil
 	}
@@ -159,15 +159,15 @@ func (s checkpointService) Upload(ctx context.Context, in *regionv1.UploadReques
 
 // Vouch implements the service.
 func (s checkpointService) Vouch(_ context.Context, in *regionv1.VouchRequest) (*regionv1.VouchResponse, error) {
-	if err := s.ours(in.GetDeployment()); err != nil {
+	if err := s.checkDeployment(in.GetDeployment()); err != nil {
 		return nil, err
 	}
-	c, err := s.kept()
+	c, err := s.checkpoints()
 	return &regionv1.VouchResponse{Known: err == nil && in.GetLineage() != "" && c.Lineage.ID() == in.GetLineage()}, nil
 }
 
-// ours refuses a call for another deployment.
-func (s *Server) ours(deployment string) error {
+// checkDeployment refuses a call for another deployment.
+func (s *Server) checkDeployment(deployment string) error {
 	if deployment != s.o.Deployment {
 		s.refusals.note(deployment, "a call for another deployment")
 		return router.ErrDeployment

@@ -68,7 +68,7 @@ func (s *Server) AllRegions(ctx context.Context) (out []*watershedv1.Region) {
 func (s *Server) ownShards() *watershedv1.Region {
 	self, _ := s.o.Member(s.o.Region)
 	out := &watershedv1.Region{
-		Name: self.Name, Member: uint32(self.Member), Reachable: true, Witness: self.Witness, Begins: s.Workflows.Begins(),
+		Name: self.Name, Member: uint32(self.Member), Reachable: true, Witness: self.Witness, Begins: s.Workflows.InitialFormat(),
 	}
 	for i := range s.o.Router.Shards() {
 		id := keyspace.ShardID(i)

@@ -43,14 +43,14 @@ func (s shardService) Stand(_ context.Context, in *regionv1.StandRequest) (*regi
 	if err != nil {
 		return nil, err
 	}
-	return s.stand(r, id, in.GetOmitPoints()), nil
+	return s.shardStatus(r, id, in.GetOmitPoints()), nil
 }
 
-func (s *Server) stand(r *replica.Replica, id crdt.GenerationID, omitPoints bool) *regionv1.StandResponse {
+func (s *Server) shardStatus(r *replica.Replica, id crdt.GenerationID, omitPoints bool) *regionv1.StandResponse {
 	st := r.State()
 	out := &regionv1.StandResponse{
 		Registry: coordinator.Settled(s.o.Router.State(0).Registry(), []*shard.State{st}),
-		Waits:    strings.ToValidUTF8(r.Waits()[id], "?"),
+		Waits:    strings.ToValidUTF8(r.Blocked()[id], "?"),
 		Stalls:   s.o.Stalls.Of(uint32(r.Shard()), id),
 	}
 	if g := st.Generation(id); g != nil {
@@ -99,9 +99,9 @@ func leastElsewhere(stands map[keyspace.ShardID]*regionv1.StandResponse) map[crd
 // askAtOnce is how many shards one call asks at the same time, since each may have to wait for a leader.
 const askAtOnce = 16
 
-// elsewhere asks the leaders of shards without a replica here for their state. Shards whose leaders do not answer are missing
+// remoteStates asks the leaders of shards without a replica here for their state. Shards whose leaders do not answer are missing
 // from out. all reports whether all answered.
-func (s *Server) elsewhere(ctx context.Context, id crdt.GenerationID) (out map[keyspace.ShardID]*regionv1.StandResponse, all bool) {
+func (s *Server) remoteStates(ctx context.Context, id crdt.GenerationID) (out map[keyspace.ShardID]*regionv1.StandResponse, all bool) {
 	missing := lists.Filter(keyspace.Shards(s.o.Router.Shards()), func(id keyspace.ShardID) bool { return s.o.Router.Replica(id) == nil })
 	return s.atLeaders(ctx, id, missing, false)
 }
@@ -114,7 +114,7 @@ func (s *Server) atLeaders(ctx context.Context, id crdt.GenerationID, shards []k
 	answers := workflow.Each(shards, askAtOnce, func(shardID keyspace.ShardID) (answer *regionv1.StandResponse, err error) {
 		err = s.o.Router.AtLeader(ctx, shardID, func(ctx context.Context, here *replica.Replica, there *grpc.ClientConn) (err error) {
 			if here != nil {
-				answer = s.stand(here, id, omitPoints)
+				answer = s.shardStatus(here, id, omitPoints)
 				return nil
 			}
 			answer, err = regionv1.NewShardServiceClient(there).Stand(ctx, &regionv1.StandRequest{
@@ -135,10 +135,10 @@ func (s *Server) atLeaders(ctx context.Context, id crdt.GenerationID, shards []k
 	return out, all
 }
 
-// settledElsewhere returns the lowest registry position that the shards without a replica here have reached, but at most
+// settledRemote returns the lowest registry position that the shards without a replica here have reached, but at most
 // position.
-func (s *Server) settledElsewhere(ctx context.Context, position uint64) uint64 {
-	stands, all := s.elsewhere(ctx, crdt.GenerationID{})
+func (s *Server) settledRemote(ctx context.Context, position uint64) uint64 {
+	stands, all := s.remoteStates(ctx, crdt.GenerationID{})
 	if !all {
 		return 0
 	}
@@ -148,8 +148,8 @@ func (s *Server) settledElsewhere(ctx context.Context, position uint64) uint64 {
 	return position
 }
 
-// readElsewhere passes on the answer of any node that holds the shard.
-func (s *Server) readElsewhere(ctx context.Context, id keyspace.ShardID, q *query, out func(part) error) error {
+// readRemote passes on the answer of any node that holds the shard.
+func (s *Server) readRemote(ctx context.Context, id keyspace.ShardID, q *query, out func(part) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var stream grpc.ServerStreamingClient[regionv1.ReadResponse]
@@ -188,12 +188,12 @@ func relayed(ctx context.Context) ([]keyspace.ShardID, error) {
 // does not hold up clients.
 const beginWithin = time.Second
 
-// watchElsewhere relays the watch of one shard from a node that holds it. It relays every change after it has sent to begun,
+// watchRemote relays the watch of one shard from a node that holds it. It relays every change after it has sent to begun,
 // which has room for that.
-func (s *Server) watchElsewhere(ctx context.Context, id keyspace.ShardID, in *watershedv1.WatchRequest, begun chan<- struct{},
+func (s *Server) watchRemote(ctx context.Context, id keyspace.ShardID, in *watershedv1.WatchRequest, begun chan<- struct{},
 	send func(context.Context, any) error,
 ) error {
-	stream, err := s.beginElsewhere(ctx, id, in)
+	stream, err := s.beginRemote(ctx, id, in)
 	if err != nil {
 		return s.o.Router.Status(err)
 	}
@@ -213,8 +213,8 @@ func (s *Server) watchElsewhere(ctx context.Context, id keyspace.ShardID, in *wa
 	}
 }
 
-// beginElsewhere makes a node that holds a shard watch it until ctx ends.
-func (s *Server) beginElsewhere(ctx context.Context, id keyspace.ShardID, in *watershedv1.WatchRequest,
+// beginRemote makes a node that holds a shard watch it until ctx ends.
+func (s *Server) beginRemote(ctx context.Context, id keyspace.ShardID, in *watershedv1.WatchRequest,
 ) (stream grpc.ServerStreamingClient[watershedv1.WatchResponse], err error) {
 	ctx = metadata.AppendToOutgoingContext(ctx, onlyShards, strconv.Itoa(int(id)))
 	err = s.atHolder(id, func(n router.Node, there *grpc.ClientConn) (err error) {

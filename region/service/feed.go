@@ -42,18 +42,18 @@ const (
 type feeds struct {
 	mu   sync.Mutex
 	of   map[feedKey]*feed
-	pace pace
+	pace pacer
 }
 
-// pace spreads the sending to watchers over time, for all feeds of a node. Feeds get turns in the order in which they ask, so
+// pacer spreads the sending to watchers over time, for all feeds of a node. Feeds get turns in the order in which they ask, so
 // a feed with thousands of watchers delays another by one turn only.
-type pace struct {
+type pacer struct {
 	mu   sync.Mutex
 	next time.Time // when all turns given so far end
 }
 
 // take assigns a turn of length d, and returns how long to wait until it begins.
-func (p *pace) take(d time.Duration, now time.Time) time.Duration {
+func (p *pacer) take(d time.Duration, now time.Time) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if earliest := now.Add(-atOnce); p.next.Before(earliest) {
@@ -110,7 +110,7 @@ type feed struct {
 	window     keyspace.Window
 	wake       chan struct{} // holds one value
 	stop       func()        // ends the goroutine, and waits for it
-	pace       *pace         // shared by all feeds
+	pace       *pacer        // shared by all feeds
 
 	index     uint64                   // of the last state that was read and had the generation
 	watermark int64                    // rows up to here were sent as complete
@@ -278,16 +278,16 @@ func (f *feed) moved() bool {
 
 // flush reads the rows that changed since the last flush, and sends them.
 func (f *feed) flush(ctx context.Context) error {
-	t, err := f.news()
+	t, err := f.changedRows()
 	if err == nil && t != nil {
 		f.tell(ctx, t)
 	}
 	return err
 }
 
-// news reads the rows that changed since the last flush. It returns nil if there are none, or if all watchers have to read all
+// changedRows reads the rows that changed since the last flush. It returns nil if there are none, or if all watchers have to read all
 // rows.
-func (f *feed) news() (t *changes, err error) {
+func (f *feed) changedRows() (t *changes, err error) {
 	f.mu.Lock()
 	dirty, all := f.mu.dirty, f.mu.all
 	f.mu.dirty, f.mu.all, f.mu.look = map[string]ends{}, false, false
@@ -383,7 +383,7 @@ func (f *feed) tell(ctx context.Context, t *changes) {
 				need, have = need-d, have+d
 			}
 			have -= a.each()
-			w.told(a.t)
+			w.enqueue(a.t)
 		}
 	}
 }

@@ -27,7 +27,7 @@ func watcher(keys ...string) *watch {
 }
 
 func testFeed(ws ...*watch) *feed {
-	f := &feed{pace: &pace{}}
+	f := &feed{pace: &pacer{}}
 	f.watching.all, f.watching.broad = map[*watch]struct{}{}, map[*watch]struct{}{}
 	f.watching.keyed = map[string]map[*watch]struct{}{}
 	for _, w := range ws {
@@ -198,7 +198,7 @@ func BenchmarkTellingAWatcher(b *testing.B) {
 				if apart {
 					t = &changes{g: t.g, state: t.state, rows: t.rows}
 				}
-				w.told(t)
+				w.enqueue(t)
 				if err := w.flush(b.Context()); err != nil {
 					b.Fatal(err)
 				}

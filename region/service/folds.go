@@ -19,8 +19,8 @@ type Folds interface {
 	CheckFold(ctx context.Context, f *job.Fold) error
 }
 
-// lackingFold returns why this node can't call a job's fold. Any node may come to lead a shard, and any region to own it.
-func (s *Server) lackingFold(ctx context.Context, j *job.Job) (problems []string) {
+// checkFold returns why this node can't call a job's fold. Any node may come to lead a shard, and any region to own it.
+func (s *Server) checkFold(ctx context.Context, j *job.Job) (problems []string) {
 	if !j.Needs().Processor {
 		return nil
 	}

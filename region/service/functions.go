@@ -19,10 +19,10 @@ import (
 // cantCall is in every problem of a job whose function a region lacks.
 const cantCall = " can't call "
 
-// lacking returns which functions of a job no node of this region can call. If this node lacks one, it asks the
+// missingFunctions returns which functions of a job no node of this region can call. If this node lacks one, it asks the
 // coordinator, which knows what the others have.
-func (s jobService) lacking(ctx context.Context, name string, j *job.Job) (problems []string) {
-	problems = s.lackingHere(ctx, j)
+func (s jobService) missingFunctions(ctx context.Context, name string, j *job.Job) (problems []string) {
+	problems = s.missingFunctionsHere(ctx, j)
 	if j.Needs().Processor || !slices.ContainsFunc(problems, saysCantCall) {
 		return problems // a fold runs wherever a shard is led
 	}
@@ -43,8 +43,8 @@ func (s jobService) lacking(ctx context.Context, name string, j *job.Job) (probl
 	return problems
 }
 
-// lackingHere returns which functions of a job this node can't call and knows no other node to have, and why; and whether it lacks a schema registry that the job needs.
-func (s *Server) lackingHere(ctx context.Context, j *job.Job) (problems []string) {
+// missingFunctionsHere returns which functions of a job this node can't call and knows no other node to have, and why; and whether it lacks a schema registry that the job needs.
+func (s *Server) missingFunctionsHere(ctx context.Context, j *job.Job) (problems []string) {
 	if c := s.o.Config; j.NeedsRegistry() && !c.Witness() && !c.HasSchemaRegistry() {
 		problems = append(problems, fmt.Sprintf("node %s of region %s has no schema registry, which the job needs: "+
 			"add schema_registries to the configuration of every node, or --schema-registry to watershed dev", s.o.Node, s.o.Region))
@@ -61,7 +61,7 @@ func (s *Server) lackingHere(ctx context.Context, j *job.Job) (problems []string
 			problems = append(problems, fmt.Sprintf("node %s of region %s%s%s: %v", s.o.Node, s.o.Region, cantCall, in.Process.Call(), err))
 		}
 	}
-	return append(problems, s.lackingFold(ctx, j)...)
+	return append(problems, s.checkFold(ctx, j)...)
 }
 
 // callsAlready reports whether a job already runs with a file's functions. Only a function whose answers are recorded can change.
@@ -80,8 +80,8 @@ func (s *Server) callsAlready(j *job.Job) bool {
 	return running != nil && running.Recorded && running.Signature() == f.Signature()
 }
 
-// lackingElsewhere asks a node of each other region whether it can call a job's functions: a region that can't would hold the windows of all.
-func (s jobService) lackingElsewhere(ctx context.Context, name string, j *job.Job) (problems []string) {
+// missingFunctionsElsewhere asks a node of each other region whether it can call a job's functions: a region that can't would hold the windows of all.
+func (s jobService) missingFunctionsElsewhere(ctx context.Context, name string, j *job.Job) (problems []string) {
 	if s.callsAlready(j) || !j.Needs().Processor && !slices.ContainsFunc(j.Inputs, func(in job.Input) bool { return in.Process != nil }) {
 		return nil
 	}

@@ -46,7 +46,7 @@ func (s *Server) checkSender(ctx context.Context, message any) error {
 		if proto.Size(m) > maxHealthMessage {
 			return status.Error(codes.InvalidArgument, "the health check is too long")
 		}
-	case *emptypb.Empty: // another region's request that sendOn forwards; each has its Hello in the same field
+	case *emptypb.Empty: // another region's request that forwardStream forwards; each has its Hello in the same field
 		var head peerv1.NodesRequest
 		if err := (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(m.ProtoReflect().GetUnknown(), &head); err != nil {
 			return err
@@ -73,7 +73,7 @@ func (c checkedStream) RecvMsg(m any) error {
 	if err := c.ServerStream.RecvMsg(m); err != nil {
 		return err
 	}
-	leave(c.Context())
+	releaseSlot(c.Context())
 	return c.server.checkSender(c.Context(), m)
 }
 

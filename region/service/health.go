@@ -21,18 +21,18 @@ const watchedEvery = 500 * time.Millisecond
 
 // Check implements the service.
 func (h healthService) Check(ctx context.Context, in *healthv1.HealthCheckRequest) (*healthv1.HealthCheckResponse, error) {
-	h.look()
+	h.update()
 	return h.Server.Check(ctx, in)
 }
 
 // Watch implements the service.
 func (h healthService) Watch(in *healthv1.HealthCheckRequest, stream healthv1.Health_WatchServer) error {
-	h.look()
+	h.update()
 	return h.Server.Watch(in, stream)
 }
 
-// look updates the status. A node that is stopping stays NOT_SERVING.
-func (h healthService) look() {
+// update updates the status. A node that is stopping stays NOT_SERVING.
+func (h healthService) update() {
 	now := healthv1.HealthCheckResponse_NOT_SERVING
 	if h.ready() {
 		now = healthv1.HealthCheckResponse_SERVING
@@ -40,10 +40,10 @@ func (h healthService) look() {
 	h.SetServingStatus("", now)
 }
 
-// keep updates the status until done is closed.
-func (h healthService) keep(ctx context.Context) {
+// run updates the status until done is closed.
+func (h healthService) run(ctx context.Context) {
 	for clock.Sleep(ctx, clock.Next(watchedEvery)) {
-		h.look()
+		h.update()
 	}
 }
 

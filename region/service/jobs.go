@@ -52,7 +52,7 @@ func (s jobService) check(ctx context.Context, name string, file []byte) (j *job
 	if problems != nil {
 		return nil, problems, nil
 	}
-	lacking := s.lacking(ctx, name, j)
+	lacking := s.missingFunctions(ctx, name, j)
 	if lacking != nil && !s.callsAlready(j) {
 		return nil, lacking, nil
 	}
@@ -104,7 +104,7 @@ func (s jobService) Apply(ctx context.Context, in *watershedv1.ApplyJobRequest) 
 	if j == nil {
 		return nil, status.Error(codes.InvalidArgument, strings.Join(problems, "\n"))
 	}
-	if problems := s.lackingElsewhere(ctx, in.GetFileName(), j); problems != nil {
+	if problems := s.missingFunctionsElsewhere(ctx, in.GetFileName(), j); problems != nil {
 		return nil, status.Error(codes.FailedPrecondition, strings.Join(problems, "\n"))
 	}
 	if err := s.roomForJob(j.Name); err != nil {
@@ -124,7 +124,7 @@ func (s jobService) Apply(ctx context.Context, in *watershedv1.ApplyJobRequest) 
 		return nil, status.Errorf(codes.Internal, "the registry says %v: %s", result.Code, result.Reason)
 	}
 	out := &watershedv1.ApplyJobResponse{Changed: result.Code == shard.Applied, Warnings: warnings}
-	out.Regions, out.Missing = s.Workflows.Spread(ctx, func(r *registry.Registry) uint64 {
+	out.Regions, out.Missing = s.Workflows.AwaitEntry(ctx, func(r *registry.Registry) uint64 {
 		e, ok := r.Job(j.Name)
 		if !ok || e.Generation != result.Generation || !slices.Equal(e.File, j.File) {
 			return 0
@@ -169,7 +169,7 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 			out, err = there.List(ctx, in, takesAnswers)
 			return err
 		}
-		if err := s.knowsAll(ctx, "which "+s.kind()+"s there are"); err != nil {
+		if err := s.syncRegistry(ctx, "which "+s.kind()+"s there are"); err != nil {
 			return err
 		}
 		out = &watershedv1.ListJobsResponse{}
@@ -185,23 +185,23 @@ func (s jobService) List(ctx context.Context, in *watershedv1.ListJobsRequest) (
 			}
 			j := &watershedv1.Job{Name: e.Name, Generation: e.Generation[:], File: e.File, Pipe: job.PinsAPipe(e.Pinned)}
 			if !in.GetFilesOnly() {
-				stands, _ := s.elsewhere(ctx, e.Generation)
+				stands, _ := s.remoteStates(ctx, e.Generation)
 				j = s.describe(e, states, stands)
 			}
 			out.Jobs = append(out.Jobs, j)
 			size.add(j)
 		}
 		if stage, _ := states[0].Registry().Region(crdt.RegionID(s.o.Region)); stage > registry.Member {
-			tellEnds(out.Jobs, s.o.Region, s.o.Coordinator.Reaches(ctx))
+			addLogEnds(out.Jobs, s.o.Region, s.o.Coordinator.Reaches(ctx))
 		}
 		return nil
 	})
 	return out, err
 }
 
-// tellEnds fills in how far this region's logs go, for a region that takes no new records: its workers have stopped, and don't
+// addLogEnds fills in how far this region's logs go, for a region that takes no new records: its workers have stopped, and don't
 // report it.
-func tellEnds(jobs []*watershedv1.Job, region string, reaches map[crdt.Source]coordinator.Reach) {
+func addLogEnds(jobs []*watershedv1.Job, region string, reaches map[crdt.Source]coordinator.Reach) {
 	for _, j := range jobs {
 		for _, src := range j.GetSources() {
 			if log := registry.LogOf(fromSource(src.GetPoint())); string(log.Region) == region && !src.GetSealed() {
@@ -235,10 +235,10 @@ func (s jobService) show(ctx context.Context, in *watershedv1.ShowJobRequest) (o
 		var stands map[keyspace.ShardID]*regionv1.StandResponse
 		if in.GetFromShard() == 0 {
 			states := s.states()
-			stands, _ = s.elsewhere(ctx, e.Generation)
+			stands, _ = s.remoteStates(ctx, e.Generation)
 			out.Job = s.describe(e, states, stands)
 			stalls, waits, unknown := s.stalls(ctx, e.Generation)
-			out.Job.Stalls, out.Job.Warnings = stalls, slices.Concat(out.Job.Warnings, waits, unknown, s.besideOthers(e.Name))
+			out.Job.Stalls, out.Job.Warnings = stalls, slices.Concat(out.Job.Warnings, waits, unknown, s.conflictWarnings(e.Name))
 		}
 		out.Shards, out.NextShard = s.shardStates(ctx, e.Generation, in, stands)
 		return nil
@@ -311,7 +311,7 @@ func (s *Server) describe(e registry.Entry, states []*shard.State, stands map[ke
 			break
 		}
 	}
-	tellLeftOut(out, func(p *watershedv1.SourcePoint) coordinator.SourceStatus {
+	addLeftOut(out, func(p *watershedv1.SourcePoint) coordinator.SourceStatus {
 		return s.o.Coordinator.Status(coordinator.Task{Generation: e.Generation, Source: fromSource(p)})
 	}, time.Now())
 	return out

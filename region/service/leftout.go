@@ -15,8 +15,8 @@ import (
 // leftOutWarnsFor is how long a record that was left out is among a job's warnings.
 const leftOutWarnsFor = time.Hour
 
-// tellLeftOut gives a job the latest record of each input and outcome that its workers have left out, and warns of recent ones.
-func tellLeftOut(j *watershedv1.Job, status func(*watershedv1.SourcePoint) coordinator.SourceStatus, now time.Time) {
+// addLeftOut gives a job the latest record of each input and outcome that its workers have left out, and warns of recent ones.
+func addLeftOut(j *watershedv1.Job, status func(*watershedv1.SourcePoint) coordinator.SourceStatus, now time.Time) {
 	type kind struct {
 		input   uint32
 		outcome string

@@ -23,7 +23,7 @@ func TestAJobShowsTheLatestRecordOfEachOutcomeAndWarnsOfRecentOnes(t *testing.T)
 	for p := range reported {
 		j.Sources = append(j.Sources, &watershedv1.JobSource{Point: &watershedv1.SourcePoint{Partition: int32(p)}})
 	}
-	tellLeftOut(j, func(p *watershedv1.SourcePoint) coordinator.SourceStatus {
+	addLeftOut(j, func(p *watershedv1.SourcePoint) coordinator.SourceStatus {
 		return coordinator.SourceStatus{LeftOut: reported[p.GetPartition()]}
 	}, now)
 	if !slices.Equal(j.GetLeftOut(), []*watershedv1.LeftOut{reported[1][0], reported[0][0]}) {
@@ -36,7 +36,7 @@ func TestAJobShowsTheLatestRecordOfEachOutcomeAndWarnsOfRecentOnes(t *testing.T)
 
 func TestADoubtIsAWarningAndNotLeftOut(t *testing.T) {
 	j, now := &watershedv1.Job{Sources: []*watershedv1.JobSource{{}}}, time.Unix(1_000_000, 0)
-	tellLeftOut(j, func(*watershedv1.SourcePoint) coordinator.SourceStatus {
+	addLeftOut(j, func(*watershedv1.SourcePoint) coordinator.SourceStatus {
 		return coordinator.SourceStatus{LeftOut: []*watershedv1.LeftOut{{Outcome: "counted", Source: "a/t/0", Offset: 7, Reason: "why", ReadMs: now.UnixMilli()}}}
 	}, now)
 	if want := "records may not count as the job means them to; the latest is a/t/0 offset 7: why"; j.GetLeftOut() != nil || !slices.Equal(j.GetWarnings(), []string{want}) {

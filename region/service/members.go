@@ -23,7 +23,7 @@ import (
 
 // Observe implements the service.
 func (s shardService) Observe(_ context.Context, in *regionv1.ObserveRequest) (*regionv1.ObserveResponse, error) {
-	if err := s.ours(in.GetDeployment()); err != nil {
+	if err := s.checkDeployment(in.GetDeployment()); err != nil {
 		return nil, err
 	}
 	return &regionv1.ObserveResponse{Groups: carrier.View(s.o.Router.Local())}, nil
@@ -46,14 +46,14 @@ func (s shardService) Alter(ctx context.Context, in *regionv1.AlterRequest) (*re
 
 // Placement implements the service.
 func (s shardService) Placement(ctx context.Context, in *regionv1.PlacementRequest) (*regionv1.PlacementResponse, error) {
-	if err := s.ours(in.GetDeployment()); err != nil {
+	if err := s.checkDeployment(in.GetDeployment()); err != nil {
 		return nil, err
 	}
-	out := &regionv1.PlacementResponse{Holds: s.o.Admission.Blank(in.GetBlank()), Starts: s.o.Carrier.StartsHere(ctx, in.GetStarts())}
+	out := &regionv1.PlacementResponse{Holds: s.o.Admission.HasData(in.GetBlank()), Starts: s.o.Carrier.LeaderStartCount(ctx, in.GetStarts())}
 	if out.Holds {
-		out.Founded = s.o.Admission.Founded()
+		out.Founded = s.o.Admission.Genesis()
 	}
-	if s.o.Admission.Awaits(in.GetPermit()) {
+	if s.o.Admission.AwaitsOperator(in.GetPermit()) {
 		out.Holds, out.Awaits = true, true
 	}
 	if table, _, err := s.o.Carrier.Table(); err != nil || table != nil { // the first table of a restored region is its predecessor's
@@ -198,7 +198,7 @@ func (s clusterService) Rebuild(ctx context.Context, in *watershedv1.RebuildRequ
 		if r == nil {
 			return nil, status.Errorf(codes.InvalidArgument, "there is no shard %d of %d", id, s.o.Router.Shards())
 		}
-		if err := s.Workflows.Renew(ctx, r, in.GetWhole()); err != nil {
+		if err := s.Workflows.Rebuild(ctx, r, in.GetWhole()); err != nil {
 			return nil, err
 		}
 	}

@@ -104,8 +104,8 @@ func (s *Server) readInto(ctx context.Context, id keyspace.ShardID, q *query, pa
 // MaxTop bounds the rows per window of a ranked scan.
 const MaxTop = 10_000
 
-// top passes on the n rows of each window with the greatest values, in their order. Keys decide between equal values.
-type top struct {
+// topN passes on the n rows of each window with the greatest values, in their order. Keys decide between equal values.
+type topN struct {
 	n, by int
 	out   func(sortedRow) error
 	rows  []ranked // of the current window, greatest first
@@ -131,7 +131,7 @@ func (r ranked) compare(o ranked) int {
 	return r.sortedRow.compare(o.sortedRow)
 }
 
-func (t *top) add(e sortedRow) error {
+func (t *topN) add(e sortedRow) error {
 	if len(t.rows) > 0 && (t.rows[0].end != e.end || t.rows[0].start != e.start) {
 		if err := t.flush(); err != nil {
 			return err
@@ -148,7 +148,7 @@ func (t *top) add(e sortedRow) error {
 	return nil
 }
 
-func (t *top) flush() error {
+func (t *topN) flush() error {
 	slices.SortFunc(t.rows, func(a, b ranked) int { return a.sortedRow.compare(b.sortedRow) })
 	for _, r := range t.rows {
 		if err := t.out(r.sortedRow); err != nil {

@@ -11,8 +11,8 @@ import (
 // maxNeighbourWarnings is about how many warnings name other jobs.
 const maxNeighbourWarnings = 16
 
-// neighbours returns the job that runs under a name, or nil, and the other live jobs and pipes.
-func (s *Server) neighbours(name string) (same *job.Job, others []*job.Job) {
+// liveJobs returns the job that runs under a name, or nil, and the other live jobs and pipes.
+func (s *Server) liveJobs(name string) (same *job.Job, others []*job.Job) {
 	state := s.o.Router.State(0)
 	if state == nil {
 		return nil, nil
@@ -32,7 +32,7 @@ func (s *Server) neighbours(name string) (same *job.Job, others []*job.Job) {
 // checkSinks returns what is wrong with the names and targets of a job's sinks. What the job already runs with is a warning, so that its
 // file can be applied again.
 func (s *Server) checkSinks(file string, j *job.Job) (problems, warnings []string) {
-	live, others := s.neighbours(j.Name)
+	live, others := s.liveJobs(j.Name)
 	if err := j.RequireNames(file); err != nil && live != nil && live.RequireNames(file) != nil {
 		warnings = strings.Split(err.Error(), "\n")
 	} else if err != nil {
@@ -49,12 +49,12 @@ func (s *Server) checkSinks(file string, j *job.Job) (problems, warnings []strin
 			}
 		}
 	}
-	return problems, append(warnings, disorders(j, others)...)
+	return problems, append(warnings, orderWarnings(j, others)...)
 }
 
-// besideOthers lists the targets that a live job shares with others, and the topics between them that are not in time order.
-func (s *Server) besideOthers(name string) (warnings []string) {
-	live, others := s.neighbours(name)
+// conflictWarnings lists the targets that a live job shares with others, and the topics between them that are not in time order.
+func (s *Server) conflictWarnings(name string) (warnings []string) {
+	live, others := s.liveJobs(name)
 	if live == nil {
 		return nil
 	}
@@ -63,7 +63,7 @@ func (s *Server) besideOthers(name string) (warnings []string) {
 			warnings = append(warnings, o.Text)
 		}
 	}
-	return append(warnings, disorders(live, others)...)
+	return append(warnings, orderWarnings(live, others)...)
 }
 
 func (s *Server) place(sink job.Sink) string {

@@ -8,20 +8,20 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// disorders returns warnings about rows that go from one job to another out of time order, where j is one of the two, or a pipe between them.
-func disorders(j *job.Job, others []*job.Job) (warnings []string) {
+// orderWarnings returns warnings about rows that go from one job to another out of time order, where j is one of the two, or a pipe between them.
+func orderWarnings(j *job.Job, others []*job.Job) (warnings []string) {
 	writers := writersOf(append(slices.Clone(others), j))
 	for _, reader := range append([]*job.Job{j}, others...) {
 		for i := range reader.Inputs {
-			if !mindsOrder(reader, &reader.Inputs[i]) {
+			if !needsOrder(reader, &reader.Inputs[i]) {
 				continue
 			}
 			topic := reader.Inputs[i].Topic
-			way := feeding(topic, writers)
+			way := upstreamOf(topic, writers)
 			if reader != j && !slices.Contains(way, j) {
 				continue
 			}
-			if why := disorder(topic, way); why != "" && len(warnings) < maxNeighbourWarnings {
+			if why := orderWarning(topic, way); why != "" && len(warnings) < maxNeighbourWarnings {
 				warnings = append(warnings, fmt.Sprintf("job %s reads topic %s, which is not in time order, so many of its records may be late: %s",
 					reader.Name, topic, why))
 			}
@@ -41,13 +41,13 @@ func writersOf(all []*job.Job) map[string][]*job.Job {
 	return writers
 }
 
-// mindsOrder reports whether the rows of another job can be late for an input. A record's timestamp is when its row was sent.
-func mindsOrder(j *job.Job, in *job.Input) bool {
+// needsOrder reports whether the rows of another job can be late for an input. A record's timestamp is when its row was sent.
+func needsOrder(j *job.Job, in *job.Input) bool {
 	return j.Needs().Order && in.Fields[in.Time.Field].Own != job.OwnTimestamp
 }
 
-// feeding returns the jobs and pipes whose rows reach a topic. A pipe keeps partitions and their order, so it counts with what it reads.
-func feeding(topic string, writers map[string][]*job.Job) (way []*job.Job) {
+// upstreamOf returns the jobs and pipes whose rows reach a topic. A pipe keeps partitions and their order, so it counts with what it reads.
+func upstreamOf(topic string, writers map[string][]*job.Job) (way []*job.Job) {
 	for topics := []string{topic}; len(topics) > 0; topics = topics[1:] {
 		for _, w := range writers[topics[0]] {
 			if slices.Contains(way, w) {
@@ -61,8 +61,8 @@ func feeding(topic string, writers map[string][]*job.Job) (way []*job.Job) {
 	return way
 }
 
-// disorder says why the rows that reach a topic are out of time order, and what to do; "" if they are in order.
-func disorder(topic string, way []*job.Job) string {
+// orderWarning says why the rows that reach a topic are out of time order, and what to do; "" if they are in order.
+func orderWarning(topic string, way []*job.Job) string {
 	topics := []string{topic}
 	var first *job.Job
 	for _, w := range way {

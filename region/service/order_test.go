@@ -35,12 +35,12 @@ func TestJobsAreWarnedOfRowsOutOfTimeOrder(t *testing.T) {
 		"by timestamps":      {[]*job.Job{parse("reader", "mid", "$timestamp", minutes, "out"), writer("a", "mid")}, ""},
 	} {
 		for i, j := range c.jobs { // whichever is applied last
-			got := disorders(j, slices.Delete(slices.Clone(c.jobs), i, i+1))
+			got := orderWarnings(j, slices.Delete(slices.Clone(c.jobs), i, i+1))
 			if c.want == "" && got != nil || c.want != "" && (len(got) != 1 || !strings.Contains(got[0], c.want)) {
 				t.Errorf("%s: %s is told %q", name, j.Name, got)
 			}
 		}
-		if got := disorders(writer("stranger", "elsewhere"), c.jobs); got != nil {
+		if got := orderWarnings(writer("stranger", "elsewhere"), c.jobs); got != nil {
 			t.Errorf("%s: a job that has no part in it is told %q", name, got)
 		}
 	}

@@ -89,7 +89,7 @@ func (p *Pages) Stop(within time.Duration) error {
 // Held lists the jobs whose rows are not being sent from this node's shards, and why.
 func Held(r *router.Router) (list []string) {
 	for _, here := range r.Local().All() {
-		for id, why := range here.Waits() {
+		for id, why := range here.Blocked() {
 			if g := here.State().Generation(id); g != nil {
 				list = append(list, fmt.Sprintf("rows of job %s wait in shard %d: %s", g.Name, here.Shard(), why))
 			}

@@ -127,7 +127,7 @@ func (s *Server) CatchUp(ctx context.Context) error {
 // Settled reports whether every shard of this region has reached a position of the registry.
 func (s *Server) Settled(ctx context.Context, position uint64) bool {
 	registry := s.o.Router.State(0).Registry()
-	return coordinator.Settled(registry, s.states()) >= position && s.settledElsewhere(ctx, position) >= position
+	return coordinator.Settled(registry, s.states()) >= position && s.settledRemote(ctx, position) >= position
 }
 
 // Room refuses an operation that would make an owner's state here grow while there is no room for it.

@@ -93,7 +93,7 @@ func (s *Server) find(ctx context.Context, what, name string, look func(*shard.S
 	if await(ctx, s.o.Router.Replica(0), knownWithin, look) == nil {
 		return nil
 	}
-	if err := s.knowsAll(ctx, fmt.Sprintf("whether there is a %s %q", what, name)); err != nil {
+	if err := s.syncRegistry(ctx, fmt.Sprintf("whether there is a %s %q", what, name)); err != nil {
 		return err
 	}
 	if look(s.o.Router.State(0)) {
@@ -102,9 +102,9 @@ func (s *Server) find(ctx context.Context, what, name string, look func(*shard.S
 	return status.Errorf(codes.NotFound, "there is no %s %q", what, name)
 }
 
-// knowsAll returns when this node's replica of shard 0 holds everything that the region acknowledged before the call. If that
+// syncRegistry returns when this node's replica of shard 0 holds everything that the region acknowledged before the call. If that
 // can't be reached it fails with Unavailable, since this node can't answer the question.
-func (s *Server) knowsAll(ctx context.Context, asked string) error {
+func (s *Server) syncRegistry(ctx context.Context, asked string) error {
 	ctx, cancel := context.WithTimeout(ctx, surelyWithin)
 	defer cancel()
 	if err := s.CatchUp(ctx); err != nil && !mutant.On("denied-unknown") {
@@ -147,9 +147,9 @@ func await(ctx context.Context, r *replica.Replica, within time.Duration, wanted
 	}
 }
 
-// reflects waits until a shard has reached the points that a client has seen elsewhere, or knows to be in the logs. Workers
+// awaitPoints waits until a shard has reached the points that a client has seen elsewhere, or knows to be in the logs. Workers
 // flush what they have read up to there at once.
-func (s *Server) reflects(ctx context.Context, r *replica.Replica, id crdt.GenerationID, seen []*watershedv1.SourcePoint) error {
+func (s *Server) awaitPoints(ctx context.Context, r *replica.Replica, id crdt.GenerationID, seen []*watershedv1.SourcePoint) error {
 	w := router.Wanted{}
 	for _, p := range seen {
 		w[fromSource(p)] = max(w[fromSource(p)], p.GetOffset())
@@ -190,7 +190,7 @@ func (s *Server) readHere(ctx context.Context, r *replica.Replica, q *query, out
 	if err := await(ctx, r, knownWithin, func(st *shard.State) bool { return st.Generation(q.generation) != nil }); err != nil {
 		return status.Errorf(codes.Unavailable, "shard %d has not been told of the job yet", r.Shard())
 	}
-	if err := s.reflects(ctx, r, q.generation, q.sel.seen); err != nil {
+	if err := s.awaitPoints(ctx, r, q.generation, q.sel.seen); err != nil {
 		return err
 	}
 	snap, err := r.Snapshot()
@@ -236,11 +236,11 @@ func (s *Server) readShard(ctx context.Context, id keyspace.ShardID, q *query, o
 		if here := s.o.Router.Replica(id); here != nil {
 			return s.readHere(ctx, here, q, out)
 		}
-		return s.readElsewhere(ctx, id, q, out)
+		return s.readRemote(ctx, id, q, out)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	remote, first, err := s.reach(ctx, id, q)
+	remote, first, err := s.findLeader(ctx, id, q)
 	switch {
 	case err != nil:
 		return s.o.Router.Status(err)
@@ -253,9 +253,9 @@ func (s *Server) readShard(ctx context.Context, id keyspace.ShardID, q *query, o
 	return s.o.Router.Status(s.o.Router.Elsewhere(id))
 }
 
-// reach finds the shard's leader. If it is this node, its replica is then up to date. If not, reach returns a stream from the
+// findLeader finds the shard's leader. If it is this node, its replica is then up to date. If not, reach returns a stream from the
 // leader, which lasts until ctx ends, and its first message.
-func (s *Server) reach(ctx context.Context, id keyspace.ShardID, q *query) (
+func (s *Server) findLeader(ctx context.Context, id keyspace.ShardID, q *query) (
 	stream grpc.ServerStreamingClient[regionv1.ReadResponse], first *regionv1.ReadResponse, err error,
 ) {
 	search, cancel := context.WithTimeout(ctx, readWithin)
@@ -263,9 +263,9 @@ func (s *Server) reach(ctx context.Context, id keyspace.ShardID, q *query) (
 	err = s.o.Router.AtLeader(search, id, func(try context.Context, here *replica.Replica, there *grpc.ClientConn) error {
 		stream = nil
 		if here != nil {
-			return s.current(try, here, q, func() error { return here.Linearizable(try) })
+			return s.prepareLinearizable(try, here, q, func() error { return here.Linearizable(try) })
 		}
-		reading, stop := context.WithCancel(router.Testify(ctx, s.o.Router.Replica(id)))
+		reading, stop := context.WithCancel(router.AttachWitness(ctx, s.o.Router.Replica(id)))
 		inTime := context.AfterFunc(try, stop)
 		var err error
 		stream, err = regionv1.NewShardServiceClient(there).Read(reading, &regionv1.ReadRequest{

@@ -66,14 +66,14 @@ func newSelection(j *job.Job, in *watershedv1.Selection) (*selection, error) {
 		if err != nil {
 			return nil, status.Errorf(codes.InvalidArgument, "the key's %s: %v", f.GetName(), err)
 		}
-		s.allowed[i] = meanings(v, f.GetExact())
+		s.allowed[i] = filterValues(v, f.GetExact())
 	}
 	s.keys = s.enumerate()
 	return s, nil
 }
 
-// meanings lists the values that a filter may stand for: a text also stands for the number, boolean or null that it spells.
-func meanings(v crdt.Value, exact bool) []crdt.Value {
+// filterValues lists the values that a filter may stand for: a text also stands for the number, boolean or null that it spells.
+func filterValues(v crdt.Value, exact bool) []crdt.Value {
 	out := []crdt.Value{v}
 	if exact || v.Kind() != crdt.KindText {
 		return out

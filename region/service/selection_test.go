@@ -111,7 +111,7 @@ func TestTheSpanHoldsTheWindowsThatStartInTheBounds(t *testing.T) {
 
 func TestTopKeepsTheGreatestOfEachWindowInKeyOrder(t *testing.T) {
 	var got []string
-	best := &top{n: 2, out: func(r sortedRow) error {
+	best := &topN{n: 2, out: func(r sortedRow) error {
 		got = append(got, string(r.key))
 		return nil
 	}}

@@ -35,16 +35,16 @@ func (s *Server) leaderOf(ctx context.Context, method string) *grpc.ClientConn {
 	return conn
 }
 
-// sendOn makes another node answer a stream. It passes messages on unchanged: an Empty knows no fields, and so keeps all of
+// forwardStream makes another node answer a stream. It passes messages on unchanged: an Empty knows no fields, and so keeps all of
 // them. Nothing gathers here, since each message is read after the last one was passed on.
-func sendOn(from grpc.ServerStream, there grpc.ClientConnInterface, method string) error {
+func forwardStream(from grpc.ServerStream, there grpc.ClientConnInterface, method string) error {
 	ctx, cancel := context.WithCancelCause(from.Context())
 	defer cancel(nil)
 	to, err := there.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, method)
 	if err != nil {
 		return err
 	}
-	go func() { // ends with the stream, when sendOn returns
+	go func() { // ends with the stream, when forwardStream returns
 		for {
 			m := new(emptypb.Empty)
 			if err := from.RecvMsg(m); errors.Is(err, io.EOF) {

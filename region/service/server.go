@@ -51,15 +51,15 @@ type Peers interface {
 
 // Admission answers the nodes that come into the region, and the operator who founds it.
 type Admission interface {
-	// Blank is called with the name of a node that holds no data of the region, or "". It reports whether this node holds
+	// HasData is called with the name of a node that holds no data of the region, or "". It reports whether this node holds
 	// some.
-	Blank(node string) (holds bool)
-	// Awaits reports whether this node waits for an operator to found the region. With permit it ends that wait.
-	Awaits(permit bool) bool
+	HasData(node string) (holds bool)
+	// AwaitsOperator reports whether this node waits for an operator to found the region. With permit it ends that wait.
+	AwaitsOperator(permit bool) bool
 	// Found founds the region, unless it is founded already.
 	Found(ctx context.Context, without []string) (already bool, err error)
-	// Founded returns what a new node has to know about how the region began.
-	Founded() []byte
+	// Genesis returns what a new node has to know about how the region began.
+	Genesis() []byte
 }
 
 // Options configures a Server.
@@ -194,7 +194,7 @@ func (s *Server) Methods() []string { return slices.Sorted(maps.Keys(s.isUnary))
 
 // Serve answers calls on l until Stop, and closes l. With TLS, l is the listener of access.Guard.GRPC.
 func (s *Server) Serve(l net.Listener) error {
-	stop := clock.Beside(context.Background(), s.health.keep)
+	stop := clock.Beside(context.Background(), s.health.run)
 	defer stop()
 	var serving errgroup.Group
 	if s.clients != nil {

@@ -57,7 +57,7 @@ func (s shardService) Points(ctx context.Context, in *regionv1.PointsRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	at, err := s.o.Router.Stand(ctx, r, id, router.Witness(ctx))
+	at, err := s.o.Router.LeaderProgress(ctx, r, id, router.Witness(ctx))
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +145,7 @@ func (s shardService) Read(in *regionv1.ReadRequest, stream regionv1.ShardServic
 		return err
 	}
 	if !q.sel.local {
-		if err := s.current(ctx, r, q, func() error { return r.LinearizableFor(ctx, router.Witness(ctx)) }); err != nil {
+		if err := s.prepareLinearizable(ctx, r, q, func() error { return r.LinearizableFor(ctx, router.Witness(ctx)) }); err != nil {
 			return err
 		}
 	}

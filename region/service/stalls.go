@@ -44,15 +44,15 @@ func (s jobService) Show(ctx context.Context, in *watershedv1.ShowJobRequest) (*
 func (s jobService) ownStalls(ctx context.Context, name string) (*watershedv1.ShowJobResponse, error) {
 	j := &watershedv1.Job{Name: name}
 	if e, known := s.o.Router.State(0).Registry().Job(name); known {
-		ctx, cancel := halfOf(ctx, readWithin)
+		ctx, cancel := withHalfTimeout(ctx, readWithin)
 		defer cancel()
 		j.Stalls, _, j.Warnings = s.stalls(ctx, e.Generation)
 	}
 	return &watershedv1.ShowJobResponse{Job: j}, nil
 }
 
-// halfOf returns a context that leaves half of a call's time for its answer, and lasts no longer than most.
-func halfOf(ctx context.Context, most time.Duration) (context.Context, context.CancelFunc) {
+// withHalfTimeout returns a context that leaves half of a call's time for its answer, and lasts no longer than most.
+func withHalfTimeout(ctx context.Context, most time.Duration) (context.Context, context.CancelFunc) {
 	if deadline, ok := ctx.Deadline(); ok {
 		most = min(most, time.Until(deadline)/2)
 	}
@@ -91,7 +91,7 @@ func (s jobService) stallsElsewhere(ctx context.Context, name string) *watershed
 		id := crdt.RegionID(r.Name)
 		return !r.Witness && slices.Contains(members, id) && !slices.Contains(st.Unreachable, id)
 	})
-	ctx, cancel := halfOf(ctx, stallsWithin)
+	ctx, cancel := withHalfTimeout(ctx, stallsWithin)
 	defer cancel()
 	in := &watershedv1.ShowJobRequest{Name: name, OwnStalls: true}
 	for i, answer := range workflow.Each(others, workflow.All, func(region config.Region) (out *watershedv1.ShowJobResponse, err error) {

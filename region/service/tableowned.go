@@ -32,10 +32,10 @@ func (s stateService) writeOwned(ctx context.Context, e registry.Entry, key []by
 	id := table.ShardOf(e.TableID(), key, s.o.Router.Shards())
 	refuse := in.GetRefuse()
 	in.Refuse = true // the region asked names the owner instead of forwarding, and this node goes there
-	var doubt router.Doubt
+	var doubt router.Ambiguity
 	send := func(ctx context.Context, there grpc.ClientConnInterface) (err error) {
 		out, err = watershedv1.NewStateServiceClient(there).Write(ctx, in)
-		return doubt.Note(err)
+		return doubt.Record(err)
 	}
 	take := func(ctx context.Context, here workflow.Owner, there grpc.ClientConnInterface) (err error) {
 		if here == nil {
@@ -50,13 +50,13 @@ func (s stateService) writeOwned(ctx context.Context, e registry.Entry, key []by
 		}
 		b, err := here.Write(ctx, op.Append(nil), e.Table.Durability == table.Quorum)
 		if err != nil {
-			return doubt.Note(err)
+			return doubt.Record(err)
 		}
 		out, err = s.ownedResponse(e.Name, b)
 		return err
 	}
 	if refuse {
-		return out, doubt.Settle(s.AtOwner(ctx, uint32(id), take))
+		return out, doubt.Outcome(s.AtOwner(ctx, uint32(id), take))
 	}
 	err = workflow.SeekOwner(ctx, s.o.Region, s.Workflows.LaterOwner(id), func(ctx context.Context, region string) error {
 		if region == s.o.Region {
@@ -64,7 +64,7 @@ func (s stateService) writeOwned(ctx context.Context, e registry.Entry, key []by
 		}
 		return s.AtRegion(ctx, region, send)
 	})
-	return out, doubt.Settle(err)
+	return out, doubt.Outcome(err)
 }
 
 // toOwnedOp converts a client's operation on an owned table. Its time is set when it is appended.
@@ -175,7 +175,7 @@ func (s *Server) ownedRows(r *replica.Replica, snap *shard.Snapshot, view *owned
 			Region: s.o.Region, AppliedIndex: snap.Index, StalenessMs: r.Staleness().Milliseconds(),
 		}
 		row, ok, err := view.Get(id, key)
-		if err == nil && ok && !over(row, now) {
+		if err == nil && ok && !isExpired(row, now) {
 			answer.Value, err = ownedValue(key, row)
 		}
 		return &regionv1.ReadTableResponse{Answer: answer}, err
@@ -184,7 +184,7 @@ func (s *Server) ownedRows(r *replica.Replica, snap *shard.Snapshot, view *owned
 	size := 0
 	var failed error
 	out.Next, err = view.Scan(id, in.GetFrom(), tablePage, func(key []byte, row ownedtable.Row) bool {
-		if over(row, now) {
+		if isExpired(row, now) {
 			return true
 		}
 		v, err := ownedValue(key, row)
@@ -198,8 +198,8 @@ func (s *Server) ownedRows(r *replica.Replica, snap *shard.Snapshot, view *owned
 	return out, errors.Join(err, failed)
 }
 
-// over reports whether a row has expired at now, in ms. The log's own time may be behind: it moves with entries.
-func over(row ownedtable.Row, now int64) bool { return row.Expires > 0 && row.Expires <= now }
+// isExpired reports whether a row has expired at now, in ms. The log's own time may be behind: it moves with entries.
+func isExpired(row ownedtable.Row, now int64) bool { return row.Expires > 0 && row.Expires <= now }
 
 func ownedValue(key []byte, row ownedtable.Row) (*watershedv1.TableValue, error) {
 	name, err := keyValue(key)

@@ -54,7 +54,7 @@ func (s tableService) Apply(ctx context.Context, in *watershedv1.ApplyTableReque
 	}
 	out := &watershedv1.ApplyTableResponse{Changed: result.Code == shard.Applied}
 	made := registry.Entry{Name: d.Name, Generation: result.Generation, File: in.GetFile(), Table: d}
-	out.Regions, out.Missing = s.Workflows.Spread(ctx, func(r *registry.Registry) uint64 {
+	out.Regions, out.Missing = s.Workflows.AwaitEntry(ctx, func(r *registry.Registry) uint64 {
 		e, ok := r.Table(d.Name)
 		if !ok || e.Generation != result.Generation {
 			return 0
@@ -88,7 +88,7 @@ func (s tableService) Drop(ctx context.Context, in *watershedv1.DropTableRequest
 
 // List implements the service.
 func (s tableService) List(ctx context.Context, _ *watershedv1.ListTablesRequest) (*watershedv1.ListTablesResponse, error) {
-	if err := s.knowsAll(ctx, "which tables there are"); err != nil {
+	if err := s.syncRegistry(ctx, "which tables there are"); err != nil {
 		return nil, err
 	}
 	out := &watershedv1.ListTablesResponse{}

@@ -14,9 +14,9 @@ import (
 	"github.com/watershed-db/watershed/region/router"
 )
 
-// place is the context key for a unary call's place in a bound. The call holds it from before its message is read until it
+// callSlot is the context key for a unary call's place in a bound. The call holds it from before its message is read until it
 // ends.
-type place struct{}
+type callSlot struct{}
 
 // tap checks who calls and takes a place for a unary call, or refuses the call. An interceptor would be too late, since gRPC reads
 // and decodes the message before it calls one, and the memory is used by then. gRPC calls tap for one call per connection at a
@@ -47,12 +47,12 @@ func (s *Server) tap(ctx context.Context, call *tap.Info) (context.Context, erro
 	}
 	leave := sync.OnceFunc(func() { bound.Give(1) })
 	context.AfterFunc(ctx, leave) // for a call whose message never arrives completely
-	return context.WithValue(ctx, place{}, leave), nil
+	return context.WithValue(ctx, callSlot{}, leave), nil
 }
 
-// leave gives back a call's place before the caller gets its answer, since the next call may come at once.
-func leave(ctx context.Context) {
-	if give, ok := ctx.Value(place{}).(func()); ok {
+// releaseSlot gives back a call's place before the caller gets its answer, since the next call may come at once.
+func releaseSlot(ctx context.Context) {
+	if give, ok := ctx.Value(callSlot{}).(func()); ok {
 		give()
 	}
 }

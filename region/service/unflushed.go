@@ -22,10 +22,10 @@ import (
 // flushedWithin is how long a read waits for the records that workers flush for it. Then it answers without them.
 const flushedWithin = 40 * time.Millisecond
 
-// current prepares the leader's replica for a linearizable read: check confirms that it has all that was acknowledged. Meanwhile the
+// prepareLinearizable prepares the leader's replica for a linearizable read: check confirms that it has all that was acknowledged. Meanwhile the
 // workers flush their records of the read's keys, and current waits a moment for those. Nothing but freshness depends on that. A read
 // that names the records it needs, or reads closed windows, does not ask.
-func (s *Server) current(ctx context.Context, r *replica.Replica, q *query, check func() error) error {
+func (s *Server) prepareLinearizable(ctx context.Context, r *replica.Replica, q *query, check func() error) error {
 	if len(q.sel.seen) > 0 || q.sel.closed {
 		return check()
 	}
@@ -85,7 +85,7 @@ func (s shardService) Unflushed(stream regionv1.ShardService_UnflushedServer) er
 }
 
 func (s shardService) unflushed(ctx context.Context, in *regionv1.UnflushedRequest) (*regionv1.UnflushedResponse, error) {
-	if err := s.ours(in.GetDeployment()); err != nil {
+	if err := s.checkDeployment(in.GetDeployment()); err != nil {
 		return nil, err
 	}
 	if n := len(in.GetReads()); n > router.MaxAsked {

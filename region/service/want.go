@@ -14,7 +14,7 @@ import (
 
 // Want implements the service.
 func (s shardService) Want(_ context.Context, in *regionv1.WantRequest) (*regionv1.WantResponse, error) {
-	if err := s.ours(in.GetDeployment()); err != nil {
+	if err := s.checkDeployment(in.GetDeployment()); err != nil {
 		return nil, err
 	}
 	id, err := generationID(in.GetGeneration())

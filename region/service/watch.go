@@ -60,7 +60,7 @@ func (s stateService) Watch(in *watershedv1.WatchRequest, stream watershedv1.Sta
 		case only != nil:
 			shards.Go(func() error { return s.o.Router.Status(s.o.Router.Elsewhere(id)) })
 		default:
-			shards.Go(func() error { return s.watchElsewhere(ctx, id, in, begun, h.follow) })
+			shards.Go(func() error { return s.watchRemote(ctx, id, in, begun, h.follow) })
 		}
 	}
 	shards.Go(func() error {
@@ -155,8 +155,8 @@ func (w *watch) run(ctx context.Context, begun chan<- struct{}) error {
 	}
 }
 
-// told queues rows that changed. It does not block.
-func (w *watch) told(t *changes) {
+// enqueue queues rows that changed. It does not block.
+func (w *watch) enqueue(t *changes) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.mu.rows += len(t.rows)
@@ -197,7 +197,7 @@ func (w *watch) flush(ctx context.Context) error {
 	case err != nil:
 		return err
 	case all:
-		return w.whole(ctx)
+		return w.sendAllRows(ctx)
 	}
 	latest := map[sentKey]*changes{} // only the last state of a row that changed several times
 	if len(queue) > 1 {
@@ -230,8 +230,8 @@ func (w *watch) flush(ctx context.Context) error {
 	return nil
 }
 
-// whole sends the current state of all rows.
-func (w *watch) whole(ctx context.Context) (err error) {
+// sendAllRows sends the current state of all rows.
+func (w *watch) sendAllRows(ctx context.Context) (err error) {
 	select {
 	case w.server.wholes <- struct{}{}:
 		leave := sync.OnceFunc(func() { <-w.server.wholes })

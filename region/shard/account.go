@@ -15,7 +15,7 @@ import (
 // since.
 type Account struct {
 	Full, Partial int64 // as in its Outbox
-	Shown         int64 // of all its outlets, see mostShown
+	Shown         int64 // of all its outlets, see maxShown
 	Points        crdt.Frontier
 	Dirty         []outbox.DirtyRow // their Index is not used
 }
@@ -54,7 +54,7 @@ func (s *Snapshot) Account(id crdt.GenerationID, outlet string, epoch uint64, at
 	case !g.Reached(at):
 		return nil, fmt.Errorf("%w: the region is behind", ErrAccountLater)
 	}
-	a := &Account{Full: g.Outbox.Full, Partial: g.Outbox.Partial, Shown: s.Generation(id).mostShown(), Points: g.Points()}
+	a := &Account{Full: g.Outbox.Full, Partial: g.Outbox.Partial, Shown: s.Generation(id).maxShown(), Points: g.Points()}
 	var err error
 	if len(at) > 0 {
 		a.Dirty, err = s.DirtyRows(g, outbox.MaxDirty)
@@ -62,10 +62,10 @@ func (s *Snapshot) Account(id crdt.GenerationID, outlet string, epoch uint64, at
 	return a, err
 }
 
-// mostShown returns the highest value that Shown can reach in a region that plans no more batches. Regions tell each other
+// maxShown returns the highest value that Shown can reach in a region that plans no more batches. Regions tell each other
 // one Shown for all outlets. If an account named less, the next owner would treat the difference as new, and retract hidden
 // rows a second time.
-func (g *Generation) mostShown() int64 {
+func (g *Generation) maxShown() int64 {
 	most := g.Shown()
 	for _, box := range g.Outboxes() {
 		if box.Open != nil {

@@ -27,9 +27,9 @@ func atOrBelow(p, q crdt.Point) bool {
 	return p.Offset < q.Offset
 }
 
-// Meets returns the result code of an Advance at a shard's points, and the sources that mismatch. It tests for a mismatch
+// CheckFit returns the result code of an Advance at a shard's points, and the sources that mismatch. It tests for a mismatch
 // first, then for a duplicate, then whether every range begins at the shard's point.
-func Meets(own func(crdt.Source) (crdt.Point, bool), ranges []crdt.Range) (Code, []crdt.Source) {
+func CheckFit(own func(crdt.Source) (crdt.Point, bool), ranges []crdt.Range) (Code, []crdt.Source) {
 	var mismatched []crdt.Source
 	behind, fits := true, true
 	for _, x := range ranges {
@@ -78,7 +78,7 @@ func (a *applier) advance(c *Advance) {
 		a.end(Malformed, "%s", why)
 		return
 	}
-	outcome, mismatched := Meets(g.Point, c.Ranges)
+	outcome, mismatched := CheckFit(g.Point, c.Ranges)
 	a.end(outcome, "")
 	if outcome == Applied && c.Origin == a.cfg.Self && a.Leaves() {
 		outcome = Refused
@@ -94,7 +94,7 @@ func (a *applier) advance(c *Advance) {
 		outcome = Refused
 		a.end(Refused, "%s", why)
 	}
-	if outcome == Applied && expiredOnItsWay(g, c) {
+	if outcome == Applied && expiredInFlight(g, c) {
 		outcome = Refused
 		a.end(Refused, "some of its records have expired on their way")
 	}
@@ -137,7 +137,7 @@ func (a *applier) add(g *Generation, c *Advance) {
 		return
 	}
 	for box := range a.outboxes(g) {
-		if !accounts(box) {
+		if !tracksDirtyRows(box) {
 			continue
 		}
 		if err := box.Touch(keep, a.lookup(g)); err != nil {
@@ -159,11 +159,11 @@ func (a *applier) move(g *Generation, s crdt.Source, to crdt.Point) {
 		return
 	}
 	if st.Point.Mark() != to.Mark() || st.Kept == 0 {
-		a.keep(g, &st, to.Mark())
+		a.keepMark(g, &st, to.Mark())
 	}
 	st.Point, st.Idle = to, false
 	origin.put(st)
-	a.moved(g, st)
+	a.storeSource(g, st)
 }
 
 func (a *applier) addSources(c *AddSources) {
@@ -176,7 +176,7 @@ func (a *applier) addSources(c *AddSources) {
 		a.end(Malformed, "its origin is no region of the deployment")
 		return
 	}
-	if g.Voided(c.Origin) && len(a.st.Members(a.cfg)) > 1 {
+	if g.Discarded(c.Origin) && len(a.st.Members(a.cfg)) > 1 {
 		a.end(Refused, "its state is to come from another region") // restarted from scratch, it would lack records that no log holds any more
 		if c.Origin == a.cfg.Self && !mutant.On("voided-and-untold") {
 			a.forPeers(PeerSources) // the others may never have heard of the origin, and nobody else can tell them
@@ -217,7 +217,7 @@ func (a *applier) addSources(c *AddSources) {
 			i, _ = origin.find(sp.Source)
 		}
 		origin.sources[i].First = &first
-		a.moved(g, origin.sources[i])
+		a.storeSource(g, origin.sources[i])
 	}
 	a.tick(g)
 	a.end(Applied, "")

@@ -236,7 +236,7 @@ func (a *applier) finish() {
 	}
 }
 
-// moved writes a source's record.
-func (a *applier) moved(g *Generation, st SourceState) {
+// storeSource writes a source's record.
+func (a *applier) storeSource(g *Generation, st SourceState) {
 	a.Set(sourceKey(g.ID, st.Source), st.append(make([]byte, 0, 160)))
 }

@@ -28,7 +28,7 @@ func (a *applier) idle(c *Idle) {
 		g = a.edit(g.ID)
 		st.Idle = c.Idle
 		a.origin(g, sm.Source.Region).put(st)
-		a.moved(g, st)
+		a.storeSource(g, st)
 		changed = true
 	}
 	switch {
@@ -115,7 +115,7 @@ func active(g *Generation, members, unreachable, excluded []crdt.RegionID, each 
 			continue
 		}
 		for _, st := range g.SourceStates(region) {
-			if g.Over(st.Source) {
+			if g.Superseded(st.Source) {
 				continue
 			}
 			if !st.Idle || away && !mutant.On("idle-while-unreachable") {

@@ -38,7 +38,7 @@ func Decode(b []byte) (Command, error) {
 		return nil, fmt.Errorf("%w: %d bytes", ErrCommand, len(b))
 	}
 	if b[1] > Format {
-		return nil, fmt.Errorf("%w: %w", ErrCommand, newer(fmt.Sprintf("a command of kind %d", b[0]), uint64(b[1])))
+		return nil, fmt.Errorf("%w: %w", ErrCommand, newerFormat(fmt.Sprintf("a command of kind %d", b[0]), uint64(b[1])))
 	}
 	c := blank(Kind(b[0]))
 	if c == nil {

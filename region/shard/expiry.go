@@ -59,9 +59,9 @@ func ForPeers(command []byte) []byte {
 	return AdvanceCommand(r.Rest())
 }
 
-// expiredOnItsWay reports whether the horizon has passed a slot that the Advance's worker took for open. The worker has neither counted those
+// expiredInFlight reports whether the horizon has passed a slot that the Advance's worker took for open. The worker has neither counted those
 // records as expired nor written them to a side output.
-func expiredOnItsWay(g *Generation, c *Advance) bool {
+func expiredInFlight(g *Generation, c *Advance) bool {
 	if c.Expiry == nil || c.Expiry.Horizon >= g.Horizon || mutant.On("dropped-on-its-way") {
 		return false
 	}
@@ -85,7 +85,7 @@ func (a *applier) countExpired(g *Generation, c *Advance) {
 		st, _ := g.SourceState(c.Ranges[i].Source)
 		st.Expired += n
 		a.origin(g, st.Source.Region).put(st)
-		a.moved(g, st)
+		a.storeSource(g, st)
 		a.res.Expired += n
 		g.Expired += n
 	}

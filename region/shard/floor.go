@@ -17,7 +17,7 @@ func (s *Snapshot) Floor(g *Generation) (int64, error) {
 	if base == crdt.MaxTime {
 		return g.Horizon, nil // an infinite watermark fires windows and never moves the horizon
 	}
-	unfolded, err := s.unfolded(g)
+	unfolded, err := s.oldestUnfolded(g)
 	if err != nil {
 		return 0, err
 	}
@@ -33,7 +33,7 @@ func (s *Snapshot) Floor(g *Generation) (int64, error) {
 	if s.Emits(g) && !mutant.On("session-outlasted-by-its-sink") { // a session does not grow longer while it waits for a sink
 		now = min(now, g.Sent())
 	}
-	return min(h, max(open, less(now, g.Job.MaxSession))), nil
+	return min(h, max(open, saturatingSub(now, g.Job.MaxSession))), nil
 }
 
 // floorBase returns the event time up to which this region needs nothing any more, before subtracting retention.
@@ -59,7 +59,7 @@ func floorBase(members []crdt.RegionID, g *Generation, unreachable []crdt.Region
 			return crdt.MinTime
 		}
 		for _, st := range g.SourceStates(region) {
-			if !g.Over(st.Source) {
+			if !g.Superseded(st.Source) {
 				base = min(base, st.Point.Watermark)
 			}
 		}
@@ -90,25 +90,25 @@ func (s *Snapshot) oldestOpen(g *Generation, base, h int64) (oldest int64, err e
 	runs := map[string]run{}
 	for {
 		time, ok := leastTime(cells)
-		if !ok || len(runs) == 0 && less(time, w.Size) > h {
+		if !ok || len(runs) == 0 && saturatingSub(time, w.Size) > h {
 			return h, nil
 		}
-		level, err := s.level(cells, time)
+		level, err := s.consumeTime(cells, time)
 		if err != nil {
 			return 0, err
 		}
 		next := map[string]run{}
 		for key, span := range level {
 			r, ok := runs[key]
-			if !ok || r.time != less(time, w.Size) || span.first-r.last >= w.Size {
-				if less(time, w.Size) > h {
+			if !ok || r.time != saturatingSub(time, w.Size) || span.first-r.last >= w.Size {
+				if saturatingSub(time, w.Size) > h {
 					continue
 				}
 				r = run{begin: time, lost: w.HeadLost(w.SlotStart(time), g.Horizon)}
 			}
 			r.time, r.last = time, span.last
 			if !r.lost && w.FinalAt(r.last+w.Size, g.Job.Lateness) > base {
-				h = min(h, less(r.begin, w.Size+1))
+				h = min(h, saturatingSub(r.begin, w.Size+1))
 				continue
 			}
 			next[key] = r
@@ -145,8 +145,8 @@ func leastTime(cells []*cellCursor) (least int64, ok bool) {
 	return least, ok
 }
 
-// level consumes all cells of one time from the cursors, by key.
-func (s *Snapshot) level(cells []*cellCursor, time int64) (map[string]span, error) {
+// consumeTime consumes all cells of one time from the cursors, by key.
+func (s *Snapshot) consumeTime(cells []*cellCursor, time int64) (map[string]span, error) {
 	level := map[string]span{}
 	for _, c := range cells {
 		for ; !c.ended && c.Slot().Time == time; c.next() {

@@ -44,9 +44,9 @@ func (s *Snapshot) Cells(g *Generation, from, to int64, each func(slot crdt.Slot
 	return all.Err()
 }
 
-// unfolded returns the earliest place of an event that a step may still need, crdt.MaxTime for a job without a fold. A step
+// oldestUnfolded returns the earliest place of an event that a step may still need, crdt.MaxTime for a job without a fold. A step
 // that is not confirmed may be cut off, and then the next owner needs its events.
-func (s *Snapshot) unfolded(g *Generation) (int64, error) {
+func (s *Snapshot) oldestUnfolded(g *Generation) (int64, error) {
 	if !g.Job.Needs().Owner || mutant.On("fold-does-not-hold-the-horizon") {
 		return crdt.MaxTime, nil
 	}

@@ -37,7 +37,7 @@ func (s *State) checkPins(name string, pins []job.Pinned) error {
 	return nil
 }
 
-func newer(what string, has uint64) error {
+func newerFormat(what string, has uint64) error {
 	return fmt.Errorf("%w: %s has format %d, this build knows formats up to %d", registry.ErrNewer, what, has, Format)
 }
 
@@ -52,7 +52,7 @@ func (c *Raise) ReadBody(r *registry.Reader) { c.Format = r.Uint32() }
 // check refuses a format that this build doesn't know.
 func (c *Raise) check() error {
 	if c.Format > Format {
-		return newer("the shard that is raised", uint64(c.Format))
+		return newerFormat("the shard that is raised", uint64(c.Format))
 	}
 	return nil
 }
@@ -95,7 +95,7 @@ func readFormat(record []byte, known bool) (uint32, error) {
 		return 0, fmt.Errorf("%w: format in force: %w", registry.ErrState, err)
 	}
 	if format > Format {
-		return 0, fmt.Errorf("%w: %w", registry.ErrState, newer("the shard", uint64(format)))
+		return 0, fmt.Errorf("%w: %w", registry.ErrState, newerFormat("the shard", uint64(format)))
 	}
 	return format, nil
 }

@@ -16,14 +16,14 @@ func (a *applier) horizon(c *Horizon) {
 	case c.H <= g.Horizon:
 		a.end(Duplicate, "")
 	default:
-		a.raise(a.edit(g.ID), c.H)
+		a.raiseHorizon(a.edit(g.ID), c.H)
 		a.end(Applied, "")
 		a.forPeers(PeerHorizon)
 	}
 }
 
-// raise raises the horizon to h and removes what it passes: in every origin, in staged copies and in the outbox.
-func (a *applier) raise(g *Generation, h int64) {
+// raiseHorizon raises the horizon to h and removes what it passes: in every origin, in staged copies and in the outbox.
+func (a *applier) raiseHorizon(g *Generation, h int64) {
 	if h <= g.Horizon {
 		return
 	}
@@ -41,8 +41,8 @@ func (a *applier) raise(g *Generation, h int64) {
 	a.change.Whole = true
 }
 
-// less returns t - d for d >= 0, with the infinite times as they are and saturated below.
-func less(t, d int64) int64 {
+// saturatingSub returns t - d for d >= 0, with the infinite times as they are and saturated below.
+func saturatingSub(t, d int64) int64 {
 	switch {
 	case t == crdt.MinTime || t == crdt.MaxTime:
 		return t

@@ -143,13 +143,13 @@ func (a *applier) install(c *Install) {
 	}
 	g = a.edit(g.ID)
 	origin := a.origin(g, c.Origin)
-	if origin.declared && !a.gains(origin, c) && c.Horizon <= g.Horizon {
+	if origin.declared && !a.advancesOrigin(origin, c) && c.Horizon <= g.Horizon {
 		a.unstage(g, c.Origin, origin)
 		a.end(Duplicate, "")
 		return
 	}
 	if !mutant.On("install-keeps-horizon") {
-		a.raise(g, c.Horizon) // before the switch, and for all origins
+		a.raiseHorizon(g, c.Horizon) // before the switch, and for all origins
 	}
 	if outranks {
 		a.forgetPoints(g, origin)
@@ -166,8 +166,8 @@ func (a *applier) install(c *Install) {
 	a.forPeers(PeerInstall)
 }
 
-// gains reports whether an Install moves any point of the origin or brings a source.
-func (a *applier) gains(origin *originState, c *Install) bool {
+// advancesOrigin reports whether an Install moves any point of the origin or brings a source.
+func (a *applier) advancesOrigin(origin *originState, c *Install) bool {
 	for s, to := range c.To {
 		if i, ok := origin.find(s); !ok || origin.sources[i].Point != to {
 			return true

@@ -246,8 +246,8 @@ func (m *Machine) Copy(dir string) (index uint64, chain crdt.Hash, err error) {
 	return m.o.Store.Checkpoint(dir)
 }
 
-// Held returns the bytes of the store's tables in memory, and how often a command had to wait for one to be written.
-func (m *Machine) Held() (bytes int64, stalls uint64) { return m.o.Store.Held() }
+// MemtableUse returns the bytes of the store's tables in memory, and how often a command had to wait for one to be written.
+func (m *Machine) MemtableUse() (bytes int64, stalls uint64) { return m.o.Store.Held() }
 
 // DiskBytes returns what the store takes on its disk.
 func (m *Machine) DiskBytes() (uint64, error) {

@@ -26,17 +26,17 @@ const (
 	maxPins = 1 << 16
 )
 
-// Ring returns how many of a source's latest marks are kept.
-func (c *Config) Ring() uint64 { return cmp.Or(c.Marks, KeptMarks) }
+// KeptMarks returns how many of a source's latest marks are kept.
+func (c *Config) KeptMarks() uint64 { return cmp.Or(c.Marks, KeptMarks) }
 
-// stretch is the marks numbered from From to below To.
-type stretch struct{ From, To uint64 }
+// markRange is the marks numbered from From to below To.
+type markRange struct{ From, To uint64 }
 
 // Pin keeps the marks of a source that another region may stand at, however far the source moves on.
 type Pin struct {
 	Region crdt.RegionID
 	At     uint64 // the number of the mark that it was set around
-	stretch
+	markRange
 }
 
 func (p Pin) append(b []byte) []byte {
@@ -44,7 +44,7 @@ func (p Pin) append(b []byte) []byte {
 }
 
 func readPins(r *registry.Reader) []Pin {
-	return wire.List(&r.Reader, maxPins, func() Pin { return Pin{r.Region(), r.Uvarint(), stretch{r.Uvarint(), r.Uvarint()}} },
+	return wire.List(&r.Reader, maxPins, func() Pin { return Pin{r.Region(), r.Uvarint(), markRange{r.Uvarint(), r.Uvarint()}} },
 		func(a, b Pin) int { return cmp.Compare(a.Region, b.Region) })
 }
 
@@ -56,13 +56,13 @@ func (s *SourceState) Pin(region crdt.RegionID) (Pin, bool) {
 	return Pin{}, false
 }
 
-// stretches lists the marks that are kept, in order and with gaps between the stretches. The last stretch includes all future marks.
-func (s *SourceState) stretches(ring uint64) []stretch {
-	all := []stretch{{s.Kept - min(s.Kept, ring), math.MaxUint64}}
+// keptRanges lists the marks that are kept, in order and with gaps between the stretches. The last stretch includes all future marks.
+func (s *SourceState) keptRanges(ring uint64) []markRange {
+	all := []markRange{{s.Kept - min(s.Kept, ring), math.MaxUint64}}
 	for _, p := range s.Pins {
-		all = append(all, p.stretch)
+		all = append(all, p.markRange)
 	}
-	slices.SortFunc(all, func(a, b stretch) int { return cmp.Compare(a.From, b.From) })
+	slices.SortFunc(all, func(a, b markRange) int { return cmp.Compare(a.From, b.From) })
 	merged := all[:1]
 	for _, x := range all[1:] {
 		if last := &merged[len(merged)-1]; x.From <= last.To {
@@ -74,10 +74,10 @@ func (s *SourceState) stretches(ring uint64) []stretch {
 	return merged
 }
 
-// keep writes a source's next mark, and deletes the one that is no longer among the latest, unless it is pinned.
-func (a *applier) keep(g *Generation, st *SourceState, m crdt.Mark) {
+// keepMark writes a source's next mark, and deletes the one that is no longer among the latest, unless it is pinned.
+func (a *applier) keepMark(g *Generation, st *SourceState, m crdt.Mark) {
 	a.Set(keptKey(g.ID, st.Source, st.Kept), registry.AppendMark(nil, m))
-	if ring := a.cfg.Ring(); st.Kept >= ring {
+	if ring := a.cfg.KeptMarks(); st.Kept >= ring {
 		n := st.Kept - ring
 		if !slices.ContainsFunc(st.Pins, func(p Pin) bool { return p.From <= n && n < p.To }) {
 			a.Set(keptKey(g.ID, st.Source, n), nil)
@@ -120,7 +120,7 @@ func (a *applier) pinMarks(c *PinMarks) {
 	a.end(Duplicate, "")
 	for _, x := range c.Sources {
 		if st, ok := old.SourceState(x.Source); ok && !mutant.On("marks-unpinned") {
-			a.repin(old.ID, st, c.Region, st.pinAround(c.Region, min(x.Number, st.Kept), a.cfg.Ring()))
+			a.repin(old.ID, st, c.Region, st.pinAround(c.Region, min(x.Number, st.Kept), a.cfg.KeptMarks()))
 		}
 	}
 	if len(c.Sources) > 0 {
@@ -136,10 +136,10 @@ func (a *applier) pinMarks(c *PinMarks) {
 // pinAround returns a pin with half a ring on either side of a mark, as far as those marks are kept. The region may have
 // moved on since it reported, and it may come back from an older checkpoint.
 func (s *SourceState) pinAround(region crdt.RegionID, n, ring uint64) Pin {
-	stretches := s.stretches(ring)
-	kept := stretches[slices.IndexFunc(stretches, func(x stretch) bool { return n < x.To })]
+	stretches := s.keptRanges(ring)
+	kept := stretches[slices.IndexFunc(stretches, func(x markRange) bool { return n < x.To })]
 	n = max(n, kept.From)
-	return Pin{region, n, stretch{max(kept.From, n-min(n, ring/2)), min(kept.To, n+ring/2)}}
+	return Pin{region, n, markRange{max(kept.From, n-min(n, ring/2)), min(kept.To, n+ring/2)}}
 }
 
 // repin replaces a region's pin on a source by another, or by none, and deletes the marks that nothing keeps any more.
@@ -153,9 +153,9 @@ func (a *applier) repin(id crdt.GenerationID, st SourceState, region crdt.Region
 	st.Pins = pins
 	g := a.edit(id)
 	a.origin(g, st.Source.Region).put(st)
-	a.moved(g, st)
+	a.storeSource(g, st)
 	from := was.From
-	for _, x := range st.stretches(a.cfg.Ring()) {
+	for _, x := range st.keptRanges(a.cfg.KeptMarks()) {
 		if to := min(x.From, was.To); from < to {
 			a.Clear(keptKey(id, st.Source, from), keptKey(id, st.Source, to))
 		}
@@ -185,7 +185,7 @@ func (s *Snapshot) Near(g *Generation, source crdt.Source, offset int64) (near N
 		err = cmp.Or(err, e)
 		return &m
 	}
-	for _, x := range st.stretches(s.cfg.Ring()) {
+	for _, x := range st.keptRanges(s.cfg.KeptMarks()) {
 		end := min(x.To, st.Kept)
 		above := x.From + uint64(sort.Search(int(end-x.From), func(i int) bool { return at(x.From+uint64(i)).Offset > offset }))
 		near.Number = above

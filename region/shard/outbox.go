@@ -37,8 +37,8 @@ func (a *applier) changeOwner(former crdt.RegionID) {
 	}
 }
 
-// accounts reports whether an outbox tracks changed rows, for the sink or for the next owner.
-func accounts(box *outbox.Step) bool {
+// tracksDirtyRows reports whether an outbox tracks changed rows, for the sink or for the next owner.
+func tracksDirtyRows(box *outbox.Step) bool {
 	if box.Outlet != "" && mutant.On("outlet-misses-changes") {
 		return false
 	}
@@ -52,7 +52,7 @@ func (g *Generation) Settled(sent int64, at crdt.Frontier) int64 {
 	for _, origin := range g.origins {
 		for _, st := range origin.sources {
 			p, ok := at[st.Source]
-			over := g.Over(st.Source)
+			over := g.Superseded(st.Source)
 			switch {
 			case over && p.Offset == st.Point.Offset && ok:
 				continue // its time stands still, and nothing has come of it since

@@ -24,9 +24,9 @@ func (s *State) Owns() bool { return !s.restored && !s.removed && s.own.Record.O
 // Epoch returns the highest epoch that the region has promised; where it Owns the shard, its own.
 func (s *State) Epoch() election.Epoch { return s.own.Record.Promised }
 
-// Known reports whether a quorum holds the first entry of this region's epoch as owner, so that every later owner will know
+// EpochConfirmed reports whether a quorum holds the first entry of this region's epoch as owner, so that every later owner will know
 // of it.
-func (s *State) Known() bool {
+func (s *State) EpochConfirmed() bool {
 	r := s.own.Record
 	return r.Holds(election.EntryID{Epoch: r.Promised, Position: r.Confirmed}) || mutant.On("sends-unknown-to-others")
 }

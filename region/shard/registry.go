@@ -102,7 +102,7 @@ func (a *applier) sourceResumed(c *SourceResumed) {
 	if !a.holdsRegistry() {
 		return
 	}
-	if a.st.seals.Held(registry.LogOf(c.Source)) && !mutant.On("resumed-under-a-seal") {
+	if a.st.seals.Frozen(registry.LogOf(c.Source)) && !mutant.On("resumed-under-a-seal") {
 		a.end(Refused, "a seal of %v was proposed", registry.LogOf(c.Source))
 		return
 	}

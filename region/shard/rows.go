@@ -45,19 +45,19 @@ func (s *Snapshot) rows(g *Generation, span job.Span, each func(*job.Row) error,
 		streams = append(streams, stream(it, from, to))
 	}
 	if ends {
-		return g.Job.Sessions(span, job.MergeStreams(streams...), g.lookup(s.view), g.completing(each))
+		return g.Job.Sessions(span, job.MergeStreams(streams...), g.lookup(s.view), g.markComplete(each))
 	}
-	return g.Job.Rows(span, job.MergeStreams(streams...), g.completing(each))
+	return g.Job.Rows(span, job.MergeStreams(streams...), g.markComplete(each))
 }
 
 // SessionOver calls each with the row that now contains the key's session that once ended at end; see job.Job.SessionOver.
 func (s *Snapshot) SessionOver(g *Generation, key []byte, end int64, span job.Span, each func(*job.Row) error) error {
 	span.Horizon = g.Horizon
-	return g.Job.SessionOver(key, end, span, g.lookup(s.view), g.completing(each))
+	return g.Job.SessionOver(key, end, span, g.lookup(s.view), g.markComplete(each))
 }
 
-// completing marks each row as complete or not, and passes it on.
-func (g *Generation) completing(each func(*job.Row) error) func(*job.Row) error {
+// markComplete marks each row as complete or not, and passes it on.
+func (g *Generation) markComplete(each func(*job.Row) error) func(*job.Row) error {
 	return func(r *job.Row) error {
 		r.Complete = r.End <= g.Watermark
 		return each(r)

@@ -23,7 +23,7 @@ func (a *applier) takeSeals(next *seals.State) bool {
 	return true
 }
 
-func (a *applier) holdLog(c *seals.Hold) { a.takeSeals(a.st.seals.Hold(a, c)) }
+func (a *applier) holdLog(c *seals.Freeze) { a.takeSeals(a.st.seals.Freeze(a, c)) }
 
 func (a *applier) tellSeals(c *seals.Tell) {
 	next := a.st.seals.Tell(a, c)
@@ -36,15 +36,15 @@ func (a *applier) tellSeals(c *seals.Tell) {
 				return next.Sealed(registry.LogOf(st.Source)) && next.Bars(g.ID, st.Source, st.Point.Offset, st.Point)
 			}
 			if slices.ContainsFunc(g.SourceStates(region), beyond) {
-				a.void(a.edit(g.ID), region)
+				a.discardOrigin(a.edit(g.ID), region)
 			}
 		}
 	}
 }
 
-// void throws away the state of an origin that has taken more of a log than the regions agreed on. It drops all points too, so that
+// discardOrigin throws away the state of an origin that has taken more of a log than the regions agreed on. It drops all points too, so that
 // another region's state can be installed.
-func (a *applier) void(g *Generation, region crdt.RegionID) {
+func (a *applier) discardOrigin(g *Generation, region crdt.RegionID) {
 	origin := a.origin(g, region)
 	a.unstage(g, region, origin)
 	a.Drops = append(a.Drops, Drop{Generation: g.ID, Origin: region, Copy: origin.copy, UpTo: crdt.MaxTime})
@@ -64,15 +64,15 @@ func (a *applier) forgetPoints(g *Generation, origin *originState) {
 	origin.sources = nil
 }
 
-// Voided reports whether an origin's state was thrown away, and another region's has yet to take its place.
-func (g *Generation) Voided(region crdt.RegionID) bool {
+// Discarded reports whether an origin's state was thrown away, and another region's has yet to take its place.
+func (g *Generation) Discarded(region crdt.RegionID) bool {
 	origin := g.origins[region]
 	return origin != nil && !origin.declared && origin.copy > 0
 }
 
-// Over reports whether the shard knows a later incarnation of a source's log. That one then gives the log's watermark, and this
+// Superseded reports whether the shard knows a later incarnation of a source's log. That one then gives the log's watermark, and this
 // source holds nothing back.
-func (g *Generation) Over(source crdt.Source) bool {
+func (g *Generation) Superseded(source crdt.Source) bool {
 	source.Incarnation++
 	_, ok := g.SourceState(source)
 	return ok

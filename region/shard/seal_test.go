@@ -17,7 +17,7 @@ func sealExamples() []Command {
 	seal := registry.Seal{Log: s, First: 7, TopicID: "topic", Whole: 2, Silent: []crdt.RegionID{"b", "c"}, Ends: []registry.SealedAt{{Generation: registry.GenerationOf(1, 1), SourcePoint: crdt.SourcePoint{Source: s, Point: pointOf(s, "", 3, 99)}}}}
 	other := seal
 	other.Log.Partition, other.Ends, other.Silent, other.First = 1, nil, nil, registry.Undecided
-	return []Command{&registry.SealLog{Epoch: 1 << 16, Seal: seal}, &seals.Hold{Log: s}, &seals.Tell{At: registry.GenerationOf(1, 9), Seals: []registry.Seal{seal, other}}}
+	return []Command{&registry.SealLog{Epoch: 1 << 16, Seal: seal}, &seals.Freeze{Log: s}, &seals.Tell{At: registry.GenerationOf(1, 9), Seals: []registry.Seal{seal, other}}}
 }
 
 // sealCommand reads the line of a command on seals; nil for another one:
@@ -28,7 +28,7 @@ func sealExamples() []Command {
 func sealCommand(verb string, a *args) Command {
 	switch verb {
 	case "hold":
-		return &seals.Hold{Log: a.source(a.next(), a.next())}
+		return &seals.Freeze{Log: a.source(a.next(), a.next())}
 	case "seal":
 		return &registry.SealLog{Epoch: 1, Seal: a.seal()}
 	case "tell-seals":
@@ -83,7 +83,7 @@ func TestSealsAreTakenInOrder(t *testing.T) {
 		m := openMachine(t, twoRegions(), vfs.NewMem())
 		defer closeMachine(t, m)
 		for i := range told.Seals {
-			m.Apply(uint64(i)+1, Encode(&seals.Hold{Log: told.Seals[i].Log}))
+			m.Apply(uint64(i)+1, Encode(&seals.Freeze{Log: told.Seals[i].Log}))
 		}
 		m.Apply(m.AppliedIndex()+1, Encode(told))
 		return image(t, m)

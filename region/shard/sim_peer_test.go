@@ -25,7 +25,7 @@ func (sh *simShard) floor() int64 {
 
 // confirms reports whether a region knows a mark of a source as its own past: from kept marks, or its copy of the log.
 func (sh *simShard) confirms(s *Snapshot, sm SourceMark) bool {
-	if s.Seals().Stands(sm.Source) {
+	if s.Seals().EndKnown(sm.Source) {
 		return true
 	}
 	if sh.w.chance(0.7) {

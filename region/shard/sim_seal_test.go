@@ -72,7 +72,7 @@ func (s *simSeals) isolate(x int) {
 		return
 	}
 	b := &simBallot{log: src, asked: map[int]bool{}, least: make([]int64, len(w.shards[0]))}
-	for !b.Carries(len(w.names)) {
+	for !b.HasMajority(len(w.names)) {
 		s.ask(b, w.rng.IntN(len(w.names)))
 	}
 	s.enter(b)
@@ -134,14 +134,14 @@ func (s *simSeals) broke(src crdt.Source) bool { return s != nil && s.broken[src
 
 // held reports whether a region takes no more of a source.
 func (s *simSeals) held(x int, src crdt.Source) bool {
-	return s != nil && slices.ContainsFunc(s.w.shards[x], func(sh *simShard) bool { return sh.m.State().Seals().Held(src) })
+	return s != nil && slices.ContainsFunc(s.w.shards[x], func(sh *simShard) bool { return sh.m.State().Seals().Frozen(src) })
 }
 
 // passes reports whether a shard skips what it refused of a peer's log: it waits for no seal, and the records are beyond one, or the
 // peer itself has given them up for another region's state.
 func (s *simSeals) passes(sh, y *simShard, to []crdt.SourcePoint) bool {
-	return s != nil && !sh.m.State().Seals().Promises() && (y.behind(to) ||
-		slices.ContainsFunc(to, func(sp crdt.SourcePoint) bool { return sh.m.State().Seals().Held(registry.LogOf(sp.Source)) }))
+	return s != nil && !sh.m.State().Seals().AwaitsSeal() && (y.behind(to) ||
+		slices.ContainsFunc(to, func(sp crdt.SourcePoint) bool { return sh.m.State().Seals().Frozen(registry.LogOf(sp.Source)) }))
 }
 
 // kept returns up to where a shard's log may be cut: a region that is cut off keeps it, within a bound that is not come to here. Past it two
@@ -246,19 +246,19 @@ func (s *simSeals) ask(b *simBallot, y int) {
 	if y != w.region(b.log) && !s.held(y, b.log) {
 		s.takeCopy(y, b.log)
 	}
-	var answer []registry.Stand
+	var answer []registry.ShardPoint
 	least := slices.Clone(b.least)
 	for i, sh := range w.shards[y] {
-		sh.submit(&seals.Hold{Log: b.log})
+		sh.submit(&seals.Freeze{Log: b.log})
 		if st, ok := sh.generation().SourceState(b.log); ok {
-			answer = append(answer, registry.Stand{Shard: keyspace.ShardID(i), Generation: w.gen, SourcePoint: crdt.SourcePoint{Source: b.log, Point: st.Point}})
+			answer = append(answer, registry.ShardPoint{Shard: keyspace.ShardID(i), Generation: w.gen, SourcePoint: crdt.SourcePoint{Source: b.log, Point: st.Point}})
 			least[i] = max(least[i], st.Point.Offset)
 		}
 	}
 	if w.chance(0.2) {
 		return
 	}
-	b.Take(answer)
+	b.Add(answer)
 	b.asked[y], b.least = true, least
 }
 
@@ -285,7 +285,7 @@ func (s *simSeals) takeCopy(y int, src crdt.Source) {
 // enter has the registry take a seal that enough regions agree on. It reports whether one stands.
 func (s *simSeals) enter(b *simBallot) bool {
 	w, origin := s.w, s.w.region(b.log)
-	if !b.Carries(len(w.names)) || !w.up(b.by, 0) {
+	if !b.HasMajority(len(w.names)) || !w.up(b.by, 0) {
 		return false
 	}
 	seal := registry.Seal{Log: b.log, First: registry.Undecided}

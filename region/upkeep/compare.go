@@ -15,9 +15,9 @@ const (
 	Wrong                       // a majority agrees on something else: the leader stops
 )
 
-// Judge compares the leader's chain with those that other replicas told. replicas is the number of all replicas, with a vote or
+// CompareChains compares the leader's chain with those that other replicas told. replicas is the number of all replicas, with a vote or
 // without; one that told no chain agrees with nobody.
-func Judge(own crdt.Hash, told []crdt.Hash, replicas int) Comparison {
+func CompareChains(own crdt.Hash, told []crdt.Hash, replicas int) Comparison {
 	if mutant.On("leader-is-right") {
 		return Right
 	}

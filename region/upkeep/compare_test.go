@@ -26,7 +26,7 @@ func TestTheMajorityDecides(t *testing.T) {
 		{"three of five differ from the leader", []crdt.Hash{b, b, b, a}, 5, Wrong},
 		{"three of five differ in two ways", []crdt.Hash{b, b, c, a}, 5, Undecided},
 	} {
-		if got := Judge(a, test.told, test.voters); got != test.want {
+		if got := CompareChains(a, test.told, test.voters); got != test.want {
 			t.Errorf("%s: %v, wanted %v", test.name, got, test.want)
 		}
 	}

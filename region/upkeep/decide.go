@@ -45,8 +45,8 @@ type copyOf struct {
 	copy       uint32
 }
 
-// Seen is what the leader sees at one moment.
-type Seen struct {
+// Observation is what the leader sees at one moment.
+type Observation struct {
 	Now     time.Time
 	State   *shard.State
 	Peers   []peer.View                 // all other members
@@ -61,8 +61,8 @@ type Seen struct {
 }
 
 // Decide returns what to propose, in order. Where one of them fails, those after it must not be proposed.
-func (d *Decider) Decide(s *Seen) []shard.Command {
-	list := slices.Concat(dropped(s), stopped(s), d.idle(s), furthest(s))
+func (d *Decider) Decide(s *Observation) []shard.Command {
+	list := slices.Concat(dropLostGenerations(s), stopped(s), d.idle(s), advanceIdleTime(s))
 	if reach := d.reach(s); reach != nil {
 		list = append(list, reach)
 	}
@@ -72,8 +72,8 @@ func (d *Decider) Decide(s *Seen) []shard.Command {
 	return append(list, d.check(s)...)
 }
 
-// dropped drops the generations that the registry has lost. The coordinator knows only those of shards that its node holds.
-func dropped(s *Seen) (list []shard.Command) {
+// dropLostGenerations drops the generations that the registry has lost. The coordinator knows only those of shards that its node holds.
+func dropLostGenerations(s *Observation) (list []shard.Command) {
 	for _, g := range s.State.Generations() {
 		if s.Registry != nil && s.Registry.Gone(g.ID, g.Name) {
 			list = append(list, &shard.DropGeneration{ID: g.ID})
@@ -83,39 +83,39 @@ func dropped(s *Seen) (list []shard.Command) {
 }
 
 // stopped takes idle flags away from sources that are stopped: time waits for what their logs may hold.
-func stopped(s *Seen) (list []shard.Command) {
+func stopped(s *Observation) (list []shard.Command) {
 	if s.Registry == nil {
 		return nil
 	}
 	for _, g := range s.State.Generations() {
 		for _, x := range s.Registry.Stopped(g.ID) {
 			if st, ok := g.SourceState(x.Source); ok && st.Idle && !mutant.On("idle-kept-when-stopped") {
-				list = append(list, awake(g, &st))
+				list = append(list, clearIdle(g, &st))
 			}
 		}
 	}
 	return list
 }
 
-func awake(g *shard.Generation, st *shard.SourceState) shard.Command {
+func clearIdle(g *shard.Generation, st *shard.SourceState) shard.Command {
 	return &shard.Idle{Generation: g.ID, Sources: []shard.SourceMark{{Source: st.Source, Mark: st.Point.Mark()}}}
 }
 
-// furthest advances time when all sources are idle. The shard's watermark is the least of the active sources and stops when
+// advanceIdleTime advances time when all sources are idle. The shard's watermark is the least of the active sources and stops when
 // the last of them falls silent, at a time that depends on which one that was. So the source with the greatest watermark
 // loses its idle flag, and the shard's watermark follows it. Whoever set the flag sets it again, and the watermark never
 // goes back.
-func furthest(s *Seen) (list []shard.Command) {
+func advanceIdleTime(s *Observation) (list []shard.Command) {
 	for _, g := range s.State.Generations() {
 		if most := furthestIdle(s, g); most != nil && !mutant.On("time-of-the-last-to-fall-silent") {
-			list = append(list, awake(g, most))
+			list = append(list, clearIdle(g, most))
 		}
 	}
 	return list
 }
 
 // furthestIdle returns the source with the greatest watermark, nil if time is there already or some source holds it.
-func furthestIdle(s *Seen, g *shard.Generation) (most *shard.SourceState) {
+func furthestIdle(s *Observation, g *shard.Generation) (most *shard.SourceState) {
 	time := g.Watermark
 	if len(g.Excluded) > 0 { // the regions that are left out hold it
 		time = g.Partial
@@ -129,7 +129,7 @@ func furthestIdle(s *Seen, g *shard.Generation) (most *shard.SourceState) {
 		}
 		for _, st := range g.SourceStates(region) {
 			switch {
-			case g.Over(st.Source):
+			case g.Superseded(st.Source):
 			case !st.Idle:
 				return nil
 			case st.Point.Watermark > time:
@@ -140,9 +140,9 @@ func furthestIdle(s *Seen, g *shard.Generation) (most *shard.SourceState) {
 	return most
 }
 
-// silent reports whether a region can't be reached. A region that was unreachable counts as reachable only once it has
+// unreachable reports whether a region can't be reached. A region that was unreachable counts as reachable only once it has
 // reported its points, because this shard's idle flags for it are stale.
-func (d *Decider) silent(s *Seen, p *peer.View) bool {
+func (d *Decider) unreachable(s *Observation, p *peer.View) bool {
 	if s.Now.Sub(p.Heard) > d.UnreachableAfter {
 		return true
 	}
@@ -150,10 +150,10 @@ func (d *Decider) silent(s *Seen, p *peer.View) bool {
 }
 
 // reach returns which regions can't be reached, and which of them each generation fires without, where that has changed.
-func (d *Decider) reach(s *Seen) shard.Command {
+func (d *Decider) reach(s *Observation) shard.Command {
 	c := &shard.Reach{}
 	for i := range s.Peers {
-		if p := &s.Peers[i]; d.silent(s, p) {
+		if p := &s.Peers[i]; d.unreachable(s, p) {
 			c.Unreachable = append(c.Unreachable, p.Region)
 		}
 	}
@@ -182,7 +182,7 @@ func (d *Decider) reach(s *Seen) shard.Command {
 
 // idle copies the idle flags that other regions reported for their sources at the shard's points. First it clears the flags
 // that those regions no longer hold, so that a region that becomes reachable again has no stale flags.
-func (d *Decider) idle(s *Seen) []shard.Command {
+func (d *Decider) idle(s *Observation) []shard.Command {
 	var clears, sets []shard.Command
 	for _, g := range s.State.Generations() {
 		var set, unset []shard.SourceMark
@@ -194,7 +194,7 @@ func (d *Decider) idle(s *Seen) []shard.Command {
 			}
 			for _, st := range g.SourceStates(p.Region) {
 				sm := shard.SourceMark{Source: st.Source, Mark: st.Point.Mark()}
-				switch quiet, ok := quietAt(told, sm); {
+				switch quiet, ok := idleAt(told, sm); {
 				case !ok || quiet == st.Idle:
 				case quiet:
 					set = append(set, sm)
@@ -213,8 +213,8 @@ func (d *Decider) idle(s *Seen) []shard.Command {
 	return append(clears, sets...)
 }
 
-// own returns the commands that remove the idle flags of a region's own sources.
-func own(st *shard.State, self crdt.RegionID) (list []shard.Command) {
+// clearOwnIdle returns the commands that remove the idle flags of a region's own sources.
+func clearOwnIdle(st *shard.State, self crdt.RegionID) (list []shard.Command) {
 	for _, g := range st.Generations() {
 		c := &shard.Idle{Generation: g.ID}
 		for _, at := range g.SourceStates(self) {
@@ -229,9 +229,9 @@ func own(st *shard.State, self crdt.RegionID) (list []shard.Command) {
 	return list
 }
 
-// quietAt reports whether a region says that a source of it is idle where the shard stands. It is not ok if the region
+// idleAt reports whether a region says that a source of it is idle where the shard stands. It is not ok if the region
 // has told of an earlier point, which says nothing of this one.
-func quietAt(told *peer.Summary, at shard.SourceMark) (quiet, ok bool) {
+func idleAt(told *peer.Summary, at shard.SourceMark) (quiet, ok bool) {
 	p, known := told.Frontier[at.Source]
 	if !known || p.Offset < at.Mark.Offset {
 		return false, false
@@ -247,7 +247,7 @@ func inOrder(list []shard.SourceMark) []shard.SourceMark {
 
 // horizon raises horizons to the least floor of all member regions, so that no region loses rows that it has not sent. A
 // region that has not told its floor holds the horizon.
-func (d *Decider) horizon(s *Seen) (list []shard.Command) {
+func (d *Decider) horizon(s *Observation) (list []shard.Command) {
 	if d.horizons == nil {
 		d.horizons = map[crdt.GenerationID]time.Time{}
 	}
@@ -275,7 +275,7 @@ func (d *Decider) horizon(s *Seen) (list []shard.Command) {
 
 // sender reports whether the region that sends a generation's rows is known, and its floor with it. While a shard changes
 // hands the old owner allows any horizon again, and the new one has not yet reported what remains to be sent.
-func (s *Seen) sender(g *shard.Generation) bool {
+func (s *Observation) sender(g *shard.Generation) bool {
 	return !g.Sends() || g.Job.Emit.EveryRegion || s.State.Emits(g) || slices.ContainsFunc(s.Peers, func(p peer.View) bool {
 		told := p.Told[g.ID]
 		return told != nil && told.Sent > crdt.MinTime
@@ -283,7 +283,7 @@ func (s *Seen) sender(g *shard.Generation) bool {
 }
 
 // abandoned drops copies that nobody fills any more.
-func (d *Decider) abandoned(s *Seen) (list []shard.Command) {
+func (d *Decider) abandoned(s *Observation) (list []shard.Command) {
 	last := d.staged
 	d.staged = map[copyOf]time.Time{}
 	if s.Joining {
@@ -310,7 +310,7 @@ func (d *Decider) abandoned(s *Seen) (list []shard.Command) {
 }
 
 // check has the replicas compared periodically, while there are new commands.
-func (d *Decider) check(s *Seen) []shard.Command {
+func (d *Decider) check(s *Observation) []shard.Command {
 	if d.checked.IsZero() {
 		d.checked = s.Now
 	}

@@ -71,7 +71,7 @@ func (b *bench) apply(list ...shard.Command) {
 }
 
 func (b *bench) decide() []shard.Command {
-	return b.d.Decide(&Seen{Now: b.now, State: b.machine.State(), Peers: b.peers, Joining: b.joining, Members: []crdt.RegionID{"a", "b", "c"},
+	return b.d.Decide(&Observation{Now: b.now, State: b.machine.State(), Peers: b.peers, Joining: b.joining, Members: []crdt.RegionID{"a", "b", "c"},
 		Floors: map[crdt.GenerationID]int64{b.job.ID: b.floor}})
 }
 
@@ -121,7 +121,7 @@ func (b *bench) pass(d time.Duration, heard ...int) {
 func TestTakenBack(t *testing.T) {
 	b := newBench(t)
 	look := func() []shard.Command {
-		return b.d.Decide(&Seen{Now: b.now, State: b.machine.State(), Peers: b.peers, Registry: b.machine.State().Registry()})
+		return b.d.Decide(&Observation{Now: b.now, State: b.machine.State(), Peers: b.peers, Registry: b.machine.State().Registry()})
 	}
 	if list := look(); len(list) > 0 {
 		t.Fatalf("an older copy of the registry: %v", list)

@@ -58,7 +58,7 @@ func (p *pinner) commands(peers []peer.View) (list []shard.Command, err error) {
 				list = append(list, c)
 			}
 		}
-		list = append(list, released(g.ID, sources, snap.Members(p.replica.Config()))...)
+		list = append(list, releasePins(g.ID, sources, snap.Members(p.replica.Config()))...)
 	}
 	return list, nil
 }
@@ -66,7 +66,7 @@ func (p *pinner) commands(peers []peer.View) (list []shard.Command, err error) {
 // move returns the command that moves those of a region's pins that trail it.
 func (p *pinner) move(snap *shard.Snapshot, g *shard.Generation, sources []shard.SourceState, to *peer.View,
 	last map[pinOf]lookup) (*shard.PinMarks, error) {
-	ring := p.replica.Config().Ring()
+	ring := p.replica.Config().KeptMarks()
 	c := &shard.PinMarks{Generation: g.ID, Region: to.Region}
 	var reported crdt.Frontier
 	if told := to.Told[g.ID]; told != nil {
@@ -99,8 +99,8 @@ func (p *pinner) move(snap *shard.Snapshot, g *shard.Generation, sources []shard
 	return c, nil
 }
 
-// released returns the commands that remove the pins of regions that are no members any more.
-func released(id crdt.GenerationID, sources []shard.SourceState, members []crdt.RegionID) []shard.Command {
+// releasePins returns the commands that remove the pins of regions that are no members any more.
+func releasePins(id crdt.GenerationID, sources []shard.SourceState, members []crdt.RegionID) []shard.Command {
 	var gone []crdt.RegionID
 	for _, st := range sources {
 		for _, pin := range st.Pins {

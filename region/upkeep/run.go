@@ -78,7 +78,7 @@ func Run(ctx context.Context, o Options) {
 		}
 		if err == nil {
 			o.Peers.Vouch(now, o.UnreachableAfter)
-			err = once(ctx, o, d, logger)
+			err = runOnce(ctx, o, d, logger)
 		}
 		if err == nil && time.Since(pinned) >= pinRounds*o.Every {
 			pinned, err = time.Now(), pin(ctx, o, pins)
@@ -92,7 +92,7 @@ func Run(ctx context.Context, o Options) {
 // forget clears the idle flags of this region's sources from before it was away, since those sources may have been written
 // to. Workers set the flags again where they still hold.
 func forget(ctx context.Context, o Options) error {
-	for _, c := range own(o.Replica.State(), o.Replica.Config().Self) {
+	for _, c := range clearOwnIdle(o.Replica.State(), o.Replica.Config().Self) {
 		if mutant.On("idle-kept-when-back") {
 			continue
 		}
@@ -119,9 +119,9 @@ func pin(ctx context.Context, o Options, p *pinner) error {
 	return err
 }
 
-// once looks at the shard and proposes what is to be done.
-func once(ctx context.Context, o Options, d *Decider, logger hclog.Logger) error {
-	s := &Seen{Peers: o.Peers.Peers(), State: o.Replica.State(), Joining: o.Peers.Joining(),
+// runOnce looks at the shard and proposes what is to be done.
+func runOnce(ctx context.Context, o Options, d *Decider, logger hclog.Logger) error {
+	s := &Observation{Peers: o.Peers.Peers(), State: o.Replica.State(), Joining: o.Peers.Joining(),
 		Actor: o.Peers.Actor(), Begins: o.Peers.MayBegin(o.UnreachableAfter)}
 	if o.Registry != nil {
 		s.Registry = o.Registry()

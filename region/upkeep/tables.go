@@ -24,7 +24,7 @@ const (
 
 // tables makes the shard begin to write under the region's number once it knows of a table that all regions write, ends old
 // sessions, raises the floor, drops tips that nobody needs any more, and merges the copy fetched from another region.
-func (d *Decider) tables(s *Seen) (list []shard.Command) {
+func (d *Decider) tables(s *Observation) (list []shard.Command) {
 	t := s.State.Tables()
 	begun := t.Begun && t.Actor == s.Actor
 	others := make([]tables.Summary, 0, len(s.Peers))
@@ -45,7 +45,7 @@ func (d *Decider) tables(s *Seen) (list []shard.Command) {
 		}
 	}
 	old := s.Now.Add(-SessionLife).UnixMilli()
-	if begun && (t.Open > 0 || waits(t)) && s.Now.Sub(d.closed) >= closeEvery && old > t.Closed {
+	if begun && (t.Open > 0 || hasRetiredTips(t)) && s.Now.Sub(d.closed) >= closeEvery && old > t.Closed {
 		d.closed = s.Now
 		list = append(list, &tables.Close{Actor: t.Actor, Born: old})
 	}
@@ -55,8 +55,8 @@ func (d *Decider) tables(s *Seen) (list []shard.Command) {
 	return append(list, d.abandonedTables(s)...)
 }
 
-// waits reports whether there are tips of actors that write no more: they go when the floor has passed them, which rises by what is closed.
-func waits(t *tables.State) bool {
+// hasRetiredTips reports whether there are tips of actors that write no more: they go when the floor has passed them, which rises by what is closed.
+func hasRetiredTips(t *tables.State) bool {
 	members := map[uint16]bool{}
 	for a := range t.Tips {
 		if a.Drawn() && members[a.Member()] {
@@ -78,7 +78,7 @@ func takesWrites(st *shard.State) bool {
 }
 
 // abandonedTables drops a copy of tables that nobody fills any more.
-func (d *Decider) abandonedTables(s *Seen) []shard.Command {
+func (d *Decider) abandonedTables(s *Observation) []shard.Command {
 	x := s.State.Tables().Beside
 	if x == nil || x.Adopted || s.Joining {
 		d.beside = 0

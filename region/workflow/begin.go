@@ -31,8 +31,8 @@ const BeginningVersion = 1
 // beginningNote is the name of shard 0's note.
 const beginningNote = "beginning"
 
-// beginning is what the note holds.
-type beginning struct {
+// initialFormat is what the note holds.
+type initialFormat struct {
 	Version int    `json:"version"`
 	Begins  uint32 `json:"begins"` // the format that the deployment may begin at
 	Given   uint32 `json:"given"`  // every shard has had the first commands of the formats up to this one
@@ -40,11 +40,11 @@ type beginning struct {
 
 // FoundFormat notes that a region is founded by this build. It comes before anything else says that the region is founded.
 func FoundFormat(ctx context.Context, r Router) error {
-	return beginning{Begins: shard.Format, Given: 1}.write(ctx, r, 0)
+	return initialFormat{Begins: shard.Format, Given: 1}.write(ctx, r, 0)
 }
 
 // write replaces the note. A concurrent write is not a failure: whoever wrote it knew more.
-func (b beginning) write(ctx context.Context, r Router, revision uint64) error {
+func (b initialFormat) write(ctx context.Context, r Router, revision uint64) error {
 	b.Version = BeginningVersion
 	value, err := json.Marshal(b)
 	if err != nil {
@@ -54,9 +54,9 @@ func (b beginning) write(ctx context.Context, r Router, revision uint64) error {
 	return err
 }
 
-// readBeginning returns what a state of shard 0 says. Where there is no note, another build has founded the region, or nobody
+// readInitialFormat returns what a state of shard 0 says. Where there is no note, another build has founded the region, or nobody
 // yet: Begins is 1 then, or 0.
-func readBeginning(st *shard.State) (b beginning, revision uint64, err error) {
+func readInitialFormat(st *shard.State) (b initialFormat, revision uint64, err error) {
 	kept := st.Note(beginningNote)
 	if kept.Revision == 0 {
 		b.Given = 1
@@ -66,24 +66,24 @@ func readBeginning(st *shard.State) (b beginning, revision uint64, err error) {
 		return b, 0, nil
 	}
 	if err := json.Unmarshal(kept.Value, &b); err != nil {
-		return beginning{}, 0, fmt.Errorf("the note on the format that the region began with: %w", err)
+		return initialFormat{}, 0, fmt.Errorf("the note on the format that the region began with: %w", err)
 	}
 	if b.Version > BeginningVersion {
-		return beginning{}, 0, fmt.Errorf("%w: the note on the format that the region began with has version %d, this build knows up to %d",
+		return initialFormat{}, 0, fmt.Errorf("%w: the note on the format that the region began with has version %d, this build knows up to %d",
 			registry.ErrNewer, b.Version, BeginningVersion)
 	}
 	return b, kept.Revision, nil
 }
 
-// Begins returns the format that the deployment may begin at, as this region knows it; 0 where it can't say.
-func (w *Runner) Begins() uint32 {
-	b, _, _ := readBeginning(w.Router.State(0))
+// InitialFormat returns the format that the deployment may begin at, as this region knows it; 0 where it can't say.
+func (w *Runner) InitialFormat() uint32 {
+	b, _, _ := readInitialFormat(w.Router.State(0))
 	return b.Begins
 }
 
-// aim decides to which format the region self is to be raised, 0 while that can't be said. begins is the format that the deployment may begin
+// targetFormat decides to which format the region self is to be raised, 0 while that can't be said. begins is the format that the deployment may begin
 // at, as far as the region knows; heard is the same with what all regions say.
-func aim(self string, regions []*watershedv1.Region, begins uint32) (to, heard uint32) {
+func targetFormat(self string, regions []*watershedv1.Region, begins uint32) (to, heard uint32) {
 	inForce, own, all := uint32(0), uint32(math.MaxUint32), true
 	heard = begins
 	for _, r := range regions {
@@ -113,9 +113,9 @@ func aim(self string, regions []*watershedv1.Region, begins uint32) (to, heard u
 	return to, heard
 }
 
-// begun reports whether the deployment works at the format that it may begin at, as all regions have told it; or waits for
+// atInitialFormat reports whether the deployment works at the format that it may begin at, as all regions have told it; or waits for
 // a region or a node that is silent.
-func begun(regions []*watershedv1.Region) bool {
+func atInitialFormat(regions []*watershedv1.Region) bool {
 	begins, inForce := uint32(math.MaxUint32), uint32(math.MaxUint32)
 	for _, r := range regions {
 		if len(r.GetNodes()) == 0 {
@@ -141,10 +141,10 @@ func begun(regions []*watershedv1.Region) bool {
 // region that does not answer knew the format of this one when that was raised. A deployment that is being founded is waited for.
 func (w *Runner) CommonFormat(ctx context.Context) uint32 {
 	st := w.Router.State(0)
-	if b, _, err := readBeginning(st); err != nil || max(b.Begins, st.Format) <= 1 {
+	if b, _, err := readInitialFormat(st); err != nil || max(b.Begins, st.Format) <= 1 {
 		return st.Format
 	}
-	regions := w.awaitBegun(ctx)
+	regions := w.awaitInitialFormat(ctx)
 	own, least := w.Router.State(0).Format, uint32(math.MaxUint32)
 	for _, r := range regions {
 		for _, in := range r.GetShards() {
@@ -159,13 +159,13 @@ func (w *Runner) CommonFormat(ctx context.Context) uint32 {
 	return min(own, least)
 }
 
-// awaitBegun waits for a moment until a deployment that is being founded has raised itself, so that its first job gets the newest
+// awaitInitialFormat waits for a moment until a deployment that is being founded has raised itself, so that its first job gets the newest
 // built-ins. It returns how the regions see themselves.
-func (w *Runner) awaitBegun(ctx context.Context) []*watershedv1.Region {
+func (w *Runner) awaitInitialFormat(ctx context.Context) []*watershedv1.Region {
 	late := time.Now().Add(begunWithin)
 	for {
 		regions := w.Calls.AllRegions(ctx)
-		if begun(regions) || time.Now().After(late) || !clock.Sleep(ctx, lookSoon) {
+		if atInitialFormat(regions) || time.Now().After(late) || !clock.Sleep(ctx, lookSoon) {
 			return regions
 		}
 	}
@@ -203,7 +203,7 @@ func (w *Runner) KeepFormat(ctx context.Context) {
 }
 
 func (w *Runner) keepFormat(ctx context.Context) (done bool, err error) {
-	b, revision, err := readBeginning(w.Router.State(0))
+	b, revision, err := readInitialFormat(w.Router.State(0))
 	if err != nil || b.Begins == 0 {
 		return false, err
 	}
@@ -213,8 +213,8 @@ func (w *Runner) keepFormat(ctx context.Context) (done bool, err error) {
 	if given >= shard.Format {
 		return all, nil
 	}
-	to, heard := aim(w.Region, w.Calls.AllRegions(ctx), b.Begins)
-	next := beginning{Begins: heard, Given: b.Given}
+	to, heard := targetFormat(w.Region, w.Calls.AllRegions(ctx), b.Begins)
+	next := initialFormat{Begins: heard, Given: b.Given}
 	if to > given {
 		if err := w.raise(ctx, to); err != nil {
 			return false, err
@@ -229,7 +229,7 @@ func (w *Runner) keepFormat(ctx context.Context) (done bool, err error) {
 
 // reached returns up to which format every shard has come, as far as is known, and whether all of them have said. A shard may be behind the
 // note: a checkpoint has the state of shard 0 as the last of all, and that of another shard may be much older.
-func (b beginning) reached(shards []*watershedv1.Shard) (format uint32, all bool) {
+func (b initialFormat) reached(shards []*watershedv1.Shard) (format uint32, all bool) {
 	format, all = b.Given, true
 	for _, sh := range shards {
 		if sh.GetFormat() == 0 {

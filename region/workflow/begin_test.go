@@ -45,7 +45,7 @@ func TestADeploymentBeginsAtWhatAllNodesKnow(t *testing.T) {
 		"a third one is away, b was raised":   {regions: []*watershedv1.Region{region("a", 3, 1, nodes{3}), region("b", 3, 2, nodes{3}), silent("c")}, begins: 3, to: 2, heard: 3},
 		"added to a deployment that has more": {regions: []*watershedv1.Region{region("a", 3, 1, nodes{3}), region("b", 2, 2, nodes{3})}, begins: 3, to: 2, heard: 2},
 	} {
-		if to, heard := aim("a", c.regions, c.begins); to != c.to || heard != c.heard {
+		if to, heard := targetFormat("a", c.regions, c.begins); to != c.to || heard != c.heard {
 			t.Errorf("%s: to %d, may begin at %d; want %d and %d", name, to, heard, c.to, c.heard)
 		}
 	}
@@ -68,7 +68,7 @@ func TestAFirstJobWaitsForTheFormat(t *testing.T) {
 		"an older build has founded it": {[]*watershedv1.Region{region(2, 1, 2), region(1, 1, 2)}, true},
 		"an older build runs there":     {[]*watershedv1.Region{region(2, 1, 2), region(0, 1, 1)}, true},
 	} {
-		if got := begun(c.regions); got != c.begun {
+		if got := atInitialFormat(c.regions); got != c.begun {
 			t.Errorf("%s: %v", name, got)
 		}
 	}
@@ -80,7 +80,7 @@ func TestADeploymentRaisesItselfWhenAllAreHeard(t *testing.T) {
 		const heard = 20 * time.Second
 		w, began := newWorld(t, "b"), time.Now()
 		w.look = func() []*watershedv1.Region {
-			a := &watershedv1.Region{Name: "a", Begins: w.Begins(), Nodes: []*watershedv1.Node{{Up: true, Format: shard.Format}}}
+			a := &watershedv1.Region{Name: "a", Begins: w.InitialFormat(), Nodes: []*watershedv1.Node{{Up: true, Format: shard.Format}}}
 			for _, m := range w.machines {
 				a.Shards = append(a.Shards, &watershedv1.Shard{Format: m.State().Format})
 			}

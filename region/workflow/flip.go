@@ -37,10 +37,10 @@ type Owner interface {
 	Turns() ([]ownedtable.Turn, error)
 	Now() time.Time
 	Write(ctx context.Context, entry []byte, quorum bool) ([]byte, error)
-	Flip(ctx context.Context, to crdt.RegionID) (owner.Given, error)
-	Cost(context.Context) (owner.Forced, error)
-	Force(context.Context) (owner.Forced, error)
-	Add(context.Context, owner.Newcomer) (election.MemberID, election.Position, error)
+	Flip(ctx context.Context, to crdt.RegionID) (owner.Handover, error)
+	Cost(context.Context) (owner.ForceCost, error)
+	Force(context.Context) (owner.ForceCost, error)
+	Add(context.Context, owner.Joiner) (election.MemberID, election.Position, error)
 	Leave(ctx context.Context, region crdt.RegionID) error
 }
 

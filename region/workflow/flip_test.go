@@ -27,8 +27,8 @@ var (
 func flipped(t *testing.T, heard, answers time.Duration, by string) (*watershedv1.FlipResponse, error) {
 	w, began := newWorld(t, "b", "c"), time.Now()
 	w.owner = &ownedLog{
-		flip: func() (owner.Given, error) {
-			return owner.Given{Note: election.Note{Epoch: given.Epoch, EntryID: given}, Since: began}, nil
+		flip: func() (owner.Handover, error) {
+			return owner.Handover{Note: election.Note{Epoch: given.Epoch, EntryID: given}, Since: began}, nil
 		},
 		view: func() owner.View {
 			if time.Since(began) < heard {
@@ -96,10 +96,10 @@ func TestAFlipThatWasDoneBeforeIsDone(t *testing.T) {
 	} {
 		w, tries := newWorld(t, "b"), x.tries
 		w.tries = len(tries)
-		w.owner = &ownedLog{flip: func() (owner.Given, error) {
+		w.owner = &ownedLog{flip: func() (owner.Handover, error) {
 			err := tries[0]
 			tries = tries[1:]
-			return owner.Given{}, err
+			return owner.Handover{}, err
 		}}
 		out, err := w.Flip(t.Context(), &watershedv1.FlipRequest{To: "b"})
 		if status.Code(err) != x.code || err == nil && out.GetCertificate().GetNote() != "what the first try came to is not known" {

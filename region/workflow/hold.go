@@ -29,12 +29,12 @@ import (
 const holdAtOnce = 16
 
 // encodeStand returns a stand as it travels between regions.
-func encodeStand(s registry.Stand) *peerv1.SealedAt {
+func encodeStand(s registry.ShardPoint) *peerv1.SealedAt {
 	return &peerv1.SealedAt{Generation: s.Generation[:], Source: crdt.AppendSource(nil, s.Source), Point: crdt.AppendPoint(nil, s.Point), Shard: uint32(s.Shard)}
 }
 
 // decodeStands reads what a region says of where its shards stand.
-func decodeStands(list []*peerv1.SealedAt) (out []registry.Stand, err error) {
+func decodeStands(list []*peerv1.SealedAt) (out []registry.ShardPoint, err error) {
 	for _, m := range list {
 		source, err := crdt.DecodeSource(m.GetSource())
 		if err != nil || len(m.GetGeneration()) != len(crdt.GenerationID{}) {
@@ -44,7 +44,7 @@ func decodeStands(list []*peerv1.SealedAt) (out []registry.Stand, err error) {
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, registry.Stand{Shard: keyspace.ShardID(m.GetShard()), Generation: crdt.GenerationID(m.GetGeneration()),
+		out = append(out, registry.ShardPoint{Shard: keyspace.ShardID(m.GetShard()), Generation: crdt.GenerationID(m.GetGeneration()),
 			SourcePoint: crdt.SourcePoint{Source: source, Point: p}})
 	}
 	return out, nil
@@ -78,7 +78,7 @@ func (w *Runner) holdAt(ctx context.Context, region string, log crdt.Source, in 
 func (w *Runner) HoldLog(ctx context.Context, log crdt.Source, in *peerv1.HoldLogRequest) (*peerv1.HoldLogResponse, error) {
 	out := &peerv1.HoldLogResponse{}
 	if id := in.GetHear(); id != nil {
-		return w.hear(ctx, id, in.FromShard)
+		return w.reportCase(ctx, id, in.FromShard)
 	}
 	if in.GetFinish() {
 		return out, w.finishHere(ctx, log)
@@ -99,12 +99,12 @@ func (w *Runner) HoldLog(ctx context.Context, log crdt.Source, in *peerv1.HoldLo
 		out.Stopped, out.TopicId, out.Start, out.Replaced = now.Stopped, now.TopicID, now.Start, now.Replaced
 		return out, nil
 	}
-	return w.stopShards(ctx, in.FromShard, &seals.Hold{Log: log}, func(id keyspace.ShardID) ([]registry.Stand, error) { return w.standsIn(ctx, id, log) })
+	return w.stopShards(ctx, in.FromShard, &seals.Freeze{Log: log}, func(id keyspace.ShardID) ([]registry.ShardPoint, error) { return w.positionsIn(ctx, id, log) })
 }
 
 // stopShards gives every shard a command that stops it from applying more of a log, and reports each shard's resulting
 // point. If from is set, it does so for one page of shards, since the answer grows with jobs times shards.
-func (w *Runner) stopShards(ctx context.Context, from *uint32, stop shard.Command, stands func(keyspace.ShardID) ([]registry.Stand, error),
+func (w *Runner) stopShards(ctx context.Context, from *uint32, stop shard.Command, stands func(keyspace.ShardID) ([]registry.ShardPoint, error),
 ) (*peerv1.HoldLogResponse, error) {
 	out, shards := &peerv1.HoldLogResponse{}, keyspace.Shards(w.Shards)
 	if from != nil {
@@ -113,7 +113,7 @@ func (w *Runner) stopShards(ctx context.Context, from *uint32, stop shard.Comman
 			shards, out.NextShard = shards[:holdAtOnce], uint32(shards[holdAtOnce])
 		}
 	}
-	for _, a := range Each(shards, holdAtOnce, func(id keyspace.ShardID) ([]registry.Stand, error) {
+	for _, a := range Each(shards, holdAtOnce, func(id keyspace.ShardID) ([]registry.ShardPoint, error) {
 		result, err := w.Router.Propose(ctx, id, stop)
 		if err != nil {
 			return nil, err
@@ -133,8 +133,8 @@ func (w *Runner) stopShards(ctx context.Context, from *uint32, stop shard.Comman
 	return out, nil
 }
 
-// standsIn returns where a shard stands in a log, in every generation that reads it.
-func (w *Runner) standsIn(ctx context.Context, id keyspace.ShardID, log crdt.Source) (stands []registry.Stand, err error) {
+// positionsIn returns where a shard stands in a log, in every generation that reads it.
+func (w *Runner) positionsIn(ctx context.Context, id keyspace.ShardID, log crdt.Source) (stands []registry.ShardPoint, err error) {
 	for _, g := range w.Router.State(0).Generations() {
 		at, err := w.Router.Points(ctx, id, g.ID)
 		if err != nil {
@@ -142,7 +142,7 @@ func (w *Runner) standsIn(ctx context.Context, id keyspace.ShardID, log crdt.Sou
 		}
 		for source, p := range at.Points {
 			if registry.LogOf(source) == log {
-				stands = append(stands, registry.Stand{Shard: id, Generation: g.ID, SourcePoint: crdt.SourcePoint{Source: source, Point: p}})
+				stands = append(stands, registry.ShardPoint{Shard: id, Generation: g.ID, SourcePoint: crdt.SourcePoint{Source: source, Point: p}})
 			}
 		}
 	}
@@ -158,7 +158,7 @@ const leaveCopies = "; try again, or seal it with --leave-copies"
 // finishCopies makes regions take what their copies of a log hold, before the log is sealed: those records exist. A region that stops answering
 // is skipped; it has no part in the seal either.
 func (w *Runner) finishCopies(ctx context.Context, regions []config.Region, log crdt.Source) error {
-	ctx, cancel := share(ctx, 2)
+	ctx, cancel := shareOfTimeout(ctx, 2)
 	defer cancel()
 	var failed []string
 	for _, a := range Each(regions, All, func(r config.Region) (*peerv1.HoldLogResponse, error) {
@@ -178,7 +178,7 @@ func (w *Runner) finishCopies(ctx context.Context, regions []config.Region, log 
 // finishHere makes this region take all that its copy of another region's log holds, and waits until it has. ABORTED says that some of it was
 // not taken in time.
 func (w *Runner) finishHere(ctx context.Context, log crdt.Source) error {
-	if string(log.Region) == w.Region || w.Router.State(0).Seals().Held(log) {
+	if string(log.Region) == w.Region || w.Router.State(0).Seals().Frozen(log) {
 		return nil
 	}
 	end, ok, err := w.Coordinator.CopyEnd(ctx, log)
@@ -191,7 +191,7 @@ func (w *Runner) finishHere(ctx context.Context, log crdt.Source) error {
 		defer cancel()
 	}
 	for {
-		least, err := w.leastIn(ctx, log)
+		least, err := w.leastOffsetIn(ctx, log)
 		if err == nil && least >= end {
 			return nil
 		}
@@ -209,12 +209,12 @@ func (w *Runner) finishHere(ctx context.Context, log crdt.Source) error {
 	}
 }
 
-// leastIn returns the least offset at which a shard of this region stands in a log; crdt.MaxTime where no job reads the log. Pipes
+// leastOffsetIn returns the least offset at which a shard of this region stands in a log; crdt.MaxTime where no job reads the log. Pipes
 // don't count: they read no copies.
-func (w *Runner) leastIn(ctx context.Context, log crdt.Source) (least int64, err error) {
+func (w *Runner) leastOffsetIn(ctx context.Context, log crdt.Source) (least int64, err error) {
 	least = crdt.MaxTime
 	for i := range w.Shards {
-		stands, err := w.standsIn(ctx, keyspace.ShardID(i), log)
+		stands, err := w.positionsIn(ctx, keyspace.ShardID(i), log)
 		if err != nil {
 			return 0, err
 		}

@@ -34,15 +34,15 @@ const (
 
 // CheckRegion implements the service.
 func (w *Runner) CheckRegion(ctx context.Context, in *watershedv1.CheckRegionRequest) (*watershedv1.CheckRegionResponse, error) {
-	r, err := w.leaver(in.GetRegion())
+	r, err := w.regionToRemove(in.GetRegion())
 	if err != nil {
 		return nil, err
 	}
-	return &watershedv1.CheckRegionResponse{Lost: w.lost(ctx, r, time.Now().Add(-levelWithin)).all()}, nil
+	return &watershedv1.CheckRegionResponse{Lost: w.unreplicated(ctx, r, time.Now().Add(-levelWithin)).all()}, nil
 }
 
-// leaver returns the region of that name, if this node may remove it.
-func (w *Runner) leaver(name string) (config.Region, error) {
+// regionToRemove returns the region of that name, if this node may remove it.
+func (w *Runner) regionToRemove(name string) (config.Region, error) {
 	r, ok := lists.Find(w.Present(), func(r config.Region) bool { return r.Name == name })
 	switch {
 	case !ok:
@@ -59,26 +59,26 @@ func (w *Runner) RemoveRegion(ctx context.Context, in *watershedv1.RemoveRegionR
 	if in.Shard != nil {
 		return w.leaveShard(ctx, in)
 	}
-	r, err := w.leaver(in.GetRegion())
+	r, err := w.regionToRemove(in.GetRegion())
 	if err != nil {
 		return nil, err
 	}
-	known := w.lost(ctx, r, time.Now().Add(-levelWithin))
+	known := w.unreplicated(ctx, r, time.Now().Add(-levelWithin))
 	if !in.GetForce() {
-		if err := w.keeps(r, known); err != nil {
+		if err := w.checkNoLoss(r, known); err != nil {
 			return nil, err
 		}
 	}
-	left, heard, err := w.empty(ctx, r, in.GetForce())
+	left, heard, err := w.drain(ctx, r, in.GetForce())
 	if !in.GetForce() {
 		if err == nil && !heard {
 			err = status.Errorf(codes.Unavailable, "region %s does not answer that it takes nothing new", r.Name)
 		}
 		if err == nil {
-			err = w.keeps(r, left)
+			err = w.checkNoLoss(r, left)
 		}
 		if err != nil {
-			return nil, w.takeBack(ctx, r, err)
+			return nil, w.cancelLeave(ctx, r, err)
 		}
 	}
 	if err != nil {
@@ -111,8 +111,8 @@ func (w *Runner) RemoveRegion(ctx context.Context, in *watershedv1.RemoveRegionR
 	return out, nil
 }
 
-// takeBack makes a region that was to leave a member again, and returns why it could not leave.
-func (w *Runner) takeBack(ctx context.Context, r config.Region, why error) error {
+// cancelLeave makes a region that was to leave a member again, and returns why it could not leave.
+func (w *Runner) cancelLeave(ctx context.Context, r config.Region, why error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), enteredWithin) // even if nobody is waiting any more
 	defer cancel()
 	if _, err := w.stage(ctx, r.Name, registry.Member); err != nil {
@@ -130,18 +130,18 @@ func staysLeaving(r config.Region, ended []string, err error) error {
 	return status.Errorf(status.Code(err), "region %s is leaving, and not removed yet: %s%s", r.Name, status.Convert(err).Message(), given)
 }
 
-// keeps fails if removing a region would lose data.
-func (w *Runner) keeps(r config.Region, lost only) error {
+// checkNoLoss fails if removing a region would lose data.
+func (w *Runner) checkNoLoss(r config.Region, lost uniqueData) error {
 	if list := lost.all(); len(list) > 0 {
 		return status.Errorf(codes.FailedPrecondition, "region %s has what would be lost: %s", r.Name, strings.Join(list, "; "))
 	}
 	return nil
 }
 
-// empty makes a region take nothing new, waits for a while until the others hold all that it has, and returns what they
+// drain makes a region take nothing new, waits for a while until the others hold all that it has, and returns what they
 // still lack. heard is false if the region does not answer that it takes nothing new. With resigned set, empty does not
 // wait for what only an operator can resolve.
-func (w *Runner) empty(ctx context.Context, r config.Region, resigned bool) (left only, heard bool, err error) {
+func (w *Runner) drain(ctx context.Context, r config.Region, resigned bool) (left uniqueData, heard bool, err error) {
 	if _, err := w.stage(ctx, r.Name, registry.Leaving); err != nil || r.Witness { // even with force, or it would ask to rejoin
 		return left, err == nil, err
 	}
@@ -156,7 +156,7 @@ func (w *Runner) empty(ctx context.Context, r config.Region, resigned bool) (lef
 		if !clock.Sleep(ctx, toldAfter/2) {
 			return left, true, nil
 		}
-		now := w.lost(ctx, r, from)
+		now := w.unreplicated(ctx, r, from)
 		if ctx.Err() != nil {
 			return left, true, nil // they were not asked to the end
 		}
@@ -178,7 +178,7 @@ func (w *Runner) stage(ctx context.Context, region string, to registry.Stage) (m
 	if r, _ := w.Member(region); res.Code == shard.Duplicate && to == registry.Member && !r.Added {
 		return nil, nil // it is a founding region, so the registry has no entry for others to hear of
 	}
-	_, missing = w.Spread(ctx, func(r *registry.Registry) uint64 {
+	_, missing = w.AwaitEntry(ctx, func(r *registry.Registry) uint64 {
 		for _, e := range slices.Backward(r.After(0)) {
 			if now, known := r.Region(crdt.RegionID(region)); known && now == to && e.Name == region && e.Op == to.Op() {
 				return e.Position
@@ -239,7 +239,7 @@ func (w *Runner) Join(ctx context.Context, in *peerv1.JoinRequest) (*peerv1.Join
 		if r, _ := w.Member(region); r.Witness {
 			role = election.Witness
 		}
-		n := owner.Newcomer{Region: crdt.RegionID(region), Role: role, Instead: election.MemberID(min(in.GetInstead(), 1<<16-1))}
+		n := owner.Joiner{Region: crdt.RegionID(region), Role: role, Instead: election.MemberID(min(in.GetInstead(), 1<<16-1))}
 		for _, m := range in.GetHeld()[:min(len(in.GetHeld()), maxHeld)] {
 			n.Held = append(n.Held, election.EntryID{Epoch: election.Epoch(m.GetEpoch()), Position: election.Position(m.GetPosition())})
 		}
@@ -253,7 +253,7 @@ func (w *Runner) Join(ctx context.Context, in *peerv1.JoinRequest) (*peerv1.Join
 // endLogs seals the logs of a region that is removed by force, at the furthest point that another region has reached. The others first take
 // all that their copies hold. endLogs returns what was lost with each sealed log, also if it could not seal all of them.
 func (w *Runner) endLogs(ctx context.Context, r config.Region) (lost []string, err error) {
-	ctx, cancel := share(ctx, 2)
+	ctx, cancel := shareOfTimeout(ctx, 2)
 	defer cancel()
 	rest := slices.DeleteFunc(w.Holders(), func(x config.Region) bool { return x.Name == r.Name })
 	logs := w.partitionsOf(crdt.Source{Region: crdt.RegionID(r.Name)})
@@ -261,10 +261,10 @@ func (w *Runner) endLogs(ctx context.Context, r config.Region) (lost []string, e
 		if w.ended(log) { // by an earlier try
 			return "", nil
 		}
-		seal, err := w.agree(ctx, rest, log, false)
+		seal, err := w.agreeOnSeal(ctx, rest, log, false)
 		if err != nil {
 			given = nameOf(log) + ": " + strings.TrimSuffix(status.Convert(err).Message(), leaveCopies)
-			seal, err = w.agree(ctx, rest, log, true)
+			seal, err = w.agreeOnSeal(ctx, rest, log, true)
 		}
 		if err == nil {
 			_, err = w.enterSeal(ctx, seal)
@@ -288,5 +288,5 @@ func (w *Runner) ended(log crdt.Source) bool {
 	}
 	log.Incarnation--
 	seal := w.registry().Seal(log)
-	return seal != nil && w.begun(seal) == registry.Undecided
+	return seal != nil && w.nextIncarnationStart(seal) == registry.Undecided
 }

@@ -34,11 +34,11 @@ func TestWhatARegionLacks(t *testing.T) {
 		"a follower answered": {nil, "a was not found to hold all of shards 1 just now"},
 	} {
 		a := &watershedv1.Region{Name: "a", Shards: []*watershedv1.Shard{{Lag: lag(0, 0, 0)}, {Shard: 1, Lag: x.lag}}}
-		if got := strings.Join(lacks(a, "b", time.Second), "; "); got != x.want {
+		if got := strings.Join(describeMissing(a, "b", time.Second), "; "); got != x.want {
 			t.Errorf("%s: %q, want %q", name, got, x.want)
 		}
 	}
-	if got := lacks(&watershedv1.Region{Name: "a", Note: "cannot be reached"}, "b", time.Second); len(got) != 1 {
+	if got := describeMissing(&watershedv1.Region{Name: "a", Note: "cannot be reached"}, "b", time.Second); len(got) != 1 {
 		t.Errorf("a region that is away: %q", got)
 	}
 }
@@ -61,7 +61,7 @@ func TestWhatIsUntold(t *testing.T) {
 		{[]*watershedv1.Region{region("a", 3500, -1), region("b", 70000, -1)}, "while nobody else did"},
 		{[]*watershedv1.Region{{Name: "a"}}, "while nobody else did"},
 	} {
-		if got := untold(x.regions, "c"); got != took+x.want {
+		if got := describeUnreported(x.regions, "c"); got != took+x.want {
 			t.Errorf("%q", got)
 		}
 	}

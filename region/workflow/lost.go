@@ -18,16 +18,16 @@ import (
 
 // This file finds out what would be lost with a region that is removed.
 
-// only lists what no other region has, a line for each thing.
-type only struct {
+// uniqueData lists what no other region has, a line for each thing.
+type uniqueData struct {
 	kept   []string // until somebody settles it
 	coming []string // until the others have taken it, or its own workers have
 }
 
-func (o only) all() []string { return slices.Concat(o.kept, o.coming) }
+func (o uniqueData) all() []string { return slices.Concat(o.kept, o.coming) }
 
-// lost names what would be lost if a region were removed: what the others were not found to hold at any time since.
-func (w *Runner) lost(ctx context.Context, r config.Region, since time.Time) (out only) {
+// unreplicated names what would be lost if a region were removed: what the others were not found to hold at any time since.
+func (w *Runner) unreplicated(ctx context.Context, r config.Region, since time.Time) (out uniqueData) {
 	asked := time.Now()
 	regions := w.Calls.AllRegions(ctx)
 	out.kept = ownedBy(regions, r.Name)
@@ -36,13 +36,13 @@ func (w *Runner) lost(ctx context.Context, r config.Region, since time.Time) (ou
 	}
 	for _, x := range regions {
 		if x.GetName() != r.Name && !x.GetWitness() {
-			out.coming = append(out.coming, lacks(x, r.Name, asked.Sub(since))...)
+			out.coming = append(out.coming, describeMissing(x, r.Name, asked.Sub(since))...)
 		}
 	}
 	ledger, err := w.conflicts(ctx, &watershedv1.ConflictsRequest{Region: r.Name})
 	switch {
 	case err != nil || len(ledger.GetMissing()) > 0:
-		out.kept = append(out.kept, "its ledger of lost writes can't be asked", untold(regions, r.Name))
+		out.kept = append(out.kept, "its ledger of lost writes can't be asked", describeUnreported(regions, r.Name))
 	case len(ledger.GetConflicts()) > 0:
 		out.kept = append(out.kept, fmt.Sprintf("%d writes in its ledger that nobody has settled: watershed conflicts list", len(ledger.GetConflicts())))
 	}
@@ -50,8 +50,8 @@ func (w *Runner) lost(ctx context.Context, r config.Region, since time.Time) (ou
 	return out
 }
 
-// untold describes what an unreachable region may hold: everything it took since the others were last up to date.
-func untold(regions []*watershedv1.Region, of string) string {
+// describeUnreported describes what an unreachable region may hold: everything it took since the others were last up to date.
+func describeUnreported(regions []*watershedv1.Region, of string) string {
 	level := map[uint32]int64{} // of each shard, how long ago any other region held all
 	shards := map[uint32]bool{}
 	for _, x := range regions {
@@ -97,8 +97,8 @@ func list(shards []uint32) string {
 	return strings.Trim(strings.ReplaceAll(fmt.Sprint(shards), " ", ", "), "[]")
 }
 
-// lacks says what a region was not found to hold of another one within a time.
-func lacks(x *watershedv1.Region, of string, within time.Duration) []string {
+// describeMissing says what a region was not found to hold of another one within a time.
+func describeMissing(x *watershedv1.Region, of string, within time.Duration) []string {
 	if len(x.GetShards()) == 0 {
 		return []string{fmt.Sprintf("%s can't be asked whether it holds all: %s", x.GetName(), x.GetNote())}
 	}

@@ -28,9 +28,9 @@ const (
 	ledEvery = 50 * time.Millisecond
 )
 
-// Renew fetches a replica again from the shard's leader, and waits until it has caught up. It skips a healthy replica
+// Rebuild fetches a replica again from the shard's leader, and waits until it has caught up. It skips a healthy replica
 // unless whole is set.
-func (w *Runner) Renew(ctx context.Context, r Replica, whole bool) error {
+func (w *Runner) Rebuild(ctx context.Context, r Replica, whole bool) error {
 	id := r.Shard()
 	if r.Damage() == nil && !whole {
 		return status.Errorf(codes.FailedPrecondition, "node %s's replica of shard %d is not damaged", w.Node, id)

@@ -56,7 +56,7 @@ func TestAReplicaIsRebuiltFromALeader(t *testing.T) {
 				if x.rebuilt == 0 {
 					code = codes.FailedPrecondition
 				}
-				if err := w.Renew(t.Context(), d, x.force); status.Code(err) != code || d.rebuilt != x.rebuilt {
+				if err := w.Rebuild(t.Context(), d, x.force); status.Code(err) != code || d.rebuilt != x.rebuilt {
 					t.Errorf("rebuilt %d times: %v", d.rebuilt, err)
 				}
 			})

@@ -111,9 +111,9 @@ func (w *Runner) Enter(ctx context.Context, command shard.Command) (shard.Result
 	return result, err
 }
 
-// Spread waits until every region that answers is up to an entry of the registry. position returns the entry's position, 0 while this
+// AwaitEntry waits until every region that answers is up to an entry of the registry. position returns the entry's position, 0 while this
 // node does not have it. Spread names the regions that are up to it, and the others.
-func (w *Runner) Spread(ctx context.Context, position func(*registry.Registry) uint64) (done, missing []string) {
+func (w *Runner) AwaitEntry(ctx context.Context, position func(*registry.Registry) uint64) (done, missing []string) {
 	ctx, cancel := context.WithTimeout(ctx, enteredWithin)
 	defer cancel()
 	var at uint64
@@ -149,7 +149,7 @@ func (w *Runner) Delete(ctx context.Context, command registry.Command, op regist
 	if result.Code != shard.Applied {
 		return false, nil, status.Errorf(codes.Internal, "the registry says %v: %s", result.Code, result.Reason)
 	}
-	_, missing = w.Spread(ctx, func(r *registry.Registry) uint64 {
+	_, missing = w.AwaitEntry(ctx, func(r *registry.Registry) uint64 {
 		e, _ := lists.Find(r.After(0), func(e registry.Entry) bool { return e.Op == op && e.Generation == result.Generation })
 		return e.Position
 	})

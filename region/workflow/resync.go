@@ -40,15 +40,15 @@ func (w *Runner) resync(ctx context.Context, _ *watershedv1.ResyncRegionRequest)
 	// All shards and jobs are told, since some may not have been refused yet.
 	var failed error
 	for _, a := range Each(shards, resyncAtOnce, func(s *watershedv1.Shard) (struct{}, error) {
-		return struct{}{}, w.waive(ctx, keyspace.ShardID(s.GetShard()))
+		return struct{}{}, w.waiveProof(ctx, keyspace.ShardID(s.GetShard()))
 	}) {
 		failed = cmp.Or(failed, a.Err)
 	}
 	return out, failed
 }
 
-// waive gives up the proof of a shard's present points.
-func (w *Runner) waive(ctx context.Context, id keyspace.ShardID) error {
+// waiveProof gives up the proof of a shard's present points.
+func (w *Runner) waiveProof(ctx context.Context, id keyspace.ShardID) error {
 	for _, j := range w.registry().Jobs() {
 		at, err := w.Router.Points(ctx, id, j.Generation)
 		if err != nil {

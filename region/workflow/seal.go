@@ -120,7 +120,7 @@ func (w *Runner) SealSource(ctx context.Context, in *watershedv1.SealSourceReque
 	if len(out.Sources) == 0 {
 		return nil, errRuns
 	}
-	_, out.Missing = w.Spread(ctx, func(r *registry.Registry) uint64 {
+	_, out.Missing = w.AwaitEntry(ctx, func(r *registry.Registry) uint64 {
 		for _, a := range sealed {
 			if a.Err == nil && (r.Seal(a.Value.Log) == nil || r.Seal(a.Value.Log).First != a.Value.First) {
 				return 0
@@ -136,7 +136,7 @@ func nameOf(log crdt.Source) string {
 }
 
 func (w *Runner) describeSeal(seal *registry.Seal) *watershedv1.SealedSource {
-	out := &watershedv1.SealedSource{Source: nameOf(seal.Log), Incarnation: seal.Log.Incarnation + 1, End: seal.Top(), First: w.begun(seal),
+	out := &watershedv1.SealedSource{Source: nameOf(seal.Log), Incarnation: seal.Log.Incarnation + 1, End: seal.Top(), First: w.nextIncarnationStart(seal),
 		Whole: seal.Whole}
 	for _, region := range seal.Silent {
 		out.Silent = append(out.Silent, string(region))
@@ -149,8 +149,8 @@ func (w *Runner) describeSeal(seal *registry.Seal) *watershedv1.SealedSource {
 	return out
 }
 
-// begun returns where the incarnation behind a seal begins, or registry.Undecided if that is not known yet.
-func (w *Runner) begun(seal *registry.Seal) int64 {
+// nextIncarnationStart returns where the incarnation behind a seal begins, or registry.Undecided if that is not known yet.
+func (w *Runner) nextIncarnationStart(seal *registry.Seal) int64 {
 	if seal.First != registry.Undecided {
 		return seal.First
 	}
@@ -173,14 +173,14 @@ func (w *Runner) seal(ctx context.Context, log crdt.Source, in *watershedv1.Seal
 	if seal := reg.Seal(log); seal != nil {
 		return w.sealed(ctx, seal, in.From)
 	}
-	now, err := w.look(ctx, log)
+	now, err := w.askLogState(ctx, log)
 	runs := err == nil && now.GetStopped() == ""
 	left := runs && w.promised(log) // by a seal that was begun while the log's region did not answer
 	runs = runs && !left
 	if log.Incarnation > 0 {
 		last := log
 		last.Incarnation--
-		if seal := reg.Seal(last); runs || err != nil && w.begun(seal) == registry.Undecided {
+		if seal := reg.Seal(last); runs || err != nil && w.nextIncarnationStart(seal) == registry.Undecided {
 			return w.sealed(ctx, seal, in.From)
 		}
 	}
@@ -198,7 +198,7 @@ func (w *Runner) seal(ctx context.Context, log crdt.Source, in *watershedv1.Seal
 	if err := roomForSeal(reg.Seals()); err != nil { // before any shard promises what only a seal ends
 		return nil, err
 	}
-	seal, err := w.agree(ctx, w.Holders(), log, in.GetLeaveCopies())
+	seal, err := w.agreeOnSeal(ctx, w.Holders(), log, in.GetLeaveCopies())
 	if err != nil {
 		return nil, err
 	}
@@ -217,13 +217,13 @@ func (w *Runner) seal(ctx context.Context, log crdt.Source, in *watershedv1.Seal
 func (w *Runner) promised(log crdt.Source) bool {
 	return slices.ContainsFunc(keyspace.Shards(w.Shards), func(id keyspace.ShardID) bool {
 		st := w.Router.State(id)
-		return st != nil && st.Seals().Held(log)
+		return st != nil && st.Seals().Frozen(log)
 	})
 }
 
-// look asks the region of a log how the log stands. UNAVAILABLE says that the region does not answer.
-func (w *Runner) look(ctx context.Context, log crdt.Source) (*peerv1.HoldLogResponse, error) {
-	asking, cancel := share(ctx, 4)
+// askLogState asks the region of a log how the log stands. UNAVAILABLE says that the region does not answer.
+func (w *Runner) askLogState(ctx context.Context, log crdt.Source) (*peerv1.HoldLogResponse, error) {
+	asking, cancel := shareOfTimeout(ctx, 4)
 	defer cancel()
 	now, err := w.holdAt(asking, string(log.Region), log, &peerv1.HoldLogRequest{Look: true})
 	if err != nil && router.Temporary(err) {
@@ -233,8 +233,8 @@ func (w *Runner) look(ctx context.Context, log crdt.Source) (*peerv1.HoldLogResp
 	return now, err
 }
 
-// share returns a context that has the n-th part of the time that is left.
-func share(ctx context.Context, n int) (context.Context, context.CancelFunc) {
+// shareOfTimeout returns a context that has the n-th part of the time that is left.
+func shareOfTimeout(ctx context.Context, n int) (context.Context, context.CancelFunc) {
 	left := enteredWithin
 	if deadline, ok := ctx.Deadline(); ok {
 		left = time.Until(deadline)
@@ -258,9 +258,9 @@ func begins(seal *registry.Seal, now *peerv1.HoldLogResponse, from *int64) (int6
 	return first, nil
 }
 
-// agree makes regions promise to take no more of a log, and returns a seal at the greatest points that any of them holds. It fails unless a
+// agreeOnSeal makes regions promise to take no more of a log, and returns a seal at the greatest points that any of them holds. It fails unless a
 // majority answers. A region that does not answer drops what it has taken beyond these points, once it hears of the seal.
-func (w *Runner) agree(ctx context.Context, regions []config.Region, log crdt.Source, leaveCopies bool) (*registry.Seal, error) {
+func (w *Runner) agreeOnSeal(ctx context.Context, regions []config.Region, log crdt.Source, leaveCopies bool) (*registry.Seal, error) {
 	answering := w.answering(ctx, regions)
 	if 2*len(answering) <= len(regions) { // nobody is to promise what only a seal ends
 		return nil, status.Errorf(codes.FailedPrecondition, "%d of %d regions answer, a majority has to agree", len(answering), len(regions))
@@ -270,9 +270,9 @@ func (w *Runner) agree(ctx context.Context, regions []config.Region, log crdt.So
 			return nil, err
 		}
 	}
-	asking, cancel := share(ctx, 2)
+	asking, cancel := shareOfTimeout(ctx, 2)
 	defer cancel()
-	answers := Each(answering, All, func(r config.Region) ([]registry.Stand, error) {
+	answers := Each(answering, All, func(r config.Region) ([]registry.ShardPoint, error) {
 		answer, err := w.holdAt(asking, r.Name, log, &peerv1.HoldLogRequest{})
 		if err != nil {
 			return nil, err
@@ -287,7 +287,7 @@ func (w *Runner) agree(ctx context.Context, regions []config.Region, log crdt.So
 			failed = fmt.Errorf("region %s: %w", answering[i].Name, a.Err)
 			continue
 		}
-		ballot.Take(a.Value)
+		ballot.Add(a.Value)
 		answered[answering[i].Name] = true
 	}
 	seal := &registry.Seal{Log: log, First: registry.Undecided}
@@ -296,7 +296,7 @@ func (w *Runner) agree(ctx context.Context, regions []config.Region, log crdt.So
 			seal.Silent = append(seal.Silent, crdt.RegionID(r.Name))
 		}
 	}
-	if !ballot.Carries(len(regions)) {
+	if !ballot.HasMajority(len(regions)) {
 		return nil, status.Errorf(codes.FailedPrecondition, "%d of %d regions agree, a majority has to: %s do not answer (%v)", len(answered),
 			len(regions), joined(seal.Silent), failed)
 	}
@@ -330,7 +330,7 @@ func (w *Runner) enterSeal(ctx context.Context, seal *registry.Seal) (*registry.
 	if err != nil || result.Code == shard.Applied {
 		return seal, err
 	}
-	looking, cancel := share(ctx, 2)
+	looking, cancel := shareOfTimeout(ctx, 2)
 	defer cancel()
 	var stands *registry.Seal
 	if !w.awaitRegistry(looking, func(r *registry.Registry) bool {
@@ -344,9 +344,9 @@ func (w *Runner) enterSeal(ctx context.Context, seal *registry.Seal) (*registry.
 
 // sealed returns a seal of the registry. If the regions agreed on it without the log's region, it is completed as soon as that one answers.
 func (w *Runner) sealed(ctx context.Context, seal *registry.Seal, from *int64) (*registry.Seal, error) {
-	first := w.begun(seal)
+	first := w.nextIncarnationStart(seal)
 	if first == registry.Undecided {
-		now, err := w.look(ctx, seal.Log)
+		now, err := w.askLogState(ctx, seal.Log)
 		if err != nil && router.Temporary(err) && from == nil {
 			return seal, nil
 		}

@@ -101,7 +101,7 @@ func (w *Runner) enterVerdict(ctx context.Context, v registry.Verdict) (entered 
 func (w *Runner) decideCase(ctx context.Context, v registry.Verdict) error {
 	reg, regions := w.registry(), w.Holders()
 	var points []crdt.Point
-	for i, a := range Each(regions, All, func(r config.Region) ([]registry.Stand, error) {
+	for i, a := range Each(regions, All, func(r config.Region) ([]registry.ShardPoint, error) {
 		answer, err := w.holdAt(ctx, r.Name, registry.LogOf(v.Source), &peerv1.HoldLogRequest{Hear: v.Case[:]})
 		if err != nil {
 			return nil, err
@@ -124,9 +124,9 @@ func (w *Runner) decideCase(ctx context.Context, v registry.Verdict) error {
 	return err
 }
 
-// hear is this region's part in deciding a case, which the id of its entry names. It tells every shard of the case, and then returns where the
+// reportCase is this region's part in deciding a case, which the id of its entry names. It tells every shard of the case, and then returns where the
 // shards stand in the record's source.
-func (w *Runner) hear(ctx context.Context, id []byte, from *uint32) (*peerv1.HoldLogResponse, error) {
+func (w *Runner) reportCase(ctx context.Context, id []byte, from *uint32) (*peerv1.HoldLogResponse, error) {
 	if len(id) != len(crdt.GenerationID{}) {
 		return nil, status.Error(codes.InvalidArgument, "the id of no entry")
 	}
@@ -143,8 +143,8 @@ func (w *Runner) hear(ctx context.Context, id []byte, from *uint32) (*peerv1.Hol
 		return nil, status.Error(codes.NotFound, "its job is gone")
 	}
 	v := tell.Verdicts[i]
-	return w.stopShards(ctx, from, tell, func(id keyspace.ShardID) ([]registry.Stand, error) {
+	return w.stopShards(ctx, from, tell, func(id keyspace.ShardID) ([]registry.ShardPoint, error) {
 		at, err := w.Router.Points(ctx, id, v.Generation) // a shard that does not know the source has taken nothing of it
-		return []registry.Stand{{Shard: id, Generation: v.Generation, SourcePoint: crdt.SourcePoint{Source: v.Source, Point: at.Points[v.Source]}}}, err
+		return []registry.ShardPoint{{Shard: id, Generation: v.Generation, SourcePoint: crdt.SourcePoint{Source: v.Source, Point: at.Points[v.Source]}}}, err
 	})
 }

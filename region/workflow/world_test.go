@@ -149,14 +149,14 @@ func (w *world) CopyEnd(context.Context, crdt.Source) (int64, bool, error) { ret
 // ownedLog is the owned log of every shard, as a test plays it.
 type ownedLog struct {
 	Owner
-	flip func() (owner.Given, error)
+	flip func() (owner.Handover, error)
 	view func() owner.View
 	busy bool  // it was, when it was last asked to leave a region out
 	left int   // shards that a region was left out of
 	err  error // that no region is left out
 }
 
-func (l *ownedLog) Flip(context.Context, crdt.RegionID) (owner.Given, error) { return l.flip() }
+func (l *ownedLog) Flip(context.Context, crdt.RegionID) (owner.Handover, error) { return l.flip() }
 
 func (l *ownedLog) View() owner.View { return l.view() }
 

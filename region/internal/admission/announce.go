@@ -41,7 +41,7 @@ func (n *Node) Announce(ctx context.Context) {
 				return
 			}
 		}
-		if n.entry.waits() || !known && c.Join != config.JoinAuto {
+		if n.bootstrap.pending() || !known && c.Join != config.JoinAuto {
 			continue
 		}
 		err := n.announceAtAny(ctx, self)

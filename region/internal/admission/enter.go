@@ -23,64 +23,64 @@ import (
 )
 
 const (
-	// enterEvery is the initial pause between an empty node's requests, and enterCalmly the pause during a long wait.
-	// enterWarn is when the node first logs whom it waits for.
-	enterEvery, enterCalmly = 50 * time.Millisecond, time.Second
-	enterWarn               = 10 * time.Second
+	// enterEvery is the initial pause between an empty node's requests, and enterMaxPause the pause during a long wait.
+	// enterWarnAfter is when the node first logs whom it waits for.
+	enterEvery, enterMaxPause = 50 * time.Millisecond, time.Second
+	enterWarnAfter            = 10 * time.Second
 	// admitAtOnce is how many shards' leaders are asked at a time.
 	admitAtOnce = 4
-	// seatWithin is how long a node may take to say which groups it leads, before another one is asked.
-	seatWithin = 500 * time.Millisecond
+	// observeWithin is how long a node may take to say which groups it leads, before another one is asked.
+	observeWithin = 500 * time.Millisecond
 )
 
-// arrival tracks how a node with empty replicas enters its region. A replica joins its group only once it is known that
+// bootstrap tracks how a node with empty replicas enters its region. A replica joins its group only once it is known that
 // nothing was forgotten, or that the group doesn't count on it. placement.Enter decides.
-type arrival struct {
-	mu    sync.Mutex
-	heard map[string]placement.Heard // by node, since this one was started; nil if the node has come in
-	held  bool                       // no operator has permitted founding the region yet; see found.go
+type bootstrap struct {
+	mu            sync.Mutex
+	answers       map[string]placement.Heard // by node, since this one was started; nil if the node has come in
+	needsOperator bool                       // no operator has permitted founding the region yet; see found.go
 }
 
-// await waits until a node without data may enter the region.
-func (e *arrival) await(c config.Config) {
-	e.heard, e.held = map[string]placement.Heard{}, c.Join == config.JoinAuto && !mutant.On("founds-unasked")
+// start waits until a node without data may enter the region.
+func (e *bootstrap) start(c config.Config) {
+	e.answers, e.needsOperator = map[string]placement.Heard{}, c.Join == config.JoinAuto && !mutant.On("founds-unasked")
 	for _, x := range c.Nodes {
 		if x.ID != c.Node {
-			e.heard[x.ID] = placement.Heard{}
+			e.answers[x.ID] = placement.Heard{}
 		}
 	}
 }
 
-// note records what was heard from a node.
-func (e *arrival) note(node string, h placement.Heard) {
+// record records what was heard from a node.
+func (e *bootstrap) record(node string, h placement.Heard) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if was, ok := e.heard[node]; ok {
-		e.heard[node] = placement.Heard{Blank: was.Blank || h.Blank, Table: was.Table || h.Table}
+	if was, ok := e.answers[node]; ok {
+		e.answers[node] = placement.Heard{Blank: was.Blank || h.Blank, Table: was.Table || h.Table}
 	}
 }
 
-// waits reports whether the node has yet to come in.
-func (e *arrival) waits() bool {
+// pending reports whether the node has yet to come in.
+func (e *bootstrap) pending() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.heard != nil
+	return e.answers != nil
 }
 
-// awaits reports whether the node waits for an operator to found the region. With permit it ends that wait.
-func (e *arrival) awaits(permit bool) bool {
+// awaitsOperator reports whether the node waits for an operator to found the region. With permit it ends that wait.
+func (e *bootstrap) awaitsOperator(permit bool) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.held = e.held && !permit
-	return e.held
+	e.needsOperator = e.needsOperator && !permit
+	return e.needsOperator
 }
 
 // decide returns what follows from what was heard, and the nodes that have not answered.
-func (e *arrival) decide(held bool) (way placement.Way, silent []string) {
+func (e *bootstrap) decide(held bool) (way placement.Way, silent []string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	var others []placement.Heard
-	for node, h := range e.heard {
+	for node, h := range e.answers {
 		if others = append(others, h); h == (placement.Heard{}) {
 			silent = append(silent, node)
 		}
@@ -92,16 +92,16 @@ func (e *arrival) decide(held bool) (way placement.Way, silent []string) {
 	return placement.Enter(others), silent
 }
 
-func (e *arrival) end() {
+func (e *bootstrap) end() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.heard, e.held = nil, false
+	e.answers, e.needsOperator = nil, false
 }
 
-// Blank records that the named node, if any, is empty. It reports whether this node holds anything from a leader of any
+// HasData records that the named node, if any, is empty. It reports whether this node holds anything from a leader of any
 // shard.
-func (n *Node) Blank(other string) (holds bool) {
-	n.entry.note(other, placement.Heard{Blank: true})
+func (n *Node) HasData(other string) (holds bool) {
+	n.bootstrap.record(other, placement.Heard{Blank: true})
 	return slices.ContainsFunc(n.o.Local.All(), func(r *replica.Replica) bool { return !r.AwaitsAdmission() && !r.Status().Empty })
 }
 
@@ -110,18 +110,18 @@ const awaitsOperator = "the node holds nothing, and waits for a node that has th
 
 // Waiting says what an empty node waits for before it may enter the region, "" once it has.
 func (n *Node) Waiting() string {
-	if n.entry.awaits(false) {
+	if n.bootstrap.awaitsOperator(false) {
 		return awaitsOperator
 	}
-	if n.entry.waits() {
-		_, silent := n.entry.decide(false)
+	if n.bootstrap.pending() {
+		_, silent := n.bootstrap.decide(false)
 		return "the node holds nothing, and waits for others to say whether the region is new: " + strings.Join(silent, ", ")
 	}
 	return ""
 }
 
-// Awaits reports whether the node waits for an operator to found the region. With permit it ends that wait.
-func (n *Node) Awaits(permit bool) bool { return n.entry.awaits(permit) }
+// AwaitsOperator reports whether the node waits for an operator to found the region. With permit it ends that wait.
+func (n *Node) AwaitsOperator(permit bool) bool { return n.bootstrap.awaitsOperator(permit) }
 
 // ReplicaOpened tells Enter of one more replica.
 func (n *Node) ReplicaOpened() {
@@ -132,8 +132,8 @@ func (n *Node) ReplicaOpened() {
 
 // Enter lets the node's replicas join their groups as soon as they may, until ctx ends.
 func (n *Node) Enter(ctx context.Context) error {
-	if n.entry.waits() {
-		if err := n.meet(ctx); err != nil || ctx.Err() != nil {
+	if n.bootstrap.pending() {
+		if err := n.discover(ctx); err != nil || ctx.Err() != nil {
 			return err
 		}
 	}
@@ -143,17 +143,17 @@ func (n *Node) Enter(ctx context.Context) error {
 		waiting := slices.DeleteFunc(n.o.Local.All(), func(r *replica.Replica) bool { return !r.AwaitsAdmission() })
 		var err error
 		if len(waiting) > 0 && !known {
-			known, err = n.learnFounded(ctx)
+			known, err = n.learnGenesis(ctx)
 		}
 		if err == nil {
 			err = n.admitAll(ctx, waiting)
 		}
-		if errors.Is(err, ErrDoubled) && warned.Due("") {
+		if errors.Is(err, ErrDuplicate) && warned.Due("") {
 			n.o.Logger.Warn("the node stays out of its region", "error", err)
 		}
 		if err != nil {
 			n.o.Logger.Debug("a replica waits until its group does not count on what it may have forgotten", "error", err)
-			pause = min(2*pause, enterCalmly)
+			pause = min(2*pause, enterMaxPause)
 		} else {
 			pause = enterEvery
 		}
@@ -180,12 +180,12 @@ func (n *Node) admitAll(ctx context.Context, waiting []*replica.Replica) error {
 	return asking.Wait()
 }
 
-// meet returns when this node has founded the region with the others, or the region is there already.
-func (n *Node) meet(ctx context.Context) error {
+// discover returns when this node has founded the region with the others, or the region is there already.
+func (n *Node) discover(ctx context.Context) error {
 	c := n.o.Config
 	began, told := time.Now(), time.Duration(0)
 	for {
-		held, blank := n.entry.awaits(false), c.Node
+		held, blank := n.bootstrap.awaitsOperator(false), c.Node
 		if held {
 			blank = "" // others must not count on this node yet
 		}
@@ -195,21 +195,21 @@ func (n *Node) meet(ctx context.Context) error {
 				continue
 			}
 			asking.Go(func() {
-				if h, err := carrier.Enters(ctx, n.o.Conns, c.Deployment, blank, x.GRPC); err == nil {
-					n.entry.note(x.ID, h)
+				if h, err := carrier.ReportEmpty(ctx, n.o.Conns, c.Deployment, blank, x.GRPC); err == nil {
+					n.bootstrap.record(x.ID, h)
 				}
 			})
 		}
 		asking.Wait()
-		way, silent := n.entry.decide(held)
+		way, silent := n.bootstrap.decide(held)
 		if way != placement.Waits {
-			return n.come(way)
+			return n.foundOrJoin(way)
 		}
 		switch running := time.Since(began); {
 		case held && (told == 0 || running > told+time.Minute):
 			told = running
 			n.o.Logger.Info(awaitsOperator)
-		case !held && running > told+enterWarn:
+		case !held && running > told+enterWarnAfter:
 			told = running
 			n.o.Logger.Warn("the node holds nothing, and waits for others to say whether the region is new; one that does not come has to be "+
 				"left out of `nodes`", "silent", strings.Join(silent, ", "))
@@ -220,15 +220,15 @@ func (n *Node) meet(ctx context.Context) error {
 	}
 }
 
-// come enters the region in the way that was decided.
-func (n *Node) come(way placement.Way) error {
+// foundOrJoin enters the region in the way that was decided.
+func (n *Node) foundOrJoin(way placement.Way) error {
 	c := n.o.Config
 	if way == placement.Founds {
 		if err := datadir.MarkFounding(c.Data); err != nil {
 			return err
 		}
 		for _, r := range n.o.Local.All() {
-			if err := r.Begin(seats(n.founding, int(r.Shard()))); err != nil {
+			if err := r.Begin(firstConfiguration(n.firstTable, int(r.Shard()))); err != nil {
 				return err
 			}
 		}
@@ -239,38 +239,38 @@ func (n *Node) come(way placement.Way) error {
 	if err := datadir.MarkBegun(c.Data, n.restored); err != nil {
 		return err
 	}
-	n.entry.end()
+	n.bootstrap.end()
 	return nil
 }
 
 // Admit lets an empty replica join its group, if the leader says that this node has no vote there. If it has one, the
 // leader is asked to remove it. The placement table restores the vote once the replica has caught up.
 func (n *Node) Admit(ctx context.Context, r *replica.Replica) error {
-	if n.doubled(ctx, r.Shard()) && !mutant.On("copy-takes-votes") {
-		return fmt.Errorf("shard %d: %w", r.Shard(), ErrDoubled)
+	if n.hasDuplicate(ctx, r.Shard()) && !mutant.On("copy-takes-votes") {
+		return fmt.Errorf("shard %d: %w", r.Shard(), ErrDuplicate)
 	}
-	seat, err := n.seat(ctx, r.Shard(), true)
+	seat, err := n.askMembership(ctx, r.Shard(), true)
 	if err != nil {
 		return err
 	}
 	if seat.index == 0 || seat.voter {
-		return fmt.Errorf("shard %d: %w", r.Shard(), errCounted)
+		return fmt.Errorf("shard %d: %w", r.Shard(), errStillVoter)
 	}
-	if err := n.beginAsOthers(r); err != nil {
+	if err := n.adoptGenesis(r); err != nil {
 		return err
 	}
 	return r.Admit()
 }
 
 var (
-	errCounted = errors.New("this node still has a vote, or its leader does not know")
-	// ErrDoubled says that a replica stays out, because a second process runs under this node's name.
-	ErrDoubled = errors.New("another process answers at this node's address, and has data: this one's configuration may be a copy")
+	errStillVoter = errors.New("this node still has a vote, or its leader does not know")
+	// ErrDuplicate says that a replica stays out, because a second process runs under this node's name.
+	ErrDuplicate = errors.New("another process answers at this node's address, and has data: this one's configuration may be a copy")
 )
 
-// doubled reports whether whoever answers at this node's address is a member of a shard's group. It is asked for replicas that hold
+// hasDuplicate reports whether whoever answers at this node's address is a member of a shard's group. It is asked for replicas that hold
 // nothing here, so that is another process, whose vote this one must not take.
-func (n *Node) doubled(ctx context.Context, id keyspace.ShardID) bool {
+func (n *Node) hasDuplicate(ctx context.Context, id keyspace.ShardID) bool {
 	c := n.o.Config
 	table, _, _ := n.region.Carrier.Table()
 	if table == nil {
@@ -288,7 +288,7 @@ func (n *Node) doubled(ctx context.Context, id keyspace.ShardID) bool {
 		return false
 	}
 	// A slow answer must not pass for none. An address that is gone refuses at once, or delays the node's entry by this much.
-	ctx, cancel := context.WithTimeout(ctx, 5*seatWithin)
+	ctx, cancel := context.WithTimeout(ctx, 5*observeWithin)
 	defer cancel()
 	view, _ := regionv1.NewShardServiceClient(conn).Observe(ctx, &regionv1.ObserveRequest{Deployment: c.Deployment})
 	return slices.ContainsFunc(view.GetGroups(), func(g *regionv1.GroupView) bool { return g.GetShard() == uint32(id) && g.GetLast() > 0 })

@@ -28,8 +28,8 @@ import (
 // empty only after an operator has said that the region is new. The permission is kept in memory: it ends with the process.
 
 const (
-	// meetEvery is the pause between two questions to a region that was not seen founded yet.
-	meetEvery = 2 * time.Second
+	// askRegionsEvery is the pause between two questions to a region that was not seen founded yet.
+	askRegionsEvery = 2 * time.Second
 	// storeWithin bounds the question whether the region has checkpoints.
 	storeWithin = 10 * time.Second
 )
@@ -65,7 +65,7 @@ func (n *Node) Found(ctx context.Context, without []string) (already bool, err e
 func (n *Node) askFounders(ctx context.Context, permit bool) (founded bool, err error) {
 	c := n.o.Config
 	ask := func(x config.Node) (placement.Heard, error) {
-		return carrier.Founder(ctx, n.o.Conns, c.Deployment, x.GRPC, permit)
+		return carrier.AskFounder(ctx, n.o.Conns, c.Deployment, x.GRPC, permit)
 	}
 	var silent, holding []string
 	for i, a := range workflow.Each(c.Nodes, workflow.All, ask) {
@@ -103,7 +103,7 @@ func (n *Node) checkNew(ctx context.Context, without []string) error {
 	if n.region.Store != nil {
 		within, cancel := context.WithTimeout(ctx, storeWithin)
 		defer cancel()
-		member, err := checkpoint.Writer(within, n.region.Store, c.Region)
+		member, err := checkpoint.LastWriter(within, n.region.Store, c.Region)
 		if err != nil {
 			return status.Errorf(codes.Unavailable, "whether region %s has checkpoints is not known: %v", c.Region, err)
 		}
@@ -140,14 +140,14 @@ func (n *Node) askRegion(ctx context.Context, r config.Region) (founded, met boo
 	return founded, met, err
 }
 
-// NoteMet records in shard 0 each other region that was seen founded, with its member number. It is a task of that shard's leader, and
+// RecordFoundedRegions records in shard 0 each other region that was seen founded, with its member number. It is a task of that shard's leader, and
 // ends when all are recorded.
-func (n *Node) NoteMet(ctx context.Context) {
+func (n *Node) RecordFoundedRegions(ctx context.Context) {
 	for {
 		unmet := slices.DeleteFunc(n.o.Config.Others(), func(r config.Region) bool {
 			return n.region.Carrier.Met(r.Name, uint32(r.Member)) || n.region.Peers.Removed(crdt.RegionID(r.Name))
 		})
-		if len(unmet) == 0 || !clock.Sleep(ctx, meetEvery) {
+		if len(unmet) == 0 || !clock.Sleep(ctx, askRegionsEvery) {
 			return
 		}
 		for _, r := range unmet {

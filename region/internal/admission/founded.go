@@ -21,38 +21,38 @@ import (
 )
 
 const (
-	foundedFile = "founded.json"
-	foundedTemp = "founded.json.new"
+	genesisFile = "founded.json"
+	genesisTemp = "founded.json.new"
 )
 
-// founded records the first owner and the regions' original member numbers. A shard that has not applied a command starts
+// genesis records the first owner and the regions' original member numbers. A shard that has not applied a command starts
 // from these, and replays its log from there. A restored region gets a new number. A shard that started from the new
 // numbers would have a different first entry, and its replicas would diverge. So the folder keeps the originals, and a node
 // that joins later gets them from the others.
-type founded struct {
+type genesis struct {
 	Version int             `json:"version"`
 	Owner   string          `json:"owner"`
-	Regions []foundedRegion `json:"regions"`
+	Regions []genesisRegion `json:"regions"`
 }
 
-type foundedRegion struct {
+type genesisRegion struct {
 	Name    string `json:"name"`
 	Member  uint16 `json:"member"`
 	Witness bool   `json:"witness,omitempty"`
 }
 
-var errFounders = errors.New("it names no regions, or not this one")
+var errNoRegions = errors.New("it names no regions, or not this one")
 
-// beginsWith returns what the shards of the node's folder begin with. While the folder has yet to begin, that is what the configuration
+// loadGenesis returns what the shards of the node's folder begin with. While the folder has yet to begin, that is what the configuration
 // says, which may still change.
-func beginsWith(c config.Config, begins bool) (*founded, error) {
-	name := filepath.Join(c.Data, foundedFile)
+func loadGenesis(c config.Config, begins bool) (*genesis, error) {
+	name := filepath.Join(c.Data, genesisFile)
 	b, err := os.ReadFile(name)
 	if begins || errors.Is(err, fs.ErrNotExist) {
-		f := &founded{Version: datadir.Version, Owner: c.Owner}
+		f := &genesis{Version: datadir.Version, Owner: c.Owner}
 		for _, r := range c.Regions {
 			if !r.Added {
-				f.Regions = append(f.Regions, foundedRegion{r.Name, r.Member, r.Witness})
+				f.Regions = append(f.Regions, genesisRegion{r.Name, r.Member, r.Witness})
 			}
 		}
 		return f, f.write(c.Data)
@@ -60,30 +60,30 @@ func beginsWith(c config.Config, begins bool) (*founded, error) {
 	if err != nil {
 		return nil, datadir.Wrap(c.Data, err)
 	}
-	f, err := readFounded(b)
+	f, err := decodeGenesis(b)
 	if err != nil {
-		return nil, datadir.Wrap(c.Data, fmt.Errorf("%w: %s", datadir.ErrDamaged, foundedFile))
+		return nil, datadir.Wrap(c.Data, fmt.Errorf("%w: %s", datadir.ErrDamaged, genesisFile))
 	}
 	return f, nil
 }
 
-func readFounded(b []byte) (*founded, error) {
-	f := new(founded)
+func decodeGenesis(b []byte) (*genesis, error) {
+	f := new(genesis)
 	if err := json.Unmarshal(b, f); err != nil {
 		return nil, err
 	}
 	if f.Version < 1 || len(f.Regions) == 0 {
-		return nil, errFounders
+		return nil, errNoRegions
 	}
 	return f, nil
 }
 
-func (f *founded) write(dir string) error {
-	return datadir.Wrap(dir, datadir.WriteJSON(dir, foundedTemp, foundedFile, f))
+func (f *genesis) write(dir string) error {
+	return datadir.Wrap(dir, datadir.WriteJSON(dir, genesisTemp, genesisFile, f))
 }
 
-// of returns a configuration with the owner and the regions that the shards began with.
-func (f *founded) of(c config.Config) config.Config {
+// applyTo returns a configuration with the owner and the regions that the shards began with.
+func (f *genesis) applyTo(c config.Config) config.Config {
 	self, _ := c.Member(c.Region)
 	c.Owner, c.Regions = f.Owner, nil
 	for _, r := range f.Regions {
@@ -96,36 +96,36 @@ func (f *founded) of(c config.Config) config.Config {
 }
 
 // before reports whether a region has a lower number in f than in g. Numbers only grow.
-func (f *founded) before(g *founded) bool {
-	return slices.ContainsFunc(f.Regions, func(r foundedRegion) bool {
-		return slices.ContainsFunc(g.Regions, func(x foundedRegion) bool { return x.Name == r.Name && r.Member < x.Member })
+func (f *genesis) before(g *genesis) bool {
+	return slices.ContainsFunc(f.Regions, func(r genesisRegion) bool {
+		return slices.ContainsFunc(g.Regions, func(x genesisRegion) bool { return x.Name == r.Name && r.Member < x.Member })
 	})
 }
 
-// Founded is what this node tells one that comes in.
-func (n *Node) Founded() []byte {
-	b, _ := json.MarshalIndent(n.founded.Load(), "", "  ") // strings and numbers can't fail
+// Genesis is what this node tells one that comes in.
+func (n *Node) Genesis() []byte {
+	b, _ := json.MarshalIndent(n.genesis.Load(), "", "  ") // strings and numbers can't fail
 	return append(b, '\n')
 }
 
-// learnFounded asks the region's other nodes what the shards began with, and reports whether one knew. Older builds don't
+// learnGenesis asks the region's other nodes what the shards began with, and reports whether one knew. Older builds don't
 // say, and then the folder's own record applies. It fails if no node answers.
-func (n *Node) learnFounded(ctx context.Context) (known bool, err error) {
+func (n *Node) learnGenesis(ctx context.Context) (known bool, err error) {
 	c := n.o.Config
 	var mu sync.Mutex
 	var asking sync.WaitGroup
-	var first *founded
+	var first *genesis
 	answered := false
 	for address := range n.others() {
 		asking.Go(func() {
-			b, err := carrier.Founded(ctx, n.o.Conns, c.Deployment, address)
+			b, err := carrier.AskGenesis(ctx, n.o.Conns, c.Deployment, address)
 			mu.Lock()
 			defer mu.Unlock()
 			answered = answered || err == nil
 			if len(b) == 0 {
 				return
 			}
-			f, err := readFounded(b)
+			f, err := decodeGenesis(b)
 			if err != nil {
 				n.o.Logger.Warn("a node's report of what the region's shards began with is rejected", "node", address, "error", err)
 			} else if first == nil || f.before(first) {
@@ -143,13 +143,13 @@ func (n *Node) learnFounded(ctx context.Context) (known bool, err error) {
 	if err := first.write(c.Data); err != nil { // before a replica is given anything, which is replayed from there at the next start
 		return false, err
 	}
-	n.founded.Store(first)
+	n.genesis.Store(first)
 	return true, nil
 }
 
-// beginAsOthers starts an empty replica with what the region's shards began with.
-func (n *Node) beginAsOthers(r *replica.Replica) error {
-	is, found := *r.Config(), foundOwned(n.founded.Load().of(n.o.Config))
+// adoptGenesis starts an empty replica with what the region's shards began with.
+func (n *Node) adoptGenesis(r *replica.Replica) error {
+	is, found := *r.Config(), ownershipOf(n.genesis.Load().applyTo(n.o.Config))
 	if bytes.Equal(is.Found.AppendTo(nil), found.AppendTo(nil)) {
 		return nil
 	}
@@ -157,9 +157,9 @@ func (n *Node) beginAsOthers(r *replica.Replica) error {
 	return r.BeginAs(is)
 }
 
-// foundOwned returns the record of ownership that every shard of a new deployment begins with: all regions are members under
+// ownershipOf returns the record of ownership that every shard of a new deployment begins with: all regions are members under
 // their configured numbers, and hold the first entry of the configured owner's epoch.
-func foundOwned(c config.Config) election.Record {
+func ownershipOf(c config.Config) election.Record {
 	conf := election.Config{Number: 1}
 	for _, r := range c.Regions {
 		if r.Added {
@@ -186,7 +186,7 @@ func role(r config.Region) election.Role {
 // FirstOwnership returns the record of ownership that the node's shards begin with.
 func (n *Node) FirstOwnership() election.Record {
 	if mutant.On("founds-by-later-numbers") {
-		return foundOwned(n.o.Config)
+		return ownershipOf(n.o.Config)
 	}
-	return foundOwned(n.founded.Load().of(n.o.Config))
+	return ownershipOf(n.genesis.Load().applyTo(n.o.Config))
 }

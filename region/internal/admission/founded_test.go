@@ -16,7 +16,7 @@ func TestFoundersMayChangeAtFirst(t *testing.T) {
 		want   string
 	}{{"a", true, "a"}, {"b", true, "b"}, {"a", false, "b"}} {
 		c.Owner = x.owner
-		if got, err := beginsWith(c, x.begins); err != nil || got.Owner != x.want {
+		if got, err := loadGenesis(c, x.begins); err != nil || got.Owner != x.want {
 			t.Errorf("%+v: %s, %v", x, got.Owner, err)
 		}
 	}

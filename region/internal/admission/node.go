@@ -37,26 +37,26 @@ type Region struct {
 // Node is a node's standing in its region. A node calls Open, OpenReplicas and Connect, in this order. Then it runs Enter,
 // Announce and CountStarts side by side.
 type Node struct {
-	o        Options
-	host     *group.Host
-	region   Region
-	number   atomic.Uint64 // of the data folder; see staledisk.go
-	notes    notes
-	restored uint64                  // index up to which shard 0 was restored
-	founded  atomic.Pointer[founded] // what each shard's owned log begins with
-	founding *placement.Table
-	entry    arrival
-	opened   chan struct{} // has a value after a replica was opened
+	o          Options
+	host       *group.Host
+	region     Region
+	starts     atomic.Uint64 // of the data folder; see staledisk.go
+	unapplied  unappliedCounts
+	restored   uint64                  // index up to which shard 0 was restored
+	genesis    atomic.Pointer[genesis] // what each shard's owned log begins with
+	firstTable *placement.Table
+	bootstrap  bootstrap
+	opened     chan struct{} // has a value after a replica was opened
 }
 
 // Open reads the node's data folder, which the caller has locked, and puts it aside if it is stale. From here on the Node
 // can serve as its Raft host's group.StartCounter.
 func Open(ctx context.Context, o Options) (n *Node, err error) {
 	n = &Node{o: o, opened: make(chan struct{}, 1)}
-	if err := n.checkAge(ctx); err != nil {
+	if err := n.putAsideIfStale(ctx); err != nil {
 		return nil, err
 	}
-	n.founding, err = founding(o.Config)
+	n.firstTable, err = firstTable(o.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +67,7 @@ func Open(ctx context.Context, o Options) (n *Node, err error) {
 func (n *Node) Connect(r Region) { n.region = r }
 
 // FirstTable returns the placement table that the region began with. It is of no use on a node that joined.
-func (n *Node) FirstTable() *placement.Table { return n.founding }
+func (n *Node) FirstTable() *placement.Table { return n.firstTable }
 
 // Restored returns the index up to which shard 0 was restored. Up to there its placement table is of other nodes.
 func (n *Node) Restored() uint64 { return n.restored }

@@ -12,8 +12,8 @@ import (
 	"github.com/watershed-db/watershed/region/placement"
 )
 
-// founding returns the placement table that the region begins with, the same on every node that founds it.
-func founding(c config.Config) (*placement.Table, error) {
+// firstTable returns the placement table that the region begins with, the same on every node that founds it.
+func firstTable(c config.Config) (*placement.Table, error) {
 	var nodes []placement.Node
 	for _, n := range c.Known() {
 		nodes = append(nodes, placement.Node{ID: n.ID, Raft: n.Raft, GRPC: n.GRPC, HTTP: n.HTTP, Zone: n.Zone, Weight: max(n.Weight, 1)})
@@ -21,8 +21,8 @@ func founding(c config.Config) (*placement.Table, error) {
 	return placement.Found(nodes, c.Shards, c.Replication)
 }
 
-// seats returns the first configuration of a shard's group.
-func seats(t *placement.Table, shard int) []group.Seat {
+// firstConfiguration returns the first configuration of a shard's group.
+func firstConfiguration(t *placement.Table, shard int) []group.Seat {
 	var out []group.Seat
 	for _, n := range t.Nodes {
 		if voter := slices.Contains(t.Shards[shard], n.ID); voter || t.Holds(n.ID, shard) {
@@ -49,16 +49,16 @@ func (n *Node) OpenReplicas(host *group.Host, open func(shard int, first []group
 	fresh, decided := !begun, datadir.Founding(c.Data)
 	founds := fresh && !c.Joins()
 	if founds && !decided && mark == nil && (len(c.Nodes) > 1 || c.Join == config.JoinAuto) { // a restored node knows that the region is new
-		n.entry.await(c)
+		n.bootstrap.start(c)
 	}
 	if err := n.seed(); err != nil {
 		return err
 	}
-	began, err := beginsWith(c, fresh && !decided)
+	began, err := loadGenesis(c, fresh && !decided)
 	if err != nil {
 		return err
 	}
-	n.founded.Store(began)
+	n.genesis.Store(began)
 	if !fresh {
 		n.restored, err = datadir.RestoredIndex(c.Data)
 		if err != nil {
@@ -73,11 +73,11 @@ func (n *Node) OpenReplicas(host *group.Host, open func(shard int, first []group
 		var first []group.Seat
 		switch {
 		case founds:
-			if !n.founding.Holds(c.Node, i) {
+			if !n.firstTable.Holds(c.Node, i) {
 				continue
 			}
-			if !n.entry.waits() {
-				first = seats(n.founding, i)
+			if !n.bootstrap.pending() {
+				first = firstConfiguration(n.firstTable, i)
 			}
 		case i != 0:
 			if _, err := os.Stat(datadir.Shard(n.o.Config.Data, i)); err != nil {
@@ -89,10 +89,10 @@ func (n *Node) OpenReplicas(host *group.Host, open func(shard int, first []group
 	if err := opening.Wait(); err != nil {
 		return err
 	}
-	if fresh && !n.entry.waits() {
+	if fresh && !n.bootstrap.pending() {
 		if err := datadir.MarkBegun(c.Data, n.restored); err != nil {
 			return err
 		}
 	}
-	return n.seeded()
+	return n.endRestore()
 }

@@ -42,7 +42,7 @@ func (n *Node) RemovedBy(t *placement.Table) error {
 // newestTable returns the newest placement table of the nodes at some addresses, nil if none has one.
 func newestTable(ctx context.Context, conns *router.Conns, deployment string, addresses []string) (newest *placement.Table) {
 	for _, address := range addresses {
-		if t, err := carrier.Ask(ctx, conns, deployment, address); err == nil {
+		if t, err := carrier.AskTable(ctx, conns, deployment, address); err == nil {
 			newest = placement.Newer(newest, t)
 		}
 	}

@@ -13,22 +13,22 @@ import (
 	"github.com/watershed-db/watershed/region/placement"
 )
 
-// seat is this node's place in a group, by the committed configuration at index. index is 0 if the leader did not answer.
-type seat struct {
+// membership is this node's place in a group, by the committed configuration at index. index is 0 if the leader did not answer.
+type membership struct {
 	member, voter bool
 	index         uint64
 }
 
-// seat asks a group's leader for this node's place and, if requested, to remove its vote. Any node may lead the group:
+// askMembership asks a group's leader for this node's place and, if requested, to remove its vote. Any node may lead the group:
 // while it moves between nodes, its leader may not be in the table.
-func (n *Node) seat(ctx context.Context, id keyspace.ShardID, takeVote bool) (at seat, err error) {
+func (n *Node) askMembership(ctx context.Context, id keyspace.ShardID, takeVote bool) (at membership, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	err = errCounted
+	err = errStillVoter
 	for address := range n.others() {
 		var conn *grpc.ClientConn
 		if conn, err = n.o.Conns.To(address); err == nil {
-			at, err = n.seatBy(ctx, regionv1.NewShardServiceClient(conn), id, takeVote)
+			at, err = n.askMembershipAt(ctx, regionv1.NewShardServiceClient(conn), id, takeVote)
 		}
 		if err == nil && at.index > 0 || ctx.Err() != nil {
 			break
@@ -53,14 +53,14 @@ func (n *Node) others() map[string]bool {
 	return out
 }
 
-// seatBy is seat for one node: its answer has no index where it doesn't lead the group.
-func (n *Node) seatBy(ctx context.Context, there regionv1.ShardServiceClient, id keyspace.ShardID, takeVote bool) (at seat, err error) {
+// askMembershipAt is seat for one node: its answer has no index where it doesn't lead the group.
+func (n *Node) askMembershipAt(ctx context.Context, there regionv1.ShardServiceClient, id keyspace.ShardID, takeVote bool) (at membership, err error) {
 	deployment := n.o.Config.Deployment
-	soon, cancel := context.WithTimeout(ctx, seatWithin)
+	soon, cancel := context.WithTimeout(ctx, observeWithin)
 	defer cancel()
 	view, err := there.Observe(soon, &regionv1.ObserveRequest{Deployment: deployment})
 	if err != nil {
-		return seat{}, err
+		return membership{}, err
 	}
 	for _, g := range view.GetGroups() {
 		if g.GetShard() != uint32(id) || !g.GetLeads() {
@@ -74,11 +74,11 @@ func (n *Node) seatBy(ctx context.Context, there regionv1.ShardServiceClient, id
 		}
 	}
 	if at.index == 0 {
-		return seat{}, nil
+		return membership{}, nil
 	}
 	// Check that it still led after answering: a deposed leader may have an old configuration.
 	if _, err := there.Points(ctx, &regionv1.PointsRequest{Deployment: deployment, Shard: uint32(id), Generation: make([]byte, 16)}); err != nil {
-		return seat{}, err
+		return membership{}, err
 	}
 	if !at.voter || !takeVote {
 		return at, nil
@@ -95,8 +95,8 @@ func (n *Node) AskTable(ctx context.Context) *placement.Table {
 	return newestTable(ctx, n.o.Conns, n.o.Config.Deployment, slices.Collect(maps.Keys(n.others())))
 }
 
-// IsOut asks a group's leader whether this node is out of it, by a configuration that is committed.
-func (n *Node) IsOut(ctx context.Context, id int) (index uint64, out bool) {
-	at, err := n.seat(ctx, keyspace.ShardID(id), false)
+// LeftGroup asks a group's leader whether this node is out of it, by a configuration that is committed.
+func (n *Node) LeftGroup(ctx context.Context, id int) (index uint64, out bool) {
+	at, err := n.askMembership(ctx, keyspace.ShardID(id), false)
 	return at.index, err == nil && at.index > 0 && !at.member
 }

@@ -20,18 +20,18 @@ func (n *Node) seed() error {
 		return fmt.Errorf("data folder %s: a restore of checkpoint %s has not ended", c.Data, mark.Which)
 	}
 	for i, index := range mark.Indexes {
-		if !n.founding.Holds(c.Node, i) {
+		if !n.firstTable.Holds(c.Node, i) {
 			continue
 		}
-		if err := n.host.Seed(uint32(i), filepath.Join(c.Data, datadir.RestoreFolder, checkpoint.ShardDir(i)), index, seats(n.founding, i)); err != nil {
+		if err := n.host.Seed(uint32(i), filepath.Join(c.Data, datadir.RestoreFolder, checkpoint.ShardDir(i)), index, firstConfiguration(n.firstTable, i)); err != nil {
 			return fmt.Errorf("restore: %w", err)
 		}
 	}
 	return nil
 }
 
-// seeded forgets the restore: every shard has its state.
-func (n *Node) seeded() error {
+// endRestore forgets the restore: every shard has its state.
+func (n *Node) endRestore() error {
 	dir := n.o.Config.Data
 	mark, err := datadir.ReadRestore(dir)
 	if err != nil {

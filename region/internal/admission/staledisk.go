@@ -30,8 +30,8 @@ import (
 // disk. While they have none, the folder stays as it is, because it may be needed. A new folder has the number 0 until the
 // region has counted it, since the region may know a higher number from the node's previous folder.
 
-// ErrOld says that a data folder is an old copy of the node's. Open puts it aside.
-var ErrOld = errors.New("is an old copy: it lacks writes that the node has acknowledged")
+// ErrStale says that a data folder is an old copy of the node's. Open puts it aside.
+var ErrStale = errors.New("is an old copy: it lacks writes that the node has acknowledged")
 
 const (
 	// countEvery is how often a node that runs raises its number, and countAgain is between tries.
@@ -41,8 +41,8 @@ const (
 	uncounted = math.MaxUint64
 )
 
-// numberOf returns the number that a node's folder has: 0 where an older build has written it.
-func numberOf(dir string) (uint64, error) {
+// startCountOf returns the number that a node's folder has: 0 where an older build has written it.
+func startCountOf(dir string) (uint64, error) {
 	if begun, _ := datadir.Begun(dir); !begun && !datadir.Founding(dir) {
 		return uncounted, nil // it holds nothing yet
 	}
@@ -53,9 +53,9 @@ func numberOf(dir string) (uint64, error) {
 	return number, datadir.Wrap(dir, err)
 }
 
-// isOld reports whether a leader of the region has seen a later state of the node's folder, which has a number. A node that
+// leaderSaysStale reports whether a leader of the region has seen a later state of the node's folder, which has a number. A node that
 // leads has a majority without this one.
-func isOld(ctx context.Context, c config.Config, conns *router.Conns, number uint64) bool {
+func leaderSaysStale(ctx context.Context, c config.Config, conns *router.Conns, number uint64) bool {
 	if number == uncounted {
 		return false
 	}
@@ -63,38 +63,38 @@ func isOld(ctx context.Context, c config.Config, conns *router.Conns, number uin
 	said := make([]uint64, len(c.Nodes))
 	for i, x := range c.Nodes {
 		if x.ID != c.Node {
-			asking.Go(func() { said[i], _ = carrier.Starts(ctx, conns, c.Deployment, c.Node, x.GRPC) })
+			asking.Go(func() { said[i], _ = carrier.AskStartCount(ctx, conns, c.Deployment, c.Node, x.GRPC) })
 		}
 	}
 	asking.Wait()
 	return slices.Max(said) > number && !mutant.On("old-copy-taken")
 }
 
-// checkAge puts the data folder aside where it is an old copy.
-func (n *Node) checkAge(ctx context.Context) error {
+// putAsideIfStale puts the data folder aside where it is an old copy.
+func (n *Node) putAsideIfStale(ctx context.Context) error {
 	c := n.o.Config
-	number, err := numberOf(c.Data)
+	number, err := startCountOf(c.Data)
 	if err != nil {
 		return err
 	}
-	if isOld(ctx, c, n.o.Conns, number) {
+	if leaderSaysStale(ctx, c, n.o.Conns, number) {
 		kept, err := datadir.PutAside(c.Data, time.Now())
 		if err == nil {
 			err = datadir.WriteIdentity(c)
 		}
 		if err != nil {
-			return datadir.Wrap(c.Data, fmt.Errorf("%v, and can't be put aside: %w", ErrOld, err))
+			return datadir.Wrap(c.Data, fmt.Errorf("%v, and can't be put aside: %w", ErrStale, err))
 		}
 		n.o.Logger.Warn("the data folder was an old copy: what it held is kept aside, and the node gets everything from the others. Delete it "+
 			"when the node is ready", "kept", filepath.Join(c.Data, kept))
 		number = uncounted
 	}
-	n.number.Store(number)
+	n.starts.Store(number)
 	return nil
 }
 
-// notes are the numbers of folders that this node's log of shard 0 has and its state lacks.
-type notes struct {
+// unappliedCounts are the numbers of folders that this node's log of shard 0 has and its state lacks.
+type unappliedCounts struct {
 	mu     sync.Mutex
 	seen   group.Seen
 	number map[string]uint64 // by the name of the note
@@ -105,29 +105,29 @@ type notes struct {
 // is proposed. The log may be long and is read once. Until that is done the node can't answer, and is asked again.
 func (n *Node) StartCount(node string) (number uint64, known bool) {
 	here := n.o.Local.Get(0)
-	if here == nil || !n.notes.mu.TryLock() {
+	if here == nil || !n.unapplied.mu.TryLock() {
 		return 0, false
 	}
-	defer n.notes.mu.Unlock()
-	n.notes.seen = here.Unapplied(n.notes.seen, func(index uint64, command []byte) {
+	defer n.unapplied.mu.Unlock()
+	n.unapplied.seen = here.Unapplied(n.unapplied.seen, func(index uint64, command []byte) {
 		if shard.KindOf(command) != shard.KindNote || mutant.On("counts-what-is-applied") {
 			return
 		}
 		if c, err := shard.Decode(command); err == nil {
-			if n.notes.number == nil {
-				n.notes.number = map[string]uint64{}
+			if n.unapplied.number == nil {
+				n.unapplied.number = map[string]uint64{}
 			}
 			note := c.(*shard.Note)
-			n.notes.number[note.Name] = max(n.notes.number[note.Name], carrier.StartsOf(shard.KeptNote{Index: index, Value: note.Value}, n.restored))
+			n.unapplied.number[note.Name] = max(n.unapplied.number[note.Name], carrier.StartCountOf(shard.KeptNote{Index: index, Value: note.Value}, n.restored))
 		}
 	})
 	name := carrier.StartsNote(node)
-	return max(n.notes.number[name], carrier.StartsOf(here.State().Note(name), n.restored)), true // the state last: what was applied meanwhile is there
+	return max(n.unapplied.number[name], carrier.StartCountOf(here.State().Note(name), n.restored)), true // the state last: what was applied meanwhile is there
 }
 
 // IsStale reports whether this node's folder has a lower number than another node has of it.
 func (n *Node) IsStale(by string, number uint64) bool {
-	mine := n.number.Load()
+	mine := n.starts.Load()
 	if number <= mine {
 		return false
 	}
@@ -136,11 +136,11 @@ func (n *Node) IsStale(by string, number uint64) bool {
 	return true
 }
 
-// CountStarts raises the node's number now and then, until ctx ends. It fails with ErrOld when the folder is to be put aside.
+// CountStarts raises the node's number now and then, until ctx ends. It fails with ErrStale when the folder is to be put aside.
 func (n *Node) CountStarts(ctx context.Context) error {
 	for {
 		pause := countEvery
-		if err := n.countStart(ctx); errors.Is(err, ErrOld) {
+		if err := n.countStart(ctx); errors.Is(err, ErrStale) {
 			return datadir.Wrap(n.o.Config.Data, err)
 		} else if err != nil {
 			n.o.Logger.Debug("the node's start counter is not incremented yet", "error", err)
@@ -156,7 +156,7 @@ func (n *Node) CountStarts(ctx context.Context) error {
 // an old copy.
 func (n *Node) countStart(ctx context.Context) error {
 	c := n.o.Config
-	if table, _, err := n.region.Carrier.Table(); err != nil || table == nil || n.entry.waits() {
+	if table, _, err := n.region.Carrier.Table(); err != nil || table == nil || n.bootstrap.pending() {
 		return errors.Join(err, errors.New("the region has not admitted this node yet"))
 	}
 	at, err := n.region.Router.Points(ctx, 0, crdt.GenerationID{})
@@ -168,9 +168,9 @@ func (n *Node) countStart(ctx context.Context) error {
 	}
 	name := carrier.StartsNote(c.Node)
 	kept := n.region.Router.State(0).Note(name)
-	if n.host.StaleDisk() || carrier.StartsOf(kept, n.restored) > n.number.Load() {
-		if !slices.ContainsFunc(n.region.Router.Nodes(), func(x router.Node) bool { return n.region.Dead(x.ID) }) && isOld(ctx, c, n.o.Conns, n.number.Load()) {
-			return ErrOld
+	if n.host.StaleDisk() || carrier.StartCountOf(kept, n.restored) > n.starts.Load() {
+		if !slices.ContainsFunc(n.region.Router.Nodes(), func(x router.Node) bool { return n.region.Dead(x.ID) }) && leaderSaysStale(ctx, c, n.o.Conns, n.starts.Load()) {
+			return ErrStale
 		}
 		return errors.New("the folder is an old copy, and the others may need this node")
 	}
@@ -178,7 +178,7 @@ func (n *Node) countStart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	number := max(had, carrier.StartsOf(kept, n.restored)) + 1
+	number := max(had, carrier.StartCountOf(kept, n.restored)) + 1
 	first := number
 	if had == 0 { // what this node knows of the region's number may be old: the folder gets one when the region has taken it
 		first = 0
@@ -189,7 +189,7 @@ func (n *Node) countStart(ctx context.Context) error {
 	if first == 0 { // also where an older build has written the folder: others may know the number before this node has it
 		first = uncounted
 	}
-	n.number.Store(first)
+	n.starts.Store(first)
 	result, err := n.region.Router.Propose(ctx, 0, &shard.Note{Name: name, Revision: kept.Revision, Value: fmt.Appendf(nil, "%d", number)})
 	if err == nil && !result.Code.Accepted() {
 		err = fmt.Errorf("%v: %s", result.Code, result.Reason)
@@ -200,6 +200,6 @@ func (n *Node) countStart(ctx context.Context) error {
 	if err := datadir.WriteStarts(c.Data, number); err != nil {
 		return err
 	}
-	n.number.Store(number)
+	n.starts.Store(number)
 	return nil
 }

@@ -50,7 +50,7 @@ func (c Comparer) Compare(ctx context.Context, r *replica.Replica, index uint64,
 		})
 	}
 	asking.Wait()
-	found := upkeep.Judge(chain, told, len(now.Seats))
+	found := upkeep.CompareChains(chain, told, len(now.Seats))
 	for _, other := range told {
 		if other != chain && found != upkeep.Wrong {
 			c.Logger.Error("replicas differ", "shard", r.Shard(), "index", index, "here", fmt.Sprintf("%x", chain),
@@ -58,7 +58,7 @@ func (c Comparer) Compare(ctx context.Context, r *replica.Replica, index uint64,
 		}
 	}
 	if found == upkeep.Wrong {
-		r.Out(fmt.Errorf("%w: chain %x at index %d is not that of a majority", shard.ErrDiverged, chain, index))
+		r.Quarantine(fmt.Errorf("%w: chain %x at index %d is not that of a majority", shard.ErrDiverged, chain, index))
 	}
 	return found
 }

@@ -24,12 +24,12 @@ import (
 )
 
 const (
-	// learnEvery is how often a node asks each other region where its nodes are by default.
-	learnEvery = 5 * time.Second
+	// discoverEvery is how often a node asks each other region where its nodes are by default.
+	discoverEvery = 5 * time.Second
 	// NodesWithin bounds one such request.
 	NodesWithin = time.Second
-	// learnAtOnce is how many addresses of a region are tried at a time.
-	learnAtOnce = 8
+	// discoverAtOnce is how many addresses of a region are tried at a time.
+	discoverAtOnce = 8
 
 	// maxAddresses bounds a list of addresses in bytes, in the file and in an answer.
 	maxAddresses = 1 << 20
@@ -40,9 +40,9 @@ const (
 	AddressesVersion = 1
 )
 
-// learner keeps the directory of other regions' nodes up to date, with a copy in the data folder. A node that was down
+// discoverer keeps the directory of other regions' nodes up to date, with a copy in the data folder. A node that was down
 // finds them again through it, even if all configured addresses are dead.
-type learner struct {
+type discoverer struct {
 	*Peers
 	kept []addresses // as in the file
 }
@@ -59,13 +59,13 @@ type addressBook struct {
 	Regions []addresses `json:"regions"`
 }
 
-// Learn asks the other regions where their nodes are, until ctx ends. every is the interval, 0 for the default.
-func (p *Peers) Learn(ctx context.Context, every time.Duration) {
+// Discover asks the other regions where their nodes are, until ctx ends. every is the interval, 0 for the default.
+func (p *Peers) Discover(ctx context.Context, every time.Duration) {
 	if len(p.Directory.Regions()) == 0 || p.o.Config.Peers.Fixed {
 		return
 	}
-	every = cmp.Or(every, learnEvery)
-	l := &learner{Peers: p}
+	every = cmp.Or(every, discoverEvery)
+	l := &discoverer{Peers: p}
 	l.load()
 	for round := range clock.Rounds(ctx, every) {
 		var asking sync.WaitGroup
@@ -84,7 +84,7 @@ func (p *Peers) Learn(ctx context.Context, every time.Duration) {
 
 // ask gets a region's list of nodes from one of them, and checks which are reachable from here. It asks a different node
 // each round, since one may be out of touch with the rest.
-func (l *learner) ask(ctx context.Context, region crdt.RegionID, round int) {
+func (l *discoverer) ask(ctx context.Context, region crdt.RegionID, round int) {
 	known := l.Directory.Addresses(region)
 	for i := range known {
 		address := known[(i+round)%len(known)]
@@ -102,7 +102,7 @@ func (l *learner) ask(ctx context.Context, region crdt.RegionID, round int) {
 		break
 	}
 	var trying errgroup.Group
-	trying.SetLimit(learnAtOnce)
+	trying.SetLimit(discoverAtOnce)
 	for _, address := range l.Directory.Unproven(region) {
 		trying.Go(func() error {
 			if _, err := l.Nodes(ctx, region, address); err != nil {
@@ -138,8 +138,8 @@ func AskNodes(ctx context.Context, hello *peerv1.Hello, address string, securing
 	return peerv1.NewPeerServiceClient(conn).Nodes(ctx, &peerv1.NodesRequest{Hello: hello}, grpc.MaxCallRecvMsgSize(maxAddresses))
 }
 
-// Clusters asks the other regions which Kafka clusters they read.
-func (p *Peers) Clusters(ctx context.Context) map[crdt.RegionID]string {
+// KafkaClusters asks the other regions which Kafka clusters they read.
+func (p *Peers) KafkaClusters(ctx context.Context) map[crdt.RegionID]string {
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 	out := map[crdt.RegionID]string{}
@@ -160,7 +160,7 @@ func (p *Peers) Clusters(ctx context.Context) map[crdt.RegionID]string {
 }
 
 // load reads the file's addresses of regions whose member numbers are unchanged.
-func (l *learner) load() {
+func (l *discoverer) load() {
 	book, err := readAddresses(l.o.Config.Data)
 	if err != nil {
 		l.logger.Warn("the addresses of other regions that were learned can't be read; the configured ones are used", "error", err)
@@ -181,7 +181,7 @@ func (l *learner) load() {
 }
 
 // save writes the file if anything was learned since it was last written.
-func (l *learner) save() {
+func (l *discoverer) save() {
 	var now []addresses
 	for _, m := range l.id.Members {
 		if list := l.Directory.Learned(m.Region); len(list) > 0 {

@@ -46,7 +46,7 @@ func TestAddressesFile(t *testing.T) {
 	defer guard.Close()
 	p := New(Options{Config: c, Guard: guard, Logger: hclog.NewNullLogger()})
 	defer p.Close()
-	(&learner{Peers: p}).load()
+	(&discoverer{Peers: p}).load()
 	if got := p.Directory.Addresses(crdt.RegionID("b")); !slices.Contains(got, "b:2") || slices.Contains(got, "b:1") {
 		t.Errorf("dials %v", got)
 	}

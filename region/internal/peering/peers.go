@@ -108,8 +108,8 @@ func (p *Peers) Ahead(id keyspace.ShardID, generation crdt.GenerationID) []crdt.
 	return s.Ahead(generation, time.Since(p.began) >= p.o.Config.Peers.UnreachableAfter.D())
 }
 
-// Numbers returns the actor that numbers what this region writes to tables on a shard that this node leads; see peer.Shard.
-func (p *Peers) Numbers(id keyspace.ShardID) (table.Actor, error) {
+// Actor returns the actor that numbers what this region writes to tables on a shard that this node leads; see peer.Shard.
+func (p *Peers) Actor(id keyspace.ShardID) (table.Actor, error) {
 	s := p.shards[id].Load()
 	if s == nil {
 		return 0, fmt.Errorf("%w: shard %d is not open yet", group.ErrUnavailable, id)
@@ -117,8 +117,8 @@ func (p *Peers) Numbers(id keyspace.ShardID) (table.Actor, error) {
 	return s.Numbers(p.o.Config.Peers.UnreachableAfter.D())
 }
 
-// Timely fails if a command would move time on too early on a shard that this node leads; see peer.Shard.
-func (p *Peers) Timely(id keyspace.ShardID, c shard.Command) error {
+// CheckTimely fails if a command would move time on too early on a shard that this node leads; see peer.Shard.
+func (p *Peers) CheckTimely(id keyspace.ShardID, c shard.Command) error {
 	if s := p.shards[id].Load(); s != nil {
 		return s.Timely(c)
 	}
@@ -146,8 +146,8 @@ func (p *Peers) Lag(id keyspace.ShardID) []*watershedv1.PeerLag {
 	return out
 }
 
-// Waiting returns the largest number of bytes that any stream has waiting to be proposed.
-func (p *Peers) Waiting() (most int64) {
+// QueuedBytes returns the largest number of bytes that any stream has waiting to be proposed.
+func (p *Peers) QueuedBytes() (most int64) {
 	for i := range p.shards {
 		if s := p.shards[i].Load(); s != nil {
 			most = max(most, s.Waiting())

@@ -10,11 +10,11 @@ import (
 )
 
 const (
-	// handAtOnce is how many leaderships a node transfers at a time. Shards that wait for their turn still take writes, and
+	// transfersAtOnce is how many leaderships a node transfers at a time. Shards that wait for their turn still take writes, and
 	// the transfers in progress don't compete for the CPU.
-	handAtOnce = 2
-	// handWithin is the deadline after which all remaining leaderships are transferred at once.
-	handWithin = 3 * time.Second
+	transfersAtOnce = 2
+	// transferWithin is the deadline after which all remaining leaderships are transferred at once.
+	transferWithin = 3 * time.Second
 )
 
 // StepDown transfers all leaderships, and returns when the node's parts have ended too.
@@ -24,23 +24,23 @@ func (s *Set) StepDown(parts *sync.WaitGroup) {
 		defer close(ended)
 		parts.Wait()
 	}()
-	handOn(s.o.Local.All(), ended, handWithin)
+	transferLeaderships(s.o.Local.All(), ended, transferWithin)
 	<-ended
 }
 
-// stepper is a replica that may lead.
-type stepper interface {
+// leader is a replica that may lead.
+type leader interface {
 	Shard() keyspace.ShardID
 	StepDown()
 }
 
-// handOn makes the replicas step down in turns. Shard 0 comes last, after the node's parts have ended and its coordinator
+// transferLeaderships makes the replicas step down in turns. Shard 0 comes last, after the node's parts have ended and its coordinator
 // has reassigned this node's sources; otherwise the next coordinator would first wait for this worker. After a deadline
 // nothing waits any more.
-func handOn[S stepper](all []S, ended <-chan struct{}, within time.Duration) {
+func transferLeaderships[S leader](all []S, ended <-chan struct{}, within time.Duration) {
 	late, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
-	turns := make(chan struct{}, handAtOnce)
+	turns := make(chan struct{}, transfersAtOnce)
 	var handing sync.WaitGroup
 	defer handing.Wait()
 	for _, r := range all {

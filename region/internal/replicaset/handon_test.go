@@ -26,13 +26,13 @@ func TestNothingKeepsLeadershipHere(t *testing.T) {
 	t.Parallel()
 	begun, release := make(chan keyspace.ShardID), make(chan struct{})
 	var all []slowShard
-	for id := range keyspace.ShardID(2 * handAtOnce) {
+	for id := range keyspace.ShardID(2 * transfersAtOnce) {
 		all = append(all, slowShard{id, begun, release})
 	}
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		handOn(all, nil, time.Millisecond)
+		transferLeaderships(all, nil, time.Millisecond)
 	}()
 	for range all {
 		select {

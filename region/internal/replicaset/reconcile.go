@@ -16,20 +16,20 @@ import (
 )
 
 const (
-	// lookEvery is the shortest interval between checks of the placement table, which run when shard 0 changes. Some work
+	// checkEvery is the shortest interval between checks of the placement table, which run when shard 0 changes. Some work
 	// is due now and then even without a change.
-	lookEvery, lookAnyway = 50 * time.Millisecond, 500 * time.Millisecond
-	// aloneAfter is how long nothing is heard from shard 0's leader before the other nodes are asked, and how often.
-	aloneAfter = 2 * time.Second
-	askEvery   = time.Second
+	checkEvery, checkAnyway = 50 * time.Millisecond, 500 * time.Millisecond
+	// leaderSilentAfter is how long nothing is heard from shard 0's leader before the other nodes are asked, and how often.
+	leaderSilentAfter = 2 * time.Second
+	askEvery          = time.Second
 	// goneFor is how long a group must be known to be without this node before its replica is deleted.
 	goneFor = time.Second
 	// retryAfter is the pause between retries.
 	retryAfter = 2 * time.Second
 )
 
-// membership keeps a node's replicas in line with the placement table.
-type membership struct {
+// reconciler keeps a node's replicas in line with the placement table.
+type reconciler struct {
 	*Set
 	router   *router.Router
 	revision uint64            // of the table that was applied
@@ -37,7 +37,7 @@ type membership struct {
 	retry    time.Time         // nothing is opened before
 	dropping []atomic.Bool     // by shard: it is being deleted
 	asked    time.Time         // when the other nodes were last asked
-	told     clock.Seldom      // limits the log line that the node waits
+	warned   clock.Seldom      // limits the log line that the node waits
 }
 
 // departure records a leader's statement that this node is no longer in its group.
@@ -49,7 +49,7 @@ type departure struct {
 // Reconcile opens and deletes replicas as the placement table says, until ctx ends or the node is removed from its region.
 // expelled is closed when another node says that it was.
 func (s *Set) Reconcile(ctx context.Context, r *router.Router, c *carrier.Carrier, expelled <-chan struct{}) error {
-	m := &membership{Set: s, router: r, gone: map[int]departure{}, dropping: make([]atomic.Bool, s.o.Config.Shards)}
+	m := &reconciler{Set: s, router: r, gone: map[int]departure{}, dropping: make([]atomic.Bool, s.o.Config.Shards)}
 	for {
 		changed := s.o.Local.Get(0).Changed()
 		table, revision, err := c.Table()
@@ -57,22 +57,22 @@ func (s *Set) Reconcile(ctx context.Context, r *router.Router, c *carrier.Carrie
 			return err
 		}
 		if table != nil && revision != m.revision {
-			m.learn(table)
+			m.learnAddresses(table)
 			m.revision = revision
 		}
 		// The local table may be an old one from the log's replay, and the node may have been added again since.
 		gone := table != nil && table.Removes(s.o.Config.Node)
-		if table == nil || gone || s.o.Local.Get(0).Staleness() > aloneAfter {
+		if table == nil || gone || s.o.Local.Get(0).Staleness() > leaderSilentAfter {
 			if asked := m.ask(ctx); asked != nil {
 				newest := placement.Newer(asked, table)
-				m.learn(newest)
+				m.learnAddresses(newest)
 				if err := s.o.Admission.RemovedBy(newest); err != nil {
 					return err
 				}
 			}
 		}
 		if table != nil && !gone {
-			m.settle(ctx, table)
+			m.reconcile(ctx, table)
 		}
 		select {
 		case <-ctx.Done():
@@ -82,25 +82,25 @@ func (s *Set) Reconcile(ctx context.Context, r *router.Router, c *carrier.Carrie
 			if err := s.o.Admission.RemovedBy(placement.Newer(s.o.Admission.AskTable(ctx), table)); err != nil {
 				return err
 			}
-		case <-clock.At(lookAnyway):
+		case <-clock.At(checkAnyway):
 			continue
 		case <-changed:
 		}
-		if !clock.Sleep(ctx, lookEvery) { // commands may come by the hundred
+		if !clock.Sleep(ctx, checkEvery) { // commands may come by the hundred
 			return nil
 		}
 	}
 }
 
-// learn records which node is where.
-func (m *membership) learn(t *placement.Table) {
+// learnAddresses records which node is where.
+func (m *reconciler) learnAddresses(t *placement.Table) {
 	members := lists.Map(t.Present(), func(x placement.Node) group.Member { return group.Member{ID: x.ID, Address: x.Raft} })
 	m.o.Host.Learn(members, carrier.Removed(t))
 	m.router.Learn(carrier.LayoutOf(t))
 }
 
 // ask asks the other nodes for their table, at a limited rate. In between it returns nil.
-func (m *membership) ask(ctx context.Context) *placement.Table {
+func (m *reconciler) ask(ctx context.Context) *placement.Table {
 	if time.Since(m.asked) < askEvery {
 		return nil
 	}
@@ -110,14 +110,14 @@ func (m *membership) ask(ctx context.Context) *placement.Table {
 	if newest == nil {
 		return nil
 	}
-	if _, known := newest.Node(c.Node); !known && c.Join != config.JoinAuto && m.told.Due("") {
+	if _, known := newest.Node(c.Node); !known && c.Join != config.JoinAuto && m.warned.Due("") {
 		m.o.Logger.Warn("the region does not know this node: it waits for `watershed node add`", "node", c.Node)
 	}
 	return newest
 }
 
-// settle opens the replicas that the node is to hold, and deletes those of groups that it is no longer in.
-func (m *membership) settle(ctx context.Context, t *placement.Table) {
+// reconcile opens the replicas that the node is to hold, and deletes those of groups that it is no longer in.
+func (m *reconciler) reconcile(ctx context.Context, t *placement.Table) {
 	if time.Now().Before(m.retry) {
 		return
 	}
@@ -143,7 +143,7 @@ func (m *membership) settle(ctx context.Context, t *placement.Table) {
 }
 
 // drop deletes a replica in the background, without interrupting its current readers.
-func (m *membership) drop(id int) {
+func (m *reconciler) drop(id int) {
 	delete(m.gone, id)
 	m.dropping[id].Store(true)
 	m.drops.Go(func() {
@@ -158,12 +158,12 @@ func (m *membership) drop(id int) {
 
 // left reports whether a group's leader has said for a while, of one and the same configuration, that this node is not in
 // it.
-func (m *membership) left(ctx context.Context, id int) bool {
+func (m *reconciler) left(ctx context.Context, id int) bool {
 	was, known := m.gone[id]
 	if known && time.Since(was.since) < goneFor {
 		return false
 	}
-	index, out := m.o.Admission.IsOut(ctx, id)
+	index, out := m.o.Admission.LeftGroup(ctx, id)
 	if !out {
 		delete(m.gone, id)
 		return false

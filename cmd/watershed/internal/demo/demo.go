@@ -214,5 +214,5 @@ func (r *run) play(ctx context.Context, flows time.Duration) {
 
 // look returns a region's state.
 func (r *run) look(ctx context.Context, region string) (workload.View, error) {
-	return workload.Look(ctx, r.clients[region], jobName)
+	return workload.ReadView(ctx, r.clients[region], jobName)
 }

@@ -142,7 +142,7 @@ func (p *Player) goal(ctx context.Context) (map[string]map[workload.SourceID]int
 			return nil, fmt.Errorf("%s: %w", region, err)
 		}
 		for _, j := range jobs {
-			v, err := workload.Look(ctx, c, j.GetName())
+			v, err := workload.ReadView(ctx, c, j.GetName())
 			if err != nil {
 				return nil, fmt.Errorf("%s: %s: %w", region, j.GetName(), err)
 			}
@@ -165,7 +165,7 @@ func (p *Player) agreed(ctx context.Context, goal map[string]map[workload.Source
 			return false, err
 		}
 		for job, offsets := range goal {
-			v, err := workload.Look(ctx, c, job)
+			v, err := workload.ReadView(ctx, c, job)
 			if err != nil {
 				return false, fmt.Errorf("%s: %w", region, err)
 			}

@@ -8,12 +8,12 @@ import (
 )
 
 // Planned returns the options for the deployment that a drill asks for, without a folder, and the place that it will be.
-func Planned(d drill.Deployment) (dev.Options, drill.Place) {
+func Planned(d drill.Deployment) (dev.Options, drill.Topology) {
 	if len(d.Regions) == 0 {
 		d.Regions = []string{"us-east", "eu-west"}
 	}
 	o := dev.Options{Regions: d.Regions, Nodes: cmp.Or(d.Nodes, 1), Shards: cmp.Or(d.Shards, 4), Witness: d.Witness, Delay: d.Delay}
-	place := drill.Place{Shards: o.Shards, Witness: o.Witness, Hands: true}
+	place := drill.Topology{Shards: o.Shards, Witness: o.Witness, Hands: true}
 	for _, name := range o.Regions {
 		r := drill.Region{Name: name}
 		for i := range o.Nodes {

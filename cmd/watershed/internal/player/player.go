@@ -41,7 +41,7 @@ type Player struct {
 		sync.Mutex
 		started time.Time
 		history drill.History
-		broken  drill.Broken
+		broken  drill.Faults
 	}
 }
 
@@ -113,7 +113,7 @@ func (p *Player) mend(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), mendWithin)
 	defer cancel()
 	p.mu.Lock()
-	orders := p.mu.broken.Mend()
+	orders := p.mu.broken.Repairs()
 	p.mu.Unlock()
 	// Killed nodes wait for each other, so they are restarted together.
 	return workload.Each(len(orders), func(i int) error {
@@ -148,7 +148,7 @@ func (p *Player) note(v drill.Verb, to ...string) {
 func (p *Player) down(mends ...drill.Verb) (nodes []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, o := range p.mu.broken.Mend() {
+	for _, o := range p.mu.broken.Repairs() {
 		if len(o.Ends) == 1 && (len(mends) == 0 || slices.Contains(mends, o.Verb)) {
 			nodes = append(nodes, o.Ends[0])
 		}

@@ -46,7 +46,7 @@ func play(t *testing.T, s *stage, steps string, o Options) (*Player, string, err
 			cancel() // as Ctrl-C does
 		}
 	}
-	place := drill.Place{Regions: []drill.Region{{Name: "a", Nodes: []string{"a-1", "a-2"}}, {Name: "b", Nodes: []string{"b-1"}}}, Hands: true}
+	place := drill.Topology{Regions: []drill.Region{{Name: "a", Nodes: []string{"a-1", "a-2"}}, {Name: "b", Nodes: []string{"b-1"}}}, Hands: true}
 	p := New(&Target{Place: place, hands: s.hand}, d, o)
 	err = p.Play(ctx)
 	slices.Sort(s.told)

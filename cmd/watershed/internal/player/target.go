@@ -29,7 +29,7 @@ const (
 
 // Target is a deployment to run a drill in. Close it in the end. It is safe for concurrent use.
 type Target struct {
-	Place drill.Place
+	Place drill.Topology
 
 	hands     Hands
 	brokers   map[string][]string // of regions whose Kafka is known
@@ -59,7 +59,7 @@ func (t *Target) look(ctx context.Context, c *client.Client) error {
 		if err != nil {
 			return false, err
 		}
-		t.Place = drill.Place{Shards: int(top.GetShards())}
+		t.Place = drill.Topology{Shards: int(top.GetShards())}
 		for _, r := range top.GetRegions() {
 			region := drill.Region{Name: r.GetName()}
 			if r.GetWitness() {

@@ -43,8 +43,8 @@ type Step struct {
 // Step begins to apply a command.
 func (o State) Step(s Shard, home Home) *Step { return &Step{Shard: s, State: o, home: home} }
 
-// become makes a record the region's.
-func (s *Step) become(r election.Record, incarnation election.MemberID) {
+// setRecord makes a record the region's.
+func (s *Step) setRecord(r election.Record, incarnation election.MemberID) {
 	s.State = State{r, incarnation, s.Revision + 1}
 	s.Set(Key(), s.Append(nil))
 }
@@ -110,9 +110,9 @@ func (s *Step) Change(c *Change) {
 	}
 	s.Whole = !out.Cut.Empty()
 	if s.holdsEntries(next) {
-		s.log(func(l *ownedtable.Log) { s.carryOut(l, c, next.Base, out) })
+		s.log(func(l *ownedtable.Log) { s.applyEffects(l, c, next.Base, out) })
 	}
-	s.become(next, s.Incarnation)
+	s.setRecord(next, s.Incarnation)
 }
 
 // staged reports whether a state that a step installs stands in the open copy, or need not.
@@ -124,8 +124,8 @@ func (s *Step) staged(c election.Command) (ok bool) {
 	return ok
 }
 
-// carryOut does to rows, sessions and ledger what a step of the owned log has done to the record.
-func (s *Step) carryOut(l *ownedtable.Log, c *Change, base election.Position, out election.Result) {
+// applyEffects does to rows, sessions and ledger what a step of the owned log has done to the record.
+func (s *Step) applyEffects(l *ownedtable.Log, c *Change, base election.Position, out election.Result) {
 	by := c.Command.Epoch
 	if c.Command.Kind == election.Append {
 		by = c.Command.Write.Epoch
@@ -178,7 +178,7 @@ func (s *Step) Yield(by election.Epoch) {
 	}
 	s.log(func(l *ownedtable.Log) { l.Yield(cut.From, by) })
 	s.Whole = true
-	s.become(rest, s.Incarnation)
+	s.setRecord(rest, s.Incarnation)
 }
 
 // Rejoin begins the record afresh as another member.
@@ -200,10 +200,10 @@ func (s *Step) Rejoin(c *Rejoin) {
 		if !s.home.Alone {
 			from = uint64(c.As) * lostEpochs
 		}
-		next = alone(s.Record, c.As, string(s.home.Region), from)
+		next = soleMemberRecord(s.Record, c.As, string(s.home.Region), from)
 		s.log(func(l *ownedtable.Log) { l.Rebase(next.Last) })
 	}
-	s.become(next, c.Incarnation)
+	s.setRecord(next, c.Incarnation)
 }
 
 // lostEpochs is how many epoch counters a deployment has between one loss of all its regions and the next, far more than a
@@ -212,9 +212,9 @@ func (s *Step) Rejoin(c *Rejoin) {
 // member number, which only rises.
 const lostEpochs = 1 << 20
 
-// alone returns the record of the only member there is, which owns the shard with an epoch above all that was there, and a counter no
+// soleMemberRecord returns the record of the only member there is, which owns the shard with an epoch above all that was there, and a counter no
 // lower than from.
-func alone(r election.Record, as election.MemberID, region string, from uint64) election.Record {
+func soleMemberRecord(r election.Record, as election.MemberID, region string, from uint64) election.Record {
 	conf := election.Config{Number: r.Config().Number + 1, Highest: max(as, r.Config().Highest),
 		Members: []election.Member{{ID: as, Region: region}}}
 	epoch := election.EpochOf(max(max(r.Promised, r.LastID().Epoch).Counter()+1, from), as)

@@ -14,20 +14,20 @@ import (
 // shards' points. The greatest answer becomes the seal. The zero Ballot has no answer.
 type Ballot struct {
 	answers int
-	stands  map[Stand]crdt.Point // by Stand without a point
+	stands  map[ShardPoint]crdt.Point // by Stand without a point
 }
 
-// Stand is the progress of a region's shard in a source of a generation.
-type Stand struct {
+// ShardPoint is the progress of a region's shard in a source of a generation.
+type ShardPoint struct {
 	Shard      keyspace.ShardID
 	Generation crdt.GenerationID
 	crdt.SourcePoint
 }
 
-// Take counts a region's answer, once for each region.
-func (b *Ballot) Take(answer []Stand) {
+// Add counts a region's answer, once for each region.
+func (b *Ballot) Add(answer []ShardPoint) {
 	if b.stands == nil {
-		b.stands = map[Stand]crdt.Point{}
+		b.stands = map[ShardPoint]crdt.Point{}
 	}
 	b.answers++
 	for _, s := range answer {
@@ -46,8 +46,8 @@ func higher(p, than crdt.Point) bool {
 	return p.Offset > than.Offset
 }
 
-// Carries reports whether enough of a deployment's regions have answered to agree on a seal.
-func (b *Ballot) Carries(regions int) bool { return 2*b.answers > regions }
+// HasMajority reports whether enough of a deployment's regions have answered to agree on a seal.
+func (b *Ballot) HasMajority(regions int) bool { return 2*b.answers > regions }
 
 // Ends returns the greatest points that were told, in order of generation, then source. whole is the offset below which nothing is
 // lost: some region holds everything that was read, for each of the shards.

@@ -11,30 +11,30 @@ import (
 // Of what regions answer the furthest point counts; where one shard has come no further than another, in every region, that is said.
 func TestBallot(t *testing.T) {
 	id, s := GenerationOf(1, 1), crdt.Source{Region: "a", Topic: "events"}
-	at := func(shard int, offset int64) Stand {
-		return Stand{keyspace.ShardID(shard), id, crdt.SourcePoint{Source: s, Point: crdt.Point{Offset: offset}}}
+	at := func(shard int, offset int64) ShardPoint {
+		return ShardPoint{keyspace.ShardID(shard), id, crdt.SourcePoint{Source: s, Point: crdt.Point{Offset: offset}}}
 	}
 	for name, c := range map[string]struct {
-		answers    [][]Stand
+		answers    [][]ShardPoint
 		regions    int
 		carries    bool
 		end, whole int64
 	}{
 		"nobody":                      {nil, 2, false, 0, 0},
-		"one of two":                  {[][]Stand{{at(0, 3), at(1, 3)}}, 2, false, 3, 3},
-		"two of three":                {[][]Stand{{at(0, 3), at(1, 5)}, {at(0, 4), at(1, 2)}}, 3, true, 5, 4},
-		"a shard that knows it not":   {[][]Stand{{at(0, 3)}}, 1, true, 3, 0},
-		"none of which reads the log": {[][]Stand{{}, {}}, 2, true, 0, 0},
+		"one of two":                  {[][]ShardPoint{{at(0, 3), at(1, 3)}}, 2, false, 3, 3},
+		"two of three":                {[][]ShardPoint{{at(0, 3), at(1, 5)}, {at(0, 4), at(1, 2)}}, 3, true, 5, 4},
+		"a shard that knows it not":   {[][]ShardPoint{{at(0, 3)}}, 1, true, 3, 0},
+		"none of which reads the log": {[][]ShardPoint{{}, {}}, 2, true, 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var b Ballot
 			for _, a := range c.answers {
-				b.Take(a)
+				b.Add(a)
 			}
 			ends, whole := b.Ends(2)
 			seal := Seal{Log: s, Ends: ends}
-			if b.Carries(c.regions) != c.carries || seal.Top() != c.end || whole != c.whole {
-				t.Errorf("carries: %v, ends %v, whole to %d", b.Carries(c.regions), ends, whole)
+			if b.HasMajority(c.regions) != c.carries || seal.Top() != c.end || whole != c.whole {
+				t.Errorf("carries: %v, ends %v, whole to %d", b.HasMajority(c.regions), ends, whole)
 			}
 			if !slices.IsSortedFunc(ends, func(a, b SealedAt) int { return crdt.CompareSources(a.Source, b.Source) }) {
 				t.Error("out of order")

@@ -176,8 +176,8 @@ func (r *Registry) Sort() {
 	}
 }
 
-// Parted lists the entries that a shard would roll back if its registry were given list.
-func (r *Registry) Parted(list []Entry) []Entry {
+// Diverging lists the entries that a shard would roll back if its registry were given list.
+func (r *Registry) Diverging(list []Entry) []Entry {
 	epoch, position := r.Last()
 	for _, e := range list {
 		if e.Position > 0 && e.Position <= position && !r.Holds(e.Epoch, e.Position) && list[len(list)-1].Epoch > epoch {

@@ -11,22 +11,22 @@ import (
 // Store receives the writes of a command. A nil value deletes.
 type Store interface{ Set(key, value []byte) }
 
-// Hold makes the shard take no more of a log until it learns the log's seal, so the greatest point that its region reports
+// Freeze makes the shard take no more of a log until it learns the log's seal, so the greatest point that its region reports
 // stays the greatest.
-type Hold struct{ Log crdt.Source }
+type Freeze struct{ Log crdt.Source }
 
-func (c *Hold) AppendBody(b []byte) []byte { return crdt.AppendSource(b, c.Log) }
+func (c *Freeze) AppendBody(b []byte) []byte { return crdt.AppendSource(b, c.Log) }
 
-func (c *Hold) ReadBody(r *registry.Reader) { c.Log = r.Log() }
+func (c *Freeze) ReadBody(r *registry.Reader) { c.Log = r.Log() }
 
-// Hold returns the state after the command, s itself for a duplicate.
-func (s *State) Hold(store Store, c *Hold) *State {
-	if s.Held(c.Log) {
+// Freeze returns the state after the command, s itself for a duplicate.
+func (s *State) Freeze(store Store, c *Freeze) *State {
+	if s.Frozen(c.Log) {
 		return s
 	}
-	next := &State{at: s.at, of: s.of, held: map[crdt.Source]bool{c.Log: true}}
-	maps.Copy(next.held, s.held)
-	store.Set(heldKey(c.Log), []byte{registry.RecordVersion})
+	next := &State{at: s.at, of: s.of, frozen: map[crdt.Source]bool{c.Log: true}}
+	maps.Copy(next.frozen, s.frozen)
+	store.Set(frozenKey(c.Log), []byte{registry.RecordVersion})
 	return next
 }
 
@@ -49,7 +49,7 @@ func (c *Tell) ReadBody(r *registry.Reader) {
 }
 
 func (c *Tell) state() *State {
-	s := &State{at: c.At, of: make(map[crdt.Source]*registry.Seal, len(c.Seals)), held: map[crdt.Source]bool{}}
+	s := &State{at: c.At, of: make(map[crdt.Source]*registry.Seal, len(c.Seals)), frozen: map[crdt.Source]bool{}}
 	for i := range c.Seals {
 		s.of[c.Seals[i].Log] = &c.Seals[i]
 	}
@@ -62,11 +62,11 @@ func (s *State) Tell(store Store, c *Tell) *State {
 		return s
 	}
 	next := c.state()
-	maps.Copy(next.held, s.held)
+	maps.Copy(next.frozen, s.frozen)
 	for i := range c.Seals { // in order: the shard's hash chain covers the writes
-		if log := c.Seals[i].Log; next.held[log] {
-			delete(next.held, log)
-			store.Set(heldKey(log), nil)
+		if log := c.Seals[i].Log; next.frozen[log] {
+			delete(next.frozen, log)
+			store.Set(frozenKey(log), nil)
 		}
 	}
 	store.Set(toldKey(), c.AppendBody([]byte{registry.RecordVersion}))

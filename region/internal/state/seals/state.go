@@ -13,16 +13,16 @@ import (
 
 // State is immutable. The zero State knows of no seal.
 type State struct {
-	at   crdt.GenerationID // the registry's last entry about a seal
-	of   map[crdt.Source]*registry.Seal
-	held map[crdt.Source]bool // logs of which nothing is taken until their seal is told
+	at     crdt.GenerationID // the registry's last entry about a seal
+	of     map[crdt.Source]*registry.Seal
+	frozen map[crdt.Source]bool // logs of which nothing is taken until their seal is told
 }
 
 func toldKey() []byte { return keyspace.MetaKey([]byte{'s'}) }
 
-func heldPrefix() []byte { return keyspace.MetaKey([]byte{'x'}) }
+func frozenPrefix() []byte { return keyspace.MetaKey([]byte{'x'}) }
 
-func heldKey(log crdt.Source) []byte { return crdt.AppendSource(heldPrefix(), log) }
+func frozenKey(log crdt.Source) []byte { return crdt.AppendSource(frozenPrefix(), log) }
 
 // Load reads a state from a shard's small values.
 func Load(scan func(prefix []byte, each func(name, value *registry.Reader))) *State {
@@ -32,9 +32,9 @@ func Load(scan func(prefix []byte, each func(name, value *registry.Reader))) *St
 		told.ReadBody(value)
 	})
 	s := told.state()
-	scan(heldPrefix(), func(name, value *registry.Reader) {
+	scan(frozenPrefix(), func(name, value *registry.Reader) {
 		value.RecordVersion()
-		s.held[name.Source()] = true
+		s.frozen[name.Source()] = true
 	})
 	return s
 }
@@ -45,18 +45,18 @@ func (s *State) Before(at crdt.GenerationID) bool { return registry.Earlier(s.at
 // Sealed reports whether the shard was told the seal of a log.
 func (s *State) Sealed(log crdt.Source) bool { return s.of[log] != nil }
 
-// Held reports whether the shard accepts no more of a log.
-func (s *State) Held(log crdt.Source) bool { return s.held[log] || s.Sealed(log) }
+// Frozen reports whether the shard accepts no more of a log.
+func (s *State) Frozen(log crdt.Source) bool { return s.frozen[log] || s.Sealed(log) }
 
 // Any reports whether the shard was told of a seal.
 func (s *State) Any() bool { return len(s.of) > 0 }
 
-// Promises reports whether the shard waits for the seal of a log. It refuses the log's records until then, and may take them after.
-func (s *State) Promises() bool { return len(s.held) > 0 }
+// AwaitsSeal reports whether the shard waits for the seal of a log. It refuses the log's records until then, and may take them after.
+func (s *State) AwaitsSeal() bool { return len(s.frozen) > 0 }
 
-// Stands reports whether the shard knows where a source's log is sealed. The copy that is further then replaces any other,
+// EndKnown reports whether the shard knows where a source's log is sealed. The copy that is further then replaces any other,
 // without proof that they share a history, since the log may be unreadable.
-func (s *State) Stands(source crdt.Source) bool {
+func (s *State) EndKnown(source crdt.Source) bool {
 	return s.Sealed(registry.LogOf(source)) && !mutant.On("sealed-and-unproved")
 }
 
@@ -65,13 +65,13 @@ func (s *State) Stands(source crdt.Source) bool {
 // log any more, so the local state would never get there; what the other lacks of logs that are not sealed is read again.
 // Points that the shard has reported for a proposed seal stay until it is told the seal.
 func (s *State) Outranks(to, own crdt.Frontier) bool {
-	if s.Promises() {
+	if s.AwaitsSeal() {
 		return false
 	}
 	both := maps.Clone(to)
 	maps.Copy(both, own)
 	for _, src := range both.Sources() {
-		if p, q := to[src].Offset, own[src].Offset; p != q && s.Stands(src) {
+		if p, q := to[src].Offset, own[src].Offset; p != q && s.EndKnown(src) {
 			return p > q
 		}
 	}
@@ -88,11 +88,11 @@ func (s *State) Bars(id crdt.GenerationID, source crdt.Source, from int64, to cr
 		}
 		return to.Last != crdt.Hash{}
 	}
-	return s.held[log] && !mutant.On("promise-forgotten") && to.Offset > from
+	return s.frozen[log] && !mutant.On("promise-forgotten") && to.Offset > from
 }
 
-// Owes reports whether a source that stands at an offset has records left before the seal of its log.
-func (s *State) Owes(id crdt.GenerationID, source crdt.Source, offset int64) bool {
+// HasRecordsLeft reports whether a source that stands at an offset has records left before the seal of its log.
+func (s *State) HasRecordsLeft(id crdt.GenerationID, source crdt.Source, offset int64) bool {
 	seal := s.of[registry.LogOf(source)]
 	if seal == nil {
 		return false

@@ -66,7 +66,7 @@ func (s *Step) Stage(*Stage) {
 	t := s.State
 	s.headChanged = true
 	t.copies++
-	t.Beside = &Beside{Copy: t.copies}
+	t.Beside = &StagedCopy{Copy: t.copies}
 	s.Copy = t.copies
 }
 
@@ -83,7 +83,7 @@ func (s *Step) unstage() {
 }
 
 // staging returns the copy that is being filled, if it has a number; nil after it has ended the command.
-func (s *Step) staging(copy uint32) *Beside {
+func (s *Step) staging(copy uint32) *StagedCopy {
 	x := s.Beside
 	if x == nil || x.Copy != copy || x.Adopted {
 		s.Refuse("copy %d is not open", copy)
@@ -212,7 +212,7 @@ func (s *Step) Merge(c *Merge) {
 }
 
 // merged returns what both copies hold of a row, nil if neither does any more.
-func (s *Step) merged(x *Beside, row []byte) table.Value {
+func (s *Step) merged(x *StagedCopy, row []byte) table.Value {
 	var r stored
 	r.own, r.inOwn = s.Get(nameOf(kindValue, row))
 	r.beside, r.inBeside = s.Get(nameOf(kindBeside, row))

@@ -45,7 +45,7 @@ func (s View) Value(id tabledef.ID, of table.Type, key []byte) (table.Value, err
 	return s.decode(of, row, x, r)
 }
 
-func (s View) decode(of table.Type, row []byte, x *Beside, r stored) (table.Value, error) {
+func (s View) decode(of table.Type, row []byte, x *StagedCopy, r stored) (table.Value, error) {
 	v, ok, err := joinRows(of, s.State, x, r)
 	if err == nil && !ok {
 		err = fmt.Errorf("of another type than %s", of)

@@ -32,7 +32,7 @@ type State struct {
 	Closed             int64
 	Open, Kept, Beyond int
 	// Beside is another copy that is being received or adopted; nil for none.
-	Beside *Beside
+	Beside *StagedCopy
 	// Taken counts the operations of this region's clients since the machine was opened, Followed those of other regions.
 	Taken, Followed uint64
 
@@ -41,9 +41,9 @@ type State struct {
 	sessions *table.Sessions // shared by all versions: only the applying goroutine may look inside
 }
 
-// Beside is another region's copy, stored beside the shard's own. It has no effect until it is adopted; from then on a
+// StagedCopy is another region's copy, stored beside the shard's own. It has no effect until it is adopted; from then on a
 // key's value is the join of what both hold, until merging has passed the key.
-type Beside struct {
+type StagedCopy struct {
 	Copy    uint32
 	Chunks  uint32
 	Adopted bool
@@ -125,7 +125,7 @@ func (t *State) readHead(r *registry.Reader) {
 	t.sessions.Raise(readMillis(r))
 	t.Need, t.copies = readTips(r), r.Uint32()
 	if r.Bool() {
-		x := &Beside{Copy: r.Uint32(), Chunks: r.Uint32(), Adopted: r.Bool(), Own: readMillis(r), Theirs: readMillis(r)}
+		x := &StagedCopy{Copy: r.Uint32(), Chunks: r.Uint32(), Adopted: r.Bool(), Own: readMillis(r), Theirs: readMillis(r)}
 		x.Merged = bytes.Clone(r.Bytes(maxRowName + 1))
 		t.Beside = x
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // besideAt returns the copy beside where it counts for a row: adopted, and not merged as far as that.
-func (t *State) besideAt(row []byte) *Beside {
+func (t *State) besideAt(row []byte) *StagedCopy {
 	if x := t.Beside; x != nil && (x.Adopted || mutant.On("table-values-joined-ahead")) && bytes.Compare(row, x.Merged) >= 0 {
 		return x
 	}
@@ -30,7 +30,7 @@ func decodeRow(of table.Type, b []byte, there bool, floor int64) (v table.Value,
 }
 
 // joinRows joins the rows of the local copy and of the copy beside it (nil if there is none) into one value.
-func joinRows(of table.Type, t *State, x *Beside, row stored) (v table.Value, ok bool, err error) {
+func joinRows(of table.Type, t *State, x *StagedCopy, row stored) (v table.Value, ok bool, err error) {
 	if x == nil {
 		return decodeRow(of, row.own, row.inOwn, t.Floor)
 	}
