@@ -112,7 +112,7 @@ func (d *Binary) Decode(record []byte, row *Row) error {
 // typeOf returns the type that a record's header names, and what follows the header. If clients disagree on what it names, t is the job's message
 // and other is the other one.
 func (d *Binary) typeOf(record []byte) (t, other *schema.Type, body []byte) {
-	t, written, body := d.last.Schema.TypeOf(record)
+	t, written, body := d.last.Schema.TypesOf(record)
 	switch {
 	case d.First || t == written || written == nil || mutant.On("messages-counted-one-way"):
 		return t, nil, body

@@ -25,11 +25,15 @@ var ErrNoAnswer = errors.New("no answer")
 // Part is one key's share of a call. The function gets the events in order, each after the timers up to its place, and then
 // the timers before End.
 type Part struct {
-	Key []byte // encoded
-	Held
-	Events []crdt.Event
-	End    int64
+	Key     []byte // encoded
+	State   []byte
+	Timers  []Timer
+	Events  []crdt.Event
+	End     int64
+	Touched int64 // the place of the key's last event before these
 }
+
+func (p *Part) firstTimer() int64 { return (&Held{Timers: p.Timers}).firstTimer() }
 
 // begin returns the time of the part's first timer or event.
 func (p *Part) begin() int64 {
@@ -45,9 +49,9 @@ func (p *Part) begin() int64 {
 func (p *Part) First() Part {
 	at := p.begin()
 	if p.firstTimer() == at {
-		return Part{p.Key, p.Held, nil, at + 1}
+		return Part{p.Key, p.State, p.Timers, nil, at + 1, p.Touched}
 	}
-	return Part{p.Key, p.Held, p.Events[:min(1, len(p.Events))], at}
+	return Part{p.Key, p.State, p.Timers, p.Events[:min(1, len(p.Events))], at, p.Touched}
 }
 
 // Reply is the function's result for a Part. It may have stopped early: the rest comes in the next call.

@@ -186,7 +186,7 @@ func (f *Folder) part(w *Work, most int, end int64) *Part {
 	}
 	if gone := later(w.Touched, keep); !w.Empty() && gone <= next {
 		if w.firstTimer() < gone {
-			return &Part{w.Key, w.Held, nil, gone}
+			return w.part(nil, gone)
 		}
 		f.warnOfTimers(w)
 		w.Held = Held{}
@@ -195,7 +195,7 @@ func (f *Folder) part(w *Work, most int, end int64) *Part {
 		if w.firstTimer() >= end {
 			return nil
 		}
-		return &Part{w.Key, w.Held, nil, end}
+		return w.part(nil, end)
 	}
 	n := 1
 	for n < min(most, len(w.Events)) && (w.Events[n].Place < later(w.Events[n-1].Place, keep) || mutant.On("fold-forgets-between-steps-only")) {
@@ -204,7 +204,11 @@ func (f *Folder) part(w *Work, most int, end int64) *Part {
 	if n < len(w.Events) && !mutant.On("fold-timers-overtake-events") {
 		end = w.Events[n].Place
 	}
-	return &Part{w.Key, w.Held, w.Events[:n], min(end, later(w.Events[n-1].Place, keep))}
+	return w.part(w.Events[:n], min(end, later(w.Events[n-1].Place, keep)))
+}
+
+func (w *Work) part(events []crdt.Event, end int64) *Part {
+	return &Part{Key: w.Key, State: w.State, Timers: w.Timers, Events: events, End: end, Touched: w.Touched}
 }
 
 // take records a checked reply, and returns the size of its rows.

@@ -31,10 +31,16 @@ func AppendHeader(b []byte, format Format, id int32, indexes []int) []byte {
 }
 
 // TypeOf returns the type of a record with this schema's id, and what follows its header. t is nil if the header names no message of the schema.
+func (s *Schema) TypeOf(record []byte) (t *Type, body []byte) {
+	t, _, body = s.TypesOf(record)
+	return t, body
+}
+
+// TypesOf is TypeOf by both ways of counting messages.
 //
 // Clients disagree on the indexes of nested messages. t is by the count of those that go by the descriptor, where each map has a message for its
 // entries. written is by the count of Java's, which know only the messages that the text declares.
-func (s *Schema) TypeOf(record []byte) (t, written *Type, body []byte) {
+func (s *Schema) TypesOf(record []byte) (t, written *Type, body []byte) {
 	body = record[HeaderSize:]
 	if s.Format == Avro {
 		return s.Types[0], s.Types[0], body
