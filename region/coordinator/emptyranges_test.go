@@ -18,8 +18,11 @@ func TestHowFarALogWasReadIsKept(t *testing.T) {
 	stop := f.run()
 	f.await("sources", func() bool { return f.sources(id) == 2 })
 	log := crdt.Source{Region: "a", Topic: "events", Partition: 1}
-	one := f.work("w1", "d", &regionv1.SourceReport{Generation: id[:], Source: crdt.AppendSource(nil, log), Offset: 5, Read: 7})
+	one := f.work("w1", "d")
 	ended := drained(one)
+	f.await("the assignment", func() bool { return f.c.Status(Task{id, log}).Worker == "w1" })
+	one.reports <- &regionv1.WorkerReport{Deployment: "d", Worker: "w1",
+		Sources: []*regionv1.SourceReport{{Generation: id[:], Source: crdt.AppendSource(nil, log), Offset: 5, Read: 7}}}
 	f.await("the note", func() bool { return len(emptyRanges(f.shards.State(0))) == 1 })
 	one.hangUp()
 	<-ended
