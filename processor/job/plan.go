@@ -48,8 +48,10 @@ func (j *Job) outputs() (list []plan.Output) {
 	for _, s := range j.Emit.Sinks {
 		list = append(list, plan.Output{Content: plan.Rows, Topic: sinks.TraitsOf(s).Topic, Sink: s})
 	}
-	for _, topic := range j.Emit.DeadLetters() {
-		list = append(list, plan.Output{Content: plan.DeadLetters, Topic: topic})
+	for _, s := range j.Emit.Sinks {
+		if topic := sinks.TraitsOf(s).DeadLetters; topic != "" {
+			list = append(list, plan.Output{Content: plan.DeadLetters, Topic: topic, Sink: s})
+		}
 	}
 	if j.Pipe != nil {
 		list = append(list, plan.Output{Content: plan.Records, Topic: j.Pipe.To})

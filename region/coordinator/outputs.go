@@ -15,15 +15,17 @@ type output struct{ topic, what, waits string }
 
 func outputsOf(j *job.Job) (list []output) {
 	waits := [...]string{
-		plan.Rows:        "rows that are to be sent from here wait",
-		plan.DeadLetters: "rows that the webhook does not take wait",
-		plan.Records:     "the pipe waits",
-		plan.SetAside:    "the job stops at the first record for it",
+		plan.Rows:     "rows that are to be sent from here wait",
+		plan.Records:  "the pipe waits",
+		plan.SetAside: "the job stops at the first record for it",
 	}
 	if !j.Needs().Shards {
 		waits[plan.SetAside] = waits[plan.Records] // one transaction writes both
 	}
 	for _, o := range j.Plan().Outputs {
+		if o.Content == plan.DeadLetters {
+			waits[o.Content] = "rows that the " + o.Sink.Kind() + " does not take wait"
+		}
 		if o.Topic != "" {
 			list = append(list, output{o.Topic, o.Name(), waits[o.Content]})
 		}

@@ -73,7 +73,7 @@ func TestAnOldCopySendsNothingTwice(t *testing.T) {
 		`.010-.020 z "n":1,"revision":1,"complete":true`, `-.010 x "revision":3,"retracted":true`,
 		`.010-.020 w "revision":3,"retracted":true`, `.010-.020 z "n":2,"revision":2,"complete":true`)
 	// What the sink held is forgotten once the state has caught up with it, and the sink says so.
-	g := old.State().Generation(old.id)
+	g := old.generation()
 	if !(&sinkContents{last: 20}).obsolete(g) || (&sinkContents{last: 30}).obsolete(g) {
 		t.Errorf("up to window 20 all is over, and no more: %+v", g.Outbox)
 	}

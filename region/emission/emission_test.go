@@ -77,7 +77,7 @@ func TestTheNextLeaderSendsWhatItsPredecessorLeftOpen(t *testing.T) {
 	m.advance("b", "y", 6, 25)
 	<-s.wrote
 	stop()
-	if o := m.State().Generation(m.id).Outbox; o.Open == nil {
+	if o := m.generation().Outbox; o.Open == nil {
 		t.Fatal("no plan is open after the leader died in the middle of a batch")
 	}
 	next := &sink{cursors: s.cursors}
@@ -119,7 +119,7 @@ func TestEveryRevisionIsThereOnce(t *testing.T) {
 		m.advance("a", string(rune('u'+input.IntN(4))), at, int64(i))
 		m.advance("b", string(rune('u'+input.IntN(4))), at, int64(i))
 		if i%20 == 19 { // the leader changes
-			await(t, "something is sent", func() bool { return m.State().Generation(m.id).Outbox.Last > 0 })
+			await(t, "something is sent", func() bool { return m.generation().Outbox.Last > 0 })
 			stop()
 			stop = start(m, s)
 		}
@@ -158,7 +158,7 @@ func (m *machine) rows() map[string]string {
 		m.t.Fatal(err)
 	}
 	defer snap.Close()
-	g, rows := snap.Generation(m.id), map[string]string{}
+	g, rows := snap.Generation(m.id).For(job.KafkaKind), map[string]string{}
 	err = snap.Rows(g, job.Span{From: crdt.MinTime, To: g.Outbox.Full}, func(row *job.Row) error {
 		v := short(m.j.AppendRow(nil, row, true))
 		id, _, _ := strings.Cut(v, ` "`)

@@ -60,7 +60,7 @@ func TestAGlobalWindowKeepsItsPace(t *testing.T) {
 	m := newMachineOf(t, withWindow("{global: true, every: 1h}", "true"))
 	r := &runner{e: New(Config{Replica: m})}
 	pace := func() time.Duration {
-		g := m.State().Generation(m.id)
+		g := m.generation()
 		plan, _ := next(g)
 		return r.pace(g, plan)
 	}
@@ -98,7 +98,7 @@ func TestATriggerChangesInPlace(t *testing.T) {
 	await(t, "all rows are sent", func() bool { return m.settled(outbox.GlobalEnd) })
 	update("{global: true}")
 	m.advance("a", "x", 5, 5)
-	if plan, open := next(m.State().Generation(m.id)); plan != nil || open {
+	if plan, open := next(m.generation()); plan != nil || open {
 		t.Errorf("without a trigger there is a plan: %+v", plan)
 	}
 	update("{global: true, every: 1ms}")

@@ -272,7 +272,7 @@ func await(t *testing.T, what string, ok func() bool) {
 
 // settled says that nothing is left to send up to a window end.
 func (m *machine) settled(end int64) bool {
-	o := m.State().Generation(m.id).Outbox
+	o := m.generation().Outbox
 	return o.Open == nil && o.Pending == 0 && o.Full == end
 }
 
@@ -286,4 +286,9 @@ func check(t *testing.T, s *sink, want ...string) {
 	if s.surprises > 0 {
 		t.Errorf("%d cursors were not sent ahead of their rows", s.surprises)
 	}
+}
+
+// generation returns the job as its Kafka outlet sees it.
+func (m *machine) generation() *shard.Generation {
+	return m.State().Generation(m.id).For(job.KafkaKind)
 }

@@ -23,12 +23,7 @@ type outletID struct {
 func (n outletID) in(st *shard.State) *shard.Generation { return st.Generation(n.id).For(n.sink) }
 
 // command directs a command at the outlet's outbox.
-func (n outletID) command(c outbox.Command) shard.Command {
-	if n.sink == job.KafkaKind {
-		return c
-	}
-	return &outbox.For{Outlet: n.sink, Command: c}
-}
+func (n outletID) command(c outbox.Command) shard.Command { return outbox.To(n.sink, c) }
 
 // spec describes an outlet of a generation under an epoch, or under 0 one that writes nothing.
 func (e *Emission) spec(g *shard.Generation, outlet string, epoch election.Epoch) emit.Spec {

@@ -67,7 +67,7 @@ func TestManyRowsAreTakenBack(t *testing.T) {
 
 	others.shown.Store(10)
 	m.must(&shard.Reach{}) // any command has it look
-	await(t, "all are taken back", func() bool { return m.settled(10) && m.State().Generation(m.id).Outbox.Theirs == 10 })
+	await(t, "all are taken back", func() bool { return m.settled(10) && m.generation().Outbox.Theirs == 10 })
 	all := s.taken()
 	seen := make(map[string]bool, len(all))
 	for _, row := range all {
@@ -111,9 +111,9 @@ func TestWhatIsTakenBackIsNotForgotten(t *testing.T) {
 			s.set(errors.New("broker down"))
 			others.shown.Store(10)
 			m.must(&shard.Reach{}) // any command has it look
-			await(t, "the row is marked", func() bool { return m.State().Generation(m.id).Outbox.Pending == 1 })
+			await(t, "the row is marked", func() bool { return m.generation().Outbox.Pending == 1 })
 			forget(m)
-			if o := m.State().Generation(m.id).Outbox; o.Pending > 0 || o.Full >= 10 {
+			if o := m.generation().Outbox; o.Pending > 0 || o.Full >= 10 {
 				t.Fatalf("nothing was forgotten: %+v", o)
 			}
 			s.set(nil)

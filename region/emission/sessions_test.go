@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/peer/peertest"
 	"github.com/watershed-db/watershed/region/shard"
 )
@@ -254,7 +255,7 @@ func (p *pair) takeOver() {
 	sent := func(r *peertest.Region) {
 		p.some()
 		p.world.Await("the region has sent what it has", func() bool {
-			g := p.generation(r)
+			g := p.generation(r).For(job.KafkaKind)
 			return g.Outbox.Open == nil && g.Outbox.Pending == 0 && g.Outbox.Partial >= lastEnd(p.j, g.Partial)
 		})
 	}
@@ -286,7 +287,7 @@ func TestATakeoverRetractsAHiddenSessionOverItsParts(t *testing.T) {
 	p.claim(b)
 	p.now = 130
 	p.record(b, "y", 500)
-	p.world.Await("the session has ended", func() bool { return p.generation(b).Outbox.Partial == 130 })
+	p.world.Await("the session has ended", func() bool { return p.generation(b).For(job.KafkaKind).Outbox.Partial == 130 })
 	check(t, p.sinks["a"], `.105-.115 x "n":1,"revision":1,"complete":true`)
 	check(t, p.sinks["b"], `.105-.124 x "revision":2,"retracted":true`)
 }

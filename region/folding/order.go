@@ -7,6 +7,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/fold"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
@@ -31,7 +32,7 @@ type cutter struct {
 }
 
 func (s *sender) cutter(v *foldlog.View) *cutter {
-	ordered := s.name == job.KafkaKind && len(s.spec.Job.Emit.TopicsByShard()) > 0
+	ordered := slices.ContainsFunc(s.spec.Sinks, func(to job.Sink) bool { return sinks.TraitsOf(to).Ordered })
 	return &cutter{ordered: ordered, usual: s.commitBytes, most: s.orderedBytes, head: &v.Head, from: s.at, end: s.at, latest: crdt.MinTime}
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/watershed-db/watershed/failover/ownedtable"
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/internal/stall"
 	"github.com/watershed-db/watershed/region/internal/state/foldlog"
@@ -87,7 +88,7 @@ func (r *runner) abort(ctx context.Context) {
 	for _, name := range r.job.FoldOutlets() {
 		spec := r.sender(name).spec
 		backoff := clock.Backoff{First: firstPause, Last: maxPause}
-		for spec.Sinks[0].Kind() == job.KafkaKind {
+		for sinks.Named(spec.Sinks[0].Kind()).BlocksReaders {
 			outlet, err := r.c.Sinks.Open(ctx, spec)
 			if err == nil {
 				outlet.Close()

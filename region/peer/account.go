@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +10,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/watershed-db/watershed/crdt"
-	"github.com/watershed-db/watershed/processor/job"
 	peerv1 "github.com/watershed-db/watershed/proto/watershed/peer/v1"
 	"github.com/watershed-db/watershed/region/group"
 	"github.com/watershed-db/watershed/region/internal/state/outbox"
@@ -116,7 +114,7 @@ func (s *Server) Account(in *peerv1.AccountRequest, stream grpc.ServerStreamingS
 	if sh == nil {
 		return router.Status(&group.NotLeaderError{Leader: elsewhere}, s.address)
 	}
-	a, err := sh.accountOf(crdt.GenerationID(in.Generation), cmp.Or(in.Outlet, job.KafkaKind), in.Epoch, at)
+	a, err := sh.accountOf(crdt.GenerationID(in.Generation), outbox.DecodeName(in.Outlet), in.Epoch, at)
 	switch {
 	case errors.Is(err, shard.ErrNoAccount):
 		return status.Error(codes.FailedPrecondition, err.Error())

@@ -32,7 +32,7 @@ func (a *applier) addGeneration(c *AddGeneration) {
 	}
 	g := &Generation{ID: c.ID, Name: c.Name, Meaning: c.Meaning, Pinned: c.Pinned, Job: j, Horizon: crdt.MinTime,
 		Watermark: crdt.MinTime, Partial: crdt.MinTime, origins: map[crdt.RegionID]*originState{},
-		Outbox: outbox.New()}
+		outboxes: outbox.NewSet()}
 	a.fitOutlets(g)
 	a.enterGeneration(g)
 	a.Set(fileKey(g.ID), j.File)
@@ -84,11 +84,8 @@ func (a *applier) dropGeneration(c *DropGeneration) {
 	}
 	delete(a.st.generations, c.ID)
 	a.Drops = append(a.Drops, Drop{Generation: c.ID, All: true})
-	for _, prefix := range generationPrefixes(c.ID) {
+	for _, prefix := range append(generationPrefixes(c.ID), g.outboxes.Prefixes(c.ID)...) {
 		a.Clear(keyspace.PrefixRange(prefix))
-	}
-	if len(g.outlets) > 0 { // older builds write the same for all others
-		a.Clear(keyspace.PrefixRange(outbox.OutletKey(c.ID[:]...)))
 	}
 	a.change = Change{Generation: c.ID, Whole: true}
 	a.end(Applied, "")

@@ -146,10 +146,13 @@ func dump(tb testing.TB, s *Snapshot) string {
 		for _, region := range g.Origins() {
 			dumpOrigin(tb, &b, s, g, region)
 		}
-		dumpOutbox(tb, &b, s, g)
-		for _, o := range g.outlets {
-			fmt.Fprintf(&b, "  sink %s\n", o.Outlet)
-			dumpOutbox(tb, &b, s, g.For(o.Outlet))
+		for _, o := range g.outboxes {
+			if name := outbox.EncodedName(o.Outlet); name != "" {
+				fmt.Fprintf(&b, "  sink %s\n", name)
+			}
+			view := *g // For would hide an unused outbox
+			view.Outbox = o
+			dumpOutbox(tb, &b, s, &view)
 		}
 	}
 	return b.String()

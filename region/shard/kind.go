@@ -48,7 +48,7 @@ func onOwnedLog[C any, P command[C]](apply func(s *ownedlog.Step, c P)) rule {
 	})
 }
 
-// onOutbox is ruleFor of a command about the outbox of the Kafka outlet.
+// onOutbox is ruleFor of a command about an outbox that names no outlet.
 func onOutbox[C any, P interface {
 	*C
 	outbox.Command

@@ -64,8 +64,7 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	l.scan(nameGeneration, l.generation)
 	l.scan(nameOrigin, l.origin)
 	l.scan(nameSource, l.source)
-	l.scanName(outbox.Key(), func(name, value *registry.Reader) { l.of(name).Outbox.Load(name, value) })
-	l.scanName(outbox.OutletKey(), l.outletDirtyRow)
+	outbox.LoadDirtyRows(l.scanName, func(name *registry.Reader) outbox.Set { return l.of(name).outboxes })
 	l.scan(nameEntry, l.entry)
 	l.scan(nameDecided, l.decided)
 	l.scan(nameStopped, l.stopped)
@@ -75,9 +74,8 @@ func load(cfg *Config, v *keyspace.View) (*State, error) {
 	st.removed = st.regions.Removed(cfg.Self)
 	st.tables = tables.Load(l.scanName)
 	for _, g := range st.generations {
-		g.Outbox.Note()
-		for i := range g.outlets {
-			g.outlets[i].Note()
+		if g.Job != nil { // else the load has failed
+			g.outboxes.Loaded(g.Job.Emit.Outlets())
 		}
 	}
 	st.registry.Sort()
@@ -112,7 +110,7 @@ func (l *loader) scanName(prefix []byte, f func(name, value *registry.Reader)) {
 }
 
 func (l *loader) generation(name, value *registry.Reader) {
-	g := &Generation{ID: name.Take16(), origins: map[crdt.RegionID]*originState{}, Outbox: outbox.New()}
+	g := &Generation{ID: name.Take16(), origins: map[crdt.RegionID]*originState{}}
 	g.readHead(value)
 	file, _, err := l.v.Get(fileKey(g.ID))
 	if err == nil && value.Err == nil {
@@ -129,7 +127,7 @@ func (l *loader) of(name *registry.Reader) *Generation {
 	g := l.st.generations[name.Take16()]
 	if g == nil {
 		name.Fail("of no generation")
-		g = &Generation{origins: map[crdt.RegionID]*originState{}, Outbox: outbox.New()}
+		g = &Generation{origins: map[crdt.RegionID]*originState{}, outboxes: outbox.NewSet()}
 	}
 	return g
 }

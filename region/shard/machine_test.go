@@ -242,11 +242,11 @@ func TestMarksAreBounded(t *testing.T) {
 		full.Deltas[i].Slot.Time = 20
 	}
 	m.Apply(8, Encode(full))
-	if o := m.State().Generation(id).Outbox; o.Pending != outbox.MaxDirty || o.Full != 20 || o.Sent() != 19 {
+	if o := m.State().Generation(id).For(job.KafkaKind).Outbox; o.Pending != outbox.MaxDirty || o.Full != 20 || o.Sent() != 19 {
 		t.Fatalf("with %d marks: %+v", outbox.MaxDirty, o)
 	}
 	m.Apply(9, Encode(step(t, j, 2, "one more", "and one")))
-	o := m.State().Generation(id).Outbox
+	o := m.State().Generation(id).For(job.KafkaKind).Outbox
 	if o.Full != 9 || o.Open != nil || o.Pending > 1 || o.Sent() != 9 {
 		t.Fatalf("with more: %+v", o)
 	}
@@ -255,7 +255,7 @@ func TestMarksAreBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	if marks, err := s.DirtyRows(s.Generation(id), 10); err != nil || len(marks) != o.Pending {
+	if marks, err := s.DirtyRows(s.Generation(id).For(job.KafkaKind), 10); err != nil || len(marks) != o.Pending {
 		t.Fatalf("stored marks %v, %v", marks, err)
 	}
 }

@@ -90,13 +90,13 @@ func entryKey(position uint64) []byte {
 	return binary.BigEndian.AppendUint64(name(nameEntry), position)
 }
 
-// generationPrefixes lists the name prefixes of all of a generation's records, except those of the registry.
+// generationPrefixes lists the name prefixes of all of a generation's records, except those of the registry and its dirty rows.
 func generationPrefixes(id crdt.GenerationID) [][]byte {
 	var list [][]byte
 	for _, kind := range [...]byte{nameGeneration, nameFile, nameOrigin, nameSource, nameMark} {
 		list = append(list, name(kind, id[:]))
 	}
-	return append(list, outbox.Key(id[:]...))
+	return list
 }
 
 func (c *Config) identity() []byte {
@@ -109,10 +109,7 @@ func (g *Generation) appendHead(b []byte) []byte {
 	b = appendVarint(registry.AppendPins(b, g.Pinned), g.Horizon)
 	b = appendVarint(appendVarint(b, g.Watermark), g.Partial)
 	b = appendUvarint(registry.AppendRegions(b, g.Excluded), g.Expired)
-	if b = g.Outbox.Append(b); len(g.outlets) > 0 { // from format 5 on
-		b = outbox.AppendList(b, g.outlets)
-	}
-	return b
+	return g.outboxes.Append(b)
 }
 
 func (g *Generation) readHead(r *registry.Reader) {
@@ -120,9 +117,7 @@ func (g *Generation) readHead(r *registry.Reader) {
 	g.Name, g.Meaning, g.Pinned = r.Text(registry.MaxName), r.Take32(), r.Pins()
 	g.Horizon, g.Watermark, g.Partial = r.Varint(), r.Varint(), r.Varint()
 	g.Excluded, g.Expired = r.Regions(), r.Uvarint()
-	if g.Outbox.Read(r); r.Err == nil && len(r.B) > 0 {
-		g.outlets = outbox.ReadList(r)
-	}
+	g.outboxes = outbox.ReadSet(r)
 }
 
 func (origin *originState) appendHead(b []byte) []byte {

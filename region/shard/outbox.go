@@ -17,7 +17,7 @@ func (g *Generation) Sends() bool { return len(g.Job.Emit.Sinks) > 0 && g.Job.Ne
 // outbox returns this command's Step on an outbox of a generation.
 func (a *applier) outbox(g *Generation, box *outbox.State) *outbox.Step {
 	return &outbox.Step{Shard: a, State: box, Generation: g.ID, Job: g.Job, Sources: g, Index: a.index, Horizon: g.Horizon,
-		Watermark: g.Watermark, PartialWatermark: g.Partial, Emits: a.st.Emits(g) && (box.Outlet != "" || g.hasKafka()), Epoch: a.st.Epoch()}
+		Watermark: g.Watermark, PartialWatermark: g.Partial, Emits: a.st.Emits(g) && !box.Unused, Epoch: a.st.Epoch()}
 }
 
 // changeOwner adapts the outboxes when the region becomes the shard's owner or ceases to be it. former is the owner before.
@@ -39,7 +39,7 @@ func (a *applier) changeOwner(former crdt.RegionID) {
 
 // tracksDirtyRows reports whether an outbox tracks changed rows, for the sink or for the next owner.
 func tracksDirtyRows(box *outbox.Step) bool {
-	if box.Outlet != "" && mutant.On("outlet-misses-changes") {
+	if mutant.On("outlet-misses-changes") && outbox.EncodedName(box.Outlet) != "" {
 		return false
 	}
 	return box.Until > 0 && !mutant.On("former-owner-marks-nothing") || box.Emits

@@ -118,10 +118,10 @@ func newOwnerWorld(t *testing.T, seed uint64, takeovers bool) *ownerWorld {
 
 func (r *ownerRegion) must(c Command) Result {
 	r.w.t.Helper()
-	if inner, ok := c.(outbox.Command); ok && r.w.outlet != job.KafkaKind {
+	if inner, ok := c.(outbox.Command); ok {
 		switch c.(type) {
 		case *outbox.Plan, *outbox.Done, *outbox.Inherit, *outbox.Unsent:
-			c = &outbox.For{Outlet: r.w.outlet, Command: inner}
+			c = outbox.To(r.w.outlet, inner)
 		}
 	}
 	r.raft = append(r.raft, Encode(c))

@@ -288,8 +288,8 @@ func rowOf(r *job.Row) (simRow, simValue) {
 
 // emit takes the outbox one step further: plan, view, send and done. It reports whether there was something to do.
 func (sh *simShard) emit() bool {
-	w, g := sh.w, sh.generation()
-	if len(g.Job.Emit.Sinks) == 0 {
+	w, g := sh.w, sh.generation().For(job.KafkaKind)
+	if g == nil {
 		return false
 	}
 	o := g.Outbox
@@ -320,7 +320,7 @@ func (sh *simShard) emit() bool {
 func (sh *simShard) gather() *simBatch {
 	w, s := sh.w, sh.snapshot()
 	defer s.Close()
-	g := s.Generation(w.gen)
+	g := s.Generation(w.gen).For(job.KafkaKind)
 	o := g.Outbox
 	from := o.Full
 	if o.Open.Partial {

@@ -53,9 +53,9 @@ type Generation struct {
 	// Expired counts records of this region's Advances that the horizon had already passed: it is a metric, and not part of
 	// any digest.
 	Expired uint64
-	// Outbox is that of the Kafka outlet, or that of the outlet that For was called with.
-	Outbox  outbox.State
-	outlets []outbox.State // of all other outlets, by name
+	// Outbox is set only in what For returns.
+	Outbox   outbox.State
+	outboxes outbox.Set
 
 	origins map[crdt.RegionID]*originState
 }
@@ -212,7 +212,7 @@ func (origin *originState) put(st SourceState) {
 // clone copies what commands change in place; origins are cloned when one is edited.
 func (g *Generation) clone() *Generation {
 	c := *g
-	c.origins, c.outlets = maps.Clone(g.origins), slices.Clone(g.outlets)
+	c.origins, c.outboxes = maps.Clone(g.origins), slices.Clone(g.outboxes)
 	return &c
 }
 

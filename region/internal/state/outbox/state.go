@@ -24,8 +24,9 @@ const MaxDirty = 1 << 16
 // State is the outbox of one outlet of a generation. In a region that does not emit the job the cursors don't move; one
 // that emitted it before keeps marking changes for the region that took over.
 type State struct {
-	// Outlet is the name of the outlet, "" for Kafka's.
+	// Outlet is the name of the outlet. Unused says that the job lacks it, so that nothing is sent; see Set.
 	Outlet string
+	Unused bool
 	// Full is the cursor: windows that end at or below it were sent complete. Those that end above it, up to Partial,
 	// were sent incomplete. Partial is never below Full.
 	Full, Partial int64
@@ -49,9 +50,9 @@ type State struct {
 	Oldest  int64
 }
 
-// New returns the outbox of a generation of which nothing was sent.
+// New returns the first outbox of a generation of which nothing was sent.
 func New() State {
-	return State{Full: crdt.MinTime, Partial: crdt.MinTime, Shown: crdt.MinTime, Theirs: crdt.MinTime,
+	return State{Outlet: unnamedOutlet, Full: crdt.MinTime, Partial: crdt.MinTime, Shown: crdt.MinTime, Theirs: crdt.MinTime,
 		dirty: &dirtySet{map[window]uint64{}, map[int64]int{}}}
 }
 
@@ -116,19 +117,12 @@ func (o *State) Note() {
 	}
 }
 
-// nameOf is the name prefix of this package's small values. A generation, a window end (8 bytes, sign bit inverted) and a
-// key follow it. The value is the index of the last change.
-const nameOf = 'd'
-
-// Key returns the name prefix of the dirty rows of a generation's Kafka outlet, or of all generations if none is given.
-func Key(id ...byte) []byte { return keyspace.MetaKey([]byte{nameOf}, id) }
-
 func (o *State) dirtyKey(id crdt.GenerationID, end int64, key string) []byte {
-	return append(binary.BigEndian.AppendUint64(o.Key(id), uint64(end)^1<<63), key...)
+	return append(binary.BigEndian.AppendUint64(o.key(id), uint64(end)^1<<63), key...)
 }
 
-// Load loads a stored dirty row, given the part of its name after the generation.
-func (o *State) Load(name, value *registry.Reader) {
+// load loads a stored dirty row, given the part of its name after the outbox's key.
+func (o *State) load(name, value *registry.Reader) {
 	end := int64(name.Fixed64() ^ 1<<63)
 	o.dirty.put(window{end, string(name.Rest())}, value.Uvarint())
 }
@@ -137,7 +131,7 @@ func (o *State) Load(name, value *registry.Reader) {
 func (o *State) DirtyRows(view *keyspace.View, id crdt.GenerationID, limit int) ([]DirtyRow, error) {
 	var list []DirtyRow
 	var bad error
-	from, to := keyspace.PrefixRange(o.Key(id))
+	from, to := keyspace.PrefixRange(o.key(id))
 	err := view.Scan(from, to, func(key, value []byte) bool {
 		index, n := binary.Uvarint(value)
 		if rest := key[len(from):]; n > 0 && len(rest) >= 8 && len(list) < limit {

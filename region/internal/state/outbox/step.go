@@ -6,6 +6,7 @@ import (
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/failover/election"
 	"github.com/watershed-db/watershed/internal/mutant"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/keyspace"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -61,7 +62,7 @@ func (s *Step) markDirty(k window) {
 // Rewind takes the cursors back to t, forgets all dirty rows, and cancels the open plan: whatever ends above t is sent again.
 func (s *Step) Rewind(t int64) {
 	if s.Pending > 0 {
-		_, end := keyspace.PrefixRange(s.Key(s.Generation))
+		_, end := keyspace.PrefixRange(s.key(s.Generation))
 		s.Wipe(s.dirtyKey(s.Generation, crdt.MinTime, ""), end)
 	}
 	if s.Open != nil {
@@ -156,7 +157,7 @@ func (s *Step) Unsent(c *Unsent) {
 	case s.Open == nil || s.Last != c.N:
 		s.Duplicate("plan %d is not open", c.N)
 	default:
-		if job.Exposes(s.Outlet) && !mutant.On("exposed-row-outlives-flip") { // the next owner retracts what `having` hides by then
+		if sinks.Exposes(s.Outlet) && !mutant.On("exposed-row-outlives-flip") { // the next owner retracts what `having` hides by then
 			s.Shown = max(s.Shown, s.Open.To)
 		}
 		s.Changed, s.Open = true, nil

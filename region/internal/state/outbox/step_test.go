@@ -54,7 +54,7 @@ func (g *generation) do(want string, command func(s *Step)) {
 	in := &registry.Reader{Reader: wire.Reader{B: g.box.Append(nil)}}
 	stored.Read(in)
 	for key, value := range g.Values {
-		stored.Load(&registry.Reader{Reader: wire.Reader{B: []byte(key[len(Key(id[:]...)):])}}, &registry.Reader{Reader: wire.Reader{B: []byte(value)}})
+		stored.load(&registry.Reader{Reader: wire.Reader{B: []byte(key[len(stored.key(id)):])}}, &registry.Reader{Reader: wire.Reader{B: []byte(value)}})
 	}
 	if stored.Note(); in.Done() != nil || fmt.Sprint(stored.dirty, stored.Pending, stored.Oldest) != fmt.Sprint(g.box.dirty, g.box.Pending, g.box.Oldest) {
 		g.T.Errorf("command %d: stored are %+v, want %+v: %v", g.index, stored, g.box, in.Err)

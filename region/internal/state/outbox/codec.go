@@ -1,0 +1,199 @@
+package outbox
+
+import (
+	"cmp"
+	"crypto/sha256"
+
+	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/keyspace"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+// Bounds of what is stored and sent of a generation's outlets. Job files stay below both.
+const (
+	MaxOutlets    = 64
+	MaxOutletName = 2048
+)
+
+// unnamedOutlet is the only outlet of shard format 1, which therefore stores and sends no name for it. Every generation has its
+// outbox, as the first of its Set, and its commands stand outside a For. Only this file tells it from the others.
+const unnamedOutlet = "kafka"
+
+// EncodedName returns what commands call an outlet: its name, or "" for the one of format 1.
+func EncodedName(outlet string) string {
+	if outlet == unnamedOutlet {
+		return ""
+	}
+	return outlet
+}
+
+// DecodeName is the inverse of EncodedName.
+func DecodeName(name string) string { return cmp.Or(name, unnamedOutlet) }
+
+// Index returns the place of the outbox with an EncodedName, or -1. It finds an Unused one too, which may have a plan to close.
+func (s Set) Index(encoded string) int {
+	for i := range s {
+		if EncodedName(s[i].Outlet) == encoded {
+			return i
+		}
+	}
+	return -1
+}
+
+// The first bytes of the names of dirty rows. The generation follows, for a named outlet its hash, then the window end (8 bytes,
+// sign bit inverted) and the key. The value is the index of the last change.
+const (
+	unnamedPrefix = 'd'
+	namedPrefix   = 'D'
+)
+
+// prefix returns what the names of a generation's dirty rows begin with; those of all generations if none is given.
+func prefix(first byte, id ...byte) []byte { return keyspace.MetaKey([]byte{first}, id) }
+
+// hash stands for the outlet in the names of its dirty rows.
+func (o *State) hash() [16]byte {
+	sum := sha256.Sum256([]byte(o.Outlet))
+	return [16]byte(sum[:])
+}
+
+// key returns the prefix of the names of the outbox's dirty rows.
+func (o *State) key(id crdt.GenerationID) []byte {
+	if o.Outlet == unnamedOutlet {
+		return prefix(unnamedPrefix, id[:]...)
+	}
+	hash := o.hash()
+	return append(prefix(namedPrefix, id[:]...), hash[:]...)
+}
+
+// Prefixes returns what the names of the set's dirty rows begin with.
+func (s Set) Prefixes(id crdt.GenerationID) [][]byte {
+	list := [][]byte{prefix(unnamedPrefix, id[:]...)}
+	if len(s) > 1 { // without named outlets, a command writes what builds before format 5 do
+		list = append(list, prefix(namedPrefix, id[:]...))
+	}
+	return list
+}
+
+// LoadDirtyRows loads the stored dirty rows of all generations. scan calls f with each value below a prefix, and the rest of its
+// name. of reads a generation from a name, and returns its set.
+func LoadDirtyRows(scan func(prefix []byte, f func(name, value *registry.Reader)), of func(name *registry.Reader) Set) {
+	scan(prefix(unnamedPrefix), func(name, value *registry.Reader) { of(name)[0].load(name, value) })
+	scan(prefix(namedPrefix), func(name, value *registry.Reader) {
+		s, hash := of(name), name.Take16()
+		for i := 1; i < len(s); i++ {
+			if s[i].hash() == hash {
+				s[i].load(name, value)
+				return
+			}
+		}
+		name.Fail("of no outlet")
+	})
+}
+
+// Append appends the set without its dirty rows. It must be the end of its record.
+func (s Set) Append(b []byte) []byte {
+	if b = s[0].Append(b); len(s) == 1 {
+		return b
+	}
+	return wire.AppendList(b, s[1:], func(o State, b []byte) []byte { return o.Append(wire.AppendBytes(b, o.Outlet)) })
+}
+
+// ReadSet decodes what Set.Append wrote.
+func ReadSet(r *registry.Reader) Set {
+	s := NewSet()
+	if s[0].Read(r); r.Err != nil || len(r.B) == 0 {
+		return s
+	}
+	return append(s, wire.List(&r.Reader, MaxOutlets, func() State {
+		o := newFor(r.Text(MaxOutletName), 0)
+		o.Read(r)
+		return o
+	}, nil)...)
+}
+
+// Body is what a shard's log can hold.
+type Body interface {
+	AppendBody(b []byte) []byte
+	ReadBody(r *registry.Reader)
+}
+
+// Command is a Plan, Done, Inherit or Unsent. To says which outbox it is about.
+type Command interface {
+	Body
+	Of() crdt.GenerationID
+}
+
+// To returns what the shard's log holds for a command about the outbox of an outlet.
+func To(outlet string, c Command) Body {
+	if outlet == unnamedOutlet {
+		return c
+	}
+	return &For{Outlet: outlet, Command: c}
+}
+
+// For is a Command about the outbox of a named outlet.
+type For struct {
+	Outlet  string
+	Command Command
+}
+
+// What a For holds. The numbers are on disk.
+const (
+	forPlan = iota + 1
+	forDone
+	forInherit
+	forUnsent
+)
+
+func (c *For) AppendBody(b []byte) []byte {
+	b = wire.AppendBytes(b, c.Outlet)
+	switch c.Command.(type) {
+	case *Plan:
+		b = append(b, forPlan)
+	case *Done:
+		b = append(b, forDone)
+	case *Inherit:
+		b = append(b, forInherit)
+	case *Unsent:
+		b = append(b, forUnsent)
+	default:
+		return b
+	}
+	return c.Command.AppendBody(b)
+}
+
+func (c *For) ReadBody(r *registry.Reader) {
+	c.Outlet = r.Text(MaxOutletName)
+	if c.Outlet == "" {
+		r.Fail("an outlet without a name")
+	}
+	switch kind := r.Byte(); kind {
+	case forPlan:
+		c.Command = &Plan{}
+	case forDone:
+		c.Command = &Done{}
+	case forInherit:
+		c.Command = &Inherit{}
+	case forUnsent:
+		c.Command = &Unsent{}
+	default:
+		r.Fail("outbox command of kind %d", kind)
+		return
+	}
+	c.Command.ReadBody(r)
+}
+
+// Apply applies a command.
+func (s *Step) Apply(c Command) {
+	switch c := c.(type) {
+	case *Plan:
+		s.Plan(c)
+	case *Done:
+		s.Done(c)
+	case *Inherit:
+		s.Inherit(c)
+	case *Unsent:
+		s.Unsent(c)
+	}
+}

@@ -1,0 +1,41 @@
+package outbox
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/watershed-db/watershed/crdt/wire"
+	"github.com/watershed-db/watershed/region/internal/state/registry"
+)
+
+// Builds before format 5 read and write this outbox, whether or not the job has its outlet.
+func TestTheOutboxOfFormat1IsStoredWithoutAName(t *testing.T) {
+	first := New()
+	for _, outlets := range [][]string{nil, {"kafka"}} {
+		s := NewSet().Fit(newGeneration(t), id, outlets, 7)
+		if got, want := s.Append(nil), first.Append(nil); !bytes.Equal(got, want) {
+			t.Errorf("outlets %q are stored as %x, want %x", outlets, got, want)
+		}
+	}
+	plan := &Plan{Generation: id, N: 1}
+	if got := To("kafka", plan); got != plan {
+		t.Errorf("its command is wrapped: %+v", got)
+	}
+	if got, ok := To("webhook a", plan).(*For); !ok || got.Outlet != "webhook a" {
+		t.Errorf("the command of a named outlet is %+v", got)
+	}
+}
+
+func TestAnUnusedOutboxKeepsItsPlansAndIsNotFound(t *testing.T) {
+	g, both, hook := newGeneration(t), []string{"kafka", "webhook a"}, []string{"webhook a"}
+	s := NewSet().Fit(g, id, both, 7)
+	s.Find("kafka").Last = 3
+	r := &registry.Reader{Reader: wire.Reader{B: s.Fit(g, id, hook, 8).Append(nil)}}
+	s = ReadSet(r)
+	if s.Loaded(hook); r.Done() != nil || s.Find("kafka") != nil || s.Index("") != 0 || s.Index("kafka") >= 0 {
+		t.Fatalf("without its sink the set is %+v: %v", s, r.Err)
+	}
+	if s = s.Fit(g, id, both, 9); s.Find("kafka").Last != 3 || s.Find("webhook a").Last != 7 {
+		t.Errorf("with its sink again the set is %+v", s)
+	}
+}
