@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/jepsen/postgres"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/files"
@@ -73,7 +74,7 @@ func withFolder(run func(contest) error) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	opener := files.New(map[string]string{"lake": dir}, emit.NewRejects(hclog.Default()))
+	opener := files.New(sinks.Targets{"lake": {"url": dir}}, emit.NewRejects(hclog.Default()))
 	return run(contest{"Parquet, in a folder", "{files: {target: lake}}", opener, parquetAlone(dir).write})
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/watershed-db/watershed/cmd/watershed/internal/dev"
 	"github.com/watershed-db/watershed/proto/client"
+	"github.com/watershed-db/watershed/region/config"
 )
 
 // defaultDevData is the default folder of `dev`.
@@ -79,7 +80,7 @@ func newDev() *cobra.Command {
 	f.StringArrayVar(&o.Pipes, "pipe", nil, "a pipe file to apply; missing topics that it names are created")
 	f.BoolVar(&o.Replace, "replace", false, "delete a running job or pipe whose file now has another meaning, and start it from the beginning")
 	f.StringArrayVar(&processors, "processor", nil, "functions that jobs and pipes call, on every node: FILE.py, FILE.js, or \"COMMAND ARGUMENT...\"")
-	f.StringArrayVar(&targets, "target", nil, "where jobs may send rows: postgres:NAME=env:VARIABLE, files:NAME=FOLDER or =s3://..., webhook:NAME=URL")
+	f.StringArrayVar(&targets, "target", nil, "where jobs may send rows: "+config.TargetUsage())
 	f.IntVar(&partitions, "partitions", 4, "number of partitions of created topics")
 	f.StringArrayVar(&kafka, "kafka", nil, "a region's brokers, instead of an embedded Kafka: REGION=HOST:PORT,...")
 	f.BoolVar(&o.TLS, "tls", false, "require TLS and roles as in production; makes an authority and an operator's token in the folder")

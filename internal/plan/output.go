@@ -15,7 +15,7 @@ import (
 type Output struct {
 	Content Content
 	Topic   string       // "" for a sink that is no topic
-	Sink    sinks.Sink   // of Rows
+	Sink    sinks.Sink   // of Rows, or that has rejected the DeadLetters
 	Outcome crdt.Outcome // of the records that are SetAside
 }
 

@@ -48,21 +48,21 @@ var may = map[string][]string{
 	"processor/pipe":    {"crdt", "log", "processor", "processor/decode", "processor/job", "processor/sheet"},
 	"processor/bounded": {"processor/fold", "processor/dump", "processor/schema", "crdt", "log", "processor", "processor/job", "processor/decode", "processor/sheet", "internal/strict"},
 	"processor/worker":  {"internal/plan", "processor/decode", "crdt", "keyspace", "crdt/wire", "log", "processor", "processor/job", "processor/pipe", "processor/sheet"},
-	"processor/emit":    {"internal/redial", "processor/catalog", "processor/decode", "processor/encode", "processor/schema", "crdt", "keyspace", "log", "processor/job"},
+	"processor/emit":    {"internal/sinks", "internal/redial", "processor/catalog", "processor/decode", "processor/encode", "processor/schema", "crdt", "keyspace", "log", "processor/job"},
 
 	"processor/schema":  {},
 	"processor/catalog": {"internal/secure", "log", "processor/schema"},
 	"processor/encode":  {"crdt", "processor/job", "processor/schema"},
 	"processor/dump":    {"log", "processor/decode", "processor/encode", "processor/schema"},
 
-	"processor/emit/files": {"crdt", "processor/emit", "processor/job", "internal/objects"},
+	"processor/emit/files": {"internal/sinks", "crdt", "processor/emit", "processor/job", "internal/objects"},
 
 	"processor/remote":      {"crdt", "processor", "processor/fold", "processor/job", "processor/sheet", "proto"},
 	"processor/conformance": {"proto"},
 	"processor/sdk/go":      {"proto"},
 
 	"region":                        {"internal/objects", "crdt", "crdt/table", "failover/election", "keyspace", "proto", "processor/emit", "processor/fold", "processor/job", "region/..."},
-	"region/config":                 {"crdt", "internal/strict", "internal/objects", "internal/secure"},
+	"region/config":                 {"internal/sinks", "crdt", "internal/strict", "internal/objects", "internal/secure"},
 	"region/checkpoint":             {"internal/objects"},
 	"internal/objects":              {"internal/redial"},
 	"region/internal/state/foldlog": {"crdt", "crdt/wire", "failover/ownedtable", "failover/election", "keyspace", "processor/fold", "processor/job"},
@@ -162,7 +162,7 @@ var may = map[string][]string{
 	"jepsen/e2e":          {"proto", "region/shard", "jepsen/cases", "jepsen/history", "jepsen/linear", "jepsen/oracle"},
 	"examples/api":        {"proto", "proto/client"},
 	"examples/processors": {"processor/sdk/go"},
-	"bench":               {"failover/drill", "failover/workload", "crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region/shard", "jepsen"},
+	"bench":               {"internal/sinks", "failover/drill", "failover/workload", "crdt", "keyspace", "keyspace/table", "log", "processor", "processor/bounded", "processor/emit", "processor/emit/files", "processor/job", "processor/remote", "processor/sheet", "proto", "proto/client", "region/shard", "jepsen"},
 }
 
 // everywhere may be imported by every room: they import nothing themselves.

@@ -1,5 +1,12 @@
 // Package emit defines outlets, which write one shard's typed rows to a sink, in transactions with a cursor. Each kind of
-// sink has a subpackage, and emittest checks the contract that they all keep.
+// sink has its driver in a subpackage, and emittest checks the contract that they all keep.
+//
+// A kind has two halves, since the state machine needs its description and must not import its driver. To add one:
+//
+//  1. Describe it in a file of internal/sinks: its type, its parser, its traits and the settings of its targets. Give it a row in
+//     sinks.Kinds, with the shard format that is not released yet. Job files, pins, a node's targets and dev --target follow.
+//  2. Write an Opener in a subpackage, and give it a row in newOpeners of cmd/watershed/internal/parts.
+//  3. Call emittest.Run from the subpackage's tests. Tests fail while this call or the opener's row is missing.
 package emit
 
 import (

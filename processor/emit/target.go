@@ -2,11 +2,7 @@ package emit
 
 import (
 	"encoding/hex"
-	"fmt"
-	"maps"
-	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -20,18 +16,6 @@ type Checker interface {
 type Locator interface {
 	// Place returns where a sink's database, folder or bucket is, or "". It calls nobody.
 	Place(sink job.Sink) string
-}
-
-// Lookup returns the target that a sink names, of those of its kind in the node's configuration.
-func Lookup[T any](targets map[string]T, kind, name string) (T, error) {
-	t, ok := targets[name]
-	switch {
-	case ok:
-		return t, nil
-	case len(targets) == 0:
-		return t, fmt.Errorf("the node's configuration has no targets.%s, so none named %q", kind, name)
-	}
-	return t, fmt.Errorf("targets.%s of the node's configuration has no %q, only %s", kind, name, strings.Join(slices.Sorted(maps.Keys(targets)), ", "))
 }
 
 // Life returns what tables, files and requests call the generation: its id and the job's tag. With the tag, a job that was

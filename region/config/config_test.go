@@ -98,6 +98,13 @@ func wantFields(t *testing.T, v reflect.Value, doc any, path string) {
 	if v.Kind() == reflect.Pointer {
 		v = v.Elem()
 	}
+	if targets, ok := v.Interface().(Targets); ok {
+		for _, kind := range kindsWithTargets() {
+			if list := targets[kind.Name]; len(list) == 0 || len(list[len(list)-1].Settings) != len(kind.Settings) {
+				t.Errorf("%s.%s is not in the example with all its settings", path, kind.Name)
+			}
+		}
+	}
 	switch v.Kind() {
 	case reflect.Slice:
 		list, _ := doc.([]any)

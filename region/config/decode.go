@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -45,6 +46,7 @@ func parse(filename string, src []byte, what string, into any, problems func() [
 	if len(src) > MaxFileBytes {
 		d.FailAt(1, 1, "", "the file has %d bytes, at most %d are read", len(src), MaxFileBytes)
 	} else if root := d.AnyDocument(src, "document", what); root != nil {
+		d.places[""] = root
 		d.decode(root, reflect.ValueOf(into).Elem(), "")
 	}
 	if len(d.Errs) == 0 {
@@ -79,7 +81,6 @@ func (d *decoder) place(path string) *yaml.Node {
 }
 
 func (d *decoder) decode(n *yaml.Node, v reflect.Value, path string) {
-	d.places[path] = n
 	if v.Kind() == reflect.Pointer {
 		v.Set(reflect.New(v.Type().Elem()))
 		v = v.Elem()
@@ -90,26 +91,24 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, path string) {
 		}
 		return
 	}
+	if t, ok := v.Addr().Interface().(*Targets); ok {
+		d.targets(n, t, path)
+		return
+	}
 	switch v.Kind() {
 	case reflect.Struct:
-		d.mapping(n, v, path)
+		fields, required, names := fieldsOf(v)
+		d.members(n, path, names, required, func(name string, value *yaml.Node, path string) { d.decode(value, fields[name], path) })
 	case reflect.Slice:
-		if n.Kind != yaml.SequenceNode {
-			d.Fail(n, "a list", "%s is %s", path, kindOf(n))
-			return
-		}
-		v.Set(reflect.MakeSlice(v.Type(), len(n.Content), len(n.Content)))
-		for i, item := range n.Content {
-			d.decode(item, v.Index(i), fmt.Sprintf("%s[%d]", path, i))
-		}
+		v.Set(reflect.MakeSlice(v.Type(), 0, len(n.Content)))
+		d.items(n, path, func(item *yaml.Node, path string) {
+			v.SetLen(v.Len() + 1)
+			d.decode(item, v.Index(v.Len()-1), path)
+		})
 	case reflect.Map:
 		d.texts(n, v, path)
 	case reflect.String:
-		if n.Kind != yaml.ScalarNode || n.ShortTag() != "!!str" {
-			d.Fail(n, "a text (in quotes where it looks like something else)", "%s is %s", path, kindOf(n))
-			return
-		}
-		v.SetString(n.Value)
+		v.SetString(d.text(n, path))
 	case reflect.Int:
 		i, err := strconv.ParseInt(n.Value, 10, 32)
 		if d.whole(n, err, path) {
@@ -126,6 +125,27 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, path string) {
 		}
 	default:
 		panic(fmt.Sprintf("config: field %s is a %s", path, v.Kind()))
+	}
+}
+
+func (d *decoder) text(n *yaml.Node, path string) string {
+	if n.Kind != yaml.ScalarNode || n.ShortTag() != "!!str" {
+		d.Fail(n, "a text (in quotes where it looks like something else)", "%s is %s", path, kindOf(n))
+		return ""
+	}
+	return n.Value
+}
+
+// items calls read with each item of a list.
+func (d *decoder) items(n *yaml.Node, path string, read func(item *yaml.Node, path string)) {
+	if n.Kind != yaml.SequenceNode {
+		d.Fail(n, "a list", "%s is %s", path, kindOf(n))
+		return
+	}
+	for i, item := range n.Content {
+		at := fmt.Sprintf("%s[%d]", path, i)
+		d.places[at] = item
+		read(item, at)
 	}
 }
 
@@ -160,10 +180,9 @@ func (d *decoder) whole(n *yaml.Node, err error, path string) bool {
 	return true
 }
 
-// mapping fills a struct. A field is required unless its tag has omitempty.
-func (d *decoder) mapping(n *yaml.Node, v reflect.Value, path string) {
+// members calls read with each member of a mapping, which may have the names and must have the required ones.
+func (d *decoder) members(n *yaml.Node, path string, names, required []string, read func(name string, value *yaml.Node, path string)) {
 	what := cmp.Or(path, "the configuration")
-	fields, required, names := fieldsOf(v)
 	if n.Kind != yaml.MappingNode {
 		d.Fail(n, "a mapping with "+strings.Join(names, ", "), "%s is %s", what, kindOf(n))
 		return
@@ -171,16 +190,17 @@ func (d *decoder) mapping(n *yaml.Node, v reflect.Value, path string) {
 	seen := map[string]int{}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		k, value := n.Content[i], n.Content[i+1]
-		field, known := fields[k.Value]
 		line, again := seen[k.Value]
 		seen[k.Value] = k.Line
 		switch {
-		case k.Kind != yaml.ScalarNode || !known:
+		case k.Kind != yaml.ScalarNode || !slices.Contains(names, k.Value):
 			d.Fail(k, "one of "+strings.Join(names, ", "), "unknown field %q in %s", k.Value, what)
 		case again:
 			d.Fail(k, "each field once", "duplicate %q in %s, first at line %d", k.Value, what, line)
 		default:
-			d.decode(value, field, strings.TrimPrefix(path+"."+k.Value, "."))
+			at := strings.TrimPrefix(path+"."+k.Value, ".")
+			d.places[at] = value
+			read(k.Value, value, at)
 		}
 	}
 	for _, name := range required {
@@ -190,6 +210,7 @@ func (d *decoder) mapping(n *yaml.Node, v reflect.Value, path string) {
 	}
 }
 
+// fieldsOf lists the fields of a struct. One is required unless its tag has omitempty.
 func fieldsOf(v reflect.Value) (fields map[string]reflect.Value, required, names []string) {
 	fields = make(map[string]reflect.Value)
 	for i := range v.NumField() {

@@ -4,14 +4,18 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/watershed-db/watershed/internal/sinks"
 )
 
 func TestTargets(t *testing.T) {
 	for text, want := range map[string]string{
-		"postgres:db=env:DSN":               "{[{db env:DSN}] [] [{hook env:URL  }]}",
-		"files:lake=/srv/a=b":               "{lake /srv/a=b}",
-		"files:lake=s3://b/p?region=r":      "{lake s3://b/p?region=r}",
-		"webhook:other=https://h/p":         "{other https://h/p  }",
+		"postgres:db=env:DSN":               "map[postgres:[{db map[dsn:env:DSN]}] webhook:[{hook map[url:env:URL]}]]",
+		"files:lake=/srv/a=b":               "{lake map[url:/srv/a=b]}",
+		"files:lake=s3://b/p?region=r":      "{lake map[url:s3://b/p?region=r]}",
+		"webhook:other=https://h/p":         "{other map[url:https://h/p]}",
 		"postgres:db=postgres://u:hush@h/d": "its dsn is not the name of a secret",
 		"files:lake=s3://key:hush@b/p":      "credentials do not belong",
 		"files:lake=gs://b":                 "its url is no folder",
@@ -22,7 +26,7 @@ func TestTargets(t *testing.T) {
 		"lake=./lake":                       "want KIND:NAME=PLACE",
 		"https://h/p?token=hush":            "KIND is postgres, files or webhook",
 	} {
-		targets := Targets{Webhook: []WebhookTarget{{Name: "hook", URL: "env:URL"}}}
+		targets := Targets{"webhook": {{"hook", sinks.Target{"url": "env:URL"}}}}
 		err := targets.Add(text)
 		got := fmt.Sprint(targets)
 		if err != nil {
@@ -31,5 +35,31 @@ func TestTargets(t *testing.T) {
 		if !strings.Contains(got, want) || strings.Contains(got, "hush") {
 			t.Errorf("%s: %s, want %s", text, got, want)
 		}
+	}
+}
+
+// Older builds read the files that dev writes.
+func TestTargetsAreWrittenAsTheyAreRead(t *testing.T) {
+	const text = `targets:
+    postgres:
+        - name: "no"
+          dsn: env:DSN
+    files:
+        - name: "1"
+          url: /srv/lake
+    webhook:
+        - name: a
+          url: https://h/a
+        - name: b
+          url: env:URL
+          authorization: env:AUTH
+          signing_key: env:KEY
+`
+	c, err := Parse("n.yaml", []byte(small+text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if out, err := yaml.Marshal(c); err != nil || !strings.Contains(string(out), text) {
+		t.Errorf("written is\n%s%v", out, err)
 	}
 }

@@ -14,6 +14,7 @@ var tests = []struct {
 	name string
 	run  func(*contract)
 }{
+	{"the descriptor is true", descriptor},
 	{"rows and cursor stand together", rowsAndCursor},
 	{"versions keep their order, and retractions", order},
 	{"texts arrive as they are", texts},
@@ -34,7 +35,7 @@ func rowsAndCursor(c *contract) {
 	first := []Row{version(0, "x", 1), version(0, "y", 1)}
 	c.must(c.send(o, "1 1 10", first...))
 	c.want(first...)
-	if c.AtLeastOnce {
+	if !c.kind.Transactional {
 		return
 	}
 	var open []Row

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -24,8 +25,7 @@ type Sink struct {
 	Current bool
 	// Ranks says that the target skips a version that it holds already. A Current one also skips lower ones.
 	Ranks bool
-	// AtLeastOnce says that the target keeps no cursor and fences nobody, so that a reader may see a version again, or one that was
-	// never committed.
+	// AtLeastOnce says that the target keeps no cursor and fences nobody, so that a reader may see a version again.
 	AtLeastOnce bool
 	// Unordered says that a reader can't tell in which order versions were written.
 	Unordered bool
@@ -83,14 +83,17 @@ func FromJSON(t testing.TB, value []byte, epoch uint64) Row {
 	return Row{r.End.UnixMilli(), r.Key.K, r.N, r.Note, epoch, r.Revision, r.Complete, r.Retracted}
 }
 
-// Run runs the contract.
-func Run(t *testing.T, s Sink) {
+// Run runs the contract for the kind of a name. TestEveryKindRunsTheContract looks for such a call for each of sinks.Kinds.
+func Run(t *testing.T, kind string, s Sink) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			c := &contract{T: t, Sink: s, Target: s.New(t)}
+			c := &contract{T: t, Sink: s, Target: s.New(t), kind: sinks.Named(kind)}
 			j, err := job.Parse("contract.yaml", fmt.Appendf(nil, File, c.Target.Sink))
 			if err != nil {
 				t.Fatal(err)
+			}
+			if got := j.Emit.Sinks[0].Kind(); got != kind {
+				t.Fatalf("the target is of the kind %s, want %s", got, kind)
 			}
 			c.spec = emit.Spec{Deployment: "test", Region: "a", Job: j, Generation: crdt.GenerationID{5: 1, 7: 1, 15: 7}, Tag: "-0a1b", Shard: 3,
 				Epoch: epoch, Sinks: j.Emit.Sinks}
@@ -112,6 +115,7 @@ type contract struct {
 	*testing.T
 	Sink
 	Target
+	kind *sinks.Kind
 	spec emit.Spec
 }
 

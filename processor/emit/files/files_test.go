@@ -21,6 +21,7 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/objects"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/jepsen/s3"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
@@ -44,7 +45,7 @@ func (l *lake) must(err error) {
 }
 
 func (l *lake) opener() emit.Opener {
-	o := New(map[string]string{"lake": l.url}, l.rejects)
+	o := New(sinks.Targets{"lake": {"url": l.url}}, l.rejects)
 	l.Cleanup(o.Close)
 	return o
 }
@@ -144,7 +145,7 @@ const counts = "key: [k], aggregates: {n: count()}"
 func sink(more string) string { return "{files: {target: lake, path: out" + more + "}}" }
 
 func contract(t *testing.T, format string, url func(*testing.T) string) {
-	emittest.Run(t, emittest.Sink{Shared: true, Unordered: true, New: func(t *testing.T) emittest.Target {
+	emittest.Run(t, "files", emittest.Sink{Shared: true, Unordered: true, New: func(t *testing.T) emittest.Target {
 		l := at(t, url(t))
 		return emittest.Target{Sink: sink(", format: " + format), Opener: l.opener,
 			Misshape: func() { l.must(emittest.Send(t, l.opener(), emittest.Spec(t, counts, sink(", format: "+format)), "1")) },

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/watershed-db/watershed/internal/objects"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -58,22 +59,22 @@ func (b inBucket) Upload(ctx context.Context, key string, body func() ([]byte, e
 
 // Opener opens the outlets of a node. It is safe for concurrent use.
 type Opener struct {
-	targets map[string]string
+	targets sinks.Targets
 	rejects *emit.Rejects
 
 	mu      sync.Mutex
 	buckets map[string]*objects.S3 // by URL
 }
 
-// New returns an opener. targets maps names to absolute paths, and to what objects.ParseLocation reads.
-func New(targets map[string]string, rejects *emit.Rejects) *Opener {
+// New returns an opener. The url of a target is an absolute path, or what objects.ParseLocation reads.
+func New(targets sinks.Targets, rejects *emit.Rejects) *Opener {
 	return &Opener{targets: targets, rejects: rejects, buckets: map[string]*objects.S3{}}
 }
 
 // Check implements emit.Checker.
 func (o *Opener) Check(sink job.Sink) error {
-	url, err := emit.Lookup(o.targets, sink.Kind(), sink.(job.FilesSink).Store)
-	if err == nil && filepath.IsAbs(url) {
+	target, err := o.targets.Lookup(sink.Kind(), sink.(job.FilesSink).Store)
+	if url := target["url"]; filepath.IsAbs(url) {
 		err = folder(url).check()
 	}
 	return err
@@ -81,7 +82,7 @@ func (o *Opener) Check(sink job.Sink) error {
 
 // Place implements emit.Locator.
 func (o *Opener) Place(sink job.Sink) string {
-	url := o.targets[sink.(job.FilesSink).Store]
+	url := o.targets[sink.(job.FilesSink).Store]["url"]
 	if filepath.IsAbs(url) {
 		return filepath.Clean(url)
 	}
@@ -114,7 +115,7 @@ func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 func (o *Opener) forget(sink job.FilesSink) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	url := o.targets[sink.Store]
+	url := o.targets[sink.Store]["url"]
 	if bucket := o.buckets[url]; bucket != nil {
 		bucket.Close()
 		delete(o.buckets, url)
@@ -125,7 +126,7 @@ func (o *Opener) store(ctx context.Context, sink job.FilesSink) (store, error) {
 	if err := o.Check(sink); err != nil {
 		return nil, err
 	}
-	url := o.targets[sink.Store]
+	url := o.targets[sink.Store]["url"]
 	if filepath.IsAbs(url) {
 		return folder(url), nil
 	}

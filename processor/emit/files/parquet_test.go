@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
@@ -33,7 +34,7 @@ func ridesOf(minute, n int64) (rows []job.Row) {
 
 // BenchmarkParquet commits batches of 10,000 rows to a folder.
 func BenchmarkParquet(b *testing.B) {
-	opener := New(map[string]string{"lake": b.TempDir()}, emit.NewRejects(hclog.NewNullLogger()))
+	opener := New(sinks.Targets{"lake": {"url": b.TempDir()}}, emit.NewRejects(hclog.NewNullLogger()))
 	o, err := opener.Open(b.Context(), ridesSpec(b))
 	if err != nil {
 		b.Fatal(err)

@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
@@ -31,7 +32,7 @@ const (
 
 // Opener opens the outlets of a node. It is safe for concurrent use.
 type Opener struct {
-	targets map[string]log.Secret
+	targets sinks.Targets
 	rejects *emit.Rejects
 
 	mu    sync.Mutex
@@ -48,8 +49,8 @@ type pool struct {
 	users int
 }
 
-// New returns an opener. targets maps the names of databases to the secrets that hold their DSNs.
-func New(targets map[string]log.Secret, rejects *emit.Rejects) *Opener {
+// New returns an opener. The dsn of a target names the secret that holds it.
+func New(targets sinks.Targets, rejects *emit.Rejects) *Opener {
 	return &Opener{targets: targets, rejects: rejects, pools: map[poolKey]*pool{}}
 }
 
@@ -89,14 +90,15 @@ func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 // secret returns the name of the secret with a sink's DSN. A job may name an environment variable, since only the operator
 // sets those. It may not name a file: someone other than the operator might be able to write one, and so choose the host.
 func (o *Opener) secret(sink job.PostgresSink) (log.Secret, error) {
-	named := log.Secret(sink.DSN)
+	listed := func(t sinks.Target) bool { return t["dsn"] == sink.DSN }
 	switch {
 	case sink.DSN == "":
-		return emit.Lookup(o.targets, sink.Kind(), sink.Database)
-	case strings.HasPrefix(sink.DSN, "env:"), slices.Contains(slices.Collect(maps.Values(o.targets)), named):
-		return named, nil
+		target, err := o.targets.Lookup(sink.Kind(), sink.Database)
+		return log.Secret(target["dsn"]), err
+	case strings.HasPrefix(sink.DSN, "env:"), slices.ContainsFunc(slices.Collect(maps.Values(o.targets)), listed):
+		return log.Secret(sink.DSN), nil
 	}
-	return "", fmt.Errorf("%s is not the dsn of any of targets.postgres in the node's configuration", named)
+	return "", fmt.Errorf("%s is not the dsn of any of targets.postgres in the node's configuration", log.Secret(sink.DSN))
 }
 
 // configure reads a sink's DSN again. Its errors never quote the DSN.

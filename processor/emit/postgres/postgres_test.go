@@ -21,8 +21,8 @@ import (
 
 	"github.com/watershed-db/watershed/crdt"
 	"github.com/watershed-db/watershed/internal/clock"
+	"github.com/watershed-db/watershed/internal/sinks"
 	server "github.com/watershed-db/watershed/jepsen/postgres"
-	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
 	"github.com/watershed-db/watershed/processor/job"
@@ -57,7 +57,7 @@ func (d *database) must(err error) {
 func (d *database) connectAs(dsn string) { d.must(os.WriteFile(d.secret, []byte(dsn+"\n"), 0o600)) }
 
 func (d *database) opener() emit.Opener {
-	return New(map[string]log.Secret{"db": log.Secret("file:" + d.secret)}, d.rejects)
+	return New(sinks.Targets{"db": {"dsn": "file:" + d.secret}}, d.rejects)
 }
 
 func (d *database) query(sql string) string {
@@ -109,7 +109,7 @@ func TestContract(t *testing.T) {
 	s := server.Serve(t)
 	for _, mode := range []string{"upsert", "append"} {
 		t.Run(mode, func(t *testing.T) {
-			emittest.Run(t, emittest.Sink{Shared: true, Current: mode == "upsert", Ranks: true, Unordered: true, New: func(t *testing.T) emittest.Target {
+			emittest.Run(t, "postgres", emittest.Sink{Shared: true, Current: mode == "upsert", Ranks: true, Unordered: true, New: func(t *testing.T) emittest.Target {
 				d := empty(t, s)
 				return emittest.Target{Sink: "{postgres: {target: db, table: out, mode: " + mode + "}}", Opener: d.opener,
 					Read: func() []emittest.Row { return d.read(mode) }, Misshape: func() { d.query("CREATE TABLE out (k text)") }}
@@ -408,7 +408,7 @@ func TestWhichSecretsAJobMayName(t *testing.T) {
 	t.Setenv("A_DSN", dsn)
 	t.Setenv("A_PASSWORD", "secret-2=x")
 	t.Setenv("BROKEN", "postgres://u:secret-3%zz@127.0.0.1:x/d")
-	o := New(map[string]log.Secret{"db": log.Secret("file:" + listed)}, nil)
+	o := New(sinks.Targets{"db": {"dsn": "file:" + listed}}, nil)
 	for sink, want := range map[job.PostgresSink]string{
 		{Database: "db"}: "", {DSN: "env:A_DSN"}: "", {DSN: "file:" + listed}: "",
 		{Database: "bd"}: `has no "bd", only db`, {DSN: "file:" + other}: "is not the dsn of any", {DSN: "env:NOT_SET_AT_ALL"}: "is not set",

@@ -14,7 +14,7 @@ import (
 )
 
 func TestContract(t *testing.T) {
-	emittest.Run(t, emittest.Sink{New: func(t *testing.T) emittest.Target {
+	emittest.Run(t, "kafka", emittest.Sink{New: func(t *testing.T) emittest.Target {
 		k, addrs := newKafka(t)
 		return emittest.Target{
 			Sink:   "{kafka: {topic: out}}",

@@ -29,7 +29,7 @@ func TestATryWithoutAnAnswerIsFollowedByOneOnANewConnection(t *testing.T) {
 	server.StartTLS()
 	defer server.Close()
 	r := receive(t)
-	r.target.URL = server.URL
+	r.target["url"] = server.URL
 	node, trusted := r.opener().(*Opener), x509.NewCertPool()
 	trusted.AddCert(server.Certificate())
 	node.client.Transport.(*http.Transport).TLSClientConfig.RootCAs = trusted

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/watershed-db/watershed/internal/redial"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 )
 
@@ -35,9 +36,9 @@ type endpoint struct {
 	key                []byte // nil: requests are not signed
 }
 
-func resolve(t Target, client *redial.Client) (_ *endpoint, err error) {
-	e := &endpoint{client: client, url: t.URL}
-	if secret := log.Secret(t.URL); secret.Validate() == nil {
+func resolve(t sinks.Target, client *redial.Client) (_ *endpoint, err error) {
+	e := &endpoint{client: client, url: t["url"]}
+	if secret := log.Secret(t["url"]); secret.Validate() == nil {
 		e.url, err = secret.Resolve()
 		if err != nil {
 			return nil, err
@@ -46,23 +47,23 @@ func resolve(t Target, client *redial.Client) (_ *endpoint, err error) {
 			return nil, fmt.Errorf("%s holds no URL such as https://HOST/PATH", secret)
 		}
 	}
-	if t.Authorization != "" {
-		e.authorization, err = t.Authorization.Resolve()
+	if authorization := log.Secret(t["authorization"]); authorization != "" {
+		e.authorization, err = authorization.Resolve()
 		if err != nil {
 			return nil, err
 		}
 		if strings.ContainsFunc(e.authorization, func(r rune) bool { return r < ' ' || r == 0x7f }) {
-			return nil, fmt.Errorf("%s holds a line break or another control character", t.Authorization)
+			return nil, fmt.Errorf("%s holds a line break or another control character", authorization)
 		}
 	}
-	if t.SigningKey != "" {
-		key, err := t.SigningKey.Resolve()
+	if signingKey := log.Secret(t["signing_key"]); signingKey != "" {
+		key, err := signingKey.Resolve()
 		if err != nil {
 			return nil, err
 		}
 		e.key, err = base64.StdEncoding.DecodeString(strings.TrimPrefix(key, "whsec_"))
 		if err != nil || len(e.key) < 24 {
-			return nil, fmt.Errorf("%s holds no key of 24 bytes or more in base64: openssl rand -base64 32 makes one", t.SigningKey)
+			return nil, fmt.Errorf("%s holds no key of 24 bytes or more in base64: openssl rand -base64 32 makes one", signingKey)
 		}
 	}
 	return e, nil

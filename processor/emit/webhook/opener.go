@@ -14,20 +14,14 @@ import (
 
 	"github.com/watershed-db/watershed/internal/clock"
 	"github.com/watershed-db/watershed/internal/redial"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// Target is an endpoint of the node's configuration.
-type Target struct {
-	URL           string     // or the name of a secret that holds it
-	Authorization log.Secret // "": no such header
-	SigningKey    log.Secret // "": requests are not signed
-}
-
-// Letters takes dead letters.
-type Letters interface {
+// DeadLetters takes the rows that an endpoint does not.
+type DeadLetters interface {
 	// Send returns nil when the message is durable.
 	Send(ctx context.Context, m log.Message) error
 	Close()
@@ -38,8 +32,8 @@ const forgetAfter = time.Hour
 
 // Opener opens the outlets of a node. It is safe for concurrent use.
 type Opener struct {
-	targets    map[string]Target
-	letters    Letters
+	targets    sinks.Targets
+	letters    DeadLetters
 	rejects    *emit.Rejects
 	client     *redial.Client
 	firstPause time.Duration
@@ -49,7 +43,7 @@ type Opener struct {
 }
 
 // New returns an opener.
-func New(targets map[string]Target, letters Letters, rejects *emit.Rejects) *Opener {
+func New(targets sinks.Targets, letters DeadLetters, rejects *emit.Rejects) *Opener {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxIdleConnsPerHost = transport.MaxIdleConns
 	return &Opener{targets: targets, letters: letters, rejects: rejects, firstPause: firstPause, left: map[string]*progress{},
@@ -63,7 +57,7 @@ func (o *Opener) Check(sink job.Sink) error {
 }
 
 func (o *Opener) endpoint(sink job.Sink) (*endpoint, error) {
-	t, err := emit.Lookup(o.targets, sink.Kind(), sink.Target())
+	t, err := o.targets.Lookup(sink.Kind(), sink.Target())
 	if err != nil {
 		return nil, err
 	}

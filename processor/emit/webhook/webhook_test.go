@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/watershed-db/watershed/crdt"
+	"github.com/watershed-db/watershed/internal/sinks"
 	"github.com/watershed-db/watershed/log"
 	"github.com/watershed-db/watershed/processor/emit"
 	"github.com/watershed-db/watershed/processor/emit/emittest"
@@ -34,7 +35,7 @@ type request struct {
 type receiver struct {
 	*testing.T
 	server  *httptest.Server
-	target  Target
+	target  sinks.Target
 	rejects *emit.Rejects
 
 	mu      sync.Mutex
@@ -56,7 +57,7 @@ func receive(t *testing.T) *receiver {
 		}
 	}))
 	t.Cleanup(r.server.Close)
-	r.target.URL = r.server.URL + "/secret-path"
+	r.target = sinks.Target{"url": r.server.URL + "/secret-path"}
 	return r
 }
 
@@ -72,7 +73,7 @@ func (r *receiver) Send(_ context.Context, m log.Message) error {
 func (r *receiver) Close() {}
 
 func (r *receiver) opener() emit.Opener {
-	o := New(map[string]Target{"hook": r.target}, r, r.rejects)
+	o := New(sinks.Targets{"hook": r.target}, r, r.rejects)
 	o.firstPause = time.Millisecond
 	r.Cleanup(o.Close)
 	return o
@@ -134,7 +135,7 @@ func spec(t *testing.T, more string) emit.Spec {
 }
 
 func TestContract(t *testing.T) {
-	emittest.Run(t, emittest.Sink{AtLeastOnce: true, New: func(t *testing.T) emittest.Target {
+	emittest.Run(t, "webhook", emittest.Sink{AtLeastOnce: true, New: func(t *testing.T) emittest.Target {
 		r := receive(t)
 		return emittest.Target{Sink: "{webhook: {target: hook}}", Opener: r.opener, Read: func() (rows []emittest.Row) {
 			bodies, keys := map[string]string{}, map[string]string{}
@@ -232,7 +233,7 @@ func TestRowsOfAFold(t *testing.T) {
 
 func TestRedirectsAreNotFollowed(t *testing.T) {
 	r, elsewhere := receive(t), receive(t)
-	r.refuse("x", 307, "Location", elsewhere.target.URL)
+	r.refuse("x", 307, "Location", elsewhere.target["url"])
 	if r.want(r.try(r.opener(), spec(t, ""), "x"), "answers 307"); len(elsewhere.of("")) > 0 {
 		t.Error("the other address was called")
 	}
@@ -259,8 +260,8 @@ func TestRetryAfter(t *testing.T) {
 func TestSecrets(t *testing.T) {
 	r := receive(t)
 	key := []byte("a key of twenty-four bytes")
-	url := r.target.URL
-	r.target = Target{URL: "env:HOOK_URL", Authorization: "env:HOOK_AUTH", SigningKey: "env:HOOK_KEY"}
+	url := r.target["url"]
+	r.target = sinks.Target{"url": "env:HOOK_URL", "authorization": "env:HOOK_AUTH", "signing_key": "env:HOOK_KEY"}
 	node := r.opener()
 	for _, step := range [][3]string{
 		{"HOOK_URL", "secret-1", "holds no URL"}, {"HOOK_URL", url, "HOOK_AUTH is not set"},

@@ -79,11 +79,9 @@ func (d *Deployment) writeConfig(r *regionLayout, n nodeLayout) (string, error) 
 	if err := c.Validate(); err != nil {
 		return "", fmt.Errorf("configure %s: %w", n.ID, err)
 	}
-	for _, f := range c.Targets.Files {
-		if filepath.IsAbs(f.URL) {
-			if err := os.MkdirAll(f.URL, 0o755); err != nil {
-				return "", fmt.Errorf("create the folder of target %s: %w", f.Name, err)
-			}
+	for folder, target := range c.Targets.Folders() {
+		if err := os.MkdirAll(folder, 0o755); err != nil {
+			return "", fmt.Errorf("create the folder of target %s: %w", target, err)
 		}
 	}
 	name := filepath.Join(dir, "node.yaml")

@@ -25,7 +25,7 @@ import (
 type Node struct {
 	config     config.Config
 	kafka      *cluster
-	sinks      sinks
+	sinks      openers
 	rejects    *emit.Rejects
 	processors remote.Set
 	catalogs   Catalogs
@@ -45,7 +45,7 @@ func New(c config.Config, logger hclog.Logger) *Node {
 	}
 	n.kafka.schemas = n.catalogs[c.RegionID()]
 	n.rejects = emit.NewRejects(logger.Named("sink"))
-	n.sinks = openers(c, n.kafka, n.rejects)
+	n.sinks = newOpeners(c.Targets, n.kafka, n.rejects)
 	return n
 }
 

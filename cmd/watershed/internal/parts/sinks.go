@@ -5,36 +5,55 @@ import (
 	"fmt"
 
 	"github.com/watershed-db/watershed/processor/emit"
+	"github.com/watershed-db/watershed/processor/emit/files"
+	"github.com/watershed-db/watershed/processor/emit/postgres"
+	"github.com/watershed-db/watershed/processor/emit/webhook"
 	"github.com/watershed-db/watershed/processor/job"
 	"github.com/watershed-db/watershed/region/config"
 )
 
-// sinks has an opener for each kind of sink.
-type sinks map[string]emit.Opener
+// openers has the driver of each kind in sinks.Kinds, by the kind's name.
+type openers map[string]emit.Opener
 
-// openers returns the openers of a node. None of them connects before it opens an outlet.
-func openers(c config.Config, kafka *cluster, rejects *emit.Rejects) sinks {
-	return sinks{
-		job.KafkaKind: kafka,
-		"postgres":    postgresOpener(c.Targets, rejects),
-		"files":       filesOpener(c.Targets, rejects),
-		"webhook":     webhookOpener(c.Targets, kafka, rejects),
+// newOpeners returns the openers of a node. None of them connects before it opens an outlet.
+func newOpeners(t config.Targets, kafka *cluster, rejects *emit.Rejects) openers {
+	return openers{
+		"kafka":    kafka,
+		"postgres": postgres.New(t.Of("postgres"), rejects),
+		"files":    files.New(t.Of("files"), rejects),
+		"webhook":  webhook.New(t.Of("webhook"), &deadLetters{kafka: kafka}, rejects),
 	}
 }
 
 // Open implements emit.Opener.
-func (s sinks) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
+func (o openers) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
 	kind := spec.Sinks[0].Kind()
-	if s[kind] == nil {
+	if o[kind] == nil {
 		return nil, fmt.Errorf("this build can't write to a %s sink", kind)
 	}
-	return s[kind].Open(ctx, spec)
+	return o[kind].Open(ctx, spec)
+}
+
+// Check implements emit.Checker.
+func (o openers) Check(sink job.Sink) error {
+	if c, ok := o[sink.Kind()].(emit.Checker); ok {
+		return c.Check(sink)
+	}
+	return nil
+}
+
+// Place implements emit.Locator.
+func (o openers) Place(sink job.Sink) string {
+	if l, ok := o[sink.Kind()].(emit.Locator); ok {
+		return l.Place(sink)
+	}
+	return ""
 }
 
 // close closes the openers that keep connections.
-func (s sinks) close() {
-	for _, o := range s {
-		if c, ok := o.(interface{ Close() }); ok {
+func (o openers) close() {
+	for _, opener := range o {
+		if c, ok := opener.(interface{ Close() }); ok {
 			c.Close()
 		}
 	}

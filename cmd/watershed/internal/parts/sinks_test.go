@@ -1,0 +1,19 @@
+package parts
+
+import (
+	"testing"
+
+	"github.com/watershed-db/watershed/internal/sinks"
+)
+
+func TestEveryKindOfSinkHasAnOpener(t *testing.T) {
+	all := newOpeners(nil, &cluster{}, nil)
+	for _, kind := range sinks.Kinds {
+		if all[kind.Name] == nil {
+			t.Errorf("newOpeners lacks the kind %s", kind.Name)
+		}
+	}
+	if len(all) != len(sinks.Kinds) {
+		t.Errorf("there are %d openers for %d kinds", len(all), len(sinks.Kinds))
+	}
+}
