@@ -113,7 +113,7 @@ func (s *scope) computeWith(p *Program) {
 // required returns the slots of the record's fields that expressions can't do without, in order.
 func (s *scope) required(programs []*Program) (slots []int) {
 	for _, p := range programs {
-		if slot, ok := p.Bare(); ok {
+		if slot, ok := p.Bare(); ok && slot < len(s.fields) && s.fields[slot].Name == "null" { // the word alone reads that field
 			slots = append(slots, slot)
 		}
 		for _, f := range expr.Tree(p).RequiredFields() {
