@@ -64,7 +64,7 @@ func (d *deployment) addBulk(ctx context.Context, bytes int64) error {
 }
 
 func withStore(dir string, do func(*pebble.DB, *pebble.Options) error) error {
-	o := &pebble.Options{DisableWAL: true, DisableAutomaticCompactions: true, ErrorIfNotExists: true, Logger: quiet{},
+	o := &pebble.Options{DisableWAL: true, DisableAutomaticCompactions: true, ErrorIfNotExists: true, Logger: quietLogger{},
 		Merger: &pebble.Merger{Name: storeMerger, Merge: func(_, value []byte) (pebble.ValueMerger, error) {
 			return oneOperand(value), nil
 		}}}
@@ -148,17 +148,17 @@ func (oneOperand) MergeOlder([]byte) error { return nil }
 
 func (o oneOperand) Finish(bool) ([]byte, io.Closer, error) { return o, nil, nil }
 
-// quiet discards a database's log, except for fatal errors.
-type quiet struct{}
+// quietLogger discards a database's log, except for fatal errors.
+type quietLogger struct{}
 
-func (quiet) Infof(string, ...any)  {}
-func (quiet) Errorf(string, ...any) {}
-func (quiet) Fatalf(format string, args ...any) {
+func (quietLogger) Infof(string, ...any)  {}
+func (quietLogger) Errorf(string, ...any) {}
+func (quietLogger) Fatalf(format string, args ...any) {
 	panic(fmt.Sprintf(format, args...))
 }
 
 // grow halts the region, adds to every node's state, and starts it again. It returns how long that took to be ready.
-func (c *laden) grow(ctx context.Context, bytes int64) (time.Duration, error) {
+func (c *loadedRegion) grow(ctx context.Context, bytes int64) (time.Duration, error) {
 	c.halt()
 	if err := c.addBulk(ctx, bytes); err != nil {
 		return 0, err

@@ -17,7 +17,7 @@ import (
 
 // checkpoints is a region that keeps checkpoints in an object store on this machine.
 type checkpoints struct {
-	laden
+	loadedRegion
 	url string
 	// patient waits for checkpoints.
 	patient *client.Client
@@ -49,8 +49,8 @@ func measureCheckpoint(ctx context.Context, args []string) error {
 		}
 	}
 	c := &checkpoints{
-		url:   fmt.Sprintf("s3://%s/bench?endpoint=http://%s", s3.Bucket, server.Addr()),
-		laden: newLaden(*keys, *pad),
+		url:          fmt.Sprintf("s3://%s/bench?endpoint=http://%s", s3.Bucket, server.Addr()),
+		loadedRegion: newLoadedRegion(*keys, *pad),
 	}
 	before := load()
 	fmt.Println("| | seconds | MB in the checkpoint | MB sent |\n|---|---|---|---|")

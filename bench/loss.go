@@ -137,10 +137,10 @@ func (l *live) revive(ctx context.Context, n, pid int, sig syscall.Signal) (ms f
 	return workload.Millis(took), l.all(ctx, fmt.Sprintf("back-%d", l.revived))
 }
 
-// loss is how many ms after a signal everything was there again.
-type loss struct{ write, read, update, back float64 }
+// recoveryTimes is how many ms after a signal everything was there again.
+type recoveryTimes struct{ write, read, update, back float64 }
 
-func (l *live) lose(ctx context.Context, w *writers, n int, sig syscall.Signal) (r loss, err error) {
+func (l *live) lose(ctx context.Context, w *writers, n int, sig syscall.Signal) (r recoveryTimes, err error) {
 	pid, err := l.d.signal(n%nodes, sig)
 	if err != nil {
 		return r, err

@@ -26,8 +26,8 @@ const outletJob = `{name: rides, sources: [{topic: rides, format: json, time: ts
 // perWrite is how many rows emission gives an outlet at once.
 const perWrite = 1000
 
-// contest is an outlet, and the client library alone writing the same rows to the same server or disk.
-type contest struct {
+// outletComparison is an outlet, and the client library alone writing the same rows to the same server or disk.
+type outletComparison struct {
 	name, sink string
 	opener     emit.Opener
 	alone      func(ctx context.Context, batch []plainRow) error
@@ -44,13 +44,13 @@ func measureOutlets(ctx context.Context, args []string) error {
 		return errors.New("rows, batches and rounds must be 1 or more")
 	}
 	fmt.Println("| sink | outlet, k rows/s | library alone, k rows/s | ratio | outlet, CPU ns a row | library alone, CPU ns a row |\n|---|---|---|---|---|---|")
-	run := func(c contest) error { return c.run(ctx, *rows, *batches, *rounds) }
+	run := func(c outletComparison) error { return c.run(ctx, *rows, *batches, *rounds) }
 	err := errors.Join(withPostgres(ctx, run), withFolder(run))
 	fmt.Println("\nload:", load())
 	return err
 }
 
-func withPostgres(ctx context.Context, run func(contest) error) error {
+func withPostgres(ctx context.Context, run func(outletComparison) error) error {
 	server, err := postgres.Start(ctx)
 	if err != nil {
 		return err
@@ -59,23 +59,23 @@ func withPostgres(ctx context.Context, run func(contest) error) error {
 	if err := os.Setenv("BENCH_DSN", server.DSN()); err != nil {
 		return err
 	}
-	alone, err := newPostgresAlone(ctx, server.DSN())
+	alone, err := newPostgresBaseline(ctx, server.DSN())
 	if err != nil {
 		return err
 	}
 	defer alone.Close(ctx)
 	opener := pgoutlet.New(nil, emit.NewRejects(hclog.Default()))
-	return run(contest{"PostgreSQL, upsert", "{postgres: {dsn: 'env:BENCH_DSN', table: rides}}", opener, alone.write})
+	return run(outletComparison{"PostgreSQL, upsert", "{postgres: {dsn: 'env:BENCH_DSN', table: rides}}", opener, alone.write})
 }
 
-func withFolder(run func(contest) error) error {
+func withFolder(run func(outletComparison) error) error {
 	dir, err := os.MkdirTemp("", "bench-outlets")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
 	opener := files.New(sinks.Targets{"lake": {"url": dir}}, emit.NewRejects(hclog.Default()))
-	return run(contest{"Parquet, in a folder", "{files: {target: lake}}", opener, parquetAlone(dir).write})
+	return run(outletComparison{"Parquet, in a folder", "{files: {target: lake}}", opener, parquetBaseline(dir).write})
 }
 
 // cost adds up the time that something takes, and this process's processor time meanwhile.
@@ -94,7 +94,7 @@ func (c *cost) add(do func() error) error {
 }
 
 // run prints a line of the table. The two take turns batch by batch, so that both meet the same machine.
-func (c contest) run(ctx context.Context, rows, batches, rounds int) error {
+func (c outletComparison) run(ctx context.Context, rows, batches, rounds int) error {
 	j, err := job.Parse("bench.yaml", fmt.Appendf(nil, outletJob, c.sink))
 	if err != nil {
 		return err

@@ -33,17 +33,17 @@ type plainRow struct {
 	Generation string    `parquet:"generation,dict"`
 }
 
-// postgresAlone upserts binary arrays into a table like the outlet's, a batch in a transaction.
-type postgresAlone struct{ *pgx.Conn }
+// postgresBaseline upserts binary arrays into a table like the outlet's, a batch in a transaction.
+type postgresBaseline struct{ *pgx.Conn }
 
-func newPostgresAlone(ctx context.Context, dsn string) (postgresAlone, error) {
+func newPostgresBaseline(ctx context.Context, dsn string) (postgresBaseline, error) {
 	conn, err := pgx.Connect(ctx, dsn)
 	if err == nil {
 		_, err = conn.Exec(ctx, `CREATE TABLE alone (window_start timestamptz, window_end timestamptz, cell text, rides bigint, drivers bigint,
 			mean double precision, revision bigint NOT NULL, complete boolean NOT NULL, epoch bigint NOT NULL, generation text NOT NULL,
 			UNIQUE NULLS NOT DISTINCT (window_start, window_end, cell))`)
 	}
-	return postgresAlone{conn}, err
+	return postgresBaseline{conn}, err
 }
 
 func columnOf[T any](rows []plainRow, of func(*plainRow) T) []T {
@@ -54,7 +54,7 @@ func columnOf[T any](rows []plainRow, of func(*plainRow) T) []T {
 	return column
 }
 
-func (p postgresAlone) write(ctx context.Context, batch []plainRow) error {
+func (p postgresBaseline) write(ctx context.Context, batch []plainRow) error {
 	var b pgx.Batch // one transaction
 	for rows := range slices.Chunk(batch, perWrite) {
 		b.Queue(`INSERT INTO alone AS t SELECT *, $9::bigint, $10::text FROM unnest($1::timestamptz[], $2::timestamptz[], $3::text[], $4::bigint[],
@@ -69,10 +69,10 @@ func (p postgresAlone) write(ctx context.Context, batch []plainRow) error {
 	return p.SendBatch(ctx, &b).Close()
 }
 
-// parquetAlone writes a batch as one file in a folder, and syncs it.
-type parquetAlone string
+// parquetBaseline writes a batch as one file in a folder, and syncs it.
+type parquetBaseline string
 
-func (dir parquetAlone) write(_ context.Context, batch []plainRow) error {
+func (dir parquetBaseline) write(_ context.Context, batch []plainRow) error {
 	f, err := os.CreateTemp(string(dir), "alone")
 	if err != nil {
 		return err

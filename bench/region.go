@@ -65,8 +65,8 @@ func measureRegion(ctx context.Context, args []string) error {
 	return nil
 }
 
-// filled is what one throughput measurement gave.
-type filled struct {
+// throughputResult is what one throughput measurement gave.
+type throughputResult struct {
 	usage
 	idle    float64 // cores
 	bytes   int64
@@ -77,7 +77,7 @@ type filled struct {
 // fill puts all events into Kafka, then starts the job, and stops the time when every shard has all of them.
 func fill(ctx context.Context, watershed, jobs string, shards int, events int64, keys int, idle time.Duration, profiles string,
 	more ...string,
-) (r filled, err error) {
+) (r throughputResult, err error) {
 	d, err := deploy(ctx, watershed, shards, more...)
 	if err != nil {
 		return r, err
@@ -88,7 +88,7 @@ func fill(ctx context.Context, watershed, jobs string, shards int, events int64,
 		return r, err
 	}
 	r.idle = rest.cores()
-	c := newLaden(keys, 0)
+	c := newLoadedRegion(keys, 0)
 	c.deployment, c.profiles = d, profiles
 	r.usage, err = c.fill(ctx, jobs, events)
 	if err != nil {

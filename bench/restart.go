@@ -9,17 +9,17 @@ import (
 	"time"
 )
 
-// laden is a region with a state of some size.
-type laden struct {
+// loadedRegion is a region with a state of some size.
+type loadedRegion struct {
 	*deployment
 	rides    *rides
 	job      string // its file
 	profiles string // a folder for CPU profiles of the nodes while they are filled; "" for none
 }
 
-// newLaden returns one without a deployment yet, each of whose events adds pad bytes to the state, besides what it counts.
-func newLaden(keys, pad int) laden {
-	c := laden{rides: newRides(1, keys, false), job: "fill.yaml"}
+// newLoadedRegion returns one without a deployment yet, each of whose events adds pad bytes to the state, besides what it counts.
+func newLoadedRegion(keys, pad int) loadedRegion {
+	c := loadedRegion{rides: newRides(1, keys, false), job: "fill.yaml"}
 	c.rides.pad = pad
 	if pad > 0 {
 		c.job = "fat.yaml"
@@ -39,7 +39,7 @@ func measureRestart(ctx context.Context, args []string) (err error) {
 	bulk := f.Float64("bulk", 0, "GB that are added to the state of every node directly, see bulk.go")
 	_ = f.Parse(args) // exits by itself
 	before := load()
-	c := newLaden(*keys, *pad)
+	c := newLoadedRegion(*keys, *pad)
 	c.deployment, err = deployOn(ctx, *watershed, *on, usualShards)
 	if err != nil {
 		return err
@@ -67,7 +67,7 @@ func measureRestart(ctx context.Context, args []string) (err error) {
 }
 
 // fill puts events into Kafka, starts the job, and returns what it took until all shards had them.
-func (c *laden) fill(ctx context.Context, jobs string, events int64) (usage, error) {
+func (c *loadedRegion) fill(ctx context.Context, jobs string, events int64) (usage, error) {
 	if err := c.makeTopics(ctx, "bench-rides"); err != nil {
 		return usage{}, err
 	}
@@ -88,7 +88,7 @@ func (c *laden) fill(ctx context.Context, jobs string, events int64) (usage, err
 }
 
 // restarts kills each node in turn and starts it again, in so many rounds.
-func (c *laden) restarts(ctx context.Context, rounds int) error {
+func (c *loadedRegion) restarts(ctx context.Context, rounds int) error {
 	size, err := c.bytes()
 	if err != nil {
 		return err
@@ -113,11 +113,11 @@ func (c *laden) restarts(ctx context.Context, rounds int) error {
 }
 
 // produce puts n more events into Kafka.
-func (c *laden) produce(ctx context.Context, n int64) error {
+func (c *loadedRegion) produce(ctx context.Context, n int64) error {
 	return produce(ctx, c.kafka, "bench-rides", c.rides.n, c.rides.n+n, func(n int64) []byte {
 		return bytes.TrimSuffix(c.rides.append(nil, c.rides.at(n)), []byte{'\n'})
 	})
 }
 
 // taken waits until every shard has all events.
-func (c *laden) taken(ctx context.Context) error { return c.awaitEvents(ctx, c.rides.n) }
+func (c *loadedRegion) taken(ctx context.Context) error { return c.awaitEvents(ctx, c.rides.n) }

@@ -19,8 +19,8 @@ const disk = "bytes on disk"
 // flatWithin is how much of its mean a gauge may rise by, as a line is fitted to it, to count as flat.
 const flatWithin = 0.10
 
-// track is what one node showed of one gauge.
-type track struct{ at, values []float64 } // seconds since the start
+// gaugeSeries is what one node showed of one gauge.
+type gaugeSeries struct{ at, values []float64 } // seconds since the start
 
 // measureSoak runs a region under a steady load with retention, samples what its nodes use, fits a line to each once
 // logs, caches and marks have filled, and says whether it is flat.
@@ -59,11 +59,11 @@ func measureSoak(ctx context.Context, args []string) error {
 }
 
 // sample looks at every node until take is over.
-func (l *live) sample(ctx context.Context, take, every time.Duration) (map[string][]*track, error) {
-	out := map[string][]*track{}
+func (l *live) sample(ctx context.Context, take, every time.Duration) (map[string][]*gaugeSeries, error) {
+	out := map[string][]*gaugeSeries{}
 	for _, g := range append([]string{disk}, gauges...) {
 		for range l.d.http {
-			out[g] = append(out[g], &track{})
+			out[g] = append(out[g], &gaugeSeries{})
 		}
 	}
 	start := time.Now()
@@ -93,10 +93,10 @@ func (l *live) sample(ctx context.Context, take, every time.Duration) (map[strin
 	return out, ctx.Err()
 }
 
-func (t *track) add(at, v float64) { t.at, t.values = append(t.at, at), append(t.values, v) }
+func (t *gaugeSeries) add(at, v float64) { t.at, t.values = append(t.at, at), append(t.values, v) }
 
 // fit returns the mean of what was seen, and by how much a line through it rises (least squares).
-func (t *track) fit() (mean, rise float64) {
+func (t *gaugeSeries) fit() (mean, rise float64) {
 	at, values := t.at, t.values
 	var x, y float64
 	for i := range at {
@@ -113,7 +113,7 @@ func (t *track) fit() (mean, rise float64) {
 }
 
 // printTracks prints the table, and fails where a gauge of a node rises.
-func printTracks(tracks map[string][]*track) error {
+func printTracks(tracks map[string][]*gaugeSeries) error {
 	fmt.Println("| | node | at the start | at the end | mean | rise of the fitted line | verdict |\n|---|---|---|---|---|---|---|")
 	var rising []string
 	for _, g := range append([]string{disk}, gauges...) {

@@ -12,14 +12,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// nothing is a state machine without a state.
-type nothing struct{}
+// noopFSM is a state machine without a state.
+type noopFSM struct{}
 
-func (nothing) Apply(*raft.Log) any                 { return nil }
-func (nothing) Snapshot() (raft.FSMSnapshot, error) { return nothing{}, nil }
-func (nothing) Restore(r io.ReadCloser) error       { return r.Close() }
-func (nothing) Persist(s raft.SnapshotSink) error   { return s.Close() }
-func (nothing) Release()                            {}
+func (noopFSM) Apply(*raft.Log) any                 { return nil }
+func (noopFSM) Snapshot() (raft.FSMSnapshot, error) { return nothing{}, nil }
+func (noopFSM) Restore(r io.ReadCloser) error       { return r.Close() }
+func (noopFSM) Persist(s raft.SnapshotSink) error   { return s.Close() }
+func (noopFSM) Release()                            {}
 
 // region is three nodes in this process: a Raft group a shard, over TCP, with its logs in the store that is measured. Terms
 // and votes are in memory: they are written at elections only.
@@ -85,7 +85,7 @@ func (r *region) start(b *testing.B, stores [members]node, shard int) {
 		if err := raft.BootstrapCluster(cfg, log, stable, snapshots, t, configuration); err != nil {
 			b.Fatal(err)
 		}
-		one, err := raft.NewRaft(cfg, nothing{}, log, stable, snapshots, t)
+		one, err := raft.NewRaft(cfg, noopFSM{}, log, stable, snapshots, t)
 		if err != nil {
 			b.Fatal(err)
 		}

@@ -96,15 +96,15 @@ func newCertAuthority() *cobra.Command {
 	return cmd
 }
 
-// issuing holds the flags of the commands that make a certificate.
-type issuing struct {
+// issueFlags holds the flags of the commands that make a certificate.
+type issueFlags struct {
 	authority, out string
 	name           secure.Name
 	hosts          []string
 	until          lifetime
 }
 
-func (o *issuing) command(cmd *cobra.Command) *cobra.Command {
+func (o *issueFlags) command(cmd *cobra.Command) *cobra.Command {
 	o.until = days(365)
 	cmd.Args, cmd.ValidArgsFunction = exactArgs(0), cobra.NoFileCompletions
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return o.run(cmd) }
@@ -118,7 +118,7 @@ func (o *issuing) command(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-func (o *issuing) run(cmd *cobra.Command) error {
+func (o *issueFlags) run(cmd *cobra.Command) error {
 	a, err := secure.LoadAuthority(o.authority)
 	if err != nil {
 		return fmt.Errorf("--authority: %w; `watershed cert authority` makes one", err)
@@ -139,7 +139,7 @@ func (o *issuing) run(cmd *cobra.Command) error {
 }
 
 func newCertNode() *cobra.Command {
-	o := issuing{name: secure.Name{Role: secure.Node}}
+	o := issueFlags{name: secure.Name{Role: secure.Node}}
 	cmd := o.command(&cobra.Command{
 		Use:   "node --authority DIR --deployment NAME --region NAME --out DIR",
 		Short: "Make or renew a node's certificate",
@@ -154,7 +154,7 @@ func newCertNode() *cobra.Command {
 }
 
 func newCertClient() *cobra.Command {
-	o := issuing{name: secure.Name{Region: secure.NoRegion}}
+	o := issueFlags{name: secure.Name{Region: secure.NoRegion}}
 	cmd := o.command(&cobra.Command{
 		Use:   "client --authority DIR --deployment NAME --role ROLE --name NAME --out DIR",
 		Short: "Make or renew the certificate of a program or a person",

@@ -21,13 +21,13 @@ const endpointVariable = "WATERSHED_ENDPOINT"
 type connection struct {
 	endpoints []string
 	timeout   time.Duration
-	printing
+	outputFlags
 }
 
-// printing holds the flag of all commands that print data.
-type printing struct{ output string }
+// outputFlags holds the flag of all commands that print data.
+type outputFlags struct{ output string }
 
-func (p *printing) flags(cmd *cobra.Command) {
+func (p *outputFlags) flags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&p.output, "output", "", "how to print: table, json or jsonl (default table on a terminal, else jsonl)")
 	complete := cobra.FixedCompletions([]string{"table", "json", "jsonl"}, cobra.ShellCompDirectiveNoFileComp)
 	if err := cmd.RegisterFlagCompletionFunc("output", complete); err != nil {
@@ -35,7 +35,7 @@ func (p *printing) flags(cmd *cobra.Command) {
 	}
 }
 
-func (p *printing) format(cmd *cobra.Command) (output.Format, error) {
+func (p *outputFlags) format(cmd *cobra.Command) (output.Format, error) {
 	f, err := output.ParseFormat(p.output, cmd.OutOrStdout())
 	if err != nil {
 		return f, usageError{err}
@@ -48,7 +48,7 @@ func (c *connection) flags(cmd *cobra.Command, timeout time.Duration, meaning st
 		"nodes' gRPC addresses as `HOST:PORT`, tried in turn; repeatable, or separated by commas (default $"+endpointVariable+"); "+
 			"for TLS, $"+client.AccessVariable+" names a folder with ca.crt and a token or a certificate")
 	cmd.Flags().DurationVar(&c.timeout, "timeout", timeout, meaning)
-	c.printing.flags(cmd)
+	c.outputFlags.flags(cmd)
 }
 
 // addresses returns the endpoints from the flag, or else from the environment.
@@ -87,7 +87,7 @@ func (c *connection) with(cmd *cobra.Command, f func(context.Context, *client.Cl
 		return err
 	}
 	defer func() { err = errors.Join(err, cl.Close()) }()
-	if err = askFirst(cmd.Context(), cmd, cl); err == nil {
+	if err = requireConfirmation(cmd.Context(), cmd, cl); err == nil {
 		err = f(cmd.Context(), cl, format)
 	}
 	if ended := cmd.Context().Err(); ended != nil && err != nil {

@@ -18,7 +18,7 @@ var errDemo = errors.New("the demo found something wrong")
 
 func newDemo() *cobra.Command {
 	var o demo.Options
-	var format printing
+	var format outputFlags
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Show that two regions agree to the bit through crashes and network cuts",

@@ -41,9 +41,9 @@ func markDestroying(root *cobra.Command) {
 	}
 }
 
-// askFirst makes a person confirm a destructive command by typing the deployment's name. Scripts, and users without an
+// requireConfirmation makes a person confirm a destructive command by typing the deployment's name. Scripts, and users without an
 // access folder, are not asked.
-func askFirst(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
+func requireConfirmation(ctx context.Context, cmd *cobra.Command, c *client.Client) error {
 	what := cmd.Annotations[destroys]
 	if what == "" || os.Getenv(client.AccessVariable) == "" {
 		return nil

@@ -25,9 +25,9 @@ const devHelp = "Run every region on this machine. Each node is a process of its
 	"first region owns all shards. Ctrl-C stops the deployment; started again with the same folder, it has the same\n" +
 	"ports and all its state. A node process that dies stays dead until `watershed dev restart NODE`. Missing topics of\n" +
 	"jobs are created, also of those that are applied later. They keep their records for good, also on your own\n" +
-			"brokers: a usual retention would drop the records of old files within minutes."
+	"brokers: a usual retention would drop the records of old files within minutes."
 
-var devOrders = []devOrder{
+var devOrders = []devAction{
 	{"restart", "Restart a node of a running deployment, or start it again if it has died", "%s runs again"},
 	{"kill", "Kill a node's process at once; it stays dead until it is restarted", "%s is killed; `watershed dev restart` starts it again"},
 	{"pause", "Suspend a node's process until it is resumed", "%s is paused; `watershed dev resume` continues it"},
@@ -103,7 +103,7 @@ func newDev() *cobra.Command {
 }
 
 func runDev(ctx context.Context, o dev.Options, stdout io.Writer) error {
-	outliveOutput()
+	ignoreSIGPIPE()
 	started := time.Now()
 	d, err := dev.Start(ctx, o)
 	if errors.Is(err, dev.ErrOptions) {
@@ -147,13 +147,13 @@ func describe(out io.Writer, d *dev.Deployment, took time.Duration) error {
 	return err
 }
 
-// devOrder is a command that makes a running dev do something to a node, or to two regions.
-type devOrder struct {
+// devAction is a command that makes a running dev do something to a node, or to two regions.
+type devAction struct {
 	name, short string
 	done        string // the result, with a verb for the nodes or regions named
 }
 
-func (o devOrder) command(data *string) *cobra.Command {
+func (o devAction) command(data *string) *cobra.Command {
 	use, example, args := " NODE", " us-east-2", 1
 	if o.name == "cut" || o.name == "heal" {
 		use, example, args = " REGION REGION", " us-east eu-west", 2

@@ -132,7 +132,7 @@ func (o *drillRun) target(ctx context.Context, file string, d *drill.Drill, say 
 		return reached(player.Running(reaching, o.data))
 	}
 	if addresses := o.endpoints.addresses(); len(addresses) > 0 {
-		return reached(player.Reach(reaching, addresses, player.Commands(d.Commands)))
+		return reached(player.Connect(reaching, addresses, player.Commands(d.Commands)))
 	}
 	options, place := player.Planned(d.Deployment)
 	if err := d.Check(file, place); err != nil {

@@ -15,18 +15,18 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// openJSON says which windows of a job are open, and why.
-type openJSON struct {
-	Job       string      `json:"job"`
-	Watermark *string     `json:"watermark"` // windows that end later are open
-	Idle      int         `json:"idle"`      // number of sources that time does not wait for
-	WaitsFor  []heldJSON  `json:"waits_for"`
-	Stalls    []stallJSON `json:"stalls,omitempty"`
-	folds     bool        // the job has a fold, and no windows
+// openWindowsJSON says which windows of a job are open, and why.
+type openWindowsJSON struct {
+	Job       string               `json:"job"`
+	Watermark *string              `json:"watermark"` // windows that end later are open
+	Idle      int                  `json:"idle"`      // number of sources that time does not wait for
+	WaitsFor  []blockingSourceJSON `json:"waits_for"`
+	Stalls    []stallJSON          `json:"stalls,omitempty"`
+	folds     bool                 // the job has a fold, and no windows
 }
 
-// heldJSON is a source that holds back a job's time.
-type heldJSON struct {
+// blockingSourceJSON is a source that holds back a job's time.
+type blockingSourceJSON struct {
 	Source    string  `json:"source"`
 	Region    string  `json:"region"`
 	Topic     string  `json:"topic"`
@@ -40,14 +40,14 @@ type heldJSON struct {
 	at        int64
 }
 
-// newOpen finds the sources that a job's time waits for: among those that are not idle, the ones with the lowest time. Whether
+// newOpenWindows finds the sources that a job's time waits for: among those that are not idle, the ones with the lowest time. Whether
 // sources of an unreachable region are idle is not known.
-func newOpen(j *watershedv1.Job, states output.Reflects) openJSON {
-	out := openJSON{Job: j.GetName(), Watermark: states.Watermark, WaitsFor: []heldJSON{}, Stalls: newStallsJSON(j)}
-	var furthest *heldJSON
+func newOpenWindows(j *watershedv1.Job, states output.Reflects) openWindowsJSON {
+	out := openWindowsJSON{Job: j.GetName(), Watermark: states.Watermark, WaitsFor: []blockingSourceJSON{}, Stalls: newStallsJSON(j)}
+	var furthest *blockingSourceJSON
 	for _, s := range j.GetSources() {
 		away := slices.Contains(states.Missing, s.GetPoint().GetRegion())
-		h := newHeld(s, away)
+		h := newBlockingSource(s, away)
 		if furthest == nil || h.at > furthest.at {
 			furthest = &h
 		}
@@ -63,7 +63,7 @@ func newOpen(j *watershedv1.Job, states output.Reflects) openJSON {
 	for _, h := range out.WaitsFor {
 		least = min(least, h.at)
 	}
-	out.WaitsFor = slices.DeleteFunc(out.WaitsFor, func(h heldJSON) bool { return h.at > least })
+	out.WaitsFor = slices.DeleteFunc(out.WaitsFor, func(h blockingSourceJSON) bool { return h.at > least })
 	for i := range out.WaitsFor {
 		if h := &out.WaitsFor[i]; h.Watermark != nil && furthest.at > h.at {
 			h.Furthest, h.BehindMS = furthest.Source, furthest.at-h.at
@@ -72,10 +72,10 @@ func newOpen(j *watershedv1.Job, states output.Reflects) openJSON {
 	return out
 }
 
-// newHeld says how far a source is, and why it is not idle. away means that its region can't be reached.
-func newHeld(s *watershedv1.JobSource, away bool) heldJSON {
+// newBlockingSource says how far a source is, and why it is not idle. away means that its region can't be reached.
+func newBlockingSource(s *watershedv1.JobSource, away bool) blockingSourceJSON {
 	src := newSourceJSON(s)
-	h := heldJSON{
+	h := blockingSourceJSON{
 		Source: src.name(), Region: src.Region, Topic: src.Topic, Partition: src.Partition, Watermark: src.Watermark, Idle: src.Idle,
 		Unread: src.Behind, Why: src.Waits, at: s.GetPoint().GetWatermarkMs(),
 	}
@@ -97,7 +97,7 @@ func newHeld(s *watershedv1.JobSource, away bool) heldJSON {
 const maxHeld = 5
 
 // lines are the text output.
-func (o openJSON) lines() []string {
+func (o openWindowsJSON) lines() []string {
 	first := "no window has closed yet"
 	switch {
 	case o.folds && o.Watermark != nil:
@@ -127,7 +127,7 @@ func (o openJSON) lines() []string {
 	return out
 }
 
-func (h heldJSON) line() string {
+func (h blockingSourceJSON) line() string {
 	said := []string{h.Why}
 	if h.Why == "" {
 		said[0] = "`watershed explain` in " + h.Region + " says why"
@@ -145,7 +145,7 @@ func (h heldJSON) line() string {
 
 // ask asks the sources' regions why time waits for them, if the answering region can't know. A region that does not answer in
 // time leaves Why empty.
-func (o openJSON) ask(ctx context.Context, c *client.Client) {
+func (o openWindowsJSON) ask(ctx context.Context, c *client.Client) {
 	var there *watershedv1.TopologyResponse
 	asked := map[string]map[string]string{}
 	for i := range o.WaitsFor {
@@ -195,7 +195,7 @@ func reasons(ctx context.Context, t *watershedv1.TopologyResponse, region, job s
 	out := map[string]string{}
 	for _, s := range answer.GetJob().GetSources() {
 		if s.GetPoint().GetRegion() == region {
-			h := newHeld(s, false)
+			h := newBlockingSource(s, false)
 			out[h.Source] = h.Why
 		}
 	}
@@ -218,7 +218,7 @@ func newExplain() *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("explain %s: %w", args[0], err)
 		}
-		open := newOpen(answer.GetJob(), output.NewReflects(answer.GetShards()))
+		open := newOpenWindows(answer.GetJob(), output.NewReflects(answer.GetShards()))
 		open.folds = newFoldJSON(answer.GetShards()) != nil
 		open.ask(ctx, c)
 		if f != output.Table {

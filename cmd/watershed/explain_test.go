@@ -45,7 +45,7 @@ func TestWhyWindowsAreOpen(t *testing.T) {
 		"none":         {nil, nil, []string{"no source"}},
 	} {
 		at := "1970-01-01T00:00:09Z"
-		got := strings.Join(newOpen(&watershedv1.Job{Sources: c.sources}, output.Reflects{Watermark: &at, Missing: c.missing}).lines(), "\n")
+		got := strings.Join(newOpenWindows(&watershedv1.Job{Sources: c.sources}, output.Reflects{Watermark: &at, Missing: c.missing}).lines(), "\n")
 		for _, want := range c.want {
 			if !strings.Contains(got, want) {
 				t.Errorf("%s:\n%s\nwanted\n%s", name, got, want)

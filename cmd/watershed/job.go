@@ -202,8 +202,8 @@ func printValidations(cmd *cobra.Command, f output.Format, found []validation) e
 	return errCounted(found)
 }
 
-// application is the result of applying one job.
-type application struct {
+// applyResult is the result of applying one job.
+type applyResult struct {
 	named
 	Generation string   `json:"generation"`
 	Changed    bool     `json:"changed"`
@@ -253,14 +253,14 @@ func (k registered) applyAll(ctx context.Context, cmd *cobra.Command, c *client.
 	if err := errInvalid(found); err != nil {
 		return fmt.Errorf("nothing was applied: %w", err)
 	}
-	var done []application
+	var done []applyResult
 	for i, name := range files {
 		answer, e := k.apply(c, ctx, name, texts[i])
 		if e != nil {
 			err = fmt.Errorf("apply %s: %w", name, e)
 			break
 		}
-		a := application{
+		a := applyResult{
 			named: k.named(answer.GetJob().GetName()), Generation: generationText(answer.GetJob().GetGeneration()), Changed: answer.GetChanged(),
 			Regions: append([]string{}, answer.GetRegions()...), Missing: append([]string{}, answer.GetMissing()...),
 			Warnings: append([]string{}, answer.GetWarnings()...),
@@ -273,11 +273,11 @@ func (k registered) applyAll(ctx context.Context, cmd *cobra.Command, c *client.
 	return errors.Join(k.printApplications(cmd, f, done), err)
 }
 
-func (k registered) printApplications(cmd *cobra.Command, f output.Format, done []application) error {
+func (k registered) printApplications(cmd *cobra.Command, f output.Format, done []applyResult) error {
 	if f == output.Table && len(done) == 0 {
 		return nil
 	}
-	return output.List(cmd.OutOrStdout(), f, done, []string{strings.ToUpper(k.noun), "RESULT", "RUNS IN", "NOT YET IN"}, func(a application) []any {
+	return output.List(cmd.OutOrStdout(), f, done, []string{strings.ToUpper(k.noun), "RESULT", "RUNS IN", "NOT YET IN"}, func(a applyResult) []any {
 		return []any{a.name(), appliedText[a.Changed], listed(a.Regions), listed(a.Missing)}
 	})
 }

@@ -229,11 +229,11 @@ func newJobShow() *cobra.Command {
 			return output.Object(cmd.OutOrStdout(), f, j)
 		}
 		warn(cmd, j.Job, slices.Concat(j.Warnings, j.invalid(), j.in1970(), j.expired(), j.FoldState.warnings()))
-		return shownTables(cmd, j, newOpen(answer.GetJob(), j.Reflects), answer.GetShards())
+		return shownTables(cmd, j, newOpenWindows(answer.GetJob(), j.Reflects), answer.GetShards())
 	})
 }
 
-func shownTables(cmd *cobra.Command, j shownJSON, open openJSON, states []*watershedv1.ShardState) error {
+func shownTables(cmd *cobra.Command, j shownJSON, open openWindowsJSON, states []*watershedv1.ShardState) error {
 	w := cmd.OutOrStdout()
 	watermark := *cmp.Or(j.Watermark, new("none"))
 	fmt.Fprintf(w, "job %s is %s, generation %s, watermark %s\n", output.Printable(j.Job), output.Printable(j.State),

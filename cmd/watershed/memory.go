@@ -8,12 +8,12 @@ import (
 	"github.com/watershed-db/watershed/region/config"
 )
 
-// tuneCollector sets the garbage collector up for a node, unless the environment does. The caller keeps the result alive.
+// tuneGC sets the garbage collector up for a node, unless the environment does. The caller keeps the result alive.
 //
 // With a limit on the node's memory, the collector runs when the heap has tripled or reaches its part of the limit. Without one it runs
 // when the heap has doubled. For a node that holds little, that is several times a second, and readers then wait for a processor. So the
 // result is a ballast: memory that counts as heap, but is never touched, and so never taken from the machine.
-func tuneCollector(c config.Config) (ballast []byte) {
+func tuneGC(c config.Config) (ballast []byte) {
 	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
 		return nil
 	}

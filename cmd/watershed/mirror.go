@@ -70,7 +70,7 @@ func newMirror() *cobra.Command {
 
 // runMirror mirrors until ctx ends.
 func runMirror(ctx context.Context, c config.Mirror, stderr io.Writer) error {
-	outliveOutput()
+	ignoreSIGPIPE()
 	logger := newLogger("mirror", c.Log, stderr)
 	guard, err := access.Open(access.Options{Self: secure.Name{Deployment: c.Deployment}, TLS: c.TLS, Access: c.Access, Logger: logger})
 	if err != nil {

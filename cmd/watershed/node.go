@@ -46,14 +46,14 @@ func runNode(ctx context.Context, file nodeFile, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
-	outliveOutput()
-	keepPrivate()
+	ignoreSIGPIPE()
+	setPrivateUmask()
 	logger := newLogger(c.Node, c.Log, stderr)
 	awaitNames(ctx, c.Listen, namedWithin, logger, net.DefaultResolver.LookupHost)
 	if ctx.Err() != nil {
 		return nil // stopped before it was ready
 	}
-	defer runtime.KeepAlive(tuneCollector(c))
+	defer runtime.KeepAlive(tuneGC(c))
 	for {
 		var removed *region.RemovedError
 		switch err := openNode(ctx, c, logger); {
@@ -87,7 +87,7 @@ func openNode(ctx context.Context, c config.Config, logger hclog.Logger) error {
 	defer p.Close()
 	n, err := region.Open(region.Options{
 		Config: c, Version: version().Version, Parts: p.Parts(), Logger: logger,
-		Fatal: func(err error) { end(logger, err) },
+		Fatal: func(err error) { exitNow(logger, err) },
 	})
 	if err != nil {
 		return err
@@ -95,14 +95,14 @@ func openNode(ctx context.Context, c config.Config, logger hclog.Logger) error {
 	return n.Run(ctx)
 }
 
-// keepPrivate makes all files and folders that this process creates private to its user, including those of libraries.
-func keepPrivate() { syscall.Umask(0o077) }
+// setPrivateUmask makes all files and folders that this process creates private to its user, including those of libraries.
+func setPrivateUmask() { syscall.Umask(0o077) }
 
 // lastWords bounds the time for logging why a node ends: the log may be on the disk that hangs.
 const lastWords = time.Second
 
-// end logs why the process ends, and ends it at once: its memory can't be trusted.
-func end(logger hclog.Logger, err error) {
+// exitNow logs why the process ends, and ends it at once: its memory can't be trusted.
+func exitNow(logger hclog.Logger, err error) {
 	said := make(chan struct{})
 	go func() {
 		defer close(said)

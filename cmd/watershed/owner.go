@@ -254,7 +254,7 @@ const flipsAtOnce = 4
 func flipAll(ctx context.Context, w io.Writer, c *client.Client, f output.Format, shards []uint32, to string, lenient bool) error {
 	flipping, until := errgroup.WithContext(ctx)
 	flipping.SetLimit(flipsAtOnce)
-	out := &wholeWrites{w: w}
+	out := &syncWriter{w: w}
 	for _, shard := range shards {
 		flipping.Go(func() error {
 			if until.Err() != nil { // another one has failed
@@ -269,13 +269,13 @@ func flipAll(ctx context.Context, w io.Writer, c *client.Client, f output.Format
 	return flipping.Wait()
 }
 
-// wholeWrites serializes the writes of several goroutines.
-type wholeWrites struct {
+// syncWriter serializes the writes of several goroutines.
+type syncWriter struct {
 	mu sync.Mutex
 	w  io.Writer
 }
 
-func (w *wholeWrites) Write(b []byte) (int, error) {
+func (w *syncWriter) Write(b []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.w.Write(b)

@@ -46,8 +46,8 @@ func newOwnerForce() *cobra.Command {
 	cmd.Flags().BoolVar(&yes, "yes", false, "don't ask")
 	s.flags(cmd, "all shards whose owner does not answer")
 	return s.movesTo(cmd, &to, func(ctx context.Context, c *client.Client, f output.Format, shards []uint32) error {
-		x := forcing{c: c, w: cmd.ErrOrStderr(), to: to, all: s.all}
-		shards, err := x.tellCost(ctx, shards)
+		x := forceRun{c: c, w: cmd.ErrOrStderr(), to: to, all: s.all}
+		shards, err := x.printCost(ctx, shards)
 		if err == nil && len(shards) > 0 && !yes {
 			err = confirm(cmd.InOrStdin(), cmd.ErrOrStderr(), to)
 		}
@@ -61,8 +61,8 @@ func newOwnerForce() *cobra.Command {
 	})
 }
 
-// forcing is one run of `owner force`.
-type forcing struct {
+// forceRun is one run of `owner force`.
+type forceRun struct {
 	c    *client.Client
 	w    io.Writer // for what the operator has to know first
 	to   string
@@ -71,11 +71,11 @@ type forcing struct {
 	owns bool     // the region owns one of the shards
 }
 
-// tellCost prints what may be lost, and returns the shards to force.
-func (x *forcing) tellCost(ctx context.Context, shards []uint32) (todo []uint32, err error) {
+// printCost prints what may be lost, and returns the shards to force.
+func (x *forceRun) printCost(ctx context.Context, shards []uint32) (todo []uint32, err error) {
 	for _, shard := range shards {
-		needed, err := x.tellOne(ctx, shard)
-		if err = x.leave(shard, err); err != nil {
+		needed, err := x.printShardCost(ctx, shard)
+		if err = x.skipShard(shard, err); err != nil {
 			return nil, err
 		}
 		if needed {
@@ -85,8 +85,8 @@ func (x *forcing) tellCost(ctx context.Context, shards []uint32) (todo []uint32,
 	return todo, nil
 }
 
-// leave lets a run with --all continue after a shard that failed.
-func (x *forcing) leave(shard uint32, err error) error {
+// skipShard lets a run with --all continue after a shard that failed.
+func (x *forceRun) skipShard(shard uint32, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -99,8 +99,8 @@ func (x *forcing) leave(shard uint32, err error) error {
 	return nil
 }
 
-// tellOne prints what forcing one shard may lose, and returns whether it is needed.
-func (x *forcing) tellOne(ctx context.Context, shard uint32) (needed bool, err error) {
+// printShardCost prints what forcing one shard may lose, and returns whether it is needed.
+func (x *forceRun) printShardCost(ctx context.Context, shard uint32) (needed bool, err error) {
 	view, err := x.c.Ownership(ctx, shard)
 	if err != nil {
 		return false, err
@@ -132,9 +132,9 @@ func (x *forcing) tellOne(ctx context.Context, shard uint32) (needed bool, err e
 }
 
 // force makes the region the owner of shards.
-func (x *forcing) force(ctx context.Context, w io.Writer, f output.Format, shards []uint32) error {
+func (x *forceRun) force(ctx context.Context, w io.Writer, f output.Format, shards []uint32) error {
 	for _, shard := range shards {
-		if err := x.leave(shard, forceOne(ctx, w, x.c, f, shard, x.to)); err != nil {
+		if err := x.skipShard(shard, forceOne(ctx, w, x.c, f, shard, x.to)); err != nil {
 			return err
 		}
 	}

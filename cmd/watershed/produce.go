@@ -117,7 +117,7 @@ func (o *produceOptions) produce(ctx context.Context, target, path string, stder
 }
 
 // copyLines writes all records after the skipped ones, and returns how many the cluster has acknowledged.
-func (o *produceOptions) copyLines(ctx context.Context, in produced, out *kafka.Producer, topic string, partitions int32) (written int64, err error) {
+func (o *produceOptions) copyLines(ctx context.Context, in inputFile, out *kafka.Producer, topic string, partitions int32) (written int64, err error) {
 	var batch []log.Message
 	size := 0
 	flush := func() error {

@@ -27,22 +27,22 @@ func (o *encodeOptions) flags(cmd *cobra.Command) {
 	o.registry.flags(cmd, false)
 }
 
-// produced is a file whose records are written to a topic.
-type produced interface {
+// inputFile is a file whose records are written to a topic.
+type inputFile interface {
 	Next() (*log.Record, error)
 	Line() int64
 	Close() error
 }
 
-// encoded is a file of Avro or Protobuf records, with the header that each gets.
-type encoded struct {
+// encodedFile is a file of Avro or Protobuf records, with the header that each gets.
+type encodedFile struct {
 	*dump.Reader
 	header []byte
 	one    [1]log.Record
 }
 
 // Next implements produced.
-func (e *encoded) Next() (*log.Record, error) {
+func (e *encodedFile) Next() (*log.Record, error) {
 	if _, err := e.Read(e.one[:]); err != nil {
 		return nil, err
 	}
@@ -51,10 +51,10 @@ func (e *encoded) Next() (*log.Record, error) {
 }
 
 // Line implements produced.
-func (e *encoded) Line() int64 { return e.one[0].Offset + 1 }
+func (e *encodedFile) Line() int64 { return e.one[0].Offset + 1 }
 
 // open opens the file, and registers its schema where the flags ask for it.
-func (o *encodeOptions) open(ctx context.Context, path, topic string) (produced, error) {
+func (o *encodeOptions) open(ctx context.Context, path, topic string) (inputFile, error) {
 	catalogs, err := o.registry.catalogs([]string{"any"})
 	if err != nil {
 		return nil, err
@@ -71,7 +71,7 @@ func (o *encodeOptions) open(ctx context.Context, path, topic string) (produced,
 	case o.schema == "" && !container:
 		return file.Open(path, file.Options{Format: file.JSON})
 	}
-	e := new(encoded)
+	e := new(encodedFile)
 	var indexes []int
 	if container {
 		e.Reader, err = dump.Open(path, schema.Avro, nil, nil)
@@ -101,7 +101,7 @@ func (o *encodeOptions) openJSON(path string) (*dump.Reader, []int, error) {
 	if strings.EqualFold(filepath.Ext(o.schema), ".proto") {
 		format = schema.Protobuf
 	}
-	s, err := job.ReadSchema(format, filepath.Base(o.schema), dump.Beside(o.schema))
+	s, err := job.ReadSchema(format, filepath.Base(o.schema), dump.SchemaFilesBeside(o.schema))
 	if err != nil {
 		return nil, nil, fmt.Errorf("--schema: %w", err)
 	}

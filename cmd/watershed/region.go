@@ -73,12 +73,12 @@ func newRegionAdd() *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("region add: %w", err)
 		}
-		return tellMissing(cmd.ErrOrStderr(), missing)
+		return printMissing(cmd.ErrOrStderr(), missing)
 	})
 }
 
-// tellMissing lists regions that have not heard of a change yet.
-func tellMissing(w io.Writer, missing []string) error {
+// printMissing lists regions that have not heard of a change yet.
+func printMissing(w io.Writer, missing []string) error {
 	if len(missing) == 0 {
 		return nil
 	}
@@ -136,7 +136,7 @@ func newRegionRemove() *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("region remove: %w", err)
 		}
-		if err := tellMissing(cmd.ErrOrStderr(), out.GetMissing()); err != nil {
+		if err := printMissing(cmd.ErrOrStderr(), out.GetMissing()); err != nil {
 			return err
 		}
 		return printLost(cmd.OutOrStdout(), f, args[0], out.GetLost())

@@ -45,7 +45,7 @@ func newCheckpointFollow() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			keepPrivate()
+			setPrivateUmask()
 			return backup.Follow(cmd.Context(), c, newLogger(c.Node, c.Log, cmd.ErrOrStderr()), nil)
 		},
 	}
@@ -62,7 +62,7 @@ func restore(cmd *cobra.Command, file nodeFile, which string, replace bool) erro
 		return fmt.Errorf("%s lacks checkpoints.url: there is no place to restore from", file.name)
 	}
 	c.Checkpoints.Restore = which
-	keepPrivate()
+	setPrivateUmask()
 	logger := newLogger(c.Node, c.Log, cmd.ErrOrStderr())
 	if err = backup.Restore(cmd.Context(), c, logger); replace && errors.Is(err, backup.ErrNotEmpty) {
 		err = backup.Replace(cmd.Context(), c, logger)

@@ -29,7 +29,7 @@ type runOptions struct {
 	strict, anyOrder, once bool
 	flushRecords           int
 	registry               registryFlags
-	printing
+	outputFlags
 }
 
 func newRun() *cobra.Command {
@@ -60,7 +60,7 @@ func newRun() *cobra.Command {
 	f.BoolVar(&o.strict, "strict", false, "exit 1 if any event is late, implausible or invalid")
 	f.BoolVar(&o.anyOrder, "any-order", false, "hold back the watermark until the end, so that no event is late")
 	o.registry.flags(cmd, true)
-	o.printing.flags(cmd)
+	o.outputFlags.flags(cmd)
 	f.Lookup("output").Usage = "how to print: jsonl, one row per line (default), or json, one array"
 	f.StringVar(&o.stats, "stats", "", "write what became of the events to this file, as one JSON object")
 	f.IntVar(&o.flushRecords, "flush-records", 0, "flush to the shard after this many records; does not change the rows")
@@ -124,7 +124,7 @@ func run(ctx context.Context, o runOptions, stdout, stderr io.Writer) error {
 		fmt.Fprintf(stderr, "watershed: warning: %s\n", output.Printable(w))
 	}
 	for i := range left {
-		fmt.Fprintf(stderr, "watershed: %s\n", output.Printable(told(&left[i], stats.Events)))
+		fmt.Fprintf(stderr, "watershed: %s\n", output.Printable(describeLeftOut(&left[i], stats.Events)))
 	}
 	if err := o.writeStats(stats, left, rows, time.Since(start)); err != nil {
 		return err
@@ -135,8 +135,8 @@ func run(ctx context.Context, o runOptions, stdout, stderr io.Writer) error {
 	return nil
 }
 
-// told says how many events were left out for one reason, where the first one is, and what would include them.
-func told(l *bounded.LeftOut, events uint64) string {
+// describeLeftOut says how many events were left out for one reason, where the first one is, and what would include them.
+func describeLeftOut(l *bounded.LeftOut, events uint64) string {
 	are, them := "are", "them"
 	if l.Events == 1 {
 		are, them = "is", "it"
@@ -188,7 +188,7 @@ func readFile(what, name string) ([]byte, error) {
 		return nil, fmt.Errorf("%s file: %w", what, err)
 	}
 	if what == "job" {
-		text = job.Bundle(text, dump.Beside(name))
+		text = job.Bundle(text, dump.SchemaFilesBeside(name))
 	}
 	return text, nil
 }

@@ -26,8 +26,8 @@ func newSource() *cobra.Command {
 	}, newSourceShow(), newSourceSeal())
 }
 
-// standJSON is one region's progress in a job's source.
-type standJSON struct {
+// regionProgressJSON is one region's progress in a job's source.
+type regionProgressJSON struct {
 	Source string `json:"source"`
 	Job    string `json:"job"`
 	In     string `json:"in"` // the region whose position this is
@@ -79,7 +79,7 @@ func newSourceShow() *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("source show: %w", err)
 		}
-		list := []standJSON{}
+		list := []regionProgressJSON{}
 		for _, r := range regions {
 			if r.GetNote() != "" {
 				fmt.Fprintf(cmd.ErrOrStderr(), "region %s: %s\n", r.GetRegion(), r.GetNote())
@@ -91,14 +91,14 @@ func newSourceShow() *cobra.Command {
 				return fmt.Errorf("no job reads %s; source show lists what they read", args[0])
 			}
 		}
-		return output.List(cmd.OutOrStdout(), f, list, []string{"SOURCE", "JOB", "IN", "OFFSET", "BEHIND", "WATERMARK", "WORKER", "STATE"}, standJSON.cells)
+		return output.List(cmd.OutOrStdout(), f, list, []string{"SOURCE", "JOB", "IN", "OFFSET", "BEHIND", "WATERMARK", "WORKER", "STATE"}, regionProgressJSON.cells)
 	})
 }
 
-func standsOf(r *watershedv1.RegionSources) (list []standJSON) {
+func standsOf(r *watershedv1.RegionSources) (list []regionProgressJSON) {
 	for _, j := range r.GetJobs() {
 		for _, s := range j.GetSources() {
-			x := standJSON{Job: j.GetName(), In: r.GetRegion(), sourceJSON: newSourceJSON(s)}
+			x := regionProgressJSON{Job: j.GetName(), In: r.GetRegion(), sourceJSON: newSourceJSON(s)}
 			x.Source, x.Advice = x.id(), advice(x.Stopped)
 			list = append(list, x)
 		}
@@ -107,13 +107,13 @@ func standsOf(r *watershedv1.RegionSources) (list []standJSON) {
 }
 
 // only returns the entries about one source, about all its incarnations if none is named, or about a region's topic.
-func only(list []standJSON, source string) []standJSON {
-	return slices.DeleteFunc(list, func(x standJSON) bool {
+func only(list []regionProgressJSON, source string) []regionProgressJSON {
+	return slices.DeleteFunc(list, func(x regionProgressJSON) bool {
 		return x.Source != source && !strings.HasPrefix(x.Source, source+"@") && !strings.HasPrefix(x.Source, source+"/")
 	})
 }
 
-func (x standJSON) cells() []any {
+func (x regionProgressJSON) cells() []any {
 	state := x.state()
 	if x.Expired > 0 {
 		state += fmt.Sprintf(", %d records expired", x.Expired)

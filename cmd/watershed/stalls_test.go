@@ -19,7 +19,7 @@ stalled for 1m30s in b: records are not taken from topic rides
   due: b/rides/0; 3 sources stand still
   cause: no worker reads it`
 	for name, stalls := range map[string][]stallJSON{"job show": newJobJSON(j).Stalls, "pipe show": newPipeJSON(j).Stalls,
-		"explain": newOpen(j, shownJSON{}.Reflects).Stalls} {
+		"explain": newOpenWindows(j, shownJSON{}.Reflects).Stalls} {
 		if got := strings.Join(stallLines(stalls), "\n"); got != want {
 			t.Errorf("%s says\n%s", name, got)
 		}

@@ -61,8 +61,8 @@ func (t tableJSON) cells() []any {
 
 var tableHeader = []string{"TABLE", "TYPE", "DURABILITY", "TTL", "MAX BYTES", "ID"}
 
-// tableApplication is the result of applying one table.
-type tableApplication struct {
+// tableApplyResult is the result of applying one table.
+type tableApplyResult struct {
 	Table   string   `json:"table"`
 	ID      string   `json:"id"`
 	Changed bool     `json:"changed"`
@@ -93,7 +93,7 @@ func applyTables(ctx context.Context, cmd *cobra.Command, c *client.Client, f ou
 	if len(problems) > 0 {
 		return fmt.Errorf("nothing was applied: %s", strings.Join(problems, "\n"))
 	}
-	var done []tableApplication
+	var done []tableApplyResult
 	var err error
 	for i, name := range files {
 		answer, e := c.ApplyTable(ctx, name, texts[i])
@@ -101,7 +101,7 @@ func applyTables(ctx context.Context, cmd *cobra.Command, c *client.Client, f ou
 			err = fmt.Errorf("apply %s: %w", name, e)
 			break
 		}
-		done = append(done, tableApplication{
+		done = append(done, tableApplyResult{
 			Table: answer.GetTable().GetName(), ID: generationText(answer.GetTable().GetId()), Changed: answer.GetChanged(),
 			Regions: append([]string{}, answer.GetRegions()...), Missing: append([]string{}, answer.GetMissing()...),
 		})
@@ -109,11 +109,11 @@ func applyTables(ctx context.Context, cmd *cobra.Command, c *client.Client, f ou
 	return errors.Join(printTableApplications(cmd, f, done), err)
 }
 
-func printTableApplications(cmd *cobra.Command, f output.Format, done []tableApplication) error {
+func printTableApplications(cmd *cobra.Command, f output.Format, done []tableApplyResult) error {
 	if f == output.Table && len(done) == 0 {
 		return nil
 	}
-	return output.List(cmd.OutOrStdout(), f, done, []string{"TABLE", "RESULT", "IS IN", "NOT YET IN"}, func(a tableApplication) []any {
+	return output.List(cmd.OutOrStdout(), f, done, []string{"TABLE", "RESULT", "IS IN", "NOT YET IN"}, func(a tableApplyResult) []any {
 		return []any{a.Table, appliedText[a.Changed], listed(a.Regions), listed(a.Missing)}
 	})
 }

@@ -25,15 +25,15 @@ func newToken() *cobra.Command {
 	}, newTokenNew(), newTokenRevoke())
 }
 
-// tokenOrder holds the flags of `token new`.
-type tokenOrder struct {
+// tokenFlags holds the flags of `token new`.
+type tokenFlags struct {
 	entry         config.Token
 	until         lifetime
 	file, out, ca string
 }
 
 func newTokenNew() *cobra.Command {
-	o := tokenOrder{until: days(90)}
+	o := tokenFlags{until: days(90)}
 	cmd := &cobra.Command{
 		Use:   "new --name NAME --role ROLE",
 		Short: "Make a token",
@@ -66,7 +66,7 @@ func newTokenNew() *cobra.Command {
 	return cmd
 }
 
-func (o *tokenOrder) run(cmd *cobra.Command) error {
+func (o *tokenFlags) run(cmd *cobra.Command) error {
 	if o.out != "" {
 		ca, err := os.ReadFile(o.ca)
 		if err == nil {

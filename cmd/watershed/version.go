@@ -36,7 +36,7 @@ type versionJSON struct {
 }
 
 func newVersion() *cobra.Command {
-	var o printing
+	var o outputFlags
 	cmd := &cobra.Command{
 		Use:               "version",
 		Short:             "Print the version of this binary and of what it reads and writes",

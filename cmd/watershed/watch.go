@@ -58,7 +58,7 @@ func watch(ctx context.Context, cmd *cobra.Command, c *client.Client, s *watersh
 	defer watched.Close()
 	w := bufio.NewWriterSize(cmd.OutOrStdout(), 1<<16)
 	p := newRowPrinter(w, f, watched.Columns())
-	if err := p.settle(w); err != nil {
+	if err := p.flush(w); err != nil {
 		return err
 	}
 	for watched.Next() {
@@ -68,15 +68,15 @@ func watch(ctx context.Context, cmd *cobra.Command, c *client.Client, s *watersh
 		if watched.More() {
 			continue
 		}
-		if err := p.settle(w); err != nil {
+		if err := p.flush(w); err != nil {
 			return err
 		}
 	}
 	return fmt.Errorf("watch %s: %w", s.GetJob(), watched.Err())
 }
 
-// settle prints the rows buffered so far.
-func (p *rowPrinter) settle(w *bufio.Writer) error {
+// flush prints the rows buffered so far.
+func (p *rowPrinter) flush(w *bufio.Writer) error {
 	if p.table != nil {
 		if err := p.table.Flush(); err != nil {
 			return err

@@ -44,11 +44,11 @@ func lines(topic, format, header string, seed uint64, partitions, n int,
 	}
 }
 
-// dirt is what a generator mixes into a stream.
-type dirt int
+// anomaly is what a generator mixes into a stream.
+type anomaly int
 
 const (
-	clean dirt = iota
+	clean anomaly = iota
 	// poisoned: one record in eight is late, from the future, or no record at all.
 	poisoned
 )
@@ -86,7 +86,7 @@ func fare(r *rand.Rand) string {
 	return fmt.Sprintf("%.2f", 3+60*r.Float64())
 }
 
-func rideRequests(seed uint64, partitions, n int, d dirt) generator {
+func rideRequests(seed uint64, partitions, n int, d anomaly) generator {
 	return lines("ride-requests", "json", "", seed, partitions, n, func(r *rand.Rand, i int) string {
 		if d == poisoned && r.IntN(8) == 0 {
 			return poison(r, moment(r, i))
@@ -95,7 +95,7 @@ func rideRequests(seed uint64, partitions, n int, d dirt) generator {
 	})
 }
 
-func driverPings(seed uint64, partitions, n int, _ dirt) generator {
+func driverPings(seed uint64, partitions, n int, _ anomaly) generator {
 	return lines("driver-pings", "json", "", seed, partitions, n, func(r *rand.Rand, i int) string {
 		return fmt.Sprintf(`{"driver_id":%d,%s,"ts":%d,"speed":%d}`, r.IntN(25), place(r), moment(r, i), r.IntN(80))
 	})

@@ -8,20 +8,20 @@ import (
 	"testing"
 )
 
-// lone is a region of one node in a deployment whose regions become more.
-type lone struct {
+// singleNodeRegion is a region of one node in a deployment whose regions become more.
+type singleNodeRegion struct {
 	*node
 	name, entry string // as the others' files have it
 }
 
-func newLone(t testing.TB, name string, member int, more, kafka string) *lone {
-	l := &lone{node: newNode(t, kafka), name: name}
+func newSingleNodeRegion(t testing.TB, name string, member int, more, kafka string) *singleNodeRegion {
+	l := &singleNodeRegion{node: newNode(t, kafka), name: name}
 	l.entry = fmt.Sprintf(`{name: %s, member: %d, grpc: ["%s"]%s}`, name, member, l.grpc, more)
 	return l
 }
 
 // among writes the node's file with some regions, and starts it, again where it runs.
-func (l *lone) among(regions ...*lone) {
+func (l *singleNodeRegion) among(regions ...*singleNodeRegion) {
 	l.t.Helper()
 	l.write(regions...)
 	if l.process != nil {
@@ -31,7 +31,7 @@ func (l *lone) among(regions ...*lone) {
 }
 
 // write writes the node's file with some regions.
-func (l *lone) write(regions ...*lone) {
+func (l *singleNodeRegion) write(regions ...*singleNodeRegion) {
 	l.t.Helper()
 	var entries []string
 	for _, r := range regions {
@@ -56,9 +56,9 @@ func TestRegionsAreAdded(t *testing.T) {
 	kafka, cl := broker(t, "")
 	other, _ := broker(t, "")
 	third, there := broker(t, "")
-	a, b := newLone(t, east, 1, "", kafka.ListenAddrs()[0]), newLone(t, west, 2, "", other.ListenAddrs()[0])
-	c, tie := newLone(t, south, 3, ", added: true", third.ListenAddrs()[0]), newLone(t, "tie", 4, ", added: true, witness: true", "")
-	at := func(l *lone) []string { return []string{"--endpoint", l.grpc} }
+	a, b := newSingleNodeRegion(t, east, 1, "", kafka.ListenAddrs()[0]), newSingleNodeRegion(t, west, 2, "", other.ListenAddrs()[0])
+	c, tie := newSingleNodeRegion(t, south, 3, ", added: true", third.ListenAddrs()[0]), newSingleNodeRegion(t, "tie", 4, ", added: true, witness: true", "")
+	at := func(l *singleNodeRegion) []string { return []string{"--endpoint", l.grpc} }
 	a.among(a, b)
 	b.among(a, b)
 	createTopic(t, cl, "events", 1)
@@ -68,7 +68,7 @@ func TestRegionsAreAdded(t *testing.T) {
 	produceEvents(t, cl, "a", 3)
 	awaitRows(t, counted("a", 3), at(b)...)
 
-	for _, l := range []*lone{a, b} {
+	for _, l := range []*singleNodeRegion{a, b} {
 		l.among(a, b, c, tie)
 	}
 	must(t, append([]string{"region", "add", south}, at(a)...)...)
@@ -76,7 +76,7 @@ func TestRegionsAreAdded(t *testing.T) {
 	c.among(a, b, c, tie)
 	tie.among(a, b, c, tie)
 	produceEvents(t, there, "a", 4)
-	for _, l := range []*lone{a, b, c} {
+	for _, l := range []*singleNodeRegion{a, b, c} {
 		awaitRows(t, counted("a", 7), at(l)...)
 	}
 	await(t, settleWithin, "the shards to have four members", func() (bool, string) {

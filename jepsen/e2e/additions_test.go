@@ -19,29 +19,29 @@ import (
 type addition struct {
 	cases []string // of jepsen/cases; their rows go to Kafka
 	// trials are called before the deployment starts, and may add flags for it.
-	trials []func(*upgrading) trial
+	trials []func(*upgradeRun) upgradeJob
 }
 
-// trial is a job that runs through an upgrade.
-type trial struct {
+// upgradeJob is a job that runs through an upgrade.
+type upgradeJob struct {
 	feed  func(step int) // the first call also applies the job
 	check func(step int) // waits for all that was fed so far; it may be called twice for a step
 }
 
 // additions has an item for each format, from 1. An upgrade uses those up to its old build's.
 var additions = []addition{
-	{trials: []func(*upgrading) trial{sinksTrial, spellingsTrial}},
-	{trials: []func(*upgrading) trial{dialectTrial}},
-	{trials: []func(*upgrading) trial{maxPastTrial}},
-	{trials: []func(*upgrading) trial{functionTrial}}, // sinksTrial looks at where the cursors are
+	{trials: []func(*upgradeRun) upgradeJob{sinksTrial, spellingsTrial}},
+	{trials: []func(*upgradeRun) upgradeJob{dialectTrial}},
+	{trials: []func(*upgradeRun) upgradeJob{maxPastTrial}},
+	{trials: []func(*upgradeRun) upgradeJob{functionTrial}}, // sinksTrial looks at where the cursors are
 	{cases: []string{"rides-bridged-sessions", "sales-days", "sales-totals"}, // and sinksTrial has all kinds of sinks
-		trials: []func(*upgrading) trial{envelopeTrial, avroTrial, foldTrial}},
-	{trials: []func(*upgrading) trial{expiredTrial}},
-	{trials: []func(*upgrading) trial{elementsTrial, syntaxTrial}},
+		trials: []func(*upgradeRun) upgradeJob{envelopeTrial, avroTrial, foldTrial}},
+	{trials: []func(*upgradeRun) upgradeJob{expiredTrial}},
+	{trials: []func(*upgradeRun) upgradeJob{elementsTrial, syntaxTrial}},
 }
 
 // applyTo creates topics of one partition in both regions, and has the old build apply a job or a pipe.
-func (u *upgrading) applyTo(kind, file string, topics ...string) {
+func (u *upgradeRun) applyTo(kind, file string, topics ...string) {
 	u.t.Helper()
 	for _, topic := range topics {
 		createTopic(u.t, u.clients[east], topic, 1)
@@ -51,7 +51,7 @@ func (u *upgrading) applyTo(kind, file string, topics ...string) {
 }
 
 // sinksTrial has events flow without pause, so that batches are in flight whenever a node ends.
-func sinksTrial(u *upgrading) trial {
+func sinksTrial(u *upgradeRun) upgradeJob {
 	sinks, items := map[string]*killedSink{}, []string{"{kafka: {topic: rows}}"}
 	if u.format >= 5 {
 		sinks = startSinks(u.t)
@@ -60,8 +60,8 @@ func sinksTrial(u *upgrading) trial {
 		items, u.flags = append(items, s.item), append(u.flags, "--target", s.target)
 	}
 	file := strings.NewReplacer("SINKS", strings.Join(items, ", "), "max_future:", "idle_after: 1s\n    max_future:").Replace(killsJob)
-	var f *flow
-	return trial{func(step int) {
+	var f *eventFlow
+	return upgradeJob{func(step int) {
 		if step > 0 {
 			return
 		}
@@ -96,7 +96,7 @@ func sinksTrial(u *upgrading) trial {
 }
 
 // cursorTopics lists the topics that any consumer group has offsets of.
-func (u *upgrading) cursorTopics() (topics []string) {
+func (u *upgradeRun) cursorTopics() (topics []string) {
 	for _, cl := range u.clients {
 		admin := kadm.NewClient(cl)
 		groups, err := admin.ListGroups(u.t.Context())
@@ -109,11 +109,11 @@ func (u *upgrading) cursorTopics() (topics []string) {
 	return slices.Compact(topics)
 }
 
-// trialTime is the log timestamp of the records of likeRun.
+// trialTime is the log timestamp of the records of comparedJob.
 var trialTime = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
-// likeRun is a job over the topic of its name. Whichever builds run it, its rows are those that the old build's `run` prints.
-type likeRun struct {
+// comparedJob is a job over the topic of its name. Whichever builds run it, its rows are those that the old build's `run` prints.
+type comparedJob struct {
 	name, source string // the source's fields besides topic, in flow style
 	more         string // of the job file
 	header       string // of a CSV file
@@ -122,14 +122,14 @@ type likeRun struct {
 	flags        []string           // of run
 }
 
-func (x likeRun) trial(u *upgrading) trial {
+func (x comparedJob) trial(u *upgradeRun) upgradeJob {
 	const perStep = 100
 	file := fmt.Sprintf("name: %s\nsources: [{topic: %[1]s, %s}]\nwindow: {global: true}\n%s", x.name, x.source, x.more)
 	lines, extension := map[string]string{}, ".jsonl"
 	if x.header != "" {
 		extension = ".csv"
 	}
-	return trial{func(step int) {
+	return upgradeJob{func(step int) {
 		if step == 0 {
 			u.applyTo("job", file, x.name)
 		}
@@ -169,40 +169,40 @@ func (x likeRun) trial(u *upgrading) trial {
 }
 
 // spellingsTrial has times that are valid only since format 2. A job of format 1 never counts them.
-func spellingsTrial(u *upgrading) trial {
-	return likeRun{name: "spellings", source: "format: json, time: {field: at}, key: [who], aggregates: {events: count(), total: sum(n)}",
+func spellingsTrial(u *upgradeRun) upgradeJob {
+	return comparedJob{name: "spellings", source: "format: json, time: {field: at}, key: [who], aggregates: {events: count(), total: sum(n)}",
 		line: func(n int) string {
 			return fmt.Sprintf(`{"at":%q,"who":%d,"n":%d}`, []string{"2026-01-01T11:00:00Z", "2026-01-01 11:00", "2026-01-01t11:00:00z"}[n%3], n%7, n)
 		}}.trial(u)
 }
 
-func dialectTrial(u *upgrading) trial {
-	return likeRun{name: "dialect", header: "at;who;paid;price\n", source: `format: csv, csv: {separator: ";", decimal: ","}, columns: {at: text, who: int, paid: bool, price: float}, ` +
+func dialectTrial(u *upgradeRun) upgradeJob {
+	return comparedJob{name: "dialect", header: "at;who;paid;price\n", source: `format: csv, csv: {separator: ";", decimal: ","}, columns: {at: text, who: int, paid: bool, price: float}, ` +
 		"time: {field: at, zone: Europe/Zurich}, where: paid, key: [who], aggregates: {total: sum(price)}",
 		line: func(n int) string {
 			return fmt.Sprintf("2026-01-01 13:30;%d;%s;%d,5", n%7, []string{"yes", "TRUE", "0"}[n%3], n)
 		}}.trial(u)
 }
 
-func maxPastTrial(u *upgrading) trial {
-	return likeRun{name: "past", source: "format: json, time: {field: ts, unit: ms}, max_past: 1h, key: [who], aggregates: {events: count()}",
+func maxPastTrial(u *upgradeRun) upgradeJob {
+	return comparedJob{name: "past", source: "format: json, time: {field: ts, unit: ms}, max_past: 1h, key: [who], aggregates: {events: count()}",
 		line: func(n int) string {
 			return fmt.Sprintf(`{"ts":%d,"who":%d}`, trialTime.Add(-time.Duration(n%5)*25*time.Minute).UnixMilli(), n%7)
 		}}.trial(u)
 }
 
-func functionTrial(u *upgrading) trial {
+func functionTrial(u *upgradeRun) upgradeJob {
 	self, err := os.Executable()
 	noError(u.t, err)
 	u.flags = append(u.flags, "--processor", self)
-	return likeRun{name: "digits", source: "format: json, time: {field: ts, unit: ms}, key: [digit], aggregates: {total: sum(n)}, " +
+	return comparedJob{name: "digits", source: "format: json, time: {field: ts, unit: ms}, key: [digit], aggregates: {total: sum(n)}, " +
 		"process: {call: numbers.digits, version: 1, takes: {n: int}, gives: {digit: text, n: int}}",
 		line:  func(n int) string { return fmt.Sprintf(`{"ts":%d,"n":%[1]d}`, n) },
 		flags: []string{"--processor", self, "--once"}}.trial(u)
 }
 
-func envelopeTrial(u *upgrading) trial {
-	return likeRun{name: "changes", source: "format: json, envelope: debezium, explode: items, time: $timestamp, key: {sku: items.sku}, " +
+func envelopeTrial(u *upgradeRun) upgradeJob {
+	return comparedJob{name: "changes", source: "format: json, envelope: debezium, explode: items, time: $timestamp, key: {sku: items.sku}, " +
 		"aggregates: {pieces: count(), offsets: sum($offset)}",
 		line: func(n int) string {
 			return fmt.Sprintf(`{"op":%q,"after":{"items":[{"sku":%d},{"sku":%d}]}}`, []string{"c", "u", "d"}[n%3], n%7, n%5)
@@ -210,8 +210,8 @@ func envelopeTrial(u *upgrading) trial {
 }
 
 // elementsTrial has a decimal in a text, and elements whose order is not that of their values.
-func elementsTrial(u *upgrading) trial {
-	return likeRun{name: "elements", source: "format: json, envelope: debezium, explode: items, time: $timestamp, key: [shop], " +
+func elementsTrial(u *upgradeRun) upgradeJob {
+	return comparedJob{name: "elements", source: "format: json, envelope: debezium, explode: items, time: $timestamp, key: [shop], " +
 		"aggregates: {dearest: max(price), head: first(items), tail: last(items)}",
 		line: func(n int) string {
 			return fmt.Sprintf(`{"op":"c","after":{"shop":%d,"price":"%d.50","items":[9,%d,1]}}`, n%3, n, n%5)
@@ -219,18 +219,18 @@ func elementsTrial(u *upgrading) trial {
 }
 
 // syntaxTrial has an alias, and a list beyond the limits of an expression.
-func syntaxTrial(u *upgrading) trial {
+func syntaxTrial(u *upgradeRun) upgradeJob {
 	var ids []string
 	for n := range 3000 {
 		ids = append(ids, fmt.Sprint(3*n))
 	}
-	return likeRun{name: "syntax", source: "format: json, time: {field: n, unit: ms}, key: [who], aggregates: {total: &sum sum(n), again: *sum}, " +
+	return comparedJob{name: "syntax", source: "format: json, time: {field: n, unit: ms}, key: [who], aggregates: {total: &sum sum(n), again: *sum}, " +
 		"where: 'n in [" + strings.Join(ids, ", ") + "]'",
 		line: func(n int) string { return fmt.Sprintf(`{"n":%d,"who":%d}`, n, n%7) }}.trial(u)
 }
 
-func avroTrial(u *upgrading) trial {
-	return likeRun{name: "avro", source: "format: avro, schema: pair.avsc, time: {field: n, unit: ms}, key: [who], aggregates: {total: sum(n)}",
+func avroTrial(u *upgradeRun) upgradeJob {
+	return comparedJob{name: "avro", source: "format: avro, schema: pair.avsc, time: {field: n, unit: ms}, key: [who], aggregates: {total: sum(n)}",
 		more: `schemas: {pair.avsc: '{"type":"record","name":"Pair","fields":[{"name":"n","type":"long"},{"name":"who","type":"int"}]}'}` + "\n",
 		line: func(n int) string { return fmt.Sprintf(`{"n":%d,"who":%d}`, n, n%7) },
 		value: func(n int) []byte { // Avro writes both as zigzag varints
@@ -239,10 +239,10 @@ func avroTrial(u *upgrading) trial {
 }
 
 // foldTrial has a fold and a pipe. Their processor is that of functionTrial.
-func foldTrial(u *upgrading) trial {
-	m := &mixing{logs: map[string][]mixed{east: mixedLog(east, 0), west: mixedLog(west, 1)}}
+func foldTrial(u *upgradeRun) upgradeJob {
+	m := &foldDeployment{logs: map[string][]foldEvent{east: mixedLog(east, 0), west: mixedLog(west, 1)}}
 	rounds := func(steps int) int { return steps * mixRounds / upgradeSteps }
-	return trial{func(step int) {
+	return upgradeJob{func(step int) {
 		if step == 0 {
 			m.deployment, m.tr = u.deployment, u.traffic
 			u.applyTo("job", fmt.Sprintf(mixesJob, "]"), "numbers", "mixed", "refused")
@@ -266,9 +266,9 @@ func foldTrial(u *upgrading) trial {
 	}}
 }
 
-func expiredTrial(u *upgrading) trial {
-	var x *expiring
-	return trial{func(step int) {
+func expiredTrial(u *upgradeRun) upgradeJob {
+	var x *expiryDeployment
+	return upgradeJob{func(step int) {
 		if step == 0 {
 			u.applyTo("job", slowJob, "quick", "slow", "late")
 			x = beginToExpire(u.t, u.deployment)

@@ -121,7 +121,7 @@ func (d *deployment) query(region, job string, flags ...string) (*answer, error)
 }
 
 // points turns a frontier into what the oracle takes, by the topics' own names.
-func (l *load) points(f map[string]map[string]int64) map[oracle.Source]int64 {
+func (l *caseLoad) points(f map[string]map[string]int64) map[oracle.Source]int64 {
 	points := map[oracle.Source]int64{}
 	for _, p := range l.logs {
 		at := f[p.Region][fmt.Sprintf("%s/%d", l.topics[p.Topic], p.Number)]
@@ -133,13 +133,13 @@ func (l *load) points(f map[string]map[string]int64) map[oracle.Source]int64 {
 }
 
 // inputs is the number of sources of the job.
-func (l *load) inputs() int { return bytes.Count(l.file, []byte("- topic: ")) }
+func (l *caseLoad) inputs() int { return bytes.Count(l.file, []byte("- topic: ")) }
 
 // shared reports whether two sources read one topic, so that a frontier does not say where each of them is.
-func (l *load) shared() bool { return l.inputs() > len(l.topics) }
+func (l *caseLoad) shared() bool { return l.inputs() > len(l.topics) }
 
 // atEnds reports whether every shard of an answer has taken everything.
-func (l *load) atEnds(a *answer) (bool, string) {
+func (l *caseLoad) atEnds(a *answer) (bool, string) {
 	if len(a.Shards) == 0 {
 		return false, "no shard answered"
 	}
@@ -157,7 +157,7 @@ func (l *load) atEnds(a *answer) (bool, string) {
 }
 
 // settle waits until a region has taken everything of a load, and returns what it answers then.
-func (d *deployment) settle(region string, l *load) *answer {
+func (d *deployment) settle(region string, l *caseLoad) *answer {
 	d.t.Helper()
 	var last *answer
 	await(d.t, settleWithin, fmt.Sprintf("%s to take all of %s", region, l.job), func() (bool, string) {
@@ -172,7 +172,7 @@ func (d *deployment) settle(region string, l *load) *answer {
 }
 
 // checkWhole compares the rows of an answer at the logs' ends with the oracle's.
-func (l *load) checkWhole(t testing.TB, region string, a *answer) {
+func (l *caseLoad) checkWhole(t testing.TB, region string, a *answer) {
 	t.Helper()
 	want, err := l.oracle.Run(l.logs)
 	if err != nil {
@@ -190,7 +190,7 @@ func (l *load) checkWhole(t testing.TB, region string, a *answer) {
 
 // checkPrefix compares each shard's rows of an answer with what the oracle makes of the records below the shard's points.
 // of tells the shard of a key, from a later answer that holds all keys.
-func (l *load) checkPrefix(t testing.TB, what string, a *answer, of map[string]int) {
+func (l *caseLoad) checkPrefix(t testing.TB, what string, a *answer, of map[string]int) {
 	t.Helper()
 	got := map[int][]row{}
 	for _, r := range a.rows(t) {

@@ -13,9 +13,9 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// bustle is what goes on while an operator follows a page: events in the regions' Kafkas, and writes to a table that count once they are
+// load is what goes on while an operator follows a page: events in the regions' Kafkas, and writes to a table that count once they are
 // confirmed by another region.
-type bustle struct {
+type load struct {
 	t       testing.TB
 	cancel  context.CancelFunc
 	running sync.WaitGroup
@@ -27,17 +27,17 @@ type bustle struct {
 	taken  []string // keys whose writes were acknowledged
 }
 
-const bustleEvery = 20 * time.Millisecond
+const loadEvery = 20 * time.Millisecond
 
-// newBustle makes the tables and the job where endpoints lead, and begins. kafkas have the topic events; without any it only writes.
-func newBustle(t testing.TB, kafkas map[string]*kgo.Client, endpoints ...string) *bustle {
+// newLoad makes the tables and the job where endpoints lead, and begins. kafkas have the topic events; without any it only writes.
+func newLoad(t testing.TB, kafkas map[string]*kgo.Client, endpoints ...string) *load {
 	t.Helper()
 	for _, file := range [][]string{
 		{"job", "apply", writeJob(t, eventJob)}, {"table", "apply", writeTable(t, "seats", "type: owned\ndurability: quorum\n")},
 	} {
 		must(t, append(file, "--endpoint", endpoints[0], "--timeout", "60s")...)
 	}
-	b := &bustle{t: t, kafkas: kafkas}
+	b := &load{t: t, kafkas: kafkas}
 	var err error
 	b.writes, err = client.New(endpoints)
 	if err != nil {
@@ -54,7 +54,7 @@ func newBustle(t testing.TB, kafkas map[string]*kgo.Client, endpoints ...string)
 	return b
 }
 
-func (b *bustle) produce(ctx context.Context) {
+func (b *load) produce(ctx context.Context) {
 	for ctx.Err() == nil {
 		b.mu.Lock()
 		for region, cl := range b.kafkas {
@@ -64,11 +64,11 @@ func (b *bustle) produce(ctx context.Context) {
 			b.sent++
 		}
 		b.mu.Unlock()
-		pause(ctx, bustleEvery)
+		pause(ctx, loadEvery)
 	}
 }
 
-func (b *bustle) write(ctx context.Context) {
+func (b *load) write(ctx context.Context) {
 	seats := b.writes.Table("seats")
 	for i := 0; ctx.Err() == nil; i++ {
 		key := fmt.Sprintf("seat-%06d", i)
@@ -77,7 +77,7 @@ func (b *bustle) write(ctx context.Context) {
 			b.taken = append(b.taken, key)
 			b.mu.Unlock()
 		}
-		pause(ctx, bustleEvery)
+		pause(ctx, loadEvery)
 	}
 }
 
@@ -89,7 +89,7 @@ func pause(ctx context.Context, d time.Duration) {
 }
 
 // send has another region's Kafka get events, or none any more with nil.
-func (b *bustle) send(region string, cl *kgo.Client) {
+func (b *load) send(region string, cl *kgo.Client) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if cl == nil {
@@ -100,33 +100,33 @@ func (b *bustle) send(region string, cl *kgo.Client) {
 }
 
 // acknowledged returns how many writes were.
-func (b *bustle) acknowledged() int {
+func (b *load) acknowledged() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(b.taken)
 }
 
 // goesOn waits until writes are acknowledged again.
-func (b *bustle) goesOn() {
+func (b *load) goesOn() {
 	b.t.Helper()
 	before := b.acknowledged()
 	await(b.t, settleWithin, "writes to be acknowledged", func() (bool, string) { return b.acknowledged() > before, "none is" })
 }
 
 // only has no more than the first n writes count, since a page says that the others are lost. No region runs meanwhile.
-func (b *bustle) only(n int) {
+func (b *load) only(n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.taken = b.taken[:n]
 }
 
-func (b *bustle) end() {
+func (b *load) end() {
 	b.cancel()
 	b.running.Wait()
 }
 
 // whole ends it, and sees that regions hold every event and every write that was acknowledged.
-func (b *bustle) whole(endpoints ...string) {
+func (b *load) whole(endpoints ...string) {
 	b.t.Helper()
 	b.end()
 	for _, at := range endpoints {

@@ -114,10 +114,10 @@ func (in *incarnation) checkpoints(args ...string) (rows []checkpointRow) {
 }
 
 // restoreLoads are a few jobs of different kinds.
-func restoreLoads(t *testing.T) (loads []*load) {
+func restoreLoads(t *testing.T) (loads []*caseLoad) {
 	t.Helper()
 	for _, name := range []string{"wiki-tumbling", "wiki-session", "rides-surge", "mixed-values", "fares-csv"} {
-		if l := newLoad(t, name, "", "", east); l != nil {
+		if l := newCaseLoad(t, name, "", "", east); l != nil {
 			loads = append(loads, l)
 		} else {
 			t.Logf("%s is left out: its data is not there", name)
@@ -178,7 +178,7 @@ func TestAWipedRegionComesBack(t *testing.T) {
 
 	second := newIncarnation(t, brokers, 2, 4, fmt.Sprintf(`url: "%s", interval: 500ms, restore: latest`, url), "b1")
 	second.run()
-	early := map[*load]*answer{}
+	early := map[*caseLoad]*answer{}
 	tr.beside(2, 4, func() {
 		for _, l := range loads {
 			if a, err := second.query(east, l.job); err == nil && !l.shared() {
@@ -205,7 +205,7 @@ func TestAWipedRegionComesBack(t *testing.T) {
 }
 
 // settlePart waits until the region has taken part i of n of a load.
-func (d *deployment) settlePart(region string, l *load, i, n int) *answer {
+func (d *deployment) settlePart(region string, l *caseLoad, i, n int) *answer {
 	d.t.Helper()
 	var last *answer
 	await(d.t, settleWithin, "part of "+l.job, func() (bool, string) {

@@ -14,8 +14,8 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// crew is a region whose nodes come and go, each run by `watershed node` as in production.
-type crew struct {
+// cluster is a region whose nodes come and go, each run by `watershed node` as in production.
+type cluster struct {
 	*deployment // its endpoints are those of the nodes that are there
 	kafka       string
 	shards      int
@@ -23,17 +23,17 @@ type crew struct {
 	members     []*member
 }
 
-// member is a node that is or was of the crew.
+// member is a node that is or was of the cluster.
 type member struct {
 	*node
 	id, config, zone string
 	there            bool
 }
 
-// newCrew makes up a region that is founded by a node in each of some zones, and starts it.
-func newCrew(t testing.TB, kafka string, shards int, more string, zones ...string) *crew {
+// newCluster makes up a region that is founded by a node in each of some zones, and starts it.
+func newCluster(t testing.TB, kafka string, shards int, more string, zones ...string) *cluster {
 	t.Helper()
-	c := &crew{deployment: &deployment{t: t}, kafka: kafka, shards: shards, more: more}
+	c := &cluster{deployment: &deployment{t: t}, kafka: kafka, shards: shards, more: more}
 	c.output = new(child.Tail)
 	for _, z := range zones {
 		c.hire(z)
@@ -53,14 +53,14 @@ func newCrew(t testing.TB, kafka string, shards int, more string, zones ...strin
 }
 
 // hire makes up a node more.
-func (c *crew) hire(zone string) *member {
+func (c *cluster) hire(zone string) *member {
 	m := &member{node: newNode(c.t, c.kafka), id: fmt.Sprintf("m%d", len(c.members)+1), zone: zone}
 	c.members = append(c.members, m)
 	return m
 }
 
 // write writes a node's configuration: with all nodes that are there now.
-func (c *crew) write(m *member, join bool) string {
+func (c *cluster) write(m *member, join bool) string {
 	c.t.Helper()
 	var nodes []string
 	for _, o := range c.members {
@@ -78,7 +78,7 @@ func (c *crew) write(m *member, join bool) string {
 }
 
 // start runs a node until the test ends.
-func (c *crew) start(m *member) {
+func (c *cluster) start(m *member) {
 	c.t.Helper()
 	cmd := exec.Command(binary(c.t), "node", "--config", m.config)
 	m.output = new(child.Tail)
@@ -97,7 +97,7 @@ func (c *crew) start(m *member) {
 	})
 }
 
-func (c *crew) ready(m *member) {
+func (c *cluster) ready(m *member) {
 	c.t.Helper()
 	await(c.t, readyWithin, m.id+" to be ready", func() (bool, string) {
 		if m.process.Ended() {
@@ -108,7 +108,7 @@ func (c *crew) ready(m *member) {
 }
 
 // list has the deployment's endpoints be those of the nodes that are there.
-func (c *crew) list() {
+func (c *cluster) list() {
 	c.t.Helper()
 	var grpc, http []string
 	for _, m := range c.members {
@@ -129,13 +129,13 @@ func (c *crew) list() {
 }
 
 // admin runs `watershed node` and what comes after it, for as long as a test may wait.
-func (c *crew) admin(args ...string) {
+func (c *cluster) admin(args ...string) {
 	c.t.Helper()
 	must(c.t, append(append([]string{"node"}, args...), append(c.endpoint(east), "--timeout", settleWithin.String())...)...)
 }
 
 // add starts a node more and admits it; it may not be active yet.
-func (c *crew) add() *member {
+func (c *cluster) add() *member {
 	c.t.Helper()
 	m := c.hire("")
 	m.config = c.write(m, true)
@@ -150,7 +150,7 @@ func (m *member) reach() []string {
 }
 
 // carried waits until every plan is carried out, with these nodes active and no others there.
-func (c *crew) carried(members ...*member) {
+func (c *cluster) carried(members ...*member) {
 	c.t.Helper()
 	var want []string
 	for _, m := range members {
@@ -175,7 +175,7 @@ func (c *crew) carried(members ...*member) {
 }
 
 // leads returns the node that leads a shard.
-func (c *crew) leads(shard uint32) (leader *member) {
+func (c *cluster) leads(shard uint32) (leader *member) {
 	c.t.Helper()
 	await(c.t, settleWithin, "a leader", func() (bool, string) {
 		answer, err := c.topology(east)
@@ -195,14 +195,14 @@ func (c *crew) leads(shard uint32) (leader *member) {
 }
 
 // crash kills a node at once and starts it again.
-func (c *crew) crash(m *member) {
+func (c *cluster) crash(m *member) {
 	c.t.Helper()
 	m.process.Kill()
 	c.start(m)
 }
 
 // remove has a node removed, waits until its process has ended with the reason, and throws its disk away.
-func (c *crew) remove(m *member, stay ...*member) {
+func (c *cluster) remove(m *member, stay ...*member) {
 	c.t.Helper()
 	m.there = false
 	c.list()
@@ -215,7 +215,7 @@ func (c *crew) remove(m *member, stay ...*member) {
 }
 
 // turnedAway waits until a node's process has ended since the node was removed.
-func (c *crew) turnedAway(m *member) {
+func (c *cluster) turnedAway(m *member) {
 	c.t.Helper()
 	err := wait(m.process)
 	if said := m.output.String(); err == nil || err.Error() != "exit status 4" || !strings.Contains(said, "node "+m.id+" of "+east+" was removed from the region") {
@@ -224,7 +224,7 @@ func (c *crew) turnedAway(m *member) {
 }
 
 // voters lists who votes on each shard.
-func (c *crew) voters() (all [][]string) {
+func (c *cluster) voters() (all [][]string) {
 	c.t.Helper()
 	answer, err := c.topology(east)
 	if err != nil {

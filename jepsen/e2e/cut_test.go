@@ -88,7 +88,7 @@ func TestLeaderCutOffOneWay(t *testing.T) {
 		return net.Listen(network, net.JoinHostPort(bridge, "0"))
 	}))
 	createTopic(t, cl, "events", 4)
-	r := newTrio(t, cluster.ListenAddrs()[0])
+	r := newThreeNodes(t, cluster.ListenAddrs()[0])
 	for i, n := range r.nodes {
 		n.host = hosts[i]
 		n.raft, n.grpc, n.http = n.host.address+":7001", n.host.address+":7002", n.host.address+":7003"
@@ -143,7 +143,7 @@ func TestLeaderCutOffOneWay(t *testing.T) {
 }
 
 // campaigns returns how often the nodes but one have asked for votes because of what their probes heard.
-func (r *trio) campaigns(but int) (sum float64) {
+func (r *threeNodes) campaigns(but int) (sum float64) {
 	r.t.Helper()
 	for i, n := range r.nodes {
 		if i != but {

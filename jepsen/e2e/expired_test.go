@@ -23,8 +23,8 @@ retention: 1s
 side_outputs: {late: {topic: late}}
 `
 
-// expiring is a deployment that runs slowJob, with records in one region.
-type expiring struct {
+// expiryDeployment is a deployment that runs slowJob, with records in one region.
+type expiryDeployment struct {
 	t *testing.T
 	*deployment
 	began int64
@@ -38,7 +38,7 @@ type slowSource struct {
 	Counted, Expired uint64
 }
 
-func (x *expiring) produce(topic string, second int64) {
+func (x *expiryDeployment) produce(topic string, second int64) {
 	lines := filepath.Join(x.t.TempDir(), "lines")
 	var text []byte
 	for who := range 8 {
@@ -52,7 +52,7 @@ func (x *expiring) produce(topic string, second int64) {
 }
 
 // await waits until the job's count of expired records and the slow source fulfil a condition.
-func (x *expiring) await(what string, cond func(sum uint64) bool) {
+func (x *expiryDeployment) await(what string, cond func(sum uint64) bool) {
 	x.t.Helper()
 	await(x.t, settleWithin, what, func() (bool, string) {
 		r := watershed(x.t, nil, append([]string{"job", "show", "both", "--output", "json"}, x.endpoint(east)...)...)
@@ -72,14 +72,14 @@ func (x *expiring) await(what string, cond func(sum uint64) bool) {
 	})
 }
 
-func (x *expiring) counted() {
+func (x *expiryDeployment) counted() {
 	x.t.Helper()
 	x.await("the slow source's events to be counted", func(sum uint64) bool { return x.slow.Counted == x.sent && x.slow.Expired == sum })
 }
 
 // beginToExpire moves time on until records of the slow source have expired.
-func beginToExpire(t *testing.T, d *deployment) *expiring {
-	x := &expiring{t: t, deployment: d, began: time.Now().Add(-time.Hour).UnixMilli()}
+func beginToExpire(t *testing.T, d *deployment) *expiryDeployment {
+	x := &expiryDeployment{t: t, deployment: d, began: time.Now().Add(-time.Hour).UnixMilli()}
 	x.produce("slow", 0)
 	for second := int64(60); x.slow.Expired == 0; second += 60 {
 		x.await("the slow source to be idle", func(uint64) bool { return x.slow.Idle })
@@ -91,7 +91,7 @@ func beginToExpire(t *testing.T, d *deployment) *expiring {
 }
 
 // check waits for what was produced. If that is anything, more has expired; and the side output has each expired record once.
-func (x *expiring) check() {
+func (x *expiryDeployment) check() {
 	x.t.Helper()
 	before := x.slow
 	x.counted()

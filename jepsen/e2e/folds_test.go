@@ -61,12 +61,12 @@ side_outputs: {invalid: {topic: refused}}
 emit: {sinks: [{kafka: {topic: mixed}}%s}
 `
 
-type mixed struct {
+type foldEvent struct {
 	region                      string
 	key, offset, time, place, n int64
 }
 
-func (m mixed) line() string {
+func (m foldEvent) line() string {
 	return fmt.Sprintf("{\"ts\":%d,\"k\":%d,\"n\":%d}\n", m.time, m.key, m.n)
 }
 
@@ -78,21 +78,21 @@ const (
 )
 
 // mixedLog draws the records of a region, some of them late. The last one only moves time on.
-func mixedLog(region string, seed uint64) (all []mixed) {
+func mixedLog(region string, seed uint64) (all []foldEvent) {
 	rng, watermark := rand.New(rand.NewPCG(seed, 0)), int64(0)
 	for offset := range int64(mixRounds * mixRound) {
-		m := mixed{region: region, offset: offset, key: rng.Int64N(40), time: 1000 + 20*offset - []int64{0, 0, 0, 60, 900}[rng.IntN(5)], n: 1 + rng.Int64N(1000)}
+		m := foldEvent{region: region, offset: offset, key: rng.Int64N(40), time: 1000 + 20*offset - []int64{0, 0, 0, 60, 900}[rng.IntN(5)], n: 1 + rng.Int64N(1000)}
 		m.place, watermark = max(m.time, watermark), max(watermark, m.time-100)
 		all = append(all, m)
 	}
-	all[len(all)-1] = mixed{time: 1_000_000}
+	all[len(all)-1] = foldEvent{time: 1_000_000}
 	return all
 }
 
 // mixedByHand returns the rows of the fold over logs, sorted, and how many events it refuses.
-func mixedByHand(logs ...[]mixed) (rows []string, refused int) {
-	all := slices.DeleteFunc(slices.Concat(logs...), func(m mixed) bool { return m.n == 0 })
-	slices.SortFunc(all, func(a, b mixed) int {
+func mixedByHand(logs ...[]foldEvent) (rows []string, refused int) {
+	all := slices.DeleteFunc(slices.Concat(logs...), func(m foldEvent) bool { return m.n == 0 })
+	slices.SortFunc(all, func(a, b foldEvent) int {
 		return cmp.Or(cmp.Compare(a.key, b.key), cmp.Compare(a.place, b.place), cmp.Compare(a.time, b.time), cmp.Compare(a.region, b.region), cmp.Compare(a.offset, b.offset))
 	})
 	numbers := map[[2]int64]int{}
@@ -118,20 +118,20 @@ func mixedByHand(logs ...[]mixed) (rows []string, refused int) {
 	return rows, refused
 }
 
-// mixing is a deployment that folds, and the logs that it is given round by round.
-type mixing struct {
+// foldDeployment is a deployment that folds, and the logs that it is given round by round.
+type foldDeployment struct {
 	*deployment
 	tr   *traffic
-	logs map[string][]mixed
+	logs map[string][]foldEvent
 }
 
-func startMixing(t *testing.T, emit string, regions []string, flags ...string) *mixing {
+func startMixing(t *testing.T, emit string, regions []string, flags ...string) *foldDeployment {
 	t.Helper()
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &mixing{logs: map[string][]mixed{}}
+	m := &foldDeployment{logs: map[string][]foldEvent{}}
 	m.deployment = startDev(t, filepath.Join(t.TempDir(), "deployment"), append(flags, "--regions", strings.Join(regions, ","), "--shards", "2", "--partitions", "1",
 		"--job", writeJob(t, fmt.Sprintf(mixesJob, emit)), "--processor", self)...)
 	m.tr = newTraffic(t, m.deployment, nil)
@@ -141,7 +141,7 @@ func startMixing(t *testing.T, emit string, regions []string, flags ...string) *
 	return m
 }
 
-func (m *mixing) round(i int, regions ...string) {
+func (m *foldDeployment) round(i int, regions ...string) {
 	m.t.Helper()
 	for _, region := range regions {
 		var records []*kgo.Record
@@ -155,7 +155,7 @@ func (m *mixing) round(i int, regions ...string) {
 }
 
 // shown waits until a region's `job show` has a time before which all is folded, and no rows that are not sent.
-func (m *mixing) shown(region string, ms int64) (said string) {
+func (m *foldDeployment) shown(region string, ms int64) (said string) {
 	m.t.Helper()
 	await(m.t, settleWithin, fmt.Sprint(region, " to fold and send up to ", ms), func() (bool, string) {
 		r := watershed(m.t, nil, append([]string{"job", "show", "mixes", "--output", "jsonl"}, m.endpoint(region)...)...)
@@ -169,7 +169,7 @@ func (m *mixing) shown(region string, ms int64) (said string) {
 }
 
 // folded waits until a region's `job show` has so many events as folded, and no rows that are not sent.
-func (m *mixing) folded(region string, events int) {
+func (m *foldDeployment) folded(region string, events int) {
 	m.t.Helper()
 	whole := regexp.MustCompile(fmt.Sprintf(`"events":%d,"rows":\d+,"unsent":0,`, events))
 	await(m.t, settleWithin, fmt.Sprint(region, " to fold ", events, " events"), func() (bool, string) {
@@ -179,7 +179,7 @@ func (m *mixing) folded(region string, events int) {
 }
 
 // holds waits until a region has taken so many records.
-func (m *mixing) holds(region string, records int) {
+func (m *foldDeployment) holds(region string, records int) {
 	m.t.Helper()
 	await(m.t, settleWithin, fmt.Sprint(region, " to hold ", records, " records"), func() (bool, string) {
 		got, said := countsAt(m.t, "job", "mixes", m.endpoint(region)...)
@@ -197,7 +197,7 @@ func (d *deployment) until(region string, args ...string) {
 }
 
 // sent returns the rows in the topics of regions, sorted, each with the epochs that it came under.
-func (m *mixing) sent(regions ...string) (rows []string, epochs map[string][]string) {
+func (m *foldDeployment) sent(regions ...string) (rows []string, epochs map[string][]string) {
 	m.t.Helper()
 	epochs = map[string][]string{}
 	for _, region := range regions {
@@ -217,7 +217,7 @@ func (m *mixing) sent(regions ...string) (rows []string, epochs map[string][]str
 }
 
 // oncePerEpoch waits until two regions have folded all, and compares their topics with the rows by hand.
-func (m *mixing) oncePerEpoch() {
+func (m *foldDeployment) oncePerEpoch() {
 	m.t.Helper()
 	m.shown(east, mixEnd)
 	m.shown(west, mixEnd)
@@ -233,7 +233,7 @@ func (m *mixing) oncePerEpoch() {
 }
 
 // refusedOnce reads the side output until it has named each refused event of a region, and none twice.
-func (m *mixing) refusedOnce(region string) {
+func (m *foldDeployment) refusedOnce(region string) {
 	m.t.Helper()
 	left := map[string]bool{}
 	for _, x := range m.logs[region] {
@@ -268,7 +268,7 @@ func TestFoldsCountOnce(t *testing.T) {
 	t.Run("run", func(t *testing.T) {
 		self, _ := os.Executable()
 		args := []string{"run", "--job", writeJob(t, fmt.Sprintf(mixesJob, "]")), "--processor", self, "--once"}
-		logs := [][]mixed{mixedLog(east, 0), mixedLog(west, 1)}
+		logs := [][]foldEvent{mixedLog(east, 0), mixedLog(west, 1)}
 		for _, log := range logs {
 			file, lines := filepath.Join(t.TempDir(), "numbers"), ""
 			for _, x := range log {
@@ -351,7 +351,7 @@ func foldsInOneRegion(t *testing.T, flags ...string) {
 	for i := range mixRounds {
 		if m.round(i, east); i%3 == 1 {
 			m.shown(east, int64(i)*mixRound*20)
-			node := (&deck{deployment: m.deployment, t: t}).leader(east, uint32(i%2))
+			node := (&loadedDeployment{deployment: m.deployment, t: t}).leader(east, uint32(i%2))
 			m.kill(east, node)
 			m.restart(east, node)
 		}

@@ -24,20 +24,20 @@ import (
 )
 
 const (
-	// faultLogEnv makes a process the frail processor, and names the file in which it notes a letter for each fault.
+	// faultLogEnv makes a process the faulty processor, and names the file in which it notes a letter for each fault.
 	faultLogEnv = "FAULT_LOG"
 	// processorFaultsEnv is how many faults TestFrailProcessorsInTwoRegions goes on for, if not 20.
 	processorFaultsEnv = "WATERSHED_PROCESSOR_FAULTS"
 )
 
-// frail is a processor without an SDK, which would not answer rubbish. Its function gives the last digit of a number. A negative number always ends
+// faultyProcessor is a processor without an SDK, which would not answer rubbish. Its function gives the last digit of a number. A negative number always ends
 // it. One batch in ten ends it, makes it hang, takes all its memory, or gets a wrong answer; never a batch of one, which might get a verdict.
-type frail struct {
+type faultyProcessor struct {
 	processorv1.UnimplementedProcessorServiceServer
 	log *os.File
 }
 
-func serveFrail(log string) {
+func serveFaultyProcessor(log string) {
 	f, err := os.OpenFile(log, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
 	if err != nil {
 		panic(err)
@@ -51,19 +51,19 @@ func serveFrail(log string) {
 		os.Exit(0)
 	}()
 	g := grpc.NewServer()
-	processorv1.RegisterProcessorServiceServer(g, &frail{log: f})
+	processorv1.RegisterProcessorServiceServer(g, &faultyProcessor{log: f})
 	panic(g.Serve(l))
 }
 
-func (*frail) Describe(context.Context, *processorv1.DescribeRequest) (*processorv1.DescribeResponse, error) {
+func (*faultyProcessor) Describe(context.Context, *processorv1.DescribeRequest) (*processorv1.DescribeResponse, error) {
 	field := func(name string) []*processorv1.Field {
 		return []*processorv1.Field{{Name: name, Type: processorv1.Type_TYPE_INT}}
 	}
-	return &processorv1.DescribeResponse{Name: "frail",
+	return &processorv1.DescribeResponse{Name: "faulty",
 		Functions: []*processorv1.Function{{Name: "last", Version: 1, Takes: field("n"), Gives: field("digit"), MaxBatch: 50}}}, nil
 }
 
-func (f *frail) Map(stream grpc.BidiStreamingServer[processorv1.MapRequest, processorv1.MapResponse]) error {
+func (f *faultyProcessor) Map(stream grpc.BidiStreamingServer[processorv1.MapRequest, processorv1.MapResponse]) error {
 	for {
 		r, err := stream.Recv()
 		if err != nil {
@@ -86,7 +86,7 @@ func (f *frail) Map(stream grpc.BidiStreamingServer[processorv1.MapRequest, proc
 	}
 }
 
-func (f *frail) fail(digits *processorv1.Column) {
+func (f *faultyProcessor) fail(digits *processorv1.Column) {
 	fault := "kkkwwwwmmh"[rand.IntN(10)]
 	_, _ = f.log.Write([]byte{fault})
 	switch fault {
@@ -102,19 +102,19 @@ func (f *frail) fail(digits *processorv1.Column) {
 	}
 }
 
-const frailJob = `name: frail
+const faultyJob = `name: faulty
 sources:
   - topic: numbers
     format: json
     time: {field: ts, unit: ms}
-    process: {call: frail.last, version: 1, takes: {n: int}, gives: {digit: int}}
+    process: {call: faulty.last, version: 1, takes: {n: int}, gives: {digit: int}}
     key: [digit]
     aggregates: {sum: sum(n)}
 window: {global: true}
 `
 
-// frailConfig returns the part of a node's configuration that starts the frail processor, and the file of its faults.
-func frailConfig(t *testing.T) (config, log string) {
+// faultyConfig returns the part of a node's configuration that starts the faulty processor, and the file of its faults.
+func faultyConfig(t *testing.T) (config, log string) {
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -123,8 +123,8 @@ func frailConfig(t *testing.T) (config, log string) {
 	return fmt.Sprintf("processors: [{command: [%q], deadline: 2s, env: {%s: %q}}]\n", self, faultLogEnv, log), log
 }
 
-// numbers writes records for the frail job, and works out its rows by hand.
-type numbers struct {
+// numberWriter writes records for faultyJob, and works out its rows by hand.
+type numberWriter struct {
 	t    *testing.T
 	next int64
 	sums map[int64]int64 // by digit
@@ -132,7 +132,7 @@ type numbers struct {
 }
 
 // write writes a thousand numbers, and a negative one among them if poisoned.
-func (x *numbers) write(cl *kgo.Client, poisoned bool) {
+func (x *numberWriter) write(cl *kgo.Client, poisoned bool) {
 	var records []*kgo.Record
 	for i := range 1000 {
 		x.next++
@@ -152,14 +152,14 @@ func (x *numbers) write(cl *kgo.Client, poisoned bool) {
 }
 
 // await waits until a node has exactly the counts and rows. It returns what job show says.
-func (x *numbers) await(endpoint string) (shown string) {
+func (x *numberWriter) await(endpoint string) (shown string) {
 	await(x.t, settleWithin, "the rows at "+endpoint, func() (bool, string) {
 		var got counts
-		if got, shown = countsAt(x.t, "job", "frail", "--endpoint", endpoint); got != x.want {
+		if got, shown = countsAt(x.t, "job", "faulty", "--endpoint", endpoint); got != x.want {
 			return false, fmt.Sprintf("%+v, want %+v: %s", got, x.want, shown)
 		}
 		sums := map[int64]int64{}
-		for line := range bytes.Lines(watershed(x.t, nil, "query", "frail", "--output", "jsonl", "--endpoint", endpoint).stdout) {
+		for line := range bytes.Lines(watershed(x.t, nil, "query", "faulty", "--output", "jsonl", "--endpoint", endpoint).stdout) {
 			var row struct {
 				Key struct{ Digit int64 }
 				Sum int64
@@ -183,23 +183,23 @@ func TestFrailProcessorsInTwoRegions(t *testing.T) {
 	if err != nil {
 		want = 20
 	}
-	config, log := frailConfig(t)
-	var regions []*lone
+	config, log := faultyConfig(t)
+	var regions []*singleNodeRegion
 	var kafkas []*kgo.Client
 	for i, name := range []string{east, west} {
 		kafka, cl := broker(t, "")
 		createTopic(t, cl, "numbers", 2)
-		l := newLone(t, name, i+1, "", kafka.ListenAddrs()[0])
+		l := newSingleNodeRegion(t, name, i+1, "", kafka.ListenAddrs()[0])
 		l.more = config
 		regions, kafkas = append(regions, l), append(kafkas, cl)
 	}
 	a, b := regions[0], regions[1]
 	a.among(regions...)
 	b.among(regions...)
-	file, x := writeJob(t, frailJob), &numbers{t: t, sums: map[int64]int64{}}
+	file, x := writeJob(t, faultyJob), &numberWriter{t: t, sums: map[int64]int64{}}
 	await(t, settleWithin, "the job to be applied", func() (bool, string) {
 		r := watershed(t, nil, "job", "apply", file, "--endpoint", a.grpc)
-		return bytes.Contains(r.stdout, []byte("frail")), string(r.stderr)
+		return bytes.Contains(r.stdout, []byte("faulty")), string(r.stderr)
 	})
 	x.write(kafkas[1], true)
 	x.await(a.grpc)
@@ -207,7 +207,7 @@ func TestFrailProcessorsInTwoRegions(t *testing.T) {
 	b.process.Kill()
 	x.write(kafkas[0], true)
 	await(t, settleWithin, "the verdict to wait for "+west, func() (bool, string) {
-		got, shown := countsAt(t, "job", "frail", "--endpoint", a.grpc)
+		got, shown := countsAt(t, "job", "faulty", "--endpoint", a.grpc)
 		return got.Invalid == 1 && strings.Contains(shown, "every region has to agree, and "+west), shown
 	})
 	b.start()
@@ -237,10 +237,10 @@ func TestSourcesGoToNodesWithTheFunction(t *testing.T) {
 	binary(t)
 	kafka, cl := broker(t, "")
 	createTopic(t, cl, "numbers", 4)
-	c := newCrew(t, kafka.ListenAddrs()[0], 2, "", "a", "b", "c")
-	has, file := c.members[2], writeJob(t, frailJob)
-	watershed(t, nil, "job", "apply", file, "--endpoint", has.grpc).refused(t, 1, "can't call frail.last")
-	c.more, _ = frailConfig(t)
+	c := newCluster(t, kafka.ListenAddrs()[0], 2, "", "a", "b", "c")
+	has, file := c.members[2], writeJob(t, faultyJob)
+	watershed(t, nil, "job", "apply", file, "--endpoint", has.grpc).refused(t, 1, "can't call faulty.last")
+	c.more, _ = faultyConfig(t)
 	has.process.Kill()
 	has.config = c.write(has, false)
 	c.start(has)
@@ -251,7 +251,7 @@ func TestSourcesGoToNodesWithTheFunction(t *testing.T) {
 		})
 	}
 	must(t, "job", "apply", file, "--endpoint", c.members[0].grpc)
-	x := &numbers{t: t, sums: map[int64]int64{}}
+	x := &numberWriter{t: t, sums: map[int64]int64{}}
 	x.write(cl, false)
 	var shown struct {
 		Sources  []struct{ Worker string }
@@ -261,7 +261,7 @@ func TestSourcesGoToNodesWithTheFunction(t *testing.T) {
 		t.Fatal(err)
 	}
 	elsewhere := slices.ContainsFunc(shown.Sources, func(s struct{ Worker string }) bool { return s.Worker != has.id })
-	if elsewhere || !strings.Contains(fmt.Sprint(shown.Warnings), "frail.last version 1 is missing on m1, m2") {
+	if elsewhere || !strings.Contains(fmt.Sprint(shown.Warnings), "faulty.last version 1 is missing on m1, m2") {
 		t.Errorf("the job stands so: %+v", shown)
 	}
 }

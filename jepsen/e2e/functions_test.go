@@ -23,7 +23,7 @@ type digit struct {
 // digit of a number, none for multiples of 7, and refuses those of 11.
 func serveDigits() {
 	if log := os.Getenv(faultLogEnv); log != "" {
-		serveFrail(log)
+		serveFaultyProcessor(log)
 	}
 	called := 0
 	processor.Serve("numbers", processor.FlatMap("digits", 1, func(in number) ([]digit, error) {

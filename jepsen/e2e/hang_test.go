@@ -14,9 +14,9 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// disk is a file system over a folder that can be told to hang or to fail: what is written and synced then waits, or comes
+// faultyDisk is a file system over a folder that can be told to hang or to fail: what is written and synced then waits, or comes
 // back with EIO.
-type disk struct {
+type faultyDisk struct {
 	fuse.RawFileSystem
 
 	mu struct {
@@ -27,14 +27,14 @@ type disk struct {
 }
 
 // mountDisk mounts a disk for as long as the test lasts and returns where; the test is skipped where that can't be done.
-func mountDisk(t testing.TB) (*disk, string) {
+func mountDisk(t testing.TB) (*faultyDisk, string) {
 	t.Helper()
 	backing, at := t.TempDir(), t.TempDir()
 	root, err := fs.NewLoopbackRoot(backing)
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := &disk{RawFileSystem: fs.NewNodeFS(root, &fs.Options{})}
+	d := &faultyDisk{RawFileSystem: fs.NewNodeFS(root, &fs.Options{})}
 	server, err := fuse.NewServer(d, at, &fuse.MountOptions{DirectMountStrict: true, FsName: "watershed-test", MaxWrite: 1 << 20})
 	if err != nil {
 		t.Skipf("no FUSE here: %v", err)
@@ -59,20 +59,20 @@ func mountDisk(t testing.TB) (*disk, string) {
 }
 
 // hang has all that is written and synced wait from now on.
-func (d *disk) hang() {
+func (d *faultyDisk) hang() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.mu.release = make(chan struct{})
 }
 
 // fail has all syncs fail from now on.
-func (d *disk) fail() {
+func (d *faultyDisk) fail() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.mu.broken = true
 }
 
-func (d *disk) heal() {
+func (d *faultyDisk) heal() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.mu.release != nil {
@@ -82,7 +82,7 @@ func (d *disk) heal() {
 }
 
 // pass returns when a call may continue, and what it is to fail with.
-func (d *disk) pass(cancel <-chan struct{}, sync bool) fuse.Status {
+func (d *faultyDisk) pass(cancel <-chan struct{}, sync bool) fuse.Status {
 	d.mu.Lock()
 	release, broken := d.mu.release, d.mu.broken
 	d.mu.Unlock()
@@ -100,21 +100,21 @@ func (d *disk) pass(cancel <-chan struct{}, sync bool) fuse.Status {
 }
 
 // Write implements fuse.RawFileSystem, as do the methods below.
-func (d *disk) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) (uint32, fuse.Status) {
+func (d *faultyDisk) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) (uint32, fuse.Status) {
 	if s := d.pass(cancel, false); s != fuse.OK {
 		return 0, s
 	}
 	return d.RawFileSystem.Write(cancel, in, data)
 }
 
-func (d *disk) Fsync(cancel <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
+func (d *faultyDisk) Fsync(cancel <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
 	if s := d.pass(cancel, true); s != fuse.OK {
 		return s
 	}
 	return d.RawFileSystem.Fsync(cancel, in)
 }
 
-func (d *disk) FsyncDir(cancel <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
+func (d *faultyDisk) FsyncDir(cancel <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
 	if s := d.pass(cancel, true); s != fuse.OK {
 		return s
 	}
@@ -122,7 +122,7 @@ func (d *disk) FsyncDir(cancel <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
 }
 
 // leader returns which node leads a shard, as another one than not sees it; -1 while none does.
-func (r *trio) leader(shard uint32, not int) int {
+func (r *threeNodes) leader(shard uint32, not int) int {
 	r.t.Helper()
 	answer, err := askOne(r.nodes[(not+1)%len(r.nodes)].grpc, 10*time.Second, watershedv1.NewClusterServiceClient,
 		watershedv1.ClusterServiceClient.Topology, &watershedv1.TopologyRequest{})
@@ -142,7 +142,7 @@ func (r *trio) leader(shard uint32, not int) int {
 }
 
 // onDisks starts a region whose nodes have disks of their own, with a job, and returns who leads shard 0.
-func onDisks(t *testing.T) (r *trio, disks [3]*disk, leader int, traffic func(who string)) {
+func onDisks(t *testing.T) (r *threeNodes, disks [3]*faultyDisk, leader int, traffic func(who string)) {
 	t.Helper()
 	build := binary(t)
 	for i := range disks { // unmounted after the nodes have ended
@@ -152,7 +152,7 @@ func onDisks(t *testing.T) (r *trio, disks [3]*disk, leader int, traffic func(wh
 		if i == 0 {
 			cluster, cl := broker(t, "")
 			createTopic(t, cl, "events", 4)
-			r = newTrio(t, cluster.ListenAddrs()[0])
+			r = newThreeNodes(t, cluster.ListenAddrs()[0])
 			sent := 0
 			traffic = func(who string) {
 				t.Helper()

@@ -17,9 +17,9 @@ const south = "sa-south"
 func TestARegionIsRemoved(t *testing.T) {
 	t.Parallel()
 	binary(t)
-	var loads []*load
+	var loads []*caseLoad
 	for _, name := range []string{"rides-surge", "fares-csv"} {
-		loads = append(loads, newLoad(t, name, "", "", east, west, south))
+		loads = append(loads, newCaseLoad(t, name, "", "", east, west, south))
 	}
 	k := deal(t, loads, "--nodes", "1", "--shards", "2")
 	k.mustTable(east, "apply", writeTable(t, "hits", "type: counter\n"))
@@ -131,7 +131,7 @@ func (d *deployment) removedByForce(gone, left, table string) {
 	at(gone, "job", "apply", writeJob(t, eventJob)).refused(t, 1, why)
 	d.table(gone, "put", table, "more", "1").refused(t, 1, why)
 	d.table(gone, "get", table, last).refused(t, 1, why)
-	(&deck{deployment: d, t: t, loads: []*load{{job: "rows"}}}).apart(gone, left) // now it would emit what it has
+	(&loadedDeployment{deployment: d, t: t, loads: []*caseLoad{{job: "rows"}}}).apart(gone, left) // now it would emit what it has
 	d.replayed(gone, last, func() bool { return string(d.table(left, "get", table, last).stdout) == "seat\n" })
 	mark("done")
 	late := false

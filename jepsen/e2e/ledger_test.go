@@ -19,24 +19,24 @@ import (
 // valuesEnv is how many values are acknowledged through a forced takeover, instead of a sample.
 const valuesEnv = "WATERSHED_LEDGER_VALUES"
 
-// said is what a client was told of a write.
-type said int
+// writeOutcome is what a client was told of a write.
+type writeOutcome int
 
 const (
-	taken said = iota + 1
+	taken writeOutcome = iota + 1
 	refused
 	unknown
 )
 
-// account is what became of writes, each of a key of its own.
-type account struct {
+// writeOutcomes is what became of writes, each of a key of its own.
+type writeOutcomes struct {
 	mu    sync.Mutex
-	said  map[string]said
+	said  map[string]writeOutcome
 	taken int
 	last  time.Time // when one was taken
 }
 
-func (a *account) note(key string, err error) {
+func (a *writeOutcomes) note(key string, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch {
@@ -49,14 +49,14 @@ func (a *account) note(key string, err error) {
 	}
 }
 
-func (a *account) count() (taken int, quiet time.Duration) {
+func (a *writeOutcomes) count() (taken int, quiet time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.taken, time.Since(a.last)
 }
 
 // check compares what clients were told with where the values are: among those that stand, or in the ledger.
-func (a *account) check(stands, lost map[string]bool) (wrong []string) {
+func (a *writeOutcomes) check(stands, lost map[string]bool) (wrong []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for key, s := range a.said {
@@ -89,7 +89,7 @@ func TestEveryAcknowledgedValueIsAccountedFor(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	a := &account{said: map[string]said{}, last: time.Now()}
+	a := &writeOutcomes{said: map[string]writeOutcome{}, last: time.Now()}
 	ctx, cancel := context.WithCancel(t.Context())
 	var writing sync.WaitGroup
 	defer writing.Wait()

@@ -18,7 +18,7 @@ import (
 func TestSourcesOutliveTheirRegion(t *testing.T) {
 	t.Parallel()
 	binary(t)
-	k := deal(t, []*load{newLoad(t, "rides-surge", "", "", east, west)}, "--nodes", "1", "--shards", "2", "--mirror")
+	k := deal(t, []*caseLoad{newCaseLoad(t, "rides-surge", "", "", east, west)}, "--nodes", "1", "--shards", "2", "--mirror")
 	const steps = 4
 	k.beside(0, steps, nil)
 	k.taken(west, 1, steps) // what a shard has never heard of a lost region's logs is left until that is back
@@ -40,7 +40,7 @@ func TestSourcesOutliveTheirRegion(t *testing.T) {
 }
 
 // taken waits until a region has taken i of n steps of every log.
-func (k *deck) taken(region string, i, n int) {
+func (k *loadedDeployment) taken(region string, i, n int) {
 	k.t.Helper()
 	for _, l := range k.loads {
 		await(k.t, settleWithin, fmt.Sprintf("%s to take what was written of %s", region, l.job), func() (bool, string) {
@@ -66,7 +66,7 @@ func TestATopicThatIsMadeAgain(t *testing.T) {
 	binary(t)
 	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east+","+west, "--shards", "2", "--nodes", "1", "--mirror")
 	cl := newTraffic(t, d, nil, "events").clients[east]
-	load := newBustle(t, nil, d.Regions[east].GRPC[0], d.Regions[west].GRPC[0])
+	load := newLoad(t, nil, d.Regions[east].GRPC[0], d.Regions[west].GRPC[0])
 	both := func(n int) {
 		t.Helper()
 		for _, region := range []string{east, west} {

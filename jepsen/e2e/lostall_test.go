@@ -27,9 +27,11 @@ func TestAllRegionsAreLost(t *testing.T) {
 		createTopic(t, cl, "events", 1)
 		createTopic(t, cl, "rows", 1)
 	}
-	at := func(l *lone, args ...string) []byte { return must(t, append(args, "--endpoint", l.grpc)...) }
-	a, b := newLone(t, east, 1, "", kafka.ListenAddrs()[0]), newLone(t, west, 2, "", other.ListenAddrs()[0])
-	tie := newLone(t, "tie", 3, ", witness: true", "")
+	at := func(l *singleNodeRegion, args ...string) []byte {
+		return must(t, append(args, "--endpoint", l.grpc)...)
+	}
+	a, b := newSingleNodeRegion(t, east, 1, "", kafka.ListenAddrs()[0]), newSingleNodeRegion(t, west, 2, "", other.ListenAddrs()[0])
+	tie := newSingleNodeRegion(t, "tie", 3, ", witness: true", "")
 	url := fmt.Sprintf("checkpoints: {url: %q, interval: 1h}\n", proxy.Place("lost"))
 	a.more, b.more = url, url
 	// emits has both Kafkas get events of a user that end more windows, and waits for a row of them in a region's, above an epoch. It
@@ -50,11 +52,11 @@ func TestAllRegionsAreLost(t *testing.T) {
 		return epoch
 	}
 
-	for _, l := range []*lone{a, b, tie} {
+	for _, l := range []*singleNodeRegion{a, b, tie} {
 		l.among(a, b, tie)
 	}
 	at(a, "job", "apply", writeJob(t, rowsJob))
-	load := newBustle(t, map[string]*kgo.Client{east: here, west: there}, a.grpc, b.grpc)
+	load := newLoad(t, map[string]*kgo.Client{east: here, west: there}, a.grpc, b.grpc)
 	load.goesOn()
 	first := emits(east, "first", 0)
 	kept := load.acknowledged()
@@ -65,7 +67,7 @@ func TestAllRegionsAreLost(t *testing.T) {
 	before := emits(west, "second", first)
 	at(b, "checkpoint", "now")
 	alone := strings.Replace(url, "}", ", restore: latest, alone: true}", 1)
-	for i, l := range []*lone{a, b, tie} {
+	for i, l := range []*singleNodeRegion{a, b, tie} {
 		l.lose()
 		l.renumber(i+1, i+4)
 		if l == a {

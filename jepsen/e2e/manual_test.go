@@ -14,39 +14,39 @@ import (
 // The procedures of docs/operations/restore.md and docs/operations/regions.md, with the commands as they are printed there, while events and writes continue.
 // They end with every event in every region, and every write that was acknowledged.
 
-// scene is a deployment of regions of one node each, with an object store.
-type scene struct {
+// procedureDeployment is a deployment of regions of one node each, with an object store.
+type procedureDeployment struct {
 	t      testing.TB
 	place  string
 	kafkas map[string]*kgo.Client
-	all    []*lone // as the files have them
+	all    []*singleNodeRegion // as the files have them
 }
 
-// newScene starts two regions. Both keep checkpoints.
-func newScene(t testing.TB) (s *scene, a, b *lone) {
+// newProcedureDeployment starts two regions. Both keep checkpoints.
+func newProcedureDeployment(t testing.TB) (s *procedureDeployment, a, b *singleNodeRegion) {
 	t.Helper()
 	binary(t)
 	_, proxy := s3.Serve(t)
-	s = &scene{t: t, place: proxy.Place("manual"), kafkas: map[string]*kgo.Client{}}
+	s = &procedureDeployment{t: t, place: proxy.Place("manual"), kafkas: map[string]*kgo.Client{}}
 	a, b = s.region(east, 1, ""), s.region(west, 2, "")
 	s.files()
 	return s, a, b
 }
 
 // region makes up a region with a Kafka.
-func (s *scene) region(name string, member int, more string) *lone {
+func (s *procedureDeployment) region(name string, member int, more string) *singleNodeRegion {
 	s.t.Helper()
 	kafka, cl := broker(s.t, "")
 	createTopic(s.t, cl, "events", 1)
 	s.kafkas[name] = cl
-	l := newLone(s.t, name, member, more, kafka.ListenAddrs()[0])
+	l := newSingleNodeRegion(s.t, name, member, more, kafka.ListenAddrs()[0])
 	l.more = fmt.Sprintf("checkpoints: {url: %q, interval: 1s}\n", s.place)
 	s.all = append(s.all, l)
 	return l
 }
 
 // files writes the files of regions again, and restarts their nodes one after the other; of all regions where none is named.
-func (s *scene) files(of ...*lone) {
+func (s *procedureDeployment) files(of ...*singleNodeRegion) {
 	s.t.Helper()
 	if len(of) == 0 {
 		of = s.all
@@ -57,7 +57,7 @@ func (s *scene) files(of ...*lone) {
 }
 
 // as is what stands for placeholders where a region is asked about others.
-func (s *scene) as(at *lone, more ...string) map[string]string {
+func (s *procedureDeployment) as(at *singleNodeRegion, more ...string) map[string]string {
 	as := map[string]string{"E": at.grpc}
 	for i := 0; i < len(more); i += 2 {
 		as[more[i]] = more[i+1]
@@ -78,7 +78,7 @@ func without(region string) func(string) bool {
 }
 
 // lose ends a region with its disk.
-func (l *lone) lose() {
+func (l *singleNodeRegion) lose() {
 	l.t.Helper()
 	l.process.Kill()
 	if err := os.RemoveAll(l.data); err != nil {
@@ -87,7 +87,7 @@ func (l *lone) lose() {
 }
 
 // renumber gives a region its next member number, as the files have it.
-func (l *lone) renumber(from, to int) {
+func (l *singleNodeRegion) renumber(from, to int) {
 	l.entry = strings.Replace(l.entry, fmt.Sprintf("member: %d", from), fmt.Sprintf("member: %d", to), 1)
 }
 
@@ -95,8 +95,8 @@ func (l *lone) renumber(from, to int) {
 // too early, and some twice.
 func TestAnOwnerIsRestored(t *testing.T) {
 	t.Parallel()
-	s, a, b := newScene(t)
-	load := newBustle(t, s.kafkas, a.grpc, b.grpc)
+	s, a, b := newProcedureDeployment(t)
+	load := newLoad(t, s.kafkas, a.grpc, b.grpc)
 	load.goesOn()
 	keep := readProcedure(t, "operations/restore.md", "Keeping checkpoints", s.as(a))
 	keep.must("watershed checkpoint now")
@@ -137,11 +137,11 @@ func TestAnOwnerIsRestored(t *testing.T) {
 // TestAStandbyTakesOver: docs/operations/restore.md, for a region that owns nothing and whose checkpoints a standby has followed.
 func TestAStandbyTakesOver(t *testing.T) {
 	t.Parallel()
-	s, a, b := newScene(t)
-	load := newBustle(t, s.kafkas, a.grpc, b.grpc)
+	s, a, b := newProcedureDeployment(t)
+	load := newLoad(t, s.kafkas, a.grpc, b.grpc)
 	load.goesOn()
 	standby := readProcedure(t, "operations/restore.md", "A standby", s.as(a))
-	next := newLone(t, west, 5, "", b.kafka)
+	next := newSingleNodeRegion(t, west, 5, "", b.kafka)
 	next.more = b.more
 	next.write(a, next)
 	standby.as["FILE"] = next.file
@@ -174,8 +174,8 @@ func TestAStandbyTakesOver(t *testing.T) {
 // force, and comes back.
 func TestRegionsComeAndGo(t *testing.T) {
 	t.Parallel()
-	s, a, b := newScene(t)
-	load := newBustle(t, s.kafkas, a.grpc)
+	s, a, b := newProcedureDeployment(t)
+	load := newLoad(t, s.kafkas, a.grpc)
 	load.goesOn()
 
 	add := readProcedure(t, "operations/regions.md", "Add a region", s.as(a, "REGION", "ap-south"))

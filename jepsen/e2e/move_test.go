@@ -32,7 +32,7 @@ const gapsFile = "E2E_GAPS"
 
 // watchdog probes the shards of the events job all the time, and knows for how long each was not to be had.
 type watchdog struct {
-	c       *crew
+	c       *cluster
 	keys    []string // one of each shard
 	writer  *kgo.Client
 	cancel  context.CancelFunc
@@ -52,7 +52,7 @@ type gap struct {
 }
 
 // watchOver starts the probes of a region that has the events job.
-func watchOver(c *crew, cl *kgo.Client) *watchdog {
+func watchOver(c *cluster, cl *kgo.Client) *watchdog {
 	c.t.Helper()
 	w := &watchdog{c: c, writer: cl, conns: map[string]*grpc.ClientConn{}, worst: map[string]gap{}, keys: make([]string, c.shards)}
 	w.keep(c.members...)
@@ -267,12 +267,12 @@ func (w *watchdog) check() {
 // or counted twice, and no shard is away for long.
 func TestEveryNodeIsReplaced(t *testing.T) {
 	binary(t)
-	var loads []*load
+	var loads []*caseLoad
 	for _, name := range []string{"rides-surge", "mixed-values", "fares-csv"} {
-		loads = append(loads, newLoad(t, name, "", "", east))
+		loads = append(loads, newCaseLoad(t, name, "", "", east))
 	}
 	kafka, _ := broker(t, "")
-	c := newCrew(t, kafka.ListenAddrs()[0], 4, "", "", "", "")
+	c := newCluster(t, kafka.ListenAddrs()[0], 4, "", "", "", "")
 	m1, m2, m3 := c.members[0], c.members[1], c.members[2]
 	tr := newTraffic(t, c.deployment, partitions(t, loads), "events")
 	jobs := []string{writeJob(t, eventJob)}

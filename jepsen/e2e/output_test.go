@@ -41,14 +41,14 @@ func header(rec *kgo.Record, name string) string {
 }
 
 // checkOutputs checks the topics of the loads that have some.
-func (k *deck) checkOutputs() {
+func (k *loadedDeployment) checkOutputs() {
 	k.t.Helper()
 	for _, l := range k.loads {
 		switch {
 		case bytes.HasSuffix(l.file, []byte(sinkPart)):
 			k.checkSink(l.job, "e2e-rows")
 		case bytes.HasSuffix(l.file, []byte(windowsPart)):
-			k.checkStanding([]*load{l}, true) // a region may have taken a copy of the state
+			k.checkStanding([]*caseLoad{l}, true) // a region may have taken a copy of the state
 		case bytes.HasSuffix(l.file, []byte(sidePart)):
 			k.checkAsides(l, "e2e-late", "e2e-implausible", "e2e-invalid")
 		}
@@ -56,7 +56,7 @@ func (k *deck) checkOutputs() {
 }
 
 // closed lists by identity the rows of closed windows, as a sink is to have them.
-func (k *deck) closed(job string) map[string]string {
+func (k *loadedDeployment) closed(job string) map[string]string {
 	k.t.Helper()
 	answer, err := k.query(east, job, "--closed")
 	if err != nil {
@@ -76,7 +76,7 @@ func (k *deck) closed(job string) map[string]string {
 // checkSink reads what the owner region emitted: every version of a row ranks above the one before, so that none is there
 // twice; of every row of a closed window the last one is what a query gives, and no complete row is there beside. More windows may close meanwhile, when a source turns idle; and rows
 // of open ones may be there that are not complete, when a region was out of reach.
-func (k *deck) checkSink(job, topic string) {
+func (k *loadedDeployment) checkSink(job, topic string) {
 	k.t.Helper()
 	want := k.closed(job)
 	if len(want) == 0 {
@@ -118,7 +118,7 @@ func identity(r row) string {
 	return bounds + r.key
 }
 
-func (k *deck) parseEmitted(rec *kgo.Record, job string) emitted {
+func (k *loadedDeployment) parseEmitted(rec *kgo.Record, job string) emitted {
 	k.t.Helper()
 	e, raw := emitted{epoch: k.epochOf(rec), value: string(rec.Value)}, rec.Value
 	if before, ok := strings.CutSuffix(e.value, `"retracted":true}`); ok { // a row changed that having hides, as after a region was out of reach
@@ -135,7 +135,7 @@ func (k *deck) parseEmitted(rec *kgo.Record, job string) emitted {
 }
 
 // epochOf returns the epoch under which a row was sent.
-func (k *deck) epochOf(rec *kgo.Record) uint64 {
+func (k *loadedDeployment) epochOf(rec *kgo.Record) uint64 {
 	k.t.Helper()
 	epoch, err := strconv.ParseUint(header(rec, "epoch"), 10, 64)
 	if err != nil {
@@ -146,7 +146,7 @@ func (k *deck) epochOf(rec *kgo.Record) uint64 {
 
 // checkAsides reads the side outputs of both regions: every record that the oracle puts aside is there as it was, with
 // its reason, once, and no other.
-func (k *deck) checkAsides(l *load, topics ...string) {
+func (k *loadedDeployment) checkAsides(l *caseLoad, topics ...string) {
 	k.t.Helper()
 	res, err := l.oracle.Run(l.logs)
 	if err != nil {
@@ -157,7 +157,7 @@ func (k *deck) checkAsides(l *load, topics ...string) {
 	}
 }
 
-func (k *deck) checkAside(l *load, region string, aside []oracle.Aside, topics []string) {
+func (k *loadedDeployment) checkAside(l *caseLoad, region string, aside []oracle.Aside, topics []string) {
 	k.t.Helper()
 	want := map[string][]byte{}
 	for _, a := range aside {

@@ -18,9 +18,9 @@ import (
 func TestOwnershipMoves(t *testing.T) {
 	t.Parallel()
 	binary(t)
-	var loads []*load
+	var loads []*caseLoad
 	for _, l := range []struct{ name, extra string }{{"wiki-tumbling", sinkPart}, {"rides-surge", ""}} {
-		if made := newLoad(t, l.name, "", l.extra, east, west); made != nil {
+		if made := newCaseLoad(t, l.name, "", l.extra, east, west); made != nil {
 			loads = append(loads, made)
 		}
 	}
@@ -68,9 +68,9 @@ func TestOwnershipMoves(t *testing.T) {
 func TestPlannedFlipsSendNothingTwice(t *testing.T) {
 	t.Parallel()
 	binary(t)
-	l := newLoad(t, "rides-surge", "", "emit: {sinks: [{kafka: {topic: e2e-rows}}]}\n", east, west)
+	l := newCaseLoad(t, "rides-surge", "", "emit: {sinks: [{kafka: {topic: e2e-rows}}]}\n", east, west)
 	l.file = bytes.Replace(l.file, []byte("lateness: 5s"), []byte("lateness: 10m"), 1) // any window may change after it was sent
-	k := deal(t, []*load{l}, "--nodes", "1", "--shards", "1")
+	k := deal(t, []*caseLoad{l}, "--nodes", "1", "--shards", "1")
 	const steps = 8 // each closes a window
 	last := map[string]uint64{}
 	for i := 0; i < steps; i += 2 {
@@ -89,7 +89,7 @@ func TestPlannedFlipsSendNothingTwice(t *testing.T) {
 }
 
 // checkOnce reads what a region has sent before it handed all shards over for good, and then what the last owner sends.
-func (k *deck) checkOnce(job, topic, former, owner string) {
+func (k *loadedDeployment) checkOnce(job, topic, former, owner string) {
 	k.t.Helper()
 	left := map[string]bool{}
 	for _, value := range k.closed(job) {
@@ -129,7 +129,7 @@ func (k *deck) checkOnce(job, topic, former, owner string) {
 }
 
 // owned waits until regions agree on the owner of all shards, and that it may answer.
-func (k *deck) owned(owner string, regions ...string) {
+func (k *loadedDeployment) owned(owner string, regions ...string) {
 	k.t.Helper()
 	await(k.t, settleWithin, owner+" to own all shards", func() (bool, string) {
 		r := watershed(k.t, nil, append([]string{"owner", "show", "--output", "jsonl"}, k.endpoint(owner)...)...)
@@ -152,7 +152,7 @@ func (k *deck) owned(owner string, regions ...string) {
 }
 
 // refused runs a command that fails and says why.
-func (k *deck) refused(args []string, why string) {
+func (k *loadedDeployment) refused(args []string, why string) {
 	k.t.Helper()
 	if r := watershed(k.t, nil, args...); r.status != 1 || !strings.Contains(string(r.stderr), why) {
 		k.t.Errorf("%v ends with status %d: %s", args, r.status, r.stderr)
@@ -160,7 +160,7 @@ func (k *deck) refused(args []string, why string) {
 }
 
 // checkEpochs reads what each region emitted: all of it under epochs of its own member number.
-func (k *deck) checkEpochs(job string, members map[string]uint64) {
+func (k *loadedDeployment) checkEpochs(job string, members map[string]uint64) {
 	k.t.Helper()
 	for region, member := range members {
 		records := 0

@@ -144,13 +144,13 @@ func (p *procedure) run(begin string) result {
 	return result{stdout.Bytes(), stderr.Bytes(), cmd.ProcessState.ExitCode()}
 }
 
-// aside is a command that goes on beside the others, as in a terminal of its own.
-type aside struct {
+// backgroundCommand is a command that goes on beside the others, as in a terminal of its own.
+type backgroundCommand struct {
 	*child.Process
 	said *child.Tail
 }
 
-func (p *procedure) beside(begin string) aside {
+func (p *procedure) beside(begin string) backgroundCommand {
 	p.t.Helper()
 	cmd, said := p.command(context.Background(), begin), new(child.Tail)
 	cmd.Stdout, cmd.Stderr = said, said
@@ -159,7 +159,7 @@ func (p *procedure) beside(begin string) aside {
 		p.t.Fatal(err)
 	}
 	p.t.Cleanup(func() { started.Stop(stopWithin) })
-	return aside{started, said}
+	return backgroundCommand{started, said}
 }
 
 // must is run for a command that is to succeed.

@@ -20,12 +20,12 @@ import (
 	processor "github.com/watershed-db/watershed/processor/sdk/go"
 )
 
-type lot struct {
+type drawInput struct {
 	ID string
 	N  int64
 }
 
-type drawn struct {
+type drawOutput struct {
 	ID      string
 	Luck    int64
 	Version int64
@@ -35,7 +35,7 @@ type drawn struct {
 // multiples of 7, and refuses those of 11.
 func drawing(version int) processor.Function {
 	called := 0
-	return processor.FlatMap(fmt.Sprint("draw", version), 1, func(in lot) ([]drawn, error) {
+	return processor.FlatMap(fmt.Sprint("draw", version), 1, func(in drawInput) ([]drawOutput, error) {
 		if called++; called == 1500 || in.N == deadly {
 			os.Exit(9)
 		}
@@ -46,7 +46,7 @@ func drawing(version int) processor.Function {
 			return nil, errors.New("a multiple of 11")
 		}
 		luck := rand.Int64()
-		return []drawn{{in.ID, luck, int64(version)}, {in.ID, luck, int64(version)}}, nil
+		return []drawOutput{{in.ID, luck, int64(version)}, {in.ID, luck, int64(version)}}, nil
 	})
 }
 
@@ -179,7 +179,7 @@ func readDrawn(t *testing.T, cl *kgo.Client, want counts) {
 	ctx, cancel := context.WithTimeout(t.Context(), settleWithin)
 	defer cancel()
 	type row struct {
-		drawn
+		drawOutput
 		N int64
 	}
 	last, aside, rows, newer := map[int32]row{}, map[string]bool{}, 0, 0

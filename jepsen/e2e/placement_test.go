@@ -11,12 +11,12 @@ import (
 	"github.com/watershed-db/watershed/jepsen/child"
 )
 
-// started runs a crew with the events job, 7 events of which are counted.
-func started(t *testing.T, shards int, more string, zones ...string) (c *crew, traffic func(when string)) {
+// started runs a cluster with the events job, 7 events of which are counted.
+func started(t *testing.T, shards int, more string, zones ...string) (c *cluster, traffic func(when string)) {
 	t.Helper()
 	binary(t)
 	kafka, cl := broker(t, "")
-	c = newCrew(t, kafka.ListenAddrs()[0], shards, more, zones...)
+	c = newCluster(t, kafka.ListenAddrs()[0], shards, more, zones...)
 	createTopic(t, cl, "events", 1)
 	c.apply(east, writeJob(t, eventJob))
 	c.carried(c.members...)
@@ -163,7 +163,7 @@ func interrupted(t *testing.T, args ...string) {
 func TestMoreReplicasThanNodes(t *testing.T) {
 	t.Parallel()
 	binary(t)
-	c := &crew{deployment: &deployment{t: t}, kafka: "127.0.0.1:1", shards: 2, more: "replication: 5\n"}
+	c := &cluster{deployment: &deployment{t: t}, kafka: "127.0.0.1:1", shards: 2, more: "replication: 5\n"}
 	for range 3 {
 		c.hire("")
 	}

@@ -228,7 +228,7 @@ func TestAFirstDayInProduction(t *testing.T) {
 		t.Log("NOT TESTED WITH PROMETHEUS")
 	} else {
 		x.beside(strings.Replace(strings.TrimSuffix(alerts, "&\n"), "\nprometheus ", "\nexec prometheus ", 1))
-		(&watching{t, prometheus}).finds("all nodes", `count(watershed_tls_mode{mode="require"}) == 6`)
+		(&monitoring{t, prometheus}).finds("all nodes", `count(watershed_tls_mode{mode="require"}) == 6`)
 	}
 
 	if said := x.run(x.blocks("A planned flip")...); strings.Count(said, `"region":"eu-west","owner":"eu-west"`) != 8 {

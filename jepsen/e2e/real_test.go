@@ -53,14 +53,14 @@ func TestTwoRegionsOnRealKafka(t *testing.T) {
 	defer cancel()
 	brokers, flags := realKafka(ctx, t)
 	binary(t)
-	var loads []*load
+	var loads []*caseLoad
 	for _, l := range []struct{ name, prefix, extra string }{
 		{"wiki-tumbling", "", sinkPart},
 		{"rides-surge", "", ""},
 		{"rides-poisoned-sessions", "sessions-", ""},
 		{"rides-poisoned", "poisoned-", sidePart},
 	} {
-		if made := newLoad(t, l.name, l.prefix, l.extra, east, west); made != nil {
+		if made := newCaseLoad(t, l.name, l.prefix, l.extra, east, west); made != nil {
 			loads = append(loads, made)
 		}
 	}

@@ -29,7 +29,7 @@ func recordedSeries(t *testing.T) {
 var numbersPipe = strings.Replace(drawsPipe, "topic: lots", "topic: numbers", 1)
 
 // piped waits until the pipe has written the rows of some records of a region, and checks that they stand in its topic once.
-func (m *mixing) piped(region string, records []mixed) {
+func (m *foldDeployment) piped(region string, records []foldEvent) {
 	m.t.Helper()
 	var want, got []string
 	for _, x := range records {
@@ -85,7 +85,7 @@ func TestRecordedThroughARestore(t *testing.T) {
 	_, proxy := s3.Serve(t)
 	kafka, _ := broker(t, "")
 	self, _ := os.Executable()
-	m := &mixing{logs: map[string][]mixed{east: mixedLog(east, 0)}}
+	m := &foldDeployment{logs: map[string][]foldEvent{east: mixedLog(east, 0)}}
 	begin := func(member int, more string) *incarnation {
 		in := newIncarnation(t, kafka.ListenAddrs(), member, 2, fmt.Sprintf(`url: "%s", interval: 1h%s`, proxy.Place("recorded"), more), fmt.Sprint("n", member))
 		config, err := os.ReadFile(in.configs[0])

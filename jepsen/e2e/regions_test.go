@@ -21,12 +21,12 @@ const (
 	sidePart = "side_outputs: {late: {topic: e2e-late}, implausible: {topic: e2e-implausible}, invalid: {topic: e2e-invalid}}\n"
 )
 
-// deck is a deployment with loads that flow into it.
-type deck struct {
+// loadedDeployment is a deployment with loads that flow into it.
+type loadedDeployment struct {
 	*deployment
 	*traffic
 	t     testing.TB
-	loads []*load
+	loads []*caseLoad
 	early []earlyAnswer
 	peeks int
 }
@@ -34,12 +34,12 @@ type deck struct {
 // earlyAnswer is an answer from the middle, kept to be checked when all keys are known.
 type earlyAnswer struct {
 	when, region string
-	load         *load
+	load         *caseLoad
 	*answer
 }
 
 // faultLoads are jobs of every kind; those over the whole wiki file share its topic.
-func faultLoads(t testing.TB) (all []*load) {
+func faultLoads(t testing.TB) (all []*caseLoad) {
 	t.Helper()
 	for _, l := range []struct{ name, prefix, extra string }{
 		{"wiki-tumbling", "", ""},
@@ -60,7 +60,7 @@ func faultLoads(t testing.TB) (all []*load) {
 		{"mixed-values", "", ""},
 		{"fares-csv", "", ""},
 	} {
-		if made := newLoad(t, l.name, l.prefix, l.extra, east, west); made != nil {
+		if made := newCaseLoad(t, l.name, l.prefix, l.extra, east, west); made != nil {
 			all = append(all, made)
 		} else {
 			t.Logf("%s is left out: its data is not there", l.name)
@@ -70,7 +70,7 @@ func faultLoads(t testing.TB) (all []*load) {
 }
 
 // deal starts a deployment, makes the topics and applies the jobs.
-func deal(t testing.TB, loads []*load, flags ...string) *deck {
+func deal(t testing.TB, loads []*caseLoad, flags ...string) *loadedDeployment {
 	t.Helper()
 	regions := loads[0].regions()
 	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), append([]string{"--regions", strings.Join(regions, ",")}, flags...)...)
@@ -78,10 +78,10 @@ func deal(t testing.TB, loads []*load, flags ...string) *deck {
 }
 
 // dealTo is deal for a deployment that runs.
-func dealTo(d *deployment, loads []*load) *deck {
+func dealTo(d *deployment, loads []*caseLoad) *loadedDeployment {
 	d.t.Helper()
 	t, dir, regions := d.t, d.t.TempDir(), loads[0].regions()
-	k := &deck{deployment: d, t: t, loads: loads}
+	k := &loadedDeployment{deployment: d, t: t, loads: loads}
 	k.traffic = newTraffic(t, d, partitions(t, loads), "e2e-rows", "e2e-windows", "e2e-filtered", "e2e-late", "e2e-implausible", "e2e-invalid")
 	for i, l := range loads {
 		name := filepath.Join(dir, l.job+".yaml")
@@ -94,7 +94,7 @@ func dealTo(d *deployment, loads []*load) *deck {
 }
 
 // peek keeps what a region answers in the middle, every time for another third of the loads.
-func (k *deck) peek(when, region string) {
+func (k *loadedDeployment) peek(when, region string) {
 	k.t.Helper()
 	k.peeks++
 	for i, l := range k.loads {
@@ -111,7 +111,7 @@ func (k *deck) peek(when, region string) {
 }
 
 // check waits until both regions have taken everything and compares all they say with the oracle.
-func (k *deck) check() {
+func (k *loadedDeployment) check() {
 	k.t.Helper()
 	for _, l := range k.loads {
 		var of map[string]int
@@ -132,7 +132,7 @@ func (k *deck) check() {
 }
 
 // apart waits until a region says that it can't reach another.
-func (k *deck) apart(region, other string) {
+func (k *loadedDeployment) apart(region, other string) {
 	k.t.Helper()
 	await(k.t, settleWithin, region+" to miss "+other, func() (bool, string) {
 		a, err := k.query(region, k.loads[0].job, "--consistency", "local")
@@ -144,7 +144,7 @@ func (k *deck) apart(region, other string) {
 }
 
 // leader returns the node of a region, from 0, that leads a shard.
-func (k *deck) leader(region string, shard uint32) int {
+func (k *loadedDeployment) leader(region string, shard uint32) int {
 	k.t.Helper()
 	leader := ""
 	await(k.t, settleWithin, "a leader", func() (bool, string) {
@@ -173,9 +173,9 @@ func (k *deck) leader(region string, shard uint32) int {
 func TestOneRegionAgreesThroughKills(t *testing.T) {
 	t.Parallel()
 	binary(t)
-	var loads []*load
+	var loads []*caseLoad
 	for _, name := range []string{"rides-surge", "mixed-values", "fares-csv"} {
-		loads = append(loads, newLoad(t, name, "", "", east))
+		loads = append(loads, newCaseLoad(t, name, "", "", east))
 	}
 	k := deal(t, loads, "--nodes", "3", "--shards", "3")
 	const steps = 4
@@ -225,11 +225,11 @@ func TestThroughAThirdRegion(t *testing.T) {
 	t.Parallel()
 	binary(t)
 	const south = "sa-south"
-	var loads []*load
+	var loads []*caseLoad
 	for _, l := range []struct{ name, prefix string }{
 		{"rides-surge", ""}, {"rides-poisoned-sessions", "sessions-"}, {"mixed-values", ""},
 	} {
-		loads = append(loads, newLoad(t, l.name, l.prefix, "", east, west, south))
+		loads = append(loads, newCaseLoad(t, l.name, l.prefix, "", east, west, south))
 	}
 	k := deal(t, loads, "--nodes", "1", "--shards", "2")
 	k.beside(0, 3, nil)
@@ -254,7 +254,7 @@ func (d *deployment) topology(region string) (*watershedv1.TopologyResponse, err
 func TestPausedLeaderIsReplaced(t *testing.T) {
 	binary(t)
 	d := startDev(t, filepath.Join(t.TempDir(), "deployment"), "--regions", east, "--shards", "2", "--nodes", "3")
-	k := &deck{deployment: d, t: t}
+	k := &loadedDeployment{deployment: d, t: t}
 	cl := newTraffic(t, d, nil, "events").clients[east]
 	d.apply(east, writeJob(t, eventJob))
 	produceEvents(t, cl, "a", 5)

@@ -132,27 +132,27 @@ func (d *deployment) sameChains(regions ...string) {
 // upgradeSteps is in how many parts the input of an upgrade comes.
 const upgradeSteps = 4
 
-// upgrading is a deployment that an earlier build has founded, on its way to the present one.
-type upgrading struct {
-	*deck
+// upgradeRun is a deployment that an earlier build has founded, on its way to the present one.
+type upgradeRun struct {
+	*loadedDeployment
 	t        *testing.T
 	old, now string // the builds
 	format   int    // in force
 	flags    []string
-	trials   []trial
+	trials   []upgradeJob
 }
 
 // foundWith has the build of a format found two regions and a witness. They get jobs that every format allows, and what additions bring.
-func foundWith(t *testing.T, format int, additions []addition) *upgrading {
-	u := &upgrading{t: t, now: binary(t), old: buildOf(t, format), format: format}
-	loads := []*load{
-		newLoad(t, "rides-surge", "rides-surge-", windowsPart, east, west),
-		newLoad(t, "mixed-values", "mixed-values-", "", east, west),
-		newLoad(t, "rides-poisoned-sessions", "rides-poisoned-sessions-", sidePart, east, west),
+func foundWith(t *testing.T, format int, additions []addition) *upgradeRun {
+	u := &upgradeRun{t: t, now: binary(t), old: buildOf(t, format), format: format}
+	loads := []*caseLoad{
+		newCaseLoad(t, "rides-surge", "rides-surge-", windowsPart, east, west),
+		newCaseLoad(t, "mixed-values", "mixed-values-", "", east, west),
+		newCaseLoad(t, "rides-poisoned-sessions", "rides-poisoned-sessions-", sidePart, east, west),
 	}
 	for _, add := range additions {
 		for _, name := range add.cases {
-			loads = append(loads, newLoad(t, name, name+"-", windowsPart, east, west))
+			loads = append(loads, newCaseLoad(t, name, name+"-", windowsPart, east, west))
 		}
 		for _, prepare := range add.trials {
 			u.trials = append(u.trials, prepare(u))
@@ -162,7 +162,7 @@ func foundWith(t *testing.T, format int, additions []addition) *upgrading {
 	d.exchange(u.old)
 	d.run(append([]string{"--regions", east + "," + west, "--witness", "tie", "--nodes", "3", "--shards", "2"}, u.flags...)...)
 	d.awaitFormat(format)
-	u.deck = dealTo(d, loads)
+	u.loadedDeployment = dealTo(d, loads)
 	return u
 }
 
@@ -177,7 +177,7 @@ func (d *deployment) awaitFormat(format int) {
 }
 
 // step gives all jobs part i of their input, while something else happens.
-func (u *upgrading) step(i int, meanwhile func()) {
+func (u *upgradeRun) step(i int, meanwhile func()) {
 	u.t.Helper()
 	u.t.Logf("step %d", i)
 	u.beside(i, upgradeSteps, func() {
@@ -189,7 +189,7 @@ func (u *upgrading) step(i int, meanwhile func()) {
 	u.checkTrials(i)
 }
 
-func (u *upgrading) checkTrials(i int) {
+func (u *upgradeRun) checkTrials(i int) {
 	u.t.Helper()
 	for _, x := range u.trials {
 		x.check(i)
@@ -198,9 +198,9 @@ func (u *upgrading) checkTrials(i int) {
 
 // opensWhole ends the whole deployment, which has taken the first step and all tables, and starts it with the present build: every region says
 // the same as before.
-func (u *upgrading) opensWhole(killed bool) {
+func (u *upgradeRun) opensWhole(killed bool) {
 	u.t.Helper()
-	rows := func(region string, l *load) string {
+	rows := func(region string, l *caseLoad) string {
 		return string(lines(u.settlePart(region, l, 1, upgradeSteps).rows(u.t)))
 	}
 	before := map[string]string{}
@@ -235,7 +235,7 @@ func (u *upgrading) opensWhole(killed bool) {
 }
 
 // roll restarts a whole region and a node of the other one with a build, node by node.
-func (u *upgrading) roll(build string) {
+func (u *upgradeRun) roll(build string) {
 	u.t.Helper()
 	u.exchange(build)
 	for i := range 3 {
@@ -251,7 +251,7 @@ func (u *upgrading) roll(build string) {
 
 // rolledBack returns a program that starts the old build as an operator does who goes back: without the field pass_env in a node's
 // file, which today's dev writes.
-func (u *upgrading) rolledBack() string {
+func (u *upgradeRun) rolledBack() string {
 	path := filepath.Join(u.t.TempDir(), "old")
 	const script = `#!/bin/sh
 if [ "$1" = node ]; then

@@ -15,18 +15,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// rotting is a region whose third node's disk is bad, with a job that has as many rows as there were events.
-type rotting struct {
-	*trio
+// corruptRegion is a region whose third node's disk is bad, with a job that has as many rows as there were events.
+type corruptRegion struct {
+	*threeNodes
 	cl   *kgo.Client
 	sent int
 	rows []byte // as of the last look
 }
 
-const rotten = 2 // the node
+const corruptNode = 2 // the node
 
 // traffic writes events of keys that there were none of, and ensures that every node of who answers the same.
-func (r *rotting) traffic(who ...string) {
+func (r *corruptRegion) traffic(who ...string) {
 	r.t.Helper()
 	const n = 800
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
@@ -46,7 +46,7 @@ func (r *rotting) traffic(who ...string) {
 }
 
 // look waits until a node has counted every event, and compares its answer with that of the one asked before.
-func (r *rotting) look(endpoint string, flags ...string) {
+func (r *corruptRegion) look(endpoint string, flags ...string) {
 	r.t.Helper()
 	var rows []byte
 	await(r.t, settleWithin, "rows", func() (bool, string) {
@@ -65,9 +65,9 @@ func (r *rotting) look(endpoint string, flags ...string) {
 }
 
 // flipped changes a byte of the largest file that a pattern finds below the bad node's data folder, and returns its name.
-func (r *rotting) flipped(pattern string, at float64) string {
+func (r *corruptRegion) flipped(pattern string, at float64) string {
 	r.t.Helper()
-	found, err := filepath.Glob(filepath.Join(r.nodes[rotten].data, pattern))
+	found, err := filepath.Glob(filepath.Join(r.nodes[corruptNode].data, pattern))
 	if err != nil || len(found) == 0 {
 		r.t.Fatalf("no %s: %v", pattern, err)
 	}
@@ -92,11 +92,11 @@ func (r *rotting) flipped(pattern string, at float64) string {
 }
 
 // refuses starts the bad node twice, which is to end by itself each time, saying where the damage is.
-func (r *rotting) refuses(where string) {
+func (r *corruptRegion) refuses(where string) {
 	r.t.Helper()
 	for _, when := range []string{"after the damage", "once more"} {
-		r.start(rotten, binary(r.t))
-		n := r.nodes[rotten]
+		r.start(corruptNode, binary(r.t))
+		n := r.nodes[corruptNode]
 		if err := wait(n.process); err == nil || !strings.Contains(n.output.String(), "Raft log is damaged") ||
 			!strings.Contains(n.output.String(), where) {
 			r.t.Fatalf("%s: %v, want %s in:\n%s", when, err, where, n.output)
@@ -105,7 +105,7 @@ func (r *rotting) refuses(where string) {
 }
 
 // damage returns the file in which a replica of the bad node is damaged, as topology has it; "" where none is.
-func (r *rotting) damage() (shard int, file string) {
+func (r *corruptRegion) damage() (shard int, file string) {
 	r.t.Helper()
 	var told struct {
 		Regions []struct {
@@ -123,7 +123,7 @@ func (r *rotting) damage() (shard int, file string) {
 		r.t.Fatal(err)
 	}
 	for _, n := range told.Regions[0].Nodes {
-		if n.ID == r.name(rotten) && len(n.Damaged) > 0 {
+		if n.ID == r.name(corruptNode) && len(n.Damaged) > 0 {
 			return n.Damaged[0].Shard, n.Damaged[0].File
 		}
 	}
@@ -137,16 +137,16 @@ func TestARottenDisk(t *testing.T) {
 	build := binary(t)
 	cluster, cl := broker(t, "")
 	createTopic(t, cl, "events", 4)
-	r := &rotting{trio: newTrio(t, cluster.ListenAddrs()[0]), cl: cl}
+	r := &corruptRegion{threeNodes: newThreeNodes(t, cluster.ListenAddrs()[0]), cl: cl}
 	r.all(build)
-	first, second, bad := r.nodes[0].grpc, r.nodes[1].grpc, r.nodes[rotten]
-	load := newBustle(t, nil, first, second)
+	first, second, bad := r.nodes[0].grpc, r.nodes[1].grpc, r.nodes[corruptNode]
+	load := newLoad(t, nil, first, second)
 	r.traffic(first, second, bad.grpc)
 
 	bad.stop() // which leaves tables
 	file := r.flipped("shards/0001/data-*/*.sst", 0.5)
 	r.traffic(first, second)
-	r.start(rotten, build)
+	r.start(corruptNode, build)
 	await(t, settleWithin, "the damage to be told", func() (bool, string) {
 		shard, where := r.damage()
 		return shard == 1 && where == file, fmt.Sprintf("shard %d: %s", shard, where)
@@ -155,11 +155,11 @@ func TestARottenDisk(t *testing.T) {
 		t.Errorf("the node with the flipped byte said:\n%s", said)
 	}
 	r.traffic(first, second, bad.grpc)
-	mend := readProcedure(t, "runbook.md", "A replica is damaged", map[string]string{"E": first, "NODE": r.name(rotten)})
+	mend := readProcedure(t, "runbook.md", "A replica is damaged", map[string]string{"E": first, "NODE": r.name(corruptNode)})
 	if out := mend.must("watershed shard rebuild"); out != "{\"rebuilt\":[1]}\n" {
 		t.Errorf("rebuild: %s", out)
 	}
-	r.ready(rotten)
+	r.ready(corruptNode)
 	r.look(bad.grpc, "--consistency", "local")
 
 	bad.stop()
@@ -179,8 +179,8 @@ func TestARottenDisk(t *testing.T) {
 	if err := os.Remove(filepath.Join(bad.data, "raft", "DAMAGED")); err != nil {
 		t.Fatal(err)
 	}
-	r.start(rotten, build)
-	r.ready(rotten)
+	r.start(corruptNode, build)
+	r.ready(corruptNode)
 	for range 4 { // damage is told from a torn end by what was written after it
 		r.traffic(first, second, bad.grpc)
 	}
@@ -195,7 +195,7 @@ func TestARottenDisk(t *testing.T) {
 }
 
 // replace gives the bad node's place to one with another id, and looks at its answers.
-func (r *rotting) replace(endpoint string) {
+func (r *corruptRegion) replace(endpoint string) {
 	r.t.Helper()
 	fresh := newNode(r.t, r.kafka)
 	text := fmt.Sprintf("deployment: rides\nregion: solo\nnode: solo-4\njoin: true\ndata: %s\nshards: 2\nregions: [{name: solo, member: 1}]\nnodes:\n"+
@@ -206,7 +206,7 @@ func (r *rotting) replace(endpoint string) {
 		r.t.Fatal(err)
 	}
 	fresh.run()
-	page := readProcedure(r.t, "runbook.md", "The Raft log is damaged", map[string]string{"E": endpoint, "NODE": r.name(rotten), "NEW": "solo-4",
+	page := readProcedure(r.t, "runbook.md", "The Raft log is damaged", map[string]string{"E": endpoint, "NODE": r.name(corruptNode), "NEW": "solo-4",
 		"RAFT": fresh.raft, "GRPC": fresh.grpc, "HTTP": fresh.http})
 	page.must("watershed node add")
 	page.must("watershed node remove")

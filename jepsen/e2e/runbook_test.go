@@ -24,10 +24,10 @@ func TestNodesAreLostAndMended(t *testing.T) {
 	build := binary(t)
 	cluster, cl := broker(t, "")
 	createTopic(t, cl, "events", 1)
-	r := newTrio(t, cluster.ListenAddrs()[0])
+	r := newThreeNodes(t, cluster.ListenAddrs()[0])
 	r.all(build)
 	first, second, third := r.nodes[0], r.nodes[1], r.nodes[2]
-	load := newBustle(t, map[string]*kgo.Client{"solo": cl}, first.grpc, second.grpc, third.grpc)
+	load := newLoad(t, map[string]*kgo.Client{"solo": cl}, first.grpc, second.grpc, third.grpc)
 	as := map[string]string{"E": first.grpc, "NODE": r.name(2), "JOB": "events"}
 	has := func(pattern string, args ...any) func(string) bool {
 		return regexp.MustCompile(fmt.Sprintf(pattern, args...)).MatchString

@@ -32,17 +32,17 @@ var killedSinks = map[string]func(t *testing.T) *killedSink{}
 
 // killedSink is a sink of the job that TestSinksThroughKills runs.
 type killedSink struct {
-	item   string        // of emit.sinks, in flow style
-	target string        // as `dev --target` takes it; "" for none
-	crash  func()        // kills the sink's server with SIGKILL and starts it again; nil if it has none
-	read   func() []sunk // what a reader sees now
+	item   string           // of emit.sinks, in flow style
+	target string           // as `dev --target` takes it; "" for none
+	crash  func()           // kills the sink's server with SIGKILL and starts it again; nil if it has none
+	read   func() []sinkRow // what a reader sees now
 	// ordered says that read returns the versions of a row in the order that they were written, repeats that it may return one twice.
 	ordered, repeats bool
 	takenOver        bool // a version may come again under another epoch
 }
 
-// sunk is a version of a row of killsJob. A retraction has no N and Total.
-type sunk struct {
+// sinkRow is a version of a row of killsJob. A retraction has no N and Total.
+type sinkRow struct {
 	End       time.Time `json:"window_end"`
 	Key       struct{ K string }
 	N, Total  int64
@@ -51,7 +51,7 @@ type sunk struct {
 	Epoch     uint64
 }
 
-func (s sunk) identity() string { return fmt.Sprint(s.End.UnixMilli(), " ", s.Key.K) }
+func (s sinkRow) identity() string { return fmt.Sprint(s.End.UnixMilli(), " ", s.Key.K) }
 
 const (
 	killsHaving = "n % 4 != 0" // late events hide rows and show them again
@@ -88,7 +88,7 @@ func TestSinksThroughKills(t *testing.T) {
 		items = append(items, s.item)
 	}
 	const shards = 3
-	c := newCrew(t, address, shards, targetsOf(t, sinks), "a", "b", "c")
+	c := newCluster(t, address, shards, targetsOf(t, sinks), "a", "b", "c")
 	file := strings.Replace(killsJob, "SINKS", strings.Join(items, ", "), 1)
 	await(t, settleWithin, "the format that the sinks need", func() (bool, string) { // a new region raises it by itself, soon
 		r := watershed(t, nil, append([]string{"job", "apply", writeJob(t, file), "--timeout", "60s"}, c.endpoint(east)...)...)
@@ -126,7 +126,7 @@ func TestSinksThroughKills(t *testing.T) {
 }
 
 // askInstead runs the commands that docs/guides/sinks.md gives to those who need no sink.
-func askInstead(t *testing.T, endpoint string, flow *flow) {
+func askInstead(t *testing.T, endpoint string, flow *eventFlow) {
 	p := readProcedure(t, "guides/sinks.md", "When you need no sink", map[string]string{"E": endpoint, "JOB": "kills", "PART": "k", "VALUE": "k1", "AGGREGATE": "total"})
 	if rows := p.must("watershed query JOB --key"); !strings.Contains(rows, `"k":"k1"`) || strings.Contains(rows, `"k":"k2"`) {
 		t.Errorf("the rows of one key are %s", rows)
@@ -188,11 +188,11 @@ func startSinks(t *testing.T) map[string]*killedSink {
 }
 
 // check waits until the last version of each row is the oracle's, and then looks at all versions.
-func (s *killedSink) check(t *testing.T, name string, want map[string]sunk) {
-	var all []sunk
+func (s *killedSink) check(t *testing.T, name string, want map[string]sinkRow) {
+	var all []sinkRow
 	await(t, settleWithin, name+" to have the oracle's rows", func() (bool, string) {
 		all = s.read()
-		last := map[string]sunk{}
+		last := map[string]sinkRow{}
 		for _, v := range all {
 			if v.Revision > last[v.identity()].Revision {
 				last[v.identity()] = v
@@ -228,8 +228,8 @@ func (s *killedSink) check(t *testing.T, name string, want map[string]sunk) {
 	t.Logf("%s: %d versions of %d rows", name, len(all), len(want))
 }
 
-// flow produces events without pause, and reads the rows that are committed to Kafka.
-type flow struct {
+// eventFlow produces events without pause, and reads the rows that are committed to Kafka.
+type eventFlow struct {
 	t      *testing.T
 	client *kgo.Client
 	random *rand.Rand
@@ -238,10 +238,10 @@ type flow struct {
 	stop   func() // ends the producing
 
 	mu   sync.Mutex
-	rows []sunk
+	rows []sinkRow
 }
 
-func newFlow(t *testing.T, address string, seed uint64) *flow {
+func newFlow(t *testing.T, address string, seed uint64) *eventFlow {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(minAge),
 		kgo.UnknownTopicRetries(-1), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	if err != nil {
@@ -251,7 +251,7 @@ func newFlow(t *testing.T, address string, seed uint64) *flow {
 	createTopic(t, cl, "events", killsPartitions)
 	createTopic(t, cl, "rows", 3)
 	cl.AddConsumeTopics("rows")
-	f := &flow{t: t, client: cl, random: rand.New(rand.NewPCG(seed, 2)), now: time.Date(2026, 1, 1, 23, 59, 50, 0, time.UTC).UnixMilli()}
+	f := &eventFlow{t: t, client: cl, random: rand.New(rand.NewPCG(seed, 2)), now: time.Date(2026, 1, 1, 23, 59, 50, 0, time.UTC).UnixMilli()}
 	for p := range killsPartitions {
 		f.logs = append(f.logs, oracle.Partition{Region: east, Topic: "events", Number: p})
 	}
@@ -268,12 +268,12 @@ func newFlow(t *testing.T, address string, seed uint64) *flow {
 	return f
 }
 
-func (f *flow) event(partition int, key string, at int64) *kgo.Record {
+func (f *eventFlow) event(partition int, key string, at int64) *kgo.Record {
 	return &kgo.Record{Topic: "events", Partition: int32(partition), Value: fmt.Appendf(nil, `{"ts":%d,"k":%q,"v":%d}`, at, key, f.random.IntN(100))}
 }
 
 // some makes the events of 50 ms. A quarter of them belong to windows that have closed, and some of those are too late.
-func (f *flow) some() (events []*kgo.Record) {
+func (f *eventFlow) some() (events []*kgo.Record) {
 	for i := range 10 {
 		f.now += 5
 		at := f.now
@@ -285,7 +285,7 @@ func (f *flow) some() (events []*kgo.Record) {
 	return events
 }
 
-func (f *flow) produce(ctx context.Context, events []*kgo.Record) {
+func (f *eventFlow) produce(ctx context.Context, events []*kgo.Record) {
 	if err := f.client.ProduceSync(ctx, events...).FirstErr(); err != nil && ctx.Err() == nil {
 		f.t.Errorf("produce: %v", err)
 	}
@@ -295,10 +295,10 @@ func (f *flow) produce(ctx context.Context, events []*kgo.Record) {
 	}
 }
 
-func (f *flow) consume(ctx context.Context, cl *kgo.Client) {
+func (f *eventFlow) consume(ctx context.Context, cl *kgo.Client) {
 	for ctx.Err() == nil {
 		cl.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
-			var v sunk
+			var v sinkRow
 			if err := json.Unmarshal(r.Value, &v); err != nil {
 				f.t.Errorf("row %s: %v", r.Value, err)
 			}
@@ -310,21 +310,21 @@ func (f *flow) consume(ctx context.Context, cl *kgo.Client) {
 	}
 }
 
-func (f *flow) committed() []sunk {
+func (f *eventFlow) committed() []sinkRow {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return slices.Clip(f.rows)
 }
 
 // goesOn waits for more rows, so that the next kill meets work in progress.
-func (f *flow) goesOn() {
+func (f *eventFlow) goesOn() {
 	f.t.Helper()
 	before := len(f.committed())
 	await(f.t, settleWithin, "more rows", func() (bool, string) { return len(f.committed()) > before+30, fmt.Sprint(before, " are there") })
 }
 
 // end stops the events, closes all their windows, and returns the oracle's rows by identity.
-func (f *flow) end(file string) map[string]sunk {
+func (f *eventFlow) end(file string) map[string]sinkRow {
 	f.stop()
 	o, err := oracle.New([]byte(file), map[string]oracle.Expr{killsHaving: func(env func(string) oracle.Value) (oracle.Value, error) {
 		n, err := env("n").AsInt()
@@ -341,9 +341,9 @@ func (f *flow) end(file string) map[string]sunk {
 	for p := range killsPartitions {
 		f.produce(f.t.Context(), []*kgo.Record{f.event(p, "last", f.now)})
 	}
-	want := map[string]sunk{}
+	want := map[string]sinkRow{}
 	for _, r := range result.Rows {
-		v := sunk{Revision: r.Records}
+		v := sinkRow{Revision: r.Records}
 		if err := json.Unmarshal(r.Line, &v); err != nil {
 			f.t.Fatal(err)
 		}

@@ -51,9 +51,9 @@ func targetsOf(t *testing.T, sinks map[string]*killedSink) string {
 	return string(text)
 }
 
-func sunkLines(t *testing.T, text []byte) (list []sunk) {
+func rowsOfLines(t *testing.T, text []byte) (list []sinkRow) {
 	for line := range bytes.Lines(text) {
-		var v sunk
+		var v sinkRow
 		noError(t, json.Unmarshal(line, &v))
 		list = append(list, v)
 	}
@@ -72,11 +72,11 @@ func killedTable(t *testing.T, mode string) *killedSink {
 			server.Kill()
 			noError(t, server.Run(t.Context()))
 		},
-		read: func() []sunk {
+		read: func() []sinkRow {
 			if server.Query(t, "SELECT to_regclass('kills')") == "" {
 				return nil
 			}
-			return sunkLines(t, []byte(server.Query(t, "SELECT to_jsonb(t) || jsonb_build_object('key', jsonb_build_object('k', k)) FROM kills t")))
+			return rowsOfLines(t, []byte(server.Query(t, "SELECT to_jsonb(t) || jsonb_build_object('key', jsonb_build_object('k', k)) FROM kills t")))
 		}}
 }
 
@@ -90,18 +90,18 @@ func killedBucket(t *testing.T) *killedSink {
 	bucket, err := objects.Open(t.Context(), objects.Options{Location: place})
 	noError(t, err)
 	t.Cleanup(bucket.Close)
-	files := map[string][]sunk{} // they never change
+	files := map[string][]sinkRow{} // they never change
 	return &killedSink{item: "{files: {target: bucket, every: 500ms, types: {total: int}}}", target: "files:bucket=" + place.String() + "?endpoint=" + place.Endpoint,
 		crash: func() {
 			server.Kill()
 			noError(t, server.Run(t.Context()))
 		},
-		read: func() (all []sunk) {
+		read: func() (all []sinkRow) {
 			noError(t, bucket.List(t.Context(), "kills/window_day", func(i objects.Info) bool {
 				if files[i.Key] == nil {
 					body, _, err := bucket.Get(t.Context(), i.Key, 1<<26)
 					noError(t, err)
-					files[i.Key] = sunkParquet(t, body)
+					files[i.Key] = rowsOfParquet(t, body)
 				}
 				all = append(all, files[i.Key]...)
 				return true
@@ -110,7 +110,7 @@ func killedBucket(t *testing.T) *killedSink {
 		}}
 }
 
-func sunkParquet(t *testing.T, body []byte) (list []sunk) {
+func rowsOfParquet(t *testing.T, body []byte) (list []sinkRow) {
 	rows, err := parquet.Read[struct {
 		End       time.Time `parquet:"window_end,optional,timestamp(microsecond)"`
 		K         string    `parquet:"k,optional"`
@@ -122,19 +122,19 @@ func sunkParquet(t *testing.T, body []byte) (list []sunk) {
 	}](bytes.NewReader(body), int64(len(body)))
 	noError(t, err)
 	for _, r := range rows {
-		list = append(list, sunk{End: r.End, Key: struct{ K string }{r.K}, N: r.N, Total: r.Total, Revision: r.Revision, Retracted: r.Retracted, Epoch: uint64(r.Epoch)})
+		list = append(list, sinkRow{End: r.End, Key: struct{ K string }{r.K}, N: r.N, Total: r.Total, Revision: r.Revision, Retracted: r.Retracted, Epoch: uint64(r.Epoch)})
 	}
 	return list
 }
 
 func killedFolder(t *testing.T) *killedSink {
 	dir := t.TempDir()
-	return &killedSink{item: "{files: {target: folder, format: jsonl, every: 500ms}}", target: "files:folder=" + dir, read: func() (all []sunk) {
+	return &killedSink{item: "{files: {target: folder, format: jsonl, every: 500ms}}", target: "files:folder=" + dir, read: func() (all []sinkRow) {
 		names, _ := filepath.Glob(filepath.Join(dir, "kills/*/*/*.jsonl"))
 		for _, name := range names {
 			text, err := os.ReadFile(name)
 			noError(t, err)
-			all = append(all, sunkLines(t, text)...)
+			all = append(all, rowsOfLines(t, text)...)
 		}
 		return all
 	}}
@@ -158,10 +158,10 @@ func killedWebhook(t *testing.T) *killedSink {
 		}
 	}))
 	t.Cleanup(server.Close)
-	return &killedSink{item: "{webhook: {target: hook}}", target: "webhook:hook=" + server.URL, read: func() []sunk {
+	return &killedSink{item: "{webhook: {target: hook}}", target: "webhook:hook=" + server.URL, read: func() []sinkRow {
 		mu.Lock()
 		defer mu.Unlock()
-		return sunkLines(t, bodies)
+		return rowsOfLines(t, bodies)
 	}}
 }
 

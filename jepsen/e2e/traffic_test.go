@@ -17,8 +17,8 @@ import (
 	"github.com/watershed-db/watershed/jepsen/oracle"
 )
 
-// load is a case in progress: its job over topics of its own, its inputs as the regions' topics get them.
-type load struct {
+// caseLoad is a case in progress: its job over topics of its own, its inputs as the regions' topics get them.
+type caseLoad struct {
 	cases.Case
 	job    string // the job's name
 	file   []byte
@@ -27,15 +27,15 @@ type load struct {
 	topics map[string]string // the topic of a case to the one in Kafka
 }
 
-// newLoad splits a case over regions. prefix goes before the name of every topic; loads over the same input may share
+// newCaseLoad splits a case over regions. prefix goes before the name of every topic; loads over the same input may share
 // one. extra is added to the job file, and the job is named so that it does not meet the case's plain one.
-func newLoad(t testing.TB, name, prefix, extra string, regions ...string) *load {
+func newCaseLoad(t testing.TB, name, prefix, extra string, regions ...string) *caseLoad {
 	t.Helper()
 	c, err := cases.Named(name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := &load{Case: cases.Split(c, regions...), job: name, file: c.Job(), topics: map[string]string{}}
+	l := &caseLoad{Case: cases.Split(c, regions...), job: name, file: c.Job(), topics: map[string]string{}}
 	l.logs, err = l.Logs()
 	if errors.Is(err, cases.ErrNoData) {
 		return nil
@@ -62,7 +62,7 @@ func newLoad(t testing.TB, name, prefix, extra string, regions ...string) *load 
 }
 
 // regions lists the regions that the load's input is split over, in order.
-func (l *load) regions() (names []string) {
+func (l *caseLoad) regions() (names []string) {
 	for _, p := range l.logs {
 		if !slices.Contains(names, p.Region) {
 			names = append(names, p.Region)
@@ -80,7 +80,7 @@ type partition struct {
 }
 
 // partitions lists what the loads' topics are to hold, each once.
-func partitions(t testing.TB, loads []*load) []*partition {
+func partitions(t testing.TB, loads []*caseLoad) []*partition {
 	t.Helper()
 	var all []*partition
 	for _, l := range loads {

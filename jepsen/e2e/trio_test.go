@@ -11,27 +11,27 @@ import (
 	"github.com/watershed-db/watershed/jepsen/child"
 )
 
-// trio is a region of three nodes, each run by `watershed node` as in production, and each of a build of its own.
-type trio struct {
+// threeNodes is a region of three nodes, each run by `watershed node` as in production, and each of a build of its own.
+type threeNodes struct {
 	t     testing.TB
 	kafka string
 	nodes [3]*node
 }
 
-// newTrio makes up a region whose nodes do not run yet.
-func newTrio(t testing.TB, kafka string) *trio {
+// newThreeNodes makes up a region whose nodes do not run yet.
+func newThreeNodes(t testing.TB, kafka string) *threeNodes {
 	t.Helper()
-	r := &trio{t: t, kafka: kafka}
+	r := &threeNodes{t: t, kafka: kafka}
 	for i := range r.nodes {
 		r.nodes[i] = newNode(t, kafka)
 	}
 	return r
 }
 
-func (r *trio) name(i int) string { return fmt.Sprintf("solo-%d", i+1) }
+func (r *threeNodes) name(i int) string { return fmt.Sprintf("solo-%d", i+1) }
 
 // config writes a node's configuration and returns its file.
-func (r *trio) config(i int) string {
+func (r *threeNodes) config(i int) string {
 	r.t.Helper()
 	var members []string
 	for j, n := range r.nodes {
@@ -47,7 +47,7 @@ func (r *trio) config(i int) string {
 }
 
 // start runs a node of a build until the test ends. It doesn't wait for it to be ready.
-func (r *trio) start(i int, build string) {
+func (r *threeNodes) start(i int, build string) {
 	r.t.Helper()
 	n := r.nodes[i]
 	cmd := exec.Command(build, "node", "--config", r.config(i))
@@ -71,7 +71,7 @@ func (r *trio) start(i int, build string) {
 }
 
 // ready waits for a node to be ready.
-func (r *trio) ready(i int) {
+func (r *threeNodes) ready(i int) {
 	r.t.Helper()
 	n := r.nodes[i]
 	await(r.t, readyWithin, r.name(i)+" to be ready", func() (bool, string) {
@@ -83,7 +83,7 @@ func (r *trio) ready(i int) {
 }
 
 // all starts every node of a build and waits for them.
-func (r *trio) all(build string) {
+func (r *threeNodes) all(build string) {
 	r.t.Helper()
 	for i := range r.nodes {
 		r.start(i, build)
@@ -94,7 +94,7 @@ func (r *trio) all(build string) {
 }
 
 // endpoints are the flags that name every node.
-func (r *trio) endpoints() (flags []string) {
+func (r *threeNodes) endpoints() (flags []string) {
 	for _, n := range r.nodes {
 		flags = append(flags, "--endpoint", n.grpc)
 	}

@@ -32,7 +32,7 @@ type upgrade struct {
 }
 
 // upgradeSays waits until every node answers, and returns what is in force and what each knows.
-func upgradeSays(r *trio) (inForce int, knows []int) {
+func upgradeSays(r *threeNodes) (inForce int, knows []int) {
 	r.t.Helper()
 	await(r.t, settleWithin, "every node to say what it knows", func() (bool, string) {
 		var u upgrade
@@ -64,9 +64,9 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 	cluster, cl := broker(t, "")
 	createTopic(t, cl, "events", 1)
-	r := newTrio(t, cluster.ListenAddrs()[0])
+	r := newThreeNodes(t, cluster.ListenAddrs()[0])
 	r.all(old)
-	sent, load := 0, newBustle(t, map[string]*kgo.Client{"solo": cl}, r.nodes[0].grpc, r.nodes[1].grpc, r.nodes[2].grpc)
+	sent, load := 0, newLoad(t, map[string]*kgo.Client{"solo": cl}, r.nodes[0].grpc, r.nodes[1].grpc, r.nodes[2].grpc)
 	traffic := func(when string) {
 		t.Helper()
 		produceEvents(t, cl, "b", 3)

@@ -66,8 +66,8 @@ type dashboard struct {
 	} `json:"panels"`
 }
 
-// watching is a Prometheus that scrapes a deployment.
-type watching struct {
+// monitoring is a Prometheus that scrapes a deployment.
+type monitoring struct {
 	t       *testing.T
 	address string
 }
@@ -95,7 +95,7 @@ func TestWhatIsWatchedIsThere(t *testing.T) {
 		t.Fatal(err)
 	}
 	d := startDev(t, filepath.Join(dir, "dev"), "--tls", "--nodes", "3", "--shards", "2", "--partitions", "1", "--job", job, "--checkpoints", proxy.Place("watched"))
-	w := &watching{t, freeAddress(t)}
+	w := &monitoring{t, freeAddress(t)}
 	w.start(program, d, dir)
 	events := filepath.Join(dir, "events.jsonl")
 	var lines strings.Builder
@@ -114,7 +114,7 @@ func TestWhatIsWatchedIsThere(t *testing.T) {
 }
 
 // start runs Prometheus as deploy/prometheus says, on the nodes of a deployment.
-func (w *watching) start(program string, d *deployment, dir string) {
+func (w *monitoring) start(program string, d *deployment, dir string) {
 	w.t.Helper()
 	text, err := os.ReadFile("../../deploy/prometheus/prometheus.yaml")
 	if err != nil {
@@ -161,7 +161,7 @@ func (w *watching) start(program string, d *deployment, dir string) {
 }
 
 // ask returns the labels and value of each series that an expression finds.
-func (w *watching) ask(expr string) (found []series, err error) {
+func (w *monitoring) ask(expr string) (found []series, err error) {
 	answer, err := http.Get("http://" + w.address + "/api/v1/query?query=" + url.QueryEscape(expr))
 	if err != nil {
 		return nil, err
@@ -195,7 +195,7 @@ type series struct {
 }
 
 // finds waits until an expression finds something that has the labels given.
-func (w *watching) finds(what, expr string, labels ...string) {
+func (w *monitoring) finds(what, expr string, labels ...string) {
 	w.t.Helper()
 	await(w.t, settleWithin, fmt.Sprintf("series of %s: %s", what, expr), func() (bool, string) {
 		found, err := w.ask(expr)
@@ -212,7 +212,7 @@ func (w *watching) finds(what, expr string, labels ...string) {
 }
 
 // records waits until so many records are counted over all regions and nodes.
-func (w *watching) records(n int) {
+func (w *monitoring) records(n int) {
 	w.t.Helper()
 	await(w.t, settleWithin, "the sum of all records", func() (bool, string) {
 		found, err := w.ask("sum(watershed_job_records_total)")
@@ -226,7 +226,7 @@ var (
 )
 
 // alerts looks at both sides of each comparison, as most alerts find nothing where all is well.
-func (w *watching) alerts() {
+func (w *monitoring) alerts() {
 	w.t.Helper()
 	text, err := os.ReadFile("../../deploy/prometheus/alerts.yaml")
 	if err != nil {
@@ -261,7 +261,7 @@ func (w *watching) alerts() {
 	}
 }
 
-func (w *watching) dashboard() {
+func (w *monitoring) dashboard() {
 	w.t.Helper()
 	text, err := os.ReadFile("../../deploy/grafana/watershed.json")
 	if err != nil {

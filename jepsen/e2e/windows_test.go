@@ -22,11 +22,11 @@ const windowsPart = "emit: {unreachable: {partial: 1s}, sinks: [{kafka: {topic: 
 func TestWindowsOfEveryKindAreSent(t *testing.T) {
 	t.Parallel()
 	binary(t)
-	var loads []*load
+	var loads []*caseLoad
 	for _, name := range []string{"rides-bridged-sessions", "sales-days", "sales-so-far", "sales-totals"} {
-		loads = append(loads, newLoad(t, name, "", windowsPart, east, west))
+		loads = append(loads, newCaseLoad(t, name, "", windowsPart, east, west))
 	}
-	aside := newLoad(t, "rides-cumulative", "aside-", strings.Replace(sidePart, "{late", "{filtered: {topic: e2e-filtered}, late", 1), east, west)
+	aside := newCaseLoad(t, "rides-cumulative", "aside-", strings.Replace(sidePart, "{late", "{filtered: {topic: e2e-filtered}, late", 1), east, west)
 	k := deal(t, append(loads, aside), "--nodes", "1", "--shards", "2")
 	const steps = 6
 	step := 0
@@ -70,7 +70,7 @@ func TestWindowsOfEveryKindAreSent(t *testing.T) {
 }
 
 // checkBalance compares what `job show` says of each source with what the oracle makes of the records below the source's offset.
-func (k *deck) checkBalance(region string, l *load) {
+func (k *loadedDeployment) checkBalance(region string, l *caseLoad) {
 	k.t.Helper()
 	var shown struct {
 		Sources []struct {
@@ -120,7 +120,7 @@ func (v version) outranks(o version, overlap bool) bool {
 }
 
 // versions reads what the regions' topics hold now, by job and key.
-func (k *deck) versions() map[string]map[string][]version {
+func (k *loadedDeployment) versions() map[string]map[string][]version {
 	k.t.Helper()
 	all, end := map[string]map[string][]version{}, time.Now().String()
 	for _, region := range k.regions() {
@@ -148,7 +148,7 @@ func (k *deck) versions() map[string]map[string][]version {
 
 // checkStanding waits until a reader of all topics has exactly the rows of closed windows, and all of a global one. After a takeover it
 // lets sessions replace what they overlap. It returns how many sessions were retracted because their bounds changed.
-func (k *deck) checkStanding(loads []*load, takenOver bool) (regrown int) {
+func (k *loadedDeployment) checkStanding(loads []*caseLoad, takenOver bool) (regrown int) {
 	k.t.Helper()
 	await(k.t, settleWithin, "the topics to hold what queries give", func() (bool, string) {
 		all := k.versions()
@@ -175,7 +175,7 @@ func (k *deck) checkStanding(loads []*load, takenOver bool) (regrown int) {
 }
 
 // differs names a difference between some rows and those that sinks are to have; "" for none.
-func (k *deck) differs(l *load, rows map[string]bool) string {
+func (k *loadedDeployment) differs(l *caseLoad, rows map[string]bool) string {
 	k.t.Helper()
 	a, err := k.query(east, l.job, fmt.Sprint("--closed=", !strings.Contains(string(l.file), "global:")))
 	if err != nil || len(a.Rows) == 0 {

@@ -46,8 +46,8 @@ func (l *LeftOut) Place() string {
 // maxReasons bounds the reasons told apart in a file. Events with further reasons count with the last one.
 const maxReasons = 20
 
-// account records, for one source of a file, what is missing from the rows and what looks wrong in them.
-type account struct {
+// diagnostics records, for one source of a file, what is missing from the rows and what looks wrong in them.
+type diagnostics struct {
 	input  *job.Input
 	file   string
 	left   []*LeftOut
@@ -57,7 +57,7 @@ type account struct {
 	latest int64 // event time
 	behind int64 // how far the latest late event is behind the latest event before it
 	mixed  []string
-	doubts []doubted
+	doubts []doubtCount
 	last   struct { // what was left out last, and the index of its reason in left: consecutive events often share one
 		outcome crdt.Outcome
 		reason  string
@@ -65,8 +65,8 @@ type account struct {
 	}
 }
 
-func newAccount(in *job.Input, name string, sight *processor.Sight) *account {
-	return &account{input: in, file: name, sight: sight, latest: crdt.MinTime, mixed: make([]string, in.Aggregates)}
+func newDiagnostics(in *job.Input, name string, sight *processor.Sight) *diagnostics {
+	return &diagnostics{input: in, file: name, sight: sight, latest: crdt.MinTime, mixed: make([]string, in.Aggregates)}
 }
 
 // Times of 1990 to 2100 lie between these, if their unit is a thousand times coarser than the declared one.
@@ -76,7 +76,7 @@ const (
 )
 
 // take records the decision about a record. It calls lines only when it reports the place.
-func (a *account) take(rec *log.Record, v processor.Decision, lines func() file.Lines) {
+func (a *diagnostics) take(rec *log.Record, v processor.Decision, lines func() file.Lines) {
 	if v.Time != crdt.MinTime {
 		a.counts.timed++
 		if v.Time >= from1990 && v.Time < to2100 {
@@ -123,15 +123,15 @@ func (a *account) take(rec *log.Record, v processor.Decision, lines func() file.
 	a.last.outcome, a.last.reason, a.last.index = v.Outcome, v.Reason, i
 }
 
-// doubted counts the records that were taken with one doubt.
-type doubted struct {
+// doubtCount counts the records that were taken with one doubt.
+type doubtCount struct {
 	why     string
 	first   string // its place
 	records int
 }
 
-func (a *account) doubt(rec *log.Record, why string, lines func() file.Lines) {
-	if i := slices.IndexFunc(a.doubts, func(d doubted) bool { return d.why == why }); i >= 0 {
+func (a *diagnostics) doubt(rec *log.Record, why string, lines func() file.Lines) {
+	if i := slices.IndexFunc(a.doubts, func(d doubtCount) bool { return d.why == why }); i >= 0 {
 		a.doubts[i].records++
 		return
 	}
@@ -142,11 +142,11 @@ func (a *account) doubt(rec *log.Record, why string, lines func() file.Lines) {
 	if at.Line == 0 {
 		at.Record = rec.Offset + 1
 	}
-	a.doubts = append(a.doubts, doubted{why, at.Place(), 1})
+	a.doubts = append(a.doubts, doubtCount{why, at.Place(), 1})
 }
 
 // noteMixed notes where a min or max first compares a text with numbers.
-func (a *account) noteMixed(at file.Lines) {
+func (a *diagnostics) noteMixed(at file.Lines) {
 	for i, m := range a.sight.Mixed {
 		if m.Texts && a.mixed[i] == "" {
 			a.mixed[i] = fmt.Sprintf("%s line %d: %q", a.file, at.First, strict.Shorten(m.Text))
@@ -173,7 +173,7 @@ func kindOf(reason string) string {
 }
 
 // finish returns what was left out. Only at the end is it known what would include the late events.
-func (a *account) finish() []*LeftOut {
+func (a *diagnostics) finish() []*LeftOut {
 	for _, l := range a.left {
 		if l.Outcome == crdt.Late.String() {
 			l.Reason = "the file is not in time order"
@@ -198,7 +198,7 @@ func roundUp(ms int64) int64 {
 var coarser = map[string]string{"ms": "seconds", "us": "milliseconds", "ns": "microseconds"}
 
 // warnings returns what looks wrong although the records were accepted.
-func (a *account) warnings(known bool) []string {
+func (a *diagnostics) warnings(known bool) []string {
 	var out []string
 	if t := a.input.Time; coarser[t.Unit] != "" && a.counts.timed > 0 && a.counts.before1971 == a.counts.timed {
 		out = append(out, fmt.Sprintf("%s: all event times lie in 1970: is %s in %s? The unit is %s", a.file, a.input.Fields[t.Field].Name, coarser[t.Unit], t.Unit))

@@ -19,7 +19,7 @@ import (
 var notNumber = regexp.MustCompile(` (takes a number|what is no number|values that have no order) at character `)
 
 // advice says what would include a record that was left out, if its reason shows that.
-func (a *account) advice(v processor.Decision, record []byte) string {
+func (a *diagnostics) advice(v processor.Decision, record []byte) string {
 	if v.Reason == processor.TooEarly {
 		return "a longer max_past, or a --record-time nearer to the events"
 	}
@@ -98,7 +98,7 @@ var layouts = []string{"02/01/2006", "01/02/2006", "2/1/2006", "1/2/2006", "02.0
 var clocks = []string{"", " 15:04", " 15:04:05", "T15:04:05", " 3:04 PM", " 3:04:05 PM", ", 15:04", ", 3:04 PM", " 15:04:05 -0700", ", 3:04:05 PM"}
 
 // timeAdvice names the layouts or units that can read a value.
-func (a *account) timeAdvice(reason, value string) string {
+func (a *diagnostics) timeAdvice(reason, value string) string {
 	field := a.input.Fields[a.input.Time.Field].Name
 	if value == "" {
 		value, _, _ = strings.Cut(strings.TrimPrefix(reason, field+" "), " ")

@@ -13,8 +13,8 @@ import (
 	"github.com/watershed-db/watershed/processor/decode"
 )
 
-// lot is a stretch of a file's records.
-type lot struct {
+// chunk is a stretch of a file's records.
+type chunk struct {
 	number  int // in its file
 	records []log.Record
 	lines   []file.Lines
@@ -23,38 +23,38 @@ type lot struct {
 	err     error              // why the records can't be looked at, or the file's error after them
 }
 
-// lotSize bounds a lot.
-type lotSize struct{ records, bytes int }
+// chunkSize bounds a chunk.
+type chunkSize struct{ records, bytes int }
 
 var (
-	// usualLot fits into a CPU core's own cache, with everything derived from it.
-	usualLot = lotSize{2048, 128 << 10}
-	// askedLot is for records that are sent to a function: larger calls cost less per record.
-	askedLot = lotSize{4000, 512 << 10}
+	// usualChunk fits into a CPU core's own cache, with everything derived from it.
+	usualChunk = chunkSize{2048, 128 << 10}
+	// functionChunk is for records that are sent to a function: larger calls cost less per record.
+	functionChunk = chunkSize{4000, 512 << 10}
 )
 
 const (
-	// lotsEach is the number of lots for each goroutine of a crew.
-	lotsEach = 3
+	// chunksEach is the number of chunks for each goroutine of a pool.
+	chunksEach = 3
 	// maxCrew bounds the goroutines of one file: reading and taking are done by one goroutine at a time, so more would only
 	// wait.
 	maxCrew = 16
 )
 
-// keeper is a file that can hand over the memory of its last records: see file.Reader.Keep.
-type keeper interface {
+// bufferKeeper is a file that can hand over the memory of its last records: see file.Reader.Keep.
+type bufferKeeper interface {
 	Keep(spare []byte) (kept []byte, ok bool)
 }
 
-// read fills the lot with a file's next records.
-func (l *lot) read(f File, size lotSize, timestamp int64) {
+// read fills the chunk with a file's next records.
+func (l *chunk) read(f File, size chunkSize, timestamp int64) {
 	var n int
 	n, l.err = f.Read(l.records[:cap(l.records)])
 	l.records, l.lines = l.records[:n], append(l.lines[:0], f.Lines()...)
 	for i := range l.records {
 		l.records[i].Timestamp = timestamp
 	}
-	if k, ok := f.(keeper); ok && n > 0 {
+	if k, ok := f.(bufferKeeper); ok && n > 0 {
 		if cap(l.bytes) < size.bytes {
 			l.bytes = make([]byte, size.bytes)
 		}
@@ -81,25 +81,25 @@ func (l *lot) read(f File, size lotSize, timestamp int64) {
 	}
 }
 
-// crew is the goroutines that read one file. Each reads a lot, looks at it, and then takes the lots whose turn has come,
-// unless another one is doing that. So a lot mostly stays in one core's cache, and nobody waits for a turn.
-type crew struct {
-	*taker
+// readerPool is the goroutines that read one file. Each reads a chunk, looks at it, and then takes the chunks whose turn has come,
+// unless another one is doing that. So a chunk mostly stays in one core's cache, and nobody waits for a turn.
+type readerPool struct {
+	*partitionFolder
 	file     File
-	size     lotSize
+	size     chunkSize
 	decimals *decode.Decimals
 	stop     context.CancelFunc
 	helpers  sync.WaitGroup
-	free     chan *lot
+	free     chan *chunk
 
 	reading struct {
 		sync.Mutex
-		next, members int // the next lot's number; goroutines
+		next, members int // the next chunk's number; goroutines
 		ended         bool
 	}
 	taking struct {
 		sync.Mutex
-		looked map[int]*lot // by number
+		looked map[int]*chunk // by number
 		next   int
 		busy   bool
 		err    error // the first in the file's order, or errEnd
@@ -108,11 +108,11 @@ type crew struct {
 
 // readAll reads a file to its end. The caller's goroutine gets help from least-1 others, and from one more for each spare
 // core.
-func (t *taker) readAll(ctx context.Context, f File, least int, size lotSize, decimals *decode.Decimals) error {
-	c := &crew{taker: t, file: f, size: size, decimals: decimals, free: make(chan *lot, maxCrew*lotsEach)}
+func (t *partitionFolder) readAll(ctx context.Context, f File, least int, size chunkSize, decimals *decode.Decimals) error {
+	c := &readerPool{partitionFolder: t, file: f, size: size, decimals: decimals, free: make(chan *chunk, maxCrew*chunksEach)}
 	ctx, c.stop = context.WithCancel(ctx)
 	defer c.stop()
-	c.taking.looked = make(map[int]*lot)
+	c.taking.looked = make(map[int]*chunk)
 	c.reading.members = least
 	for range least - 1 {
 		c.helpers.Go(func() { c.work(ctx) })
@@ -128,11 +128,11 @@ func (t *taker) readAll(ctx context.Context, f File, least int, size lotSize, de
 	return nil
 }
 
-// errEnd follows a file's last lot.
+// errEnd follows a file's last chunk.
 var errEnd = errors.New("the file has ended")
 
-// work is one goroutine of the crew.
-func (c *crew) work(ctx context.Context) {
+// work is one goroutine of the pool.
+func (c *readerPool) work(ctx context.Context) {
 	var scouts []*processor.Scout
 	for l := c.next(ctx, true); l != nil; l = c.next(ctx, false) {
 		var err error
@@ -140,17 +140,17 @@ func (c *crew) work(ctx context.Context) {
 			scouts, err = c.scouts()
 		}
 		for i := 0; err == nil && i < len(scouts) && len(l.records) > 0; i++ {
-			err = l.look(ctx, c.run.cfg.Functions, c.taker, i, scouts[i])
+			err = l.evaluate(ctx, c.run.cfg.Functions, c.partitionFolder, i, scouts[i])
 		}
 		if err != nil {
 			l.records, l.err = l.records[:0], err
 		}
-		c.hand(l)
+		c.submit(l)
 	}
 }
 
 // scouts returns a Scout for each reader.
-func (c *crew) scouts() (all []*processor.Scout, err error) {
+func (c *readerPool) scouts() (all []*processor.Scout, err error) {
 	for _, r := range c.readers {
 		s, err := r.Scout()
 		if err != nil {
@@ -164,10 +164,10 @@ func (c *crew) scouts() (all []*processor.Scout, err error) {
 	return all, nil
 }
 
-// next reads a lot, and returns nil when there is no more to do. A goroutine's first call adds its share of lots.
-func (c *crew) next(ctx context.Context, first bool) (l *lot) {
-	for i := 0; first && i < lotsEach; i++ {
-		c.free <- &lot{looked: make([]processor.Looked, len(c.readers))}
+// next reads a chunk, and returns nil when there is no more to do. A goroutine's first call adds its share of chunks.
+func (c *readerPool) next(ctx context.Context, first bool) (l *chunk) {
+	for i := 0; first && i < chunksEach; i++ {
+		c.free <- &chunk{looked: make([]processor.Looked, len(c.readers))}
 	}
 	select {
 	case l = <-c.free:
@@ -203,8 +203,8 @@ func (c *crew) next(ctx context.Context, first bool) (l *lot) {
 	return l
 }
 
-// hand hands a lot over to be taken, and takes all whose turn has come, unless another goroutine is already doing so.
-func (c *crew) hand(l *lot) {
+// submit hands a chunk over to be taken, and takes all whose turn has come, unless another goroutine is already doing so.
+func (c *readerPool) submit(l *chunk) {
 	t := &c.taking
 	t.Lock()
 	defer t.Unlock()
@@ -217,7 +217,7 @@ func (c *crew) hand(l *lot) {
 		delete(t.looked, t.next)
 		t.next++
 		t.Unlock()
-		err := c.takeLot(l)
+		err := c.foldChunk(l)
 		if err != nil {
 			c.stop()
 		} else {
@@ -229,7 +229,7 @@ func (c *crew) hand(l *lot) {
 	t.busy = false
 }
 
-func (c *crew) takeLot(l *lot) error {
+func (c *readerPool) foldChunk(l *chunk) error {
 	if len(l.records) == 0 {
 		return l.err
 	}

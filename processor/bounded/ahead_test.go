@@ -12,7 +12,7 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// TestLookingAheadChangesNothing reads files with many lots, in which some records are broken, late or of another kind, with
+// TestLookingAheadChangesNothing reads files with many chunks, in which some records are broken, late or of another kind, with
 // one goroutine and with several. Rows, counts and reports must be the same.
 func TestLookingAheadChangesNothing(t *testing.T) {
 	const count = 10_000

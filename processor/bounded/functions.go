@@ -21,8 +21,8 @@ func checkFunctions(cfg *Config) error {
 	return nil
 }
 
-// look looks at the lot's records for one reader, and asks the function of its source.
-func (l *lot) look(ctx context.Context, functions processor.Functions, t *taker, reader int, s *processor.Scout) error {
+// evaluate looks at the chunk's records for one reader, and asks the function of its source.
+func (l *chunk) evaluate(ctx context.Context, functions processor.Functions, t *partitionFolder, reader int, s *processor.Scout) error {
 	if err := t.lookUp(ctx, &t.run.cfg.Job.Inputs[t.part.sources[reader].Input], l.records); err != nil {
 		return err
 	}

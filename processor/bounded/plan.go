@@ -52,8 +52,8 @@ type part struct {
 	number  int // position among the inputs given, from 0
 	sources []crdt.Source
 	format  job.Format
-	// accounts has one account per source, once the file is read.
-	accounts []*account
+	// diagnostics has an entry for each source, once the file is read.
+	diagnostics []*diagnostics
 }
 
 // plan numbers the partitions of each region's topics in the order given, and assigns each the sources that read it.

@@ -56,21 +56,21 @@ type File interface {
 	Lines() []file.Lines
 }
 
-// opened is a file with its shape.
-type opened struct {
+// openFile is a file with its shape.
+type openFile struct {
 	*file.Reader
 	shape *decode.Shape
 }
 
 // Shape implements File.
-func (o *opened) Shape() *decode.Shape { return o.shape }
+func (o *openFile) Shape() *decode.Shape { return o.shape }
 
 // OpenFile opens an input's file, or standard input, for the sources that read its topic.
 func OpenFile(in Input, sources []*job.Input) (File, error) {
 	if e := sources[0].Encoding; e != nil {
 		return openDump(in.File, e)
 	}
-	o := new(opened)
+	o := new(openFile)
 	options := file.Options{Format: file.JSON, MaxRecord: decode.MaxRecord}
 	if sources[0].Format == job.CSV {
 		known := processor.KnownOfFile(sources)
@@ -195,13 +195,13 @@ func (r *Run) Read(ctx context.Context) (Stats, error) {
 
 // LeftOut returns which events are missing from the rows, and why. Call it after Read.
 func (r *Run) LeftOut() []LeftOut {
-	return merge(slices.Concat(lists.Map(r.accounts(), (*account).finish)...))
+	return merge(slices.Concat(lists.Map(r.allDiagnostics(), (*diagnostics).finish)...))
 }
 
 // Warnings returns what looks wrong though the events were taken. Call it after Read.
 func (r *Run) Warnings() []string {
 	seen := make(map[uint16][]bool) // by input: the fields found in any of its files
-	for _, a := range r.accounts() {
+	for _, a := range r.allDiagnostics() {
 		all := seen[uint16(a.input.Index)]
 		if all == nil {
 			all = make([]bool, len(a.sight.Fields))
@@ -213,7 +213,7 @@ func (r *Run) Warnings() []string {
 	}
 	var out []string
 	about := make(map[string]bool) // what warnings say before their first colon: one example of each is enough
-	for _, a := range r.accounts() {
+	for _, a := range r.allDiagnostics() {
 		all, first := seen[uint16(a.input.Index)]
 		copy(a.sight.Fields, all)
 		for _, w := range a.warnings(first) {
@@ -248,7 +248,7 @@ func (r *Run) readPart(ctx context.Context, p *part) (err error) {
 			err = e
 		}
 	}()
-	t := &taker{run: r, part: p, writer: writerOf(f), feed: processor.NewFeed(r.cfg.Job.Plan().Last(), crdt.GenerationID{}, p.Region, 1)}
+	t := &partitionFolder{run: r, part: p, writer: writerOf(f), feed: processor.NewFeed(r.cfg.Job.Plan().Last(), crdt.GenerationID{}, p.Region, 1)}
 	shape := f.Shape()
 	for _, source := range p.sources {
 		if err := t.add(source, shape); err != nil {
@@ -259,9 +259,9 @@ func (r *Run) readPart(ctx context.Context, p *part) (err error) {
 	if shape != nil {
 		decimals = shape.Dialect.Decimals
 	}
-	least, size := 1, usualLot
+	least, size := 1, usualChunk
 	if slices.ContainsFunc(inputs, func(in *job.Input) bool { return in.Process != nil }) {
-		least, size = 2, askedLot // one decodes while another waits for its answer
+		least, size = 2, functionChunk // one decodes while another waits for its answer
 	}
 	if err := t.readAll(ctx, f, least, size, decimals); err != nil {
 		return err
@@ -272,8 +272,8 @@ func (r *Run) readPart(ctx context.Context, p *part) (err error) {
 	return t.finish(p.sources)
 }
 
-// taker folds one partition's records for all sources that read it.
-type taker struct {
+// partitionFolder folds one partition's records for all sources that read it.
+type partitionFolder struct {
 	run     *Run
 	part    *part
 	feed    *processor.Feed
@@ -282,7 +282,7 @@ type taker struct {
 	pending int          // records since the last flush
 }
 
-func (t *taker) add(source crdt.Source, shape *decode.Shape) error {
+func (t *partitionFolder) add(source crdt.Source, shape *decode.Shape) error {
 	in := &t.run.cfg.Job.Inputs[source.Input]
 	layout := decode.Layout{Writer: t.writer, Writers: t.run.cfg.Catalogs.Of(source.Region)}
 	if shape != nil {
@@ -299,12 +299,12 @@ func (t *taker) add(source crdt.Source, shape *decode.Shape) error {
 		return err
 	}
 	t.readers = append(t.readers, reader)
-	t.part.accounts = append(t.part.accounts, newAccount(in, t.part.File, reader.Observe()))
+	t.part.diagnostics = append(t.part.diagnostics, newDiagnostics(in, t.part.File, reader.Observe()))
 	return nil
 }
 
 // take folds records, and flushes as often as the bounds require. looked holds the records' decoded fields for each reader.
-func (t *taker) take(records []log.Record, lines []file.Lines, looked []processor.Looked) error {
+func (t *partitionFolder) take(records []log.Record, lines []file.Lines, looked []processor.Looked) error {
 	cfg := &t.run.cfg
 	for i := range records {
 		rec := &records[i]
@@ -319,7 +319,7 @@ func (t *taker) take(records []log.Record, lines []file.Lines, looked []processo
 			if err != nil {
 				return err
 			}
-			t.part.accounts[k].take(rec, v, at)
+			t.part.diagnostics[k].take(rec, v, at)
 		}
 		t.pending++
 		if t.feed.Size() >= cfg.FlushBytes || cfg.FlushRecords > 0 && t.pending >= cfg.FlushRecords {
@@ -333,7 +333,7 @@ func (t *taker) take(records []log.Record, lines []file.Lines, looked []processo
 	return nil
 }
 
-func (t *taker) flush() error {
+func (t *partitionFolder) flush() error {
 	t.pending = 0
 	a := t.feed.Flush(0)
 	if a == nil {
@@ -343,7 +343,7 @@ func (t *taker) flush() error {
 }
 
 // finish flushes the rest, and adds up the outcomes of the sources' records.
-func (t *taker) finish(sources []crdt.Source) error {
+func (t *partitionFolder) finish(sources []crdt.Source) error {
 	if err := t.flush(); err != nil {
 		return err
 	}
@@ -359,7 +359,7 @@ func (t *taker) finish(sources []crdt.Source) error {
 	return nil
 }
 
-// accounts returns the accounts of all files, in the order of the inputs.
-func (r *Run) accounts() []*account {
-	return slices.Concat(lists.Map(r.parts, func(p part) []*account { return p.accounts })...)
+// allDiagnostics returns the diagnostics of all files, in the order of the inputs.
+func (r *Run) allDiagnostics() []*diagnostics {
+	return slices.Concat(lists.Map(r.parts, func(p part) []*diagnostics { return p.diagnostics })...)
 }

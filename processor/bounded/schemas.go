@@ -12,23 +12,23 @@ import (
 	"github.com/watershed-db/watershed/processor/schema"
 )
 
-// dumped is a file of Avro or Protobuf records.
-type dumped struct{ *dump.Reader }
+// dumpFile is a file of Avro or Protobuf records.
+type dumpFile struct{ *dump.Reader }
 
 // Shape implements File.
-func (dumped) Shape() *decode.Shape { return nil }
+func (dumpFile) Shape() *decode.Shape { return nil }
 
 func openDump(name string, e *job.Encoding) (File, error) {
 	r, err := dump.Open(name, e.Format, e.Schema, e.Type)
 	if err != nil {
 		return nil, openError(name, err)
 	}
-	return dumped{r}, nil
+	return dumpFile{r}, nil
 }
 
 // writerOf returns the type of a file's records, if the file specifies it.
 func writerOf(f File) *schema.Type {
-	if d, ok := f.(dumped); ok {
+	if d, ok := f.(dumpFile); ok {
 		return d.Writer
 	}
 	return nil
@@ -36,7 +36,7 @@ func writerOf(f File) *schema.Type {
 
 // lookUp fetches the schemas that records name. If that fails, so does the run, since it can't tell what these records
 // hold.
-func (t *taker) lookUp(ctx context.Context, in *job.Input, records []log.Record) error {
+func (t *partitionFolder) lookUp(ctx context.Context, in *job.Input, records []log.Record) error {
 	if t.writer != nil || !in.NeedsRegistry() {
 		return nil
 	}

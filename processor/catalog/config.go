@@ -71,15 +71,15 @@ func (c Config) client() *http.Client {
 	if c.TLS != nil {
 		t.DialTLSContext = c.TLS.Dial
 	}
-	return &http.Client{Transport: bounded{t}, Timeout: answerWithin,
+	return &http.Client{Transport: sizeLimiter{t}, Timeout: answerWithin,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }} // secrets go to the configured address alone
 }
 
-// bounded cuts off answers that are too long: the registry's client reads them whole.
-type bounded struct{ *http.Transport }
+// sizeLimiter cuts off answers that are too long: the registry's client reads them whole.
+type sizeLimiter struct{ *http.Transport }
 
 // RoundTrip implements http.RoundTripper.
-func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
+func (b sizeLimiter) RoundTrip(r *http.Request) (*http.Response, error) {
 	answer, err := b.Transport.RoundTrip(r)
 	if err == nil {
 		answer.Body = http.MaxBytesReader(nil, answer.Body, 2*schema.MaxBytes)

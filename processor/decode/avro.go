@@ -29,7 +29,7 @@ func (s *scan) integer(kind schema.Kind) int64 {
 }
 
 func (s *scan) boolean() bool {
-	v := s.little(1)
+	v := s.littleEndian(1)
 	if v > 1 {
 		s.broken("a boolean that is neither 0 nor 1")
 	}
@@ -186,9 +186,9 @@ func (s *scan) scalar(p *avroPlan, slot int) {
 	case schema.Int, schema.Long:
 		s.whole(p, slot, s.integer(p.writer.Kind))
 	case schema.Float:
-		s.float32(slot, uint32(s.little(4)))
+		s.float32(slot, uint32(s.littleEndian(4)))
 	case schema.Double:
-		s.float(slot, math.Float64frombits(s.little(8)))
+		s.float(slot, math.Float64frombits(s.littleEndian(8)))
 	case schema.Enum:
 		switch i := s.index(len(p.symbols)); {
 		case i < 0:
@@ -210,7 +210,7 @@ func (s *scan) whole(p *avroPlan, slot int, v int64) {
 	case p.reader.Kind == schema.Float || p.reader.Kind == schema.Double:
 		s.float(slot, float64(v))
 	case p.reader.Logical == schema.Date:
-		s.made(slot, time.Unix(v*86_400, 0).UTC().AppendFormat(s.scratch, time.DateOnly))
+		s.setScratchText(slot, time.Unix(v*86_400, 0).UTC().AppendFormat(s.scratch, time.DateOnly))
 	default:
 		s.row.Values[slot], s.row.States[slot] = p.units.convert(v)
 	}
@@ -248,7 +248,7 @@ func (s *scan) octets(p *avroPlan, slot int, b []byte) {
 		for _, part := range [][]byte{b[4:6], b[6:8], b[8:10], b[10:]} {
 			text = hex.AppendEncode(append(text, '-'), part)
 		}
-		s.made(slot, text)
+		s.setScratchText(slot, text)
 	default:
 		s.bytes(slot, b)
 	}

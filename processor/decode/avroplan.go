@@ -136,7 +136,7 @@ func resolve(writer, reader *schema.Type) *schema.Type {
 		func(r *schema.Type) bool { return slices.Contains(promotions[writer.Kind], r.Kind) },
 	} {
 		for _, r := range branches {
-			if fits(r) && r.Size == writer.Size && sameSense(writer.Logical, r.Logical) {
+			if fits(r) && r.Size == writer.Size && compatibleLogical(writer.Logical, r.Logical) {
 				return r
 			}
 		}
@@ -149,9 +149,9 @@ var promotions = map[schema.Kind][]schema.Kind{
 	schema.String: {schema.Bytes}, schema.Bytes: {schema.String},
 }
 
-// sameSense reports whether values of a writer's logical type can be read as a reader's. A plain number or plain bytes can stand for either, as
+// compatibleLogical reports whether values of a writer's logical type can be read as a reader's. A plain number or plain bytes can stand for either, as
 // registries allow, except a decimal: its scale would be a guess.
-func sameSense(writer, reader schema.Logical) bool {
+func compatibleLogical(writer, reader schema.Logical) bool {
 	if writer.IsDecimal() || reader.IsDecimal() {
 		return writer.IsDecimal() && reader.IsDecimal()
 	}

@@ -157,7 +157,7 @@ func (d *Binary) explain(err error, record []byte) error {
 	if err == nil {
 		return nil
 	}
-	var broken *brokenError
+	var broken *corruptError
 	if errors.As(err, &broken) {
 		if id, ok := schema.IDOf(record); ok && id < 1<<24 {
 			return fmt.Errorf("%w: %w; it begins as Confluent's wire format does, with id %d (framing: confluent reads that)", ErrMalformed, err, id)
@@ -239,16 +239,16 @@ type scan struct {
 // stepsFor bounds the values of an Avro record: some take no bytes, so a short record could claim any number of them.
 func stepsFor(size int) int { return 4096 + 16*size }
 
-// brokenError says that bytes are not of their type.
-type brokenError struct {
+// corruptError says that bytes are not of their type.
+type corruptError struct {
 	what string
 	at   int
 }
 
 // Error implements error.
-func (e *brokenError) Error() string { return fmt.Sprintf("%s at byte %d", e.what, e.at) }
+func (e *corruptError) Error() string { return fmt.Sprintf("%s at byte %d", e.what, e.at) }
 
-func (s *scan) broken(what string) { s.fail(&brokenError{what, s.i}) }
+func (s *scan) broken(what string) { s.fail(&corruptError{what, s.i}) }
 
 func (s *scan) fail(err error) {
 	if s.err == nil {
@@ -285,8 +285,8 @@ func (s *scan) take(n uint64) []byte {
 	return s.b[s.i-int(n) : s.i]
 }
 
-// little returns the next n bytes as a little-endian number.
-func (s *scan) little(n uint64) (v uint64) {
+// littleEndian returns the next n bytes as a little-endian number.
+func (s *scan) littleEndian(n uint64) (v uint64) {
 	for k, c := range s.take(n) {
 		v |= uint64(c) << (8 * k)
 	}
@@ -309,13 +309,15 @@ func (s *scan) text(slot int, b []byte) {
 	s.row.set(slot, crdt.Text(borrow(b)))
 }
 
-// made sets a field to the text that was appended to the scratch space.
-func (s *scan) made(slot int, scratch []byte) {
+// setScratchText sets a field to the text that was appended to the scratch space.
+func (s *scan) setScratchText(slot int, scratch []byte) {
 	s.row.set(slot, crdt.Text(borrow(scratch[len(s.scratch):])))
 	s.scratch = scratch
 }
 
-func (s *scan) bytes(slot int, b []byte) { s.made(slot, base64.StdEncoding.AppendEncode(s.scratch, b)) }
+func (s *scan) bytes(slot int, b []byte) {
+	s.setScratchText(slot, base64.StdEncoding.AppendEncode(s.scratch, b))
+}
 
 func (s *scan) instant(slot int, ms int64) {
 	s.row.Values[slot], s.row.States[slot] = crdt.Int(ms), Instant

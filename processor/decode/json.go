@@ -177,7 +177,7 @@ func (d *JSON) object(b []byte, i int, n *node, depth int) int {
 			known++
 			i += len(m.text)
 		} else {
-			d.recall(known, &seen)
+			d.addShapeNames(known, &seen)
 			known = -1
 			if next, i = d.member(b, i, n, &seen); i < 0 {
 				return -1
@@ -213,8 +213,8 @@ func (d *JSON) object(b []byte, i int, n *node, depth int) int {
 	}
 }
 
-// recall puts the first names of the shape, which came as it has them, on the stack.
-func (d *JSON) recall(known int, seen *nameSet) {
+// addShapeNames puts the first names of the shape, which came as it has them, on the stack.
+func (d *JSON) addShapeNames(known int, seen *nameSet) {
 	for k := 0; k < known; k++ {
 		m := &d.shape.members[k]
 		d.names = append(d.names, name{m.hash, d.shape.places[k] + 1, uint32(len(m.text) - len(`"":`)), false})

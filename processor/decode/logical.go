@@ -76,7 +76,7 @@ func (s *scan) bigDecimal(slot int, b []byte) {
 // duration writes Avro's months, days and milliseconds as ISO 8601 does.
 func (s *scan) duration(slot int, b []byte) {
 	months, days, ms := binary.LittleEndian.Uint32(b), binary.LittleEndian.Uint32(b[4:]), binary.LittleEndian.Uint32(b[8:])
-	s.made(slot, fmt.Appendf(s.scratch, "P%dM%dDT%d.%03dS", months, days, ms/1000, ms%1000))
+	s.setScratchText(slot, fmt.Appendf(s.scratch, "P%dM%dDT%d.%03dS", months, days, ms/1000, ms%1000))
 }
 
 // float32 sets a field to the shortest decimal that stands for a 32-bit float, which is the literal that it was written as: 0.1, not

@@ -58,8 +58,8 @@ func (s *scan) tag(end int) (int32, protowire.Type) {
 	return int32(tag >> 3), protowire.Type(tag & 7)
 }
 
-// pass skips a field's value.
-func (s *scan) pass(number int32, wire protowire.Type) {
+// skipField skips a field's value.
+func (s *scan) skipField(number int32, wire protowire.Type) {
 	n := protowire.ConsumeFieldValue(protowire.Number(number), wire, s.b[s.i:])
 	if n < 0 {
 		s.broken("not a field's value")
@@ -88,7 +88,7 @@ func (s *scan) message(m *message, end int) {
 			}
 		}
 		if !read {
-			s.pass(number, wire)
+			s.skipField(number, wire)
 		}
 	}
 }
@@ -110,7 +110,7 @@ func (s *scan) field(f *protoField, number int32, wire protowire.Type) {
 	case f.item != nil:
 		s.repeated(f.item, number, wire)
 	case f.kind == schema.Array || f.kind == schema.Unknown:
-		s.pass(number, wire)
+		s.skipField(number, wire)
 	case f.kind == schema.Record && wire == protowire.StartGroupType && !s.first:
 		s.group(f, number)
 	case wire != wireOf(f.kind):
@@ -120,15 +120,15 @@ func (s *scan) field(f *protoField, number int32, wire protowire.Type) {
 	case f.kind == schema.Map:
 		s.entry(f, s.delimited())
 	case slot < 0:
-		s.pass(number, wire)
+		s.skipField(number, wire)
 	case f.kind == schema.String:
 		s.text(slot, s.take(s.uvarint()))
 	case f.kind == schema.Bytes:
 		s.bytes(slot, s.take(s.uvarint()))
 	case wire == protowire.Fixed32Type:
-		s.number(f, s.little(4))
+		s.number(f, s.littleEndian(4))
 	case wire == protowire.Fixed64Type:
-		s.number(f, s.little(8))
+		s.number(f, s.littleEndian(8))
 	default:
 		s.number(f, s.uvarint())
 	}
@@ -189,7 +189,7 @@ func (s *scan) entry(f *protoField, end int) {
 		if number == 1 && wire == protowire.BytesType {
 			key = s.take(s.uvarint())
 		} else {
-			s.pass(number, wire)
+			s.skipField(number, wire)
 		}
 	}
 	for _, m := range f.entries {

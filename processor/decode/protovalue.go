@@ -25,7 +25,7 @@ func (s *scan) partsOf(end int) (p parts) {
 		case known && wire == protowire.BytesType:
 			p.bytes[number] = s.take(s.uvarint())
 		default:
-			s.pass(number, wire)
+			s.skipField(number, wire)
 		}
 	}
 	return p
@@ -60,7 +60,7 @@ func (s *scan) messageValue(slot int, t *schema.Type, p *parts) {
 		}
 	case schema.Date:
 		if day := (civil{year: int(n[1]), month: int(n[2]), day: int(n[3])}); within(1, 1, 9999) && day.valid() {
-			s.made(slot, fmt.Appendf(s.scratch, "%04d-%02d-%02d", day.year, day.month, day.day))
+			s.setScratchText(slot, fmt.Appendf(s.scratch, "%04d-%02d-%02d", day.year, day.month, day.day))
 		}
 	case schema.TextDecimal:
 		if v, err := crdt.ParseNumber(cmp.Or(string(p.bytes[1]), "0")); err == nil {

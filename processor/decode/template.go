@@ -149,7 +149,7 @@ func (d *JSON) scanned(b []byte) {
 	if t.pause >= 0 || !hasVectors || len(b) > smallRecord {
 		return
 	}
-	l := learner{d: d, b: b}
+	l := templateBuilder{d: d, b: b}
 	l.object(skipSpace(b, 0)+1, &d.root, 1)
 	l.cut(len(b), thenEnd, pieceValue{})
 	t.credit = firstCredit
@@ -158,8 +158,8 @@ func (d *JSON) scanned(b []byte) {
 	}
 }
 
-// learner makes the template of a valid record.
-type learner struct {
+// templateBuilder makes the template of a valid record.
+type templateBuilder struct {
 	d    *JSON
 	b    []byte
 	done int // up to where the record is in pieces
@@ -167,7 +167,7 @@ type learner struct {
 
 // object takes the object whose brace is before i, and returns where it ends. Objects in it become part of the template, unless they are wanted
 // as values. Arrays count as values.
-func (l *learner) object(i int, n *node, depth int) int {
+func (l *templateBuilder) object(i int, n *node, depth int) int {
 	d, b := l.d, l.b
 	for i = skipSpace(b, i); b[i] != '}'; i = skipSpace(b, i) {
 		if b[i] == ',' {
@@ -194,7 +194,7 @@ func (l *learner) object(i int, n *node, depth int) int {
 }
 
 // cut makes pieces of the record up to end.
-func (l *learner) cut(end int, then uint8, v pieceValue) {
+func (l *templateBuilder) cut(end int, then uint8, v pieceValue) {
 	t := &l.d.template
 	for l.done < end {
 		s := piece{then: thenText, length: 0, doubt: firstDoubt}

@@ -8,9 +8,9 @@ import (
 	"github.com/watershed-db/watershed/processor/schema"
 )
 
-// Beside returns a function that reads the schema files that a job file names. It stops reading a file as soon as it is
+// SchemaFilesBeside returns a function that reads the schema files that a job file names. It stops reading a file as soon as it is
 // known to be too long.
-func Beside(jobFile string) func(name string) ([]byte, error) {
+func SchemaFilesBeside(jobFile string) func(name string) ([]byte, error) {
 	return func(name string) ([]byte, error) {
 		if name = filepath.FromSlash(name); !filepath.IsAbs(name) {
 			name = filepath.Join(filepath.Dir(jobFile), name)

@@ -34,7 +34,7 @@ func (r *Reader) openContainer(in *bufio.Reader) error {
 	c := &container{in: in}
 	meta, err := c.header()
 	if err != nil {
-		return fmt.Errorf("its header: %w", whole(err))
+		return fmt.Errorf("its header: %w", unexpectedEOF(err))
 	}
 	r.Schema, err = schema.Parse(schema.Avro, []schema.File{{Name: "its schema", Text: meta["avro.schema"]}})
 	if err != nil {
@@ -61,7 +61,7 @@ func (c *container) sized(most uint64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return take(c.in, nil, uint64(size), most)
+	return appendNext(c.in, nil, uint64(size), most)
 }
 
 // header returns the entries of the metadata that say how records are written.
@@ -78,7 +78,7 @@ func (c *container) header() (map[string]string, error) {
 			return nil, err
 		}
 		if count == 0 {
-			c.marker, err = take(c.in, nil, markerSize, markerSize)
+			c.marker, err = appendNext(c.in, nil, markerSize, markerSize)
 			return meta, err
 		}
 		for ; count != 0; count-- {
@@ -109,7 +109,7 @@ func (c *container) next(b []byte) (_ []byte, null bool, err error) {
 			return b, false, err
 		}
 		if err := c.nextBlock(); err != nil {
-			return b, false, whole(err)
+			return b, false, unexpectedEOF(err)
 		}
 	}
 	size, err := decode.AvroSize(c.writer, c.block)
@@ -129,7 +129,7 @@ func (c *container) nextBlock() (err error) {
 	if err != nil {
 		return err
 	}
-	marker, err := take(c.in, nil, markerSize, markerSize)
+	marker, err := appendNext(c.in, nil, markerSize, markerSize)
 	if err != nil {
 		return err
 	}

@@ -62,9 +62,9 @@ func Open(path string, format schema.Format, s *schema.Schema, t *schema.Type) (
 	case string(begin) == containerMagic:
 		err = r.openContainer(in)
 	case bytes.HasPrefix(begin, []byte{0}), string(begin) == "\xff\xff\xff\xff":
-		r.next = func(b []byte) ([]byte, bool, error) { return counted(in, b) }
+		r.next = func(b []byte) ([]byte, bool, error) { return readLengthPrefixed(in, b) }
 	default:
-		r.next = func(b []byte) ([]byte, bool, error) { return delimited(in, b) }
+		r.next = func(b []byte) ([]byte, bool, error) { return readVarintPrefixed(in, b) }
 	}
 	if err != nil {
 		_ = f.Close() // the first error counts
@@ -138,41 +138,41 @@ func (r *Reader) Close() error { return r.closer.Close() }
 var errBroken = errors.New("the file ends within a record: want an Avro container file, length-prefixed records, " +
 	"or JSON under a name that ends in .jsonl")
 
-// whole turns the end of a file into an error.
-func whole(err error) error {
+// unexpectedEOF turns the end of a file into an error.
+func unexpectedEOF(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return errBroken
 	}
 	return err
 }
 
-// counted reads a record prefixed with its length in four big-endian bytes, as kcat's %R writes it: -1 is null.
-func counted(in *bufio.Reader, b []byte) (_ []byte, null bool, err error) {
+// readLengthPrefixed reads a record prefixed with its length in four big-endian bytes, as kcat's %R writes it: -1 is null.
+func readLengthPrefixed(in *bufio.Reader, b []byte) (_ []byte, null bool, err error) {
 	if _, err := in.Peek(1); err != nil {
 		return b, false, err
 	}
 	var size uint32
 	if err := binary.Read(in, binary.BigEndian, &size); err != nil || size == math.MaxUint32 {
-		return b, true, whole(err)
+		return b, true, unexpectedEOF(err)
 	}
-	b, err = take(in, b, uint64(size), decode.MaxRecord)
+	b, err = appendNext(in, b, uint64(size), decode.MaxRecord)
 	return b, false, err
 }
 
-// delimited reads a record prefixed with its length as a varint, as Protobuf's libraries write it.
-func delimited(in *bufio.Reader, b []byte) (_ []byte, null bool, err error) {
+// readVarintPrefixed reads a record prefixed with its length as a varint, as Protobuf's libraries write it.
+func readVarintPrefixed(in *bufio.Reader, b []byte) (_ []byte, null bool, err error) {
 	if _, err := in.Peek(1); err != nil {
 		return b, false, err
 	}
 	size, err := binary.ReadUvarint(in)
 	if err == nil {
-		b, err = take(in, b, size, decode.MaxRecord)
+		b, err = appendNext(in, b, size, decode.MaxRecord)
 	}
-	return b, false, whole(err)
+	return b, false, unexpectedEOF(err)
 }
 
-// take appends the next bytes. Memory grows with the bytes actually read, not with the length that the file claims.
-func take(in io.Reader, b []byte, size, most uint64) ([]byte, error) {
+// appendNext appends the next bytes. Memory grows with the bytes actually read, not with the length that the file claims.
+func appendNext(in io.Reader, b []byte, size, most uint64) ([]byte, error) {
 	if size > most {
 		return b, fmt.Errorf("a length of %d bytes, more than %d", size, most)
 	}
@@ -180,7 +180,7 @@ func take(in io.Reader, b []byte, size, most uint64) ([]byte, error) {
 		n := int(min(size, 1<<20))
 		b, size = append(b, make([]byte, n)...), size-uint64(n)
 		if _, err := io.ReadFull(in, b[len(b)-n:]); err != nil {
-			return b, whole(err)
+			return b, unexpectedEOF(err)
 		}
 	}
 	return b, nil

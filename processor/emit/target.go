@@ -18,9 +18,9 @@ type Locator interface {
 	Place(sink job.Sink) string
 }
 
-// Life returns what tables, files and requests call the generation: its id and the job's tag. With the tag, a job that was
+// GenerationName returns what tables, files and requests call the generation: its id and the job's tag. With the tag, a job that was
 // deleted and applied again has another one. Its revisions and epochs can't be compared with the earlier ones.
-func (s Spec) Life() string { return hex.EncodeToString(s.Generation[:]) + s.Tag }
+func (s Spec) GenerationName() string { return hex.EncodeToString(s.Generation[:]) + s.Tag }
 
 // AppendRanked appends the JSON of a row or its retraction, with epoch and generation as its last members.
 func (s Spec) AppendRanked(b []byte, row *job.Row) []byte {

@@ -37,7 +37,7 @@ func (p *Processor) Call(ctx context.Context, process *job.Process, records *she
 	if err != nil {
 		return nil, err
 	}
-	q := &query{p: p, process: process, records: records, most: sheet.MaxBatch}
+	q := &invocation{p: p, process: process, records: records, most: sheet.MaxBatch}
 	if f.MaxBatch > 0 {
 		q.most = min(q.most, int(f.MaxBatch))
 	}
@@ -90,8 +90,8 @@ func Fields(list []*processorv1.Field) (out []sheet.Field) {
 	return out
 }
 
-// query asks one function about the records of one Call.
-type query struct {
+// invocation asks one function about the records of one Call.
+type invocation struct {
 	p       *Processor
 	process *job.Process
 	records *sheet.Sheet // of the Call
@@ -100,7 +100,7 @@ type query struct {
 }
 
 // cut returns the end of the batch that begins at a record.
-func (q *query) cut(records *sheet.Sheet, from int) int {
+func (q *invocation) cut(records *sheet.Sheet, from int) int {
 	q.p.mu.Lock()
 	pace := q.p.mu.paces[q.process.Function]
 	q.p.mu.Unlock()
@@ -115,31 +115,31 @@ func (q *query) cut(records *sheet.Sheet, from int) int {
 }
 
 // ask returns the answer to a batch that begins at record number first of its sheet.
-func (q *query) ask(ctx context.Context, batch *sheet.Sheet, first int) (*sheet.Answer, error) {
+func (q *invocation) ask(ctx context.Context, batch *sheet.Sheet, first int) (*sheet.Answer, error) {
 	deadline := q.p.cfg.Deadline
-	a, err := q.once(ctx, batch, deadline)
+	a, err := q.sendBatch(ctx, batch, deadline)
 	if unanswered(err) && !tooLarge(err) && ctx.Err() == nil {
-		a, err = q.once(ctx, batch, deadline)
+		a, err = q.sendBatch(ctx, batch, deadline)
 	}
 	if unanswered(err) && ctx.Err() == nil {
-		return q.search(ctx, batch, first)
+		return q.bisect(ctx, batch, first)
 	}
 	return a, err
 }
 
 // unanswered reports whether an error says nothing about the records, so that they may be retried.
 func unanswered(err error) bool {
-	var none *noAnswer
+	var none *noAnswerError
 	return errors.As(err, &none) || errors.Is(err, sheet.ErrShape) || tooLarge(err)
 }
 
 func tooLarge(err error) bool { return status.Code(err) == codes.ResourceExhausted }
 
-// search bisects an unanswered batch, with a short deadline for each half, until one record is left. That record gets the
+// bisect bisects an unanswered batch, with a short deadline for each half, until one record is left. That record gets the
 // full deadline.
-func (q *query) search(ctx context.Context, batch *sheet.Sheet, first int) (*sheet.Answer, error) {
+func (q *invocation) bisect(ctx context.Context, batch *sheet.Sheet, first int) (*sheet.Answer, error) {
 	if batch.Rows == 1 {
-		a, err := q.once(ctx, batch, q.p.cfg.Deadline)
+		a, err := q.sendBatch(ctx, batch, q.p.cfg.Deadline)
 		if !unanswered(err) || ctx.Err() != nil {
 			return a, err
 		}
@@ -152,9 +152,9 @@ func (q *query) search(ctx context.Context, batch *sheet.Sheet, first int) (*she
 	var halves []*sheet.Answer
 	for _, rows := range [][]int{upTo(0, middle), upTo(middle, batch.Rows)} {
 		half := batch.Pick(rows)
-		a, err := q.once(ctx, half, q.p.cfg.Deadline/10)
+		a, err := q.sendBatch(ctx, half, q.p.cfg.Deadline/10)
 		if unanswered(err) && ctx.Err() == nil {
-			a, err = q.search(ctx, half, first+rows[0])
+			a, err = q.bisect(ctx, half, first+rows[0])
 		}
 		if err != nil {
 			return nil, err
@@ -164,8 +164,8 @@ func (q *query) search(ctx context.Context, batch *sheet.Sheet, first int) (*she
 	return sheet.Join(halves), nil
 }
 
-// once sends a batch and waits for its answer.
-func (q *query) once(ctx context.Context, batch *sheet.Sheet, deadline time.Duration) (*sheet.Answer, error) {
+// sendBatch sends a batch and waits for its answer.
+func (q *invocation) sendBatch(ctx context.Context, batch *sheet.Sheet, deadline time.Duration) (*sheet.Answer, error) {
 	c := &call{deadline: deadline, answer: make(chan answer, 1),
 		request: &processorv1.MapRequest{Function: q.process.Function, Version: uint32(q.process.Version), Count: uint32(batch.Rows),
 			Recorded: q.process.Recorded}}
@@ -181,9 +181,9 @@ func (q *query) once(ctx context.Context, batch *sheet.Sheet, deadline time.Dura
 		if a.err != nil {
 			return nil, a.err
 		}
-		out, err := read(a.response, q.gives, batch.Rows)
+		out, err := checkResponse(a.response, q.gives, batch.Rows)
 		if err == nil {
-			q.p.answered(q.process.Function, batch.Rows, a.took)
+			q.p.observeLatency(q.process.Function, batch.Rows, a.took)
 			q.p.keepWitness(q.process.Function, batch, out)
 		}
 		return out, err
@@ -192,16 +192,16 @@ func (q *query) once(ctx context.Context, batch *sheet.Sheet, deadline time.Dura
 	}
 }
 
-// answered records how long a function took.
-func (p *Processor) answered(function string, records int, took time.Duration) {
+// observeLatency records how long a function took.
+func (p *Processor) observeLatency(function string, records int, took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	fits := int(float64(records) * float64(aPace) / float64(max(took, time.Microsecond)))
 	p.mu.paces[function] = max(1, min(fits, sheet.MaxBatch, 4*max(records, p.mu.paces[function])))
 }
 
-// read checks a response for the given number of records.
-func read(r *processorv1.MapResponse, gives []sheet.Field, records int) (*sheet.Answer, error) {
+// checkResponse checks a response for the given number of records.
+func checkResponse(r *processorv1.MapResponse, gives []sheet.Field, records int) (*sheet.Answer, error) {
 	if int64(r.Count) != int64(records) {
 		return nil, fmt.Errorf("%w: it covers %d records, not %d", sheet.ErrShape, r.Count, records)
 	}

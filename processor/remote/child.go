@@ -19,16 +19,16 @@ const maxSocket = 103
 // statusTryLater is the exit status of a process whose error is caused by the machine or a service, not by the record.
 const statusTryLater = 75
 
-// tryLater describes that exit.
-type tryLater string
+// tempFailExit describes that exit.
+type tempFailExit string
 
-func (e tryLater) Error() string { return string(e) }
+func (e tempFailExit) Error() string { return string(e) }
 
 // child is one run of a process that a Processor has started.
 type child struct {
 	cmd    *exec.Cmd
 	input  io.Closer // the child's standard input: nothing is written to it, and the child exits when it closes
-	output *lines
+	output *lineWriter
 	folder string // holds its socket
 	socket string
 	// tooLarge says that a MemoryGuard has killed it.
@@ -39,7 +39,7 @@ type child struct {
 
 // launch starts a child in a process group of its own, so that kill also reaches its descendants.
 func launch(cfg *Config) (*child, error) {
-	c := &child{output: &lines{tell: cfg.Output}, ended: make(chan struct{})}
+	c := &child{output: &lineWriter{tell: cfg.Output}, ended: make(chan struct{})}
 	var err error
 	c.folder, err = os.MkdirTemp("", "ws")
 	if err == nil && len(c.folder) > maxSocket-2 {
@@ -88,8 +88,8 @@ func (c *child) kill() {
 	os.RemoveAll(c.folder)
 }
 
-// fate says how the child ended, with the last line that it printed.
-func (c *child) fate() string {
+// exitReason says how the child ended, with the last line that it printed.
+func (c *child) exitReason() string {
 	if c.tooLarge.Load() {
 		return containerFull
 	}
@@ -112,9 +112,9 @@ func (c *child) explain(closing context.Context, err error) error {
 	select {
 	case <-c.ended:
 		if c.cmd.ProcessState.ExitCode() == statusTryLater {
-			return tryLater(c.fate())
+			return tempFailExit(c.exitReason())
 		}
-		return errors.New(c.fate())
+		return errors.New(c.exitReason())
 	case <-time.After(2 * c.cmd.WaitDelay): // connections close before a process has ended
 	case <-closing.Done():
 	}

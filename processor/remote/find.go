@@ -17,29 +17,29 @@ import (
 // ErrFunction matches the errors which say that the function of a job is missing, or is not the one that the job describes.
 var ErrFunction = errors.New("not the function that the job calls")
 
-// unfit says why a processor does not serve a job.
-type unfit struct {
+// mismatchError says why a processor does not serve a job.
+type mismatchError struct {
 	why  string
-	near nearness
+	near matchLevel
 }
 
-// nearness says how close a processor comes to what a job calls. The closest one is what the user has meant.
-type nearness int
+// matchLevel says how close a processor comes to what a job calls. The closest one is what the user has meant.
+type matchLevel int
 
 const (
-	otherName nearness = iota
+	otherName matchLevel = iota
 	notRunning
 	lacksIt
 	otherVersion
 	otherFields
 )
 
-func (u *unfit) Error() string { return u.why }
+func (u *mismatchError) Error() string { return u.why }
 
-func (u *unfit) Is(target error) bool { return target == ErrFunction }
+func (u *mismatchError) Is(target error) bool { return target == ErrFunction }
 
-func unfitf(near nearness, format string, args ...any) *unfit {
-	return &unfit{fmt.Sprintf(format, args...), near}
+func mismatchf(near matchLevel, format string, args ...any) *mismatchError {
+	return &mismatchError{fmt.Sprintf(format, args...), near}
 }
 
 // wanted is a function or a fold, as a job describes it.
@@ -76,13 +76,13 @@ func (w *wanted) in(d *processorv1.DescribeResponse) (*processorv1.Function, err
 	i := slices.IndexFunc(among, named)
 	switch {
 	case i < 0 && slices.ContainsFunc(others, named):
-		return nil, unfitf(lacksIt, "%s is %s", w.Call(), otherKind)
+		return nil, mismatchf(lacksIt, "%s is %s", w.Call(), otherKind)
 	case i < 0:
 		var names []string
 		for _, f := range slices.Concat(among, others) {
 			names = append(names, f.Name)
 		}
-		return nil, unfitf(lacksIt, "the processor %s has no %s, only %s", d.Name, w.Function, strings.Join(names, ", "))
+		return nil, mismatchf(lacksIt, "the processor %s has no %s, only %s", d.Name, w.Function, strings.Join(names, ", "))
 	}
 	f := among[i]
 	takes := Fields(f.Takes)
@@ -93,11 +93,11 @@ func (w *wanted) in(d *processorv1.DescribeResponse) (*processorv1.Function, err
 	switch {
 	case mutant.On("any-version-will-do"):
 	case f.Version != uint32(w.Version):
-		return nil, unfitf(otherVersion, "%s has version %d here, and the job asks for %d", w.Call(), f.Version, w.Version)
+		return nil, mismatchf(otherVersion, "%s has version %d here, and the job asks for %d", w.Call(), f.Version, w.Version)
 	case !slices.Equal(takes, w.takes):
-		return nil, unfitf(otherFields, "%s takes %s here, and the job says %s", w.Call(), sheet.Show(takes), sheet.Show(w.takes))
+		return nil, mismatchf(otherFields, "%s takes %s here, and the job says %s", w.Call(), sheet.Show(takes), sheet.Show(w.takes))
 	case !slices.Equal(gives, w.gives):
-		return nil, unfitf(otherFields, "%s gives %s here, and the job says %s", w.Call(), sheet.Show(gives), sheet.Show(w.gives))
+		return nil, mismatchf(otherFields, "%s gives %s here, and the job says %s", w.Call(), sheet.Show(gives), sheet.Show(w.gives))
 	}
 	return f, nil
 }
@@ -106,9 +106,9 @@ func (w *wanted) in(d *processorv1.DescribeResponse) (*processorv1.Function, err
 // don't run, since their names are unknown.
 func (s Set) find(w *wanted) (*Processor, error) {
 	if len(s) == 0 {
-		return nil, unfitf(otherName, "this node has no processors, and the job calls %s", w.Call())
+		return nil, mismatchf(otherName, "this node has no processors, and the job calls %s", w.Call())
 	}
-	var all []*unfit
+	var all []*mismatchError
 	var names []string
 	for _, p := range s {
 		p.mu.Lock()
@@ -117,18 +117,18 @@ func (s Set) find(w *wanted) (*Processor, error) {
 		switch {
 		case d != nil:
 			_, err := w.in(d)
-			u, ok := errors.AsType[*unfit](err)
+			u, ok := errors.AsType[*mismatchError](err)
 			if !ok {
 				return p, nil
 			}
 			all, names = append(all, u), append(names, d.Name)
 		case down != nil:
-			all = append(all, unfitf(notRunning, "%v", p.isDown(down)))
+			all = append(all, mismatchf(notRunning, "%v", p.isDown(down)))
 		default:
-			all = append(all, unfitf(notRunning, "%s does not run: it is still starting", p.Name()))
+			all = append(all, mismatchf(notRunning, "%s does not run: it is still starting", p.Name()))
 		}
 	}
-	slices.SortStableFunc(all, func(a, b *unfit) int { return cmp.Compare(b.near, a.near) })
+	slices.SortStableFunc(all, func(a, b *mismatchError) int { return cmp.Compare(b.near, a.near) })
 	if all[0].near == otherName {
 		return nil, noneNamed(w, slices.Compact(names)...)
 	}
@@ -138,9 +138,9 @@ func (s Set) find(w *wanted) (*Processor, error) {
 			reasons = append(reasons, u.why)
 		}
 	}
-	return nil, unfitf(all[0].near, "%s", strings.Join(reasons, "; "))
+	return nil, mismatchf(all[0].near, "%s", strings.Join(reasons, "; "))
 }
 
 func noneNamed(w *wanted, names ...string) error {
-	return unfitf(otherName, "no processor is named %s, only %s", w.Processor, strings.Join(names, ", "))
+	return mismatchf(otherName, "no processor is named %s, only %s", w.Processor, strings.Join(names, ", "))
 }

@@ -30,14 +30,14 @@ type foldCall struct {
 
 // serveFolds hands calls of folds to one process, one at a time, until ctx ends. It kills a process that misses its
 // deadline.
-func (p *Processor) serveFolds(ctx context.Context, client processorv1.ProcessorServiceClient, fate func(error) error, end func()) {
+func (p *Processor) serveFolds(ctx context.Context, client processorv1.ProcessorServiceClient, explain func(error) error, end func()) {
 	for ctx.Err() == nil {
 		select {
 		case c := <-p.folds:
 			p.folded.Add(1)
 			err := c.ask(ctx, client, p.cfg)
 			if err != nil && !resumable(err) {
-				err = fate(err)
+				err = explain(err)
 				end()
 			}
 			c.done <- err
@@ -170,7 +170,7 @@ func foldRequest(j *job.Job, takes []sheet.Field, parts []fold.Part) (*processor
 // readFolded decodes a response and checks its columns. processor/fold checks the result for each key.
 func readFolded(r *processorv1.FoldResponse, gives []sheet.Field, parts []fold.Part) ([]fold.Reply, error) {
 	times := r.GetTimes().GetInts()
-	rows, err := read(&processorv1.MapResponse{Count: uint32(len(times)), Gives: r.Gives}, gives, len(times))
+	rows, err := checkResponse(&processorv1.MapResponse{Count: uint32(len(times)), Gives: r.Gives}, gives, len(times))
 	if err != nil {
 		return nil, err
 	}

@@ -14,7 +14,7 @@ import (
 
 // Try implements fold.Court.
 func (p *Processor) Try(ctx context.Context, j *job.Job, c fold.Case) (replies []fold.Reply, _ error) {
-	if p.cfg.Socket != "" || passes(c.Failed) {
+	if p.cfg.Socket != "" || isTransient(c.Failed) {
 		return nil, c.Failed
 	}
 	f, err := p.foldOf(ctx, j)

@@ -36,7 +36,7 @@ func FuzzAnswer(f *testing.F) {
 		if err != nil {
 			return
 		}
-		a, err := read(&r, gives, 2)
+		a, err := checkResponse(&r, gives, 2)
 		if err != nil {
 			return
 		}

@@ -15,8 +15,8 @@ const (
 	perSecond = 10
 )
 
-// lines passes on what is written to it, line by line.
-type lines struct {
+// lineWriter passes on what is written to it, line by line.
+type lineWriter struct {
 	tell func(line string) // nil: nobody
 	mu   struct {
 		sync.Mutex
@@ -29,7 +29,7 @@ type lines struct {
 }
 
 // Write implements io.Writer. It never fails: printing must not kill a process.
-func (l *lines) Write(b []byte) (int, error) {
+func (l *lineWriter) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for rest := b; len(rest) > 0; {
@@ -48,7 +48,7 @@ func (l *lines) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-func (l *lines) lineLocked(now time.Time) {
+func (l *lineWriter) lineLocked(now time.Time) {
 	line := strings.TrimRight(strings.ToValidUTF8(string(l.mu.rest), "?"), "\r ")
 	l.mu.rest = l.mu.rest[:0]
 	if line == "" {
@@ -84,7 +84,7 @@ func trailer(line string) bool {
 }
 
 // lastLine returns the last line that was written and is no trailer, even without a final newline.
-func (l *lines) lastLine() string {
+func (l *lineWriter) lastLine() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.mu.rest) > 0 {

@@ -77,7 +77,7 @@ func (g *MemoryGuard) add(c *child) {
 // watch looks at the memory for as long as there are children.
 func (g *MemoryGuard) watch() {
 	for g.prune() {
-		room := g.room()
+		room := g.available()
 		if room < 0 && !mutant.On("container-runs-full") {
 			g.killLargest()
 		}
@@ -100,8 +100,8 @@ func (g *MemoryGuard) prune() bool {
 	return g.watching
 }
 
-// room returns how many bytes the container may still take. The page cache does not count, since the kernel frees it first.
-func (g *MemoryGuard) room() int64 {
+// available returns how many bytes the container may still take. The page cache does not count, since the kernel frees it first.
+func (g *MemoryGuard) available() int64 {
 	limit := g.number(g.cgroup+"/memory.max", 0) // it can be changed while the container runs
 	if limit == 0 {
 		return fastestGrowth

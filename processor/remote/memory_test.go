@@ -32,7 +32,7 @@ func TestTheLargestProcessIsKilledBeforeItsContainerIsFull(t *testing.T) {
 	write("sys/fs/cgroup/pod/memory.max", "%d\n", 1024<<20)
 	write("sys/fs/cgroup/pod/memory.stat", "anon %d\nfile %d\n", 500<<20, 520<<20)
 	g := newMemoryGuard(os.DirFS(root))
-	if room := g.room(); room != 492<<20 {
+	if room := g.available(); room != 492<<20 {
 		t.Errorf("beside the page cache there is room for %d MiB", room>>20)
 	}
 	for range 2 {
@@ -55,8 +55,8 @@ func TestTheLargestProcessIsKilledBeforeItsContainerIsFull(t *testing.T) {
 		case <-time.After(20 * time.Second):
 			t.Fatal("the process lives on")
 		}
-		if fate := c.fate(); !strings.Contains(fate, "nearly out of memory") {
-			t.Error(fate)
+		if reason := c.exitReason(); !strings.Contains(reason, "nearly out of memory") {
+			t.Error(reason)
 		}
 	}
 }

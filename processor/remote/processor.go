@@ -100,7 +100,7 @@ func Start(cfg Config) *Processor {
 	p.mu.changed, p.mu.paces, p.mu.witnesses = make(chan struct{}), make(map[string]int), make(map[string]*sheet.Sheet)
 	p.mu.foldWitnesses, p.passed = make(map[string]*processorv1.FoldRequest), make(map[string][]time.Time)
 	for range max(cfg.Processes, 1) {
-		p.all.Go(func() { p.keep(ctx) })
+		p.all.Go(func() { p.supervise(ctx) })
 	}
 	return p
 }
@@ -166,9 +166,9 @@ func (p *Processor) send(ctx context.Context, c *call) error {
 	}
 }
 
-// tell records the description of a process that begins to serve. A nil d means that a process ended; down says why, if it
+// setDescription records the description of a process that begins to serve. A nil d means that a process ended; down says why, if it
 // never served.
-func (p *Processor) tell(d *processorv1.DescribeResponse, down error) {
+func (p *Processor) setDescription(d *processorv1.DescribeResponse, down error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
@@ -183,20 +183,20 @@ func (p *Processor) tell(d *processorv1.DescribeResponse, down error) {
 	p.mu.changed = make(chan struct{})
 }
 
-// keep keeps one process running.
-func (p *Processor) keep(ctx context.Context) {
+// supervise keeps one process running.
+func (p *Processor) supervise(ctx context.Context) {
 	backoff := clock.Backoff{First: firstPause, Last: longestPause}
 	for ctx.Err() == nil {
 		began := time.Now()
-		described, err := p.live(ctx)
+		described, err := p.runProcess(ctx)
 		if ctx.Err() != nil {
 			return
 		}
 		if p.cfg.Ended != nil {
-			p.cfg.Ended(cause(described, err))
+			p.cfg.Ended(endCause(described, err))
 		}
 		if described {
-			p.tell(nil, nil)
+			p.setDescription(nil, nil)
 		}
 		// A record may have crashed it, and restarting without a pause finds that record sooner. A process that exits by
 		// itself at once counts as a failed start.
@@ -204,15 +204,15 @@ func (p *Processor) keep(ctx context.Context) {
 			backoff.Reset()
 			continue
 		}
-		p.tell(nil, err)
+		p.setDescription(nil, err)
 		if !backoff.Sleep(ctx) {
 			return
 		}
 	}
 }
 
-// cause returns the word for why a process has ended; see Config.Ended.
-func cause(served bool, err error) string {
+// endCause returns the word for why a process has ended; see Config.Ended.
+func endCause(served bool, err error) string {
 	switch {
 	case !served:
 		return "start"
@@ -222,11 +222,11 @@ func cause(served bool, err error) string {
 	return "exit"
 }
 
-// live runs one process and the connection to it. It reports whether the process served, and why it stopped.
-func (p *Processor) live(closing context.Context) (served bool, err error) {
+// runProcess runs one process and the connection to it. It reports whether the process served, and why it stopped.
+func (p *Processor) runProcess(closing context.Context) (served bool, err error) {
 	ctx, cancel := context.WithCancel(closing)
 	defer cancel()
-	socket, fate := p.cfg.Socket, func(err error) error { return err }
+	socket, explain := p.cfg.Socket, func(err error) error { return err }
 	if socket == "" {
 		c, err := launch(&p.cfg)
 		if err != nil {
@@ -240,7 +240,7 @@ func (p *Processor) live(closing context.Context) (served bool, err error) {
 			case <-ctx.Done():
 			}
 		}()
-		socket, fate = c.socket, func(err error) error { return c.explain(closing, err) }
+		socket, explain = c.socket, func(err error) error { return c.explain(closing, err) }
 	} else { // whoever started it has made sure that it listens
 		try, err := net.Dial("unix", socket)
 		if err != nil {
@@ -258,22 +258,22 @@ func (p *Processor) live(closing context.Context) (served bool, err error) {
 	d, err := client.Describe(begin, &processorv1.DescribeRequest{}, grpc.WaitForReady(true))
 	done()
 	if err != nil {
-		return false, fate(fmt.Errorf("it does not serve: %w", err))
+		return false, explain(fmt.Errorf("it does not serve: %w", err))
 	}
 	folded := p.folded.Load()
-	p.tell(d, nil)
-	p.all.Go(func() { p.serveFolds(ctx, client, fate, cancel) })
+	p.setDescription(d, nil)
+	p.all.Go(func() { p.serveFolds(ctx, client, explain, cancel) })
 	for {
 		failed, err := p.stream(ctx, client)
 		if len(failed) > 0 && resumable(err) {
-			reply(failed[:1], err)
-			reply(failed[1:], &noAnswer{err})
+			failCalls(failed[:1], err)
+			failCalls(failed[1:], &noAnswerError{err})
 			continue
 		}
-		if err = fate(err); len(failed) == 0 && p.folded.Load() == folded {
+		if err = explain(err); len(failed) == 0 && p.folded.Load() == folded {
 			err = fmt.Errorf("%w: %w", errUnasked, err)
 		}
-		reply(failed, &noAnswer{err})
+		failCalls(failed, &noAnswerError{err})
 		return true, err
 	}
 }

@@ -197,7 +197,7 @@ func TestCloseDoesNotWait(t *testing.T) {
 
 func TestOutputIsBounded(t *testing.T) {
 	var told []string
-	l := &lines{tell: func(line string) { told = append(told, line) }}
+	l := &lineWriter{tell: func(line string) { told = append(told, line) }}
 	for range 1000 {
 		if _, err := l.Write([]byte("a\nb" + strings.Repeat("c", 2*maxLine) + "\n\n")); err != nil {
 			t.Fatal(err)
@@ -274,7 +274,7 @@ func TestASetSpeaksOnlyOfTheProcessorThatWasMeant(t *testing.T) {
 }
 
 func TestTheLastLineIsTheErrorAndNotItsStack(t *testing.T) {
-	l := new(lines)
+	l := new(lineWriter)
 	fmt.Fprint(l, "throw e;\n^\n\nError: Cannot find package\n    at load (a.js:1:1) {\n  code: 1\n}\n\nNode.js v20.1.0\n")
 	if got := l.lastLine(); got != "Error: Cannot find package" {
 		t.Error(got)

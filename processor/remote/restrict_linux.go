@@ -12,13 +12,13 @@ import (
 // limit).
 func restrict(pid int, memory uint64) error {
 	if err := syscall.Setpriority(syscall.PRIO_PGRP, pid, 10); err != nil {
-		return gone(err)
+		return ignoreExited(err)
 	}
 	if err := os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", pid), []byte("1000"), 0); err != nil {
-		return gone(err)
+		return ignoreExited(err)
 	}
 	if memory == 0 {
 		return nil
 	}
-	return gone(unix.Prlimit(pid, unix.RLIMIT_DATA, &unix.Rlimit{Cur: memory, Max: memory}, nil))
+	return ignoreExited(unix.Prlimit(pid, unix.RLIMIT_DATA, &unix.Rlimit{Cur: memory, Max: memory}, nil))
 }

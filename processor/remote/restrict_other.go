@@ -6,5 +6,5 @@ import "syscall"
 
 // restrict lowers a process's priority. Its memory is not bounded: this system has no such limit for another process.
 func restrict(pid int, _ uint64) error {
-	return gone(syscall.Setpriority(syscall.PRIO_PGRP, pid, 10))
+	return ignoreExited(syscall.Setpriority(syscall.PRIO_PGRP, pid, 10))
 }

@@ -30,15 +30,15 @@ type answer struct {
 	err      error
 }
 
-// noAnswer says why a batch has no answer. It implies nothing about the records.
-type noAnswer struct{ cause error }
+// noAnswerError says why a batch has no answer. It implies nothing about the records.
+type noAnswerError struct{ cause error }
 
-func (e *noAnswer) Error() string { return "no answer: " + e.cause.Error() }
+func (e *noAnswerError) Error() string { return "no answer: " + e.cause.Error() }
 
-func (e *noAnswer) Unwrap() error { return e.cause }
+func (e *noAnswerError) Unwrap() error { return e.cause }
 
-// reply tells calls why they have no answer.
-func reply(calls []*call, err error) {
+// failCalls tells calls why they have no answer.
+func failCalls(calls []*call, err error) {
 	for _, c := range calls {
 		c.answer <- answer{err: err}
 	}

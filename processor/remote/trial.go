@@ -20,12 +20,12 @@ const (
 )
 
 // try finds out whether the record or the processor is at fault when a record sent alone gets no answer.
-func (q *query) try(ctx context.Context, record *sheet.Sheet, number int, failed error) (a *sheet.Answer, _ error) {
+func (q *invocation) try(ctx context.Context, record *sheet.Sheet, number int, failed error) (a *sheet.Answer, _ error) {
 	named := func(why error) error {
 		return &sheet.Fault{Record: number, What: fmt.Sprintf("the processor does not answer this record, even when it is sent alone: %v", why)}
 	}
 	witnesses := q.witnesses(number)
-	if q.p.cfg.Socket != "" || len(witnesses) == 0 || q.process.Recorded && passes(failed) {
+	if q.p.cfg.Socket != "" || len(witnesses) == 0 || q.process.Recorded && isTransient(failed) {
 		return nil, named(failed)
 	}
 	proved, err := q.p.prove(ctx, q.process.Function, q.process.Recorded, func(fresh *Processor) (ended bool, err error) {
@@ -44,9 +44,9 @@ func (q *query) try(ctx context.Context, record *sheet.Sheet, number int, failed
 	return a, err
 }
 
-// passes reports whether a process said, as it exited, that its error may be temporary.
-func passes(err error) bool {
-	_, ok := errors.AsType[tryLater](err)
+// isTransient reports whether a process said, as it exited, that its error may be temporary.
+func isTransient(err error) bool {
+	_, ok := errors.AsType[tempFailExit](err)
 	return ok && !mutant.On("verdict-for-a-service")
 }
 
@@ -71,7 +71,7 @@ func (p *Processor) prove(ctx context.Context, function string, recorded bool, t
 	for range maxTries {
 		fresh, ended := Start(cfg), false
 		ended, err = trial(fresh)
-		if fresh.Close(); !ended || ctx.Err() != nil || recorded && passes(err) {
+		if fresh.Close(); !ended || ctx.Err() != nil || recorded && isTransient(err) {
 			return false, err
 		}
 	}
@@ -83,7 +83,7 @@ func (p *Processor) prove(ctx context.Context, function string, recorded bool, t
 
 // witnesses returns the records to send before the one with the given number: one that the function has answered, and
 // others of the same call.
-func (q *query) witnesses(number int) (list []*sheet.Sheet) {
+func (q *invocation) witnesses(number int) (list []*sheet.Sheet) {
 	q.p.mu.Lock()
 	known := q.p.mu.witnesses[q.process.Function]
 	q.p.mu.Unlock()
@@ -100,10 +100,10 @@ func (q *query) witnesses(number int) (list []*sheet.Sheet) {
 
 // trial asks a fresh process about a witness, and then about the record. witnessed is false if it did not get past the
 // witnesses.
-func (q *query) trial(ctx context.Context, record *sheet.Sheet, witnesses []*sheet.Sheet) (a *sheet.Answer, witnessed bool, err error) {
+func (q *invocation) trial(ctx context.Context, record *sheet.Sheet, witnesses []*sheet.Sheet) (a *sheet.Answer, witnessed bool, err error) {
 	for _, witness := range witnesses {
-		if a, err = q.once(ctx, witness, q.p.cfg.Deadline); err == nil && a.Refused(0) == "" { // an SDK may refuse without calling the function
-			a, err = q.once(ctx, record, q.p.cfg.Deadline)
+		if a, err = q.sendBatch(ctx, witness, q.p.cfg.Deadline); err == nil && a.Refused(0) == "" { // an SDK may refuse without calling the function
+			a, err = q.sendBatch(ctx, record, q.p.cfg.Deadline)
 			return a, true, err
 		}
 		if err != nil && !unanswered(err) {

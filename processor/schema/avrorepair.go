@@ -142,18 +142,18 @@ func keepAliases(in, out map[string]any) {
 func (r *repair) field(in map[string]any, namespace string) map[string]any {
 	out := map[string]any{"name": in["name"], "type": r.schema(in["type"], namespace)}
 	keepAliases(in, out)
-	if v, ok := in["default"]; ok && r.defaults && r.suits(v, out["type"]) {
+	if v, ok := in["default"]; ok && r.defaults && r.defaultFits(v, out["type"]) {
 		out["default"] = v
 	}
 	return out
 }
 
-// suits reports whether a default is of the kind of JSON value that a repaired schema takes.
-func (r *repair) suits(value, schema any) bool {
+// defaultFits reports whether a default is of the kind of JSON value that a repaired schema takes.
+func (r *repair) defaultFits(value, schema any) bool {
 	kind, _ := schema.(string)
 	switch s := schema.(type) {
 	case []any:
-		return slices.ContainsFunc(s, func(branch any) bool { return r.suits(value, branch) })
+		return slices.ContainsFunc(s, func(branch any) bool { return r.defaultFits(value, branch) })
 	case map[string]any:
 		kind, _ = s["type"].(string)
 	}

@@ -118,17 +118,17 @@ func alternatives(list []*Type, t *Type) []*Type {
 type Hash [16]byte
 
 // Pinned returns the hash of all that a reader's type says about the wanted fields. Other fields, documentation and spelling are no part of it.
-func (t *Type) Pinned(w *Want) Hash { return pinner{}.hash(t, w) }
+func (t *Type) Pinned(w *Want) Hash { return hasher{}.hash(t, w) }
 
 type pinned struct {
 	t *Type
 	w *Want
 }
 
-// pinner caches what it has hashed: unions can reach one type by very many paths.
-type pinner map[pinned]Hash
+// hasher caches what it has hashed: unions can reach one type by very many paths.
+type hasher map[pinned]Hash
 
-func (p pinner) hash(t *Type, w *Want) Hash {
+func (p hasher) hash(t *Type, w *Want) Hash {
 	if h, ok := p[pinned{t, w}]; ok {
 		return h
 	}

@@ -16,8 +16,8 @@ import (
 // MaxFileBytes bounds a configuration file.
 const MaxFileBytes = 1 << 20
 
-// unit is a scalar with its own syntax.
-type unit interface {
+// scalar is a scalar with its own syntax.
+type scalar interface {
 	parse(text string) error
 	expects() string
 }
@@ -85,7 +85,7 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, path string) {
 		v.Set(reflect.New(v.Type().Elem()))
 		v = v.Elem()
 	}
-	if u, ok := v.Addr().Interface().(unit); ok {
+	if u, ok := v.Addr().Interface().(scalar); ok {
 		if n.Kind != yaml.ScalarNode || u.parse(n.Value) != nil {
 			d.Fail(n, u.expects(), "%s is %s", path, kindOf(n))
 		}

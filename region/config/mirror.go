@@ -37,7 +37,7 @@ type Origin struct {
 	Region string `yaml:"region"`
 	Kafka  Kafka  `yaml:"kafka"`
 	// Renewed lists topics that were deleted and recreated there, and whose copies are to continue with the new ones.
-	Renewed []Renewed `yaml:"renewed,omitempty"`
+	Renewed []RecreatedTopic `yaml:"renewed,omitempty"`
 }
 
 // Relay is a region that holds copies of the origins' topics.
@@ -46,14 +46,14 @@ type Relay struct {
 	Kafka  Kafka  `yaml:"kafka"`
 }
 
-// Renewed is a topic that was recreated, and the id that its cluster gave it then: 32 hexadecimal digits.
-type Renewed struct {
+// RecreatedTopic is a topic that was recreated, and the id that its cluster gave it then: 32 hexadecimal digits.
+type RecreatedTopic struct {
 	Topic string `yaml:"topic"`
 	ID    string `yaml:"id"`
 }
 
 // TopicID returns the id; zero if it is not a valid id.
-func (r Renewed) TopicID() (id [16]byte) {
+func (r RecreatedTopic) TopicID() (id [16]byte) {
 	if b, err := hex.DecodeString(r.ID); err == nil && len(b) == len(id) {
 		copy(id[:], b)
 	}

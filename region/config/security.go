@@ -22,12 +22,12 @@ type Security struct {
 
 // Access names who may call, besides those whose certificates say so themselves.
 type Access struct {
-	Tokens string      `yaml:"tokens,omitempty"` // a file, see Tokens
-	Names  []OtherName `yaml:"names,omitempty"`
+	Tokens string            `yaml:"tokens,omitempty"` // a file, see Tokens
+	Names  []CertificateRole `yaml:"names,omitempty"`
 }
 
-// OtherName gives a role to a certificate that its issuer names by other rules.
-type OtherName struct {
+// CertificateRole gives a role to a certificate that its issuer names by other rules.
+type CertificateRole struct {
 	Name   string      `yaml:"name"` // its URI
 	Role   secure.Role `yaml:"role"`
 	Region string      `yaml:"region,omitempty"` // of a node

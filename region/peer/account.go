@@ -23,7 +23,7 @@ func (s *Shard) Shown(g *shard.Generation) int64 {
 	most := crdt.MinTime
 	for _, p := range s.pullers {
 		p.mu.Lock()
-		if told := p.in.book.told[g.ID]; told != nil {
+		if told := p.in.reported.told[g.ID]; told != nil {
 			most = max(most, told.Shown)
 		}
 		p.mu.Unlock()
@@ -67,7 +67,7 @@ func (s *Shard) account(ctx context.Context, from crdt.RegionID, address string,
 	defer cancel()
 	watch := conn.watch(s.o.Timing.Silence, cancel)
 	defer watch.stop()
-	stream, err := peerv1.NewPeerServiceClient(conn).Account(sendOn(ctx, s.o.Replica.Config().Shard), in)
+	stream, err := peerv1.NewPeerServiceClient(conn).Account(withForwarding(ctx, s.o.Replica.Config().Shard), in)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func (s *Shard) account(ctx context.Context, from crdt.RegionID, address string,
 		if err != nil {
 			return nil, err
 		}
-		watch.heard()
+		watch.reset()
 		if h := m.GetHead(); h != nil {
 			a.Full, a.Partial, a.Shown = h.Full, h.Partial, h.Shown
 			a.Points, err = crdt.DecodeFrontier(h.Points)

@@ -22,11 +22,11 @@ const (
 // from here cost nothing. It is safe for concurrent use.
 type Directory struct {
 	mu      sync.Mutex
-	regions map[crdt.RegionID]*entries
+	regions map[crdt.RegionID]*regionAddresses
 }
 
-// entries are the addresses of one region.
-type entries struct {
+// regionAddresses are the addresses of one region.
+type regionAddresses struct {
 	seeds    []string // as configured
 	revision uint64   // of the list in told
 	told     []string // at most MaxLearned
@@ -36,10 +36,10 @@ type entries struct {
 
 // NewDirectory returns a Directory with the configured addresses of all regions but Self.
 func NewDirectory(id Identity) *Directory {
-	d := &Directory{regions: map[crdt.RegionID]*entries{}}
+	d := &Directory{regions: map[crdt.RegionID]*regionAddresses{}}
 	for _, m := range id.Members {
 		if m.Region != id.Self {
-			d.regions[m.Region] = &entries{seeds: slices.Clone(m.Addresses), proven: map[string]bool{}}
+			d.regions[m.Region] = &regionAddresses{seeds: slices.Clone(m.Addresses), proven: map[string]bool{}}
 		}
 	}
 	return d

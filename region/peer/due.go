@@ -17,7 +17,7 @@ import (
 func (s *Shard) Due() (list []stall.Sight) {
 	st := s.o.Replica.State()
 	for _, p := range s.pullers {
-		if !st.Removed() && s.counts(p.peer.Region) {
+		if !st.Removed() && s.isMember(p.peer.Region) {
 			list = p.due(list, st, time.Now())
 		}
 	}
@@ -27,7 +27,7 @@ func (s *Shard) Due() (list []stall.Sight) {
 // due appends what is due from the peer.
 func (p *puller) due(list []stall.Sight, st *shard.State, now time.Time) []stall.Sight {
 	p.mu.Lock()
-	told, tips, failed := maps.Clone(p.in.book.told), p.in.book.tips, maps.Clone(p.in.failed)
+	told, tips, failed := maps.Clone(p.in.reported.told), p.in.reported.tips, maps.Clone(p.in.failed)
 	silent, ended := !p.in.connected || now.Sub(p.in.heard) > p.timing.Silence, p.in.ended
 	p.mu.Unlock()
 	region := string(p.peer.Region)

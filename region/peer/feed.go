@@ -28,7 +28,7 @@ type feed struct {
 	server   *Server
 	shard    *Shard
 	stream   grpc.BidiStreamingServer[peerv1.PullRequest, peerv1.PullResponse]
-	in       *intake
+	in       *requestQueue
 	out      *schedule
 	credit   int64
 	inParts  bool         // the puller takes standings in parts
@@ -96,7 +96,7 @@ func (f *feed) listen() error {
 			return fmt.Errorf("%w: a credit of %d bytes on top of %d", ErrProtocol, m.Credit, f.credit)
 		}
 		f.credit += int64(m.Credit)
-		if err := errors.Join(f.out.book.take(m.Standings, 0), f.out.book.takeTips(m.Marks, 0, tableHead{})); err != nil {
+		if err := errors.Join(f.out.reported.take(m.Standings, 0), f.out.reported.takeTips(m.Marks, 0, tableHead{})); err != nil {
 			return err
 		}
 	}
@@ -128,16 +128,16 @@ func (f *feed) step(now time.Time) (more bool, err error) {
 		f.server.bytes.Add(uint64(cost))
 		scanned = !more
 		if cost > maxBatch { // a command of the largest size leaves no room for anything else
-			if err := f.stream.Send(&peerv1.PullResponse{Entries: m.Entries, Applied: f.out.told()}); err != nil {
+			if err := f.stream.Send(&peerv1.PullResponse{Entries: m.Entries, Applied: f.out.sentThrough()}); err != nil {
 				return false, err
 			}
 			m.Entries = nil
 		}
 	}
-	m.Applied, m.BeyondLog = f.out.told(), f.out.beyond
+	m.Applied, m.BeyondLog = f.out.sentThrough(), f.out.beyond
 	m.Registry = f.entriesOfRegistry()
 	if scanned && now.Sub(f.lastAt) >= f.shard.o.Timing.Summaries && f.shard.tellsIdle(now) {
-		list, index, err := f.shard.teller.tell()
+		list, index, err := f.shard.summarizer.summarize()
 		if err != nil {
 			return false, err
 		}

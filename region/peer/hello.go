@@ -38,9 +38,9 @@ func (id *Identity) Removed(region crdt.RegionID) bool {
 // removed is the reason for refusing a region that was removed from the deployment.
 const removed = "removed"
 
-// tell adds to a refusal the registry's entry by which the caller's region was removed: that region may have been away, and believe that
+// attachEntry adds to a refusal the registry's entry by which the caller's region was removed: that region may have been away, and believe that
 // it still owns what it owned.
-func (id *Identity) tell(refusal error) error {
+func (id *Identity) attachEntry(refusal error) error {
 	full, err := status.Convert(refusal).WithDetails(&peerv1.Removed{Regions: shard.Encode(members.NewTell(id.Registry()))})
 	if err != nil {
 		return refusal
@@ -48,8 +48,8 @@ func (id *Identity) tell(refusal error) error {
 	return full.Err()
 }
 
-// told returns that entry from another region's refusal, nil if the refusal has another reason.
-func (id *Identity) told(refusal error) *members.Tell {
+// attachedEntry returns that entry from another region's refusal, nil if the refusal has another reason.
+func (id *Identity) attachedEntry(refusal error) *members.Tell {
 	for _, d := range status.Convert(refusal).Details() {
 		r, ok := d.(*peerv1.Removed)
 		if !ok {

@@ -17,8 +17,8 @@ import (
 	"github.com/watershed-db/watershed/region/staging"
 )
 
-// joining is a state join of one origin on its way.
-type joining struct {
+// stateJoin is a state join of one origin on its way.
+type stateJoin struct {
 	*puller
 	key  originKey
 	head *peerv1.StateHead
@@ -26,7 +26,7 @@ type joining struct {
 }
 
 // check reads the head, and fails if the state must not be installed.
-func (j *joining) check(have crdt.Frontier) (err error) {
+func (j *stateJoin) check(have crdt.Frontier) (err error) {
 	if j.head == nil {
 		return fmt.Errorf("%w: a state without a head", ErrProtocol)
 	}
@@ -55,7 +55,7 @@ func (j *joining) check(have crdt.Frontier) (err error) {
 }
 
 // fill writes the cells of a stream into a copy of the origin.
-func (j *joining) fill(ctx context.Context, c *staging.Copy, next func() (*peerv1.StateChunk, error)) error {
+func (j *stateJoin) fill(ctx context.Context, c *staging.Copy, next func() (*peerv1.StateChunk, error)) error {
 	for {
 		m, err := next()
 		if err != nil {
@@ -79,7 +79,7 @@ func (j *joining) fill(ctx context.Context, c *staging.Copy, next func() (*peerv
 }
 
 // install switches to the copy.
-func (j *joining) install(ctx context.Context, c *staging.Copy, have crdt.Frontier) error {
+func (j *stateJoin) install(ctx context.Context, c *staging.Copy, have crdt.Frontier) error {
 	install := &shard.Install{Chunks: c.Chunks, Install: crdt.Install{
 		Generation: j.key.generation, Origin: j.key.origin, Copy: c.Number, To: j.to, Horizon: j.head.Horizon}}
 	for _, src := range have.Sources() {

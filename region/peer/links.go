@@ -34,7 +34,7 @@ type link struct {
 	received atomic.Int64 // bytes
 }
 
-func (l *link) hear() { l.heard.Store(time.Now().UnixMilli()) }
+func (l *link) markHeard() { l.heard.Store(time.Now().UnixMilli()) }
 
 // NewLinks returns an empty set. The options come on top of those of all connections between nodes.
 func NewLinks(options ...grpc.DialOption) *Links {
@@ -72,7 +72,7 @@ func (l *Links) to(region crdt.RegionID, address string) (*link, error) {
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
 	}
 	at.ClientConn = conn
-	at.hear()
+	at.markHeard()
 	l.open[target] = at
 	return at, nil
 }

@@ -24,23 +24,23 @@ const steadyFor = 30 * time.Second
 // drawnFormat is the first format that has drawn actors.
 const drawnFormat = 2
 
-// reign is one uninterrupted period of leading the shard.
-type reign struct {
+// leadership is one uninterrupted period of leading the shard.
+type leadership struct {
 	began  time.Time
 	steady bool // earlier leaders have already recovered what the region may have forgotten
 
 	mu    sync.Mutex
-	actor table.Actor // drawn for this reign; 0 for not yet
+	actor table.Actor // drawn for this leadership; 0 for not yet
 }
 
-func (s *Shard) newReign(now time.Time) *reign {
-	return &reign{began: now, steady: s.o.LeaderUptime != nil && s.o.LeaderUptime() >= steadyFor}
+func (s *Shard) newLeadership(now time.Time) *leadership {
+	return &leadership{began: now, steady: s.o.LeaderUptime != nil && s.o.LeaderUptime() >= steadyFor}
 }
 
 // Actor returns the actor as which the region writes tables while this node leads the shard; it writes once the shard has begun as that
 // actor. It returns 0 if this node has only begun to lead.
 func (s *Shard) Actor() table.Actor {
-	st, now := s.o.Replica.State(), s.reign.Load()
+	st, now := s.o.Replica.State(), s.leadership.Load()
 	t := st.Tables()
 	switch {
 	case st.Format < drawnFormat:
@@ -50,7 +50,7 @@ func (s *Shard) Actor() table.Actor {
 	}
 	now.mu.Lock()
 	defer now.mu.Unlock()
-	if _, used := t.Tips[now.actor]; now.actor == 0 || used && t.Actor != now.actor { // a late command of an earlier reign has ended it
+	if _, used := t.Tips[now.actor]; now.actor == 0 || used && t.Actor != now.actor { // a late command of an earlier leadership has ended it
 		var random [8]byte
 		_, _ = rand.Read(random[:]) // it never fails
 		now.actor = table.ActorOf(s.Member(), binary.LittleEndian.Uint64(random[:]))
@@ -63,7 +63,7 @@ func (s *Shard) Actor() table.Actor {
 func (s *Shard) Numbers(silence time.Duration) (table.Actor, error) {
 	a := s.Actor()
 	if a > 0 && !a.Drawn() {
-		return a, s.Forgot(silence)
+		return a, s.CheckRecovered(silence)
 	}
 	if a == 0 || s.o.Replica.State().Tables().Actor != a {
 		return 0, fmt.Errorf("%w: this node has only begun to lead the shard", group.ErrUnavailable)
@@ -74,21 +74,21 @@ func (s *Shard) Numbers(silence time.Duration) (table.Actor, error) {
 // MayBegin reports whether the shard may begin as a drawn actor. Safety would allow it at once. But clients of a region that was started
 // from old disks should find what they wrote before, so the shard waits for that, for silence at most.
 func (s *Shard) MayBegin(silence time.Duration) bool {
-	now := s.reign.Load()
-	return now != nil && (time.Since(now.began) >= silence || s.Forgot(silence) == nil)
+	now := s.leadership.Load()
+	return now != nil && (time.Since(now.began) >= silence || s.CheckRecovered(silence) == nil)
 }
 
-// Forgot fails while another region holds, or may hold, writes to tables of this region that this shard lacks: then this
+// CheckRecovered fails while another region holds, or may hold, writes to tables of this region that this shard lacks: then this
 // region was started from an old copy of its disks, and the others give it back what it forgot. Every region that answers
 // must have reported what it holds; one that was silent for longer than silence counts as unreachable.
-func (s *Shard) Forgot(silence time.Duration) error {
-	now := s.reign.Load()
+func (s *Shard) CheckRecovered(silence time.Duration) error {
+	now := s.leadership.Load()
 	if now == nil {
 		return fmt.Errorf("%w: this node has only begun to lead the shard", group.ErrUnavailable)
 	}
 	for _, p := range s.pullers {
 		p.mu.Lock()
-		told, answered := p.in.book.tips, p.in.answered
+		told, answered := p.in.reported.tips, p.in.answered
 		if p.in.heard.After(answered) {
 			answered = p.in.heard
 		}
@@ -101,7 +101,7 @@ func (s *Shard) Forgot(silence time.Duration) error {
 		}
 		n := entriesBehind(s.o.Replica.State().Tables(), own) // read last: what was told may be of this moment
 		switch {
-		case !s.counts(p.peer.Region), mutant.On("number-of-an-old-disk"):
+		case !s.isMember(p.peer.Region), mutant.On("number-of-an-old-disk"):
 		case n > 0:
 			return fmt.Errorf("%w: this region forgot %d of its own writes to tables, and takes them back from region %s", group.ErrUnavailable,
 				n, p.peer.Region)

@@ -20,12 +20,12 @@ func TestNoNumbersBeforeThoseWhoAnswerHaveTold(t *testing.T) {
 	ra, rb := w.Region("a"), w.Region("b")
 	since := time.Now()
 	said := func(what string) bool {
-		err := ra.Shard.Forgot(silence)
+		err := ra.Shard.CheckRecovered(silence)
 		return err != nil && strings.Contains(err.Error(), what)
 	}
 	w.Await("the other region to be heard for longer than silence is told by", func() bool {
 		if !said("region b has yet to tell") {
-			t.Fatalf("after %v: %v", time.Since(since), ra.Shard.Forgot(silence))
+			t.Fatalf("after %v: %v", time.Since(since), ra.Shard.CheckRecovered(silence))
 		}
 		return ra.Shard.Peers()[0].Heard.Sub(since) > 2*silence
 	})
@@ -34,7 +34,7 @@ func TestNoNumbersBeforeThoseWhoAnswerHaveTold(t *testing.T) {
 	w.Await("region a's beginning to arrive", func() bool { return rb.Replica.State().Tables().Tips[1].Position == 1 })
 	rb.Must(&tables.Forward{Actor: 1, Tip: table.Tip{Position: 2}, Op: &tables.Op{Table: c.Table, Type: c.Type, Key: c.Key, Op: c.Op}})
 	rb.Shard.Vouch(time.Now(), 2*time.Hour)
-	w.Await("what was forgotten to be back", func() bool { return ra.Shard.Forgot(silence) == nil })
+	w.Await("what was forgotten to be back", func() bool { return ra.Shard.CheckRecovered(silence) == nil })
 	if n := total(t, ra, "k"); n != "1" {
 		t.Errorf("numbers are given when the region counts %s", n)
 	}
@@ -45,5 +45,5 @@ func TestNumbersWhileCutOff(t *testing.T) {
 	w := peertest.New(t, peertest.Options{Vouched: true}, "a", "b")
 	w.Between("a", "b", (*peertest.Proxy).Cut)
 	ra := w.Region("a")
-	w.Await("numbers to be given", func() bool { return ra.Shard.Forgot(300*time.Millisecond) == nil })
+	w.Await("numbers to be given", func() bool { return ra.Shard.CheckRecovered(300*time.Millisecond) == nil })
 }

@@ -48,8 +48,8 @@ type claim struct {
 	copy   uint32 // of the origin, once a log is sealed: an Install may then bring another history
 }
 
-// way is a claim, and this shard's marks near it.
-type way struct {
+// proofRange is a claim, and this shard's marks near it.
+type proofRange struct {
 	claim
 	shard.Near
 }
@@ -60,8 +60,8 @@ var (
 	errNoProver     = errors.New("no log can be read")
 )
 
-// follow reads the log between the claimed mark and one of this shard's. It returns nil if one leads to the other.
-func (w *way) follow(ctx context.Context, prove Prover, id crdt.GenerationID) error {
+// verify reads the log between the claimed mark and one of this shard's. It returns nil if one leads to the other.
+func (w *proofRange) verify(ctx context.Context, prove Prover, id crdt.GenerationID) error {
 	if prove == nil {
 		return errNoProver
 	}
@@ -88,7 +88,7 @@ type proof struct {
 	again time.Time // not before
 }
 
-type proofOf struct {
+type proofKey struct {
 	asker      crdt.RegionID
 	generation crdt.GenerationID
 	source     crdt.Source
@@ -102,13 +102,13 @@ type proofs struct {
 
 	mu  sync.Mutex
 	ctx context.Context // of the leadership; nil outside of one
-	of  map[proofOf]*proof
+	of  map[proofKey]*proof
 }
 
 // run allows proofs until ctx ends.
 func (p *proofs) run(ctx context.Context) {
 	p.mu.Lock()
-	p.ctx, p.of = ctx, map[proofOf]*proof{}
+	p.ctx, p.of = ctx, map[proofKey]*proof{}
 	p.mu.Unlock()
 	<-ctx.Done()
 	p.mu.Lock()
@@ -117,20 +117,20 @@ func (p *proofs) run(ctx context.Context) {
 	p.running.Wait()
 }
 
-// begin returns the proofs of ways, and a channel for each that is closed when its current try has ended. It starts those
+// begin returns the proofs of ranges, and a channel for each that is closed when its current try has ended. It starts those
 // that are new, or have failed a while ago.
-func (p *proofs) begin(st *shard.State, asker crdt.RegionID, id crdt.GenerationID, ways []way) (list []*proof, done []chan struct{}) {
+func (p *proofs) begin(st *shard.State, asker crdt.RegionID, id crdt.GenerationID, ranges []proofRange) (list []*proof, done []chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	maps.DeleteFunc(p.of, func(key proofOf, x *proof) bool {
+	maps.DeleteFunc(p.of, func(key proofKey, x *proof) bool {
 		if st.Generation(key.generation) != nil {
 			return false
 		}
 		x.cancel()
 		return true
 	})
-	for _, w := range ways {
-		key := proofOf{asker, id, w.source}
+	for _, w := range ranges {
+		key := proofKey{asker, id, w.source}
 		x := p.of[key]
 		switch {
 		case p.ctx == nil:
@@ -152,30 +152,30 @@ func (p *proofs) begin(st *shard.State, asker crdt.RegionID, id crdt.GenerationI
 }
 
 // try starts reading the log for a proof. The caller holds the lock.
-func (p *proofs) try(x *proof, id crdt.GenerationID, w way) {
+func (p *proofs) try(x *proof, id crdt.GenerationID, w proofRange) {
 	ctx, cancel := context.WithCancel(p.ctx)
 	done, began := make(chan struct{}), time.Now()
 	x.cancel, x.done = cancel, done
 	p.running.Go(func() {
 		defer close(done)
 		defer cancel()
-		err := w.follow(ctx, p.prove, id)
+		err := w.verify(ctx, p.prove, id)
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		x.err, x.again = err, time.Now().Add(min(restFactor*time.Since(began), longestProofRest))
 	})
 }
 
-// doubt is a source whose claim is not confirmed, and why.
-type doubt struct {
+// unconfirmedSource is a source whose claim is not confirmed, and why.
+type unconfirmedSource struct {
 	source crdt.Source
 	why    error
 }
 
-// doubts waits for the proofs of ways until ctx ends, and lists those that have not succeeded. Failed ones come before
+// awaitUnconfirmed waits for the proofs of ranges until ctx ends, and lists those that have not succeeded. Failed ones come before
 // those that are still on their first try.
-func (p *proofs) doubts(ctx context.Context, st *shard.State, asker crdt.RegionID, id crdt.GenerationID, ways []way) []doubt {
-	list, done := p.begin(st, asker, id, ways)
+func (p *proofs) awaitUnconfirmed(ctx context.Context, st *shard.State, asker crdt.RegionID, id crdt.GenerationID, ranges []proofRange) []unconfirmedSource {
+	list, done := p.begin(st, asker, id, ranges)
 	for _, c := range done {
 		if clock.Await(ctx, c) != nil {
 			break
@@ -183,13 +183,13 @@ func (p *proofs) doubts(ctx context.Context, st *shard.State, asker crdt.RegionI
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var failed, open []doubt
+	var failed, open []unconfirmedSource
 	for _, x := range list {
 		switch {
 		case errors.Is(x.err, errProving):
-			open = append(open, doubt{x.source, x.err})
+			open = append(open, unconfirmedSource{x.source, x.err})
 		case x.err != nil:
-			failed = append(failed, doubt{x.source, x.err})
+			failed = append(failed, unconfirmedSource{x.source, x.err})
 		}
 	}
 	return append(failed, open...)

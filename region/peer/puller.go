@@ -40,15 +40,15 @@ type puller struct {
 	unknown map[crdt.GenerationID]uint64 // generations that are not known here: the first index passed over
 	higher  uint64                       // the first index passed over for its format; 0 for none
 	awaited uint64                       // the first index refused while a log was to be sealed; 0 for none
-	behind  map[originKey]*lateOrigin
+	behind  map[originKey]*laggingOrigin
 	goals   map[originKey]*goal
 	tables  tableGoal
-	legacy  legacy       // of a peer that was removed
-	warned  clock.Seldom // limits the log line about a refusal by the peer
+	removed removedRegion // of a peer that was removed
+	warned  clock.Seldom  // limits the log line about a refusal by the peer
 
 	mu sync.Mutex
 	in struct { // by mu
-		book      *book
+		reported  *peerSummaries
 		heard     time.Time
 		answered  time.Time // when a node of the region last said anything, if only that it does not lead the shard
 		connected bool
@@ -59,8 +59,8 @@ type puller struct {
 	}
 }
 
-// lateOrigin is an origin that the peer's entries can't bring up to date.
-type lateOrigin struct {
+// laggingOrigin is an origin that the peer's entries can't bring up to date.
+type laggingOrigin struct {
 	since time.Time
 	at    crdt.Frontier // where it stood then
 	again time.Time     // not before
@@ -91,32 +91,32 @@ func (x *goal) lacks(g *shard.Generation, origin crdt.RegionID) bool {
 
 func newPuller(s *Shard, m Member) *puller {
 	p := &puller{shard: s, peer: m, replica: s.o.Replica, timing: s.o.Timing, logger: s.logger.With("peer", m.Region)}
-	p.begin(time.Time{})
+	p.reset(time.Time{})
 	return p
 }
 
-// begin forgets what an earlier leadership knew.
-func (p *puller) begin(now time.Time) {
-	p.cursor, p.unknown, p.behind = 0, map[crdt.GenerationID]uint64{}, map[originKey]*lateOrigin{}
+// reset forgets what an earlier leadership knew.
+func (p *puller) reset(now time.Time) {
+	p.cursor, p.unknown, p.behind = 0, map[crdt.GenerationID]uint64{}, map[originKey]*laggingOrigin{}
 	p.goals = map[originKey]*goal{}
-	p.tables, p.higher, p.legacy = tableGoal{}, 0, legacy{}
+	p.tables, p.higher, p.removed = tableGoal{}, 0, removedRegion{}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.in.book, p.in.heard, p.in.answered, p.in.connected = newBook(), now, now, false
+	p.in.reported, p.in.heard, p.in.answered, p.in.connected = newPeerSummaries(), now, now, false
 	p.in.stopped = map[crdt.GenerationID]map[crdt.Source]bool{}
 	p.in.ended, p.in.failed = "", map[originKey]error{}
 }
 
 // run keeps a stream to the peer's leader until ctx ends.
 func (p *puller) run(ctx context.Context) {
-	var way route
+	var via route
 	backoff, failed := clock.Backoff{First: p.timing.FirstPause, Last: p.timing.LastPause}, 0
 	for ctx.Err() == nil {
-		if !p.shard.counts(p.peer.Region) { // not yet, or not any more
+		if !p.shard.isMember(p.peer.Region) { // not yet, or not any more
 			pause := p.timing.LastPause
 			if p.shard.o.Removed(p.peer.Region) {
-				if !p.look(ctx) {
-					p.inherit(ctx)
+				if !p.askIfRemoved(ctx) {
+					p.importRemoved(ctx)
 				}
 				pause = p.timing.Apart
 			}
@@ -128,22 +128,22 @@ func (p *puller) run(ctx context.Context) {
 			<-ctx.Done()
 			return
 		}
-		way.next %= len(addresses)
-		address := addresses[way.next]
-		worked, err := p.try(ctx, address, way.sentOn)
+		via.next %= len(addresses)
+		address := addresses[via.next]
+		worked, err := p.try(ctx, address, via.forwarded)
 		if ctx.Err() != nil {
 			return
 		}
 		if errors.Is(err, errAgain) {
 			continue
 		}
-		p.note(address, err)
-		if answers(err) {
+		p.logStreamEnd(address, err)
+		if isFromPeer(err) {
 			p.mu.Lock()
 			p.in.answered = time.Now()
 			p.mu.Unlock()
 		}
-		if p.leave(ctx, err) {
+		if p.standDown(ctx, err) {
 			clock.Sleep(ctx, p.timing.Apart)
 			continue
 		}
@@ -155,10 +155,10 @@ func (p *puller) run(ctx context.Context) {
 			if !clock.Sleep(ctx, min(max(wait, backoff.Pause()), longestRest)) {
 				return
 			}
-			way = route{next: way.next + 1} // it may not even lead the shard
+			via = route{next: via.next + 1} // it may not even lead the shard
 			continue
 		}
-		if !way.learn(addresses, worked, err) {
+		if !via.learn(addresses, worked, err) {
 			continue
 		}
 		// Skip a node that does not lead at once, and pause after each full round.
@@ -168,10 +168,10 @@ func (p *puller) run(ctx context.Context) {
 	}
 }
 
-// leave makes the shard stand down if the peer refuses this region as removed, and names a later registry entry than any that the shard was
+// standDown makes the shard stand down if the peer refuses this region as removed, and names a later registry entry than any that the shard was
 // told of. If two regions have removed each other, the entry of the higher epoch counts.
-func (p *puller) leave(ctx context.Context, refusal error) (removed bool) {
-	tell := p.shard.o.told(refusal)
+func (p *puller) standDown(ctx context.Context, refusal error) (removed bool) {
+	tell := p.shard.o.attachedEntry(refusal)
 	if tell == nil {
 		return false
 	}
@@ -183,8 +183,8 @@ func (p *puller) leave(ctx context.Context, refusal error) (removed bool) {
 	return p.replica.State().Removed()
 }
 
-// look asks a removed region whether it has removed this one too, by an entry that outranks this region's.
-func (p *puller) look(ctx context.Context) (left bool) {
+// askIfRemoved asks a removed region whether it has removed this one too, by an entry that outranks this region's.
+func (p *puller) askIfRemoved(ctx context.Context) (left bool) {
 	for _, address := range p.addresses() {
 		conn, err := p.shard.o.Links.to(p.peer.Region, address)
 		if err != nil {
@@ -197,7 +197,7 @@ func (p *puller) look(ctx context.Context) (left bool) {
 		if err == nil {
 			_, err = stream.Recv()
 		}
-		left := p.leave(ctx, err)
+		left := p.standDown(ctx, err)
 		cancel()
 		if left {
 			return true
@@ -217,8 +217,8 @@ func (p *puller) addresses() []string {
 // longestRest bounds how long a peer may ask a puller to wait.
 const longestRest = 2 * time.Second
 
-// note logs why a stream ended. A refusal by the peer is logged prominently, at a limited rate.
-func (p *puller) note(address string, err error) {
+// logStreamEnd logs why a stream ended. A refusal by the peer is logged prominently, at a limited rate.
+func (p *puller) logStreamEnd(address string, err error) {
 	switch code := status.Code(err); {
 	case code == codes.PermissionDenied || errors.Is(err, ErrProtocol):
 		if p.warned.Due("") {
@@ -229,8 +229,8 @@ func (p *puller) note(address string, err error) {
 	}
 }
 
-// answers reports whether the error that ended a stream came from the peer, not from the network.
-func answers(err error) bool {
+// isFromPeer reports whether the error that ended a stream came from the peer, not from the network.
+func isFromPeer(err error) bool {
 	switch status.Code(err) {
 	case codes.OK, codes.Unknown, codes.Canceled, codes.DeadlineExceeded:
 		return false
@@ -243,9 +243,9 @@ func answers(err error) bool {
 // errAgain ends a session that must restart at once, from another cursor.
 var errAgain = errors.New("to be pulled again")
 
-func (p *puller) try(ctx context.Context, address string, sentOn bool) (worked bool, err error) {
-	if sentOn {
-		ctx = sendOn(ctx, p.replica.Config().Shard)
+func (p *puller) try(ctx context.Context, address string, forwarded bool) (worked bool, err error) {
+	if forwarded {
+		ctx = withForwarding(ctx, p.replica.Config().Shard)
 	}
 	conn, err := p.shard.o.Links.to(p.peer.Region, address)
 	if err != nil {
@@ -296,8 +296,8 @@ func (p *puller) isStopped(id crdt.GenerationID, src crdt.Source) bool {
 func (p *puller) view(st *shard.State) View {
 	p.mu.Lock()
 	v := View{Region: p.peer.Region, Heard: p.in.heard, Connected: p.in.connected, Level: p.in.level,
-		Told: maps.Clone(p.in.book.told), Tables: entriesBehind(st.Tables(), p.in.book.tips),
-		TableSummary: tables.Summary{Actor: p.in.book.tables.actor, Tips: p.in.book.tips, Floor: p.in.book.tables.floor, Swept: p.in.book.tables.swept}}
+		Told: maps.Clone(p.in.reported.told), Tables: entriesBehind(st.Tables(), p.in.reported.tips),
+		TableSummary: tables.Summary{Actor: p.in.reported.tables.actor, Tips: p.in.reported.tips, Floor: p.in.reported.tables.floor, Swept: p.in.reported.tables.swept}}
 	if v.TableSummary.Actor.Member() != p.peer.Number { // it does not write yet, or writes under the number that it had before
 		v.TableSummary.Actor = table.Actor(p.peer.Number)
 	}

@@ -10,11 +10,11 @@ import (
 func TestWaitingMessagesAreJoined(t *testing.T) {
 	entry := func(index uint64) []*peerv1.Entry { return []*peerv1.Entry{{Index: index}} }
 	s := &session{}
-	s.enqueue(item{registry: [][]byte{{1}}, entries: entry(1), applied: 1})
-	s.enqueue(item{entries: entry(2), applied: 2})
-	s.enqueue(item{applied: 3})
-	s.enqueue(item{registry: [][]byte{{2}}, applied: 4}) // not before the entries that it came after
-	s.enqueue(item{entries: entry(5), applied: 5})
+	s.enqueue(queuedMessage{registry: [][]byte{{1}}, entries: entry(1), applied: 1})
+	s.enqueue(queuedMessage{entries: entry(2), applied: 2})
+	s.enqueue(queuedMessage{applied: 3})
+	s.enqueue(queuedMessage{registry: [][]byte{{2}}, applied: 4}) // not before the entries that it came after
+	s.enqueue(queuedMessage{entries: entry(5), applied: 5})
 	items, err := s.dequeue()
 	if err != nil || len(items) != 2 {
 		t.Fatalf("%v, %v", items, err)

@@ -8,17 +8,17 @@ import (
 
 // route is how a puller looks for the leader of its shard in another region.
 type route struct {
-	next   int    // which address is tried next
-	sentOn bool   // the node there is to send the calls on to the leader, see sendOn
-	silent string // the last address that nobody answered at
+	next      int    // which address is tried next
+	forwarded bool   // the node there is to send the calls on to the leader, see withForwarding
+	silent    string // the last address that nobody answered at
 }
 
 // learn picks the next try's address from the result of the last one. It prefers the leader's own address. If that is
 // unreachable, it asks the node that named the leader to forward the calls. passed is false for that try, which needs no
 // pause.
 func (r *route) learn(addresses []string, worked bool, err error) (passed bool) {
-	was, here := r.sentOn, addresses[r.next]
-	r.sentOn = false
+	was, here := r.forwarded, addresses[r.next]
+	r.forwarded = false
 	leader := router.Detail(err).GetLeader()
 	if leader == "" && !worked {
 		r.silent = here
@@ -28,7 +28,7 @@ func (r *route) learn(addresses []string, worked bool, err error) (passed bool) 
 	case leader == "" || was && at < 0 || at == r.next:
 		r.next++
 	case at < 0 || leader == r.silent:
-		r.sentOn = true
+		r.forwarded = true
 		return false
 	default:
 		r.next = at

@@ -29,7 +29,7 @@ func TestALeaderIsFoundByWhateverWayThereIs(t *testing.T) {
 		for i, want := range c.tries {
 			r.next %= len(c.addresses)
 			got := c.addresses[r.next]
-			if r.sentOn {
+			if r.forwarded {
 				got += "+"
 			}
 			if got != want {

@@ -26,34 +26,34 @@ const (
 // schedule is the order in which one puller is told of the commands of a shard's log: those of this region's sources at
 // once, those that came from other regions when they have been held for a while. It has no goroutine and no clock.
 type schedule struct {
-	replica Replica
-	self    crdt.RegionID
-	forward time.Duration
-	book    *book        // what the puller told
-	queue   *limit.Limit // bytes that wait for pullers, of the whole node
+	replica  Replica
+	self     crdt.RegionID
+	forward  time.Duration
+	reported *peerSummaries // what the puller told
+	queue    *limit.Limit   // bytes that wait for pullers, of the whole node
 
 	scanned uint64 // all markers up to here were looked at
 	beyond  bool   // commands were wanted that the log no longer holds
-	held    []heldOut
-	ready   []readyOut // in order of sending
-	taken   int64      // of queue
+	held    []delayedCommand
+	ready   []readyCommand // in order of sending
+	taken   int64          // of queue
 }
 
-// heldOut is a command that waits for the puller to get it from elsewhere.
-type heldOut struct {
+// delayedCommand is a command that waits for the puller to get it from elsewhere.
+type delayedCommand struct {
 	shard.PeerEntry
 	since time.Time
-	head  head
+	head  commandHead
 }
 
-// readyOut is a command to be sent; raw is nil if it has yet to be read.
-type readyOut struct {
+// readyCommand is a command to be sent; raw is nil if it has yet to be read.
+type readyCommand struct {
 	shard.PeerEntry
 	raw []byte
 }
 
-// head is what an Advance or AddSources says of itself, without its cells.
-type head struct {
+// commandHead is what an Advance or AddSources says of itself, without its cells.
+type commandHead struct {
 	generation crdt.GenerationID
 	origin     crdt.RegionID
 	to         []crdt.SourcePoint
@@ -61,21 +61,21 @@ type head struct {
 	tip        *shard.PeerEntry // of an entry of a table's history, where nothing above says anything
 }
 
-func headOf(c shard.Command) (head, bool) {
+func headOf(c shard.Command) (commandHead, bool) {
 	switch c := c.(type) {
 	case *shard.Advance:
-		h := head{generation: c.Generation, origin: c.Origin}
+		h := commandHead{generation: c.Generation, origin: c.Origin}
 		h.to = lists.Map(c.Ranges, func(x crdt.Range) crdt.SourcePoint { return crdt.SourcePoint{Source: x.Source, Point: x.To} })
 		return h, true
 	case *shard.AddSources:
-		return head{generation: c.Generation, origin: c.Origin, to: c.Sources, sources: true}, true
+		return commandHead{generation: c.Generation, origin: c.Origin, to: c.Sources, sources: true}, true
 	}
-	return head{}, false
+	return commandHead{}, false
 }
 
 // has reports whether a command would change nothing at the puller, as far as that has told. An Advance that leads to the same offset by
 // another history counts as new: the puller must see it.
-func (b *book) has(h head) bool {
+func (b *peerSummaries) has(h commandHead) bool {
 	if h.tip != nil {
 		return b.tips[h.tip.Actor].Position >= h.tip.Tip.Position
 	}
@@ -96,13 +96,13 @@ func (b *book) has(h head) bool {
 }
 
 // size is what a held command takes here, roughly.
-func (h *heldOut) size() int64 { return heldExtra + pointExtra*int64(len(h.head.to)) }
+func (h *delayedCommand) size() int64 { return heldExtra + pointExtra*int64(len(h.head.to)) }
 
 // size is what a command to be sent takes here.
-func (r *readyOut) size() int64 { return entryExtra + int64(len(r.raw)) }
+func (r *readyCommand) size() int64 { return entryExtra + int64(len(r.raw)) }
 
-// take counts bytes that wait here. It fails with *limit.Exhausted.
-func (o *schedule) take(n int64) error {
+// reserve counts bytes that wait here. It fails with *limit.Exhausted.
+func (o *schedule) reserve(n int64) error {
 	if mutant.On("peer-queue-unbounded") {
 		return nil
 	}
@@ -113,8 +113,8 @@ func (o *schedule) take(n int64) error {
 	return nil
 }
 
-// give gives bytes back.
-func (o *schedule) give(n int64) {
+// unreserve gives bytes back.
+func (o *schedule) unreserve(n int64) {
 	if mutant.On("peer-queue-unbounded") {
 		return
 	}
@@ -123,7 +123,7 @@ func (o *schedule) give(n int64) {
 }
 
 // close gives back all that waits here.
-func (o *schedule) close() { o.give(o.taken) }
+func (o *schedule) close() { o.unreserve(o.taken) }
 
 // makeRoom is called when there is no room for the command at an index, which is then tried again. It sends what is ready
 // first, then what is held back. An empty schedule fails with the original error.
@@ -132,7 +132,7 @@ func (o *schedule) makeRoom(index uint64, full error) (more bool, err error) {
 	switch {
 	case len(o.ready) > 0:
 	case len(o.held) > 0:
-		o.free()
+		o.releaseFirst()
 	default:
 		return false, full
 	}
@@ -161,17 +161,17 @@ func (o *schedule) scan(now time.Time) (more bool, err error) {
 		switch {
 		case err != nil:
 			return false, err
-		case raw == nil || o.book.has(h):
+		case raw == nil || o.reported.has(h):
 		case h.origin == o.self:
-			r := readyOut{out, raw}
-			if full := o.take(r.size()); full != nil {
+			r := readyCommand{out, raw}
+			if full := o.reserve(r.size()); full != nil {
 				return o.makeRoom(out.Index, full)
 			}
 			o.ready = append(o.ready, r)
 			size += len(raw)
 		case !mutant.On("source-not-forwarded"):
-			x := heldOut{out, now, h}
-			if full := o.take(x.size()); full != nil {
+			x := delayedCommand{out, now, h}
+			if full := o.reserve(x.size()); full != nil {
 				return o.makeRoom(out.Index, full)
 			}
 			o.hold(x)
@@ -205,23 +205,23 @@ func (o *schedule) stored() ([]shard.PeerEntry, uint64, error) {
 }
 
 // hold keeps a command back. Where too many are, the first of them goes.
-func (o *schedule) hold(h heldOut) {
+func (o *schedule) hold(h delayedCommand) {
 	if len(o.held) == maxHeld {
-		o.free()
+		o.releaseFirst()
 	}
 	o.held = append(o.held, h)
 }
 
-// free makes the first command that is held ready, if it is still wanted.
-func (o *schedule) free() {
+// releaseFirst makes the first command that is held ready, if it is still wanted.
+func (o *schedule) releaseFirst() {
 	h := o.held[0]
 	left := h.size()
-	if !o.book.has(h.head) {
-		r := readyOut{PeerEntry: h.PeerEntry}
+	if !o.reported.has(h.head) {
+		r := readyCommand{PeerEntry: h.PeerEntry}
 		left -= r.size()
 		o.ready = append(o.ready, r)
 	}
-	o.give(left)
+	o.unreserve(left)
 	o.held = o.held[1:]
 }
 
@@ -229,27 +229,27 @@ func (o *schedule) free() {
 // to the others.
 func (o *schedule) unload() {
 	for i := range o.ready {
-		o.give(int64(len(o.ready[i].raw)))
+		o.unreserve(int64(len(o.ready[i].raw)))
 		o.ready[i].raw = nil
 	}
 }
 
 // read returns what a puller is sent of a command of the log, with its head, nil if the log no longer holds it.
-func (o *schedule) read(out shard.PeerEntry) ([]byte, head, error) {
+func (o *schedule) read(out shard.PeerEntry) ([]byte, commandHead, error) {
 	raw, ok, err := o.replica.ReadOut(out.Index)
 	switch {
 	case err != nil:
-		return nil, head{}, err
+		return nil, commandHead{}, err
 	case !ok:
 		o.beyond = true
-		return nil, head{}, nil
+		return nil, commandHead{}, nil
 	}
 	c, err := shard.Decode(raw)
 	if err != nil {
-		return nil, head{}, fmt.Errorf("log entry %d: %w", out.Index, err)
+		return nil, commandHead{}, fmt.Errorf("log entry %d: %w", out.Index, err)
 	}
 	if f := tables.Forwarded(c, out.Actor, out.Tip); f != nil && out.Kind == shard.PeerTable {
-		h, t := head{tip: &out}, o.replica.State().Tables()
+		h, t := commandHead{tip: &out}, o.replica.State().Tables()
 		if out.Actor.Drawn() && out.Tip.Over(t.Swept) {
 			return nil, h, nil // every region has it
 		}
@@ -260,7 +260,7 @@ func (o *schedule) read(out shard.PeerEntry) ([]byte, head, error) {
 	}
 	h, ok := headOf(c)
 	if !ok {
-		return nil, head{}, fmt.Errorf("log entry %d: a %T has the marker of another command", out.Index, c)
+		return nil, commandHead{}, fmt.Errorf("log entry %d: a %T has the marker of another command", out.Index, c)
 	}
 	return raw, h, nil
 }
@@ -268,7 +268,7 @@ func (o *schedule) read(out shard.PeerEntry) ([]byte, head, error) {
 // release makes ready what has been held long enough and is still wanted.
 func (o *schedule) release(now time.Time) {
 	for len(o.held) > 0 && now.Sub(o.held[0].since) >= o.forward {
-		o.free()
+		o.releaseFirst()
 	}
 }
 
@@ -280,8 +280,8 @@ func (o *schedule) due() time.Time {
 	return o.held[0].since.Add(o.forward)
 }
 
-// told returns the index up to which nothing is left to be told.
-func (o *schedule) told() uint64 {
+// sentThrough returns the index up to which nothing is left to be told.
+func (o *schedule) sentThrough() uint64 {
 	to := o.scanned
 	if len(o.held) > 0 {
 		to = min(to, o.held[0].Index-1)
@@ -307,7 +307,7 @@ func (o *schedule) batch(credit int64) (list []*peerv1.Entry, cost int64, err er
 			break
 		}
 		o.ready = o.ready[1:]
-		if o.give(r.size()); raw == nil {
+		if o.unreserve(r.size()); raw == nil {
 			continue
 		}
 		if raw = shard.ForPeers(raw); mutant.On("forward-cut") {

@@ -9,20 +9,20 @@ import (
 	"github.com/watershed-db/watershed/keyspace"
 )
 
-// sendOnKey is the header of a call that a node forwards to the leader of the shard. It is for regions that can only be
+// forwardHeader is the header of a call that a node forwards to the leader of the shard. It is for regions that can only be
 // reached by one address, that of a load balancer. Where the nodes' own addresses can be reached, calls go to the leader
 // directly: a call that is forwarded crosses the region's network twice.
-const sendOnKey = "watershed-send-on"
+const forwardHeader = "watershed-send-on"
 
-// sendOn returns a context whose calls ask to be forwarded.
-func sendOn(ctx context.Context, id keyspace.ShardID) context.Context {
-	return metadata.AppendToOutgoingContext(ctx, sendOnKey, strconv.Itoa(int(id)))
+// withForwarding returns a context whose calls ask to be forwarded.
+func withForwarding(ctx context.Context, id keyspace.ShardID) context.Context {
+	return metadata.AppendToOutgoingContext(ctx, forwardHeader, strconv.Itoa(int(id)))
 }
 
-// SendOn returns the shard to whose leader a call should be forwarded. ok is false if the receiving node should answer it.
-func SendOn(ctx context.Context) (id keyspace.ShardID, ok bool) {
+// ForwardedTo returns the shard to whose leader a call should be forwarded. ok is false if the receiving node should answer it.
+func ForwardedTo(ctx context.Context) (id keyspace.ShardID, ok bool) {
 	incoming, _ := metadata.FromIncomingContext(ctx)
-	said := incoming.Get(sendOnKey)
+	said := incoming.Get(forwardHeader)
 	if len(said) != 1 {
 		return 0, false
 	}

@@ -90,7 +90,7 @@ func (s *Server) Check(h *peerv1.Hello) error {
 	case "":
 		return nil
 	case removed:
-		return s.id.tell(s.refused.note(reason, text))
+		return s.id.attachEntry(s.refused.note(reason, text))
 	}
 	return s.refused.note(reason, text)
 }
@@ -118,7 +118,7 @@ func (s *Server) Pull(stream grpc.BidiStreamingServer[peerv1.PullRequest, peerv1
 	defer s.streams.Done()
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
-	in := newIntake(s.queue)
+	in := newRequestQueue(s.queue)
 	defer in.close()
 	go in.receive(stream)
 	first, err := in.first(ctx, s.quit)
@@ -131,7 +131,7 @@ func (s *Server) Pull(stream grpc.BidiStreamingServer[peerv1.PullRequest, peerv1
 	}
 	f := &feed{server: s, shard: sh, stream: stream, in: in, inParts: first.TakesParts,
 		registry: registryMark{first.RegistryEpoch, first.Registry}, last: map[crdt.GenerationID]*Summary{}}
-	f.out = &schedule{replica: sh.o.Replica, self: s.id.Self, forward: sh.o.Timing.Forward, book: newBook(), queue: s.queue,
+	f.out = &schedule{replica: sh.o.Replica, self: s.id.Self, forward: sh.o.Timing.Forward, reported: newPeerSummaries(), queue: s.queue,
 		scanned: first.Cursor}
 	if first.Cursor > sh.o.Replica.State().Index { // of a log that this region has forgotten
 		f.out.scanned = 0
@@ -143,8 +143,8 @@ func (s *Server) Pull(stream grpc.BidiStreamingServer[peerv1.PullRequest, peerv1
 	return router.Status(err, s.address)
 }
 
-// intake queues a puller's messages.
-type intake struct {
+// requestQueue queues a puller's messages.
+type requestQueue struct {
 	wake  chan struct{} // has a value when there is anything new
 	queue *limit.Limit  // of bytes
 	mu    sync.Mutex
@@ -156,12 +156,12 @@ type intake struct {
 // maxIntake bounds the messages of a puller that wait to be looked at.
 const maxIntake = 1 << 10
 
-func newIntake(queue *limit.Limit) *intake {
-	return &intake{wake: make(chan struct{}, 1), queue: queue}
+func newRequestQueue(queue *limit.Limit) *requestQueue {
+	return &requestQueue{wake: make(chan struct{}, 1), queue: queue}
 }
 
 // add queues a message, or the error that ended the stream.
-func (in *intake) add(m *peerv1.PullRequest, err error) error {
+func (in *requestQueue) add(m *peerv1.PullRequest, err error) error {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	size := int64(proto.Size(m))
@@ -181,21 +181,21 @@ func (in *intake) add(m *peerv1.PullRequest, err error) error {
 	return err
 }
 
-// close makes the intake drop further messages.
-func (in *intake) close() {
+// close makes the queue drop further messages.
+func (in *requestQueue) close() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.err = errors.Join(in.err, io.EOF)
 	in.clear()
 }
 
-func (in *intake) clear() {
+func (in *requestQueue) clear() {
 	in.queue.Give(in.size)
 	in.list, in.size = nil, 0
 }
 
 // receive takes in the puller's messages until the stream ends.
-func (in *intake) receive(stream grpc.BidiStreamingServer[peerv1.PullRequest, peerv1.PullResponse]) {
+func (in *requestQueue) receive(stream grpc.BidiStreamingServer[peerv1.PullRequest, peerv1.PullResponse]) {
 	for {
 		err := in.add(stream.Recv())
 		clock.Wake(in.wake)
@@ -206,7 +206,7 @@ func (in *intake) receive(stream grpc.BidiStreamingServer[peerv1.PullRequest, pe
 }
 
 // take returns what has come since the last call.
-func (in *intake) take() ([]*peerv1.PullRequest, error) {
+func (in *requestQueue) take() ([]*peerv1.PullRequest, error) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	list := in.list
@@ -215,7 +215,7 @@ func (in *intake) take() ([]*peerv1.PullRequest, error) {
 }
 
 // first waits for the first message, and puts it back.
-func (in *intake) first(ctx context.Context, quit chan struct{}) (*peerv1.PullRequest, error) {
+func (in *requestQueue) first(ctx context.Context, quit chan struct{}) (*peerv1.PullRequest, error) {
 	patience := time.NewTimer(10 * time.Second)
 	defer patience.Stop()
 	select {

@@ -32,12 +32,12 @@ const sayEvery = time.Second
 // session is one Pull stream of a puller.
 type session struct {
 	*puller
-	conn   *link
-	stream grpc.BidiStreamingClient[peerv1.PullRequest, peerv1.PullResponse]
-	watch  *watchdog
-	silent atomic.Bool // it was given up for its silence
-	book   *book       // of this stream; by puller.mu
-	news   uint64      // how often the peer told summaries; by puller.mu
+	conn     *link
+	stream   grpc.BidiStreamingClient[peerv1.PullRequest, peerv1.PullResponse]
+	watch    *watchdog
+	silent   atomic.Bool    // it was given up for its silence
+	reported *peerSummaries // of this stream; by puller.mu
+	news     uint64         // how often the peer told summaries; by puller.mu
 
 	last     map[crdt.GenerationID]*Summary // own summaries, as told
 	tips     table.Tips                     // own, as told
@@ -45,7 +45,7 @@ type session struct {
 	granted  atomic.Uint64                  // bytes of entries that the peer was allowed
 	received uint64                         // bytes of entries that it sent; of receive
 	saidAt   time.Time
-	looked   sight            // what look last looked at
+	looked   comparison       // what look last looked at
 	even     bool             // whether that left nothing to be taken
 	begun    bool             // a message of the stream was worked on
 	registry []registry.Entry // of the peer's registry: the last one that is here as well, and what waits to be taken
@@ -53,7 +53,7 @@ type session struct {
 
 	queue struct {
 		sync.Mutex
-		items []item
+		items []queuedMessage
 		err   error // what ended the stream
 	}
 	wake chan struct{} // has a value when the queue has changed
@@ -61,11 +61,11 @@ type session struct {
 
 var errSilent = errors.New("nothing was heard from the peer for too long")
 
-// sight is the input of a comparison: the local state, what the peer reported, and how much of that was taken.
-type sight struct{ index, news, cursor uint64 }
+// comparison is the input of a comparison: the local state, what the peer reported, and how much of that was taken.
+type comparison struct{ index, news, cursor uint64 }
 
-// item is a message that waits to be worked on, without its summaries.
-type item struct {
+// queuedMessage is a message that waits to be worked on, without its summaries.
+type queuedMessage struct {
 	entries  []*peerv1.Entry
 	registry [][]byte
 	applied  uint64
@@ -77,7 +77,7 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 	var receiving sync.WaitGroup
 	defer receiving.Wait()
 	defer cancel()
-	s.wake, s.book, s.last = make(chan struct{}, 1), newBook(), map[crdt.GenerationID]*Summary{}
+	s.wake, s.reported, s.last = make(chan struct{}, 1), newPeerSummaries(), map[crdt.GenerationID]*Summary{}
 	watch := s.conn.watch(s.timing.Silence, func() {
 		s.silent.Store(true)
 		cancel()
@@ -93,16 +93,16 @@ func (s *session) run(ctx context.Context) (worked bool, err error) {
 	first.RegistryEpoch, first.Registry = r.Last()
 	s.registry = slices.Clone(r.After(max(first.Registry, 1) - 1))
 	s.granted.Store(Window)
-	if err := s.say(first); err != nil {
+	if err := s.sendRequest(first); err != nil {
 		return false, err
 	}
 	receiving.Go(func() { s.receive(watch) })
 	return s.work(ctx)
 }
 
-// say sends a request with the changes to the summaries.
-func (s *session) say(m *peerv1.PullRequest) error {
-	list, _, err := s.shard.teller.tell()
+// sendRequest sends a request with the changes to the summaries.
+func (s *session) sendRequest(m *peerv1.PullRequest) error {
+	list, _, err := s.shard.summarizer.summarize()
 	if err != nil {
 		return err
 	}
@@ -126,14 +126,14 @@ func (s *session) say(m *peerv1.PullRequest) error {
 	return nil
 }
 
-// keepSaying sends keepalives while the working goroutine is busy, because a peer that hears nothing ends the stream. The
+// sendKeepalives sends keepalives while the working goroutine is busy, because a peer that hears nothing ends the stream. The
 // working goroutine must call stop before it sends anything itself. Meanwhile the peer may be silent for longer.
-func (s *session) keepSaying(ctx context.Context) (stop func()) {
-	s.watch.allow(joinPatience * s.timing.Silence)
+func (s *session) sendKeepalives(ctx context.Context) (stop func()) {
+	s.watch.setTimeout(joinPatience * s.timing.Silence)
 	return clock.Beside(ctx, func(ctx context.Context) {
-		defer s.watch.allow(s.timing.Silence)
+		defer s.watch.setTimeout(s.timing.Silence)
 		for clock.Sleep(ctx, sayEvery) {
-			if s.say(&peerv1.PullRequest{}) != nil {
+			if s.sendRequest(&peerv1.PullRequest{}) != nil {
 				return // what ended the stream is what receiving finds
 			}
 		}
@@ -155,7 +155,7 @@ func (s *session) receive(watch *watchdog) {
 		if err != nil {
 			s.queue.err = err
 		} else {
-			s.enqueue(item{m.Entries, m.Registry, m.Applied})
+			s.enqueue(queuedMessage{m.Entries, m.Registry, m.Applied})
 		}
 		s.queue.Unlock()
 		clock.Wake(s.wake)
@@ -173,8 +173,8 @@ func (s *session) next(watch *watchdog) (*peerv1.PullResponse, error) {
 		if err != nil {
 			return nil, err
 		}
-		watch.heard()
-		s.conn.hear()
+		watch.reset()
+		s.conn.markHeard()
 		if standings = append(standings, m.Standings...); !m.MoreStandings {
 			m.Standings = standings
 			return m, nil
@@ -188,17 +188,17 @@ func (s *session) takeSummaries(m *peerv1.PullResponse) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.in.heard = now
-	if err := s.book.take(m.Standings, m.StandingsIndex); err != nil {
+	if err := s.reported.take(m.Standings, m.StandingsIndex); err != nil {
 		return err
 	}
-	if err := s.book.takeTips(m.Marks, m.MarksIndex, tableHead{table.Actor(m.Actor), m.Floor, m.Swept}); err != nil {
+	if err := s.reported.takeTips(m.Marks, m.MarksIndex, tableHead{table.Actor(m.Actor), m.Floor, m.Swept}); err != nil {
 		return err
 	}
 	if len(m.Standings) > 0 || m.Marks != nil {
 		s.news++
 	}
-	if len(s.book.told) > 0 || m.StandingsIndex > 0 {
-		s.in.book, s.in.connected = s.book, true
+	if len(s.reported.told) > 0 || m.StandingsIndex > 0 {
+		s.in.reported, s.in.connected = s.reported, true
 	}
 	return nil
 }
@@ -222,7 +222,7 @@ func (s *session) charge(m *peerv1.PullResponse) error {
 
 // enqueue appends an item, or merges it into the last one, so that everything queued is proposed together in one commit.
 // The caller holds the queue's lock.
-func (s *session) enqueue(x item) {
+func (s *session) enqueue(x queuedMessage) {
 	if n := len(s.queue.items); n > 0 && len(x.registry) == 0 {
 		last := &s.queue.items[n-1]
 		last.entries, last.applied = append(last.entries, x.entries...), x.applied
@@ -232,7 +232,7 @@ func (s *session) enqueue(x item) {
 }
 
 // dequeue returns the queued items or, once there are none, the error that ended the stream.
-func (s *session) dequeue() ([]item, error) {
+func (s *session) dequeue() ([]queuedMessage, error) {
 	s.queue.Lock()
 	defer s.queue.Unlock()
 	items := s.queue.items
@@ -263,7 +263,7 @@ func (s *session) work(ctx context.Context) (worked bool, err error) {
 		}
 		if s.owed >= Window/4 {
 			s.granted.Add(s.owed)
-			if err := s.say(&peerv1.PullRequest{Credit: s.owed}); err != nil {
+			if err := s.sendRequest(&peerv1.PullRequest{Credit: s.owed}); err != nil {
 				return worked, s.ended(err)
 			}
 			s.owed = 0
@@ -296,10 +296,10 @@ func (s *session) work(ctx context.Context) (worked bool, err error) {
 // tick reports the shard's points to the peer, and compares them with the peer's.
 func (s *session) tick(ctx context.Context, again *time.Timer) error {
 	defer func() { again.Reset(clock.Next(s.timing.Summaries)) }()
-	if err := s.say(&peerv1.PullRequest{}); err != nil {
+	if err := s.sendRequest(&peerv1.PullRequest{}); err != nil {
 		return s.ended(err)
 	}
-	return s.look(ctx)
+	return s.comparePoints(ctx)
 }
 
 // ended returns what ended the stream where that is known, else err.
@@ -313,7 +313,7 @@ func (s *session) ended(err error) error {
 }
 
 // take works on one message.
-func (s *session) take(ctx context.Context, x item) error {
+func (s *session) take(ctx context.Context, x queuedMessage) error {
 	if err := s.takeRegistry(ctx, x.registry); err != nil {
 		return err
 	}

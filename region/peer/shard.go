@@ -16,14 +16,14 @@ import (
 
 // Shard runs one shard's exchange with its peers in other regions. It is safe for concurrent use.
 type Shard struct {
-	o       Options
-	logger  hclog.Logger
-	teller  *teller
-	pullers []*puller
-	joining sync.Mutex // held by the state join in progress: one at a time
-	vouched vouched
-	proofs  proofs
-	reign   atomic.Pointer[reign]
+	o          Options
+	logger     hclog.Logger
+	summarizer *summarizer
+	pullers    []*puller
+	joining    sync.Mutex // held by the state join in progress: one at a time
+	vouched    vouched
+	proofs     proofs
+	leadership atomic.Pointer[leadership]
 }
 
 // New returns a Shard. It does nothing before Run.
@@ -32,7 +32,7 @@ func New(o Options) *Shard {
 	o.Timing = o.Timing.withDefaults()
 	s := &Shard{o: o, logger: o.Logger.With("shard", o.Replica.Config().Shard)}
 	s.proofs.prove = o.Prove
-	s.teller = &teller{replica: o.Replica, every: o.Timing.Summaries}
+	s.summarizer = &summarizer{replica: o.Replica, every: o.Timing.Summaries}
 	self, _ := o.member(o.Self)
 	for _, m := range o.Members {
 		if m.Region != o.Self && !m.Witness && !self.Witness {
@@ -47,10 +47,10 @@ func New(o Options) *Shard {
 func (s *Shard) Run(ctx context.Context) {
 	now := time.Now()
 	for _, p := range s.pullers {
-		p.begin(now)
+		p.reset(now)
 	}
-	s.reign.Store(s.newReign(now))
-	defer s.reign.Store(nil)
+	s.leadership.Store(s.newLeadership(now))
+	defer s.leadership.Store(nil)
 	var running sync.WaitGroup
 	running.Go(func() { s.proofs.run(ctx) })
 	for _, p := range s.pullers {
@@ -77,7 +77,7 @@ func (s *Shard) Member() uint16 {
 // Floors returns, for each generation, the highest horizon that this region allows, as its peers are told. They may be
 // slightly stale.
 func (s *Shard) Floors() (map[crdt.GenerationID]int64, error) {
-	list, _, err := s.teller.tell()
+	list, _, err := s.summarizer.summarize()
 	floors := make(map[crdt.GenerationID]int64, len(list))
 	for _, st := range list {
 		floors[st.Generation] = st.Floor
@@ -124,8 +124,8 @@ func (s *Shard) Waiting() (most int64) {
 	return most
 }
 
-// counts reports whether the shard was told that a region is a member.
-func (s *Shard) counts(region crdt.RegionID) bool {
+// isMember reports whether the shard was told that a region is a member.
+func (s *Shard) isMember(region crdt.RegionID) bool {
 	return slices.Contains(s.o.Replica.State().Members(s.o.Replica.Config()), region)
 }
 
@@ -134,7 +134,7 @@ func (s *Shard) Peers() []View {
 	st := s.o.Replica.State()
 	list := make([]View, 0, len(s.pullers))
 	for _, p := range s.pullers {
-		if s.counts(p.peer.Region) {
+		if s.isMember(p.peer.Region) {
 			list = append(list, p.view(st))
 		}
 	}

@@ -60,20 +60,20 @@ func (l *link) watch(patience time.Duration, giveUp func()) *watchdog {
 	w := &watchdog{link: l, patience: patience, giveUp: giveUp, received: l.received.Load(), rounds: maxBusyRounds}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.timer = time.AfterFunc(patience, w.look)
+	w.timer = time.AfterFunc(patience, w.check)
 	return w
 }
 
-// heard notes that a message has come.
-func (w *watchdog) heard() {
+// reset notes that a message has come.
+func (w *watchdog) reset() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.received, w.rounds = w.link.received.Load(), maxBusyRounds
 	w.timer.Reset(w.patience)
 }
 
-// allow sets the patience, from now on.
-func (w *watchdog) allow(patience time.Duration) {
+// setTimeout sets the patience, from now on.
+func (w *watchdog) setTimeout(patience time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.patience = patience
@@ -87,7 +87,7 @@ func (w *watchdog) stop() {
 	w.timer.Stop()
 }
 
-func (w *watchdog) look() {
+func (w *watchdog) check() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := w.link.received.Load()

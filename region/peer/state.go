@@ -55,7 +55,7 @@ func (s *Server) state(sh *Shard, asker crdt.RegionID, id crdt.GenerationID, reg
 	}
 	waiting, cancel := context.WithTimeout(stream.Context(), min(sh.o.Timing.Again, proveWithin))
 	defer cancel()
-	for i, d := range sh.proofs.doubts(waiting, snap.State, asker, id, open) {
+	for i, d := range sh.proofs.awaitUnconfirmed(waiting, snap.State, asker, id, open) {
 		head.Unconfirmed = append(head.Unconfirmed, crdt.AppendSource(nil, d.source))
 		if i == 0 {
 			head.Why, head.Proving = strings.ToValidUTF8(d.why.Error(), "?"), errors.Is(d.why, errProving)
@@ -72,7 +72,7 @@ func (s *Server) state(sh *Shard, asker crdt.RegionID, id crdt.GenerationID, reg
 
 // stateHead returns an origin's points, and the receiver's points that this shard never passed on the way to them.
 func stateHead(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID, have crdt.Frontier) (
-	head *peerv1.StateHead, open []way, err error,
+	head *peerv1.StateHead, open []proofRange, err error,
 ) {
 	head = &peerv1.StateHead{Horizon: g.Horizon, AppliedIndex: snap.Index, Declared: g.Declared(region)}
 	frontier := g.OriginPoints(region)
@@ -92,7 +92,7 @@ func stateHead(snap *shard.Snapshot, g *shard.Generation, region crdt.RegionID, 
 		if near.Before != nil && *near.Before == p.Mark() || snap.Seals().EndKnown(src) || mutant.On("join-unconfirmed") {
 			continue
 		}
-		w := way{claim{source: src, mark: p.Mark()}, near}
+		w := proofRange{claim{source: src, mark: p.Mark()}, near}
 		if snap.Seals().Any() {
 			w.copy = g.Copy(region)
 		}
@@ -122,7 +122,7 @@ func (p *puller) join(ctx context.Context, conn *link, key originKey, have, clai
 	if err != nil {
 		return fmt.Errorf("ask for state: %w", err)
 	}
-	j := &joining{puller: p, key: key, head: first.GetHead()}
+	j := &stateJoin{puller: p, key: key, head: first.GetHead()}
 	if err := j.check(have); err != nil {
 		return err
 	}

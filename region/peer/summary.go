@@ -136,8 +136,8 @@ func decodeSummary(m *peerv1.Standing) (*Summary, error) {
 	return s, nil
 }
 
-// book holds the summaries that one peer has sent. It is not safe for concurrent use; the Summaries in it are immutable.
-type book struct {
+// peerSummaries holds the summaries that one peer has sent. It is not safe for concurrent use; the Summaries in it are immutable.
+type peerSummaries struct {
 	told    map[crdt.GenerationID]*Summary
 	changed map[originKey]uint64 // the peer's index at which what it told of an origin last changed
 
@@ -158,12 +158,12 @@ type originKey struct {
 	origin     crdt.RegionID
 }
 
-func newBook() *book {
-	return &book{told: map[crdt.GenerationID]*Summary{}, changed: map[originKey]uint64{}}
+func newPeerSummaries() *peerSummaries {
+	return &peerSummaries{told: map[crdt.GenerationID]*Summary{}, changed: map[originKey]uint64{}}
 }
 
 // takeTips records a peer's report on tables; nil means nothing new. It fails with ErrProtocol.
-func (b *book) takeTips(encoded []byte, index uint64, head tableHead) error {
+func (b *peerSummaries) takeTips(encoded []byte, index uint64, head tableHead) error {
 	if len(encoded) == 0 {
 		return nil
 	}
@@ -176,7 +176,7 @@ func (b *book) takeTips(encoded []byte, index uint64, head tableHead) error {
 }
 
 // take adds what a peer told, at an index of its log. It fails with ErrProtocol.
-func (b *book) take(list []*peerv1.Standing, index uint64) error {
+func (b *peerSummaries) take(list []*peerv1.Standing, index uint64) error {
 	for _, m := range list {
 		s, err := decodeSummary(m)
 		if err != nil {
@@ -203,9 +203,9 @@ func (b *book) take(list []*peerv1.Standing, index uint64) error {
 	return nil
 }
 
-// teller computes the local shard's summaries for all streams. Its field every bounds how often it recomputes them. It is
+// summarizer computes the local shard's summaries for all streams. Its field every bounds how often it recomputes them. It is
 // safe for concurrent use.
-type teller struct {
+type summarizer struct {
 	replica Replica
 	every   time.Duration
 
@@ -221,9 +221,9 @@ type teller struct {
 // floorEvery is the interval between computations of floors, which for sessions read stored cells.
 const floorEvery = 250 * time.Millisecond
 
-// tell returns the summaries in order of generation, and the index of the log that they were taken at. They share what did not change with
+// summarize returns the summaries in order of generation, and the index of the log that they were taken at. They share what did not change with
 // earlier ones.
-func (t *teller) tell() ([]*Summary, uint64, error) {
+func (t *summarizer) summarize() ([]*Summary, uint64, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now, st := time.Now(), t.replica.State()
@@ -255,14 +255,14 @@ func (t *teller) tell() ([]*Summary, uint64, error) {
 	return t.list, t.index, nil
 }
 
-// forget makes the next call of tell recompute.
-func (t *teller) forget() {
+// invalidate makes the next call of tell recompute.
+func (t *summarizer) invalidate() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.at, t.index = time.Time{}, 0
 }
 
-func (t *teller) takeFloors() (err error) {
+func (t *summarizer) takeFloors() (err error) {
 	snap, err := t.replica.Snapshot()
 	if err != nil {
 		return err

@@ -25,14 +25,14 @@ func TestSummariesAreToldByWhatChanged(t *testing.T) {
 	second.Frontier[a] = first.Frontier[a].After(0, crdt.Hash{1}, 9, crdt.Counted)
 	second.Declared, second.Idle, second.Floor = []crdt.RegionID{"a", "b"}, []crdt.Source{a}, 3
 
-	book := newBook()
+	reported := newPeerSummaries()
 	last := map[crdt.GenerationID]*Summary{}
 	for i, s := range []*Summary{first, &second} {
 		list := appendChanged(nil, last, []*Summary{s})
-		if err := book.take(list, uint64(10+i)); err != nil {
+		if err := reported.take(list, uint64(10+i)); err != nil {
 			t.Fatal(err)
 		}
-		if got := book.told[s.Generation]; !reflect.DeepEqual(got, s) {
+		if got := reported.told[s.Generation]; !reflect.DeepEqual(got, s) {
 			t.Errorf("told %+v, want %+v", got, s)
 		}
 		last[s.Generation] = s
@@ -50,7 +50,7 @@ func TestSummariesAreToldByWhatChanged(t *testing.T) {
 	} else if f, err := crdt.DecodeFrontier(m[0].Frontier); err != nil || len(f) != 1 {
 		t.Errorf("%d sources were told, 1 has moved (%v)", len(f), err)
 	}
-	if at := book.changed[originKey{first.Generation, "a"}]; at != 11 {
+	if at := reported.changed[originKey{first.Generation, "a"}]; at != 11 {
 		t.Errorf("a changed at %d", at)
 	}
 }

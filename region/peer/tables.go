@@ -35,7 +35,7 @@ type tableGoal struct {
 }
 
 // wantedEntry reports whether an entry of a table's history is worth proposing: the next one of its actor.
-func (s *session) wantedEntry(a *ahead, c *tables.Forward, index uint64) bool {
+func (s *session) wantedEntry(a *projectedPoints, c *tables.Forward, index uint64) bool {
 	t := a.st.Tables()
 	at, ok := a.tips[c.Actor]
 	if !ok {
@@ -84,9 +84,9 @@ func (s *session) rewindEarly() bool {
 	return true
 }
 
-// lookAtTables compares what the peer holds of tables with what the shard holds, and fetches the state if entries can't
+// compareTables compares what the peer holds of tables with what the shard holds, and fetches the state if entries can't
 // close the gap. It reports whether nothing is missing.
-func (s *session) lookAtTables(ctx context.Context, st *shard.State, b *book) (level bool, err error) {
+func (s *session) compareTables(ctx context.Context, st *shard.State, b *peerSummaries) (level bool, err error) {
 	if b.tips.Drawn() && st.Format < drawnFormat {
 		return false, nil
 	}
@@ -108,11 +108,11 @@ func (s *session) lookAtTables(ctx context.Context, st *shard.State, b *book) (l
 	if g.since.IsZero() || !g.at.Covers(own, 0) {
 		g.since, g.at = now, own
 	}
-	if now.Sub(g.since) < s.tablePatience(t, g.tips) && !trails || now.Before(g.again) {
+	if now.Sub(g.since) < s.tableWait(t, g.tips) && !trails || now.Before(g.again) {
 		return false, nil
 	}
 	g.again = now.Add(s.timing.Again)
-	stop := s.keepSaying(ctx)
+	stop := s.sendKeepalives(ctx)
 	err = s.joinTables(ctx, s.conn)
 	stop()
 	switch {
@@ -126,9 +126,9 @@ func (s *session) lookAtTables(ctx context.Context, st *shard.State, b *book) (l
 	return false, nil
 }
 
-// tablePatience returns how long to wait for another peer to supply what is missing. It doesn't wait for this peer's own
+// tableWait returns how long to wait for another peer to supply what is missing. It doesn't wait for this peer's own
 // writes, or for this region's, which takes no writes until it has them.
-func (s *session) tablePatience(t *tables.State, told table.Tips) time.Duration {
+func (s *session) tableWait(t *tables.State, told table.Tips) time.Duration {
 	for a, tip := range told {
 		if m := a.Member(); (m == s.peer.Number || m == s.shard.Member()) && !t.Tips.Holds(a, tip, t.Floor) {
 			return 0

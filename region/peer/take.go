@@ -17,25 +17,25 @@ import (
 )
 
 const (
-	maxUnderWay      = 256     // proposals of a stream in progress at once
+	maxInFlight      = 256     // proposals of a stream in progress at once
 	maxUnderWayBytes = 4 << 20 // and their bytes, give or take one
 )
 
-// ahead is where the shard will be once the proposals in flight are applied.
-type ahead struct {
+// projectedPoints is where the shard will be once the proposals in flight are applied.
+type projectedPoints struct {
 	st    *shard.State
 	moved map[crdt.GenerationID]crdt.Frontier
 	tips  map[table.Actor]uint64 // positions
 }
 
-func (a *ahead) point(id crdt.GenerationID, src crdt.Source) (crdt.Point, bool) {
+func (a *projectedPoints) point(id crdt.GenerationID, src crdt.Source) (crdt.Point, bool) {
 	if p, ok := a.moved[id][src]; ok {
 		return p, true
 	}
 	return a.st.Generation(id).Point(src)
 }
 
-func (a *ahead) move(c *shard.Advance) {
+func (a *projectedPoints) move(c *shard.Advance) {
 	f := a.moved[c.Generation]
 	if f == nil {
 		f = crdt.Frontier{}
@@ -46,8 +46,8 @@ func (a *ahead) move(c *shard.Advance) {
 	}
 }
 
-// pending is a proposal in progress.
-type pending struct {
+// proposal is a proposal in progress.
+type proposal struct {
 	command shard.Command
 	index   uint64 // in the peer's log
 	wait    func(context.Context) (shard.Result, error)
@@ -56,10 +56,10 @@ type pending struct {
 // takeEntries proposes, in order, as many entries as may be in flight at once. It waits for their results and returns how
 // many it handled.
 func (s *session) takeEntries(ctx context.Context, list []*peerv1.Entry) (n int, err error) {
-	a := &ahead{s.replica.State(), map[crdt.GenerationID]crdt.Frontier{}, map[table.Actor]uint64{}}
-	var underWay []pending
+	a := &projectedPoints{s.replica.State(), map[crdt.GenerationID]crdt.Frontier{}, map[table.Actor]uint64{}}
+	var underWay []proposal
 	size := 0
-	for n < len(list) && len(underWay) < maxUnderWay && size < maxUnderWayBytes {
+	for n < len(list) && len(underWay) < maxInFlight && size < maxUnderWayBytes {
 		e := list[n]
 		n++
 		s.entries.Add(1)
@@ -78,7 +78,7 @@ func (s *session) takeEntries(ctx context.Context, list []*peerv1.Entry) (n int,
 			if err := s.shard.awaitTimely(ctx, c); err != nil {
 				return n, err
 			}
-			underWay = append(underWay, pending{c, e.Index, s.replica.Submit(ctx, c, e.Command)})
+			underWay = append(underWay, proposal{c, e.Index, s.replica.Submit(ctx, c, e.Command)})
 			size += len(e.Command)
 		}
 	}
@@ -86,7 +86,7 @@ func (s *session) takeEntries(ctx context.Context, list []*peerv1.Entry) (n int,
 	for _, p := range underWay {
 		res, err := p.wait(ctx)
 		if err == nil {
-			err = s.settle(ctx, p, res)
+			err = s.handleResult(ctx, p, res)
 		}
 		if errors.Is(err, shard.ErrInvalid) {
 			s.logger.Error("the peer sent what this shard can't hold", "index", p.index, "error", err)
@@ -98,7 +98,7 @@ func (s *session) takeEntries(ctx context.Context, list []*peerv1.Entry) (n int,
 }
 
 // wanted reports whether a command from the peer is worth proposing.
-func (s *session) wanted(ctx context.Context, a *ahead, c shard.Command, index uint64) (bool, error) {
+func (s *session) wanted(ctx context.Context, a *projectedPoints, c shard.Command, index uint64) (bool, error) {
 	switch c := c.(type) {
 	case *shard.Advance:
 		if !s.knows(a, c.Generation, index) || s.touchesStopped(c) {
@@ -111,7 +111,7 @@ func (s *session) wanted(ctx context.Context, a *ahead, c shard.Command, index u
 		case shard.Mismatch:
 			s.stop(ctx, c.Generation, others)
 		case shard.Refused:
-			s.gap(index)
+			s.noteGap(index)
 		case shard.Applied:
 			a.move(c)
 		}
@@ -139,7 +139,7 @@ func (s *session) wanted(ctx context.Context, a *ahead, c shard.Command, index u
 }
 
 // knows reports whether a generation is known here. It notes an unknown one, whose commands are pulled again when it is known.
-func (s *session) knows(a *ahead, id crdt.GenerationID, index uint64) bool {
+func (s *session) knows(a *projectedPoints, id crdt.GenerationID, index uint64) bool {
 	if a.st.Generation(id) != nil {
 		return true
 	}
@@ -153,11 +153,11 @@ func (s *session) touchesStopped(c *shard.Advance) bool {
 	return slices.ContainsFunc(c.Ranges, func(x crdt.Range) bool { return s.isStopped(c.Generation, x.Source) })
 }
 
-// settle handles a proposal's result.
-func (s *session) settle(ctx context.Context, p pending, res shard.Result) error {
+// handleResult handles a proposal's result.
+func (s *session) handleResult(ctx context.Context, p proposal, res shard.Result) error {
 	switch res.Code {
 	case shard.Refused: // another stream moved the point in between; what is missing shows in the summaries
-		s.gap(p.index)
+		s.noteGap(p.index)
 	case shard.Mismatch:
 		if c, ok := p.command.(*shard.Advance); ok {
 			s.stop(ctx, c.Generation, res.Sources)
@@ -171,24 +171,24 @@ func (s *session) settle(ctx context.Context, p pending, res shard.Result) error
 	return nil
 }
 
-// gap notes that an entry was not taken. A pending seal may be the reason, so the entry is tried again once the shard knows
+// noteGap notes that an entry was not taken. A pending seal may be the reason, so the entry is tried again once the shard knows
 // the seal.
-func (s *session) gap(index uint64) {
+func (s *session) noteGap(index uint64) {
 	s.gaps.Add(1)
 	if s.awaited == 0 && s.replica.State().Seals().AwaitsSeal() {
 		s.awaited = index
 	}
 }
 
-// look compares the peer's points with the shard's, once everything the peer sent has been taken. No Advance will close a
+// comparePoints compares the peer's points with the shard's, once everything the peer sent has been taken. No Advance will close a
 // remaining gap. It also adopts the peer's horizon.
-func (s *session) look(ctx context.Context) error {
+func (s *session) comparePoints(ctx context.Context) error {
 	st := s.replica.State()
-	if s.rewind(st) || s.rewindEarly() || !s.shard.counts(s.peer.Region) {
+	if s.rewind(st) || s.rewindEarly() || !s.shard.isMember(s.peer.Region) {
 		return errAgain
 	}
 	s.mu.Lock()
-	now := sight{st.Index, s.news, s.cursor}
+	now := comparison{st.Index, s.news, s.cursor}
 	heard := s.in.heard
 	if now == s.looked && s.even {
 		s.in.level = heard
@@ -196,9 +196,9 @@ func (s *session) look(ctx context.Context) error {
 		return nil
 	}
 	s.looked = now
-	b := &book{told: maps.Clone(s.book.told), changed: maps.Clone(s.book.changed), tips: s.book.tips, tipsAt: s.book.tipsAt, tables: s.book.tables}
+	b := &peerSummaries{told: maps.Clone(s.reported.told), changed: maps.Clone(s.reported.changed), tips: s.reported.tips, tipsAt: s.reported.tipsAt, tables: s.reported.tables}
 	s.mu.Unlock()
-	level, err := s.lookAtTables(ctx, st, b)
+	level, err := s.compareTables(ctx, st, b)
 	if err != nil {
 		return err
 	}
@@ -221,7 +221,7 @@ func (s *session) look(ctx context.Context) error {
 				continue
 			}
 			if level = false; s.overdue(g, told, key, b.changed[key]) {
-				if err := s.level(ctx, g, told, key); err != nil {
+				if err := s.joinIfBehind(ctx, g, told, key); err != nil {
 					return err
 				}
 			}
@@ -322,12 +322,12 @@ func (s *session) compare(ctx context.Context, g *shard.Generation, told *Summar
 	return missing || n > len(own)
 }
 
-// level fetches the origin's state from the peer, if it has waited long enough.
-func (s *session) level(ctx context.Context, g *shard.Generation, told *Summary, key originKey) error {
+// joinIfBehind fetches the origin's state from the peer, if it has waited long enough.
+func (s *session) joinIfBehind(ctx context.Context, g *shard.Generation, told *Summary, key originKey) error {
 	now, at := time.Now(), g.OriginPoints(key.origin)
 	late := s.behind[key]
 	if late == nil {
-		late = &lateOrigin{}
+		late = &laggingOrigin{}
 		s.behind[key] = late
 	}
 	if late.since.IsZero() || !maps.Equal(late.at, at) {
@@ -341,7 +341,7 @@ func (s *session) level(ctx context.Context, g *shard.Generation, told *Summary,
 		return nil
 	}
 	late.again = now.Add(s.timing.Again)
-	stop := s.keepSaying(ctx)
+	stop := s.sendKeepalives(ctx)
 	have := crdt.Frontier{}
 	if s.replica.State().Seals().Outranks(told.of(key.origin), at) { // nothing here counts
 		s.logger.Warn("an origin's state is replaced by one that has more of a sealed log", "generation", fmt.Sprintf("%x", key.generation),

@@ -27,7 +27,7 @@ const untimelyPause = 20 * time.Millisecond
 // during the first half, which ends before they count this region as unreachable. See Options.Vouched.
 func (s *Shard) Vouch(now time.Time, after time.Duration) {
 	if !s.tellsIdle(time.Now()) {
-		s.teller.forget() // what it would tell again is from before
+		s.summarizer.invalidate() // what it would tell again is from before
 	}
 	s.vouched.tells.Store(now.Add(after / 2).UnixNano())
 	s.vouched.holds.Store(now.Add(after).UnixNano())

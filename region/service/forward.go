@@ -20,7 +20,7 @@ func (s *Server) leaderOf(ctx context.Context, method string) *grpc.ClientConn {
 	if !strings.HasPrefix(method, "/"+peerv1.PeerService_ServiceDesc.ServiceName+"/") {
 		return nil
 	}
-	id, ok := peer.SendOn(ctx)
+	id, ok := peer.ForwardedTo(ctx)
 	if !ok || int(id) >= s.o.Router.Shards() {
 		return nil
 	}

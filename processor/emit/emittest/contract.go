@@ -23,7 +23,7 @@ var tests = []struct {
 	{"an older epoch is fenced", epochs},
 	{"shards and deployments do not meet", neighbours},
 	{"a large batch catches up", catchUp},
-	{"versions that come again", again},
+	{"versions that come again", repeats},
 	{"a target of the wrong shape is refused", shape},
 }
 
@@ -195,8 +195,8 @@ func catchUp(c *contract) {
 	c.want(all...)
 }
 
-// again acts as a region that was started from old disks: the sink either reports the rows it has, or skips them.
-func again(c *contract) {
+// repeats acts as a region that was started from old disks: the sink either reports the rows it has, or skips them.
+func repeats(c *contract) {
 	rows := []Row{version(0, "x", 1), version(0, "x", 2), version(1, "y", 1)}
 	c.must(c.send(c.open(c.spec), "2", rows...))
 	o := c.open(c.spec)

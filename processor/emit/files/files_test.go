@@ -256,7 +256,7 @@ func (d *dying) Replace(ctx context.Context, key string, body []byte, old object
 	if err := ready(); err != nil {
 		return "", err
 	}
-	err = d.do(func() (err error) { tag, err = d.store.Replace(ctx, key, body, old, always); return err })
+	err = d.do(func() (err error) { tag, err = d.store.Replace(ctx, key, body, old, alwaysReady); return err })
 	return tag, err
 }
 

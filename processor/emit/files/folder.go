@@ -72,8 +72,8 @@ func (f folder) Get(_ context.Context, key string, max int) ([]byte, objects.Tag
 	return body, tagOf(body), err
 }
 
-// fill writes, syncs and closes a new file. If that fails, it removes the file.
-func fill(file *os.File, content []byte) error {
+// writeAndSync writes, syncs and closes a new file. If that fails, it removes the file.
+func writeAndSync(file *os.File, content []byte) error {
 	_, err := file.Write(content)
 	if err == nil {
 		err = file.Sync()
@@ -103,7 +103,7 @@ func (f folder) Upload(_ context.Context, key string, body func() ([]byte, error
 		_ = file.Close() // it is empty, or nil
 		return err
 	}
-	return fill(file, content)
+	return writeAndSync(file, content)
 }
 
 // Move implements store.

@@ -53,7 +53,7 @@ func TestAWriterThatHasComparedCannotUndoALaterOne(t *testing.T) {
 	l.must(f.ensure(f.drafts("head")))
 	draft, err := f.draft("head", []byte("frozen"))
 	l.must(errors.Join(err, f.clear("head", draft, "")))
-	_, err = f.Replace(t.Context(), "head", []byte("next"), "", always)
+	_, err = f.Replace(t.Context(), "head", []byte("next"), "", alwaysReady)
 	l.must(err)
 	if err := os.Rename(draft, f.path("head")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the frozen writer's rename: %v", err)
@@ -68,7 +68,7 @@ func TestWritersAtOnceLoseNoChange(t *testing.T) {
 		wg.Go(func() {
 			for done := 0; done < each; {
 				body, tag, _ := f.Get(t.Context(), "head", maxHead)
-				if _, err := f.Replace(t.Context(), "head", fmt.Append(body, w), tag, always); err == nil {
+				if _, err := f.Replace(t.Context(), "head", fmt.Append(body, w), tag, alwaysReady); err == nil {
 					done++
 				} else if !errors.Is(err, objects.ErrExists) {
 					t.Error(err)
@@ -103,7 +103,7 @@ func TestAnOlderBuildIsWaitedForAndKeptOut(t *testing.T) {
 	l.must(errors.Join(err, lock()))
 	impatient, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := f.Replace(impatient, "head", []byte("2"), tagOf([]byte("1")), always); err == nil || !strings.Contains(err.Error(), "older build") {
+	if _, err := f.Replace(impatient, "head", []byte("2"), tagOf([]byte("1")), alwaysReady); err == nil || !strings.Contains(err.Error(), "older build") {
 		t.Errorf("while an older build has the lock: %v", err)
 	}
 }

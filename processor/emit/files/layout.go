@@ -68,14 +68,14 @@ func typeOf(t job.RowType, key bool) string {
 	return "json"
 }
 
-// agree stores the schema for a path that has none, and fails with emit.ErrShape if the path has a different one.
-func (l *layout) agree(ctx context.Context, s store, key string) error {
+// ensureSchema stores the schema for a path that has none, and fails with emit.ErrShape if the path has a different one.
+func (l *layout) ensureSchema(ctx context.Context, s store, key string) error {
 	body, _, err := s.Get(ctx, key, maxHead)
 	if errors.Is(err, objects.ErrNotFound) {
 		if body, err = json.Marshal(l.schema); err != nil {
 			return err
 		}
-		if _, err = s.Replace(ctx, key, body, "", always); errors.Is(err, objects.ErrExists) {
+		if _, err = s.Replace(ctx, key, body, "", alwaysReady); errors.Is(err, objects.ErrExists) {
 			body, _, err = s.Get(ctx, key, maxHead)
 		}
 	}
@@ -98,21 +98,21 @@ func (l *layout) agree(ctx context.Context, s store, key string) error {
 // content returns an empty file.
 func (l *layout) content() content {
 	if l.Format == "parquet" {
-		return newTable(l)
+		return newParquetFile(l)
 	}
-	return &lines{spec: &l.spec}
+	return &jsonLinesFile{spec: &l.spec}
 }
 
-// lines is a file of JSON Lines.
-type lines struct {
+// jsonLinesFile is a file of JSON Lines.
+type jsonLinesFile struct {
 	spec *emit.Spec
 	text []byte
 }
 
-func (l *lines) add(row *job.Row) (int, error) {
+func (l *jsonLinesFile) add(row *job.Row) (int, error) {
 	before := len(l.text)
 	l.text = append(l.spec.AppendRanked(l.text, row), '\n')
 	return len(l.text) - before, nil
 }
 
-func (l *lines) encode() ([]byte, error) { return l.text, nil }
+func (l *jsonLinesFile) encode() ([]byte, error) { return l.text, nil }

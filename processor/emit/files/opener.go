@@ -31,14 +31,14 @@ type store interface {
 	Delete(ctx context.Context, keys []string) error
 }
 
-// always is the ready function of a Replace that waits for nothing.
-func always() error { return nil }
+// alwaysReady is the ready function of a Replace that waits for nothing.
+func alwaysReady() error { return nil }
 
-// inBucket is a store in a bucket.
-type inBucket struct{ *objects.S3 }
+// bucketStore is a store in a bucket.
+type bucketStore struct{ *objects.S3 }
 
 // Replace implements store.
-func (b inBucket) Replace(ctx context.Context, key string, body []byte, tag objects.Tag, ready func() error) (objects.Tag, error) {
+func (b bucketStore) Replace(ctx context.Context, key string, body []byte, tag objects.Tag, ready func() error) (objects.Tag, error) {
 	if err := ready(); err != nil {
 		return "", err
 	}
@@ -49,7 +49,7 @@ func (b inBucket) Replace(ctx context.Context, key string, body []byte, tag obje
 }
 
 // Upload implements store.
-func (b inBucket) Upload(ctx context.Context, key string, body func() ([]byte, error)) error {
+func (b bucketStore) Upload(ctx context.Context, key string, body func() ([]byte, error)) error {
 	content, err := body()
 	if err != nil {
 		return err
@@ -143,7 +143,7 @@ func (o *Opener) store(ctx context.Context, sink job.FilesSink) (store, error) {
 		}
 		o.buckets[url] = bucket
 	}
-	return inBucket{o.buckets[url]}, nil
+	return bucketStore{o.buckets[url]}, nil
 }
 
 // Close closes idle connections.

@@ -33,24 +33,24 @@ type content interface {
 	encode() ([]byte, error)
 }
 
-// pending is a file that is not staged yet.
-type pending struct {
+// pendingFile is a file that is not staged yet.
+type pendingFile struct {
 	content
 	rows int
 }
 
 // manifest lists the files of a batch. It appears when all of them are in their places.
 type manifest struct {
-	Version    int      `json:"version"`
-	Job        string   `json:"job"`
-	Generation string   `json:"generation"`
-	Region     string   `json:"region"`
-	Shard      uint32   `json:"shard"`
-	Epoch      uint64   `json:"epoch"`
-	Files      []listed `json:"files"`
+	Version    int            `json:"version"`
+	Job        string         `json:"job"`
+	Generation string         `json:"generation"`
+	Region     string         `json:"region"`
+	Shard      uint32         `json:"shard"`
+	Epoch      uint64         `json:"epoch"`
+	Files      []manifestFile `json:"files"`
 }
 
-type listed struct {
+type manifestFile struct {
 	Path  string `json:"path"` // below the sink's path
 	Rows  int    `json:"rows"`
 	Bytes int    `json:"bytes"`
@@ -74,13 +74,13 @@ type outlet struct {
 
 // batch is what was written since the last commit.
 type batch struct {
-	hours    map[int64]*pending // by the hour of the rows' window start
-	gathered int                // bytes in hours and aside
-	aside    []byte             // rejected rows that are not staged yet
+	hours    map[int64]*pendingFile // by the hour of the rows' window start
+	gathered int                    // bytes in hours and aside
+	aside    []byte                 // rejected rows that are not staged yet
 	rejected int
 	reason   string // for the last rejected row
 	moves    []move
-	files    []listed
+	files    []manifestFile
 }
 
 func newOutlet(s store, spec emit.Spec, rejects *emit.Rejects) *outlet {
@@ -95,8 +95,8 @@ func (o *outlet) staging() string {
 	return "_watershed/staged/" + o.spec.ID() + "/" + o.spec.Region + "/"
 }
 
-// heed refuses an epoch below the head's, and otherwise raises the head's to it.
-func (o *outlet) heed(h *head) error {
+// checkEpoch refuses an epoch below the head's, and otherwise raises the head's to it.
+func (o *outlet) checkEpoch(h *head) error {
 	if o.spec.Epoch == 0 || o.spec.Job.Emit.EveryRegion {
 		return nil
 	}
@@ -110,7 +110,7 @@ func (o *outlet) heed(h *head) error {
 // open fences earlier outlets, and removes what they staged but did not commit.
 func (o *outlet) open(ctx context.Context) error {
 	if o.spec.Epoch != 0 {
-		if err := o.layout.agree(ctx, o.store, o.key("_watershed/schema.json")); err != nil {
+		if err := o.layout.ensureSchema(ctx, o.store, o.key("_watershed/schema.json")); err != nil {
 			return err
 		}
 	}
@@ -126,9 +126,9 @@ func (o *outlet) open(ctx context.Context) error {
 	if err := o.load(ctx); err != nil {
 		return err
 	}
-	err = o.update(ctx, always, func(h *head) error {
+	err = o.update(ctx, alwaysReady, func(h *head) error {
 		h.Regions[o.spec.Region] = writer{Token: o.token, Cursor: h.Regions[o.spec.Region].Cursor}
-		return o.heed(h)
+		return o.checkEpoch(h)
 	})
 	if err != nil {
 		return err
@@ -169,7 +169,7 @@ func partition(hour int64) string {
 
 // Write implements emit.Outlet.
 func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
-	var file *pending
+	var file *pendingFile
 	for i := range rows {
 		row := &rows[i]
 		if file == nil || row.Start != rows[i-1].Start {
@@ -190,12 +190,12 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 	return nil
 }
 
-func (o *outlet) fileOf(hour int64) *pending {
+func (o *outlet) fileOf(hour int64) *pendingFile {
 	if o.hours == nil {
-		o.hours = map[int64]*pending{}
+		o.hours = map[int64]*pendingFile{}
 	}
 	if o.hours[hour] == nil {
-		o.hours[hour] = &pending{content: o.layout.content()}
+		o.hours[hour] = &pendingFile{content: o.layout.content()}
 	}
 	return o.hours[hour]
 }
@@ -234,7 +234,7 @@ func (o *outlet) uploads(last bool) (list []upload) {
 			continue
 		}
 		m := o.name(partition(hour), "."+o.layout.Format)
-		o.files = append(o.files, listed{Path: m.To, Rows: file.rows})
+		o.files = append(o.files, manifestFile{Path: m.To, Rows: file.rows})
 		list = append(list, upload{m, sync.OnceValues(func() ([]byte, error) {
 			encoding.Lock()
 			defer encoding.Unlock()
@@ -260,7 +260,7 @@ func (o *outlet) manifest(last []upload) ([]byte, error) {
 			return nil, err
 		}
 	}
-	body, err := json.Marshal(manifest{headVersion, o.spec.Job.Name, o.spec.Life(), o.spec.Region, o.spec.Shard, o.spec.Epoch, o.files})
+	body, err := json.Marshal(manifest{headVersion, o.spec.Job.Name, o.spec.GenerationName(), o.spec.Region, o.spec.Shard, o.spec.Epoch, o.files})
 	return append(body, '\n'), err
 }
 
@@ -279,7 +279,7 @@ func (o *outlet) Commit(ctx context.Context, cursor string) error {
 	staged := o.stage(ctx, true)
 	defer staged() // if the head is refused first
 	err := o.update(ctx, staged, func(h *head) error {
-		if err := o.heed(h); err != nil {
+		if err := o.checkEpoch(h); err != nil {
 			return err
 		}
 		if h.Regions[o.spec.Region].Token != o.token {

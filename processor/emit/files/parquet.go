@@ -14,8 +14,8 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// table is a Parquet file. It gathers plain Go values, which take far less memory than the library's.
-type table struct {
+// parquetFile is a Parquet file. It gathers plain Go values, which take far less memory than the library's.
+type parquetFile struct {
 	layout *layout
 	ranks  []rank
 	cells  [][]cell   // by column of the job; as long as ranks can get
@@ -59,12 +59,12 @@ const rankBytes, cellBytes = 32, 16
 const maxPerRow = 256
 
 // spare holds encoded tables so that their memory can be reused: allocating it takes as long as filling it.
-var spare = sync.Pool{New: func() any { return new(table) }}
+var spare = sync.Pool{New: func() any { return new(parquetFile) }}
 
-func newTable(l *layout) *table {
-	t := spare.Get().(*table)
+func newParquetFile(l *layout) *parquetFile {
+	t := spare.Get().(*parquetFile)
 	if len(t.cells) != len(l.Columns) {
-		*t = table{cells: make([][]cell, len(l.Columns)), types: make([]cellType, len(l.Columns))}
+		*t = parquetFile{cells: make([][]cell, len(l.Columns)), types: make([]cellType, len(l.Columns))}
 	}
 	for i, c := range l.Columns {
 		t.types[i] = cellTypes[c.Type]
@@ -73,7 +73,7 @@ func newTable(l *layout) *table {
 	return t
 }
 
-func (t *table) add(row *job.Row) (int, error) {
+func (t *parquetFile) add(row *job.Row) (int, error) {
 	n, before := len(t.ranks), len(t.text)
 	if n == cap(t.ranks) { // append alone grows long slices by a quarter, and copies them five times over
 		t.ranks = slices.Grow(t.ranks, max(2*n, 64))
@@ -114,7 +114,7 @@ func (t *table) add(row *job.Row) (int, error) {
 }
 
 // convert sets a cell to a value in a column's type. It reports false if that would change the value.
-func (t *table) convert(c *cell, to cellType, v *crdt.Value) bool {
+func (t *parquetFile) convert(c *cell, to cellType, v *crdt.Value) bool {
 	kind, at := v.Kind(), len(t.text)
 	c.set = kind != crdt.KindNull
 	switch {
@@ -172,7 +172,7 @@ func repeating(ranks []rank, of func(*rank) int64, value func(int64) parquet.Val
 }
 
 // fields returns the file's columns in order. Their encodings are those that every reader knows.
-func (t *table) fields() []field {
+func (t *parquetFile) fields() []field {
 	repeats := func(n parquet.Node) parquet.Node { return parquet.Encoded(n, &parquet.RLEDictionary) }
 	bound := func(name string, of func(*rank) int64) field {
 		return field{name, parquet.Optional(repeats(parquet.Timestamp(parquet.Microsecond))), repeating(t.ranks, of, func(at int64) parquet.Value {
@@ -204,7 +204,7 @@ func (t *table) fields() []field {
 		}},
 		flag("complete", func(r *rank) int64 { return bit(r.complete) }), flag("retracted", func(r *rank) int64 { return bit(r.retracted) }),
 		constant("epoch", parquet.Int(64), parquet.Int64Value(int64(t.layout.spec.Epoch))),
-		constant("generation", parquet.String(), parquet.ByteArrayValue([]byte(t.layout.spec.Life()))))
+		constant("generation", parquet.String(), parquet.ByteArrayValue([]byte(t.layout.spec.GenerationName()))))
 }
 
 func bit(b bool) int64 {
@@ -214,7 +214,7 @@ func bit(b bool) int64 {
 	return 0
 }
 
-func (t *table) field(c column, cells []cell) field {
+func (t *parquetFile) field(c column, cells []cell) field {
 	node := parquet.String()
 	switch c.Type {
 	case "bool":
@@ -247,17 +247,17 @@ func (t *table) field(c column, cells []cell) field {
 	}}
 }
 
-// ordered is a group whose fields keep their order. The library's group sorts them by name.
-type ordered struct {
+// orderedGroup is a group whose fields keep their order. The library's group sorts them by name.
+type orderedGroup struct {
 	parquet.Group
 	fields []parquet.Field
 }
 
 // Fields implements parquet.Node.
-func (o ordered) Fields() []parquet.Field { return o.fields }
+func (o orderedGroup) Fields() []parquet.Field { return o.fields }
 
 func schemaOf(fields []field) *parquet.Schema {
-	root := ordered{Group: parquet.Group{}}
+	root := orderedGroup{Group: parquet.Group{}}
 	for _, f := range fields {
 		root.Group[f.name] = f.node
 		root.fields = append(root.fields, parquet.Group{f.name: f.node}.Fields()...)
@@ -287,7 +287,7 @@ func (f field) write(to *parquet.ColumnWriter, rows int) error {
 	return to.Close()
 }
 
-func (t *table) encode() ([]byte, error) {
+func (t *parquetFile) encode() ([]byte, error) {
 	defer spare.Put(t)
 	out := bytes.NewBuffer(make([]byte, 0, len(t.ranks)*t.perRow))
 	fields := t.fields()

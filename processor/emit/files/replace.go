@@ -80,7 +80,7 @@ func (f folder) draft(key string, body []byte) (string, error) {
 	path := filepath.Join(f.drafts(key), rand.Text())
 	file, err := os.Create(path)
 	if err == nil {
-		err = fill(file, body)
+		err = writeAndSync(file, body)
 	}
 	return path, err
 }

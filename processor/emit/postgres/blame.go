@@ -23,9 +23,9 @@ const (
 	overLimit     = "54000" // as when a key is too long for the index
 )
 
-// suspicious reports whether an error may be about a row's values. Other errors hold all rows back until they are fixed: a foreign key,
+// mayBeRowError reports whether an error may be about a row's values. Other errors hold all rows back until they are fixed: a foreign key,
 // a full disk, a missing right.
-func suspicious(e *pgconn.PgError) bool {
+func mayBeRowError(e *pgconn.PgError) bool {
 	return strings.HasPrefix(e.Code, "22") || slices.Contains([]string{twice, notNull, checkViolated, overLimit}, e.Code)
 }
 
@@ -35,7 +35,7 @@ const longRow = 1000
 // blame returns nil if a row's own values have caused a suspicious error. The same errors come from a sequence that is used up, a default or
 // a trigger, and would then put every row aside. So a row is blamed only on evidence.
 func (o *outlet) blame(ctx context.Context, row *job.Row, e *pgconn.PgError) error {
-	ctx, cancel := context.WithTimeout(ctx, within)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	var guilty bool
 	var err error
@@ -80,7 +80,7 @@ func (o *outlet) checksValues(ctx context.Context, e *pgconn.PgError) (reads boo
 // misfits reports whether one of a row's values is no value of its column's type.
 func (o *outlet) misfits(ctx context.Context, row *job.Row) (bool, error) {
 	var a arrays
-	a.whole(o.table, row)
+	a.addRow(o.table, row)
 	for i, c := range o.table.columns[:o.table.identity+o.table.values] {
 		if cell := a.columns[i][0]; cell.Valid || c.Declared != c.Sized {
 			if fails, err := o.fails(ctx, c.Declared, "$1::text::"+c.Type+"::text", cell); fails || err != nil {
@@ -106,7 +106,7 @@ func (o *outlet) computesWithValues(ctx context.Context, e *pgconn.PgError) (boo
 		WHEN 'generation' THEN quote_literal($3::text) ELSE coalesce(pg_get_expr(adbin, adrelid), 'NULL') END
 		FROM pg_attribute LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
 		WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped AND attgenerated = '' AND attname <> ALL ($4::text[])`,
-		o.table.String(), fmt.Sprint(o.spec.Epoch), o.spec.Life(), o.table.varying())
+		o.table.String(), fmt.Sprint(o.spec.Epoch), o.spec.GenerationName(), o.table.varying())
 	others, err := pgx.CollectRows(rows, pgx.RowToStructByPos[constant])
 	for _, c := range others {
 		if fails, err := o.fails(ctx, c.Type, "("+c.Value+")::text"); fails || err != nil {
@@ -126,13 +126,13 @@ func (o *outlet) fails(ctx context.Context, typ, text string, args ...any) (bool
 
 // attempt runs statements in the transaction, all or none. After a suspicious error the transaction continues.
 func (o *outlet) attempt(ctx context.Context, queue func(*pgx.Batch)) (refusal *pgconn.PgError, err error) {
-	ctx, cancel := context.WithTimeout(ctx, within)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	var b pgx.Batch
 	b.Queue("SAVEPOINT rows")
 	queue(&b)
 	b.Queue("RELEASE rows")
-	if err = o.tx.SendBatch(ctx, &b).Close(); !errors.As(err, &refusal) || !suspicious(refusal) {
+	if err = o.tx.SendBatch(ctx, &b).Close(); !errors.As(err, &refusal) || !mayBeRowError(refusal) {
 		return nil, err
 	}
 	if _, err := o.tx.Exec(ctx, "ROLLBACK TO rows; RELEASE rows"); err != nil {

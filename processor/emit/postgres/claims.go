@@ -30,9 +30,9 @@ type claims struct {
 }
 
 func newClaims(t *table) *claims {
-	columns := []column{{name: "window_start", stored: t.columns[0].stored}, {name: "window_end", stored: t.columns[1].stored}}
+	columns := []column{{name: "window_start", storedType: t.columns[0].storedType}, {name: "window_end", storedType: t.columns[1].storedType}}
 	for i, c := range t.columns[2:t.identity] {
-		columns = append(columns, column{name: fmt.Sprint("key", i+1), stored: c.stored})
+		columns = append(columns, column{name: fmt.Sprint("key", i+1), storedType: c.storedType})
 	}
 	var names, defined []string
 	for _, c := range columns {
@@ -52,7 +52,7 @@ func newClaims(t *table) *claims {
 		SET holder = CASE WHEN c.holder = excluded.holder OR c.generation <> excluded.generation THEN excluded.holder END,
 			generation = excluded.generation, window_end = greatest(c.window_end, excluded.window_end), claimed_at = excluded.claimed_at
 		WHERE c.holder <> excluded.holder OR c.generation <> excluded.generation OR c.window_end < excluded.window_end`,
-		t.beside(c.name), list(names), source(append(columns, column{name: "holder", stored: stored{Type: "text"}})), unique)
+		t.siblingName(c.name), list(names), selectFromArrays(append(columns, column{name: "holder", storedType: storedType{Type: "text"}})), unique)
 	return c
 }
 
@@ -86,7 +86,7 @@ func (t *table) ambiguous(row *job.Row) bool {
 // openClaims creates the table of claims if it is missing. Without the rights to do so or to use it, rows are written without claims.
 func (o *outlet) openClaims(ctx context.Context) error {
 	c := newClaims(o.table)
-	name := o.table.beside(c.name)
+	name := o.table.siblingName(c.name)
 	err := o.tx.QueryRow(ctx, `SELECT coalesce(bool_and(has_table_privilege(to_regclass($1), p)), has_schema_privilege($2, 'CREATE'))
 		FROM unnest('{SELECT,INSERT,UPDATE,DELETE}'::text[]) AS p`, name, o.table.schema).Scan(&c.usable)
 	o.claims = c
@@ -98,7 +98,7 @@ func (o *outlet) openClaims(ctx context.Context) error {
 			"GRANT CREATE on the schema, or SELECT, INSERT, UPDATE and DELETE on that table if it exists", o.table, name))
 		return nil
 	}
-	return ensure(ctx, o.tx, name, c.create)
+	return createIfMissing(ctx, o.tx, name, c.create)
 }
 
 // maxClaimed bounds how long claims are kept, so that the server can compute with it.
@@ -111,7 +111,7 @@ func (o *outlet) prepareClaims(ctx context.Context, rows []*job.Row) error {
 	if i < 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, within)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	if o.claims == nil {
 		if err := o.openClaims(ctx); err != nil {
@@ -124,7 +124,7 @@ func (o *outlet) prepareClaims(ctx context.Context, rows []*job.Row) error {
 	_, end := rows[i].Bounds()
 	_, err := o.tx.Exec(ctx, fmt.Sprintf(`DELETE FROM %s WHERE ctid = ANY (ARRAY (SELECT ctid FROM %[1]s
 		WHERE claimed_at < now() - $1::interval - interval '1 day' AND window_end + $1::interval < $2::%s
-		ORDER BY claimed_at LIMIT $3 FOR UPDATE SKIP LOCKED))`, o.table.beside(o.claims.name), o.table.columns[1].Type),
+		ORDER BY claimed_at LIMIT $3 FOR UPDATE SKIP LOCKED))`, o.table.siblingName(o.claims.name), o.table.columns[1].Type),
 		fmt.Sprint(min(o.spec.Job.Retention, maxClaimed.Milliseconds()), " ms"), end.Format(time.RFC3339Nano), 2*len(rows))
 	return err
 }
@@ -143,15 +143,15 @@ func (o *outlet) queueClaims(b *pgx.Batch, rows []*job.Row) {
 		}
 		if !seen[id] && o.table.ambiguous(row) {
 			seen[id] = true
-			a.identify(o.table, row)
+			a.addIdentity(o.table, row)
 			a.add(text(string(o.spec.Job.AppendKey(nil, row.KeyValues))))
 		}
 	}
 	o.queueWith(b, o.claims.claim, &a)
 }
 
-// taken returns a reason for people if the server says that another key has claimed a row's place; otherwise nil.
-func (o *outlet) taken(e *pgconn.PgError) *pgconn.PgError {
+// claimConflict returns a reason for people if the server says that another key has claimed a row's place; otherwise nil.
+func (o *outlet) claimConflict(e *pgconn.PgError) *pgconn.PgError {
 	if o.claims == nil || e.TableName != o.claims.name || e.ColumnName != "holder" {
 		return nil
 	}

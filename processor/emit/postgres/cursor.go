@@ -27,10 +27,10 @@ func (o *outlet) key(more ...any) []any {
 	return append([]any{o.spec.ID(), o.sink.Target(), o.spec.Region}, more...)
 }
 
-// claim fences all earlier outlets, and reads the cursor.
-func (o *outlet) claim(ctx context.Context, tx pgx.Tx) error {
-	cursors := o.table.beside(cursorsTable)
-	if err := o.check(ctx, tx, ""); err != nil && !errors.Is(err, errToken) {
+// fence fences all earlier outlets, and reads the cursor.
+func (o *outlet) fence(ctx context.Context, tx pgx.Tx) error {
+	cursors := o.table.siblingName(cursorsTable)
+	if err := o.checkFence(ctx, tx, ""); err != nil && !errors.Is(err, errToken) {
 		return err // an old owner must not disturb the new one
 	}
 	// The transaction of a node that was stopped or cut off stays open, with its locks.
@@ -63,9 +63,9 @@ type querier interface {
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 }
 
-// check fails unless this outlet has the right to write. With a locking clause it keeps that right until the transaction ends.
-func (o *outlet) check(ctx context.Context, q querier, locking string) error {
-	rows, _ := q.Query(ctx, `SELECT region, epoch, token FROM `+o.table.beside(cursorsTable)+`
+// checkFence fails unless this outlet has the right to write. With a locking clause it keeps that right until the transaction ends.
+func (o *outlet) checkFence(ctx context.Context, q querier, locking string) error {
+	rows, _ := q.Query(ctx, `SELECT region, epoch, token FROM `+o.table.siblingName(cursorsTable)+`
 		WHERE outlet = $1 AND sink = $2 AND (region = $3 OR region = '' AND $4) ORDER BY region `+locking, o.key(o.shared())...)
 	var region, token string
 	var epoch uint64
@@ -85,7 +85,7 @@ func (o *outlet) check(ctx context.Context, q querier, locking string) error {
 
 // store writes the cursor in the open transaction.
 func (o *outlet) store(ctx context.Context, cursor string) error {
-	_, err := o.tx.Exec(ctx, `UPDATE `+o.table.beside(cursorsTable)+` SET cursor = $4, epoch = $5, written_at = now()
+	_, err := o.tx.Exec(ctx, `UPDATE `+o.table.siblingName(cursorsTable)+` SET cursor = $4, epoch = $5, written_at = now()
 		WHERE outlet = $1 AND sink = $2 AND region = $3`, o.key(cursor, o.spec.Epoch)...)
 	return err
 }

@@ -127,7 +127,7 @@ func (t *table) narrowed(rows []*job.Row) []*pgconn.PgError {
 	}
 	var a arrays
 	for _, row := range rows {
-		a.whole(t, row)
+		a.addRow(t, row)
 	}
 	for i, cells := range a.columns {
 		for r := 0; r < len(rows) && t.columns[i].narrows != nil; r++ {

@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	// within bounds one step at the database, including the wait for a connection.
-	within = 30 * time.Second
+	// stepTimeout bounds one step at the database, including the wait for a connection.
+	stepTimeout = 30 * time.Second
 	// connections is how many a node has for one table, unless the DSN has pool_max_conns.
 	connections = 4
 )
@@ -77,7 +77,7 @@ func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 		return nil, err
 	}
 	out := &outlet{opener: o, pool: p, spec: spec, sink: sink}
-	ctx, cancel := context.WithTimeout(ctx, within)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	if err := out.open(ctx); err != nil {
 		p.dropReadOnly(err)
@@ -179,7 +179,7 @@ func explain(err error) error {
 	case errors.As(err, &connect):
 		return errors.New(strings.Join(strings.Fields(err.Error()), " "))
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("the database has not answered within %v; is the table locked? (%w)", within, err)
+		return fmt.Errorf("the database has not answered within %v; is the table locked? (%w)", stepTimeout, err)
 	}
 	return err
 }

@@ -50,14 +50,14 @@ func (o *outlet) open(ctx context.Context) error {
 			return err
 		}
 		if o.spec.Epoch == 0 { // it only fences the previous outlet
-			if there, err := exists(ctx, tx, o.table.beside(cursorsTable)); !there {
+			if there, err := exists(ctx, tx, o.table.siblingName(cursorsTable)); !there {
 				return err
 			}
 		} else if err := o.table.prepare(ctx, tx); err != nil {
 			return err
 		}
 		o.insert = o.table.insert()
-		return o.claim(ctx, tx)
+		return o.fence(ctx, tx)
 	})
 }
 
@@ -74,13 +74,13 @@ func (o *outlet) begin(ctx context.Context) (err error) {
 	if o.tx != nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, within)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	o.tx, err = o.pool.BeginTx(ctx, begin)
 	if err != nil {
 		return err
 	}
-	return o.check(ctx, o.tx, "FOR UPDATE")
+	return o.checkFence(ctx, o.tx, "FOR UPDATE")
 }
 
 // Write implements emit.Outlet.
@@ -90,7 +90,7 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 		err = o.writeExact(ctx, o.table.latest(rows))
 	}
 	if err == nil { // afterwards, since nobody can alter a table that the transaction has written to
-		err = o.table.unaltered(ctx, o.tx)
+		err = o.table.checkUnaltered(ctx, o.tx)
 	}
 	return o.failed(ctx, err)
 }
@@ -126,7 +126,7 @@ func (o *outlet) write(ctx context.Context, rows []*job.Row) error {
 		}
 		return o.write(ctx, rows[len(rows)/2:])
 	}
-	if reason := o.taken(refusal); reason != nil {
+	if reason := o.claimConflict(refusal); reason != nil {
 		return o.reject(ctx, rows[0], reason)
 	}
 	if err := o.blame(ctx, rows[0], refusal); err != nil {
@@ -140,10 +140,10 @@ const maxReason = 300
 
 // reject puts a row aside in the same transaction.
 func (o *outlet) reject(ctx context.Context, row *job.Row, refusal *pgconn.PgError) error {
-	ctx, cancel := context.WithTimeout(ctx, within)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	o.rejected, o.reason = o.rejected+1, fmt.Sprintf("%.*s (SQLSTATE %s)", maxReason, refusal.Message, refusal.Code)
-	_, err := o.tx.Exec(ctx, `INSERT INTO `+o.table.beside(rejectedTable)+` (job, sink, reason, content) VALUES ($1, $2, $3, $4)`,
+	_, err := o.tx.Exec(ctx, `INSERT INTO `+o.table.siblingName(rejectedTable)+` (job, sink, reason, content) VALUES ($1, $2, $3, $4)`,
 		o.spec.Job.Name, o.sink.Target(), o.reason, string(o.spec.AppendRanked(nil, row)))
 	return err
 }
@@ -153,7 +153,7 @@ func (o *outlet) Commit(ctx context.Context, cursor string) error {
 	if err := o.commit(ctx, cursor); err != nil {
 		return o.failed(ctx, err)
 	}
-	o.opener.rejects.Add(o.spec, o.rejected, o.table.beside(rejectedTable), o.reason)
+	o.opener.rejects.Add(o.spec, o.rejected, o.table.siblingName(rejectedTable), o.reason)
 	o.tx, o.cursor, o.rejected = nil, &cursor, 0
 	return nil
 }
@@ -162,7 +162,7 @@ func (o *outlet) commit(ctx context.Context, cursor string) error {
 	if err := o.begin(ctx); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, within)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	if err := o.store(ctx, cursor); err != nil {
 		return err
@@ -180,7 +180,7 @@ func (o *outlet) failed(ctx context.Context, err error) error {
 	defer o.pool.dropReadOnly(err)
 	ctx, cancel := context.WithTimeout(ctx, briefly)
 	defer cancel()
-	if lost := o.check(ctx, o.pool, ""); errors.Is(lost, emit.ErrFenced) || errors.As(lost, new(*emit.EpochError)) {
+	if lost := o.checkFence(ctx, o.pool, ""); errors.Is(lost, emit.ErrFenced) || errors.As(lost, new(*emit.EpochError)) {
 		return lost
 	}
 	return explain(err)

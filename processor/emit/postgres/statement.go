@@ -16,8 +16,8 @@ import (
 // Every statement here takes the epoch as $1 and the generation as $2, then one array of texts for each other column.
 const constants = 2
 
-// source returns a query over the arrays for some columns, which gives them their names and types.
-func source(columns []column) string {
+// selectFromArrays returns a query over the arrays for some columns, which gives them their names and types.
+func selectFromArrays(columns []column) string {
 	var selected, arrays, names []string
 	for i, c := range columns {
 		selected = append(selected, fmt.Sprintf("c%d::%s AS %s", i, c.cast(), quote(c.name)))
@@ -37,7 +37,7 @@ func (t *table) insert() string {
 			set = append(set, quote(c.name)+" = excluded."+quote(c.name))
 		}
 	}
-	sql := fmt.Sprintf("INSERT INTO %s AS t (%s) %s ON CONFLICT (%s) ", t, list(names), source(t.columns[:len(t.columns)-constants]), list(t.unique()))
+	sql := fmt.Sprintf("INSERT INTO %s AS t (%s) %s ON CONFLICT (%s) ", t, list(names), selectFromArrays(t.columns[:len(t.columns)-constants]), list(t.unique()))
 	if t.appends {
 		return sql + "DO NOTHING"
 	}
@@ -51,7 +51,7 @@ func (t *table) insert() string {
 // After a takeover the sender does not know which bounds a session had. So a session also removes the lower ones that it
 // overlaps, and a retraction the lower ones within its bounds.
 func (t *table) remove(nulls string) string {
-	columns := append(t.columns[:t.identity:t.identity], column{name: "revision", stored: stored{Type: "bigint"}}, column{name: "retracted", stored: stored{Type: "boolean"}})
+	columns := append(t.columns[:t.identity:t.identity], column{name: "revision", storedType: storedType{Type: "bigint"}}, column{name: "retracted", storedType: storedType{Type: "boolean"}})
 	var equal []string
 	for i, c := range t.columns[:t.identity] {
 		if nulls[i] == 'n' {
@@ -66,7 +66,7 @@ func (t *table) remove(nulls string) string {
 		which = fmt.Sprintf(`t.window_end > r.window_start AND t.window_start < r.window_end AND CASE WHEN %s AND %s THEN %s
 			ELSE (NOT r.retracted OR t.window_start >= r.window_start AND t.window_end <= r.window_end) AND `+ranks+" END", equal[0], equal[1], which, ">")
 	}
-	return fmt.Sprintf("DELETE FROM %s AS t USING (%s) AS r WHERE %s", t, source(columns), strings.Join(append(equal[2:], which), " AND "))
+	return fmt.Sprintf("DELETE FROM %s AS t USING (%s) AS r WHERE %s", t, selectFromArrays(columns), strings.Join(append(equal[2:], which), " AND "))
 }
 
 // arrays gathers the arguments of one statement, column by column.
@@ -100,8 +100,8 @@ func cell(c column, v crdt.Value) pgtype.Text {
 	return text(string(v.AppendJSON(buf[:0])))
 }
 
-// identify begins a row with its window and key.
-func (a *arrays) identify(t *table, row *job.Row) {
+// addIdentity begins a row with its window and key.
+func (a *arrays) addIdentity(t *table, row *job.Row) {
 	if a.columns == nil || row.Start != a.start || row.End != a.end {
 		a.start, a.end, a.bounds = row.Start, row.End, [2]pgtype.Text{}
 		if start, end := row.Bounds(); !row.Global() {
@@ -116,9 +116,9 @@ func (a *arrays) identify(t *table, row *job.Row) {
 	}
 }
 
-// whole adds a row with all its columns. A retraction has no values.
-func (a *arrays) whole(t *table, row *job.Row) {
-	a.identify(t, row)
+// addRow adds a row with all its columns. A retraction has no values.
+func (a *arrays) addRow(t *table, row *job.Row) {
+	a.addIdentity(t, row)
 	for i := range t.values {
 		if row.Hidden {
 			a.add(pgtype.Text{})
@@ -153,7 +153,7 @@ func (o *outlet) queue(b *pgx.Batch, rows []*job.Row) {
 	removed := map[string]*arrays{}
 	for _, row := range rows {
 		if !row.Hidden || o.table.appends {
-			if added.whole(o.table, row); !o.table.sessions {
+			if added.addRow(o.table, row); !o.table.sessions {
 				continue
 			}
 		}
@@ -161,7 +161,7 @@ func (o *outlet) queue(b *pgx.Batch, rows []*job.Row) {
 		if removed[nulls] == nil {
 			removed[nulls] = new(arrays)
 		}
-		removed[nulls].identify(o.table, row)
+		removed[nulls].addIdentity(o.table, row)
 		removed[nulls].add(text(strconv.FormatUint(row.Revision, 10)))
 		removed[nulls].add(text(strconv.FormatBool(row.Hidden)))
 	}
@@ -176,7 +176,7 @@ func (o *outlet) queueWith(b *pgx.Batch, sql string, a *arrays) {
 	if a.columns == nil {
 		return
 	}
-	args := []any{o.spec.Epoch, o.spec.Life()}
+	args := []any{o.spec.Epoch, o.spec.GenerationName()}
 	for _, c := range a.columns {
 		args = append(args, pgtype.FlatArray[pgtype.Text](c))
 	}

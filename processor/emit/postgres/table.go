@@ -16,8 +16,8 @@ import (
 	"github.com/watershed-db/watershed/processor/job"
 )
 
-// shape is the type that a column gets in a new table, and the types that an existing one may have.
-type shape struct {
+// columnTypes is the type that a column gets in a new table, and the types that an existing one may have.
+type columnTypes struct {
 	create string
 	takes  []string // nil: any
 }
@@ -27,43 +27,43 @@ var (
 	texts   = []string{"text", "character varying"}
 	jsons   = []string{"jsonb", "json"}
 
-	timeShape  = shape{"timestamptz", []string{"timestamp with time zone", "timestamp without time zone"}}
-	countShape = shape{"bigint NOT NULL", []string{"bigint", "numeric"}}
-	flagShape  = shape{"boolean NOT NULL", []string{"boolean"}}
-	nameShape  = shape{"text NOT NULL", texts}
+	timeShape  = columnTypes{"timestamptz", []string{"timestamp with time zone", "timestamp without time zone"}}
+	countShape = columnTypes{"bigint NOT NULL", []string{"bigint", "numeric"}}
+	flagShape  = columnTypes{"boolean NOT NULL", []string{"boolean"}}
+	nameShape  = columnTypes{"text NOT NULL", texts}
 )
 
-// shapeOf returns the shape of one of the job's columns. Keys are looked up, so a key of unknown type is text. A value of
+// typesOf returns the shape of one of the job's columns. Keys are looked up, so a key of unknown type is text. A value of
 // unknown type is JSON, which distinguishes numbers from strings.
-func shapeOf(t job.RowType, key bool) shape {
+func typesOf(t job.RowType, key bool) columnTypes {
 	switch {
 	case t == job.RowBool:
-		return shape{"boolean", slices.Concat([]string{"boolean"}, texts, jsons)}
+		return columnTypes{"boolean", slices.Concat([]string{"boolean"}, texts, jsons)}
 	case t == job.RowInt:
-		return shape{"bigint", slices.Concat(numbers, texts, jsons)}
+		return columnTypes{"bigint", slices.Concat(numbers, texts, jsons)}
 	case t == job.RowFloat:
-		return shape{"double precision", slices.Concat(numbers[3:], texts, jsons)}
+		return columnTypes{"double precision", slices.Concat(numbers[3:], texts, jsons)}
 	case t == job.RowNumber:
-		return shape{"numeric", slices.Concat(numbers, texts, jsons)}
+		return columnTypes{"numeric", slices.Concat(numbers, texts, jsons)}
 	case t == job.RowText || key:
-		return shape{create: "text"}
+		return columnTypes{create: "text"}
 	}
-	return shape{create: "jsonb"}
+	return columnTypes{create: "jsonb"}
 }
 
 // column is a column that the outlet writes.
 type column struct {
 	name string
-	shape
+	columnTypes
 	unique   bool        // is part of the unique index
 	gives    job.RowType // of a key or value
 	estimate bool        // an average or the like, whose digits need not end
-	stored
+	storedType
 	narrows narrowing // nil: the column keeps or refuses every value
 }
 
-// stored is the type that the table has for a column.
-type stored struct {
+// storedType is the type that the table has for a column.
+type storedType struct {
 	Declared string // as the table names it, maybe a domain
 	Sized    string // without the domain, such as numeric(10,2)
 	Type     string // without a length or scale either
@@ -72,7 +72,7 @@ type stored struct {
 }
 
 // cast returns the type that values are cast to. A cast to varchar(n) would cut texts silently.
-func (s stored) cast() string {
+func (s storedType) cast() string {
 	if s.Type == "numeric" {
 		return s.Sized // so that a retraction finds the key as it was stored
 	}
@@ -94,18 +94,18 @@ type table struct {
 
 func newTable(j *job.Job, sink job.PostgresSink) *table {
 	t := &table{schema: sink.Schema, name: sink.Table, appends: sink.Append, sessions: j.Window.Kind == keyspace.Session && !sink.Append}
-	add := func(name string, s shape, unique bool) {
-		t.columns = append(t.columns, column{name: name, shape: s, unique: unique})
+	add := func(name string, s columnTypes, unique bool) {
+		t.columns = append(t.columns, column{name: name, columnTypes: s, unique: unique})
 	}
 	add("window_start", timeShape, true)
 	add("window_end", timeShape, true)
 	for _, c := range j.KeyColumns() {
-		t.columns = append(t.columns, column{name: c.Name, shape: shapeOf(c.Type, true), unique: true, gives: c.Type})
+		t.columns = append(t.columns, column{name: c.Name, columnTypes: typesOf(c.Type, true), unique: true, gives: c.Type})
 	}
 	t.identity = len(t.columns)
 	for i, c := range j.ValueColumns() {
 		estimate := i >= len(j.Aggregates) || j.Aggregates[i].Op.Spec().Gives == aggregate.Float // the first: derived
-		t.columns = append(t.columns, column{name: c.Name, shape: shapeOf(c.Type, false), gives: c.Type, estimate: estimate})
+		t.columns = append(t.columns, column{name: c.Name, columnTypes: typesOf(c.Type, false), gives: c.Type, estimate: estimate})
 	}
 	t.values = len(t.columns) - t.identity
 	add("revision", countShape, t.appends)
@@ -120,10 +120,10 @@ func newTable(j *job.Job, sink job.PostgresSink) *table {
 
 func quote(names ...string) string { return pgx.Identifier(names).Sanitize() }
 
-// beside returns the quoted name of a table in the same schema.
-func (t *table) beside(name string) string { return quote(t.schema, name) }
+// siblingName returns the quoted name of a table in the same schema.
+func (t *table) siblingName(name string) string { return quote(t.schema, name) }
 
-func (t *table) String() string { return t.beside(t.name) }
+func (t *table) String() string { return t.siblingName(t.name) }
 
 // unique lists the columns of the unique index.
 func (t *table) unique() (names []string) {
@@ -169,8 +169,8 @@ func exists(ctx context.Context, tx pgx.Tx, name string) (there bool, err error)
 	return there, err
 }
 
-// ensure creates a table that is missing. It checks first, since CREATE needs a privilege even for a table that exists.
-func ensure(ctx context.Context, tx pgx.Tx, name, columns string) error {
+// createIfMissing creates a table that is missing. It checks first, since CREATE needs a privilege even for a table that exists.
+func createIfMissing(ctx context.Context, tx pgx.Tx, name, columns string) error {
 	if there, err := exists(ctx, tx, name); there || err != nil {
 		return err
 	}
@@ -185,43 +185,43 @@ func (t *table) prepare(ctx context.Context, tx pgx.Tx) error {
 	for _, c := range t.columns {
 		fmt.Fprintf(&columns, "%s %s, ", quote(c.name), c.create)
 	}
-	if err := ensure(ctx, tx, t.String(), columns.String()+"UNIQUE NULLS NOT DISTINCT ("+list(t.unique())+")"); err != nil {
+	if err := createIfMissing(ctx, tx, t.String(), columns.String()+"UNIQUE NULLS NOT DISTINCT ("+list(t.unique())+")"); err != nil {
 		return err
 	}
 	if err := t.inspect(ctx, tx); err != nil {
 		return err
 	}
-	if err := ensure(ctx, tx, t.beside(cursorsTable), cursorsColumns); err != nil {
+	if err := createIfMissing(ctx, tx, t.siblingName(cursorsTable), cursorsColumns); err != nil {
 		return err
 	}
-	return ensure(ctx, tx, t.beside(rejectedTable), rejectedColumns)
+	return createIfMissing(ctx, tx, t.siblingName(rejectedTable), rejectedColumns)
 }
 
-// found is a column as the database has it.
-type found struct {
+// databaseColumn is a column as the database has it.
+type databaseColumn struct {
 	Name string
-	stored
+	storedType
 	Required bool // has to be given
 	Computed bool // can't be given
 }
 
 // describe returns the table's columns.
-func (t *table) describe(ctx context.Context, tx pgx.Tx) ([]found, error) {
+func (t *table) describe(ctx context.Context, tx pgx.Tx) ([]databaseColumn, error) {
 	rows, _ := tx.Query(ctx, `SELECT attname, format_type(atttypid, atttypmod), format_type(base, CASE typtype WHEN 'd' THEN typtypmod ELSE atttypmod END),
 		format_type(base, -1), coalesce((SELECT ' COLLATE ' || oid::regcollation FROM pg_collation WHERE oid = attcollation AND NOT collisdeterministic), ''),
 		typtype = 'e', attnotnull AND NOT atthasdef AND attidentity = '', attgenerated <> '' OR attidentity = 'a'
 		FROM pg_attribute JOIN pg_type t ON t.oid = atttypid, coalesce(nullif(typbasetype, 0), atttypid) AS base
 		WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped ORDER BY attnum`, t.String())
-	return pgx.CollectRows(rows, pgx.RowToStructByPos[found])
+	return pgx.CollectRows(rows, pgx.RowToStructByPos[databaseColumn])
 }
 
-// unaltered fails if a column has another type now. It may round, or may have been widened for rows that were just rejected.
-func (t *table) unaltered(ctx context.Context, tx pgx.Tx) error {
-	ctx, cancel := context.WithTimeout(ctx, within)
+// checkUnaltered fails if a column has another type now. It may round, or may have been widened for rows that were just rejected.
+func (t *table) checkUnaltered(ctx context.Context, tx pgx.Tx) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	has, err := t.describe(ctx, tx)
 	for _, c := range t.columns {
-		if err == nil && !slices.ContainsFunc(has, func(f found) bool { return f.Name == c.name && f.stored == c.stored }) {
+		if err == nil && !slices.ContainsFunc(has, func(f databaseColumn) bool { return f.Name == c.name && f.storedType == c.storedType }) {
 			return fmt.Errorf("table %s was altered", t)
 		}
 	}
@@ -236,7 +236,7 @@ func (t *table) inspect(ctx context.Context, tx pgx.Tx) error {
 	}
 	var wrong []string
 	for at, c := range t.columns {
-		i := slices.IndexFunc(has, func(f found) bool { return f.Name == c.name })
+		i := slices.IndexFunc(has, func(f databaseColumn) bool { return f.Name == c.name })
 		if i < 0 {
 			wrong = append(wrong, fmt.Sprintf("it lacks the column %s %s", quote(c.name), c.create))
 			continue
@@ -247,7 +247,7 @@ func (t *table) inspect(ctx context.Context, tx pgx.Tx) error {
 		case c.takes != nil && !slices.Contains(c.takes, f.Type):
 			wrong = append(wrong, fmt.Sprintf("its column %s is %s, not %s", quote(c.name), f.Type, strings.Join(c.takes, " or ")))
 		}
-		t.columns[at].stored = has[i].stored
+		t.columns[at].storedType = has[i].storedType
 		t.columns[at].narrows = narrowingOf(t.columns[at])
 		has = slices.Delete(has, i, i+1)
 	}

@@ -85,15 +85,15 @@ func formatOf(r *log.Record) schema.Format {
 
 var sentFields = [][]string{{"window_start"}, {"window_end"}, {"revision"}, {"complete"}, {"retracted"}}
 
-// sentAs completes what was read back of a row of this generation. Its schema follows from the job, so no registry is asked.
-func (o *outlet) sentAs(format schema.Format, r *log.Record, row emit.Sent) (emit.Sent, error) {
+// completeSent completes what was read back of a row of this generation. Its schema follows from the job, so no registry is asked.
+func (o *outlet) completeSent(format schema.Format, r *log.Record, row emit.Sent) (emit.Sent, error) {
 	f := &o.formats
 	if f.readers[format] == nil {
 		rows, err := encode.NewRows(o.spec.Job, format)
 		if err != nil {
 			return row, err
 		}
-		d, err := decode.NewBinary(decode.Schemas{Format: format, Writers: everyID{rows.Schema}}, sentFields)
+		d, err := decode.NewBinary(decode.Schemas{Format: format, Writers: singleSchema{rows.Schema}}, sentFields)
 		if err != nil {
 			return row, err
 		}
@@ -112,9 +112,9 @@ func (o *outlet) sentAs(format schema.Format, r *log.Record, row emit.Sent) (emi
 	return row, nil
 }
 
-type everyID struct{ schema *schema.Schema }
+type singleSchema struct{ schema *schema.Schema }
 
 // Known implements schema.Writers.
-func (e everyID) Known(int32) (schema.Registered, bool) {
+func (e singleSchema) Known(int32) (schema.Registered, bool) {
 	return schema.Registered{Schema: e.schema}, true
 }

@@ -48,8 +48,8 @@ func (o *outlet) appendMessages(messages []log.Message, rows []job.Row) []log.Me
 	return messages
 }
 
-// sentOf reads a record back. It is not ours if it is not a row, or belongs to another generation.
-func (o *outlet) sentOf(r *log.Record) (row emit.Sent, ours bool, err error) {
+// parseSent reads a record back. It is not ours if it is not a row, or belongs to another generation.
+func (o *outlet) parseSent(r *log.Record) (row emit.Sent, ours bool, err error) {
 	for _, h := range r.Headers {
 		switch h.Key {
 		case "generation":
@@ -65,7 +65,7 @@ func (o *outlet) sentOf(r *log.Record) (row emit.Sent, ours bool, err error) {
 		return row, false, nil
 	}
 	if format := formatOf(r); format != 0 {
-		row, err = o.sentAs(format, r, row)
+		row, err = o.completeSent(format, r, row)
 		return row, err == nil, err
 	}
 	var value struct {

@@ -134,7 +134,7 @@ func (o *outlet) Sent(ctx context.Context, see func(emit.Sent)) error {
 				break // the rest is not committed
 			}
 			for i := range records {
-				switch row, ours, err := o.sentOf(&records[i]); {
+				switch row, ours, err := o.parseSent(&records[i]); {
 				case err != nil:
 					return fmt.Errorf("read %s at %d: %w", p, records[i].Offset, err)
 				case ours:

@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	// within bounds one request with its answer.
-	within = 15 * time.Second
+	// requestTimeout bounds one request with its answer.
+	requestTimeout = 15 * time.Second
 	// maxAnswer bounds what is read of an answer, so that its connection can be reused.
 	maxAnswer = 64 << 10
 	// maxRetryAfter bounds the pause that an endpoint can ask for.
@@ -69,18 +69,18 @@ func resolve(t sinks.Target, client *redial.Client) (_ *endpoint, err error) {
 	return e, nil
 }
 
-// refusal is an unsuccessful response.
-type refusal struct {
+// statusError is an unsuccessful response.
+type statusError struct {
 	status     int
 	retryAfter time.Duration
 }
 
-func (r *refusal) Error() string {
+func (r *statusError) Error() string {
 	return strings.TrimSpace(fmt.Sprintf("the endpoint answers %d %s", r.status, http.StatusText(r.status)))
 }
 
 // final says that the endpoint refuses this particular row, so retrying is pointless.
-func (r *refusal) final() bool {
+func (r *statusError) final() bool {
 	return r.status == http.StatusBadRequest || r.status == http.StatusRequestEntityTooLarge || r.status == http.StatusUnprocessableEntity
 }
 
@@ -119,7 +119,7 @@ func (e *endpoint) post(ctx context.Context, job, id string, body []byte) error 
 	if answer.StatusCode/100 == 2 {
 		return nil
 	}
-	return &refusal{answer.StatusCode, retryAfter(answer.Header.Get("Retry-After"), time.Now())}
+	return &statusError{answer.StatusCode, retryAfter(answer.Header.Get("Retry-After"), time.Now())}
 }
 
 // retryAfter reads the header of that name: seconds or a date.

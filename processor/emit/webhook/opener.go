@@ -38,16 +38,16 @@ type Opener struct {
 	client     *redial.Client
 	firstPause time.Duration
 
-	mu   sync.Mutex
-	left map[string]*progress // by outlets that were closed in the middle of a batch
+	mu    sync.Mutex
+	saved map[string]*progress // by outlets that were closed in the middle of a batch
 }
 
 // New returns an opener.
 func New(targets sinks.Targets, letters DeadLetters, rejects *emit.Rejects) *Opener {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxIdleConnsPerHost = transport.MaxIdleConns
-	return &Opener{targets: targets, letters: letters, rejects: rejects, firstPause: firstPause, left: map[string]*progress{},
-		client: &redial.Client{Transport: transport, Timeout: within}}
+	return &Opener{targets: targets, letters: letters, rejects: rejects, firstPause: firstPause, saved: map[string]*progress{},
+		client: &redial.Client{Transport: transport, Timeout: requestTimeout}}
 }
 
 // Check implements emit.Checker.
@@ -68,7 +68,7 @@ func (o *Opener) endpoint(sink job.Sink) (*endpoint, error) {
 // rows are held.
 func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) {
 	out := &outlet{opener: o, spec: spec, sink: spec.Sinks[0].(job.WebhookSink)}
-	out.progress = o.take(out.name())
+	out.progress = o.takeProgress(out.name())
 	if spec.Epoch == 0 {
 		return out, nil
 	}
@@ -85,22 +85,22 @@ func (o *Opener) Open(ctx context.Context, spec emit.Spec) (emit.Outlet, error) 
 	return out, nil
 }
 
-// take returns what the last outlet of a name has left.
-func (o *Opener) take(name string) *progress {
+// takeProgress returns what the last outlet of a name has left.
+func (o *Opener) takeProgress(name string) *progress {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	maps.DeleteFunc(o.left, func(_ string, p *progress) bool { return time.Since(p.leftAt) > forgetAfter })
-	p := o.left[name]
-	if delete(o.left, name); p == nil {
+	maps.DeleteFunc(o.saved, func(_ string, p *progress) bool { return time.Since(p.leftAt) > forgetAfter })
+	p := o.saved[name]
+	if delete(o.saved, name); p == nil {
 		p = newProgress()
 	}
 	return p
 }
 
-func (o *Opener) leave(name string, p *progress) {
+func (o *Opener) saveProgress(name string, p *progress) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	p.leftAt, o.left[name] = time.Now(), p
+	p.leftAt, o.saved[name] = time.Now(), p
 }
 
 // Close closes idle connections, and the writer of dead letters.

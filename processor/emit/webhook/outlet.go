@@ -32,36 +32,38 @@ const (
 	maxRemembered = 1 << 18
 )
 
-// id is the idempotency key of a version of a row.
-type id [16]byte
+// idempotencyKey is the idempotency key of a version of a row.
+type idempotencyKey [16]byte
 
-func (i id) String() string { return hex.EncodeToString(i[:]) }
+func (i idempotencyKey) String() string { return hex.EncodeToString(i[:]) }
 
-// idOf hashes the job's name and the body, which has the row's identity and rank.
-func idOf(job string, body []byte) id {
+// keyOf hashes the job's name and the body, which has the row's identity and rank.
+func keyOf(job string, body []byte) idempotencyKey {
 	sum := sha256.Sum256(append([]byte(job+"\n"), body...))
-	return id(sum[:16])
+	return idempotencyKey(sum[:16])
 }
 
 // progress is the progress of the open batch.
 type progress struct {
 	mu        sync.Mutex // held by the senders
-	done      map[id]struct{}
-	failures  map[id]int
+	done      map[idempotencyKey]struct{}
+	failures  map[idempotencyKey]int
 	notBefore time.Time // the end of the pause after the last reported failure
 	leftAt    time.Time
 }
 
-func newProgress() *progress { return &progress{done: map[id]struct{}{}, failures: map[id]int{}} }
+func newProgress() *progress {
+	return &progress{done: map[idempotencyKey]struct{}{}, failures: map[idempotencyKey]int{}}
+}
 
-func (p *progress) isDone(i id) bool {
+func (p *progress) isDone(i idempotencyKey) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	_, done := p.done[i]
 	return done
 }
 
-func (p *progress) finish(i id) {
+func (p *progress) finish(i idempotencyKey) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if delete(p.failures, i); len(p.done) < maxRemembered {
@@ -70,7 +72,7 @@ func (p *progress) finish(i id) {
 }
 
 // fail returns how often a row has failed now.
-func (p *progress) fail(i id) int {
+func (p *progress) fail(i idempotencyKey) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.failures) >= maxRemembered { // nearly all of them have been replaced by later versions
@@ -131,7 +133,7 @@ func (o *outlet) Write(ctx context.Context, rows []job.Row) error {
 
 func (o *outlet) deliver(ctx context.Context, row *job.Row) error {
 	body := o.spec.AppendRanked(nil, row)
-	id := idOf(o.spec.Job.Name, body)
+	id := keyOf(o.spec.Job.Name, body)
 	for !o.isDone(id) {
 		err := o.endpoint.post(ctx, o.spec.Job.Name, id.String(), body)
 		if err == nil {
@@ -141,11 +143,11 @@ func (o *outlet) deliver(ctx context.Context, row *job.Row) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		tries, refused := o.fail(id), new(refusal)
+		tries, refused := o.fail(id), new(statusError)
 		errors.As(err, &refused)
 		pause := max(backoff(o.opener.firstPause, tries), refused.retryAfter)
 		if o.sink.DeadLetters != "" && (refused.final() || tries >= o.sink.Attempts) {
-			lost := o.giveUp(ctx, row, id, body, tries, err)
+			lost := o.deadLetter(ctx, row, id, body, tries, err)
 			if lost == nil {
 				o.finish(id)
 				break
@@ -166,8 +168,8 @@ func backoff(first time.Duration, failures int) time.Duration {
 	return pause - rand.N(pause/4+1)
 }
 
-// giveUp writes a row to the dead-letter topic.
-func (o *outlet) giveUp(ctx context.Context, row *job.Row, id id, body []byte, tries int, why error) error {
+// deadLetter writes a row to the dead-letter topic.
+func (o *outlet) deadLetter(ctx context.Context, row *job.Row, id idempotencyKey, body []byte, tries int, why error) error {
 	header := func(key, value string) crdt.Header { return crdt.Header{Key: key, Value: []byte(value)} }
 	err := o.opener.letters.Send(ctx, log.Message{Topic: o.sink.DeadLetters, Partition: log.AnyPartition,
 		Key: o.spec.Job.AppendKey(nil, row.KeyValues), Value: body,
@@ -190,7 +192,7 @@ func (o *outlet) Commit(context.Context, string) error {
 // Close implements emit.Outlet.
 func (o *outlet) Close() {
 	if p := o.progress; p != nil && len(p.done)+len(p.failures) > 0 {
-		o.opener.leave(o.name(), p)
+		o.opener.saveProgress(o.name(), p)
 	}
 	o.progress = nil
 }

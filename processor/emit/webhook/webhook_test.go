@@ -172,7 +172,7 @@ func TestRowsWaitAndOthersAreNotRepeated(t *testing.T) {
 			t.Errorf("the pause after try %d is %v, want %v or more", i, pause, least)
 		}
 	}
-	if left := node.(*Opener).left; len(left) > 0 {
+	if left := node.(*Opener).saved; len(left) > 0 {
 		t.Errorf("a batch that is done is remembered: %v", left)
 	}
 }

@@ -14,18 +14,18 @@ type Proxy struct {
 	running  sync.WaitGroup
 
 	mu    sync.Mutex
-	state way
+	state proxyState
 	pause time.Duration // after each read
 	moved *sync.Cond    // state has changed
 	conns map[net.Conn]bool
 }
 
-type way int
+type proxyState int
 
 const (
-	open    way = iota
-	refused     // connections break at once
-	silent      // connections stand, and nothing comes through
+	open    proxyState = iota
+	refused            // connections break at once
+	silent             // connections stand, and nothing comes through
 	closed
 )
 
@@ -66,7 +66,7 @@ func (p *Proxy) close() {
 	p.running.Wait()
 }
 
-func (p *Proxy) set(to way) {
+func (p *Proxy) set(to proxyState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.state = to

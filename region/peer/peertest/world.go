@@ -33,7 +33,7 @@ const Patience = 30 * time.Second
 type World struct {
 	t       testing.TB
 	Regions []*Region
-	ways    map[[2]string]*Proxy
+	proxies map[[2]string]*Proxy
 }
 
 // Options adjusts a World.
@@ -70,7 +70,7 @@ type Region struct {
 func New(t testing.TB, o Options, names ...string) *World {
 	t.Helper()
 	o.Logger, o.MaxMessage = cmp.Or(o.Logger, hclog.NewNullLogger()), cmp.Or(o.MaxMessage, router.MaxMessage)
-	w := &World{t: t, ways: map[[2]string]*Proxy{}}
+	w := &World{t: t, proxies: map[[2]string]*Proxy{}}
 	listeners := map[string]net.Listener{}
 	for _, name := range names {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -82,7 +82,7 @@ func New(t testing.TB, o Options, names ...string) *World {
 	for _, from := range names {
 		for _, to := range names {
 			if from != to {
-				w.ways[[2]string{from, to}] = newProxy(t, listeners[to].Addr().String())
+				w.proxies[[2]string{from, to}] = newProxy(t, listeners[to].Addr().String())
 			}
 		}
 	}
@@ -101,7 +101,7 @@ func (w *World) start(name string, names []string, l net.Listener, o Options) *R
 	for i, other := range names {
 		m := peer.Member{Region: crdt.RegionID(other), Number: uint16(i + 1)}
 		if other != name {
-			m.Addresses = []string{w.ways[[2]string{name, other}].address()}
+			m.Addresses = []string{w.proxies[[2]string{name, other}].address()}
 		}
 		r.ID.Members = append(r.ID.Members, m)
 		members = append(members, m.Region)
@@ -177,8 +177,8 @@ func (w *World) Region(name string) *Region {
 
 // Between calls do for both ways between two regions.
 func (w *World) Between(a, b string, do func(*Proxy)) {
-	do(w.ways[[2]string{a, b}])
-	do(w.ways[[2]string{b, a}])
+	do(w.proxies[[2]string{a, b}])
+	do(w.proxies[[2]string{b, a}])
 }
 
 // Await waits until a condition holds.

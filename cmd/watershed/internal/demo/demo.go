@@ -63,7 +63,7 @@ type run struct {
 	brokers    map[string][]string
 	traffic    *traffic
 	target     *player.Target
-	weather    weather
+	faults     faultState
 	planned    int // number of steps
 	played     []drill.Played
 	unmended   error    // what the drill could not repair
@@ -114,7 +114,7 @@ func Run(ctx context.Context, o Options) (v *Report, err error) {
 	if err != nil {
 		return nil, err
 	}
-	v, err = r.judge(ctx, closed)
+	v, err = r.verify(ctx, closed)
 	if v != nil {
 		v.Seconds, v.Data = time.Since(started).Seconds(), dir
 	}
@@ -152,7 +152,7 @@ func (r *run) start(ctx context.Context, o Options, dir string) (err error) {
 		r.brokers[name] = e.Kafka
 	}
 	for i, region := range r.regions {
-		p := newProbe(markerPlace(i).cell, r.regions, r.weather.calm)
+		p := newProbe(markerPlace(i).cell, r.regions, r.faults.healthy)
 		r.probes = append(r.probes, p)
 		r.traffic.markers(region).probe = p
 	}
@@ -200,19 +200,19 @@ func (r *run) flow(ctx context.Context, flows time.Duration, logger hclog.Logger
 func (r *run) play(ctx context.Context, flows time.Duration) {
 	say := func(format string, args ...any) {
 		text := fmt.Sprintf(format, args...)
-		if what := r.weather.meaning(text); what != "" {
+		if what := r.faults.meaning(text); what != "" {
 			text += ": " + what
 		}
 		r.screen.event(text)
 	}
 	d := plan(r.regions[0], r.regions[1], flows)
 	r.planned = len(d.Steps)
-	p := player.New(r.target, d, player.Options{Say: say, OnStep: r.weather.step, Forsaken: true})
+	p := player.New(r.target, d, player.Options{Say: say, OnStep: r.faults.step, Forsaken: true})
 	r.unmended = p.Play(ctx)
 	r.played = p.Steps()
 }
 
-// look returns a region's state.
-func (r *run) look(ctx context.Context, region string) (workload.View, error) {
+// regionState returns a region's state.
+func (r *run) regionState(ctx context.Context, region string) (workload.View, error) {
 	return workload.ReadView(ctx, r.clients[region], jobName)
 }

@@ -110,8 +110,8 @@ func meaning(s drill.Step) string {
 	return ""
 }
 
-// weather knows whether something is broken at the moment. It is safe for concurrent use.
-type weather struct {
+// faultState knows whether something is broken at the moment. It is safe for concurrent use.
+type faultState struct {
 	mu     sync.Mutex
 	rough  bool
 	mended time.Time
@@ -119,7 +119,7 @@ type weather struct {
 }
 
 // step records that a step begins or is done. A fault is over when the step after it is done.
-func (w *weather) step(s drill.Played, done bool) {
+func (w *faultState) step(s drill.Played, done bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.doing = s.Step
@@ -131,15 +131,15 @@ func (w *weather) step(s drill.Played, done bool) {
 	}
 }
 
-// calm reports whether nothing is broken, and nothing has been for a while.
-func (w *weather) calm() bool {
+// healthy reports whether nothing is broken, and nothing has been for a while.
+func (w *faultState) healthy() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return !w.rough && time.Since(w.mended) > settle
 }
 
 // meaning explains the current step if text only names it.
-func (w *weather) meaning(text string) string {
+func (w *faultState) meaning(text string) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if text != w.doing.String() {
@@ -148,7 +148,7 @@ func (w *weather) meaning(text string) string {
 	return meaning(w.doing)
 }
 
-func (w *weather) status() string {
+func (w *faultState) status() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.doing.Verb == "" {

@@ -70,8 +70,8 @@ func city() []place {
 // markerPlace is a spot in the sea that only a region's markers use.
 func markerPlace(region int) place { return at(5.0, -30.0+float64(region)) }
 
-// script generates the events of one partition. Both regions serve the same city, so most rows have events of both.
-type script struct {
+// eventGenerator generates the events of one partition. Both regions serve the same city, so most rows have events of both.
+type eventGenerator struct {
 	random   *rand.Rand
 	places   []place
 	requests bool
@@ -79,12 +79,12 @@ type script struct {
 	begun    bool // an event was generated
 }
 
-func newScript(seed uint64, requests bool, region int) *script {
-	return &script{random: rand.New(rand.NewPCG(seed, 1)), places: city(), requests: requests, marker: markerPlace(region)}
+func newScript(seed uint64, requests bool, region int) *eventGenerator {
+	return &eventGenerator{random: rand.New(rand.NewPCG(seed, 1)), places: city(), requests: requests, marker: markerPlace(region)}
 }
 
 // next returns an event as it reaches the log at now: mostly slightly out of order, sometimes late, rarely absurd.
-func (s *script) next(now int64) event {
+func (s *eventGenerator) next(now int64) event {
 	r := s.random
 	t := now - r.Int64N(900)
 	switch p := r.IntN(1000); {
@@ -108,7 +108,7 @@ func (s *script) next(now int64) event {
 	return s.request(t, p, 300+r.Int64N(6_000))
 }
 
-func (s *script) request(t int64, p place, cents int64) event {
+func (s *eventGenerator) request(t int64, p place, cents int64) event {
 	e := event{time: t, request: true, cell: p.cell, fare: float64(cents) / 100}
 	fare := strconv.FormatFloat(e.fare, 'f', 2, 64)
 	switch where := p.json(); s.random.IntN(400) {
@@ -131,7 +131,7 @@ func (s *script) request(t int64, p place, cents int64) event {
 	return e
 }
 
-func (s *script) ping(t int64, p place) event {
+func (s *eventGenerator) ping(t int64, p place) event {
 	e := event{time: t, cell: p.cell, driver: "d" + strconv.Itoa(s.random.IntN(drivers))}
 	if s.random.IntN(400) == 0 {
 		e.invalid = true
@@ -143,13 +143,13 @@ func (s *script) ping(t int64, p place) event {
 }
 
 // mark returns the region's marker at now.
-func (s *script) mark(now int64) event {
+func (s *eventGenerator) mark(now int64) event {
 	return event{time: now, request: true, cell: s.marker.cell, fare: 1, marker: true,
 		body: fmt.Appendf(nil, `{"ts":%d,"rider":"marker",%s,"fare":1.0}`, now, s.marker.json())}
 }
 
 // closing returns an event that moves the watermark past all windows with events up to now, and that is not counted itself.
-func (s *script) closing(now int64) event {
+func (s *eventGenerator) closing(now int64) event {
 	t := closingTime(now)
 	if s.requests {
 		return event{time: t, request: true, filtered: true, body: fmt.Appendf(nil, `{"ts":%d,%s,"fare":0}`, t, s.marker.json())}

@@ -19,11 +19,11 @@ const askAgainAfter = 100 * time.Millisecond
 type probe struct {
 	cell  string
 	calm  func() bool // reports whether nothing is broken
-	paths map[string]*path
+	paths map[string]*latencyPath
 }
 
-// path goes from one region's log to the answers of another region, or of the same one.
-type path struct {
+// latencyPath goes from one region's log to the answers of another region, or of the same one.
+type latencyPath struct {
 	mu      sync.Mutex
 	pending []marker // in the order sent
 	calm    []time.Duration
@@ -39,9 +39,9 @@ type marker struct {
 }
 
 func newProbe(cell string, regions []string, calm func() bool) *probe {
-	p := &probe{cell: cell, calm: calm, paths: map[string]*path{}}
+	p := &probe{cell: cell, calm: calm, paths: map[string]*latencyPath{}}
 	for _, r := range regions {
-		p.paths[r] = &path{}
+		p.paths[r] = &latencyPath{}
 	}
 	return p
 }
@@ -54,7 +54,7 @@ func (p *probe) sent(end int64) {
 	}
 }
 
-func (p *path) send(m marker) {
+func (p *latencyPath) send(m marker) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	m.number = 1
@@ -69,7 +69,7 @@ func (p *path) send(m marker) {
 
 // seen handles an answer: the row of a window, into which revision markers have been merged. calm says that nothing is broken
 // now. A marker that was sent before a fault and seen during it does not count as calm.
-func (p *path) seen(end int64, revision uint64, now time.Time, calm bool) {
+func (p *latencyPath) seen(end int64, revision uint64, now time.Time, calm bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	arrived := func(m *marker) bool { return m.sent.IsZero() }
@@ -129,7 +129,7 @@ func summarise(sample []time.Duration) Latency {
 }
 
 // take returns the measurements of a path.
-func (p *path) take() (calm, rough []time.Duration) {
+func (p *latencyPath) take() (calm, rough []time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Clone(p.calm), slices.Clone(p.rough)

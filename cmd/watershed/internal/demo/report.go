@@ -73,8 +73,8 @@ func (v *Report) problem(format string, args ...any) {
 	v.Problems = append(v.Problems, fmt.Sprintf(format, args...))
 }
 
-// judge waits until both regions have everything, and compares all results with what was sent.
-func (r *run) judge(ctx context.Context, closed int64) (*Report, error) {
+// verify waits until both regions have everything, and compares all results with what was sent.
+func (r *run) verify(ctx context.Context, closed int64) (*Report, error) {
 	r.screen.event("waiting for the last events")
 	v := &Report{}
 	v.Drill, v.Problems = newDrill(r.played, r.planned)
@@ -96,7 +96,7 @@ func (r *run) judge(ctx context.Context, closed int64) (*Report, error) {
 	if err := r.checkSink(ctx, v, got[r.regions[0]]); err != nil {
 		return nil, err
 	}
-	r.checkAsides(ctx, v)
+	r.checkSideOutputs(ctx, v)
 	r.latencies(v)
 	v.OK = len(v.Problems) == 0
 	return v, nil
@@ -115,7 +115,7 @@ func (r *run) drain(ctx context.Context, closed int64) error {
 		g.Go(func() error {
 			var last workload.View
 			err := workload.Await(ctx, region+" does not take everything that was sent", func() (bool, error) {
-				v, err := r.look(ctx, region)
+				v, err := r.regionState(ctx, region)
 				if err == nil {
 					last = v
 				}
@@ -200,8 +200,8 @@ func (r *run) checkSink(ctx context.Context, v *Report, want map[rowID]string) e
 	return nil
 }
 
-// checkAsides checks the number of records in each region's side outputs.
-func (r *run) checkAsides(ctx context.Context, v *Report) {
+// checkSideOutputs checks the number of records in each region's side outputs.
+func (r *run) checkSideOutputs(ctx context.Context, v *Report) {
 	ctx, cancel := context.WithTimeout(ctx, sinkWithin)
 	defer cancel()
 	for _, region := range r.regions {
@@ -216,7 +216,7 @@ func (r *run) checkAsides(ctx context.Context, v *Report) {
 		for what := late; what <= invalid; what++ {
 			topic, n := sideTopics[what], 0
 			err := workload.Await(ctx, "read "+topic, func() (ok bool, err error) {
-				n, err = asides(ctx, r.brokers[region], topic)
+				n, err = countSideOutput(ctx, r.brokers[region], topic)
 				return uint64(n) == sent[what], err
 			})
 			if err != nil {

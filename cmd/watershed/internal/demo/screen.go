@@ -100,7 +100,7 @@ func (s *screen) run(ctx context.Context, r *run) {
 		}
 		at = now
 		if ctx.Err() == nil {
-			s.draw(lines, r.weather.status())
+			s.draw(lines, r.faults.status())
 		}
 	}
 }
@@ -126,7 +126,7 @@ func (r *run) line(ctx context.Context, region string) regionLine {
 			l.nodes += "x"
 		}
 	}
-	v, err := r.look(ctx, region)
+	v, err := r.regionState(ctx, region)
 	if err != nil {
 		return l
 	}

@@ -156,8 +156,8 @@ func awaitSink(ctx context.Context, brokers map[string][]string, want map[rowID]
 	return l, d, err
 }
 
-// asides counts the records of a side output, each source and offset once.
-func asides(ctx context.Context, brokers []string, topic string) (distinct int, err error) {
+// countSideOutput counts the records of a side output, each source and offset once.
+func countSideOutput(ctx context.Context, brokers []string, topic string) (distinct int, err error) {
 	from := map[string]struct{}{}
 	err = readTopic(ctx, brokers, topic, map[int32]int64{}, func(rec *kgo.Record) error {
 		var id bytes.Buffer

@@ -25,7 +25,7 @@ type source struct {
 	region    string
 	topic     string
 	partition int32
-	script    *script
+	script    *eventGenerator
 	tally     *tally       // of the log's content; only the writer uses it until it has ended
 	written   atomic.Int64 // number of records in the log, which is the next offset
 	probe     *probe       // measures the region's markers; set in one source per region

@@ -158,7 +158,7 @@ func (d *Deployment) ended(p *process) {
 	if stopping || !complete || p.stopped.Load() {
 		return // the one who waits for it reports it
 	}
-	d.event("%s (pid %d) has died: %s; watershed dev restart %s --data %s brings it back", p.name, p.pid(), p.fate(),
+	d.event("%s (pid %d) has died: %s; watershed dev restart %s --data %s brings it back", p.name, p.pid(), p.exitReason(),
 		p.name, d.options.Data)
 }
 
@@ -179,9 +179,9 @@ func (d *Deployment) await(ctx context.Context, p *process, ready func(context.C
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-p.done:
-			return fmt.Errorf("%s has ended: %s: %s (see %s)", p.name, p.fate(), p.lastWords(), p.log)
+			return fmt.Errorf("%s has ended: %s: %s (see %s)", p.name, p.exitReason(), p.lastLogLine(), p.log)
 		case <-late.C:
-			return fmt.Errorf("%s is not ready within %s: %w; the last line of %s: %s", p.name, d.options.ReadyWithin, lacks, p.log, p.lastWords())
+			return fmt.Errorf("%s is not ready within %s: %w; the last line of %s: %s", p.name, d.options.ReadyWithin, lacks, p.log, p.lastLogLine())
 		case <-tick.C:
 		}
 	}

@@ -11,23 +11,23 @@ const (
 	delayedChunk, delayedChunks = 32 << 10, 512
 )
 
-// parcel is one chunk, with the time when it arrives.
-type parcel struct {
+// timedChunk is one chunk, with the time when it arrives.
+type timedChunk struct {
 	at  time.Time
 	b   []byte
-	err error // how the direction ended; set in the last parcel
+	err error // how the direction ended; set in the last timedChunk
 }
 
-// copyLate copies like io.Copy, but everything arrives later by late. It keeps the order, and passes on how the stream ended.
-func copyLate(to io.Writer, from io.Reader, late time.Duration) error {
-	way, quit := make(chan parcel, delayedChunks), make(chan struct{})
+// copyDelayed copies like io.Copy, but everything arrives later by late. It keeps the order, and passes on how the stream ended.
+func copyDelayed(to io.Writer, from io.Reader, late time.Duration) error {
+	way, quit := make(chan timedChunk, delayedChunks), make(chan struct{})
 	defer close(quit)
 	go func() {
 		for {
 			b := make([]byte, delayedChunk)
 			n, err := from.Read(b)
 			select {
-			case way <- parcel{time.Now().Add(late), b[:n], err}:
+			case way <- timedChunk{time.Now().Add(late), b[:n], err}:
 			case <-quit:
 				return
 			}

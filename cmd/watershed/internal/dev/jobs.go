@@ -41,7 +41,7 @@ func readJobs(pipes, jobs []string) ([]jobFile, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s file: %w", what, err)
 		}
-		text = job.Bundle(text, dump.Beside(name))
+		text = job.Bundle(text, dump.SchemaFilesBeside(name))
 		j, err := parse(name, text)
 		if err == nil {
 			err = j.RequireTopics(name)

@@ -153,7 +153,7 @@ func (l *layout) fits(name string, o Options) error {
 	differs := func(what string, is, want any) error {
 		return fmt.Errorf("%s holds a deployment with %s %v, not %v; take another folder", o.Data, what, is, want)
 	}
-	names, witness := l.holders(), l.witness()
+	names, witness := l.dataRegions(), l.witness()
 	switch nodes := len(l.Regions[0].Nodes); {
 	case len(o.Regions) > 0 && !slices.Equal(names, o.Regions):
 		return differs("regions", strings.Join(names, ","), strings.Join(o.Regions, ","))
@@ -169,7 +169,7 @@ func (l *layout) fits(name string, o Options) error {
 
 // knows checks that every region with its own Kafka exists.
 func (l *layout) knows(kafka map[string][]string) error {
-	names := l.holders()
+	names := l.dataRegions()
 	for region := range kafka {
 		if !slices.Contains(names, region) {
 			return fmt.Errorf("%w: kafka of %q, which is not one of the regions %s", ErrOptions, region, strings.Join(names, ", "))
@@ -199,8 +199,8 @@ func (l *layout) names() []string {
 	return lists.Map(l.Regions, func(r regionLayout) string { return r.Name })
 }
 
-// holders returns the names of the regions that hold data.
-func (l *layout) holders() []string {
+// dataRegions returns the names of the regions that hold data.
+func (l *layout) dataRegions() []string {
 	return slices.DeleteFunc(l.names(), func(name string) bool { return name == l.witness() })
 }
 

@@ -109,16 +109,16 @@ func (p *process) stop(within time.Duration) {
 	}
 }
 
-// fate says how the process ended.
-func (p *process) fate() string {
+// exitReason says how the process ended.
+func (p *process) exitReason() string {
 	if p.err == nil {
 		return "exit status 0"
 	}
 	return p.err.Error()
 }
 
-// lastWords returns the last line of the process's log.
-func (p *process) lastWords() string {
+// lastLogLine returns the last line of the process's log.
+func (p *process) lastLogLine() string {
 	const tail = 4096
 	f, err := os.Open(p.log)
 	if err != nil {

@@ -43,33 +43,33 @@ func (p *proxy) accept() {
 			time.Sleep(10 * time.Millisecond) // perhaps out of file descriptors: others will be closed
 			continue
 		}
-		p.wg.Go(func() { p.carry(in) })
+		p.wg.Go(func() { p.forward(in) })
 	}
 }
 
-// carry connects in to the target until either side ends.
-func (p *proxy) carry(in net.Conn) {
-	if !p.hold(in) {
+// forward connects in to the target until either side ends.
+func (p *proxy) forward(in net.Conn) {
+	if !p.track(in) {
 		return
 	}
 	defer p.drop(in)
 	out, err := net.DialTimeout("tcp", p.target, dialWithin)
-	if err != nil || !p.hold(out) {
+	if err != nil || !p.track(out) {
 		reset(in)
 		return
 	}
 	defer p.drop(out)
 	var both sync.WaitGroup
-	both.Go(func() { p.flow(out, in) })
-	both.Go(func() { p.flow(in, out) })
+	both.Go(func() { p.copyOneWay(out, in) })
+	both.Go(func() { p.copyOneWay(in, out) })
 	both.Wait()
 }
 
-// flow copies one direction, and passes on its end.
-func (p *proxy) flow(to, from net.Conn) {
+// copyOneWay copies one direction, and passes on its end.
+func (p *proxy) copyOneWay(to, from net.Conn) {
 	var err error
 	if p.late > 0 {
-		err = copyLate(to, from, p.late)
+		err = copyDelayed(to, from, p.late)
 	} else {
 		_, err = io.Copy(to, from)
 	}
@@ -83,8 +83,8 @@ func (p *proxy) flow(to, from net.Conn) {
 	}
 }
 
-// hold registers a connection, so that a cut resets it. If the link is cut already, it resets the connection at once.
-func (p *proxy) hold(c net.Conn) bool {
+// track registers a connection, so that a cut resets it. If the link is cut already, it resets the connection at once.
+func (p *proxy) track(c net.Conn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.mu.cut || p.mu.closed {

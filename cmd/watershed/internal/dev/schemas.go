@@ -9,7 +9,7 @@ import (
 
 // shareRegistries gives each schema registry its regions, and checks that the jobs have those they need.
 func (d *Deployment) shareRegistries() (err error) {
-	regions := d.layout.holders()
+	regions := d.layout.dataRegions()
 	d.options.SchemaRegistries, err = config.ShareSchemaRegistry(d.options.SchemaRegistries, regions)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrOptions, err)

@@ -191,7 +191,7 @@ func (l *Link) session(ctx context.Context, address string, report func() []work
 	go receive(streaming, stream, assignments, failed)
 	var revision uint64
 	for {
-		if err := l.tell(stream, revision, report()); err != nil {
+		if err := l.sendReports(stream, revision, report()); err != nil {
 			return errors.Join(err, ended(assignments, failed))
 		}
 		select {
@@ -248,8 +248,8 @@ func receive(ctx context.Context, stream grpc.BidiStreamingClient[regionv1.Worke
 // reportSources bounds the sources in one message. The coordinator takes each source's report by itself.
 const reportSources = 1 << 10
 
-// tell sends the reports, in one message at least.
-func (l *Link) tell(stream grpc.BidiStreamingClient[regionv1.WorkerReport, regionv1.Assignment], revision uint64, reports []worker.Report) error {
+// sendReports sends the reports, in one message at least.
+func (l *Link) sendReports(stream grpc.BidiStreamingClient[regionv1.WorkerReport, regionv1.Assignment], revision uint64, reports []worker.Report) error {
 	for {
 		n := min(len(reports), reportSources)
 		if err := stream.Send(l.encode(revision, reports[:n])); err != nil || n == len(reports) {

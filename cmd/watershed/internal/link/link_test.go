@@ -59,7 +59,7 @@ func TestAnAssignmentCountsWhenAllItsPartsHaveCome(t *testing.T) {
 func TestManySourcesAreReportedInSeveralMessages(t *testing.T) {
 	for sources, messages := range map[int]int{0: 1, reportSources: 1, 2*reportSources + 1: 3} {
 		s, told := &fakeStream{}, 0
-		err := new(Link).tell(s, 1, make([]worker.Report, sources))
+		err := new(Link).sendReports(s, 1, make([]worker.Report, sources))
 		for _, m := range s.sent {
 			told += len(m.Sources)
 		}

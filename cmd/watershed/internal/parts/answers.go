@@ -16,8 +16,8 @@ const (
 	answerWithin = 5 * time.Second
 )
 
-// watch updates a metric that says whether the region's Kafka answers this node, until ctx ends.
-func (n *Node) watch(ctx context.Context, env *region.Env) error {
+// watchKafka updates a metric that says whether the region's Kafka answers this node, until ctx ends.
+func (n *Node) watchKafka(ctx context.Context, env *region.Env) error {
 	n.kafka.watch(ctx, env.Registerer, askEvery)
 	return nil
 }
@@ -30,7 +30,7 @@ func (k *cluster) watch(ctx context.Context, r prometheus.Registerer, every time
 	defer tick.Stop()
 	for first := k.up; ; {
 		answers := 1.0
-		if k.ask(ctx) != nil {
+		if k.ping(ctx) != nil {
 			answers = 0
 		}
 		connected.Set(answers)
@@ -44,8 +44,8 @@ func (k *cluster) watch(ctx context.Context, r prometheus.Registerer, every time
 	}
 }
 
-// ask returns nil if a broker answers this node, and otherwise the reason.
-func (k *cluster) ask(ctx context.Context) error {
+// ping returns nil if a broker answers this node, and otherwise the reason.
+func (k *cluster) ping(ctx context.Context) error {
 	client, err := k.now()
 	if err != nil {
 		return err
@@ -54,7 +54,7 @@ func (k *cluster) ask(ctx context.Context) error {
 	defer cancel()
 	if err = client.Ping(within); ctx.Err() == nil {
 		k.mu.Lock()
-		k.trouble = err
+		k.lastErr = err
 		k.mu.Unlock()
 	}
 	return err

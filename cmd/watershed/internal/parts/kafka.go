@@ -38,7 +38,7 @@ type cluster struct {
 	mu      sync.Mutex
 	client  *kafka.Client
 	outlets *topic.Opener
-	trouble error // error of the last login or request; nil if it succeeded
+	lastErr error // error of the last login or request; nil if it succeeded
 }
 
 // KafkaConfig converts a cluster's part of the configuration file.
@@ -71,7 +71,7 @@ func (k *cluster) connect(ctx context.Context) error {
 			return ctx.Err()
 		}
 		k.mu.Lock()
-		k.trouble = err
+		k.lastErr = err
 		if err == nil {
 			k.client, k.outlets = client, topic.NewOpener(client, k.logger)
 			k.outlets.Registry = k.schemas
@@ -93,7 +93,7 @@ func (k *cluster) Held() []string {
 	_, err := k.now()
 	if err == nil {
 		k.mu.Lock()
-		err = k.trouble
+		err = k.lastErr
 		k.mu.Unlock()
 	}
 	if err == nil {
@@ -130,8 +130,8 @@ func (k *cluster) now() (*kafka.Client, error) {
 	switch {
 	case k.client != nil:
 		return k.client, nil
-	case k.trouble != nil:
-		return nil, k.trouble
+	case k.lastErr != nil:
+		return nil, k.lastErr
 	}
 	return nil, errUnconnected
 }

@@ -56,7 +56,7 @@ func (n *Node) Parts() region.Parts {
 	}
 	return region.Parts{
 		Logs: n.kafka, Prove: n.prove, Functions: n.processors.Check, Folds: n.processors, Held: n.kafka.Held,
-		Run: []func(context.Context, *region.Env) error{n.work, n.watch, n.keepCursorsApart}, Sinks: n.sinks,
+		Run: []func(context.Context, *region.Env) error{n.work, n.watchKafka, n.keepCursorsApart}, Sinks: n.sinks,
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 
 // await waits until a step's condition is met.
 func (p *Player) await(ctx context.Context, s drill.Step) error {
-	met := func() (bool, error) { return p.led(ctx) }
+	met := func() (bool, error) { return p.hasLeaders(ctx) }
 	switch s.Until {
 	case drill.Written:
 		met = p.load.after()
@@ -38,8 +38,8 @@ func (p *Player) await(ctx context.Context, s drill.Step) error {
 	return workload.Await(ctx, "wait until "+string(s.Until), met)
 }
 
-// led reports whether every shard has a leader in every region.
-func (p *Player) led(ctx context.Context) (bool, error) {
+// hasLeaders reports whether every shard has a leader in every region.
+func (p *Player) hasLeaders(ctx context.Context) (bool, error) {
 	for _, region := range p.target.Place.Data() {
 		leaders, err := p.leaders(ctx, region)
 		if err != nil {

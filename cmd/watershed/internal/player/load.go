@@ -47,7 +47,7 @@ type writer struct {
 	write   func(ctx context.Context, n int) error
 	latest  atomic.Int64 // when the last acknowledged write began, as time since the start of the drill
 	ended   atomic.Bool
-	trouble atomic.Pointer[error] // why the last write was not acknowledged; nil if it was
+	lastErr atomic.Pointer[error] // why the last write was not acknowledged; nil if it was
 	acks    []drill.Ack           // only the writer uses it until it has ended
 }
 
@@ -197,10 +197,10 @@ func (l *load) run(ctx, writing context.Context, w *writer, every time.Duration)
 		}
 		w.acks = append(w.acks, c.Ack())
 		if c.Err != nil {
-			w.trouble.Store(&c.Err)
+			w.lastErr.Store(&c.Err)
 		} else {
 			w.latest.Store(int64(began))
-			w.trouble.Store(nil)
+			w.lastErr.Store(nil)
 			p.wrote(w, since, true)
 			since = -1
 		}
@@ -231,7 +231,7 @@ func (l *load) after() func() (bool, error) {
 		for _, w := range l.writers {
 			if w.latest.Load() < now && !w.ended.Load() {
 				why := errors.New("there is no answer")
-				if last := w.trouble.Load(); last != nil {
+				if last := w.lastErr.Load(); last != nil {
 					why = *last
 				}
 				return false, fmt.Errorf("a writer of %s in %s waits for an acknowledgement: %w", w.kind, w.region, why)

@@ -71,7 +71,7 @@ func (p *Player) Play(ctx context.Context) error {
 	if ctx.Err() != nil && p.o.Forsaken {
 		return ctx.Err()
 	}
-	p.unmended = p.mend(ctx)
+	p.unmended = p.repair(ctx)
 	return errors.Join(ctx.Err(), p.unmended)
 }
 
@@ -108,8 +108,8 @@ func (p *Player) step(ctx context.Context, s drill.Step) bool {
 	return err == nil
 }
 
-// mend repairs everything that is still broken, even after ctx has ended.
-func (p *Player) mend(ctx context.Context) error {
+// repair repairs everything that is still broken, even after ctx has ended.
+func (p *Player) repair(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), mendWithin)
 	defer cancel()
 	p.mu.Lock()
@@ -119,19 +119,19 @@ func (p *Player) mend(ctx context.Context) error {
 	return workload.Each(len(orders), func(i int) error {
 		o := orders[i]
 		p.o.Say("%s, which the drill left broken", o)
-		if err := p.order(ctx, o.Verb, o.Ends...); err != nil {
+		if err := p.inject(ctx, o.Verb, o.Ends...); err != nil {
 			return fmt.Errorf("%s: not repaired: %w", o, err)
 		}
 		return nil
 	})
 }
 
-// order acts on a node or a link, and records what that breaks or repairs.
-func (p *Player) order(ctx context.Context, v drill.Verb, to ...string) error {
+// inject acts on a node or a link, and records what that breaks or repairs.
+func (p *Player) inject(ctx context.Context, v drill.Verb, to ...string) error {
 	if v == drill.Cut || v == drill.Kill || v == drill.Pause { // record it even if it fails halfway
 		p.note(v, to...)
 	}
-	if err := p.target.hands(ctx, string(v), to...); err != nil {
+	if err := p.target.injector(ctx, string(v), to...); err != nil {
 		return err
 	}
 	p.note(v, to...)

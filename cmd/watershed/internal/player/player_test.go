@@ -14,7 +14,7 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// stage is a place whose hands only record their orders.
+// stage is a place whose injector only records its orders.
 type stage struct {
 	mu    sync.Mutex
 	told  []string
@@ -32,7 +32,7 @@ func (s *stage) hand(ctx context.Context, order string, to ...string) error {
 	return ctx.Err()
 }
 
-// play runs steps that need nothing but hands, and returns their orders; those of one step are sorted.
+// play runs steps that need nothing but an injector, and returns their orders; those of one step are sorted.
 func play(t *testing.T, s *stage, steps string, o Options) (*Player, string, error) {
 	t.Helper()
 	d, err := drill.Parse("d.yaml", []byte("name: x\nsteps:\n"+steps))
@@ -47,7 +47,7 @@ func play(t *testing.T, s *stage, steps string, o Options) (*Player, string, err
 		}
 	}
 	place := drill.Topology{Regions: []drill.Region{{Name: "a", Nodes: []string{"a-1", "a-2"}}, {Name: "b", Nodes: []string{"b-1"}}}, Hands: true}
-	p := New(&Target{Place: place, hands: s.hand}, d, o)
+	p := New(&Target{Place: place, injector: s.hand}, d, o)
 	err = p.Play(ctx)
 	slices.Sort(s.told)
 	return p, strings.Join(s.told, ", "), err
@@ -94,11 +94,11 @@ func TestStepFails(t *testing.T) {
 func TestCommands(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "said")
 	t.Setenv("FILE", file)
-	hands := Commands(map[drill.Verb]string{drill.Kill: `echo "$NODE" >> "$FILE"`, drill.Cut: `echo "$REGION-$OTHER" >> "$FILE"; echo no way >&2; exit 3`})
-	if err := hands(t.Context(), "kill", "a-1; rm"); err != nil {
+	inject := Commands(map[drill.Verb]string{drill.Kill: `echo "$NODE" >> "$FILE"`, drill.Cut: `echo "$REGION-$OTHER" >> "$FILE"; echo no way >&2; exit 3`})
+	if err := inject(t.Context(), "kill", "a-1; rm"); err != nil {
 		t.Error(err)
 	}
-	if err := hands(t.Context(), "cut", "a", "b"); err == nil || !strings.Contains(err.Error(), "no way") {
+	if err := inject(t.Context(), "cut", "a", "b"); err == nil || !strings.Contains(err.Error(), "no way") {
 		t.Error(err)
 	}
 	if text, err := os.ReadFile(file); string(text) != "a-1; rm\na-b\n" {

@@ -33,7 +33,7 @@ func (p *Player) do(ctx context.Context, s drill.Step) (note string, err error) 
 	case drill.Force:
 		return p.owner(ctx, s, p.force)
 	case drill.Cut, drill.Heal:
-		return "", p.order(ctx, s.Verb, s.Target, s.Other)
+		return "", p.inject(ctx, s.Verb, s.Target, s.Other)
 	}
 	nodes, rolling, err := p.nodes(ctx, s)
 	if err != nil {
@@ -42,7 +42,7 @@ func (p *Player) do(ctx context.Context, s drill.Step) (note string, err error) 
 	if rolling {
 		return strings.Join(nodes, ", ") + ", one after another", p.roll(ctx, nodes)
 	}
-	err = workload.Each(len(nodes), func(i int) error { return p.order(ctx, s.Verb, nodes[i]) })
+	err = workload.Each(len(nodes), func(i int) error { return p.inject(ctx, s.Verb, nodes[i]) })
 	if s.Leader || len(nodes) > 1 {
 		note = strings.Join(nodes, ", ")
 	}
@@ -78,11 +78,11 @@ func (p *Player) nodes(ctx context.Context, s drill.Step) (nodes []string, rolli
 // roll restarts nodes one after another, and waits each time until every shard has a leader again.
 func (p *Player) roll(ctx context.Context, nodes []string) error {
 	for _, n := range nodes {
-		if err := p.order(ctx, drill.Restart, n); err != nil {
+		if err := p.inject(ctx, drill.Restart, n); err != nil {
 			return err
 		}
 		within, cancel := context.WithTimeout(ctx, time.Minute)
-		err := workload.Await(within, "a leader for every shard after the restart of "+n, func() (bool, error) { return p.led(within) })
+		err := workload.Await(within, "a leader for every shard after the restart of "+n, func() (bool, error) { return p.hasLeaders(within) })
 		cancel()
 		if err != nil {
 			return err

@@ -17,8 +17,8 @@ import (
 	"github.com/watershed-db/watershed/proto/client"
 )
 
-// Hands carry out an order that has no API, on a node or on both ends of a link, and return when it is done.
-type Hands func(ctx context.Context, order string, to ...string) error
+// FaultInjector carries out an order that has no API, on a node or on both ends of a link, and returns when it is done.
+type FaultInjector func(ctx context.Context, order string, to ...string) error
 
 const (
 	// callWithin bounds a call to the deployment.
@@ -31,29 +31,29 @@ const (
 type Target struct {
 	Place drill.Topology
 
-	hands     Hands
+	injector  FaultInjector
 	brokers   map[string][]string // of regions whose Kafka is known
 	addresses map[string]string   // gRPC, by node
 	mu        sync.Mutex
 	clients   map[string]*client.Client // by the addresses of their nodes
 }
 
-// Reach returns the deployment of the given nodes when all its regions have answered. hands may be nil or lack some orders:
+// Connect returns the deployment of the given nodes when all its regions have answered. injector may be nil or lack some orders:
 // the drill's Check says which ones it needs.
-func Reach(ctx context.Context, endpoints []string, hands Hands) (*Target, error) {
-	t := &Target{hands: hands, addresses: map[string]string{}, clients: map[string]*client.Client{}}
+func Connect(ctx context.Context, endpoints []string, injector FaultInjector) (*Target, error) {
+	t := &Target{injector: injector, addresses: map[string]string{}, clients: map[string]*client.Client{}}
 	c, err := t.client(endpoints)
 	if err != nil {
 		return nil, err
 	}
-	if err := t.look(ctx, c); err != nil {
+	if err := t.awaitTopology(ctx, c); err != nil {
 		return nil, errors.Join(err, t.Close())
 	}
 	return t, nil
 }
 
-// look polls the topology until every region has described itself.
-func (t *Target) look(ctx context.Context, c *client.Client) error {
+// awaitTopology polls the topology until every region has described itself.
+func (t *Target) awaitTopology(ctx context.Context, c *client.Client) error {
 	return workload.Await(ctx, "look at the deployment", func() (bool, error) {
 		top, err := c.Topology(ctx)
 		if err != nil {
@@ -94,12 +94,12 @@ func Of(ctx context.Context, d *dev.Deployment) (*Target, error) {
 	return local(ctx, d.Endpoints(), d.Do)
 }
 
-func local(ctx context.Context, e dev.Endpoints, hands Hands) (*Target, error) {
+func local(ctx context.Context, e dev.Endpoints, injector FaultInjector) (*Target, error) {
 	var endpoints []string
 	for _, r := range e.Regions {
 		endpoints = append(endpoints, r.GRPC...)
 	}
-	t, err := Reach(ctx, endpoints, hands)
+	t, err := Connect(ctx, endpoints, injector)
 	if err != nil {
 		return nil, err
 	}
@@ -114,9 +114,9 @@ func local(ctx context.Context, e dev.Endpoints, hands Hands) (*Target, error) {
 	return t, nil
 }
 
-// Commands returns Hands that run an operator's own commands in a shell. The commands get the node in $NODE, or the ends of
+// Commands returns a FaultInjector that runs an operator's own commands in a shell. The commands get the node in $NODE, or the ends of
 // the link in $REGION and $OTHER.
-func Commands(commands map[drill.Verb]string) Hands {
+func Commands(commands map[drill.Verb]string) FaultInjector {
 	if len(commands) == 0 {
 		return nil
 	}
