@@ -1,2 +1,3 @@
-// Package region is one node of a region: its data folder, and the wiring of replicas, coordinator, services and pages.
+// Package region is one node of a region. It builds the node from its parts, starts it and stops it, and decides nothing itself.
+// Package admission decides how the node comes into its region, and package replicaset which replicas it holds.
 package region

@@ -44,7 +44,7 @@ func (x *step) broadcast() {
 	}
 }
 
-// resend resends lost entries to every peer, and tells it the confirmed position.
+// resend sends lost entries again to every peer, and tells it the confirmed position.
 func (x *step) resend() {
 	for i := range x.peers {
 		p := &x.peers[i]

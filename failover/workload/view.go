@@ -10,7 +10,7 @@ import (
 	watershedv1 "github.com/watershed-db/watershed/proto/watershed/v1"
 )
 
-// lookWithin bounds a Look.
+// lookWithin bounds a ReadView.
 const lookWithin = 5 * time.Second
 
 // SourceID identifies a source as points do.

@@ -63,8 +63,8 @@ func tellTables(out chan<- prometheus.Metric, id string, t *tables.State) {
 	tableTaken.tell(out, float64(t.Taken), id)
 	tableFollowed.tell(out, float64(t.Followed), id)
 	copies := 0.0
-	if t.Beside != nil {
-		copies = 1 + truth(t.Beside.Adopted)
+	if t.Staged != nil {
+		copies = 1 + truth(t.Staged.Adopted)
 	}
 	tableCopy.tell(out, copies, id)
 }

@@ -59,11 +59,11 @@ type ForceCost struct {
 	election.Cost
 }
 
-// submit passes an order to the driving goroutine, and waits until it is finished.
+// submit passes a request to the driving goroutine, and waits until it is finished.
 func (s *Shard) submit(ctx context.Context, o *adminRequest) error {
 	o.done = make(chan struct{})
 	l := s.current()
-	if l == nil || !l.order(o) {
+	if l == nil || !l.enqueue(o) {
 		o.finish(election.Note{}, s.notLeader())
 		return o.err
 	}
@@ -73,20 +73,20 @@ func (s *Shard) submit(ctx context.Context, o *adminRequest) error {
 	return o.err
 }
 
-// order queues an order. It returns false if the order would never run.
-func (l *leading) order(o *adminRequest) bool {
+// enqueue queues a request. It returns false if the request would never run.
+func (l *leading) enqueue(o *adminRequest) bool {
 	l.in.Lock()
 	defer l.in.Unlock()
-	if l.in.ended || len(l.in.orders) >= maxOrders {
+	if l.in.ended || len(l.in.requests) >= maxRequests {
 		return false
 	}
-	l.in.orders = append(l.in.orders, o)
+	l.in.requests = append(l.in.requests, o)
 	l.signal()
 	return true
 }
 
-// maxOrders bounds the orders that wait.
-const maxOrders = 64
+// maxRequests bounds the requests that wait.
+const maxRequests = 64
 
 // Cost returns what it would cost now to force out the silent regions.
 func (s *Shard) Cost(ctx context.Context) (ForceCost, error) {
@@ -118,8 +118,8 @@ func (s *Shard) Add(ctx context.Context, n Joiner) (election.MemberID, election.
 	return a.number, a.stands, err
 }
 
-// obey carries out an operator's order.
-func (l *leading) obey(ctx context.Context, o *adminRequest) error {
+// execute carries out an operator's request.
+func (l *leading) execute(ctx context.Context, o *adminRequest) error {
 	switch {
 	case o.add != nil:
 		return l.addMember(ctx, o)
@@ -238,7 +238,7 @@ func (l *leading) addMember(ctx context.Context, o *adminRequest) error {
 	return err
 }
 
-// requestRefused returns the error for an order that the election has refused.
+// requestRefused returns the error for a request that the election has refused.
 func (l *leading) requestRefused(why error) error {
 	if _, ok := errors.AsType[*election.NotOwnerError](why); ok {
 		return l.notOwner()
@@ -246,13 +246,13 @@ func (l *leading) requestRefused(why error) error {
 	return fmt.Errorf("shard %d: %w", l.id, why)
 }
 
-// joinRecord records which of a newcomer's entries were in the log when it first asked to join.
+// joinRecord records which of a joiner's entries were in the log when it first asked to join.
 type joinRecord struct {
 	held   election.EntryID
 	stands election.Position
 }
 
-// survivingEntries returns which of a newcomer's entries survive. It decides at the first request, because the log may be truncated
+// survivingEntries returns which of a joiner's entries survive. It decides at the first request, because the log may be truncated
 // once the region's old member is left out.
 func (l *leading) survivingEntries(a *addition) election.Position {
 	if len(a.held) == 0 || mutant.On("coming-back-is-a-loss") {

@@ -125,11 +125,11 @@ func TestAFlipUnderWrites(t *testing.T) {
 	first := w.write1("a", putOf("k", 1), true)
 	awaitThat(t, "the write", func() bool { return w.replica["b"].State().Ownership().Record.Last == 3 })
 	o, l := &adminRequest{to: "b", done: make(chan struct{})}, w.shards["a"].current()
-	l.order(o)
+	l.enqueue(o)
 	awaitThat(t, "the order's turn", func() bool {
 		l.in.Lock()
 		defer l.in.Unlock()
-		return len(l.in.orders) == 0
+		return len(l.in.requests) == 0
 	})
 	second := w.write1("a", putOf("k", 2), true)
 	w.release("b")

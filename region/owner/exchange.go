@@ -69,7 +69,7 @@ type Exchange struct {
 	}
 }
 
-// route is where a courier leads, and on whose behalf.
+// route is where a sender leads, and on whose behalf.
 type route struct {
 	to   string // a region's name, or the address of a node of this region
 	near bool
@@ -85,7 +85,7 @@ func NewExchange(o ExchangeOptions) *Exchange {
 	return x
 }
 
-// Close ends all couriers. What waits is dropped.
+// Close ends all senders. What waits is dropped.
 func (x *Exchange) Close() {
 	x.mu.Lock()
 	x.mu.ended = true
@@ -111,8 +111,8 @@ func (x *Exchange) Send(to crdt.RegionID, id keyspace.ShardID, m election.Messag
 	}
 }
 
-// maxCouriers bounds the couriers of a node: to each region, and from each region to each node of the local one.
-const maxCouriers = 1 << 12
+// maxSenders bounds the senders of a node: to each region, and from each region to each node of the local one.
+const maxSenders = 1 << 12
 
 func (x *Exchange) senderTo(r route) *sender {
 	x.mu.Lock()
@@ -121,7 +121,7 @@ func (x *Exchange) senderTo(r route) *sender {
 	if l != nil || x.mu.ended {
 		return l
 	}
-	if len(x.mu.senders) >= maxCouriers {
+	if len(x.mu.senders) >= maxSenders {
 		x.dropped.Add(1)
 		return nil
 	}
@@ -137,7 +137,7 @@ func (x *Exchange) senderTo(r route) *sender {
 	return l
 }
 
-// Own serves another node's courier.
+// Own serves another node's sender.
 func (x *Exchange) Own(stream grpc.BidiStreamingServer[peerv1.OwnRequest, peerv1.OwnResponse]) error {
 	first, err := stream.Recv()
 	if err != nil {
@@ -156,7 +156,7 @@ func (x *Exchange) Own(stream grpc.BidiStreamingServer[peerv1.OwnRequest, peerv1
 	}
 }
 
-// receive reads a courier's stream until it ends.
+// receive reads a sender's stream until it ends.
 func (x *Exchange) receive(stream grpc.BidiStreamingServer[peerv1.OwnRequest, peerv1.OwnResponse], first *peerv1.OwnRequest) (err error) {
 	from := crdt.RegionID(first.GetHello().GetRegion())
 	for m := first; ; {

@@ -75,13 +75,13 @@ type leading struct {
 
 	in struct {
 		sync.Mutex
-		ended  bool
-		inbox  []incoming
-		size   int // of the payload in inbox
-		orders []*adminRequest
-		writes []*write
-		bytes  int
-		proofs []outgoing
+		ended    bool
+		inbox    []incoming
+		size     int // of the payload in inbox
+		requests []*adminRequest
+		writes   []*write
+		bytes    int
+		proofs   []outgoing
 	}
 	proofs chan struct{} // has a value while proofs wait
 }
@@ -115,13 +115,13 @@ func (l *leading) publish() {
 func (l *leading) end() {
 	l.in.Lock()
 	l.in.ended = true
-	orders, writes := l.in.orders, l.in.writes
-	l.in.orders, l.in.writes, l.in.inbox = nil, nil, nil
+	requests, writes := l.in.requests, l.in.writes
+	l.in.requests, l.in.writes, l.in.inbox = nil, nil, nil
 	l.in.Unlock()
 	if l.flipping != nil {
-		orders = append(orders, l.flipping)
+		requests = append(requests, l.flipping)
 	}
-	for _, o := range orders {
+	for _, o := range requests {
 		o.finish(election.Note{}, l.notLeader())
 	}
 	for _, w := range writes {
@@ -187,19 +187,19 @@ func (l *leading) run(ctx context.Context) error {
 	}
 }
 
-// work processes the queues: messages, then operators' orders, then writes.
+// work processes the queues: messages, then operators' requests, then writes.
 func (l *leading) work(ctx context.Context) error {
 	l.in.Lock()
-	inbox, orders := l.in.inbox, l.in.orders
-	l.in.inbox, l.in.orders, l.in.size = nil, nil, 0
+	inbox, requests := l.in.inbox, l.in.requests
+	l.in.inbox, l.in.requests, l.in.size = nil, nil, 0
 	l.in.Unlock()
 	for _, x := range inbox {
 		if err := l.receive(ctx, x); err != nil {
 			return err
 		}
 	}
-	for _, o := range orders {
-		if err := l.obey(ctx, o); err != nil {
+	for _, o := range requests {
+		if err := l.execute(ctx, o); err != nil {
 			return err
 		}
 	}

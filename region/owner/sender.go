@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// Bounds of a courier's queue. Anything beyond them is dropped, which members tolerate.
+	// Bounds of a sender's queue. Anything beyond them is dropped, which members tolerate.
 	maxCourierBytes    = 16 << 20
 	maxCourierMessages = 1 << 13
 	maxCourierLeases   = 1 << 10 // messages, each of up to election.MaxLeases shards: as many as may tick apart under load

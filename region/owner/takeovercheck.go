@@ -61,7 +61,7 @@ func (l *leading) laggingRegions(now time.Duration) (lacking []crdt.RegionID) {
 	return lacking
 }
 
-// lastLagging returns what watch found last.
+// lastLagging returns what checkTakeover found last.
 func (l *leading) lastLagging() []crdt.RegionID {
 	if list := l.lacking.Load(); list != nil {
 		return *list

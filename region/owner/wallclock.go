@@ -16,7 +16,7 @@ const (
 )
 
 // WallClock is the time that an owner writes into its log, by which rows expire and sessions end. A time that the log holds stays there: one
-// node whose clock is a year ahead would end all sessions for a year. So Wall goes no further than a minute past the latest clock of the
+// node whose clock is a year ahead would end all sessions for a year. So it goes no further than a minute past the latest clock of the
 // other regions' nodes. If those are behind and this node's clock is right, things only expire later. It is safe for concurrent use.
 type WallClock struct {
 	own   func() time.Time
@@ -31,7 +31,7 @@ type remoteTime struct {
 	at   time.Duration
 }
 
-// NewWallClock returns a Wall that follows the node's own wall clock, bounded by the times passed to Hear. clock extrapolates
+// NewWallClock returns a WallClock that follows the node's own wall clock, bounded by the times passed to Observe. clock extrapolates
 // those times.
 func NewWallClock(own func() time.Time, clock Clock) *WallClock {
 	return &WallClock{own: own, clock: clock, heard: map[string]remoteTime{}}

@@ -64,8 +64,8 @@ func (p *puller) due(list []stall.Sight, st *shard.State, now time.Time) []stall
 // dueTables appends the histories of tables of which a region has reported more than the shard holds.
 func dueTables(list []stall.Sight, t *tables.State, tips table.Tips, region string) []stall.Sight {
 	chunks := int64(0)
-	if t.Beside != nil {
-		chunks = int64(t.Beside.Chunks)
+	if t.Staged != nil {
+		chunks = int64(t.Staged.Chunks)
 	}
 	for actor, there := range tips {
 		if here := t.Tips[actor].Position; !t.Tips.Holds(actor, there, t.Floor) {

@@ -39,15 +39,15 @@ type DiskReport struct {
 
 const (
 	roomMagic = "WSPR"
-	// DiskReportVersion is the format version of Rooms.
+	// DiskReportVersion is the format version of DiskReports.
 	DiskReportVersion = 1
-	// roomEach is how many probes apart a Room is sent, where nothing has changed.
-	roomEach = 10
-	// roomFor is how long a Room stays valid. A silent node's disk no longer matters.
-	roomFor = 5 * time.Second
+	// diskReportEach is how many probes apart a DiskReport is sent, where nothing has changed.
+	diskReportEach = 10
+	// diskReportFor is how long a DiskReport stays valid. A silent node's disk no longer matters.
+	diskReportFor = 5 * time.Second
 )
 
-// Append appends the Room's bytes.
+// Append appends the DiskReport's bytes.
 func (r *DiskReport) Append(dst []byte) []byte {
 	start := len(dst)
 	dst = append(append(dst, roomMagic...), DiskReportVersion)
@@ -61,7 +61,7 @@ func (r *DiskReport) Append(dst []byte) []byte {
 	return binary.BigEndian.AppendUint32(dst, crc32.Checksum(dst[start:], castagnoli))
 }
 
-// isDiskReport reports whether a datagram is a Room rather than a Packet.
+// isDiskReport reports whether a datagram is a DiskReport rather than a Packet.
 func isDiskReport(raw []byte) bool {
 	return len(raw) >= len(roomMagic) && string(raw[:len(roomMagic)]) == roomMagic
 }
@@ -104,7 +104,7 @@ type receivedReport struct {
 	at time.Time
 }
 
-// note takes a Room of another node. One that was overtaken by a later one of the same start is dropped.
+// note takes a DiskReport of another node. One that was overtaken by a later one of the same start is dropped.
 func (r *diskReports) note(now time.Time, x DiskReport) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -122,7 +122,7 @@ func (r *diskReports) note(now time.Time, x DiskReport) {
 func (r *diskReports) forget(now time.Time, keep func(node string) bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	maps.DeleteFunc(r.heard, func(node string, x receivedReport) bool { return !keep(node) || now.Sub(x.at) > roomFor })
+	maps.DeleteFunc(r.heard, func(node string, x receivedReport) bool { return !keep(node) || now.Sub(x.at) > diskReportFor })
 	r.countLocked()
 }
 
@@ -165,7 +165,7 @@ func (p *Prober) sendDiskReport(sequence uint64, peers map[string]netip.AddrPort
 	}
 	r := DiskReport{Identity: p.identity, Boot: p.boot, Sequence: sequence, Node: p.o.Node}
 	r.Free, r.Floor, r.Short = p.o.DiskState()
-	if r.Short == p.toldShort && sequence%roomEach != 1 {
+	if r.Short == p.toldShort && sequence%diskReportEach != 1 {
 		return
 	}
 	p.toldShort = r.Short
@@ -177,7 +177,7 @@ func (p *Prober) sendDiskReport(sequence uint64, peers map[string]netip.AddrPort
 	}
 }
 
-// receiveDiskReport handles a datagram that is a Room.
+// receiveDiskReport handles a datagram that is a DiskReport.
 func (p *Prober) receiveDiskReport(ctx context.Context, raw, mac []byte) error {
 	r, err := DecodeDiskReport(raw)
 	if err == nil && (r.Identity != p.identity || p.o.Peers()[r.Node] == "") {

@@ -36,7 +36,7 @@ func TestRoomRoundTrip(t *testing.T) {
 	}
 }
 
-// A build that does not know Rooms must take none for a probe, and the other way round.
+// A build that does not know DiskReports must take none for a probe, and the other way round.
 func TestRoomsAreNoPackets(t *testing.T) {
 	r, p := sampleRoom(), sample()
 	if _, err := Decode(r.Append(nil)); !errors.Is(err, ErrPacket) {
@@ -64,10 +64,10 @@ func TestRoomsAreWhatWasToldLast(t *testing.T) {
 		}
 	}
 	all := func(string) bool { return true }
-	if r.forget(now.Add(roomFor), all); r.shorts.Load() != 1 {
+	if r.forget(now.Add(diskReportFor), all); r.shorts.Load() != 1 {
 		t.Error("forgotten too early")
 	}
-	if r.forget(now.Add(roomFor+1), all); r.shorts.Load() != 0 {
+	if r.forget(now.Add(diskReportFor+1), all); r.shorts.Load() != 0 {
 		t.Error("what was told long ago counts")
 	}
 	tell(3, 1, true)

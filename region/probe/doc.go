@@ -2,7 +2,7 @@
 // heartbeats can be slow and cheap: a node sends one small datagram to every other every 50 ms, for all groups together,
 // where Raft would send one per group. While its groups are idle it sends one every 100 ms.
 //
-// With every tenth probe, a node also sends its free disk space (Room). That is a separate datagram, so that builds which
+// With every tenth probe, a node also sends its free disk space (DiskReport). That is a separate datagram, so that builds which
 // don't know it still understand the probes.
 //
 // Nodes that have TLS sign both kinds (envelope.go).

@@ -15,7 +15,7 @@ import (
 	"github.com/watershed-db/watershed/internal/mutant"
 )
 
-// An envelope carries a Packet or a Room from a node that signs. Version 1:
+// An envelope carries a Packet or a DiskReport from a node that signs. Version 1:
 //
 //	4 bytes   "WSPM"
 //	1         version

@@ -29,7 +29,7 @@ func (r *Replica) SetBlocked(id crdt.GenerationID, why string) {
 	r.waits.why[id] = why
 }
 
-// Blocked returns what Wait has noted.
+// Blocked returns what SetBlocked has noted.
 func (r *Replica) Blocked() map[crdt.GenerationID]string {
 	r.waits.Lock()
 	defer r.waits.Unlock()

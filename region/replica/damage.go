@@ -162,7 +162,7 @@ func (r *Replica) ChainAt(ctx context.Context, index uint64) (chain crdt.Hash, o
 // Quarantine takes the replica out for damage that the caller has found.
 func (r *Replica) Quarantine(reason error) { r.fail(r.instance.Load(), reason) }
 
-// fail handles an error that ends the replica's current life: damage takes the replica out, anything else ends the process.
+// fail handles an error that ends the replica's current instance: damage takes the replica out, anything else ends the process.
 // Any goroutine may call it, with locks held.
 func (r *Replica) fail(l *instance, err error) {
 	if !isDamage(err) {
@@ -189,7 +189,7 @@ func (r *Replica) logDamage(d *Damage) {
 		"found", d.Time.Format(time.RFC3339))
 }
 
-// quarantine ends a life: the group continues without this replica.
+// quarantine ends an instance: the group continues without this replica.
 func (r *Replica) quarantine(l *instance, d *Damage) {
 	if err := writeDamage(r.o.Dir, d); err != nil {
 		r.logger.Warn("could not record that the replica is damaged", "error", err)

@@ -123,7 +123,7 @@ func (r *Replica) BeginAs(c shard.Config) error {
 	return err
 }
 
-// renewLocked ends a life of the replica and begins the next one, with drop in between. It returns the damage that had
+// renewLocked ends an instance of the replica and begins the next one, with drop in between. It returns the damage that had
 // taken the replica out.
 func (r *Replica) renewLocked(why string, drop func() error) (was *Damage, err error) {
 	if clock.Closed(r.quit) {

@@ -14,7 +14,7 @@ const confirmEvery = 20 * time.Millisecond
 
 // Lead runs task whenever this replica leads, once its state holds everything that earlier leaders acknowledged. The task's
 // ctx ends when this node learns that it no longer leads (the group checks each proposal anyway), and on Close, which waits
-// for the task. A task that returns early is not restarted in the same reign, and it never runs twice at once.
+// for the task. A task that returns early is not restarted in the same leadership, and it never runs twice at once.
 func (r *Replica) Lead(task func(ctx context.Context)) {
 	r.tasks.Go(func() {
 		var last *leadership
@@ -32,7 +32,7 @@ func (r *Replica) Lead(task func(ctx context.Context)) {
 	})
 }
 
-// nextLeadership waits for a reign other than last. ok is false if the replica is closing.
+// nextLeadership waits for a leadership other than last. ok is false if the replica is closing.
 func (r *Replica) nextLeadership(last *leadership) (*leadership, bool) {
 	for {
 		r.mu.Lock()
@@ -49,7 +49,7 @@ func (r *Replica) nextLeadership(last *leadership) (*leadership, bool) {
 	}
 }
 
-// confirm returns true when the state is up to date, false when the reign is over.
+// confirm returns true when the state is up to date, false when the leadership is over.
 func (r *Replica) confirm(ctx context.Context) bool {
 	for {
 		err := r.Linearizable(ctx)

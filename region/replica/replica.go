@@ -59,7 +59,7 @@ type Replica struct {
 	instance atomic.Pointer[instance]
 	damage   atomic.Pointer[Damage] // nil while the replica is whole
 	damages  atomic.Uint64          // ever found
-	renewing sync.Mutex             // held while one life ends or the next begins
+	renewing sync.Mutex             // held while one instance ends or the next begins
 	log      *group.LogStore        // the node's
 	watchers watchers
 	outcomes codeCounts
@@ -76,7 +76,7 @@ type Replica struct {
 	mu struct {
 		sync.Mutex
 		leadership *leadership  // of this node, nil while another one leads
-		changed    clock.Signal // when reign changes
+		changed    clock.Signal // when leadership changes
 	}
 }
 

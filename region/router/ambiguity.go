@@ -12,7 +12,7 @@ import (
 )
 
 // Ambiguity tracks, over the tries of one command, whether any of them may still be applied. A later refusal, by a busy node or
-// by a region that no longer owns the shard, says nothing about earlier tries. The zero Doubt is ready. It is not safe for
+// by a region that no longer owns the shard, says nothing about earlier tries. The zero Ambiguity is ready. It is not safe for
 // concurrent use.
 type Ambiguity struct{ may bool }
 

@@ -35,7 +35,7 @@ func (q *request) await(ctx context.Context) *regionv1.UnflushedResponse {
 	}
 }
 
-// others yields the askers of the region's other nodes.
+// others yields the batchers of the region's other nodes.
 func (r *Router) others() iter.Seq[*batcher] {
 	return func(yield func(*batcher) bool) {
 		for _, n := range r.Nodes() {
@@ -49,7 +49,7 @@ func (r *Router) others() iter.Seq[*batcher] {
 	}
 }
 
-// batchers holds an asker for each other node.
+// batchers holds a batcher for each other node.
 type batchers struct {
 	mu sync.Mutex
 	to map[string]*batcher

@@ -18,15 +18,15 @@ import (
 )
 
 const (
-	// maxLaneCommand bounds a command in a lane, and maxLaneMessage the commands of one message. A larger command would keep
+	// maxStreamCommand bounds a command in a stream, and maxStreamMessage the commands of one message. A larger command would keep
 	// those of other shards waiting.
-	maxLaneCommand, maxLaneMessage = 32 << 10, 64
-	// olderPause is how long a node of an older build, which has no lanes, is not asked for one again.
+	maxStreamCommand, maxStreamMessage = 32 << 10, 64
+	// olderPause is how long a node of an older build, which has no streams, is not asked for one again.
 	olderPause = time.Minute
 )
 
-// errLaneEnded says that a lane has ended without an answer. The command may have arrived.
-var errLaneEnded = errors.New("the stream of proposals has ended")
+// errStreamEnded says that a stream has ended without an answer. The command may have arrived.
+var errStreamEnded = errors.New("the stream of proposals has ended")
 
 // proposalStreams are a router's streams of proposals, one to each node. The commands of a clock.Burst travel in one message, which costs
 // far less than a call for each.
@@ -49,7 +49,7 @@ type proposalStream struct {
 	}
 }
 
-// of returns the lane on a connection, or nil if the node has none.
+// of returns the stream on a connection, or nil if the node has none.
 func (ls *proposalStreams) of(conn *grpc.ClientConn, deployment string) *proposalStream {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -118,7 +118,7 @@ func (l *proposalStream) write(ctx context.Context, stream regionv1.ShardService
 		queued, urgent := l.mu.queued, l.mu.urgent
 		l.mu.queued, l.mu.urgent = nil, false
 		l.mu.Unlock()
-		for some := range slices.Chunk(queued, maxLaneMessage) {
+		for some := range slices.Chunk(queued, maxStreamMessage) {
 			if stream.Send(&regionv1.ProposeManyRequest{Deployment: deployment, Proposals: some, Urgent: urgent}) != nil {
 				return
 			}
@@ -126,7 +126,7 @@ func (l *proposalStream) write(ctx context.Context, stream regionv1.ShardService
 	}
 }
 
-// propose sends a command with the others of its burst. Its errors are those of a call of Propose, and errLaneEnded.
+// propose sends a command with the others of its burst. Its errors are those of a call of Propose, and errStreamEnded.
 func (l *proposalStream) propose(ctx context.Context, burst *clock.Burst, shard uint32, command []byte) (*regionv1.Result, error) {
 	answer := make(chan *regionv1.ProposalAnswer, 1)
 	l.mu.Lock()
@@ -147,7 +147,7 @@ func (l *proposalStream) propose(ctx context.Context, burst *clock.Burst, shard 
 		}
 		return nil, status.ErrorProto(failed)
 	case <-l.ended:
-		return nil, errLaneEnded
+		return nil, errStreamEnded
 	case <-ctx.Done():
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -157,16 +157,16 @@ func (l *proposalStream) propose(ctx context.Context, burst *clock.Burst, shard 
 	}
 }
 
-// proposeAt proposes a command at another node: in its lane if the command is small and part of a burst, else in a call of its own.
+// proposeAt proposes a command at another node: in its stream if the command is small and part of a burst, else in a call of its own.
 func (r *Router) proposeAt(ctx context.Context, there *grpc.ClientConn, shard uint32, command []byte, doubt *Ambiguity) (*regionv1.Result, error) {
 	var l *proposalStream
 	burst := clock.BurstOf(ctx)
-	if burst != nil && len(command) <= maxLaneCommand {
+	if burst != nil && len(command) <= maxStreamCommand {
 		l = r.streams.of(there, r.o.Deployment)
 	}
 	if l == nil {
 		burst.Arrive(nil)
-	} else if result, err := l.propose(ctx, burst, shard, command); !errors.Is(err, errLaneEnded) {
+	} else if result, err := l.propose(ctx, burst, shard, command); !errors.Is(err, errStreamEnded) {
 		return result, doubt.Record(err)
 	} else {
 		doubt.may = true // a call says best what is wrong with the node

@@ -80,7 +80,8 @@ func (s *Server) callsAlready(j *job.Job) bool {
 	return running != nil && running.Recorded && running.Signature() == f.Signature()
 }
 
-// missingFunctionsElsewhere asks a node of each other region whether it can call a job's functions: a region that can't would hold the windows of all.
+// missingFunctionsElsewhere asks a node of each other region whether it can call a job's functions: a region
+// that can't would hold the windows of all.
 func (s jobService) missingFunctionsElsewhere(ctx context.Context, name string, j *job.Job) (problems []string) {
 	if s.callsAlready(j) || !j.Needs().Processor && !slices.ContainsFunc(j.Inputs, func(in job.Input) bool { return in.Process != nil }) {
 		return nil

@@ -31,7 +31,7 @@ func (h healthService) Watch(in *healthv1.HealthCheckRequest, stream healthv1.He
 	return h.Server.Watch(in, stream)
 }
 
-// update updates the status. A node that is stopping stays NOT_SERVING.
+// update sets the status. A node that is stopping stays NOT_SERVING.
 func (h healthService) update() {
 	now := healthv1.HealthCheckResponse_NOT_SERVING
 	if h.ready() {

@@ -253,7 +253,7 @@ func (s *Server) readShard(ctx context.Context, id keyspace.ShardID, q *query, o
 	return s.o.Router.Status(s.o.Router.Elsewhere(id))
 }
 
-// findLeader finds the shard's leader. If it is this node, its replica is then up to date. If not, reach returns a stream from the
+// findLeader finds the shard's leader. If it is this node, its replica is then up to date. If not, it returns a stream from the
 // leader, which lasts until ctx ends, and its first message.
 func (s *Server) findLeader(ctx context.Context, id keyspace.ShardID, q *query) (
 	stream grpc.ServerStreamingClient[regionv1.ReadResponse], first *regionv1.ReadResponse, err error,

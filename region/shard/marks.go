@@ -56,7 +56,7 @@ func (s *SourceState) Pin(region crdt.RegionID) (Pin, bool) {
 	return Pin{}, false
 }
 
-// keptRanges lists the marks that are kept, in order and with gaps between the stretches. The last stretch includes all future marks.
+// keptRanges lists the marks that are kept, in order and with gaps between the ranges. The last range includes all future marks.
 func (s *SourceState) keptRanges(ring uint64) []markRange {
 	all := []markRange{{s.Kept - min(s.Kept, ring), math.MaxUint64}}
 	for _, p := range s.Pins {
@@ -136,8 +136,8 @@ func (a *applier) pinMarks(c *PinMarks) {
 // pinAround returns a pin with half a ring on either side of a mark, as far as those marks are kept. The region may have
 // moved on since it reported, and it may come back from an older checkpoint.
 func (s *SourceState) pinAround(region crdt.RegionID, n, ring uint64) Pin {
-	stretches := s.keptRanges(ring)
-	kept := stretches[slices.IndexFunc(stretches, func(x markRange) bool { return n < x.To })]
+	ranges := s.keptRanges(ring)
+	kept := ranges[slices.IndexFunc(ranges, func(x markRange) bool { return n < x.To })]
 	n = max(n, kept.From)
 	return Pin{region, n, markRange{max(kept.From, n-min(n, ring/2)), min(kept.To, n+ring/2)}}
 }
@@ -193,7 +193,7 @@ func (s *Snapshot) Near(g *Generation, source crdt.Source, offset int64) (near N
 			near.After = at(above)
 		}
 		if above > x.From {
-			// Behind the end of a stretch, the shard has passed marks that are forgotten.
+			// Behind the end of a range, the shard has passed marks that are forgotten.
 			if m := at(above - 1); above < end || end == st.Kept || m.Offset == offset {
 				near.Before, near.Number = m, above-1
 			}

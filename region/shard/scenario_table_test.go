@@ -154,7 +154,7 @@ func dumpTables(t *tables.State) string {
 	for _, a := range slices.Sorted(maps.Keys(t.Tips)) {
 		fmt.Fprintf(&b, "  %d: %d closed %d\n", a, t.Tips[a].Position, t.Tips[a].Closed)
 	}
-	if x := t.Beside; x != nil {
+	if x := t.Staged; x != nil {
 		fmt.Fprintf(&b, "  beside: copy %d chunks %d adopted %t\n", x.Copy, x.Chunks, x.Adopted)
 	}
 	return b.String()

@@ -224,7 +224,7 @@ func (w *tableWorld) finish() {
 func (w *tableWorld) converge() {
 	for range 4 {
 		for _, r := range w.regions {
-			for r.tables().Beside != nil && r.tables().Beside.Adopted {
+			for r.tables().Staged != nil && r.tables().Staged.Adopted {
 				r.merge(1 << 20)
 			}
 			for _, s := range w.regions {
@@ -235,7 +235,7 @@ func (w *tableWorld) converge() {
 				}
 				for tries := 0; !r.tables().Covers(s.tables().Tips) && tries < 100; tries++ {
 					w.joinState(r, s)
-					for r.tables().Beside != nil && r.tables().Beside.Adopted {
+					for r.tables().Staged != nil && r.tables().Staged.Adopted {
 						r.merge(1 << 20)
 					}
 				}

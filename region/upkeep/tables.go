@@ -79,7 +79,7 @@ func takesWrites(st *shard.State) bool {
 
 // abandonedTables drops a copy of tables that nobody fills any more.
 func (d *Decider) abandonedTables(s *Observation) []shard.Command {
-	x := s.State.Tables().Beside
+	x := s.State.Tables().Staged
 	if x == nil || x.Adopted || s.Joining {
 		d.beside = 0
 		return nil
@@ -98,7 +98,7 @@ func nextMerge(r interface {
 	State() *shard.State
 	Snapshot() (*shard.Snapshot, error)
 }) (*tables.Merge, error) {
-	if x := r.State().Tables().Beside; x == nil || !x.Adopted {
+	if x := r.State().Tables().Staged; x == nil || !x.Adopted {
 		return nil, nil
 	}
 	snap, err := r.Snapshot()

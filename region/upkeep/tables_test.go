@@ -111,11 +111,11 @@ func TestCopyOfTables(t *testing.T) {
 		t.Fatalf("given up at once: %v", list)
 	}
 	b.now = b.now.Add(stageAfter)
-	if list := b.tablesOf(); len(list) != 1 || b.State().Tables().Beside != nil {
+	if list := b.tablesOf(); len(list) != 1 || b.State().Tables().Staged != nil {
 		t.Fatalf("not given up: %v", list)
 	}
 	b.apply(&tables.Stage{}, &tables.Adopt{Copy: 2, Tips: table.Tips{7: {Position: 1}}})
-	if list := b.tablesOf(); len(list) != 1 || b.State().Tables().Beside != nil {
+	if list := b.tablesOf(); len(list) != 1 || b.State().Tables().Staged != nil {
 		t.Fatalf("not merged: %v", list)
 	}
 }

@@ -41,7 +41,7 @@ type bootstrap struct {
 	needsOperator bool                       // no operator has permitted founding the region yet; see found.go
 }
 
-// start waits until a node without data may enter the region.
+// start makes a node without data wait until it may enter the region.
 func (e *bootstrap) start(c config.Config) {
 	e.answers, e.needsOperator = map[string]placement.Heard{}, c.Join == config.JoinAuto && !mutant.On("founds-unasked")
 	for _, x := range c.Nodes {
@@ -51,7 +51,7 @@ func (e *bootstrap) start(c config.Config) {
 	}
 }
 
-// record records what was heard from a node.
+// record notes what was heard from a node.
 func (e *bootstrap) record(node string, h placement.Heard) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -53,7 +53,7 @@ func (n *Node) others() map[string]bool {
 	return out
 }
 
-// askMembershipAt is seat for one node: its answer has no index where it doesn't lead the group.
+// askMembershipAt is askMembership for one node: its answer has no index where it doesn't lead the group.
 func (n *Node) askMembershipAt(ctx context.Context, there regionv1.ShardServiceClient, id keyspace.ShardID, takeVote bool) (at membership, err error) {
 	deployment := n.o.Config.Deployment
 	soon, cancel := context.WithTimeout(ctx, observeWithin)

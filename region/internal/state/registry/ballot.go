@@ -14,7 +14,7 @@ import (
 // shards' points. The greatest answer becomes the seal. The zero Ballot has no answer.
 type Ballot struct {
 	answers int
-	stands  map[ShardPoint]crdt.Point // by Stand without a point
+	points  map[ShardPoint]crdt.Point // by ShardPoint without a point
 }
 
 // ShardPoint is the progress of a region's shard in a source of a generation.
@@ -26,15 +26,15 @@ type ShardPoint struct {
 
 // Add counts a region's answer, once for each region.
 func (b *Ballot) Add(answer []ShardPoint) {
-	if b.stands == nil {
-		b.stands = map[ShardPoint]crdt.Point{}
+	if b.points == nil {
+		b.points = map[ShardPoint]crdt.Point{}
 	}
 	b.answers++
 	for _, s := range answer {
 		p := s.Point
 		s.Point = crdt.Point{}
-		if known, ok := b.stands[s]; !ok || higher(p, known) {
-			b.stands[s] = p
+		if known, ok := b.points[s]; !ok || higher(p, known) {
+			b.points[s] = p
 		}
 	}
 }
@@ -57,7 +57,7 @@ func (b *Ballot) Ends(shards int) (ends []SealedAt, whole int64) {
 		source     crdt.Source
 	}
 	greatest, least, told := map[read]crdt.Point{}, map[read]int64{}, map[read]int{}
-	for s, p := range b.stands {
+	for s, p := range b.points {
 		of := read{s.Generation, s.Source}
 		if known, ok := greatest[of]; !ok || higher(p, known) {
 			greatest[of] = p

@@ -91,7 +91,7 @@ type named struct {
 // rowsFrom lists at most limit rows in [from, to), in order, with what both copies hold of them.
 func (s View) rowsFrom(from, to []byte, limit int) ([]named, error) {
 	own, err := s.scanRows(kindValue, from, to, limit)
-	if err != nil || s.Beside == nil {
+	if err != nil || s.Staged == nil {
 		return own, err
 	}
 	theirs, err := s.scanRows(kindBeside, from, to, limit)
@@ -140,7 +140,7 @@ var lastRow = bytes.Repeat([]byte{0xff}, 17)
 // NextMerge returns the next command that merges an adopted copy into the shard's own, nil if there is nothing to merge. It covers
 // about size bytes of values.
 func (s View) NextMerge(size int) (*Merge, error) {
-	x := s.Beside
+	x := s.Staged
 	if x == nil || !x.Adopted {
 		return nil, nil
 	}

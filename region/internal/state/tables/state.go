@@ -31,8 +31,8 @@ type State struct {
 	// ones that have ended above the floor, Beyond the operations that are held beyond one that is missing.
 	Closed             int64
 	Open, Kept, Beyond int
-	// Beside is another copy that is being received or adopted; nil for none.
-	Beside *StagedCopy
+	// Staged is another copy that is being received or adopted; nil for none.
+	Staged *StagedCopy
 	// Taken counts the operations of this region's clients since the machine was opened, Followed those of other regions.
 	Taken, Followed uint64
 
@@ -108,7 +108,7 @@ const maxRowName = 16 + keyspace.MaxUserKey
 func (t *State) appendHead(b []byte) []byte {
 	b = binary.AppendUvarint(wire.AppendBool(append(b, registry.RecordVersion), t.Begun), uint64(t.Actor))
 	b = binary.AppendUvarint(wire.AppendBytes(binary.AppendUvarint(b, uint64(t.Floor)), t.Need.Append(nil)), uint64(t.copies))
-	x := t.Beside
+	x := t.Staged
 	if b = wire.AppendBool(b, x != nil); x != nil {
 		b = wire.AppendBool(binary.AppendUvarint(binary.AppendUvarint(b, uint64(x.Copy)), uint64(x.Chunks)), x.Adopted)
 		b = wire.AppendBytes(binary.AppendUvarint(binary.AppendUvarint(b, uint64(x.Own)), uint64(x.Theirs)), x.Merged)
@@ -127,7 +127,7 @@ func (t *State) readHead(r *registry.Reader) {
 	if r.Bool() {
 		x := &StagedCopy{Copy: r.Uint32(), Chunks: r.Uint32(), Adopted: r.Bool(), Own: readMillis(r), Theirs: readMillis(r)}
 		x.Merged = bytes.Clone(r.Bytes(maxRowName + 1))
-		t.Beside = x
+		t.Staged = x
 	}
 	if r.Err == nil && len(r.B) > 0 {
 		t.Swept = readMillis(r)

@@ -49,7 +49,7 @@ type Adopt struct {
 // Merge merges both copies' values of the next keys: all from From up to To, or to the end. Keys names those that either holds.
 type Merge struct {
 	Copy     uint32
-	From, To []byte // names of rows: From as Beside.Merged says, To is merged with it
+	From, To []byte // names of rows: From as StagedCopy.Merged says, To is merged with it
 	End      bool   // To is the last
 	Keys     [][]byte
 }
@@ -58,7 +58,7 @@ type Merge struct {
 type Abandon struct{ Copy uint32 }
 
 func (s *Step) Stage(*Stage) {
-	if x := s.Beside; x != nil && x.Adopted {
+	if x := s.Staged; x != nil && x.Adopted {
 		s.Refuse("copy %d is being merged", x.Copy)
 		return
 	}
@@ -66,17 +66,17 @@ func (s *Step) Stage(*Stage) {
 	t := s.State
 	s.headChanged = true
 	t.copies++
-	t.Beside = &StagedCopy{Copy: t.copies}
+	t.Staged = &StagedCopy{Copy: t.copies}
 	s.Copy = t.copies
 }
 
 // unstage drops what the copy beside holds, if there is one.
 func (s *Step) unstage() {
-	if s.Beside == nil {
+	if s.Staged == nil {
 		return
 	}
 	s.headChanged = true
-	s.Beside = nil
+	s.Staged = nil
 	for _, kind := range []byte{kindBeside, kindPart} {
 		s.Clear(keyspace.PrefixRange(nameOf(kind)))
 	}
@@ -84,7 +84,7 @@ func (s *Step) unstage() {
 
 // staging returns the copy that is being filled, if it has a number; nil after it has ended the command.
 func (s *Step) staging(copy uint32) *StagedCopy {
-	x := s.Beside
+	x := s.Staged
 	if x == nil || x.Copy != copy || x.Adopted {
 		s.Refuse("copy %d is not open", copy)
 		return nil
@@ -115,11 +115,11 @@ func (s *Step) Chunk(c *Chunk) {
 	next := *x
 	next.Chunks++
 	s.headChanged = true
-	s.Beside = &next
+	s.Staged = &next
 }
 
 func (s *Step) Abandon(c *Abandon) {
-	if x := s.Beside; x == nil || x.Copy != c.Copy || x.Adopted {
+	if x := s.Staged; x == nil || x.Copy != c.Copy || x.Adopted {
 		s.Duplicate("")
 		return
 	}
@@ -143,7 +143,7 @@ func (s *Step) Adopt(c *Adopt) {
 	s.headChanged = true
 	next := *x
 	next.Adopted, next.Own, next.Theirs = true, t.sessions.Floor(), c.Floor
-	t.Beside = &next
+	t.Staged = &next
 	s.raise(c.Floor)
 	for i := range x.Chunks {
 		if b, ok := s.Get(partKey(i)); ok {
@@ -188,7 +188,7 @@ func (s *Step) joinSessions(b []byte) {
 
 func (s *Step) Merge(c *Merge) {
 	t := s.State
-	x := t.Beside
+	x := t.Staged
 	if x == nil || x.Copy != c.Copy || !x.Adopted || !bytes.Equal(x.Merged, c.From) {
 		s.Refuse("copy %d is not merged up to there", c.Copy)
 		return
@@ -199,7 +199,7 @@ func (s *Step) Merge(c *Merge) {
 	from := nameOf(kindBeside, c.From)
 	s.Clear(from, nameOf(kindBeside, next.Merged))
 	s.headChanged = true
-	t.Beside = &next
+	t.Staged = &next
 	if c.End {
 		s.unstage()
 	}

@@ -183,7 +183,7 @@ func TestACopyCountsOnceItIsAdopted(t *testing.T) {
 	}
 	apply(m, "copy 1 is being merged", (*Step).Stage, &Stage{})
 	apply(m, "", (*Step).Merge, &Merge{1, nil, row, true, [][]byte{row}})
-	if n := holds(); n != 2 || m.state.Beside != nil || m.rows() != 1 {
+	if n := holds(); n != 2 || m.state.Staged != nil || m.rows() != 1 {
 		t.Errorf("%d elements when it is merged, in %d rows", n, m.rows())
 	}
 	apply(m, "duplicate", (*Step).Forward, &Forward{2, from.state.Tips[2], &Op{w.Table, w.Type, w.Key, w.Op}})

@@ -115,7 +115,7 @@ func (s *Step) Tell(c *Tell) {
 // clearDropped clears the values of the tables that were dropped between what the shard was told and is told now. Other regions may
 // have known of tables that it never did.
 func (s *Step) clearDropped(next *Told) {
-	if len(s.Tips) == 0 && s.Beside == nil || mutant.On("dropped-tables-stay") {
+	if len(s.Tips) == 0 && s.Staged == nil || mutant.On("dropped-tables-stay") {
 		return // nothing was ever written
 	}
 	clear := func(from, to []byte) {
