@@ -6,7 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
+	"regexp"
 	"testing"
 	"time"
 
@@ -62,8 +62,11 @@ const within = time.Minute
 // cluster adds the steps that many tests share.
 type cluster struct{ Fixture }
 
+// notInTopics matches what brokers refuse in a topic's name.
+var notInTopics = regexp.MustCompile(`[^\w-]`)
+
 // TopicName returns the name of a test's own topic.
-func TopicName(t *testing.T) string { return strings.NewReplacer("/", "-", ",", "-").Replace(t.Name()) }
+func TopicName(t *testing.T) string { return notInTopics.ReplaceAllString(t.Name(), "-") }
 
 // topic creates the test's topic, and returns its first partition.
 func (c cluster) topic(t *testing.T, partitions int32) log.Partition {
