@@ -2,6 +2,14 @@ package crdt
 
 import "fmt"
 
+// extension is the part of a column that has memory of its own.
+type extension interface {
+	// clone returns a copy that shares no mutable memory.
+	clone() extension
+	// size returns about how many bytes of memory it takes.
+	size() int
+}
+
 // accumulator is the state of one column, for every aggregate that is not inline (see column). It is made for the column's first
 // value or encoding, so it is never read while it is empty.
 //
@@ -9,6 +17,7 @@ import "fmt"
 // contents have equal encodings. The methods that only read it may run concurrently. contract_test.go checks these laws for every
 // row of ops.
 type accumulator interface {
+	extension
 	// add takes a value that is not null, as Check returned it. It copies what it keeps of the value's bytes.
 	add(v Value, at Order)
 	// merge adds the content of an accumulator of the same op, and shares no mutable memory with it afterwards.
@@ -20,10 +29,6 @@ type accumulator interface {
 	appendTo(b []byte) []byte
 	// result returns a value that stays valid when the accumulator changes.
 	result() Value
-	// clone returns a copy that shares no mutable memory.
-	clone() accumulator
-	// size returns about how many bytes of memory it takes.
-	size() int
 }
 
 // streamer works on the encodings of an aggregate that grows with the number of its values, without building an accumulator. Only
@@ -37,15 +42,17 @@ type streamer interface {
 	split(s *splitter, col int, payload []byte)
 }
 
-// accumulator returns the column's accumulator, a new one if the column is empty.
+// accumulator returns the column's accumulator, a new one if the column is empty. It is small enough to be inlined.
 func (a *column) accumulator() accumulator {
-	if x, ok := a.ext.(accumulator); ok {
-		return x
+	if a.ext == nil {
+		a.begin()
 	}
+	return a.ext.(accumulator)
+}
+
+func (a *column) begin() {
 	if !a.op.valid() {
 		panic(fmt.Sprintf("crdt: a schema with the unknown aggregate %s", a.op))
 	}
-	x := ops[a.op].new()
-	a.ext = x
-	return x
+	a.ext = ops[a.op].new()
 }

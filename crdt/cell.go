@@ -25,10 +25,10 @@ type Cell struct {
 // an interface and seldom memory of their own. Every other aggregate is an accumulator.
 type column struct {
 	op   Op
-	kind Kind   // min, max: of the value held, whose bits stand in sum.lo; null before the first
-	n    uint64 // number of values taken; for sum 1 for any
-	sum  int128 // of the integers
-	ext  any    // nil, or the *moments of a sum, the *string of min or max, or an accumulator
+	kind Kind      // min, max: of the value held, whose bits stand in sum.lo; null before the first
+	n    uint64    // number of values taken; for sum 1 for any
+	sum  int128    // of the integers
+	ext  extension // nil, or the *moments of a sum, the *heldText of min or max, or an accumulator
 }
 
 // moments holds what sums need beyond integers.
@@ -38,6 +38,22 @@ type moments struct {
 	squares    exact   // stddev: of the floats
 	intSquares uint192 // stddev: of the integers
 }
+
+func (m *moments) clone() extension {
+	c := &moments{floats: m.floats, intSquares: m.intSquares}
+	c.sum.copyFrom(&m.sum)
+	c.squares.copyFrom(&m.squares)
+	return c
+}
+
+func (m *moments) size() int { return 192 + 8*cap(m.sum.limbs) + 8*cap(m.squares.limbs) }
+
+// heldText is the value of min or max, where that is a text.
+type heldText struct{ text string }
+
+func (h *heldText) clone() extension { return new(*h) }
+
+func (h *heldText) size() int { return heldSize(h.text) }
 
 // NewCell returns an empty cell. It does not retain s.
 func NewCell(s *Schema) *Cell {
@@ -167,7 +183,7 @@ func (a *column) moments() *moments {
 // extreme returns the value that min or max holds.
 func (a *column) extreme() Value {
 	if a.kind == KindText {
-		return Text(*a.ext.(*string))
+		return Text(a.ext.(*heldText).text)
 	}
 	return Value{kind: a.kind, bits: a.sum.lo}
 }
@@ -181,12 +197,12 @@ func (a *column) addExtreme(v Value) {
 	if v.kind != KindText {
 		return
 	}
-	text, ok := a.ext.(*string)
+	h, ok := a.ext.(*heldText)
 	if !ok {
-		text = new(string)
-		a.ext = text
+		h = new(heldText)
+		a.ext = h
 	}
-	*text = strings.Clone(v.text)
+	h.text = strings.Clone(v.text)
 }
 
 // replaces reports whether min or max keeps v instead of what it holds. If an integer and a float are equal, they keep the
@@ -275,15 +291,7 @@ func (c *Cell) Clone() *Cell {
 	d.Records, d.First, d.Last = c.Records, c.First, c.Last
 	copy(d.cols, c.cols)
 	for i := range d.cols {
-		switch x := d.cols[i].ext.(type) {
-		case *moments:
-			m := &moments{floats: x.floats, intSquares: x.intSquares}
-			m.sum.copyFrom(&x.sum)
-			m.squares.copyFrom(&x.squares)
-			d.cols[i].ext = m
-		case *string:
-			d.cols[i].ext = new(*x)
-		case accumulator:
+		if x := d.cols[i].ext; x != nil {
 			d.cols[i].ext = x.clone()
 		}
 	}
@@ -294,13 +302,7 @@ func (c *Cell) Clone() *Cell {
 func (c *Cell) Size() int {
 	n := 80 + 64*len(c.cols)
 	for i := range c.cols {
-		switch x := c.cols[i].ext.(type) {
-		case nil:
-		case *moments:
-			n += 192 + 8*cap(x.sum.limbs) + 8*cap(x.squares.limbs)
-		case *string:
-			n += heldSize(*x)
-		case accumulator:
+		if x := c.cols[i].ext; x != nil {
 			n += x.size()
 		}
 	}

@@ -157,7 +157,7 @@ func (s *set) count() (n int) {
 	return n
 }
 
-func (s *set) clone() accumulator {
+func (s *set) clone() extension {
 	return &set{runs: slices.Clone(s.runs), data: slices.Clone(s.data), ends: slices.Clone(s.ends), table: slices.Clone(s.table)}
 }
 

@@ -71,7 +71,7 @@ func (p *picked) appendTo(b []byte) []byte {
 
 func (p *picked) result() Value { return p.v }
 
-func (p *picked) clone() accumulator {
+func (p *picked) clone() extension {
 	q := *p
 	return &q
 }

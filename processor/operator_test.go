@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -284,16 +285,20 @@ func TestABatchIsUsedAgain(t *testing.T) {
 }
 
 func BenchmarkBatch(b *testing.B) {
-	batch := NewBatch(&crdt.Schema{Ops: []crdt.Op{crdt.OpRecords, crdt.OpSum}})
-	keys, values := make([][]byte, 1000), []crdt.Value{{}, crdt.Float(2.5)}
+	keys := make([][]byte, 1000)
 	for i := range keys {
 		keys[i] = fmt.Appendf(nil, "k%05d", i)
 	}
-	b.ReportAllocs()
-	for b.Loop() {
-		for i := range 4 * len(keys) {
-			batch.put(crdt.Slot{Time: 10, Key: keys[i%len(keys)]}, crdt.Order{Time: 5}, 0, values)
-		}
-		batch.Drain()
+	for _, ops := range [][]crdt.Op{{crdt.OpRecords, crdt.OpSum}, {crdt.OpRecords, crdt.OpSum, crdt.OpLast}, {crdt.OpRecords, crdt.OpDistinct}, {crdt.OpLast}} {
+		b.Run(fmt.Sprint(ops), func(b *testing.B) {
+			batch, values := NewBatch(&crdt.Schema{Ops: ops}), slices.Repeat([]crdt.Value{crdt.Float(2.5)}, len(ops))
+			b.ReportAllocs()
+			for b.Loop() {
+				for i := range 4 * len(keys) {
+					batch.put(crdt.Slot{Time: 10, Key: keys[i%len(keys)]}, crdt.Order{Time: 5, Source: &rides, Offset: int64(i)}, 0, values)
+				}
+				batch.Drain()
+			}
+		})
 	}
 }
